@@ -17,7 +17,7 @@ type Site interface {
 // serveIndex serves the console's index page or a redirect to it, and reports whether it did.
 // Redirects are relative because a proxy may have stripped a path prefix.
 func (a *API) serveIndex(w http.ResponseWriter, r *http.Request) bool {
-	if a.o.Site == nil || r.Method != http.MethodGet && r.Method != http.MethodHead {
+	if a.o.Site == nil || (r.Method != http.MethodGet && r.Method != http.MethodHead) {
 		return false
 	}
 	ctx, p := a.o.ContextPath, r.URL.Path
@@ -48,7 +48,7 @@ func redirect(w http.ResponseWriter, to string) {
 
 // serveAsset serves a static console file, and reports whether the path named one.
 func (a *API) serveAsset(w http.ResponseWriter, r *http.Request) bool {
-	if a.o.Site == nil || r.Method != http.MethodGet && r.Method != http.MethodHead {
+	if a.o.Site == nil || (r.Method != http.MethodGet && r.Method != http.MethodHead) {
 		return false
 	}
 	name, inContext := strings.CutPrefix(r.URL.Path, a.o.ContextPath+"/")

@@ -50,7 +50,7 @@ func Audit(l *audit.Log, log *slog.Logger) Middleware {
 // runs are excluded. So are instance registrations and heartbeats, whose routes have a Tag.
 func isAttributable(r *Route) bool {
 	a := &r.Access
-	return !r.DryRun && (r.Audited && a.Action != Read || a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil))
+	return !r.DryRun && ((r.Audited && a.Action != Read) || (a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil)))
 }
 
 // Acting returns a middleware that adds an audit.Act to the request context, so that the change
@@ -100,7 +100,7 @@ func shouldAudit(r *Route, q *Request, denied bool) bool {
 		a = &r.Access
 	}
 	writes := a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil)
-	return !q.anonymous && !q.relayed && (denied || q.rate != rateExceeded && (r.Audited || writes && !r.Login && !r.DryRun))
+	return !q.anonymous && !q.relayed && (denied || (q.rate != rateExceeded && (r.Audited || (writes && !r.Login && !r.DryRun))))
 }
 
 // Verdict is implemented by response values that can report a failure in their body rather than in

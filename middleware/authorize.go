@@ -158,7 +158,7 @@ func (g *Guard) checkRequest(q *Request) error {
 	if a.Class == Client {
 		g.opts.Auth.NoteClient(user, q.Header("User-Agent"))
 	}
-	if a.Each || a.Self || a.Owners && g.opts.Auth.OwnsSome(user) {
+	if a.Each || a.Self || (a.Owners && g.opts.Auth.OwnsSome(user)) {
 		return nil // The handler checks the permissions itself.
 	}
 	return eachResource(q, a, func(r auth.Resource) error { return g.checkPermission(user, a, r) })
@@ -201,7 +201,7 @@ func (g *Guard) denyRequest(q *Request, err error) error {
 // as a denial. attrs returns the log attributes that describe the request.
 func (g *Guard) deny(ctx context.Context, class Class, mode Mode, err error, now time.Time, attrs func() []any) error {
 	e, ok := errors.AsType[*service.Error](err)
-	if !ok || mode != Observe && e.Code != service.Unauthorized && e.Code != service.Forbidden {
+	if !ok || (mode != Observe && e.Code != service.Unauthorized && e.Code != service.Forbidden) {
 		return err
 	}
 	g.denialCounters[class][mode].Inc()

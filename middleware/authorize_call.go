@@ -45,7 +45,7 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 		if user, err = g.authenticateCall(ctx, mode, c); err != nil || c.Access.Self {
 			return err
 		}
-		if ns := c.Resource.Namespace; c.Filtered && (g.opts.Auth.Reach(user, ns).Reads || c.Access.Discovery && g.opts.Auth.Discovers(user, ns)) {
+		if ns := c.Resource.Namespace; c.Filtered && (g.opts.Auth.Reach(user, ns).Reads || (c.Access.Discovery && g.opts.Auth.Discovers(user, ns))) {
 			return nil
 		}
 		return g.checkPermission(user, c.Access, c.Resource)
@@ -98,7 +98,8 @@ func (g *Guard) authenticateCall(ctx context.Context, mode Mode, c *Call) (strin
 		if name == "" {
 			return "", auth.ErrAnonymous
 		}
-		if token = c.Header("password"); !auth.IsNamed(token) {
+		token = c.Header("password")
+		if !auth.IsNamed(token) {
 			const agent = "a gRPC client"
 			return g.checkPassword(auth.WithClient(ctx, cmp.Or(c.Client, agent)), mode, passwordLogin{name, token, hostOf(c.Remote), agent})
 		}

@@ -158,7 +158,8 @@ func (b *meteredBody) Read(p []byte) (n int, err error) {
 		return 0, b.err
 	case b.memory == nil:
 		n, err = b.ReadCloser.Read(p[:min(len(p), b.unread)])
-		if b.unread -= n; b.start != nil {
+		b.unread -= n
+		if b.start != nil {
 			b.start = append(b.start, p[:n]...)
 		}
 	default:

@@ -64,7 +64,8 @@ func TestBodyMemoryBudget(t *testing.T) {
 		expect := func(body io.Reader, contentType string, status int, at time.Duration) {
 			r, w := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", body), httptest.NewRecorder()
 			r.Header.Set("Content-Type", contentType)
-			if h.ServeHTTP(w, r); w.Code != status || time.Since(start) != at {
+			h.ServeHTTP(w, r)
+			if w.Code != status || time.Since(start) != at {
 				t.Errorf("got status %d after %v, want %d after %v", w.Code, time.Since(start), status, at)
 			}
 		}
@@ -100,7 +101,8 @@ func TestWaitingBodiesOverHTTP2(t *testing.T) {
 			t.Error(err)
 			return
 		}
-		if _ = r.Body.Close(); r.StatusCode != http.StatusOK || r.ProtoMajor != 2 {
+		_ = r.Body.Close()
+		if r.StatusCode != http.StatusOK || r.ProtoMajor != 2 {
 			t.Errorf("got %s over %s", r.Status, r.Proto)
 		}
 	}

@@ -43,7 +43,7 @@ func isConsolePage(r *http.Request) bool {
 		return false
 	}
 	scheme, _, _ := strings.Cut(r.Header.Get("Origin"), "://")
-	return !isCrossOrigin(r) || r.Header.Get("Sec-Fetch-Site") == "" && (scheme == "http" || scheme == "https")
+	return !isCrossOrigin(r) || (r.Header.Get("Sec-Fetch-Site") == "" && (scheme == "http" || scheme == "https"))
 }
 
 // ErrForged rejects a write that may be a cross-site request forgery.

@@ -131,7 +131,7 @@ func (d *Distro) Forward() Middleware {
 				return next(q)
 			}
 			v := d.opts.Members.View()
-			if distro.Responsible(v, tag) || r.Copy != nil && r.Copy(q) {
+			if distro.Responsible(v, tag) || (r.Copy != nil && r.Copy(q)) {
 				return next(q)
 			}
 			return d.forward(q, next, strings.Clone(tag), v)
@@ -183,7 +183,8 @@ func (d *Distro) forward(q *Request, next Handler, tag string, v *cluster.View) 
 		if v, err = d.awaitNewOwner(q.Context(), tag, owner, deadline); err != nil {
 			return d.failForward(err)
 		}
-		if owner, retried = distro.Owner(v, tag), true; owner == v.Self {
+		owner, retried = distro.Owner(v, tag), true
+		if owner == v.Self {
 			if err := d.Outdated(q.Context()); err != nil {
 				return nil, err
 			}

@@ -83,12 +83,14 @@ func TestForwardRevisions(t *testing.T) {
 		tag := r.tagOwnedBy(1)
 		ahead := remote.Next(0) + 1<<40
 		remote.See(ahead)
-		if r.post(0, "/do/x?tag="+tag, ""); local.Next(0) <= ahead {
+		r.post(0, "/do/x?tag="+tag, "")
+		if local.Next(0) <= ahead {
 			t.Error("the answer of a node whose clock is ahead did not tell of it")
 		}
 		ahead = local.Last() + 1<<40
 		local.See(ahead)
-		if r.post(0, "/do/x?tag="+tag, ""); remote.Next(0) <= ahead {
+		r.post(0, "/do/x?tag="+tag, "")
+		if remote.Next(0) <= ahead {
 			t.Error("the request of a node whose clock is ahead did not tell of it")
 		}
 		before := remote.Last()

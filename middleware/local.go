@@ -56,7 +56,7 @@ func isAddressedToLocalhost(r *http.Request) bool {
 func LocalOnly(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		isLink := r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Dest") == "document"
-		if isAddressedToLocalhost(r) || isLink && isLocalhost(r.Host) {
+		if isAddressedToLocalhost(r) || (isLink && isLocalhost(r.Host)) {
 			next.ServeHTTP(w, r)
 			return
 		}

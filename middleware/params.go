@@ -65,7 +65,8 @@ func (p *Params) Both(name string) (first, joined string) {
 		if p.pairs[i].name != name {
 			continue
 		}
-		if n++; n > 1 {
+		n++
+		if n > 1 {
 			joined, _ = p.Joined(name)
 			return first, joined
 		}
@@ -282,7 +283,7 @@ func (p *Params) parseEncoded(s string) error {
 // heartbeat has about a hundred escapes. It does not allocate if s has nothing to decode.
 func unescape(s string) (string, bool) {
 	i := strings.IndexByte(s, '%')
-	if j := strings.IndexByte(s, '+'); i < 0 || j >= 0 && j < i {
+	if j := strings.IndexByte(s, '+'); i < 0 || (j >= 0 && j < i) {
 		i = j
 	}
 	if i < 0 {

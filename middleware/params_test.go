@@ -14,7 +14,7 @@ func FuzzUnescape(f *testing.F) {
 	f.Fuzz(func(t *testing.T, s string) {
 		got, ok := unescape(s)
 		want, err := url.QueryUnescape(s)
-		if ok != (err == nil) || ok && got != want {
+		if ok != (err == nil) || (ok && got != want) {
 			t.Errorf("%q: %q, %v, want %q, %v", s, got, ok, want, err)
 		}
 	})

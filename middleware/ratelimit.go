@@ -73,7 +73,7 @@ func LimitRate(l *fleet.Limiter) (delay, reject Middleware) {
 func (q *Request) exceedsRate(l *fleet.Limiter, state fleet.StateRequest) bool {
 	if q.rate == rateUnchecked {
 		q.rate = rateAllowed
-		exempt := q.FromPeer || q.Route.Heartbeat != nil && q.Route.Heartbeat(q)
+		exempt := q.FromPeer || (q.Route.Heartbeat != nil && q.Route.Heartbeat(q))
 		if !exempt && !l.AllowState(q.Arrived, q.User, q.HTTP().RemoteAddr, q.lastForwardedFor(), state) {
 			q.rate = rateExceeded
 		}

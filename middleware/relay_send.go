@@ -206,7 +206,7 @@ func newOffer(ctx context.Context, r *http.Request, e envelope, addr string, bod
 // its shutdown still completes its requests.
 func hasFailed(v *cluster.View, node string) bool {
 	m, ok := v.Member(node)
-	return !ok || m.State == cluster.Down && !m.Stopped
+	return !ok || (m.State == cluster.Down && !m.Stopped)
 }
 
 // copyResponse streams resp to w. If the body ends early, it breaks the client's connection, so

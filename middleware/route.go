@@ -307,5 +307,5 @@ func (r *Route) Check() error {
 }
 
 func (a Access) isDeclared() bool {
-	return a.Class == Public || a.Class != 0 && a.Action != 0 && a.Resource != ""
+	return a.Class == Public || (a.Class != 0 && a.Action != 0 && a.Resource != "")
 }

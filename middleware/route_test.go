@@ -33,7 +33,8 @@ func TestRouteCheck(t *testing.T) {
 			if err := r.Check(); !errors.Is(err, tt.want) {
 				t.Errorf("got error %v, want %v", err, tt.want)
 			}
-			if r.Do = nil; r.Check() == nil {
+			r.Do = nil
+			if r.Check() == nil {
 				t.Error("a route without a handler was accepted")
 			}
 		})

@@ -59,7 +59,7 @@ func (g *Guard) Session(q *Request) (auth.ConsoleSession, error) {
 // first, and then SessionCookie, which holds the latest login.
 func (g *Guard) sessionCookies(q *Request) []*http.Cookie {
 	cookies := slices.DeleteFunc(q.HTTP().Cookies(), func(c *http.Cookie) bool {
-		return c.Value == "" || c.Name != SessionCookie && !strings.HasPrefix(c.Name, originCookiePrefix)
+		return c.Value == "" || (c.Name != SessionCookie && !strings.HasPrefix(c.Name, originCookiePrefix))
 	})
 	if len(cookies) > 1 {
 		rank := map[string]int{originCookiePrefix + g.originTag(q): 2, SessionCookie: 1}
@@ -93,13 +93,13 @@ func (g *Guard) mayUseSession(q *Request, s auth.ConsoleSession) bool {
 	}
 	page, err := url.Parse(origin)
 	// A Host without a port proves nothing, because a proxy may have dropped the port.
-	return s.OriginTag == g.originTag(q) || err == nil && page.Port() != "" && matchesHost(page, q.HTTP().Host)
+	return s.OriginTag == g.originTag(q) || (err == nil && page.Port() != "" && matchesHost(page, q.HTTP().Host))
 }
 
 // acceptsSession reports whether a session cookie can authenticate the request. A token takes
 // precedence.
 func (q *Request) acceptsSession() bool {
-	return (q.Route.Session == Alone || q.Route.Session == WithHeader && q.Header(consoleHeader) == "1") && !q.hasToken()
+	return (q.Route.Session == Alone || (q.Route.Session == WithHeader && q.Header(consoleHeader) == "1")) && !q.hasToken()
 }
 
 // IsHTTPS reports whether the caller used TLS to reach this server or its proxy.

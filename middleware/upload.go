@@ -136,7 +136,8 @@ func (p *Params) addFile(name string, content io.Reader, dir string) error {
 		return err
 	}
 	p.files = append(p.files, formFile{name, u})
-	if p.fileBytes += int64(len(name)); u.tempFile == nil {
+	p.fileBytes += int64(len(name))
+	if u.tempFile == nil {
 		p.fileBytes += u.size
 	}
 	if p.fileBytes > maxInMemoryFiles {

@@ -201,7 +201,8 @@ func (q querier) eachRawRow(ctx context.Context, cols []string, from string, fn 
 			case []byte:
 				row[i] = string(v)
 			case time.Time:
-				if row[i] = knownTime(v).UnixMilli(); !q.layout.external { // the SQLite driver parses strings in this format as times; undo that
+				row[i] = knownTime(v).UnixMilli()
+				if !q.layout.external { // the SQLite driver parses strings in this format as times; undo that
 					row[i] = v.Format(time.RFC3339Nano)
 				}
 			}

@@ -32,7 +32,7 @@ func (d *DB) Health(ctx context.Context) []SourceState {
 		if err != nil {
 			host = addr
 		}
-		st := SourceState{Host: host, Addr: addr, Master: primary != nil && primary.dataSource == s || primary == nil && i == 0}
+		st := SourceState{Host: host, Addr: addr, Master: (primary != nil && primary.dataSource == s) || (primary == nil && i == 0)}
 		if isStandby, down := s.Down(); down != nil && (primary == nil || !isStandby) {
 			st.Down = down
 		} else if primary == nil {

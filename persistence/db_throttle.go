@@ -19,7 +19,7 @@ type failureThrottle struct {
 // the last message, including this one.
 func (t *failureThrottle) record() (n int64, ok bool) {
 	n, now, last := t.unlogged.Add(1), time.Now().UnixNano(), t.lastLogged.Load()
-	if last != 0 && now-last < int64(failureLogInterval) || !t.lastLogged.CompareAndSwap(last, now) {
+	if (last != 0 && now-last < int64(failureLogInterval)) || !t.lastLogged.CompareAndSwap(last, now) {
 		return 0, false
 	}
 	t.unlogged.Add(-n)

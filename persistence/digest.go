@@ -140,7 +140,8 @@ func resolveDigests[T any, P interface {
 			continue
 		}
 		digest, known := q.layout.digests.get(ref.key, fingerprint)
-		if *ref.md5 = digest; digest == "" {
+		*ref.md5 = digest
+		if digest == "" {
 			*ref.md5 = strings.ToLower(column)
 		}
 		if !known {

@@ -140,7 +140,8 @@ func (s *digestScan) next(ctx context.Context, q querier) (found []digestCorrect
 		n, s.after = n+1, c.ID
 		content, decryptErr := q.decrypt(k, stored)
 		s.lacksKey = s.lacksKey || errors.Is(decryptErr, seal.ErrNoKey)
-		if c.Key, c.New = k, md5Hex(content); decryptErr == nil && c.New != c.Old {
+		c.Key, c.New = k, md5Hex(content)
+		if decryptErr == nil && c.New != c.Old {
 			found = append(found, c)
 		}
 		return nil

@@ -179,7 +179,7 @@ func TestSinceSealed(t *testing.T) {
 		{"cut", plain, readable[:1], false},
 	} {
 		v, err := tt.db.SinceSealed(tt.b)
-		if (err == nil) != tt.known || tt.known && v != persistence.Since(op) {
+		if (err == nil) != tt.known || (tt.known && v != persistence.Since(op)) {
 			t.Errorf("%s: %d %v", tt.name, v, err)
 		}
 	}

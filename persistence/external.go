@@ -160,7 +160,7 @@ func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, 
 	e.stop = stop
 	e.done.Go(func() { e.hosts.EnforceStallLimits(run) })
 	err := e.start(ctx, o)
-	if err != nil && (errors.Is(err, dbhost.ErrWouldCreate) || e.cache == nil || e.cache.isUnfilled(ctx) || !errors.Is(err, ErrUnavailable) || errors.Is(err, dbhost.ErrMisconfigured) && len(e.sources) == 1) {
+	if err != nil && (errors.Is(err, dbhost.ErrWouldCreate) || e.cache == nil || e.cache.isUnfilled(ctx) || !errors.Is(err, ErrUnavailable) || (errors.Is(err, dbhost.ErrMisconfigured) && len(e.sources) == 1)) {
 		return nil, errors.Join(err, e.close())
 	}
 	if rehearsal {
@@ -316,7 +316,7 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	if err = e.transactOp(ctx, c, run); errors.Is(err, dbhost.ErrNotRehearsed) {
 		return Result{N: 1}, nil
 	}
-	if c.Reconnected() || !wasByTime && c.layout.isHistoryByTime() {
+	if c.Reconnected() || (!wasByTime && c.layout.isHistoryByTime()) {
 		e.requestProbe()
 	}
 	if err != nil {

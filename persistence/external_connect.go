@@ -17,7 +17,8 @@ func (e *externalDB) start(ctx context.Context, o ExternalOptions) error {
 	}
 	e.trackGenerations(ctx, o)
 	err := e.hosts.Start(ctx, e.useHost)
-	if e.started = true; err != nil {
+	e.started = true
+	if err != nil {
 		return err
 	}
 	e.noteMisdetection(ctx)
@@ -58,7 +59,8 @@ func (e *externalDB) monitorPrimary(ctx context.Context) {
 				}
 			}
 		}
-		if next = time.Now(); e.probe(ctx) {
+		next = time.Now()
+		if e.probe(ctx) {
 			next = time.Now().Add(probeInterval)
 		}
 	}
@@ -84,8 +86,8 @@ func (e *externalDB) probe(ctx context.Context) bool {
 		e.db.notifyRestored()
 	}
 	e.syncHistoryIDs(ctx)
-	return e.foreign || c.checkNoDump() == nil &&
-		c.ProbeWrites(ctx, "SELECT id FROM config_info WHERE 1 = 0 FOR UPDATE", "SELECT nid FROM his_config_info WHERE 1 = 0 FOR UPDATE")
+	return e.foreign || (c.checkNoDump() == nil &&
+		c.ProbeWrites(ctx, "SELECT id FROM config_info WHERE 1 = 0 FOR UPDATE", "SELECT nid FROM his_config_info WHERE 1 = 0 FOR UPDATE"))
 }
 
 func (e *externalDB) sourceOf(h *dbhost.Host) *dataSource {
@@ -128,7 +130,7 @@ func (e *externalDB) useHost(ctx context.Context, h *dbhost.Host) (stay bool, _ 
 func (c *primaryHost) isOutdated() bool {
 	const delay = 3 * time.Second
 	v := c.watch.verdict()
-	return v.loads != c.tables.loads || v.drops != c.tables.drops || c.wrongColumns.Load() && time.Since(c.readAt) > delay
+	return v.loads != c.tables.loads || v.drops != c.tables.drops || (c.wrongColumns.Load() && time.Since(c.readAt) > delay)
 }
 
 // connect prepares a host to be the primary: it creates the schema if needed, detects the layout,

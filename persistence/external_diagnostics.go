@@ -49,7 +49,7 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 		found.Tenant, found.Hidden = publicTenant, all.summarize(func(p publicPair) bool { return p.publicTenant != nil && p.differs() })
 	} else {
 		found.Mistaken = cmp.Or(c.layoutSetting, d.external.layoutSetting) == "" && all.isMisdetected(c.layout)
-		found.Hidden = all.summarize(func(p publicPair) bool { return p.emptyTenant != nil && p.isInconsistent() || p.publicTenant == nil })
+		found.Hidden = all.summarize(func(p publicPair) bool { return (p.emptyTenant != nil && p.isInconsistent()) || p.publicTenant == nil })
 	}
 	err = runQuery(ctx, c.db.Statement.ConnPool, "SELECT gmt_modified FROM his_config_info ORDER BY "+c.layout.newestFirst()+" LIMIT 1", nil, func(r *sql.Rows) error {
 		const skew = 10 * time.Minute // smaller differences are treated as clock skew

@@ -52,7 +52,8 @@ func TestFallbacks(t *testing.T) {
 				t.Errorf("the backup has %d configs, want 2", n)
 			}
 			got := must(db.Doubts(ctx))(t)
-			if got.Tenant, got.Ahead = "", 0; got != tc.want {
+			got.Tenant, got.Ahead = "", 0
+			if got != tc.want {
 				t.Errorf("got %+v, want %+v", got, tc.want)
 			}
 		})

@@ -28,7 +28,8 @@ func (l *layout) readTraits(ctx context.Context, s querier) error {
 		var table, column, kind, nullable, collation string
 		var width int64
 		err := r.Scan(&table, &column, &kind, &width, &nullable, stringScanner{&collation})
-		switch table, column = strings.ToLower(table), strings.ToLower(column); {
+		table, column = strings.ToLower(table), strings.ToLower(column)
+		switch {
 		case serialColumns[table] == "": // not a Nacos table
 		case column == "src_ip":
 			if width > 0 && width < maxAddressLength && (l.srcIPWidth == 0 || int(width) < l.srcIPWidth) {
@@ -176,7 +177,8 @@ func distinctTags(tags string) string {
 // and both columns may be NULL. A row of an unknown operation counts as an update, because it holds
 // an earlier content.
 func (h *History) normalize() {
-	if h.Op = strings.ToUpper(strings.TrimSpace(h.Op)); h.Op != "I" && h.Op != "D" {
+	h.Op = strings.ToUpper(strings.TrimSpace(h.Op))
+	if h.Op != "I" && h.Op != "D" {
 		h.Op = "U"
 	}
 	if h.PublishType == "" {

@@ -270,7 +270,7 @@ func (e *externalDB) migrateLegacyGrays(ctx context.Context, s *dataSource, lay 
 		err := s.transact(ctx, func(t *gorm.DB) error {
 			tx := &txn{t, lay, e.db.keyring}
 			have, err := tx.lockGray(g.ConfigKey, g.Name)
-			if err != nil || have != nil && !have.Modified.Before(g.Modified) {
+			if err != nil || (have != nil && !have.Modified.Before(g.Modified)) {
 				return err
 			}
 			rule, err := ParseGrayRule(g.Rule)

@@ -46,7 +46,7 @@ func TestMySQLUnusualServerSettings(t *testing.T) {
 			src := src
 			src.URL += "&" + more
 			db, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}})
-			if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+			if (want == "" && err != nil) || (want != "" && (err == nil || !strings.Contains(err.Error(), want))) {
 				t.Errorf("%s: %v", more, err)
 			}
 			if err == nil && db.Close() != nil {

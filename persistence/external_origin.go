@@ -62,7 +62,8 @@ func (t *takeover) load(o ExternalOptions) error {
 	}
 	t.file = o.Mirror + "." + fromNacos3
 	_, err := os.Stat(t.file)
-	if t.isNacos3 = err == nil; errors.Is(err, fs.ErrNotExist) {
+	t.isNacos3 = err == nil
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return err
@@ -72,7 +73,7 @@ func (t *takeover) load(o ExternalOptions) error {
 // is written, and before the read cache is filled.
 func (e *externalDB) markTakeover(ctx context.Context) error {
 	t, proposed := &e.takeover, fromOther
-	if detected, recorded := e.db.Nacos3(); recorded || detected && !e.wasUsedBefore(ctx) {
+	if detected, recorded := e.db.Nacos3(); recorded || (detected && !e.wasUsedBefore(ctx)) {
 		proposed = fromNacos3
 	}
 	stored, err := e.db.readMark(ctx, takeoverMark)
@@ -85,7 +86,8 @@ func (e *externalDB) markTakeover(ctx context.Context) error {
 	if t.isNacos3 || cmp.Or(stored, proposed) != fromNacos3 {
 		return nil
 	}
-	if t.isNacos3 = true; t.file == "" || e.rehearsal {
+	t.isNacos3 = true
+	if t.file == "" || e.rehearsal {
 		return nil
 	}
 	return atomicfile.Write(t.file, nil)

@@ -65,7 +65,8 @@ func (e *externalDB) snapshot(ctx context.Context, read func(context.Context) er
 // ReadOnPrimary calls read with an [OnPrimary] context, whose queries share a transaction
 // where possible. read must only query, one statement at a time, and may be called again.
 func (d *DB) ReadOnPrimary(ctx context.Context, read func(context.Context) error) error {
-	if ctx = OnPrimary(ctx); d.external != nil {
+	ctx = OnPrimary(ctx)
+	if d.external != nil {
 		// On PostgreSQL, a transaction that reads several tables could deadlock with a restore and abort it.
 		if c := d.external.primary.Load(); c != nil && c.layout.dialect == mysqlDialect && len(c.layout.absentTables) == 0 {
 			return d.external.readInTransaction(ctx, c, sql.LevelDefault, read)

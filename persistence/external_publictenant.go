@@ -70,7 +70,8 @@ func readPublicPairs(ctx context.Context, g *gorm.DB, lay *layout) (publicPairs,
 		err := r.Scan(stringScanner{&name[0]}, &name[1], stringScanner{&tenant}, &row.id, stringScanner{&row.md5}, stringScanner{&row.created}, stringScanner{&row.modified}, stringScanner{&user})
 		row.isCompat = user == compatRowUser
 		p := all[name]
-		if p.name = name; tenant == "" {
+		p.name = name
+		if tenant == "" {
 			p.emptyTenant = &row
 		} else {
 			p.publicTenant = &row
@@ -99,7 +100,7 @@ func (ps publicPairs) summarize(match func(publicPair) bool) string {
 
 func (ps publicPairs) hasCompatRows() bool {
 	return slices.ContainsFunc(ps, func(p publicPair) bool {
-		return p.emptyTenant != nil && p.emptyTenant.isCompat || p.publicTenant != nil && p.publicTenant.isCompat
+		return (p.emptyTenant != nil && p.emptyTenant.isCompat) || (p.publicTenant != nil && p.publicTenant.isCompat)
 	})
 }
 
@@ -183,7 +184,7 @@ func (ps publicPairs) wasServedAsPublic(served map[[2]string]publicRow) bool {
 	}
 	return slices.ContainsFunc(ps, func(p publicPair) bool {
 		row, ok := served[p.name]
-		return ok && p.publicTenant != nil && (p.emptyTenant == nil || p.differs() && (row.id == p.publicTenant.id || row.md5 == p.publicTenant.md5))
+		return ok && p.publicTenant != nil && (p.emptyTenant == nil || (p.differs() && (row.id == p.publicTenant.id || row.md5 == p.publicTenant.md5)))
 	})
 }
 
@@ -199,7 +200,7 @@ func (e *externalDB) detectPublicTenant(ctx context.Context, s *dataSource, lay 
 	}
 	all, err := readPublicPairs(ctx, s.db, lay)
 	// Only Nacos 3 creates these tables. Tables that a restore has emptied keep their layout.
-	if err == nil && len(all) == 0 && (lay.hasAIResource && lay.hasGray || e.wasNacos3.Load()) {
+	if err == nil && len(all) == 0 && ((lay.hasAIResource && lay.hasGray) || e.wasNacos3.Load()) {
 		return publicTenant, nil
 	}
 	if err != nil || len(all) == 0 {
@@ -224,7 +225,7 @@ func (e *externalDB) detectPublicTenant(ctx context.Context, s *dataSource, lay 
 		return publicTenant, nil
 	case blank == "", e.nacosVersion == 3 && all.fitsNacos3(lay.pharosTables.hasAny()):
 		return publicTenant, nil
-	case !lay.hasAIResource && (e.nacosVersion == 2 || blank >= public && !all.isMostlyPublic()):
+	case !lay.hasAIResource && (e.nacosVersion == 2 || (blank >= public && !all.isMostlyPublic())):
 		return "", nil
 	default:
 		return "", e.ambiguityError("these configs are stored under the tenant 'public' without the copy that Nacos 3 writes under ''", all.summarize(func(p publicPair) bool { return p.publicTenant != nil }))
@@ -243,7 +244,7 @@ func (e *externalDB) checkCompatRows(ctx context.Context, lay *layout, all publi
 		if p.emptyTenant == nil { // either Nacos 2 deleted the original, or a dump omits the tenant ""
 			return p.isInconsistent() && mayBeNacos2
 		}
-		return p.isInconsistent() || e.foreign && p.publicTenant == nil // rows of a foreign database are not migrated
+		return p.isInconsistent() || (e.foreign && p.publicTenant == nil) // rows of a foreign database are not migrated
 	}
 	if names := all.summarize(isSuspect); names != "" {
 		return e.ambiguityError("these configs differ between the tenants '' and 'public'", names)

@@ -105,7 +105,8 @@ func TestPublicNamespace(t *testing.T) {
 				return n
 			}
 			before, src := sum(), o.Sources[0]
-			if o.Layout, o.Nacos = tt.layout, tt.nacos; tt.layout != "" {
+			o.Layout, o.Nacos = tt.layout, tt.nacos
+			if tt.layout != "" {
 				src.URL += "&pharosLayout=" + tt.layout
 			}
 			if got, _ := servedApp(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}, Foreign: true}); got != tt.mover {

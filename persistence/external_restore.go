@@ -102,7 +102,7 @@ func beginsLoad(before, now catalog, replaced bool) bool {
 		case t.id == old.id, name == "his_config_info":
 			return false
 		default: // an old creation time belongs to another server behind the same name
-			return now.isPostgres || replaced && t.id >= before.at-int64(longPause.Seconds())
+			return now.isPostgres || (replaced && t.id >= before.at-int64(longPause.Seconds()))
 		}
 	})) > 0
 }
@@ -137,7 +137,8 @@ func patience(before, now catalog, isEmptied func(table string) bool) time.Durat
 	isMidway := len(replaced) > 0 && now.isAhead("config_info") && !slices.Contains(replaced, now.lastTable())
 	ahead := now.where(func(name string, _ tableState) bool { return isInEveryDump(name) && now.isAhead(name) }) // also from before an earlier pause
 	isUnfilled := func() bool {                                                                                  // a write could collide with the rows that are still to come
-		if slices.Reverse(replaced); len(replaced) == 0 {
+		slices.Reverse(replaced)
+		if len(replaced) == 0 {
 			return false
 		}
 		newest := slices.MaxFunc(replaced, func(a, b string) int { return cmp.Compare(now.tables[a].id, now.tables[b].id) })
@@ -163,11 +164,11 @@ func (e *externalDB) joinsLoad(ctx context.Context, s *dataSource, now catalog) 
 	case !now.has("config_info"):
 		return false
 	case !now.has("tenant_info"):
-		return e.started || e.wasUsedBefore(ctx) && !isSchemaPartial(ctx, s.db)
+		return e.started || (e.wasUsedBefore(ctx) && !isSchemaPartial(ctx, s.db))
 	case now.isPostgres:
 		own := now.where(func(name string, _ tableState) bool { return strings.HasPrefix(name, "pharos_") })
 		hasKey := func(name string) bool { return now.tables[name].keys > 0 }
-		return !hasKey("tenant_info") && !slices.ContainsFunc(own, hasKey) && (len(own) > 0 && hasKey("config_info") || !hasKey("config_info") && e.wasUsedBefore(ctx))
+		return !hasKey("tenant_info") && !slices.ContainsFunc(own, hasKey) && ((len(own) > 0 && hasKey("config_info")) || (!hasKey("config_info") && e.wasUsedBefore(ctx)))
 	case !now.isAhead("config_info"):
 		return false
 	}
@@ -178,7 +179,7 @@ func (e *externalDB) joinsLoad(ctx context.Context, s *dataSource, now catalog) 
 		return false
 	}
 	isRecent := slices.ContainsFunc(ahead, func(name string) bool { return now.at-now.tables[name].id < int64(shortPause.Seconds()) })
-	return s.firstLocked(ctx, ahead...) != "" || isRecent && (slices.Contains(ahead, "group_capacity") || s.isEmpty(ctx, "config_info") && !s.isEmpty(ctx, "his_config_info"))
+	return s.firstLocked(ctx, ahead...) != "" || (isRecent && (slices.Contains(ahead, "group_capacity") || (s.isEmpty(ctx, "config_info") && !s.isEmpty(ctx, "his_config_info"))))
 }
 
 // presumedBefore returns the likely state of the tables before a load that this node has joined late.
@@ -365,7 +366,7 @@ func (e *externalDB) checkRecoverable(ctx context.Context, head copyHeader) erro
 	if err := e.confirmNoDump(ctx, c); err != nil {
 		return err
 	}
-	if c.firstLocked(ctx, "config_info", "config_tags_relation", "his_config_info", "tenant_info") != "" || head.databaseID != "" && c.isEmpty(ctx, copyRowsTable) {
+	if c.firstLocked(ctx, "config_info", "config_tags_relation", "his_config_info", "tenant_info") != "" || (head.databaseID != "" && c.isEmpty(ctx, copyRowsTable)) {
 		return errDumpLoading
 	}
 	return nil

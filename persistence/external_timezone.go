@@ -82,7 +82,8 @@ func (z *zoneResolver) choose(ctx context.Context, query dbhost.StringQuery, d *
 	name = cmp.Or(name, z.previous, z.configured, localZone)
 	loc := time.Local //nolint:gosmopolitan // the Java driver's default
 	if name != localZone {
-		if loc = jdbc.Zone(name); loc == nil {
+		loc = jdbc.Zone(name)
+		if loc == nil {
 			return nil, fmt.Errorf("unknown time zone %.64q in TIME_ZONE or user.timezone; use a name such as Asia/Shanghai, or set the time zone in db.url", name)
 		}
 	}
@@ -121,7 +122,7 @@ func (z *zoneResolver) inferFromLastWrite(ctx context.Context, query dbhost.Stri
 func (e *externalDB) saveZone(ctx context.Context) error {
 	z := &e.zone
 	loc := z.chosen.Load()
-	if loc == nil || e.foreign || z.previous == "" && z.configured == "" {
+	if loc == nil || e.foreign || (z.previous == "" && z.configured == "") {
 		return nil
 	}
 	if z.file == "" { // a command cannot know the servers' zone, so it decides only for an empty database

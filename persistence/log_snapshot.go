@@ -79,7 +79,8 @@ type snapshot struct {
 
 // Read implements io.Reader.
 func (s *snapshot) Read(p []byte) (int, error) {
-	if <-s.done; s.err != nil {
+	<-s.done
+	if s.err != nil {
 		return 0, s.err
 	}
 	return s.file.Read(p)
@@ -87,7 +88,8 @@ func (s *snapshot) Read(p []byte) (int, error) {
 
 // Close implements io.Closer.
 func (s *snapshot) Close() error {
-	if <-s.done; s.file == nil {
+	<-s.done
+	if s.file == nil {
 		return nil
 	}
 	return s.file.Close()

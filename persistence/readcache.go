@@ -79,7 +79,8 @@ func (c *readCache) addEvent(e *Event, records []reconcile.Record) bool {
 	earlier := c.pending[e.Key]
 	switch n := len(earlier); {
 	case c.bytes > maxQueuedBytes && (op.size > queuedOverhead || c.bytes > 2*maxQueuedBytes):
-		if c.uncopied[e.Key] = true; len(records) == 0 || c.bytes > 2*maxQueuedBytes {
+		c.uncopied[e.Key] = true
+		if len(records) == 0 || c.bytes > 2*maxQueuedBytes {
 			return false
 		}
 		op.event, op.size = nil, queuedOverhead
@@ -127,7 +128,8 @@ func (c *readCache) lacking(limit int) (keys []ConfigKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for k := range c.uncopied {
-		if keys = append(keys, k); len(keys) == limit {
+		keys = append(keys, k)
+		if len(keys) == limit {
 			break
 		}
 	}
@@ -223,7 +225,8 @@ func (c *readCache) write(ctx context.Context, t *tracker) (err error) {
 		maps.Copy(tables, c.tables)
 		c.tables = tables
 	}
-	if c.mu.Unlock(); err != nil {
+	c.mu.Unlock()
+	if err != nil {
 		return err
 	}
 	if done != nil {
@@ -241,7 +244,8 @@ func (c *readCache) write(ctx context.Context, t *tracker) (err error) {
 // dequeue forgets the first n ops. c.mu must be held.
 func (c *readCache) dequeue(n int) {
 	c.queue[:n].eachEvent(func(e *mirrorEvent) {
-		if c.bytes, c.pending[e.key] = c.bytes-e.size, slices.Delete(c.pending[e.key], 0, 1); len(c.pending[e.key]) == 0 {
+		c.bytes, c.pending[e.key] = c.bytes-e.size, slices.Delete(c.pending[e.key], 0, 1)
+		if len(c.pending[e.key]) == 0 {
 			delete(c.pending, e.key)
 		}
 	})

@@ -75,7 +75,8 @@ func (m *mirrorEvent) run(tx *txn) (_ Result, err error) {
 		_, err = tx.exec("DELETE FROM config_info_gray WHERE "+cond, args...)
 	}
 	for _, g := range e.Grays {
-		if g.ID = cmp.Or(g.ID, parkedID(e.Key, g.Name)); err == nil && g.Err == nil && e.Kind != GrayRemoved {
+		g.ID = cmp.Or(g.ID, parkedID(e.Key, g.Name))
+		if err == nil && g.Err == nil && e.Kind != GrayRemoved {
 			err = firstErr(tx.parkGray(g.ID), tx.putGray(g))
 		}
 	}
@@ -88,7 +89,7 @@ func (t *txn) replaceMain(k ConfigKey, c *ConfigInfo) error {
 		return nil //nolint:nilerr // clients keep the previous version too
 	}
 	if c != nil {
-		if updated, err := t.updateConfigInPlace(c); updated || err != nil && !errors.Is(err, ErrValue) {
+		if updated, err := t.updateConfigInPlace(c); updated || (err != nil && !errors.Is(err, ErrValue)) {
 			return err
 		}
 	}

@@ -101,7 +101,7 @@ func (c *Copy) Due() bool {
 	case held.Role == roleFollower:
 		return held.Wanted || age >= copyHeartbeatInterval
 	case c.idle:
-		return c.changed.Load() || held.Role == roleEmpty && age >= 2*copyHeartbeatInterval
+		return c.changed.Load() || (held.Role == roleEmpty && age >= 2*copyHeartbeatInterval)
 	default:
 		return c.changed.Load() || age >= copyHeartbeatInterval
 	}
@@ -139,7 +139,7 @@ func (c *Copy) Keep(ctx context.Context) error {
 // rather than rejected a write.
 func (c *Copy) isOutage(err error) bool {
 	return errors.Is(err, errDumpLoading) || errors.Is(err, dbhost.ErrBusy) ||
-		errors.Is(err, ErrUnavailable) && (c.external.external.primary.Load() == nil || dbhost.Reason(err) == "")
+		(errors.Is(err, ErrUnavailable) && (c.external.external.primary.Load() == nil || dbhost.Reason(err) == ""))
 }
 
 // checkMissingRows returns errCopyModified for a while after the header or the epoch has vanished.
@@ -184,7 +184,7 @@ func (c *Copy) sync(ctx context.Context, changed bool) error {
 	switch {
 	case err != nil:
 		return err
-	case head.owner == held.Token && head.appliedIndex <= index, held.Role == "" && (head.owner == "" || held.Token != "" && c.canReclaim(stored)):
+	case head.owner == held.Token && head.appliedIndex <= index, held.Role == "" && (head.owner == "" || (held.Token != "" && c.canReclaim(stored))):
 	default:
 		if err := c.contend(ctx, held, head, index); err != nil {
 			return err

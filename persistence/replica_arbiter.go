@@ -262,10 +262,10 @@ func (a *Arbiter) Borrow(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	held := claim{Provisional: true}
-	if a.copy.embedded.Follows() || a.copy.writerAlive && !strings.HasPrefix(head.heartbeat, leaderlessBeat) {
+	if a.copy.embedded.Follows() || (a.copy.writerAlive && !strings.HasPrefix(head.heartbeat, leaderlessBeat)) {
 		held.Role = roleFollower
 	}
-	if head.version == a.borrowed && held.Role == a.copy.embedded.cachedClaim().Role || head.owner == "" {
+	if (head.version == a.borrowed && held.Role == a.copy.embedded.cachedClaim().Role) || head.owner == "" {
 		return true, nil
 	}
 	rows, err := a.copy.peekRows(ctx, head)

@@ -47,7 +47,7 @@ type claim struct {
 
 func (c claim) canTakeOver(h copyHeader) bool {
 	index, ok := c.After[h.owner]
-	return ok && h.appliedIndex <= index || c.Restores != "" && c.Restores == h.databaseID || c.Restores == anyStore
+	return (ok && h.appliedIndex <= index) || (c.Restores != "" && c.Restores == h.databaseID) || c.Restores == anyStore
 }
 
 func (d *DB) readClaim(ctx context.Context) (c claim, _ error) {
@@ -227,7 +227,7 @@ func (c *Copy) peekRows(ctx context.Context, head copyHeader) ([]string, error) 
 	ctx, cancel := context.WithTimeout(OnPrimary(ctx), copySyncTimeout)
 	defer cancel()
 	stored, err := q.copyRows(ctx)
-	if err == nil && len(stored) == 0 || dbhost.ClassOf(err) == dbhost.NoTable {
+	if (err == nil && len(stored) == 0) || dbhost.ClassOf(err) == dbhost.NoTable {
 		return nil, errDumpLoading
 	} else if err != nil {
 		return nil, err

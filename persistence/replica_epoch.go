@@ -67,7 +67,8 @@ func (g *epochGuard) read(ctx context.Context, q querier) (r epochRecord, _ erro
 	}
 	found, err := q.queryRow(ctx, "SELECT value, "+q.layout.unixTime+", COALESCE(("+selectGeneration+"), '{}') FROM pharos_marks WHERE name = '"+epochMark+"'",
 		nil, &r.raw, &r.readAt, &r.rawGeneration)
-	if q.layout.pharosTables.forgetIfDropped(err, marksTable); !found {
+	q.layout.pharosTables.forgetIfDropped(err, marksTable)
+	if !found {
 		return r, err
 	}
 	if err := json.Unmarshal([]byte(r.raw), &r); err != nil {
@@ -92,7 +93,7 @@ func (g *epochGuard) isRival(r epochRecord) bool {
 // verify returns ErrReplaced if r belongs to a successor of this node's cluster. It also does if this
 // cluster was rebuilt from the outdated copy on a former primary, and r is on the promoted host.
 func (g *epochGuard) verify(r epochRecord) error {
-	if own := g.current(); g.isRival(r) && (r.Generation > own.Generation || r.Number >= own.Number && !g.isRestored(r)) {
+	if own := g.current(); g.isRival(r) && (r.Generation > own.Generation || (r.Number >= own.Number && !g.isRestored(r))) {
 		return ErrReplaced
 	}
 	return nil
@@ -172,14 +173,14 @@ func (c *Copy) ensureEpochTable(ctx context.Context) (bool, error) {
 // passed readEpoch.
 func (c *Copy) canReclaim(stored epochRecord) bool {
 	g := &c.external.external.epoch
-	return c.cluster != "" && (g.isRival(stored) || g.isRestored(stored) && c.isWriterDead())
+	return c.cluster != "" && (g.isRival(stored) || (g.isRestored(stored) && c.isWriterDead()))
 }
 
 // publishEpoch stores the epoch of the cluster that owns the copy. That is needed after an upgrade,
 // a restore, a database failover, or a change of the member list.
 func (c *Copy) publishEpoch(ctx context.Context, held claim, stored epochRecord) error {
 	isCurrent := stored.epoch == held.Epoch && stored.Owner == held.Token && stored.Name == c.cluster
-	if c.cluster == "" || isCurrent && stored.Generation >= stored.hostGeneration {
+	if c.cluster == "" || (isCurrent && stored.Generation >= stored.hostGeneration) {
 		return nil
 	}
 	if exists, err := c.ensureEpochTable(ctx); !exists {

@@ -136,7 +136,8 @@ func (c *Copy) follow(ctx context.Context, held claim, content *copyContent) err
 func countFitting(rows []string) int {
 	size := 0
 	for i, row := range rows {
-		if size += len(row); size > maxFollowBytes && i > 0 {
+		size += len(row)
+		if size > maxFollowBytes && i > 0 {
 			return i
 		}
 	}

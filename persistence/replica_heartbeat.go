@@ -20,7 +20,7 @@ type steadyState struct {
 func (c *Copy) repeatHeartbeat(ctx context.Context, s *steadyState) bool {
 	e := c.external.external
 	primary := e.primary.Load()
-	if primary == nil || c.cluster != "" && (s.stored.Holder == "" || s.stored.epoch != e.epoch.current()) {
+	if primary == nil || (c.cluster != "" && (s.stored.Holder == "" || s.stored.epoch != e.epoch.current())) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, copyHeartbeatTimeout)

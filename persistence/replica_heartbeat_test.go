@@ -51,7 +51,8 @@ func testRepeatedHeartbeat(t *testing.T, s database.Server) {
 				t.Errorf("no heartbeat before %s", change)
 			}
 		}
-		if runSQL(t, raw, change); renews() {
+		runSQL(t, raw, change)
+		if renews() {
 			t.Errorf("heartbeat after %s", change)
 		}
 	}

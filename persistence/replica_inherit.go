@@ -39,7 +39,7 @@ func (in inheritance) add(d *Document) {
 func (d *DB) IsInherited(doc *Document) bool {
 	held := d.cachedClaim()
 	modified, found := held.Inherited[doc.Kind][doc.Key]
-	return held.Role == roleFollower || found && modified == doc.Modified
+	return held.Role == roleFollower || (found && modified == doc.Modified)
 }
 
 // LocalChangeWarning returns a warning for a change to a token or an approval policy if this server
@@ -87,7 +87,7 @@ func (c *Copy) sharedAccessRules(ctx context.Context, content *copyContent) (inh
 		}
 		for i, own := range docs {
 			theirs, found := content.latest[kind][own.Key]
-			if found && (kind == kindToken || own.Body != "" && (theirs.Revision > own.Revision || theirs == own)) {
+			if found && (kind == kindToken || (own.Body != "" && (theirs.Revision > own.Revision || theirs == own))) {
 				shared.add(&docs[i])
 			}
 		}
@@ -118,7 +118,8 @@ func (in inheritance) merge(kind string, before map[string]int64, docs []Documen
 		local[d.Key] = d
 	}
 	if slices.Contains(accessKinds(), kind) {
-		if keys = slices.AppendSeq(keys, maps.Keys(latest)); kind != kindToken {
+		keys = slices.AppendSeq(keys, maps.Keys(latest))
+		if kind != kindToken {
 			history = inheritedHistory
 		}
 	}
@@ -132,7 +133,7 @@ func (in inheritance) merge(kind string, before map[string]int64, docs []Documen
 			in.add(&theirs)
 		}
 		isRevoked := kind == kindToken && theirs.Body == ""
-		differs := own.Body != theirs.Body || own.Body != "" && own.Modified != theirs.Modified
+		differs := own.Body != theirs.Body || (own.Body != "" && own.Modified != theirs.Modified)
 		if differs && (own.Modified == before[key] || isRevoked) {
 			theirs.Kind, theirs.Key, theirs.Revision = kind, key, own.Revision
 			puts = append(puts, PutDocument{Document: theirs, History: history, Rows: maxRows})

@@ -82,7 +82,7 @@ func (l lineage) find(token string) (predecessor, bool) {
 func (l lineage) sourceOf(content *copyContent) (predecessor, bool) {
 	for _, p := range slices.Backward(l) {
 		if index := content.head.appliedIndex; p.Token == content.head.owner {
-			return p, index > p.Index || index == p.Index && !p.Changed
+			return p, index > p.Index || (index == p.Index && !p.Changed)
 		}
 		if theirs, found := content.claim.From.find(p.Token); found {
 			return p, theirs.Index >= p.Index
@@ -206,7 +206,7 @@ func (c *Copy) awaitVacancy(ctx context.Context, head copyHeader) error {
 // isVacant reports whether a follower regards the holder as gone.
 func (c *Copy) isVacant(held claim, head copyHeader) bool {
 	silence := time.Since(c.headerChangedAt)
-	return head.isReleased() || silence >= absenceTimeout || held.Wanted && silence >= copyHeartbeatTimeout
+	return head.isReleased() || silence >= absenceTimeout || (held.Wanted && silence >= copyHeartbeatTimeout)
 }
 
 // track brings a server that does not own the copy up to date with it. It reports whether the server
@@ -244,7 +244,8 @@ func (c *Copy) yield(ctx context.Context, held claim, content *copyContent, inde
 	case succeeded && !self.Changed && self.Index <= index:
 		return true, nil
 	case !succeeded && !related:
-		if c.unrelated = content.head.version; len(held.From) == 0 && content.claim.Token == content.head.owner {
+		c.unrelated = content.head.version
+		if len(held.From) == 0 && content.claim.Token == content.head.owner {
 			c.unrelated = content.head.owner // no later version can be related either
 		}
 		return false, nil

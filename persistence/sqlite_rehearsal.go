@@ -58,7 +58,8 @@ func (d *sqliteDB) openUntouched() error {
 	if err != nil {
 		return errors.Join(err, pool.Close())
 	}
-	if d.read = g; empty {
+	d.read = g
+	if empty {
 		return migrateSchema(g)
 	}
 	_, _, err = schemaVersion(g)

@@ -97,7 +97,8 @@ func (d *DB) Verify(ctx context.Context) error {
 func (d *sqliteDB) verifyPages(ctx context.Context) (err error) {
 	for chunk, more := int64(0), true; more && err == nil; chunk++ {
 		err = firstErr(ctx.Err(), d.runExclusive(func() (err error) {
-			if more = d.guard != nil; more {
+			more = d.guard != nil
+			if more {
 				more, err = d.guard.Scrub(chunk)
 			}
 			return err

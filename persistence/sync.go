@@ -142,7 +142,8 @@ func (t *tracker) locked(fn func()) {
 }
 
 func (t *tracker) sync(ctx context.Context, s *SyncScope) error {
-	if t.active.Store(true); t.db.external.primary.Load() == nil {
+	t.active.Store(true)
+	if t.db.external.primary.Load() == nil {
 		return t.db.external.unavailableError()
 	}
 	if !t.IsFilled() && (s.All || s.Modified || s.History != nil) {
@@ -213,7 +214,8 @@ func (t *tracker) requestTables(written []string) {
 // syncRequested does the requested work. If it fails, the next attempt compares everything.
 func (t *tracker) syncRequested(ctx context.Context) error {
 	var r request
-	if t.locked(func() { r, t.requested = t.requested, request{} }); !t.active.Load() {
+	t.locked(func() { r, t.requested = t.requested, request{} })
+	if !t.active.Load() {
 		return nil
 	}
 	err := t.LookAtRequested(ctx)
@@ -232,7 +234,8 @@ func (t *tracker) work(ctx context.Context, wake signal, task string, fn func(co
 	var failures failureThrottle
 	for delay := time.Duration(0); wake.wait(ctx); pause(ctx, max(delay, cacheWriteInterval)) {
 		err := fn(ctx)
-		if delay = min(max(2*delay, syncRetryDelay), maxDelay); err == nil || ctx.Err() != nil {
+		delay = min(max(2*delay, syncRetryDelay), maxDelay)
+		if err == nil || ctx.Err() != nil {
 			delay = 0
 			continue
 		}

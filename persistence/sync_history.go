@@ -51,10 +51,11 @@ func (t trackedDatabase) History(ctx context.Context, anchor reconcile.Mark, nee
 	if h.First, err = q.historyMark(ctx, "ORDER BY nid"); err != nil {
 		return nil, err
 	}
-	if h.Intact, err = q.hasHistoryRow(ctx, anchor); err != nil || h.Intact && !needsNext {
+	if h.Intact, err = q.hasHistoryRow(ctx, anchor); err != nil || (h.Intact && !needsNext) {
 		return h, err
 	}
-	if h.Next = q.nextHistoryID(ctx); h.Intact {
+	h.Next = q.nextHistoryID(ctx)
+	if h.Intact {
 		return h, nil
 	}
 	reached, err := q.historyMark(ctx, "WHERE nid <= ? AND gmt_modified <= ? ORDER BY nid DESC", anchor.NID, q.layout.timeValue(time.UnixMilli(anchor.At)))

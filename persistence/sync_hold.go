@@ -84,7 +84,8 @@ func (t *tracker) writeBack(ctx context.Context, by Writer) error {
 
 func (t *tracker) writeBackConfigs(ctx context.Context, keys []ConfigKey, by Writer) (rejected error) {
 	for _, k := range keys {
-		if by.Time = time.Now(); ctx.Err() != nil {
+		by.Time = time.Now()
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		_, err := t.db.Apply(context.WithoutCancel(ctx), writeBackConfig{k, by})

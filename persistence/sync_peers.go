@@ -42,7 +42,8 @@ func (d *DB) AnswerExchange(ctx context.Context, request []byte) (response []byt
 		if t.Merge(q.Decisions) {
 			_ = t.review(OnPrimary(ctx)) // each poll reviews a hold
 		}
-		if r.HoldPage = t.DescribeHold(&q.HoldRequest, isCurrent); r.Pages > 0 {
+		r.HoldPage = t.DescribeHold(&q.HoldRequest, isCurrent)
+		if r.Pages > 0 {
 			r.Tables = t.heldTables()
 		}
 	}

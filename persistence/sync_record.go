@@ -151,7 +151,8 @@ func (t *tracker) record(ctx context.Context, only *ConfigKey) error {
 	for more := true; more && err == nil; {
 		err = t.recordTurn.run(ctx, func(ctx context.Context) error {
 			entries, err := t.cache.readOutbox(ctx, only)
-			if more = len(entries) > 0; err != nil || !more {
+			more = len(entries) > 0
+			if err != nil || !more {
 				return err
 			}
 			return t.sendRecords(ctx, entries)
@@ -198,7 +199,8 @@ func (a *addRecords) run(tx *txn) (res Result, _ error) {
 	}
 	records := make([]reconcile.Record, len(a.entries))
 	for i := range a.entries {
-		if records[i] = a.entries[i].Record; !a.entries[i].isComplete() {
+		records[i] = a.entries[i].Record
+		if !a.entries[i].isComplete() {
 			records[i].Op = ""
 		}
 	}
@@ -233,10 +235,12 @@ func (t *txn) insertRecords(entries []outboxEntry, outcomes []reconcile.Outcome)
 	var rows []historyRow
 	for i := 0; i < len(entries) && err == nil; i++ {
 		e, k, op := &entries[i], ConfigKey(entries[i].Record.Key), outcomes[i].Op
-		if e.discard = outcomes[i].Purged; op == "" {
+		e.discard = outcomes[i].Purged
+		if op == "" {
 			continue
 		}
-		if keys = append(keys, k); op != reconcile.Insert {
+		keys = append(keys, k)
+		if op != reconcile.Insert {
 			var row historyRow
 			row, err = e.toHistoryRow(t, by, op)
 			rows = append(rows, row)
@@ -282,7 +286,7 @@ func (t *txn) recordCreation(k ConfigKey, by Writer) error {
 // isComplete reports whether the read cache had the content that the record is about.
 func (e *outboxEntry) isComplete() bool {
 	v := e.Versions
-	return e.Record.Op == reconcile.Insert || v.Main != nil && md5Hex(v.Main.Content) == e.Record.MD5 || len(v.Grays) > 0 && md5Hex(v.Grays[0].Content) == e.Record.MD5
+	return e.Record.Op == reconcile.Insert || (v.Main != nil && md5Hex(v.Main.Content) == e.Record.MD5) || (len(v.Grays) > 0 && md5Hex(v.Grays[0].Content) == e.Record.MD5)
 }
 
 // toHistoryRow returns a row with the preserved version.

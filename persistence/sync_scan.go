@@ -45,7 +45,8 @@ type stampState struct {
 func (t *tracker) touch(e *Event) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.events++; t.IsFilled() && len(e.Grays) > 0 {
+	t.events++
+	if t.IsFilled() && len(e.Grays) > 0 {
 		t.touched[IDRange{Grays: true}] = t.events
 	}
 	if t.IsFilled() && e.Main != nil && !isParked(e.Main.ID) {
@@ -121,7 +122,7 @@ func (t *tracker) compare(ctx context.Context, ranges []IDRange, namesOnly bool,
 	err := t.db.eachSummary(ctx, ids, namesOnly, func(row *ConfigInfo) {
 		served := t.Served(reconcile.Key(row.ConfigKey))
 		present[row.ID] = maphash.Comparable(seed, row.ConfigKey)
-		if served.ID != row.ID || !served.HasMain || !namesOnly && !served.SameRow(versions{Main: row}.summary()) {
+		if served.ID != row.ID || !served.HasMain || (!namesOnly && !served.SameRow(versions{Main: row}.summary())) {
 			keys[reconcile.Key(row.ConfigKey)] |= 0
 		}
 	})
@@ -135,7 +136,7 @@ func (t *tracker) compare(ctx context.Context, ranges []IDRange, namesOnly bool,
 	t.EachServed(func(name reconcile.Key, v reconcile.Version, held bool) {
 		k := ConfigKey(name)
 		missing := v.HasMain && containsID(ids, v.ID) && present[v.ID] != maphash.Comparable(seed, k)
-		if !held && (missing || canaries != nil && !slices.Equal(v.Canaries, canaries[k])) {
+		if !held && (missing || (canaries != nil && !slices.Equal(v.Canaries, canaries[k]))) {
 			keys[name] |= 0
 		}
 		delete(canaries, k)

@@ -131,8 +131,11 @@ func (t *tracker) loadEarlierJournal(ctx context.Context, lastHistory int64) (_ 
 	for _, e := range entries {
 		if v, at := t.Served(e.Key), time.UnixMilli(e.Lost); e.Lost != 0 {
 			losses = append(losses, reconcile.Undone{Key: e.Key, Change: e.Mark, MD5: v.MD5, Modified: v.Modified, Found: at, Lost: at})
-		} else if journal = append(journal, e.Entry); e.NID >= end.NID {
-			end = e.Mark
+		} else {
+			journal = append(journal, e.Entry)
+			if e.NID >= end.NID {
+				end = e.Mark
+			}
 		}
 	}
 	return reconcile.Position{End: end, Unread: reconcile.After(reconcile.Mark{NID: lastHistory}).Unread}, journal, losses

@@ -79,7 +79,7 @@ func (t *tracker) lookAtHeldTables(ctx context.Context) error {
 // readSmallTable returns the rows of a table. It confirms on the primary that they differ from served.
 func (d *DB) readSmallTable(ctx context.Context, table smallTable, served [][]string) ([][]string, error) {
 	q, err := d.querier(liveOnly)
-	if err != nil || strings.HasPrefix(table.name, "pharos_") && !q.layout.hasPharosTable(table.name) {
+	if err != nil || (strings.HasPrefix(table.name, "pharos_") && !q.layout.hasPharosTable(table.name)) {
 		return nil, err
 	}
 	rows, err := readTableAsStrings(ctx, q, table.name, table.cols)
@@ -98,7 +98,8 @@ func readTableAsStrings(ctx context.Context, s querier, table, cols string) (all
 	err := s.eachRawRow(ctx, strings.Split(cols, ", "), table, func(row []any) error {
 		texts := make([]string, len(row))
 		for i, v := range row {
-			if texts[i] = nullMarker; v != nil {
+			texts[i] = nullMarker
+			if v != nil {
 				texts[i] = fmt.Sprint(v)
 			}
 		}

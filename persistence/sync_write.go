@@ -77,7 +77,7 @@ func (t *tracker) commit(e *Event, at time.Time) {
 // isBehind reports whether a row, which may be nil, shows a change that is not applied or not recorded.
 func (t *tracker) isBehind(k ConfigKey, row *ConfigInfo) bool {
 	served := t.Served(reconcile.Key(k))
-	return served.HasMain != (row != nil) || row != nil && row.MD5 != served.MD5 || t.Owes(reconcile.Key(k)) && !t.IsRewinding()
+	return served.HasMain != (row != nil) || (row != nil && row.MD5 != served.MD5) || (t.Owes(reconcile.Key(k)) && !t.IsRewinding())
 }
 
 // catchUp applies the changes to the given configs, and tries to record them.

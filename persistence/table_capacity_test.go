@@ -26,7 +26,8 @@ func testCapacity(t *testing.T, db *persistence.DB) {
 	}
 	mustApply(t, db, persistence.RemoveConfig{ConfigKey: key("b"), Writer: writer("x")})
 	mustApply(t, db, persistence.CorrectUsage{Time: now})
-	if group = must(db.Capacity(t.Context(), persistence.CapacityOf{Name: "G"}))(t); group.Usage != 1 {
+	group = must(db.Capacity(t.Context(), persistence.CapacityOf{Name: "G"}))(t)
+	if group.Usage != 1 {
 		t.Errorf("%+v", group)
 	}
 	of := persistence.EnsureCapacity{Of: persistence.CapacityOf{Tenant: true, Name: "dev"}, Quotas: *q, Time: now}

@@ -107,7 +107,7 @@ func (c PublishConfig) run(tx *txn) (Result, error) {
 	case c.InsertOnly:
 		return Result{}, ErrExists
 	case c.CAS != "":
-		if ok, err := tx.hasDigest(c.ConfigKey, old, c.CAS); err != nil || !ok && old.md5 != "" {
+		if ok, err := tx.hasDigest(c.ConfigKey, old, c.CAS); err != nil || (!ok && old.md5 != "") {
 			return Result{}, firstErr(err, ErrConflict)
 		}
 	}

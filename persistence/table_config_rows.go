@@ -55,7 +55,8 @@ func (t *txn) lockConfigRow(k ConfigKey) (*storedConfig, error) {
 		// PostgreSQL, the first query takes it, because a statement that waited for a lock would
 		// see stale tags.
 		early := ""
-		if lock = " FOR UPDATE"; t.layout.dialect == postgresDialect {
+		lock = " FOR UPDATE"
+		if t.layout.dialect == postgresDialect {
 			early, lock = lock, ""
 		}
 		ids, err := t.rowIDs("config_info", early, keyPairs("", k, t.layout.storedTenant(k.Tenant)))

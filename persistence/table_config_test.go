@@ -143,7 +143,8 @@ func testPublishKeepsOmittedFields(t *testing.T, db *persistence.DB) {
 	third := publish("a", "three")
 	third.Tags, third.AppName = new(""), new("")
 	mustApply(t, db, third)
-	if c = must(db.Config(t.Context(), key("a")))(t); c.Tags != nil || c.AppName != "" {
+	c = must(db.Config(t.Context(), key("a")))(t)
+	if c.Tags != nil || c.AppName != "" {
 		t.Errorf("%+v", c)
 	}
 }

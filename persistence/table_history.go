@@ -59,7 +59,7 @@ func (l *layout) historyBatchSize(rows []historyRow) int {
 		h := &rows[i]
 		size += len(h.storedContent) + len(deref(h.extInfo))
 		// In a history that is ordered by time, placeLast needs the ID of each row.
-		if i == maxBatchRows || size > maxStatementBytes || l.isHistoryByTime() || h.grayName != "" && !l.hasHistoryExt {
+		if i == maxBatchRows || size > maxStatementBytes || l.isHistoryByTime() || (h.grayName != "" && !l.hasHistoryExt) {
 			return i
 		}
 	}

@@ -49,7 +49,8 @@ func TestHistoryOrder(t *testing.T) {
 		mustApply(t, db, publish("a", "one"))
 		mustExec(t, s, "nacos", "DELETE FROM his_config_info")
 		use(0)
-		if mustApply(t, db, publish("a", "two")); db.HistoryByTime() {
+		mustApply(t, db, publish("a", "two"))
+		if db.HistoryByTime() {
 			t.Error("IDs that restart after a restore were taken for blocks")
 		}
 	})

@@ -40,7 +40,7 @@ func (sc Scope) FirstChanges(ctx context.Context, t time.Time) ([]History, error
 	}
 	first, byTime := map[ConfigKey]int64{}, s.layout.isHistoryByTime()
 	err = sc.aggregateAfter(ctx, s, t, s.layout.mainVersionRows(), s.layout.edgeOfGroup("MIN"), func(k ConfigKey, nid int64) {
-		if known, ok := first[k]; !ok || !byTime && nid < known {
+		if known, ok := first[k]; !ok || (!byTime && nid < known) {
 			first[k] = nid
 		}
 	})

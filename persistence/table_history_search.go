@@ -25,7 +25,8 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 		if err != nil {
 			return nil, err
 		}
-		if all, f.Before = append(all, rows...), stop.NID; stop.NID == 0 {
+		all, f.Before = append(all, rows...), stop.NID
+		if stop.NID == 0 {
 			return all, nil
 		}
 	}
@@ -88,7 +89,7 @@ func (s *historySearch) subject() (p predicate) {
 	f, l := s.f, s.q.layout
 	if f.Tenant != nil {
 		column := "tenant_id"
-		if !l.external && (f.DataID != "" || !f.From.IsZero() && !f.To.IsZero()) {
+		if !l.external && (f.DataID != "" || (!f.From.IsZero() && !f.To.IsZero())) {
 			column = "+" + column // makes SQLite use the more selective index
 		}
 		p = predicateOf(l.match(column, l.storedTenant(*f.Tenant)))
@@ -112,7 +113,8 @@ func (s *historySearch) plan(ctx context.Context) error {
 		s.order = l.withinConfig(s.order)
 		return nil
 	case l.isHistoryByTime(): // only the time index has this order
-		if s.scanned = s.scanned.with(period); s.f.Tenant == nil && !s.f.Removals {
+		s.scanned = s.scanned.with(period)
+		if s.f.Tenant == nil && !s.f.Removals {
 			return nil
 		}
 		return s.limitToWindow(ctx)
@@ -125,7 +127,7 @@ func (s *historySearch) plan(ctx context.Context) error {
 			return err
 		}
 	}
-	if covered, err := s.useIndex(ctx); err != nil || covered && len(period.conds) == 0 {
+	if covered, err := s.useIndex(ctx); err != nil || (covered && len(period.conds) == 0) {
 		return err
 	}
 	return s.limitToWindow(ctx)
@@ -135,7 +137,7 @@ func (s *historySearch) plan(ctx context.Context) error {
 // that row anywhere, so a row outside the period does not end the search.
 func (s *historySearch) skipToPeriod(ctx context.Context) error {
 	next, err := s.q.historyAt(ctx, s.scanned, s.order, 0)
-	if next.NID == 0 || !next.Modified.Before(s.f.From) && (s.f.To.IsZero() || !next.Modified.After(s.f.To)) {
+	if next.NID == 0 || (!next.Modified.Before(s.f.From) && (s.f.To.IsZero() || !next.Modified.After(s.f.To))) {
 		return err
 	}
 	next, err = s.q.historyAt(ctx, s.period().and(unindexedNID+" <= ?", next.NID), unindexedNID+" DESC", 0)

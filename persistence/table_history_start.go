@@ -42,7 +42,7 @@ func (hs HistoryStart) bounds() (earliest, latest time.Time) {
 // Excludes reports whether h belongs to the deleted namespace.
 func (hs HistoryStart) Excludes(h *History) bool {
 	earliest, latest := hs.bounds()
-	return hs.Time != 0 && (h.Modified.Before(earliest) || h.NID <= hs.LastNID && !h.Modified.After(latest))
+	return hs.Time != 0 && (h.Modified.Before(earliest) || (h.NID <= hs.LastNID && !h.Modified.After(latest)))
 }
 
 // HistoryFrom returns one page of the history of a config and its canary versions, newest first and

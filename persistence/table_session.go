@@ -78,7 +78,7 @@ func (o EndSession) survivingSession(tx *txn) (string, error) {
 	var kept string
 	var before int64
 	found, err := tx.queryRow("SELECT kept, issued_before FROM pharos_ended_sessions WHERE id = ?", []any{o.rowID()}, &kept, &before)
-	if err != nil || found && kept != o.Kept && o.Since.Unix() <= before/1000 {
+	if err != nil || (found && kept != o.Kept && o.Since.Unix() <= before/1000) {
 		return "", err
 	}
 	return o.Kept, nil

@@ -12,7 +12,8 @@ func TestCompareAddresses(t *testing.T) {
 	want := []string{"9.0.0.1", "10.0.0.9", "10.0.0.10", "::2", "::10", "a.example", "b.example"}
 	got := slices.Clone(want)
 	slices.Reverse(got)
-	if slices.SortFunc(got, service.CompareAddresses); !slices.Equal(got, want) {
+	slices.SortFunc(got, service.CompareAddresses)
+	if !slices.Equal(got, want) {
 		t.Errorf("sorted: %v", got)
 	}
 }

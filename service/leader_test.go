@@ -32,7 +32,8 @@ func TestLeaderLoopCancelsWorkOnLostLeadership(t *testing.T) {
 			synctest.Wait()
 			leads.Store(x.leads)
 			elections <- struct{}{}
-			if synctest.Wait(); began.Load() != x.began || ended.Load() != x.ended {
+			synctest.Wait()
+			if began.Load() != x.began || ended.Load() != x.ended {
 				t.Errorf("began %d times and ended %d times, want %+v", began.Load(), ended.Load(), x)
 			}
 		}
@@ -53,7 +54,8 @@ func TestElectionsDoNotPostponeLateWork(t *testing.T) {
 		}()
 		time.Sleep(9 * time.Minute)
 		early := rounds.Load()
-		if time.Sleep(2 * time.Minute); early != 0 || rounds.Load() != 1 {
+		time.Sleep(2 * time.Minute)
+		if early != 0 || rounds.Load() != 1 {
 			t.Errorf("%d rounds in the first 9 minutes and %d in 11, want 0 and 1", early, rounds.Load())
 		}
 	})

@@ -20,6 +20,6 @@ type RolloutRemoval struct {
 // IsPromotion reports whether the removal completes a promotion. It is the only such decision: previews,
 // the history, notifications, undo and the command line all use it.
 func (r RolloutRemoval) IsPromotion() bool {
-	sameContent := r.SameContent || r.MD5 != "" && r.MD5 == r.MainMD5
+	sameContent := r.SameContent || (r.MD5 != "" && r.MD5 == r.MainMD5)
 	return sameContent && !r.Rollback && !r.OtherAuthor && r.Gap <= maxPromotionGap
 }

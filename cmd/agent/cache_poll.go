@@ -68,7 +68,8 @@ func (c *serviceCache) dueFetches() (jobs []fetchJob, failure error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now, interval := time.Now(), idleRefreshInterval
-	if failure = c.nameList.err; failure != nil {
+	failure = c.nameList.err
+	if failure != nil {
 		interval = c.settings.Refresh
 	}
 	if c.nameList.tryStart(now, interval) {
@@ -101,7 +102,7 @@ func (c *serviceCache) dueFetches() (jobs []fetchJob, failure error) {
 // should start if none is running and either a query is waiting or interval has passed since the
 // last fetch.
 func (p *pollState) tryStart(now time.Time, interval time.Duration) bool {
-	if p.running || p.done == nil && now.Sub(p.lastFetch) < interval {
+	if p.running || (p.done == nil && now.Sub(p.lastFetch) < interval) {
 		return false
 	}
 	p.running = true
@@ -110,7 +111,8 @@ func (p *pollState) tryStart(now time.Time, interval time.Duration) bool {
 
 // release records err and wakes the waiting queries.
 func (p *pollState) release(err error) {
-	if p.err = err; p.done != nil {
+	p.err = err
+	if p.done != nil {
 		close(p.done)
 		p.done = nil
 	}
@@ -168,7 +170,8 @@ func (c *serviceCache) fetchInstances(ctx context.Context, k naming.Key, e *cach
 	defer c.mu.Unlock()
 	// A restarted Nacos server lists no instances until providers register again, so ignore empty
 	// lists shortly after an outage.
-	if c.finishFetch(&e.pollState, err); err == nil && (len(hosts) > 0 || e.view == nil || time.Since(c.lastOutage) > outageGracePeriod) {
+	c.finishFetch(&e.pollState, err)
+	if err == nil && (len(hosts) > 0 || e.view == nil || time.Since(c.lastOutage) > outageGracePeriod) {
 		c.setInstances(k, e, hosts)
 	}
 }

@@ -62,7 +62,8 @@ func checkHTTP(ctx context.Context, url, instance string) error {
 	if err != nil {
 		return err
 	}
-	if _ = resp.Body.Close(); resp.StatusCode >= http.StatusBadRequest {
+	_ = resp.Body.Close()
+	if resp.StatusCode >= http.StatusBadRequest {
 		return fmt.Errorf("returned status %d", resp.StatusCode)
 	}
 	return nil
@@ -74,7 +75,7 @@ func checkHTTP(ctx context.Context, url, instance string) error {
 func isOwnHost(host, instance string) bool {
 	own, _ := netip.ParseAddrPort(instance)
 	ip, err := netip.ParseAddr(host)
-	return strings.EqualFold(host, "localhost") || err == nil && (ip.IsLoopback() || ip.IsUnspecified() || ip == own.Addr())
+	return strings.EqualFold(host, "localhost") || (err == nil && (ip.IsLoopback() || ip.IsUnspecified() || ip == own.Addr()))
 }
 
 // processState reads a /proc/PID/stat file. It returns the process name, and whether the process is

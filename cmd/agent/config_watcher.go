@@ -46,7 +46,8 @@ func (w *configWatcher) run(ctx context.Context, files *fileSyncer) {
 			files.queueRound(maps.Clone(w.contents))
 			applied = time.Now()
 		}
-		if wait = minRoundInterval; !reads.record(ctx, err) {
+		wait = minRoundInterval
+		if !reads.record(ctx, err) {
 			wait = retryDelay
 		}
 		if !polls.record(ctx, w.listen(ctx, err != nil)) {
@@ -88,7 +89,8 @@ func (w *configWatcher) listen(ctx context.Context, shortWait bool) error {
 	}
 	known := map[client.ConfigKey]string{}
 	for k, content := range w.contents {
-		if known[k] = ""; content != nil {
+		known[k] = ""
+		if content != nil {
 			known[k] = md5Hex(content)
 		}
 	}

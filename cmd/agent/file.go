@@ -198,7 +198,8 @@ func fieldNode(n *yaml.Node, key string) *yaml.Node {
 
 // itemNode returns the node of item i in the list under key, or the closest enclosing node.
 func itemNode(n *yaml.Node, key string, i int) *yaml.Node {
-	if n = fieldNode(n, key); n.Kind == yaml.SequenceNode && i < len(n.Content) {
+	n = fieldNode(n, key)
+	if n.Kind == yaml.SequenceNode && i < len(n.Content) {
 		return n.Content[i]
 	}
 	return n

@@ -58,7 +58,8 @@ func newFileSyncer(f *File, log *slog.Logger) *fileSyncer {
 	byMarker := map[string]*reload{}
 	for i := range f.Configs {
 		file := &syncedFile{Config: &f.Configs[i]}
-		if s.files = append(s.files, file); len(file.Reload) == 0 {
+		s.files = append(s.files, file)
+		if len(file.Reload) == 0 {
 			continue
 		}
 		mark := filepath.Join(f.StateDir, "reload-"+md5Hex(fmt.Appendf(nil, "%q", file.Reload)))
@@ -99,7 +100,8 @@ func (s *fileSyncer) run(ctx context.Context) {
 		case <-retryTimer:
 		}
 		s.writeAll(uncanceled)
-		if retryTimer = nil; s.reloadAll(uncanceled) {
+		retryTimer = nil
+		if s.reloadAll(uncanceled) {
 			retryTimer = time.After(orderedWriteWindow)
 		}
 	}
@@ -160,7 +162,8 @@ func (s *fileSyncer) startWrite(ctx context.Context, f *syncedFile) {
 			s.log.Info("config file updated", "data_id", f.DataID, "path", f.Path, "md5", md5Hex(content))
 		}
 		return func() {
-			if f.writeStarted = (time.Time{}); replaced && f.reload != nil {
+			f.writeStarted = (time.Time{})
+			if replaced && f.reload != nil {
 				f.reload.hasMarker, f.reload.due = true, true
 			}
 		}

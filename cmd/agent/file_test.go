@@ -83,7 +83,7 @@ func FuzzFile(f *testing.F) {
 			return
 		}
 		for _, s := range file.Services {
-			if len(file.Servers) == 0 || s.Port == 0 && s.Check.Ping == "" || s.Weight == nil || s.Check.Interval < minInterval {
+			if len(file.Servers) == 0 || (s.Port == 0 && s.Check.Ping == "") || s.Weight == nil || s.Check.Interval < minInterval {
 				t.Errorf("accepted %+v", s)
 			}
 		}

@@ -124,7 +124,7 @@ func (p *fileParser) inspectDNS(ctx context.Context, n *yaml.Node, d *DNS) {
 	}
 	for _, servers := range d.rules {
 		for _, server := range servers {
-			if to, _ := netip.ParseAddrPort(server); to == own || to.Port() == own.Port() && own.Addr().IsUnspecified() && to.Addr().IsLoopback() {
+			if to, _ := netip.ParseAddrPort(server); to == own || (to.Port() == own.Port() && own.Addr().IsUnspecified() && to.Addr().IsLoopback()) {
 				p.warnf(fieldNode(n, "forward"), "%s is the agent's own address; forward to a different DNS server", server)
 			}
 		}

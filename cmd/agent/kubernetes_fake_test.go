@@ -120,7 +120,8 @@ func (k *fakeKubernetes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		objects := map[string]string{}
 		for _, e := range events {
 			if page > 0 && e.matches(r) {
-				if objects[e.name] = e.object; e.kind == "DELETED" {
+				objects[e.name] = e.object
+				if e.kind == "DELETED" {
 					delete(objects, e.name)
 				}
 			}

@@ -84,12 +84,14 @@ func (r *registrar) run(ctx context.Context) {
 func (r *registrar) runChecks(ctx context.Context) {
 	for failures, first := 0, true; ; first = false {
 		err := r.check.run(ctx, health.Address(r.instance.IP, r.instance.Port), r.dir)
-		if failures++; err == nil {
+		failures++
+		if err == nil {
 			failures = 0
 		}
 		previous := r.healthy.Load()
-		if healthy := err == nil || previous && failures < r.check.Failures; ctx.Err() == nil && (healthy != previous || first) {
-			if r.healthy.Store(healthy); !healthy {
+		if healthy := err == nil || (previous && failures < r.check.Failures); ctx.Err() == nil && (healthy != previous || first) {
+			r.healthy.Store(healthy)
+			if !healthy {
 				r.log.Warn("health check failed", "reason", err)
 			}
 			select {
@@ -116,7 +118,8 @@ func (r *registrar) syncRegistration(ctx context.Context, healthy bool) (next ti
 				return err
 			}
 		}
-		if r.state = stateUnknown; !healthy {
+		r.state = stateUnknown
+		if !healthy {
 			if err = sdk.Deregister(ctx, r.key, r.instance); err == nil {
 				r.state = stateDeregistered
 				r.log.Info("instance deregistered", "ip", r.instance.IP)

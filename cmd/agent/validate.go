@@ -97,7 +97,7 @@ func isAddress(text string) bool {
 		return ok && ip.Is6()
 	}
 	_, err := netip.ParseAddr(text)
-	return err == nil || hostName.MatchString(text) && isHost(text)
+	return err == nil || (hostName.MatchString(text) && isHost(text))
 }
 
 func (p *fileParser) checkHost(n *yaml.Node, host string) {
@@ -163,7 +163,7 @@ func (p *fileParser) validateService(n *yaml.Node, i int) {
 	p.checkIP(fieldNode(n, "ip"), s.IP)
 	s.IP = cmp.Or(s.IP, f.IP)
 	s.invalidIP = s.IP != "" && !isAddress(s.IP)
-	if s.Name == "" || s.Port == 0 && s.Check.Ping == "" {
+	if s.Name == "" || (s.Port == 0 && s.Check.Ping == "") {
 		p.reportMissing(n, "service requires a name and a port; the port is optional only with a ping check")
 	} else if slices.ContainsFunc(f.Services[:i], func(o Service) bool {
 		return o.Name == s.Name && o.Group == s.Group && o.IP == s.IP && o.Port == s.Port
@@ -173,7 +173,7 @@ func (p *fileParser) validateService(n *yaml.Node, i int) {
 	if naming.CheckWeight(*s.Weight) != nil {
 		p.errorf(fieldNode(n, "weight"), "weight must be between 0 and %g", naming.MaxWeight)
 	}
-	if _, name, grouped := strings.Cut(s.Name, "@@"); !grouped && legal.ServiceName(s.Name) != nil || legal.ServiceName(name) != nil {
+	if _, name, grouped := strings.Cut(s.Name, "@@"); (!grouped && legal.ServiceName(s.Name) != nil) || legal.ServiceName(name) != nil {
 		p.warnf(fieldNode(n, "name"), "invalid service name %q: a name is limited to 512 characters and must not contain spaces or Chinese characters", s.Name)
 	}
 	p.checkCluster(fieldNode(n, "cluster"), s.Cluster)
@@ -218,7 +218,8 @@ func (p *fileParser) validateConfig(n *yaml.Node, i int) {
 	}
 	const permissionBits = 9
 	mode, err := strconv.ParseUint(strings.TrimPrefix(cmp.Or(c.Mode, "0"), "0o"), 8, permissionBits)
-	if c.mode = os.FileMode(mode); err != nil {
+	c.mode = os.FileMode(mode)
+	if err != nil {
 		p.errorf(fieldNode(n, "mode"), "mode must be octal, such as 0644")
 	}
 	if legal.DataID(c.DataID) != nil {

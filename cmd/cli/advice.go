@@ -47,7 +47,7 @@ func sameTarget(c *Call) string {
 // noteHowToApply ends a preview that has changes by saying how to apply them. err is the result of
 // the command. Rollout and DNS previews return nil even if there are changes.
 func noteHowToApply(c *Call, err error) {
-	hasChanges := errors.Is(err, ErrFindings) || err == nil && (isRolloutCommand(c.command.Name) || c.command.Name == "dns import")
+	hasChanges := errors.Is(err, ErrFindings) || (err == nil && (isRolloutCommand(c.command.Name) || c.command.Name == "dns import"))
 	if hasChanges && c.isOn("dry-run") && isInteractiveReview(c) {
 		c.Notef("To apply, run the command without --dry-run.")
 	}

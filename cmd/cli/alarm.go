@@ -44,7 +44,8 @@ func findAlarms(ctx context.Context, c *Call, resolved bool) (all []alarm.View, 
 	for no := 1; ; no++ {
 		params := url.Values{"ended": {strconv.FormatBool(resolved)}, "pageNo": {strconv.Itoa(no)}, "pageSize": {"500"}}
 		p, err := client.Do[page](ctx, c.Client, http.MethodGet, alarmPath+"/list", params)
-		if all = append(all, p.Items...); err != nil || no >= p.Pages {
+		all = append(all, p.Items...)
+		if err != nil || no >= p.Pages {
 			return all, err
 		}
 	}
@@ -94,7 +95,8 @@ func printCauses(c *Call, alarms []alarm.View) {
 	for i := range alarms {
 		a := &alarms[i]
 		if x := a.PossibleCause; x != nil && a.State == alarm.Firing && !slices.Contains(names[keyOf(x)], a.Subject.Name) {
-			if names[keyOf(x)] = append(names[keyOf(x)], a.Subject.Name); len(names[keyOf(x)]) == 1 {
+			names[keyOf(x)] = append(names[keyOf(x)], a.Subject.Name)
+			if len(names[keyOf(x)]) == 1 {
 				firsts = append(firsts, a)
 			}
 		}

@@ -69,7 +69,7 @@ func (o overview) noteRecovered(c *Call, firing []alarm.View) {
 		}
 	}
 	recovered := slices.DeleteFunc(slices.Clone(firing), func(a alarm.View) bool {
-		return current[a.Cause] || a.Condition != alarm.ServiceDown && a.Condition != alarm.ServiceShrunk
+		return current[a.Cause] || (a.Condition != alarm.ServiceDown && a.Condition != alarm.ServiceShrunk)
 	})
 	for i := range min(len(recovered), maxOverviewNotes) {
 		c.Notef("Recovered: the %s alarm of %s is about to resolve.", recovered[i].Condition, recovered[i].Parameters("en")["name"])

@@ -44,7 +44,8 @@ func fetchConfigs(ctx context.Context, c *Call, namespace string, wanted func(*c
 		if c.Group != "" && row.Group != c.Group { // the API treats the group as a pattern
 			continue
 		}
-		if out[pathOf(row.ConfigKey)] = &row; wanted(&row) {
+		out[pathOf(row.ConfigKey)] = &row
+		if wanted(&row) {
 			g.Go(func() error {
 				full, err := c.Client.Config(ctx, client.ConfigKey{Namespace: namespace, Group: row.Group, DataID: row.DataID})
 				if err == nil {

@@ -73,7 +73,8 @@ func (f *dirFollower) run(ctx context.Context, handled dirSnapshot) {
 		}
 		current := f.read(ctx)
 		isStable := current.equal(previous)
-		if previous = current; !isStable || current.equal(handled) {
+		previous = current
+		if !isStable || current.equal(handled) {
 			continue
 		}
 		err := f.apply(ctx, current)

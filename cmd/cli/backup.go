@@ -206,7 +206,7 @@ func restoreBackup(ctx context.Context, c *Call) error {
 	if !prune && slices.ContainsFunc(all, func(e client.PastEntry) bool { return e.Since == "added" }) {
 		c.Notef("Items created after the restore point are kept; add --prune to delete them.")
 	}
-	all = slices.DeleteFunc(all, func(e client.PastEntry) bool { return e.Since == "same" || e.Since == "added" && !prune })
+	all = slices.DeleteFunc(all, func(e client.PastEntry) bool { return e.Since == "same" || (e.Since == "added" && !prune) })
 	if len(all) == 0 {
 		return c.Print(all, func() error {
 			return c.Printf("Nothing to restore in namespace %s.\n", cmp.Or(c.Namespace, publicNamespace))

@@ -87,7 +87,8 @@ func (cmd *Command) fileArg() string {
 // setArgs stores the positional arguments in c, and validates them and the output format.
 func (cmd *Command) setArgs(c *Call, args []string) error {
 	misplaced := false
-	if c.Args = args; c.flagGiven(fileFlag) {
+	c.Args = args
+	if c.flagGiven(fileFlag) {
 		c.Args = append(c.Args, Flag[string](c, fileFlag))
 		misplaced = len(c.Args) != len(strings.Fields(cmd.Args))
 	}

@@ -92,7 +92,8 @@ func extractGroup(c *Call, command string) error {
 	case "config list", "config get", "config set", "config edit", "config diff", "config compare", "config watch", "config history", "config restore",
 		"config listeners", "config repair", "rule get", "rule set", "rule edit", "rule diff", "rule delete", "rule watch", "change-request submit", "explain config", "backup show":
 	default:
-		if prefix = configPrefix; !isRolloutCommand(command) {
+		prefix = configPrefix
+		if !isRolloutCommand(command) {
 			return nil
 		}
 	}

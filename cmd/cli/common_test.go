@@ -109,7 +109,7 @@ func (v vocabulary) hasCommand(first, second, option string) bool {
 	name := strings.TrimSpace(first + " " + second)
 	for _, command := range []string{name, first} {
 		if flags, ok := v.flags[command]; ok {
-			return option == "" || slices.Contains(flags, option) || v.isLocal(first) && v.isLocal(option)
+			return option == "" || slices.Contains(flags, option) || (v.isLocal(first) && v.isLocal(option))
 		}
 	}
 	for command := range v.flags {
@@ -118,7 +118,7 @@ func (v vocabulary) hasCommand(first, second, option string) bool {
 		}
 	}
 	for text := range v.local {
-		if text == first || strings.HasPrefix(text, first+" ") && len(strings.Fields(text)) == 2 {
+		if text == first || (strings.HasPrefix(text, first+" ") && len(strings.Fields(text)) == 2) {
 			return true
 		}
 	}

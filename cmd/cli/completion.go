@@ -76,7 +76,8 @@ func complete(ctx context.Context, args []string, p Process, extra []*Command) e
 // completionCandidates returns the completions of the last word.
 func completionCandidates(ctx context.Context, words []string, p Process, extra []*Command) []string {
 	var out strings.Builder
-	if p.Stdout = &out; runCompletion(ctx, cobra.ShellCompNoDescRequestCmd, words, p, extra) != nil {
+	p.Stdout = &out
+	if runCompletion(ctx, cobra.ShellCompNoDescRequestCmd, words, p, extra) != nil {
 		return nil
 	}
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")

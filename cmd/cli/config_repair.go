@@ -51,7 +51,7 @@ func suggestRepair(ctx context.Context, c *Call, p *service.Preview, err error) 
 		if noteRestarts(c, e) {
 			continue
 		}
-		if e.Kind != configKind || e.Action != "update" && e.Action != "rollout-abort" || len(checked) == maxConfigs || slices.Contains(checked, e.Subject) {
+		if e.Kind != configKind || (e.Action != "update" && e.Action != "rollout-abort") || len(checked) == maxConfigs || slices.Contains(checked, e.Subject) {
 			continue
 		}
 		checked = append(checked, e.Subject)

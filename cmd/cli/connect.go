@@ -81,7 +81,7 @@ func resolveProfile(c *Call, saved *profile, named bool) profile {
 	if user := setting("user", p.User); user != p.User {
 		p.User, p.Token = user, ""
 	}
-	if password := c.Getenv("PHAROS_PASSWORD"); !named && (c.Getenv("PHAROS_USER") != "" && password != "" || auth.IsNamed(password)) { // prefer these credentials, because a saved token expires sooner
+	if password := c.Getenv("PHAROS_PASSWORD"); !named && ((c.Getenv("PHAROS_USER") != "" && password != "") || auth.IsNamed(password)) { // prefer these credentials, because a saved token expires sooner
 		p.Token = ""
 	}
 	p.Namespace, p.CA = setting("namespace", p.Namespace), setting("ca", p.CA)
@@ -94,7 +94,8 @@ func resolveProfile(c *Call, saved *profile, named bool) profile {
 // address.
 func serverURLs(list string, known []string, secure bool) (nodes []string) {
 	for _, address := range service.Items(list) {
-		if address = strings.TrimRight(strings.TrimSpace(address), "/"); len(nodes) == 0 {
+		address = strings.TrimRight(strings.TrimSpace(address), "/")
+		if len(nodes) == 0 {
 			nodes = append(nodes, knownURL(address, known, secure))
 			continue
 		}

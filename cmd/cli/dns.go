@@ -110,7 +110,8 @@ func sendZone(ctx context.Context, c *Call, in *client.ZoneImport) (r client.Zon
 	if in.File, err = readFile(ctx, c, c.Args[1]); err != nil {
 		return r, err
 	}
-	if in.SkipUnsupported = Flag[bool](c, "skip-unsupported"); c.Args[1] != "-" {
+	in.SkipUnsupported = Flag[bool](c, "skip-unsupported")
+	if c.Args[1] != "-" {
 		in.FileName = c.Args[1]
 	}
 	r, err = c.Client.DNS().ImportFile(ctx, client.Zone{Name: c.Args[0]}, *in)
@@ -190,8 +191,8 @@ func absoluteName(z client.Zone, name string) string {
 func matchingRecords(z client.Zone, words []string) []client.Record {
 	name := absoluteName(z, qualifyName(z, strings.TrimSuffix(words[0], ".")))
 	return slices.DeleteFunc(slices.Clone(z.Records), func(r client.Record) bool {
-		return !strings.EqualFold(absoluteName(z, r.Name), name) || len(words) > 1 && !strings.EqualFold(r.Type, words[1]) ||
-			len(words) > 2 && !slices.Contains([]string{words[2], words[2] + ".", `"` + words[2] + `"`}, r.Value)
+		return !strings.EqualFold(absoluteName(z, r.Name), name) || (len(words) > 1 && !strings.EqualFold(r.Type, words[1])) ||
+			(len(words) > 2 && !slices.Contains([]string{words[2], words[2] + ".", `"` + words[2] + `"`}, r.Value))
 	})
 }
 

@@ -242,7 +242,7 @@ func unifiedDiff(name, before, after string) string {
 func escapeControls(text string) string {
 	var b strings.Builder
 	for _, r := range text {
-		if unicode.IsControl(r) && r != '\n' && r != '\t' || r == '\ufeff' || unicode.Is(unicode.Bidi_Control, r) {
+		if (unicode.IsControl(r) && r != '\n' && r != '\t') || r == '\ufeff' || unicode.Is(unicode.Bidi_Control, r) {
 			b.WriteString(strings.Trim(fmt.Sprintf("%+q", r), "'"))
 		} else {
 			b.WriteRune(r)

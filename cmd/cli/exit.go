@@ -102,7 +102,7 @@ func needsApproval(e *client.Error) bool { return e.Key == "review_required" }
 // part of the Nacos API and never change.
 func isNotLoggedIn(e *client.Error) bool {
 	return e.Key == "login" || e.Status == http.StatusUnauthorized || e.Msg == msgUserNotFound ||
-		e.Status == http.StatusForbidden && (strings.HasPrefix(e.Msg, "token invalid!") || strings.HasPrefix(e.Msg, "token expired!"))
+		(e.Status == http.StatusForbidden && (strings.HasPrefix(e.Msg, "token invalid!") || strings.HasPrefix(e.Msg, "token expired!")))
 }
 
 // isNoEndpoint reports whether a response is a 404 for the path itself, not for a config or
@@ -178,7 +178,8 @@ func withCommandHint(ctx context.Context, c *Call, err error) error {
 		return err
 	}
 	state, _ := c.Client.Users().Setup(ctx) // on failure, the original error is reported
-	switch state.Needed = state.Needed && !state.Provider(); {
+	state.Needed = state.Needed && !state.Provider()
+	switch {
 	case state.Needed && (e.Msg == msgUserNotFound || e.Key == "login" || e.Status == http.StatusUnauthorized):
 		return Exitf(ExitDenied, "%s", noAdminMessage(c))
 	case state.Needed:

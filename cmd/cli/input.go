@@ -145,7 +145,8 @@ func promptToConfirm(ctx context.Context, c *Call, question string) error {
 	if _, echoed := stdinTerminal(c); !echoed {
 		c.Notef("")
 	}
-	if answer = strings.ToLower(strings.TrimSpace(answer)); answer == "y" || answer == "yes" {
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	if answer == "y" || answer == "yes" {
 		return err
 	}
 	return cmp.Or(err, errors.New("canceled, nothing was written; enter y or add --yes to confirm"))

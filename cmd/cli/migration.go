@@ -82,7 +82,8 @@ func migrate(ctx context.Context, c *Call) error {
 	if s.Mirror {
 		chosen.Direction = link.Both
 	}
-	if s.Configs, s.Services = new(chosen), new(chosen); Flag[bool](c, "one-way") {
+	s.Configs, s.Services = new(chosen), new(chosen)
+	if Flag[bool](c, "one-way") {
 		s.Configs.Direction = link.Forward
 	}
 	if Flag[bool](c, "records") {

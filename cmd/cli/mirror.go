@@ -232,9 +232,9 @@ func (m *gitMirror) checkDataLoss(pending []client.TimelineEntry) error {
 		return m.configs[name].Content != "" || b.files[name] == "" || last[name] != nil
 	})
 	known := b.committedStore != "" && b.serverStore != ""
-	suspect := known && b.committedStore != b.serverStore || len(lost) == len(b.base) && (!known || len(lost) > few)
+	suspect := (known && b.committedStore != b.serverStore) || (len(lost) == len(b.base) && (!known || len(lost) > few))
 	accepted := Flag[string](m.c, "accept-loss")
-	if b.lastMirrorCommit == "" || len(lost) == 0 || !suspect || len(accepted) >= shortestCommit && strings.HasPrefix(b.tip, accepted) {
+	if b.lastMirrorCommit == "" || len(lost) == 0 || !suspect || (len(accepted) >= shortestCommit && strings.HasPrefix(b.tip, accepted)) {
 		return nil
 	}
 	return fmt.Errorf("mirroring stopped because the server seems to have lost data: %d of the branch's files, such as %s, have no config; "+
@@ -319,7 +319,7 @@ func (m *gitMirror) reconcile(ctx context.Context, pending []client.TimelineEntr
 			}
 			want = b.base[name]
 		}
-		if have, ok := b.files[name]; have != want || ok && want == "" {
+		if have, ok := b.files[name]; have != want || (ok && want == "") {
 			files[name] = want
 		}
 	}

@@ -92,7 +92,8 @@ func (b *gitBranch) fetch(ctx context.Context) error {
 	}
 	b.tip, b.head, b.lastMirrorCommit, b.files, b.base, b.committed = "", "", "", nil, nil, map[string]bool{}
 	b.tipTree, b.ignored = newTreeSource(""), nil
-	if b.committedStore = ""; tip == "" {
+	b.committedStore = ""
+	if tip == "" {
 		return nil
 	}
 	if _, err = b.git(ctx, "fetch", "--quiet", "--no-tags", "--", b.remote, "+"+b.ref+":"+mirrorRef); err != nil {
@@ -120,7 +121,8 @@ func (b *gitBranch) read(ctx context.Context, tip string) error {
 		return nil
 	}
 	before := newTreeSource("")
-	if before.forMirror = true; b.lastMirrorCommit != "" {
+	before.forMirror = true
+	if b.lastMirrorCommit != "" {
 		err := before.readGit(ctx, b.dir, b.lastMirrorCommit)
 		if _, fixedLater := errors.AsType[textfile.Faults](err); err != nil && !fixedLater {
 			return err
@@ -186,7 +188,8 @@ func (b *gitBranch) flush(ctx context.Context) error {
 		return nil
 	}
 	_, err := git(ctx, b.dir, b.script.String(), "-c", "core.ignoreCase=false", "fast-import", "--quiet", "--force")
-	if b.script.Reset(); err == nil {
+	b.script.Reset()
+	if err == nil {
 		b.head, err = b.git(ctx, "rev-parse", mirrorRef)
 	}
 	return err

@@ -31,7 +31,8 @@ func (m *gitMirror) commitPending(ctx context.Context, pending []client.Timeline
 			if err != nil && !errors.Is(err, client.ErrNotFound) {
 				return err
 			}
-			if done++; content != "" || e.Kind == "remove" { // empty content otherwise means that the entry has just expired
+			done++
+			if content != "" || e.Kind == "remove" { // empty content otherwise means that the entry has just expired
 				files[pathOf(e.ConfigKey)] = content
 			}
 		}

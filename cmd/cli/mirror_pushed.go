@@ -44,7 +44,7 @@ func (m *gitMirror) publishPushed(ctx context.Context, pending []client.Timeline
 		if want == base || want == now.Content || md5Hex(want) == now.MD5 {
 			continue
 		}
-		faults = append(faults, fileErrors(name, m.checkPublishable(name, now.Content != base || last[name] != nil && !publishedByMirror))...)
+		faults = append(faults, fileErrors(name, m.checkPublishable(name, now.Content != base || (last[name] != nil && !publishedByMirror)))...)
 		c := client.Change{Expect: cmp.Or(now.MD5, client.Absent), Content: want, Type: inferType(name), Remove: want == ""}
 		c.Group, c.DataID, _ = strings.Cut(name, "/")
 		changes = append(changes, c)

@@ -88,7 +88,7 @@ func checkNamespaceInUse(ctx context.Context, c *Call, id string) error {
 		return nil
 	}
 	services, servicesErr := c.Client.Services(ctx, client.ServiceKey{Namespace: id})
-	if len(services) > 0 || errors.Is(configsErr, client.ErrDenied) && errors.Is(servicesErr, client.ErrDenied) {
+	if len(services) > 0 || (errors.Is(configsErr, client.ErrDenied) && errors.Is(servicesErr, client.ErrDenied)) {
 		return nil
 	}
 	if err := errors.Join(servicesErr, configsErr); ExitCode(err) == ExitUnavailable {

@@ -34,7 +34,7 @@ func intendedIDs(all []client.Namespace, text string) string {
 // namespaceInputs returns the values that the command treats as namespace IDs.
 func namespaceInputs(c *Call) []string {
 	inputs := append(service.Items(flagOrZero[string](c, "namespaces")), flagOrZero[string](c, "with-namespace"))
-	if strings.HasPrefix(c.command.Name, "namespace ") && strings.HasPrefix(c.command.Args, "ID") || c.command.Args == "NAMESPACE" {
+	if (strings.HasPrefix(c.command.Name, "namespace ") && strings.HasPrefix(c.command.Args, "ID")) || c.command.Args == "NAMESPACE" {
 		inputs = append(inputs, c.Arg(0))
 	}
 	if c.command.Name == "namespace diff" {
@@ -61,7 +61,8 @@ func usesDefaultNamespace(c *Call) bool {
 // warnOfDisplayNames warns of each input that is the display name of a namespace instead of its ID.
 // It returns an error only for a rejected login, which the command must not attempt a second time.
 func warnOfDisplayNames(ctx context.Context, c *Call, inputs ...string) error {
-	if inputs = slices.DeleteFunc(slices.Clone(inputs), isPublic); len(inputs) == 0 {
+	inputs = slices.DeleteFunc(slices.Clone(inputs), isPublic)
+	if len(inputs) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, nameLookupTimeout)

@@ -72,7 +72,7 @@ func (t commandTree) locate(args []string, finished bool) (best *commandMatch) {
 // the argument count, and either one of its flags is given or the line is finished and has no
 // unknown flag.
 func (m *commandMatch) selectsFormerName(finished bool) bool {
-	return !m.help && (m.flagCount > 0 || finished && !m.unknownFlag) && m.def.accepts(len(m.words))
+	return !m.help && (m.flagCount > 0 || (finished && !m.unknownFlag)) && m.def.accepts(len(m.words))
 }
 
 // matchesWord reports whether arg is the last word of a command name, or an alias of that word.
@@ -118,7 +118,8 @@ func (m *commandMatch) readFlag(args []string) []string {
 	}
 	name, _, hasValue := strings.Cut(arg, "=")
 	f := m.lookup(name)
-	if m.unknownFlag = f == nil; m.unknownFlag {
+	m.unknownFlag = f == nil
+	if m.unknownFlag {
 		m.rest = append(m.rest, "--"[:min(max(len(name), 1), 2)]+arg)
 		return args
 	}
@@ -128,7 +129,8 @@ func (m *commandMatch) readFlag(args []string) []string {
 	if hasValue || f.NoOptDefVal != "" {
 		return args
 	}
-	if m.missingValue = len(args) == 0; m.missingValue {
+	m.missingValue = len(args) == 0
+	if m.missingValue {
 		return nil
 	}
 	m.rest = append(m.rest, args[0])

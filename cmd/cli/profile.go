@@ -225,7 +225,8 @@ func deleteProfile(_ context.Context, _ *Call, all *profileFile, name string) (s
 	if all.Profiles[name] == nil {
 		return "", profileNotFound(name)
 	}
-	if delete(all.Profiles, name); all.Current == name {
+	delete(all.Profiles, name)
+	if all.Current == name {
 		all.Current = ""
 	}
 	return fmt.Sprintf("profile %q deleted", name), nil

@@ -44,7 +44,8 @@ func (p *progressCounter) report(done, of int) {
 
 // Write counts the bytes of a transfer.
 func (p *progressCounter) Write(b []byte) (int, error) {
-	if p.bytes += int64(len(b)); p.bytes>>20 > 0 && p.takeTurn() {
+	p.bytes += int64(len(b))
+	if p.bytes>>20 > 0 && p.takeTurn() {
 		p.c.Notef("%s %d MiB ...", p.verb, p.bytes>>20)
 	}
 	return len(b), nil
@@ -56,7 +57,8 @@ func withProgress[T any](c *Call, verb string, all []T) iter.Seq2[int, T] {
 	return func(yield func(int, T) bool) {
 		p := c.newProgress(verb)
 		for i, x := range all {
-			if p.report(i, len(all)); !yield(i, x) {
+			p.report(i, len(all))
+			if !yield(i, x) {
 				return
 			}
 		}

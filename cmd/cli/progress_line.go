@@ -37,7 +37,7 @@ func (cmd *Command) waitsByDesign(c *Call) bool {
 		return !c.isOn("check")
 	}
 	_, interactive := stdinTerminal(c)
-	return c.isOn("follow") || isRolloutCommand(cmd.Name) && c.isOn("wait") || interactive && slices.Contains(c.Args, "-")
+	return c.isOn("follow") || (isRolloutCommand(cmd.Name) && c.isOn("wait")) || (interactive && slices.Contains(c.Args, "-"))
 }
 
 // progressLine is the "Working" indicator. All output passes through it, so that the indicator can
@@ -120,7 +120,8 @@ func (w progressWriter) Write(b []byte) (int, error) {
 	}
 	l.erase()
 	n, err := w.to.Write(b)
-	if l.lastOutput, l.partialLine = time.Now(), w.to; b[len(b)-1] == '\n' {
+	l.lastOutput, l.partialLine = time.Now(), w.to
+	if b[len(b)-1] == '\n' {
 		l.partialLine = nil
 	}
 	return n, err

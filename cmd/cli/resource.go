@@ -40,7 +40,8 @@ func overlay[T any](base T, from sourceFile) (T, textfile.Faults) {
 	if err := from.checkSingleDocument(); err != nil {
 		return base, faultsOf(err)
 	}
-	if _ = textfile.Decode("", from.docs[0], &named); named == nil && from.docs[0].ShortTag() != "!!null" { // the next Decode reports any errors
+	_ = textfile.Decode("", from.docs[0], &named) // the next Decode reports any errors
+	if named == nil && from.docs[0].ShortTag() != "!!null" {
 		return base, textfile.Faults{from.errorAt("expected a mapping of keys to values, in the format that the get command prints")}
 	}
 	faults := faultsOf(textfile.Decode(from.file, from.docs[0], &decoded))
@@ -131,7 +132,8 @@ func (k resourceKind) exportCommand(list func(context.Context, *Call) ([]exportI
 			if err != nil {
 				return err
 			}
-			if it.Spec = d.value; d.missing == nil && (c.Group == "" || it.Group == "" || it.Group == c.Group) {
+			it.Spec = d.value
+			if d.missing == nil && (c.Group == "" || it.Group == "" || it.Group == c.Group) {
 				out = append(out, it)
 			}
 		}
@@ -212,7 +214,8 @@ func (k resourceKind) parseItems(ctx context.Context, c *Call, from sourceFile) 
 // parseItem parses one item of an import file. It returns a textfile.Fault or textfile.Faults if
 // the item is invalid. Any other error would also affect the following items, so the caller stops.
 func (k resourceKind) parseItem(ctx context.Context, c *Call, it *exportItem[yaml.Node], at textfile.Fault) (p pendingImport, err error) {
-	switch p.at = at; {
+	p.at = at
+	switch {
 	case it.Name == "" || it.Spec.IsZero():
 		at.Cause = "each item requires name and spec"
 		return p, at

@@ -132,7 +132,8 @@ func (w *rolloutWaiter) awaitEnd(ctx context.Context, c *Call) (client.ConfigRol
 		case state == "paused" && x.Name != "", (state == "promoted" || state == "rolledBack") && x.MD5 != w.md5:
 			return x, nil
 		case isAdvancing(&x):
-			if w.note(c, describeProgress(&x)); state == "running" {
+			w.note(c, describeProgress(&x))
+			if state == "running" {
 				lastRunning = time.Now()
 			}
 		}
@@ -145,7 +146,7 @@ func (w *rolloutWaiter) awaitEnd(ctx context.Context, c *Call) (client.ConfigRol
 
 func isRetryable(err error) bool {
 	e, responded := errors.AsType[*client.Error](err)
-	return ExitCode(err) == ExitUnavailable || responded && e.Status == http.StatusInternalServerError
+	return ExitCode(err) == ExitUnavailable || (responded && e.Status == http.StatusInternalServerError)
 }
 
 // awaitRecovery updates x until its former canaries have recovered, or recoveryWait has passed.

@@ -52,7 +52,8 @@ func TestWaitReportsOnlyItsOwnOutcome(t *testing.T) {
 			polls := strings.Fields(tt.polls)
 			w := rolloutWaiter{md5: "a", read: func(context.Context) (x client.ConfigRollout, err error) {
 				next := polls[0]
-				if polls = polls[min(1, len(polls)-1):]; failures[next] != 0 {
+				polls = polls[min(1, len(polls)-1):]
+				if failures[next] != 0 {
 					return x, &client.Error{Status: failures[next]}
 				}
 				err = json.Unmarshal([]byte(statuses[next]), &x)
@@ -63,7 +64,7 @@ func TestWaitReportsOnlyItsOwnOutcome(t *testing.T) {
 			if err = w.run(ctx, c); err != nil {
 				stderr.WriteString(err.Error())
 			}
-			if ExitCode(err) != tt.code || strings.Count(stderr.String(), tt.once) != 1 || stdout.Len() > 0 && !json.Valid([]byte(stdout.String())) {
+			if ExitCode(err) != tt.code || strings.Count(stderr.String(), tt.once) != 1 || (stdout.Len() > 0 && !json.Valid([]byte(stdout.String()))) {
 				t.Errorf("%s: exit code %d\n%s\n%s", tt.polls, ExitCode(err), &stderr, &stdout)
 			}
 		})

@@ -152,7 +152,8 @@ func previewConfigRollout(ctx context.Context, c *Call, name string, to []string
 	if err != nil {
 		return err
 	}
-	if c.Notef(dryRunNote); x.Partial {
+	c.Notef(dryRunNote)
+	if x.Partial {
 		c.Notef(partialNote)
 	}
 	line := fmt.Sprintf("%s: to %s (%d of %d listeners selected)", c.Args[0], strings.Join(to, ","), x.Chosen, x.Total)
@@ -179,7 +180,8 @@ func canaryTargets(c *Call, current []string) ([]string, error) {
 		}
 		more = append(more, fmt.Sprint(countTerm, n))
 	}
-	if more = slices.DeleteFunc(mapSlice(more, strings.TrimSpace), func(item string) bool { return item == "" }); len(more) == 0 && !c.flagGiven("over") && (len(current) == 0 || !changesGuard(c)) {
+	more = slices.DeleteFunc(mapSlice(more, strings.TrimSpace), func(item string) bool { return item == "" })
+	if len(more) == 0 && !c.flagGiven("over") && (len(current) == 0 || !changesGuard(c)) {
 		return nil, Usagef("select the clients of the new version with --clients 1, --share 10 or --to label:K=V,zone:Z,net:CIDR,IP, or let the server select them with --over 5m")
 	} else if slices.ContainsFunc(more, isCount) {
 		return more, nil
@@ -187,7 +189,7 @@ func canaryTargets(c *Call, current []string) ([]string, error) {
 	to := slices.Clone(current)
 	for _, item := range more {
 		to = append(slices.DeleteFunc(to, func(has string) bool {
-			return has == item || strings.HasPrefix(has, shareTerm) && strings.HasPrefix(item, shareTerm)
+			return has == item || (strings.HasPrefix(has, shareTerm) && strings.HasPrefix(item, shareTerm))
 		}), item)
 	}
 	return to, nil
@@ -304,7 +306,8 @@ func rollBackConfigRollout(ctx context.Context, c *Call, name string) error {
 		return runDryRun(c, write)
 	}
 	p, err := optionalPreview(ctx, c, write)
-	if noteWarnings(c, p); err != nil {
+	noteWarnings(c, p)
+	if err != nil {
 		return err
 	}
 	return suggestRepair(ctx, c, p, showConfigRollout(ctx, c, name, write(writeOptions(c))))

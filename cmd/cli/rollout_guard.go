@@ -70,7 +70,7 @@ func widens(x *client.ConfigRollout, term string) bool {
 	}
 	if !isCount(term) {
 		return !slices.ContainsFunc(x.To, func(has string) bool {
-			return has == term || strings.HasPrefix(has, shareTerm) && strings.HasPrefix(term, shareTerm) && number(term) <= number(has)
+			return has == term || (strings.HasPrefix(has, shareTerm) && strings.HasPrefix(term, shareTerm) && number(term) <= number(has))
 		})
 	}
 	selected := map[string]bool{} // a count would replace a canary that no longer listens
@@ -142,7 +142,7 @@ func describeHealth(x *client.ConfigRollout, title string, canary bool) []string
 	for _, state := range slices.Sorted(maps.Keys(counts)) {
 		parts = append(parts, fmt.Sprint(counts[state], " ", state))
 	}
-	if len(parts) == 0 || x.Name == "" && len(details) == 0 {
+	if len(parts) == 0 || (x.Name == "" && len(details) == 0) {
 		return nil
 	}
 	return append([]string{title + ": " + strings.Join(parts, ", ")}, details[:min(len(details), maxDetails)]...)

@@ -54,7 +54,8 @@ func readRule(ctx context.Context, c *Call) (k client.RuleKey, r client.Rule, er
 	k = client.RuleKey{ConfigKey: configKey(c, c.Args[0]), Kind: Flag[string](c, "kind")}
 	if c.Group == "" {
 		all, err := c.Client.Rules().List(ctx, c.Namespace, "")
-		switch all = slices.DeleteFunc(all, func(r client.ListedRule) bool { return r.DataID != k.DataID }); {
+		all = slices.DeleteFunc(all, func(r client.ListedRule) bool { return r.DataID != k.DataID })
+		switch {
 		case len(all) == 0:
 			return k, r, cmp.Or(err, fmt.Errorf("rule %q %w; to create it, specify --group, such as SENTINEL_GROUP or dubbo", k.DataID, client.ErrNotFound))
 		case len(all) > 1:

@@ -97,7 +97,8 @@ func literalValue(file string, n *yaml.Node, faults *textfile.Faults) any {
 		*faults = append(*faults, faultsOf(textfile.Decode(file, n, &members))...)
 		out := map[string]any{}
 		for key, member := range members {
-			if out[key] = nil; member != nil {
+			out[key] = nil
+			if member != nil {
 				out[key] = literalValue(file, member, faults)
 			}
 		}

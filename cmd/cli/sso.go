@@ -11,7 +11,7 @@ import (
 // shouldUseSSO reports whether to log in at the identity provider: with --sso, or if the server has
 // a provider and no local user, access token or --create-admin is specified.
 func shouldUseSSO(ctx context.Context, c *Call, p *profile) (bool, error) {
-	local := Flag[bool](c, "create-admin") || p.User != "" && !strings.HasPrefix(p.User, "OIDC_") || auth.IsNamed(c.Getenv("PHAROS_PASSWORD"))
+	local := Flag[bool](c, "create-admin") || (p.User != "" && !strings.HasPrefix(p.User, "OIDC_")) || auth.IsNamed(c.Getenv("PHAROS_PASSWORD"))
 	if Flag[bool](c, "sso") {
 		if c.flagGiven("user") || Flag[bool](c, "create-admin") {
 			return false, Usagef("--sso cannot be combined with --user or --create-admin")

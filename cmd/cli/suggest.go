@@ -44,5 +44,5 @@ func resembles(typed, name string) bool {
 	case b == "":
 		return len(a) == 1
 	}
-	return a[1:] == b[1:] || a[1:] == b || a == b[1:] || len(a) > 1 && strings.HasPrefix(b, a[1:2]+a[:1]) && a[2:] == b[2:]
+	return a[1:] == b[1:] || a[1:] == b || a == b[1:] || (len(a) > 1 && strings.HasPrefix(b, a[1:2]+a[:1]) && a[2:] == b[2:])
 }

@@ -36,7 +36,8 @@ func (s *treeSource) readFiles(ctx context.Context, dir string) error {
 	}
 	defer func() { _ = root.Close() }()
 	files := root.FS()
-	if s.readIgnoreFile(files); len(s.faults) > 0 { // Stop, or ignored files could be published.
+	s.readIgnoreFile(files)
+	if len(s.faults) > 0 { // Stop, or ignored files could be published.
 		return s.faults.Err()
 	}
 	return s.addDir(ctx, files, "")
@@ -86,7 +87,8 @@ func (s *treeSource) addDir(ctx context.Context, files fs.FS, dir string) error 
 func (s *treeSource) addEntry(ctx context.Context, files fs.FS, name string) error {
 	info, err := fs.Stat(files, name)
 	if err == nil && info.IsDir() {
-		if name += "/"; s.skip(name) || strings.Count(name, "/") > maxTreeDepth && s.rejectIfTooDeep(name) {
+		name += "/"
+		if s.skip(name) || (strings.Count(name, "/") > maxTreeDepth && s.rejectIfTooDeep(name)) {
 			return nil
 		}
 		return s.addDir(ctx, files, name)
@@ -104,7 +106,8 @@ func (s *treeSource) addEntry(ctx context.Context, files fs.FS, name string) err
 		s.addError(name, "not a regular file; remove it, or add it to "+stray.IgnoreFile)
 		return nil
 	}
-	if s.size += info.Size(); s.size > maxInputBytes {
+	s.size += info.Size()
+	if s.size > maxInputBytes {
 		return errTooLarge
 	}
 	if b, err := fs.ReadFile(files, name); !s.recordError(name, err) {

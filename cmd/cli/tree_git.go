@@ -52,10 +52,11 @@ func (s *treeSource) readGit(ctx context.Context, dir, revision string) error {
 	if err := s.readGitIgnoreFile(ctx, dir, all); err != nil {
 		return err
 	}
-	if all = slices.DeleteFunc(all, func(e gitEntry) bool { return !s.includeEntry(e) }); s.size > maxInputBytes {
+	all = slices.DeleteFunc(all, func(e gitEntry) bool { return !s.includeEntry(e) })
+	if s.size > maxInputBytes {
 		return errTooLarge
 	}
-	if s.files, err = readBlobs(ctx, dir, all); err != nil || s.forMirror && !s.hasAttributes {
+	if s.files, err = readBlobs(ctx, dir, all); err != nil || (s.forMirror && !s.hasAttributes) {
 		return err
 	}
 	faults, err := findPathsWithGitFilter(ctx, dir, revision, sortedKeys(s.files, fileTree{}))

@@ -40,12 +40,14 @@ func newTreeSource(group string) *treeSource {
 // skipReason returns the path prefix that causes name to be skipped, and the reason. Both are empty
 // if name is included.
 func (s *treeSource) skipReason(name string) (at, reason string) {
-	if at, reason = s.filter.Why(name); reason != "" {
+	at, reason = s.filter.Why(name)
+	if reason != "" {
 		return at, reason
 	}
 	end := 0
 	for part := range strings.SplitAfterSeq(name, "/") {
-		if end += len(part); strings.HasPrefix(part, ".") {
+		end += len(part)
+		if strings.HasPrefix(part, ".") {
 			return name[:end], "the name starts with a dot"
 		}
 	}
@@ -183,7 +185,8 @@ func (s *treeSource) reportSkipped(c *Call) {
 
 // readTree reads the directory or the commit that the arguments name.
 func readTree(ctx context.Context, c *Call) (s *treeSource, err error) {
-	if s = newTreeSource(c.Group); c.flagGiven("git") {
+	s = newTreeSource(c.Group)
+	if c.flagGiven("git") {
 		err = s.readGit(ctx, c.Args[0], Flag[string](c, "git"))
 	} else {
 		err = s.readDir(ctx, c.Args[0])
@@ -191,7 +194,8 @@ func readTree(ctx context.Context, c *Call) (s *treeSource, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.reportSkipped(c); len(s.files) == 0 && len(s.faults) == 0 { // with --prune, a wrong path would empty the namespace
+	s.reportSkipped(c)
+	if len(s.files) == 0 && len(s.faults) == 0 { // with --prune, a wrong path would empty the namespace
 		return nil, fmt.Errorf("no config files found in %s", c.Args[0])
 	}
 	return s, nil

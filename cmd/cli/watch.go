@@ -67,7 +67,8 @@ func (w *watcher) run(ctx context.Context) error {
 		if err != nil && !lost {
 			w.c.Notef("pharos: %v; retrying", err)
 		}
-		if lost = err != nil; w.printedCount == Flag[uint](w.c, "count") {
+		lost = err != nil
+		if w.printedCount == Flag[uint](w.c, "count") {
 			return nil
 		}
 		select {

@@ -71,7 +71,7 @@ func New(o Options) (*Client, error) {
 	c := &Client{opts: o, http: o.HTTP, cluster: new(cluster)}
 	for _, node := range append([]string{o.Server}, strings.FieldsFunc(o.Fallbacks, func(r rune) bool { return r == ',' })...) {
 		u, err := url.Parse(node)
-		if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 			return nil, fmt.Errorf("server must be a URL such as http://127.0.0.1:8848/nacos, not %q", node)
 		}
 		c.cluster.nodes = append(c.cluster.nodes, strings.TrimRight(node, "/"))
@@ -244,7 +244,7 @@ func (c *Client) do(ctx context.Context, r *request) ([]byte, error) {
 		}
 		body, err := c.send(ctx, r, token)
 		e, ok := errors.AsType[*Error](err)
-		if !ok || renew || c.opts.User == "" || e.Status != http.StatusForbidden && e.Status != http.StatusUnauthorized {
+		if !ok || renew || c.opts.User == "" || (e.Status != http.StatusForbidden && e.Status != http.StatusUnauthorized) {
 			return body, err
 		}
 	}

@@ -42,7 +42,8 @@ func (u Users) LoginAtProvider(ctx context.Context, prompt func(address, code st
 			TokenTTL              int64 // seconds
 			SlowDown              bool
 		}](ctx, u.c, http.MethodPost, devicePath+"/token", url.Values{"deviceCode": {grant.DeviceCode}})
-		if failures++; err == nil {
+		failures++
+		if err == nil {
 			failures = 0
 		}
 		switch {

@@ -72,7 +72,7 @@ func (c *Client) send(ctx context.Context, r *request, token string) ([]byte, er
 		connected.Store(true) // stays true if a custom transport does not call the trace hooks
 		b, err := c.sendTo(traced, c.cluster.nodes[at], r, token)
 		_, noResponse := errors.AsType[noResponseError](err)
-		if ctx.Err() != nil || r.streamed || !noResponse && !isNodeUnavailable(err) {
+		if ctx.Err() != nil || r.streamed || (!noResponse && !isNodeUnavailable(err)) {
 			return b, err
 		}
 		c.cluster.current.CompareAndSwap(at, (at+1)%n)

@@ -66,7 +66,8 @@ func TestFailover(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if c.Server(t.Context()); x.stopped { // after the client has selected it
+			c.Server(t.Context())
+			if x.stopped { // after the client has selected it
 				a.Close()
 			}
 			_, err = client.Raw(t.Context(), c, x.method, "/x", nil, nil)

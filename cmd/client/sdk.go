@@ -36,7 +36,7 @@ func (s SDK) call(ctx context.Context, r request, out any) ([]byte, error) {
 	// code or message.
 	const noResource = 20004
 	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusNotFound {
-		if r.path != contentPath || e.Code != noResource && !strings.Contains(e.Msg, "config data not exist") {
+		if r.path != contentPath || (e.Code != noResource && !strings.Contains(e.Msg, "config data not exist")) {
 			return nil, unexpectedResponse(&r, "HTTP status 404")
 		}
 	}
@@ -153,7 +153,7 @@ func (s SDK) Content(ctx context.Context, k ConfigKey) ([]byte, error) {
 	b, err := s.call(ctx, r, nil)
 	// Any non-empty body is a valid config, so only the headers distinguish a config from a proxy's
 	// page.
-	if err == nil && (len(b) == 0 || header.Get("Content-MD5") == "" && header.Get("Config-Type") == "") {
+	if err == nil && (len(b) == 0 || (header.Get("Content-MD5") == "" && header.Get("Config-Type") == "")) {
 		return nil, unexpectedResponse(&r, "an empty body or no Content-MD5 or Config-Type header")
 	}
 	return b, err
@@ -192,7 +192,7 @@ func (s SDK) Listen(ctx context.Context, known map[ConfigKey]string) (changed []
 			}
 		}
 	}
-	if err != nil || text != "" && len(changed) == 0 {
+	if err != nil || (text != "" && len(changed) == 0) {
 		return nil, unexpectedResponse(&r, "no config list")
 	}
 	return changed, nil

@@ -43,7 +43,8 @@ func TestRoutesForTokensAndOwners(t *testing.T) {
 		row := []string{r.Path, r.Method}
 		for _, caller := range []string{"member", "owner", "neighbour", "reader", "application", "owning"} {
 			ctx, leave := context.WithCancel(t.Context())
-			if leave(); r.Access.Owners { // other routes authorize before they block or write
+			leave()
+			if r.Access.Owners { // other routes authorize before they block or write
 				ctx = t.Context()
 			}
 			w := f.call(r.Method, "/nacos"+r.Path+"?"+about, func(q *http.Request) {

@@ -85,7 +85,7 @@ func (tn testNode) checkRPCAccess(t *testing.T, table io.Writer, callers []strin
 		for _, c := range callers {
 			resp := client.call(name, rules[name].body, tn.tokens[c])
 			passed := !strings.Contains(resp, `"errorCode":403`)
-			if passed != wantAllowed(rules[name].access, c) || passed && !strings.Contains(resp, `"resultCode":200`) && !strings.Contains(resp, `"errorCode":300`) {
+			if passed != wantAllowed(rules[name].access, c) || (passed && !strings.Contains(resp, `"resultCode":200`) && !strings.Contains(resp, `"errorCode":300`)) {
 				t.Errorf("%s by %s: %s", name, c, resp)
 			}
 			cells = append(cells, map[bool]string{true: "yes", false: "-"}[passed])

@@ -158,7 +158,7 @@ func TestConfigsAreAuthorizedIndividually(t *testing.T) {
 		{"DELETE", "/v1/cs/configs?delType=ids&ids=1", "w"},
 	} {
 		for _, caller := range []string{"anonymous", "no role", "wrong namespace", "forged", "read only", "write only", "admin"} {
-			want := caller == "admin" || caller == "read only" && c.action == "r" || caller == "write only" && c.action == "w"
+			want := caller == "admin" || (caller == "read only" && c.action == "r") || (caller == "write only" && c.action == "w")
 			w := g.call(c.method, ctx+c.path, func(r *http.Request) {
 				as(caller)(r)
 				r.Header.Set("Long-Pulling-Timeout", "10000")
@@ -224,7 +224,7 @@ func TestAuthorizationBypassesFail(t *testing.T) {
 		if c.method == http.MethodOptions && w.Code == http.StatusOK && w.Body.Len() == 0 {
 			continue // an empty preflight response reveals nothing
 		}
-		if w.Code < http.StatusBadRequest && strings.Contains(w.Body.String(), auth.AdminName) || w.Code/100 == 2 && name != "original url" {
+		if (w.Code < http.StatusBadRequest && strings.Contains(w.Body.String(), auth.AdminName)) || (w.Code/100 == 2 && name != "original url") {
 			t.Errorf("%s: %d %s", name, w.Code, w.Body)
 		}
 	}

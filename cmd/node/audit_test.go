@@ -55,7 +55,7 @@ func TestAuditRecordsEnvelopeErrors(t *testing.T) {
 		w := g.send(t, c.caller, c.method, c.path, kind, []byte(c.body))
 		path, _, _ := strings.Cut(c.path, "?")
 		r := g.lastAuditRecord(t, path)
-		if r.Method != c.method || r.Outcome != c.outcome || !strings.HasPrefix(r.Error, c.wantError) || c.wantError == "" && r.Error != "" {
+		if r.Method != c.method || r.Outcome != c.outcome || !strings.HasPrefix(r.Error, c.wantError) || (c.wantError == "" && r.Error != "") {
 			t.Errorf("%s %s was answered %d %s and written down as %s %q", c.method, c.path, w.Code, w.Body, r.Outcome, r.Error)
 		}
 	}

@@ -304,7 +304,7 @@ func (p *authPart) hasSetupCode(q *middleware.Request) bool {
 // canCreateAdmin reports whether the caller may create the first administrator. The caller must
 // present the setup code. On a new server, it is enough to connect from this machine without a proxy.
 func (p *authPart) canCreateAdmin(q *middleware.Request) bool {
-	return p.hasSetupCode(q) || q.Local() && !p.service.SetupState().NeedsCode
+	return p.hasSetupCode(q) || (q.Local() && !p.service.SetupState().NeedsCode)
 }
 
 // userRefreshInterval limits how often denied requests may trigger a reload of users and

@@ -104,7 +104,7 @@ func acceptRetiredKeys(p *clusterPart, signer *auth.Signer) (incomplete func() b
 	peer.Handle(p.peer, rpcRetiredKeys, x.handle)
 	p.env.clusterLoops = append(p.env.clusterLoops, x.run)
 	p.env.warmUpHooks = append(p.env.warmUpHooks, x.awaitSync)
-	return func() bool { return !p.hasStoredData() || !p.resumed && !history.IsSynced() }
+	return func() bool { return !p.hasStoredData() || (!p.resumed && !history.IsSynced()) }
 }
 
 // keyExchange gives all nodes with the same cluster secret the same retired keys and deadlines. A node
@@ -171,7 +171,7 @@ func (x *keyExchange) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		isComplete := !failed && len(peers) > 0 || caughtUp && (!failedReachable || attempts >= maxKeyExchanges)
+		isComplete := (!failed && len(peers) > 0) || (caughtUp && (!failedReachable || attempts >= maxKeyExchanges))
 		if isComplete && !x.history.IsSynced() {
 			x.history.MarkSynced()
 			close(x.synced)
@@ -214,7 +214,7 @@ func (x *keyExchange) exchange(ctx context.Context, peers []cluster.Member, done
 	for i := range peers {
 		_, isDone := done.Load(peers[i].Addr)
 		failed = failed || !isDone
-		failedReachable = failedReachable || !isDone && peers[i].Fails == 0 && peers[i].State != cluster.Down
+		failedReachable = failedReachable || (!isDone && peers[i].Fails == 0 && peers[i].State != cluster.Down)
 	}
 	return failed, failedReachable
 }

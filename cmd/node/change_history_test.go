@@ -80,7 +80,8 @@ func TestEachChangeIsOneEventThatCanBeUndone(t *testing.T) {
 		added := slices.DeleteFunc(f.events("ann", "limit=500"), func(e *timeline.Event) bool {
 			return slices.ContainsFunc(known, func(old *timeline.Event) bool { return old.ID == e.ID })
 		})
-		if st.Equal(t, x.call, describeEvents(added), "bob "+x.event); len(added) != 1 || state() == before {
+		st.Equal(t, x.call, describeEvents(added), "bob "+x.event)
+		if len(added) != 1 || state() == before {
 			t.Fatalf("%s: the state is still %s", x.call, before)
 		}
 		f.mustSucceed("ann", undoRequest(added[0]), nil)

@@ -115,7 +115,8 @@ func (p *clusterPart) open(ctx context.Context, recoveryCopy *persistence.Copy) 
 // Node.Run starts the transport.
 func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.Copy) (err error) {
 	in := &p.env.inputs
-	if p.self = in.self; p.env.settings.Cluster.Standalone {
+	p.self = in.self
+	if p.env.settings.Cluster.Standalone {
 		return nil
 	}
 	src, join := in.memberSource, in.join

@@ -65,7 +65,8 @@ func lastIPv4(addrs []net.Addr, matches func(netip.Addr) bool) (last string) {
 			continue
 		}
 		ip, _ := netip.AddrFromSlice(n.IP)
-		if ip = ip.Unmap(); ip.Is4() && !ip.IsLoopback() && matches(ip) {
+		ip = ip.Unmap()
+		if ip.Is4() && !ip.IsLoopback() && matches(ip) {
 			last = ip.String()
 		}
 	}

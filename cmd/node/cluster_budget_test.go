@@ -38,14 +38,16 @@ func (c *clusterCosts) newRule(now *atomic.Int64) mariadb.Rule {
 		case "START":
 			length, inTransaction, isPublish = 0, true, false
 		case "INSERT", "UPDATE", "DELETE":
-			if isPublish = isPublish || strings.Contains(statement, "his_config_info"); !inTransaction {
+			isPublish = isPublish || strings.Contains(statement, "his_config_info")
+			if !inTransaction {
 				c.commits.Add(1)
 			}
 		case "ROLLBACK":
 			inTransaction = false
 		case "COMMIT":
 			c.commits.Add(1)
-			if inTransaction = false; isPublish {
+			inTransaction = false
+			if isPublish {
 				c.publishStatements.Add(length + 1)
 			}
 		}
@@ -118,7 +120,8 @@ func budget(t *testing.T, name string, count *atomic.Int64, units int, limit flo
 	before := count.Load()
 	return func() {
 		got := float64(count.Load()-before) / float64(units)
-		if t.Logf("%s: %.2f", name, got); got == 0 || got > limit {
+		t.Logf("%s: %.2f", name, got)
+		if got == 0 || got > limit {
 			t.Errorf("%s: %.2f, want more than 0 and at most %v", name, got, limit)
 		}
 	}

@@ -59,7 +59,8 @@ func (s *leaderlessStart) run(ctx context.Context) error {
 			s.current.reset()
 			continue
 		}
-		if s.current.setUntil(expiry); s.awaitsRebuild(ctx) {
+		s.current.setUntil(expiry)
+		if s.awaitsRebuild(ctx) {
 			s.rebuilding.setUntil(time.Now().Add(rebuildGracePeriod))
 		}
 	}

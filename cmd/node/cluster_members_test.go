@@ -73,7 +73,7 @@ func TestAddressServerObeysOutboundRules(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err = src.Load(t.Context()); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if _, err = src.Load(t.Context()); (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
 			t.Errorf("denied %s: %v", deny, err)
 		}
 	}

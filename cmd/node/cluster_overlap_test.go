@@ -82,7 +82,8 @@ func (o *overlap) awaitReady() {
 	for _, d := range o.running {
 		for _, p := range d.pods {
 			for n := p.running.Load(); n == nil || n.cluster.check(failsProbe|noConfigWrites) != nil; n = p.running.Load() {
-				if time.Sleep(500 * time.Millisecond); time.Since(began) > time.Minute {
+				time.Sleep(500 * time.Millisecond)
+				if time.Since(began) > time.Minute {
 					o.t.Fatalf("node %s is not ready", p.ip)
 				}
 			}
@@ -101,7 +102,8 @@ func (o *overlap) step() *deployment {
 		o.holder.cutDatabase(o.r.Int64N(20), o.r.Perm(len(o.holder.pods))...)
 		time.Sleep(length)
 		o.holder.healDatabase()
-		if time.Sleep(12 * time.Second); o.hasTwin && length > time.Minute {
+		time.Sleep(12 * time.Second)
+		if o.hasTwin && length > time.Minute {
 			return nil
 		}
 	case n == 3: // a stray server starts while the holder is stopped
@@ -152,7 +154,8 @@ var accessKinds = []string{"token", "reviewed namespace"}
 func (o *overlap) rotate() {
 	o.holder.log.Info("STEP: rotate")
 	for _, kind := range accessKinds {
-		if o.put(o.holder, kind, fmt.Sprint("r", o.rotations+1), "{}"); o.rotations > 0 {
+		o.put(o.holder, kind, fmt.Sprint("r", o.rotations+1), "{}")
+		if o.rotations > 0 {
 			o.put(o.holder, kind, fmt.Sprint("r", o.rotations), "")
 		}
 	}
@@ -196,7 +199,7 @@ func (o *overlap) verify(want *deployment) {
 	o.awaitReady()
 	time.Sleep(3 * time.Second)
 	writers := o.writers()
-	if len(writers) != 1 || want != nil && writers[0] != want {
+	if len(writers) != 1 || (want != nil && writers[0] != want) {
 		o.t.Fatalf("%d servers write the copy; the expected holder is among them: %t", len(writers), slices.Contains(writers, want))
 	}
 	o.holder = writers[0]

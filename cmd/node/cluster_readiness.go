@@ -45,7 +45,7 @@ func (p *clusterPart) hasStoredData() bool {
 	case !p.startedLeaderless.Load() || p.raft.HasLeader(): // the leader's snapshot may be far behind its log
 		return false
 	default: // in the last case, the cluster has never had a durable write
-		return p.converts || p.recovery.borrowed.Load() || p.raft.Applied() > 0 || p.dbExisted && p.raft.Stats().Last > 0
+		return p.converts || p.recovery.borrowed.Load() || p.raft.Applied() > 0 || (p.dbExisted && p.raft.Stats().Last > 0)
 	}
 }
 

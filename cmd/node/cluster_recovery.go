@@ -143,7 +143,8 @@ func (r *clusterRecovery) run(ctx context.Context) error {
 	var checked time.Time
 	for count := 0; sleepUnlessCanceled(ctx, recoveryInterval); {
 		d := r.cluster.raft.Diagnose(ctx)
-		if count++; d != last {
+		count++
+		if d != last {
 			last, count = d, 1
 		}
 		r.foreign.Store(d == raftlog.Foreign && count >= confirmations)
@@ -187,12 +188,13 @@ func (r *clusterRecovery) hasEnded(ctx context.Context, d raftlog.Diagnosis) boo
 	defer cancel()
 	if d == raftlog.NewestSurvivor {
 		err := r.arbiter.Retire(ctx)
-		if r.logWait(ctx, err); err == nil {
+		r.logWait(ctx, err)
+		if err == nil {
 			r.env.log.Warn("rebuilding the cluster because a majority of its nodes have lost their disks; changes that reached neither this node nor the external database are lost",
 				"affected", embeddedOnlyData)
 		}
 	}
-	return d == raftlog.Orphaned && r.arbiter.Exists(ctx) || errors.Is(r.arbiter.Check(ctx), persistence.ErrReplaced)
+	return (d == raftlog.Orphaned && r.arbiter.Exists(ctx)) || errors.Is(r.arbiter.Check(ctx), persistence.ErrReplaced)
 }
 
 // flush saves the changes that no leader may be left to copy. The disk may not outlive the process,

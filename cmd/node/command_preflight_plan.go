@@ -89,7 +89,7 @@ func (p *preflight) describeStorage() []string {
 func (p *preflight) mayReplaceNacos() bool {
 	set, db := &p.startup.env.settings, p.startup.mainDB
 	hasTables := set.Storage.External() && (db == nil || db.Shared())
-	return isNewDataDir(set.Data.Dir) && (hasNacosNamingFiles(set.Data.Dir) || hasTables && !set.Origin.Upgrade)
+	return isNewDataDir(set.Data.Dir) && (hasNacosNamingFiles(set.Data.Dir) || (hasTables && !set.Origin.Upgrade))
 }
 
 func (p *preflight) describeMounts() []string {
@@ -111,7 +111,8 @@ func (p *preflight) describeRecoveryCopy(ctx context.Context) (lines []string) {
 	for k, n := range instances {
 		lines = append(lines, fmt.Sprintf("persistent instances of %s/%s/%s: %d", cmp.Or(k.Namespace, "public"), k.Group, k.Name, n))
 	}
-	if slices.Sort(lines); len(lines) > maxPlanServices {
+	slices.Sort(lines)
+	if len(lines) > maxPlanServices {
 		lines = append(lines[:maxPlanServices], fmt.Sprintf("other services with persistent instances: %d", len(lines)-maxPlanServices))
 	}
 	if len(receivers) > 0 {
@@ -127,7 +128,7 @@ func (p *preflight) describeRecoveryCopy(ctx context.Context) (lines []string) {
 // requiresLogin reports whether a management API in the given mode would require a login.
 func (p *preflight) requiresLogin(mode settings.AuthMode) bool {
 	a := p.startup.auth
-	return mode == settings.AuthEnforce || mode == settings.AuthObserve && a != nil && (a.service.Settled() || p.startup.createsAdmin)
+	return mode == settings.AuthEnforce || (mode == settings.AuthObserve && a != nil && (a.service.Settled() || p.startup.createsAdmin))
 }
 
 func (p *preflight) describeLogin() []string {

@@ -68,7 +68,8 @@ func summarizeConfigs(keys []config.Key) string {
 	for i, k := range keys {
 		names[i] = cmp.Or(k.Tenant, "public") + "/" + k.Group + "/" + k.DataID
 	}
-	if slices.Sort(names); len(names) > limit {
+	slices.Sort(names)
+	if len(names) > limit {
 		names[limit] = "…"
 	}
 	return cmp.Or(strings.Join(names[:min(len(names), limit+1)], ", "), "-")

@@ -41,7 +41,8 @@ func BenchmarkConsole(b *testing.B) {
 				r := httptest.NewRequestWithContext(b.Context(), http.MethodGet, path, http.NoBody)
 				r.Header.Set("X-Console", "1")
 				w := httptest.NewRecorder()
-				if n.Handler().ServeHTTP(w, r); w.Code != http.StatusOK {
+				n.Handler().ServeHTTP(w, r)
+				if w.Code != http.StatusOK {
 					b.Fatal(w.Code, w.Body)
 				}
 			}

@@ -50,7 +50,8 @@ func TestBulkPlanPermissions(t *testing.T) {
 			}
 		}
 		if strings.Contains(c.want, "refused") {
-			if p = g.mustBulk(t, c.caller, "/"+p.PlanID+"/apply", nil); it.Effect != "none" && (p.Outcomes["denied"] != 1 || p.Items[0].Error == "") {
+			p = g.mustBulk(t, c.caller, "/"+p.PlanID+"/apply", nil)
+			if it.Effect != "none" && (p.Outcomes["denied"] != 1 || p.Items[0].Error == "") {
 				t.Errorf("%s %v: %+v", c.caller, c.ask, p)
 			}
 		}
@@ -62,7 +63,8 @@ func TestBulkPlanPermissions(t *testing.T) {
 	if err := g.auth.service.RemovePermission(t.Context(), "role of reader", ":*:*", "rw"); err != nil {
 		t.Fatal(err)
 	}
-	if p = g.mustBulk(t, "reader", "/"+p.PlanID+"/apply", nil); p.Outcomes["denied"] != 1 || g.getConfig(t, "public", "plain.txt").Content != "plain" {
+	p = g.mustBulk(t, "reader", "/"+p.PlanID+"/apply", nil)
+	if p.Outcomes["denied"] != 1 || g.getConfig(t, "public", "plain.txt").Content != "plain" {
 		t.Errorf("a right that is gone still counts: %+v", p)
 	}
 	if _, status, _ := g.callBulk(t, "nobody", http.MethodPost, "/plan", form("action", "config.delete", "selection", configSelection("a.yaml"))); status != http.StatusForbidden && status != http.StatusUnauthorized {
@@ -105,7 +107,7 @@ func TestInvalidBulkPlans(t *testing.T) {
 		"an odd service":  {form("action", "service.delete", "query", "true", "state", "odd"), 400, "invalid"},
 		"a selected twin": {form("action", "instance.enable", "selection", `[{"serviceName":"s","ip":"1","port":1},{"serviceName":"s","groupName":"DEFAULT_GROUP","ip":"1","port":1}]`), 400, "invalid"},
 	} {
-		if p, status, key := g.callBulk(t, "", http.MethodPost, "/plan", c.ask); status != c.status || c.key != "" && key != c.key {
+		if p, status, key := g.callBulk(t, "", http.MethodPost, "/plan", c.ask); status != c.status || (c.key != "" && key != c.key) {
 			t.Errorf("%s: %d %s %+v", name, status, key, p)
 		}
 	}

@@ -104,7 +104,8 @@ func TestBulkLabelPermissions(t *testing.T) {
 			t.Errorf("%s sees %+v", caller, p.Items[0])
 		}
 		_, status, _ := g.callBulk(t, caller, http.MethodPost, "/"+p.PlanID+"/apply", nil)
-		if p, _, _ = g.callBulk(t, caller, http.MethodGet, "/"+p.PlanID, nil); status == http.StatusOK && p.Outcomes["denied"] != 1 || p.Refused != 1 || g.getConfig(t, "public", "plain.txt").Desc != "" {
+		p, _, _ = g.callBulk(t, caller, http.MethodGet, "/"+p.PlanID, nil)
+		if (status == http.StatusOK && p.Outcomes["denied"] != 1) || p.Refused != 1 || g.getConfig(t, "public", "plain.txt").Desc != "" {
 			t.Errorf("%s: %d %+v", caller, status, p)
 		}
 	}
@@ -163,13 +164,16 @@ func TestExportByFilter(t *testing.T) {
 	if d := cmp.Diff([]string{"G/plain.txt", "G/other.txt", ".metadata.yml"}, names); d != "" {
 		t.Error(d)
 	}
-	if names, _ = export("admin", "q", "plain", "content", "words"); cmp.Diff([]string{"G/plain.txt", ".metadata.yml"}, names) != "" {
+	names, _ = export("admin", "q", "plain", "content", "words")
+	if cmp.Diff([]string{"G/plain.txt", ".metadata.yml"}, names) != "" {
 		t.Error(names)
 	}
-	if names, _ = export("admin", "q", "none at all"); cmp.Diff([]string{"Not Found"}, names) != "" {
+	names, _ = export("admin", "q", "none at all")
+	if cmp.Diff([]string{"Not Found"}, names) != "" {
 		t.Error(names)
 	}
-	if names, _ = export("blind"); cmp.Diff([]string{"Not Found"}, names) != "" {
+	names, _ = export("blind")
+	if cmp.Diff([]string{"Not Found"}, names) != "" {
 		t.Error(names)
 	}
 	_, all := export("admin", "q", "a.yaml")

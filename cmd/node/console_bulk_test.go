@@ -233,7 +233,8 @@ func TestBulkCloneConfigs(t *testing.T) {
 	}
 	p := g.mustBulk(t, "", "/plan", form("action", "config.clone", "targetNamespaceId", "public", "selection", `[{"groupName":"G","dataId":"new.yaml","asDataId":"renamed.yaml"}]`))
 	g.publish(t, "public", "new.yaml", "n: 2") // the source changes after planning
-	if p = g.mustBulk(t, "", "/"+p.PlanID+"/apply", nil); p.Outcomes["conflict"] != 1 || g.getConfig(t, "public", "renamed.yaml").Content != "" {
+	p = g.mustBulk(t, "", "/"+p.PlanID+"/apply", nil)
+	if p.Outcomes["conflict"] != 1 || g.getConfig(t, "public", "renamed.yaml").Content != "" {
 		t.Errorf("%+v", p)
 	}
 }
@@ -279,7 +280,8 @@ func TestBulkUpdateInstances(t *testing.T) {
 	}
 	p, q := weight("5"), weight("6")
 	g.mustBulk(t, "", "/"+p.PlanID+"/apply", nil)
-	if q = g.mustBulk(t, "", "/"+q.PlanID+"/apply", nil); q.Outcomes["conflict"] != 2 {
+	q = g.mustBulk(t, "", "/"+q.PlanID+"/apply", nil)
+	if q.Outcomes["conflict"] != 2 {
 		t.Errorf("what changed meanwhile is changed: %+v", q)
 	}
 	p = g.mustBulk(t, "", "/plan", form("action", "instance.reset", "query", "true", "serviceName", "stock"))

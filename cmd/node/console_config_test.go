@@ -71,7 +71,8 @@ func TestPublishCompareAndSet(t *testing.T) {
 		t.Fatalf("%d %+v", status, second)
 	}
 	var one struct{ Content, Type, Desc, ConfigTags, Version string }
-	if g.callConsole(t, http.MethodGet, "/config", configForm(), &one); one.Content != "a: 2" || one.Type != "yaml" || one.Desc != "why" || one.ConfigTags != "x,y" {
+	g.callConsole(t, http.MethodGet, "/config", configForm(), &one)
+	if one.Content != "a: 2" || one.Type != "yaml" || one.Desc != "why" || one.ConfigTags != "x,y" {
 		t.Errorf("what was not given is lost: %+v", one)
 	}
 	if status, key := g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 3"), nil); status != 400 || key != "missing" {
@@ -160,16 +161,19 @@ func TestRestoreFromRecycleBin(t *testing.T) {
 	g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 1", "expect", "absent"), nil)
 	g.callConsole(t, http.MethodDelete, "/config", configForm("expect", "any"), nil)
 	var bin, all struct{ Items []versionRow }
-	if g.callConsole(t, http.MethodGet, "/recycle", form("namespaceId", "public"), &bin); len(bin.Items) != 1 || bin.Items[0].Kind != "remove" {
+	g.callConsole(t, http.MethodGet, "/recycle", form("namespaceId", "public"), &bin)
+	if len(bin.Items) != 1 || bin.Items[0].Kind != "remove" {
 		t.Fatalf("%+v", bin)
 	}
 	if status, _ := g.callConsole(t, http.MethodPost, "/config/restore", configForm("nid", bin.Items[0].NID, "expect", "absent"), nil); status != 200 {
 		t.Fatal(status)
 	}
-	if g.callConsole(t, http.MethodGet, "/recycle", form(), &bin); len(bin.Items) != 0 {
+	g.callConsole(t, http.MethodGet, "/recycle", form(), &bin)
+	if len(bin.Items) != 0 {
 		t.Errorf("what is there again lies in the bin: %+v", bin)
 	}
-	if g.callConsole(t, http.MethodGet, "/releases", form(), &all); len(all.Items) != 3 {
+	g.callConsole(t, http.MethodGet, "/releases", form(), &all)
+	if len(all.Items) != 3 {
 		t.Errorf("%+v", all)
 	}
 }
@@ -189,7 +193,8 @@ func TestPromoteRollout(t *testing.T) {
 			Addresses          []string
 		}
 	}
-	if g.callConsole(t, http.MethodGet, "/config", configForm(), &one); one.MD5 != formal.MD5 || len(one.Gray) != 1 || one.Gray[0].Content != "a: 2" || one.Gray[0].Addresses[0] != "192.0.2.1" {
+	g.callConsole(t, http.MethodGet, "/config", configForm(), &one)
+	if one.MD5 != formal.MD5 || len(one.Gray) != 1 || one.Gray[0].Content != "a: 2" || one.Gray[0].Addresses[0] != "192.0.2.1" {
 		t.Errorf("%+v", one)
 	}
 	if status, _ := g.callConsole(t, http.MethodPost, "/config/gray/promote", configForm("name", "beta", "expect", formal.MD5, "expectGray", "other"), nil); status != http.StatusConflict {
@@ -199,7 +204,8 @@ func TestPromoteRollout(t *testing.T) {
 		t.Errorf("%d", status)
 	}
 	one.Gray = nil
-	if g.callConsole(t, http.MethodGet, "/config", configForm(), &one); one.MD5 != gray.MD5 || len(one.Gray) != 0 {
+	g.callConsole(t, http.MethodGet, "/config", configForm(), &one)
+	if one.MD5 != gray.MD5 || len(one.Gray) != 0 {
 		t.Errorf("%+v", one)
 	}
 }

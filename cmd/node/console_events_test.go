@@ -110,12 +110,14 @@ func TestEventStream(t *testing.T) {
 		Topics []string
 		Reset  bool
 	}
-	if g.callConsole(t, http.MethodGet, "/changes", form("epoch", "another", "seq", "1"), &polled); !polled.Reset {
+	g.callConsole(t, http.MethodGet, "/changes", form("epoch", "another", "seq", "1"), &polled)
+	if !polled.Reset {
 		t.Errorf("%+v", polled)
 	}
 	var publishing sync.WaitGroup
 	publishing.Go(func() { c.publish("polled", "one") })
-	if g.callConsole(t, http.MethodGet, "/changes", form("epoch", polled.Epoch, "seq", itoa(polled.Seq), "wait", "10", "topics", "config/*"), &polled); polled.Reset || len(polled.Topics) != 1 {
+	g.callConsole(t, http.MethodGet, "/changes", form("epoch", polled.Epoch, "seq", itoa(polled.Seq), "wait", "10", "topics", "config/*"), &polled)
+	if polled.Reset || len(polled.Topics) != 1 {
 		t.Errorf("%+v", polled)
 	}
 	publishing.Wait() // the response may arrive after the event

@@ -85,7 +85,7 @@ func TestConsoleSession(t *testing.T) {
 		{http.MethodPut, consoleAPI + "/me/password?old=wrong&new=other-Pw-1", asConsole(withCookie(c)), 401, "password"},
 	} {
 		w := g.call(x.method, x.path, x.set)
-		if w.Code != x.status || x.key != "" && errorKey(t, w) != x.key {
+		if w.Code != x.status || (x.key != "" && errorKey(t, w) != x.key) {
 			t.Errorf("%s %s: %d %s, want %d %s", x.method, x.path, w.Code, w.Body, x.status, x.key)
 		}
 		if w.Header().Get("Cache-Control") != "no-store" && strings.Contains(x.path, "/v3/") {

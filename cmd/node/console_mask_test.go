@@ -251,7 +251,7 @@ func TestReveal(t *testing.T) {
 		"a line that is none":     {"admin", configForm("line", "x"), 400, `"key":"invalid"`},
 	} {
 		a := g.callAs(c.caller, http.MethodPost, path, c.form)
-		if a.Code != c.status || !strings.Contains(a.Body, c.want) || c.status != 200 && c.status != 409 && strings.Contains(a.Body, "Hunter") {
+		if a.Code != c.status || !strings.Contains(a.Body, c.want) || (c.status != 200 && c.status != 409 && strings.Contains(a.Body, "Hunter")) {
 			t.Errorf("%s: %d %s, want %d %s", name, a.Code, a.Body, c.status, c.want)
 		}
 	}

@@ -205,7 +205,8 @@ func TestConfigConvergence(t *testing.T) {
 		t.Errorf("%+v", v)
 	}
 	var p struct{ TotalCount int }
-	if g.callConsole(t, http.MethodGet, "/listeners", form("state", "behind"), &p); p.TotalCount != 1 {
+	g.callConsole(t, http.MethodGet, "/listeners", form("state", "behind"), &p)
+	if p.TotalCount != 1 {
 		t.Errorf("%d are behind", p.TotalCount)
 	}
 	stuck.wantResponse("d%02G%01\n")
@@ -246,7 +247,7 @@ func TestUnhealthyInstanceCauses(t *testing.T) {
 		return len(all) == 3 && !all[0].Healthy
 	})
 	for i, want := range []string{"no heartbeat for ", "reported as unhealthy by its client", ""} {
-		if got := all[i].Cause; !strings.HasPrefix(got, want) || want == "" && got != "" {
+		if got := all[i].Cause; !strings.HasPrefix(got, want) || (want == "" && got != "") {
 			t.Errorf("%s: %q, want %q", all[i].IP, got, want)
 		}
 	}

@@ -44,7 +44,8 @@ func TestOverview(t *testing.T) {
 	if len(o.Problems) < 2 || o.Problems[0].Kind != "no_healthy_instance" || o.Problems[0].Target.Name != "sick" {
 		t.Errorf("%+v", o.Problems)
 	}
-	if g.callConsole(t, http.MethodGet, "/overview", form("namespaceId", "dev"), &o); o.Tiles.Services.Total != 0 || o.Tiles.Configs.Total != 0 {
+	g.callConsole(t, http.MethodGet, "/overview", form("namespaceId", "dev"), &o)
+	if o.Tiles.Services.Total != 0 || o.Tiles.Configs.Total != 0 {
 		t.Errorf("of another namespace: %+v", o.Tiles)
 	}
 }
@@ -69,7 +70,7 @@ func TestConsoleListsAreFilteredByPermission(t *testing.T) {
 			w := g.call(http.MethodGet, consoleAPI+path, func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens[caller]) })
 			body := strings.ReplaceAll(w.Body.String(), `"hidden"`, "hidden")
 			shown := strings.Contains(body, "hidden") || strings.Contains(body, "192.0.2.77")
-			if shown && caller != "admin" || w.Code != http.StatusOK && w.Code != http.StatusNotFound {
+			if (shown && caller != "admin") || (w.Code != http.StatusOK && w.Code != http.StatusNotFound) {
 				t.Errorf("%s is shown to %s: %d %s", path, caller, w.Code, w.Body)
 			}
 			if empty := path == "/recycle" || path == "/listeners" || path == "/overview"; caller == "admin" && !shown && !empty {
@@ -175,7 +176,8 @@ func TestConsoleAdminEndpoints(t *testing.T) {
 		}
 		Answered struct{ Of, OK int }
 	}
-	if g.callConsole(t, http.MethodGet, "/cluster", nil, &cl); cl.Mode != "standalone" || len(cl.Nodes) != 1 || !cl.Nodes[0].Self || cl.Nodes[0].State != "UP" || cl.Nodes[0].Load.Goroutines == 0 ||
+	g.callConsole(t, http.MethodGet, "/cluster", nil, &cl)
+	if cl.Mode != "standalone" || len(cl.Nodes) != 1 || !cl.Nodes[0].Self || cl.Nodes[0].State != "UP" || cl.Nodes[0].Load.Goroutines == 0 ||
 		cl.Nodes[0].Raft != nil || cl.Answered.OK != 1 {
 		t.Errorf("%+v", cl)
 	}
@@ -193,7 +195,8 @@ func TestConsoleAdminEndpoints(t *testing.T) {
 			t.Fatal(status, key)
 		}
 		seen += len(p.Items)
-		if cursor = p.Next; cursor == "" {
+		cursor = p.Next
+		if cursor == "" {
 			break
 		}
 	}
@@ -211,7 +214,8 @@ func TestConsoleAdminEndpoints(t *testing.T) {
 		Name  string
 		Value any
 	}
-	if g.callConsole(t, http.MethodGet, "/switches", nil, &sw); len(sw) < 20 {
+	g.callConsole(t, http.MethodGet, "/switches", nil, &sw)
+	if len(sw) < 20 {
 		t.Errorf("%v", sw)
 	}
 	if status, _ := g.callConsole(t, http.MethodPut, "/switches", form("name", "pushEnabled", "value", "false"), nil); status != 200 || g.naming.service.Switches().Push {
@@ -219,7 +223,8 @@ func TestConsoleAdminEndpoints(t *testing.T) {
 	}
 	for _, query := range [][]string{{"dataId", `a"b$c`, "groupName", "G"}, {"serviceName", "or\u2028d\ner"}} {
 		var all []struct{ Language, Code string }
-		if g.callConsole(t, http.MethodGet, "/samples", form(query...), &all); len(all) < 6 {
+		g.callConsole(t, http.MethodGet, "/samples", form(query...), &all)
+		if len(all) < 6 {
 			t.Errorf("%v", all)
 		}
 		for _, s := range all {

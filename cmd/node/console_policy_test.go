@@ -50,7 +50,8 @@ func TestNamespacePolicies(t *testing.T) {
 			t.Errorf("%s: %d %s", name, status, key)
 		}
 	}
-	if got = g.setPolicy(t, "public"); cmp.Diff(want[:1], got) != "" {
+	got = g.setPolicy(t, "public")
+	if cmp.Diff(want[:1], got) != "" {
 		t.Errorf("what is off has no row: %+v", got)
 	}
 	if w := g.call(http.MethodDelete, "/nacos/v3/console/core/namespace?namespaceId=dev", asConsole()); w.Code != http.StatusOK {

@@ -36,7 +36,7 @@ func TestPreferences(t *testing.T) {
 		{"nobody", "settings", `1`, asConsole(), 401, "login"},
 		{"without the header", "settings", `1`, withCookie(one), 403, "csrf"},
 	} {
-		if w := g.putPreference(x.key, x.value, x.set); w.Code != x.status || x.reason != "" && errorKey(t, w) != x.reason {
+		if w := g.putPreference(x.key, x.value, x.set); w.Code != x.status || (x.reason != "" && errorKey(t, w) != x.reason) {
 			t.Errorf("%s: %d %s", x.name, w.Code, w.Body)
 		}
 	}

@@ -100,7 +100,8 @@ func TestServersOnOneHostKeepTheirSessions(t *testing.T) {
 				r.AddCookie(c)
 			}
 		}))
-		if jar.SetCookies(page, w.Result().Cookies()); w.Code != step.status {
+		jar.SetCookies(page, w.Result().Cookies())
+		if w.Code != step.status {
 			t.Fatalf("%s on port %s: %d %s, want %d", step.request, step.port, w.Code, w.Body, step.status)
 		}
 	}

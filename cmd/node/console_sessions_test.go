@@ -65,7 +65,7 @@ func TestSessionsAreListed(t *testing.T) {
 	}
 	bearer := func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens["admin"]) }
 	for query, n := range map[string]int{"q=no+role": 2, "q=192.0.2.9": 1, "q=nothing": 0, "pageNo=2&pageSize=2": 3} {
-		if got := g.sessions(t, query, asConsole(bearer)); got.TotalCount != n || len(got.PageItems) > 0 && got.PageItems[0].Current {
+		if got := g.sessions(t, query, asConsole(bearer)); got.TotalCount != n || (len(got.PageItems) > 0 && got.PageItems[0].Current) {
 			t.Errorf("%s: %+v", query, got)
 		}
 	}
@@ -120,7 +120,7 @@ func TestRevokeSessions(t *testing.T) {
 		}
 		before := count()
 		w := g.call(http.MethodDelete, consoleAPI+"/sessions?"+x.query, asConsole(withCookie(x.as)))
-		if w.Code != x.status || x.key != "" && errorKey(t, w) != x.key {
+		if w.Code != x.status || (x.key != "" && errorKey(t, w) != x.key) {
 			t.Errorf("%s: %d %s", x.name, w.Code, w.Body)
 		}
 		if x.status == 200 && !strings.Contains(w.Body.String(), `{"ended":1}`) {

@@ -116,13 +116,15 @@ func TestTopologyIsBounded(t *testing.T) {
 		register(t, g, fmt.Sprint("s", i), fmt.Sprint("192.0.2.", i), "")
 	}
 	var seen topologyResponse
-	if g.callConsole(t, http.MethodGet, "/topology", nil, &seen); len(seen.Nodes) != 0 || seen.Alone != 200 {
+	g.callConsole(t, http.MethodGet, "/topology", nil, &seen)
+	if len(seen.Nodes) != 0 || seen.Alone != 200 {
 		t.Errorf("%d nodes, %d alone", len(seen.Nodes), seen.Alone)
 	}
 	for i := range 180 {
 		subscribeUDP(t, g, fmt.Sprint("s", i), "198.51.100.7", "busy")
 	}
-	if g.callConsole(t, http.MethodGet, "/topology", nil, &seen); len(seen.Nodes) > 150 || len(seen.Nodes) < 140 || seen.Alone != 20 {
+	g.callConsole(t, http.MethodGet, "/topology", nil, &seen)
+	if len(seen.Nodes) > 150 || len(seen.Nodes) < 140 || seen.Alone != 20 {
 		t.Errorf("%d nodes, %d alone", len(seen.Nodes), seen.Alone)
 	}
 	members, subscribers := 0, 0

@@ -46,7 +46,7 @@ func TestCrossOriginWritesNeedValidCredentials(t *testing.T) {
 			"another site, password": {"&username=nacos&password=correct+horse", []string{site, "cross-site"}, true},
 		} {
 			w := g.call(http.MethodPost, publish+c.params, withHeaders(c.headers...))
-			if allowed := w.Code == http.StatusOK; allowed != c.allowed || !allowed && !strings.Contains(w.Body.String(), "another origin") {
+			if allowed := w.Code == http.StatusOK; allowed != c.allowed || (!allowed && !strings.Contains(w.Body.String(), "another origin")) {
 				t.Errorf("mode %s, %s: %d %s, want allowed %v", mode, name, w.Code, w.Body, c.allowed)
 			}
 		}

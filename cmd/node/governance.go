@@ -102,7 +102,8 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 	if err = p.openSLA(ctx); err != nil {
 		return nil, err
 	}
-	if p.env.loops = append(p.env.loops, p.changeRequests.Run, p.configGuards.Run, p.usage.Run, p.catalog.Run); p.env.settings.Server.HasNaming() {
+	p.env.loops = append(p.env.loops, p.changeRequests.Run, p.configGuards.Run, p.usage.Run, p.catalog.Run)
+	if p.env.settings.Server.HasNaming() {
 		p.env.loops = append(p.env.loops, p.rollouts.Run, p.sla.Run)
 	}
 	return p, nil

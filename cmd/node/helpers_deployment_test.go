@@ -66,7 +66,8 @@ func (db *sharedDatabase) deploy(t *testing.T, ledger *writeLedger, plan deploym
 	for i := range plan.size {
 		list = append(list, d.create(i, t.TempDir()).ip+":8848")
 	}
-	if d.source = list; plan.useDNS {
+	d.source = list
+	if plan.useDNS {
 		d.source = cluster.DNS{Host: "pods", Port: 8848, Resolver: d}
 	}
 	return d
@@ -117,7 +118,8 @@ func (db *sharedDatabase) simulate(t *testing.T, size int, useDNS bool, faults f
 		for _, p := range d.pods {
 			d.ledger.verify(p.running.Load())
 		}
-		if clusters = d.ledger.clusterCount(); clusters > 1 && d.lostDisks <= size/2 {
+		clusters = d.ledger.clusterCount()
+		if clusters > 1 && d.lostDisks <= size/2 {
 			t.Errorf("the cluster was rebuilt after the loss of only %d of %d disks", d.lostDisks, size)
 		}
 	})
@@ -139,7 +141,8 @@ func (d *deployment) create(index int, dir string) *simulatedPod {
 	}
 	p := &simulatedPod{index: index, ip: fmt.Sprint("10.0.", d.subnet, ".", 99-number), dir: dir, link: &d.db.links[d.db.used], done: make(chan struct{})}
 	d.db.used++
-	if p.link.remaining.Store(noOutage); d.databaseCut {
+	p.link.remaining.Store(noOutage)
+	if d.databaseCut {
 		p.link.remaining.Store(0)
 	}
 	for other := range d.sides {
@@ -257,14 +260,18 @@ func (d *deployment) replace(fate podFate, interval time.Duration, indexes ...in
 	d.lostDisks += len(old)
 	for _, p := range old {
 		p.replaced.Store(true)
-		if d.listed.Delete(p.ip); fate == podIsolated {
+		d.listed.Delete(p.ip)
+		if fate == podIsolated {
 			p.link.remaining.Store(0)
 		}
 	}
 	if fate < podLingering {
 		d.stop(fate, old...)
-	} else if d.lingering = append(d.lingering, old...); fate > podLingering {
-		d.separate(old...)
+	} else {
+		d.lingering = append(d.lingering, old...)
+		if fate > podLingering {
+			d.separate(old...)
+		}
 	}
 	d.ledger.requireCopy()
 	for _, i := range indexes {
@@ -344,7 +351,8 @@ func (d *deployment) heal() {
 func (d *deployment) settle() {
 	began := time.Now()
 	for err := d.checkSettled(); err != nil; err = d.checkSettled() {
-		if time.Sleep(500 * time.Millisecond); time.Since(began) > 90*time.Second {
+		time.Sleep(500 * time.Millisecond)
+		if time.Since(began) > 90*time.Second {
 			d.t.Fatalf("the cluster does not serve: %v", err)
 		}
 	}

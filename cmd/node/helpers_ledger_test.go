@@ -133,7 +133,8 @@ func (l *writeLedger) query(statement string) (values []string) {
 func keepWriting(n *Node, write func(context.Context, *Node) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for pause := time.Millisecond; sleepUnlessCanceled(ctx, pause); {
-			if pause = 2500 * time.Millisecond; !n.cluster.caughtUp.Load() || write(ctx, n) != nil {
+			pause = 2500 * time.Millisecond
+			if !n.cluster.caughtUp.Load() || write(ctx, n) != nil {
 				pause = 150 * time.Millisecond
 			}
 		}

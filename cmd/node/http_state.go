@@ -24,7 +24,7 @@ func (n *Node) serverState() map[string]*string {
 		"startup_mode":                  n.env.mode(),
 		"server_port":                   strconv.Itoa(set.Server.Port),
 		"auth_enabled":                  strconv.FormatBool(client == settings.AuthEnforce),
-		"login_page_enabled":            strconv.FormatBool(client == settings.AuthEnforce || n.auth.service.Settled() && !off),
+		"login_page_enabled":            strconv.FormatBool(client == settings.AuthEnforce || (n.auth.service.Settled() && !off)),
 		"auth_system_type":              set.Auth.SystemType,
 		"auth_admin_request":            strconv.FormatBool(client == settings.AuthEnforce && !admin),
 		"console_ui_enabled":            strconv.FormatBool(set.Console.UI),

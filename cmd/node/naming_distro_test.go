@@ -24,7 +24,7 @@ func TestDistroRouteTags(t *testing.T) {
 	tagged := 0
 	for _, r := range n.api.Routes() {
 		beat := strings.HasSuffix(r.Path, "/ns/instance/beat") || r.Method+r.Path == "POST/v3/client/ns/instance"
-		want := beat || strings.HasSuffix(r.Path, "/ns/instance") && (r.Method == http.MethodPost || r.Method == http.MethodDelete)
+		want := beat || (strings.HasSuffix(r.Path, "/ns/instance") && (r.Method == http.MethodPost || r.Method == http.MethodDelete))
 		if want != (r.Tag != nil) {
 			t.Errorf("%s %s: has a tag: %t", r.Method, r.Path, r.Tag != nil)
 		}

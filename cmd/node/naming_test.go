@@ -50,7 +50,7 @@ func runSteps(t *testing.T, api http.Handler, steps []step) {
 		w := httptest.NewRecorder()
 		api.ServeHTTP(w, r)
 		got := w.Body.String()
-		if w.Code != s.status || s.part == "" && got != s.body || s.part != "" && !strings.Contains(got, s.part) {
+		if w.Code != s.status || (s.part == "" && got != s.body) || (s.part != "" && !strings.Contains(got, s.part)) {
 			t.Errorf("%s %s %s\n got %d %q\nwant %d %q%q", s.method, s.path, s.form, w.Code, got, s.status, s.body, s.part)
 		}
 	}

@@ -91,7 +91,8 @@ func New(set settings.Settings, o Options) (*Node, error) {
 	e := newEnv(&set, &o)
 	awaitPredecessor(e)
 	s := startup{env: e, ports: o.CheckPorts}
-	if s.check(context.Background()); len(s.problems) > 0 {
+	s.check(context.Background())
+	if len(s.problems) > 0 {
 		return nil, errors.Join(s.err(), e.close())
 	}
 	n := &Node{

@@ -46,7 +46,8 @@ type enabledServices struct {
 
 func (n *Node) buildOperations() {
 	n.operations.enabled.naming = n.naming.serviceIfEnabled()
-	if n.operations.enabled.config = n.config.serviceIfEnabled(); n.operations.enabled.config != nil {
+	n.operations.enabled.config = n.config.serviceIfEnabled()
+	if n.operations.enabled.config != nil {
 		n.operations.enabled.listeners = n.governance.listeners
 	}
 	n.operations.consistency = newConsistencyCheck(n.env, n.cluster, consistencyDeps{

@@ -209,7 +209,7 @@ func (lc *localChecker) checkAll(ctx context.Context) doctor.Findings {
 	if err := lc.cluster.explainer(notReady | noConfigs)(); err != nil {
 		found.Add("not_ready", lc.self, "error", err.Error())
 	} else if lc.auth.hasAccessCondition(alarm.SetupNeeded) && lc.env.settings.Auth.Management() != settings.AuthOff &&
-		(!lc.auth.service.Settled() || lc.auth.service.SetupState().NeedsCode && lc.env.settings.Auth.SystemType != "oidc") {
+		(!lc.auth.service.Settled() || (lc.auth.service.SetupState().NeedsCode && lc.env.settings.Auth.SystemType != "oidc")) {
 		// Report the missing administrator only if creating one would make the management APIs
 		// require a login, or if no one can use them.
 		found.Add("no_admin", "")

@@ -85,10 +85,12 @@ func TestWarningsLeaveNacosResponsesUnchanged(t *testing.T) {
 	want, _ := f.sendPlain("ann", grant+"shop:*:config/*", "")
 	body, header := f.sendPlain("ann", grant+"shop:*:cofnig/*", "Pharos-Warning")
 	st.Equal(t, "the response to a mistyped grant", body+header, want)
-	if body, _ = f.sendPlain("ann", list, ""); !strings.Contains(body, `"resource":"shop:*:cofnig/*","action":"r"}`) {
+	body, _ = f.sendPlain("ann", list, "")
+	if !strings.Contains(body, `"resource":"shop:*:cofnig/*","action":"r"}`) {
 		t.Errorf("the list for Nacos clients: %s", body)
 	}
-	if _, body = f.sendAs("ann", request{line: list}); strings.Count(body, "can never match") != 1 {
+	_, body = f.sendAs("ann", request{line: list})
+	if strings.Count(body, "can never match") != 1 {
 		t.Errorf("the list for the console: %s", body)
 	}
 }

@@ -42,7 +42,8 @@ func (s *changeSchedule) randomConfigChange() (kind string, r request) {
 	key := "?namespaceId=shop&groupName=G&expect=any&dataId=" + name
 	stable, rollout := stored[[2]string{name, ""}].content, s.pick("beta", "beta", "tag_t")
 	target := s.pick("share:10", "share:50", "share:100", "count:1", "count:3", "127.0.1.1,127.0.1.2", "127.0.1.3", "net:127.0.1.0/30")
-	switch kind = s.pick("publish", "publish", "publish", "canary", "canary", "tag", "retarget", "retarget", "promote", "abort", "restore", "delete"); kind {
+	kind = s.pick("publish", "publish", "publish", "canary", "canary", "tag", "retarget", "retarget", "promote", "abort", "restore", "delete")
+	switch kind {
 	case "canary":
 		return kind, formRequest("POST"+ext+"/publish"+key, "betaIps", target, "content", s.randomContent(cmp.Or(stored[[2]string{name, "beta"}].content, stable)))
 	case "tag":
@@ -75,7 +76,8 @@ func (s *changeSchedule) randomBulkChange() (kind string, r request) {
 		st.Must(s.t, err)
 		return string(b)
 	}
-	switch kind = s.pick("apply", "apply", "replace", "replace", "copy", "clone", "import", "restore-namespace", "bulk"); kind {
+	kind = s.pick("apply", "apply", "replace", "replace", "copy", "clone", "import", "restore-namespace", "bulk")
+	switch kind {
 	case "apply":
 		for _, name := range scheduleConfigs {
 			items = append(items, map[string]any{"groupName": "G", "dataId": name, "expect": "any", "content": s.randomContent(stored[[2]string{name, ""}].content)})
@@ -118,7 +120,8 @@ func (s *changeSchedule) importRequest(name, content string) request {
 
 func (s *changeSchedule) randomServiceChange() (kind string, r request) {
 	const split, key = " /v3/admin/governance/split", "?namespaceId=shop&serviceName=pay"
-	switch kind = s.pick("service-set", "service-set", "service-set", "service-pause", "service-abort", "service-end"); kind {
+	kind = s.pick("service-set", "service-set", "service-set", "service-pause", "service-abort", "service-end")
+	switch kind {
 	case "service-pause":
 		return kind, request{line: "POST" + split + "/hold" + key}
 	case "service-abort":

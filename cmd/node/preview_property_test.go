@@ -160,7 +160,8 @@ func (s *changeSchedule) stored() storedState {
 	for _, name := range scheduleConfigs {
 		k := st.Config("shop", name)
 		row, err := s.config.service.Detail(s.t.Context(), k)
-		if st.Must(s.t, err); row != nil {
+		st.Must(s.t, err)
+		if row != nil {
 			all[[2]string{name, ""}] = storedCopy{content: row.Content}
 		}
 		for _, g := range s.config.service.Cache().Get(k).Grays() {
@@ -181,7 +182,8 @@ func (s *changeSchedule) received() map[string][]string {
 			q := httptest.NewRequestWithContext(s.t.Context(), http.MethodGet, "/nacos/v1/cs/configs?tenant=shop&group=G&dataId="+name, nil)
 			q.Header = http.Header{"Accesstoken": {s.tokens["ann"]}, "X-Forwarded-For": {v.IP}, "Vipserver-Tag": {v.Tag}}
 			w := httptest.NewRecorder()
-			if s.Handler().ServeHTTP(w, q); w.Code == http.StatusNotFound {
+			s.Handler().ServeHTTP(w, q)
+			if w.Code == http.StatusNotFound {
 				w.Body.Reset()
 			}
 			all[name] = append(all[name], w.Body.String())
@@ -202,7 +204,8 @@ func (s *changeSchedule) canaryTraffic() float64 {
 	st.Must(s.t, json.Unmarshal([]byte(body), &list))
 	canary, total := 0.0, 0.0
 	for _, h := range list.Hosts {
-		if total += h.Weight; h.Metadata["version"] == "2" {
+		total += h.Weight
+		if h.Metadata["version"] == "2" {
 			canary += h.Weight
 		}
 	}
@@ -334,7 +337,7 @@ func (s *changeSchedule) checkFailedUndo(r request, now storedState, status int,
 	switch e.Subject.Kind {
 	case "config":
 		conflict = change.overlaps(now, [2]string{e.Subject.Name, e.Subject.Part}) ||
-			e.Promoted && !maps.Equal(now, change.after) // the undo reverts the preceding publish
+			(e.Promoted && !maps.Equal(now, change.after)) // the undo reverts the preceding publish
 	case "change set":
 		conflict = slices.ContainsFunc(e.Configs, func(m config.Made) bool { return change.overlaps(now, [2]string{m.DataID, m.Gray}) })
 	default:

@@ -168,7 +168,8 @@ func TestPreviewHidesWhatTheCallerMayNotRead(t *testing.T) {
 	if status, body := f.sendAs("carl", publishRequest(*e.After)); status == 200 {
 		t.Errorf("the content of a masked preview was published: %s", body)
 	}
-	if e = f.preview("writer", change).Effects[0]; e.Before != nil || e.After != nil || !e.Truncated {
+	e = f.preview("writer", change).Effects[0]
+	if e.Before != nil || e.After != nil || !e.Truncated {
 		b, _ := json.Marshal(e)
 		t.Errorf("a user who cannot read the config got %s", b)
 	}

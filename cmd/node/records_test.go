@@ -102,7 +102,8 @@ func TestRecordsArriveWithASnapshot(t *testing.T) {
 	defer func() { st.Must(t, n.Close()) }()
 	var meanwhile []error
 	n.env.reloadHooks = slices.Insert(n.env.reloadHooks, 0, func(context.Context) error {
-		if meanwhile = append(meanwhile, n.cluster.check(notReady)); len(meanwhile) == 1 {
+		meanwhile = append(meanwhile, n.cluster.check(notReady))
+		if len(meanwhile) == 1 {
 			return persistence.ErrUnavailable
 		}
 		return nil

@@ -210,7 +210,8 @@ func (s *hotfixSchedule) decide(name string) {
 		return
 	}
 	d := s.pending[0]
-	if s.pending = s.pending[1:]; s.rand.IntN(3) > 0 {
+	s.pending = s.pending[1:]
+	if s.rand.IntN(3) > 0 {
 		s.send(name, "bob", draftRequest("approve", d))
 		return
 	}

@@ -155,7 +155,7 @@ type embeddedOpener = func(settings.Settings, *slog.Logger) (*persistence.DB, fu
 // rehearseEmbedded is like OpenEmbedded, but neither locks nor changes the data directory.
 func rehearseEmbedded(set settings.Settings, _ *slog.Logger) (*persistence.DB, func() error, error) {
 	path := filepath.Join(set.Data.Dir, databaseFile)
-	if _, err := os.Stat(path); err != nil && !exists(path+persistence.ChecksumSuffix) || restoresFromCopy(&set) {
+	if _, err := os.Stat(path); (err != nil && !exists(path+persistence.ChecksumSuffix)) || restoresFromCopy(&set) {
 		path = "" // checkDataDir reports a directory that cannot be read
 	} else if err := checkOpenFile(path); err != nil {
 		return nil, nil, err
@@ -191,7 +191,8 @@ func (s *startup) rehearseStorage(ctx context.Context) {
 	default:
 		s.add(err)
 	}
-	if s.mainDB = embeddedDB; set.Storage.External() {
+	s.mainDB = embeddedDB
+	if set.Storage.External() {
 		s.mainDB = s.rehearseExternal(ctx, embeddedDB)
 	}
 	if s.mainDB != nil {
@@ -215,7 +216,8 @@ func (s *startup) rehearseExternal(ctx context.Context, embeddedDB *persistence.
 	if embeddedDB == nil || !db.Shared() || !isNewDataDir(set.Data.Dir) {
 		return db
 	}
-	if s.recoveryCopy = persistence.NewCopy(embeddedDB, db, nil); set.Cluster.Standalone { //nolint:contextcheck // NewCopy reads one row of a local file
+	s.recoveryCopy = persistence.NewCopy(embeddedDB, db, nil) //nolint:contextcheck // NewCopy reads one row of a local file
+	if set.Cluster.Standalone {
 		if err := s.recoveryCopy.RehearseBegin(ctx); err != nil {
 			s.add(errRestoreCopy(err))
 		}

@@ -101,7 +101,8 @@ func (c *recoveryCopier) run(ctx context.Context) error {
 		Name: "copy embedded data to the external database", Leads: c.leads,
 		Elected: c.cluster.leaderChanged, Every: copyRetryDelay, Log: c.env.log,
 	}.Run(ctx, c.copyWhileLeader)
-	if c.leading = c.leading && c.leads(); c.leading && c.cluster.isLeader() {
+	c.leading = c.leading && c.leads()
+	if c.leading && c.cluster.isLeader() {
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalCopyTimeout)
 		defer cancel()
 		c.copyChanges(last)

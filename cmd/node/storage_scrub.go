@@ -53,7 +53,8 @@ func (p *storagePart) scrub(ctx context.Context, raft *raftlog.Node) error {
 	if err := p.embeddedDB.Verify(ctx); err != nil {
 		return err
 	}
-	if p.damage.Store(nil); raft == nil {
+	p.damage.Store(nil)
+	if raft == nil {
 		return nil
 	}
 	return raft.Scrub(ctx)

@@ -130,7 +130,8 @@ func TestTokenSecretIsNeverStored(t *testing.T) {
 		}
 		text, err := os.ReadFile(file)
 		st.Must(t, err)
-		if named = named || strings.Contains(string(text), "ann (token ci)"); strings.Contains(string(text), secret) {
+		named = named || strings.Contains(string(text), "ann (token ci)")
+		if strings.Contains(string(text), secret) {
 			t.Errorf("%s has the secret", file)
 		}
 	}

@@ -35,13 +35,16 @@ func configStep(name, step string) request {
 func configState(f *shopNode, name string) string {
 	var parts []string
 	r, err := f.config.service.Detail(f.t.Context(), st.Config("shop", name))
-	if st.Must(f.t, err); r != nil {
-		if parts = append(parts, r.Content); r.Desc != nil && *r.Desc != "" {
+	st.Must(f.t, err)
+	if r != nil {
+		parts = append(parts, r.Content)
+		if r.Desc != nil && *r.Desc != "" {
 			parts = append(parts, *r.Desc)
 		}
 	}
 	g, err := f.config.service.Gray(f.t.Context(), st.Config("shop", name), "beta")
-	if st.Must(f.t, err); g != nil {
+	st.Must(f.t, err)
+	if g != nil {
 		parts = append(parts, config.BetaIPs(g), g.Content)
 	}
 	return strings.ReplaceAll(strings.Join(parts, " "), "\n", ";")

@@ -36,7 +36,8 @@ func TestAdministratorsCannotRemoveEachOtherAtOnce(t *testing.T) {
 			if removed[0] == removed[1] {
 				t.Fatalf("removed %v: %v, want exactly one", names, removed)
 			}
-			if survivor = 0; removed[0] {
+			survivor = 0
+			if removed[0] {
 				survivor = 1
 			}
 			expectResponse(t, n[2], "DELETE /v3/auth/role?role=ROLE_ADMIN&username="+names[survivor], "admin_last", "accessToken", tokens[survivor])

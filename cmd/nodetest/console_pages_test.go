@@ -160,7 +160,7 @@ func checkOverviewPages(t *testing.T, m *nodetest.Member, services []expectedSer
 		if want := (cell{s.name, s.counts.State, s.level, s.counts.Serving, s.expected}); !slices.Contains(healthMap.Services, want) {
 			t.Errorf("health map at %s: %+v lacks %+v", m.Addr(), healthMap.Services, want)
 		}
-		if got, listed := affected[s.name]; listed != (s.level != "ok") || listed && got != s.counts.Subscribers {
+		if got, listed := affected[s.name]; listed != (s.level != "ok") || (listed && got != s.counts.Subscribers) {
 			t.Errorf("incidents at %s: %v does not match %+v", m.Addr(), affected, s)
 		}
 	}

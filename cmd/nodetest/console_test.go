@@ -273,7 +273,7 @@ func TestConsoleReportsUnresponsiveNodes(t *testing.T) {
 			if took := time.Since(began); took > 1500*time.Millisecond {
 				t.Errorf("the answer took %v", took)
 			}
-			if silent := seen.Nodes.unresponsive(); seen.TotalCount != 1 || len(silent) != 1 || silent[0] != lost.Addr()+": node did not respond" && silent[0] != lost.Addr()+": node is down" {
+			if silent := seen.Nodes.unresponsive(); seen.TotalCount != 1 || len(silent) != 1 || (silent[0] != lost.Addr()+": node did not respond" && silent[0] != lost.Addr()+": node is down") {
 				t.Fatalf("%+v", seen)
 			}
 			<-time.After(time.Second)

@@ -54,7 +54,8 @@ func TestRunningNodeRepairsDamage(t *testing.T) {
 				}
 				l.Ready()
 				faketime.Pass(10 * time.Second)
-				if flipBits(t, l.Nodes[0], pattern); pattern == "content" { // as if it was damaged before the upgrade
+				flipBits(t, l.Nodes[0], pattern)
+				if pattern == "content" { // as if it was damaged before the upgrade
 					tamperWithConfigs(t, l.Nodes[0], "v7", config.Digest("v0"))
 				}
 				awaitRepair(t, l, l.Nodes[0])

@@ -93,7 +93,8 @@ func crashCluster(t *testing.T, role string) (c crashedCluster) {
 		victim.Stop() // moves the write-ahead log into the database, and saves all other state
 		victim.Start()
 		l.Ready()
-		if c.laggard = len(l.Nodes) - 1; c.laggard > 0 {
+		c.laggard = len(l.Nodes) - 1
+		if c.laggard > 0 {
 			leader := l.Nodes[map[string]int{"leader": 0, "follower": 1}[role]]
 			sendRaftCommand(victim, "doSnapshot", victim.PeerAddr())
 			sendRaftCommand(victim, "transferLeader", leader.PeerAddr())

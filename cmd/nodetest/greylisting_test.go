@@ -23,7 +23,8 @@ func serveGreylistingSMTP(l net.Listener, delivered chan<- string) {
 			_ = c.PrintfLine("%s", reply)
 			var line string
 			line, err = c.ReadLine()
-			switch reply = "250 ok"; {
+			reply = "250 ok"
+			switch {
 			case strings.Contains(line, "gone@d"):
 				reply = "550 unknown"
 			case strings.Contains(line, "late@d") && session < 2:

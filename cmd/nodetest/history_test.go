@@ -28,7 +28,8 @@ func sendAs(t *testing.T, m *nodetest.Member, token string, lines ...string) (bo
 	t.Helper()
 	for _, line := range lines {
 		var status int
-		if status, body = callAs(t, m, token, line); status != http.StatusOK {
+		status, body = callAs(t, m, token, line)
+		if status != http.StatusOK {
 			t.Fatalf("%s at %s: %d %s", line, m.Addr(), status, body)
 		}
 	}

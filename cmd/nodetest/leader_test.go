@@ -88,7 +88,8 @@ func TestLeaderIsShown(t *testing.T) {
 		var crashing sync.WaitGroup
 		crashing.Go(l.Nodes[first].Crash)
 		for event := before; getLeaderStatus(t, last).Leader != ""; {
-			if event = pollChanges(t, last, event, 10); len(event.Topics) == 0 {
+			event = pollChanges(t, last, event, 10)
+			if len(event.Topics) == 0 {
 				t.Fatal("no subscriber is notified that the leader is lost")
 			}
 		}

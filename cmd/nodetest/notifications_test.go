@@ -103,7 +103,8 @@ func TestChangeNotificationsSurviveLeaderChangeAndRestart(t *testing.T) {
 			name := fmt.Sprint("n", i)
 			sendAs(t, m, admin, "POST /v1/cs/configs?group=G&content=1&dataId="+name, "PUT /v3/admin/governance/card?owner=ann&serviceName="+name)
 			want["config "+name], want["card "+name] = 1, 1
-			if time.Sleep(time.Second); i == 35 {
+			time.Sleep(time.Second)
+			if i == 35 {
 				l.Nodes[first].Crash()
 				l.Eventually(time.Minute, func() bool {
 					status, _ := callAs(t, m, admin, "POST /v1/auth/roles?username=nacos&role=probe"+strconv.FormatInt(time.Now().UnixMilli(), 10))
@@ -169,7 +170,8 @@ func TestChangeNotificationContent(t *testing.T) {
 			t.Helper()
 			time.Sleep(15 * time.Second)
 			all := hooks.take("ops")
-			if st.Equal(t, "notifications", summaries(all), []string{strings.Join(want, "\n")}); t.Failed() {
+			st.Equal(t, "notifications", summaries(all), []string{strings.Join(want, "\n")})
+			if t.Failed() {
 				t.FailNow()
 			}
 			st.Equal(t, "a secret is in "+all[0].body, strings.Contains(all[0].body, "hunter2"), false)

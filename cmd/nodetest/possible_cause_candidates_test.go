@@ -37,7 +37,8 @@ func candidatesOfWeb(t *testing.T, m *nodetest.Member, token string) (first alar
 	var found struct {
 		Data struct{ PossibleCause *alarm.PossibleCause }
 	}
-	if st.Must(t, json.Unmarshal([]byte(sendAs(t, m, token, causeOfWeb)), &found)); found.Data.PossibleCause == nil {
+	st.Must(t, json.Unmarshal([]byte(sendAs(t, m, token, causeOfWeb)), &found))
+	if found.Data.PossibleCause == nil {
 		return first, ""
 	}
 	first = *found.Data.PossibleCause

@@ -94,7 +94,8 @@ func TestSubscriptionsFollowPermissions(t *testing.T) {
 		expect("after the permission is back", all, "")
 
 		remove("/v1/auth/users", url.Values{"username": {"ann"}})
-		if time.Sleep(time.Second); !byLogin.isClosed() || !byToken.isClosed() || bystander.isClosed() {
+		time.Sleep(time.Second)
+		if !byLogin.isClosed() || !byToken.isClosed() || bystander.isClosed() {
 			t.Errorf("after ann is deleted, disconnected: her login %v, her token %v, bob %v", byLogin.isClosed(), byToken.isClosed(), bystander.isClosed())
 		}
 	})

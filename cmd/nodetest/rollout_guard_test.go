@@ -68,7 +68,8 @@ func (l *guardLab) awaitStatus(within time.Duration, want string) {
 	l.t.Helper()
 	started := time.Now()
 	for body := ""; !strings.Contains(body, want); body = l.send(guardedStatus) {
-		if faketime.Pass(time.Second); time.Since(started) > within {
+		faketime.Pass(time.Second)
+		if time.Since(started) > within {
 			l.t.Fatalf("the status lacks %s after %v: %s", want, within, body)
 		}
 	}
@@ -95,7 +96,8 @@ func (l *guardLab) startApp(m *nodetest.Member, ip string, port int) (crash func
 			grpcclient.Setup{Module: module, Labels: map[string]string{"AppName": "unknown", "app_port": strconv.Itoa(port)}})
 		go func() {
 			for p := range s.stream.Pushes {
-				if s.stream.Ack(p); p.Type == "ConfigChangeNotifyRequest" {
+				s.stream.Ack(p)
+				if p.Type == "ConfigChangeNotifyRequest" {
 					fetchGuardedConfig(s)
 				}
 			}
@@ -133,11 +135,13 @@ func TestConfigGuardSurvivesTheLossOfTheLeader(t *testing.T) {
 				}
 				crash := l.startApp(home, "127.0.0.1", 80)
 				l.startApp(l.node, "127.0.0.2", 80)
-				if l.send(guardedPublish + guardedCanary + "&guard=back"); tt.failsFirst {
+				l.send(guardedPublish + guardedCanary + "&guard=back")
+				if tt.failsFirst {
 					crash()
 				}
 				faketime.Pass(5 * time.Second)
-				if l.leader.Crash(); tt.unresponsive {
+				l.leader.Crash()
+				if tt.unresponsive {
 					isolate(l.Lab, l.leader)
 				}
 				if !tt.onLeader {
@@ -194,7 +198,8 @@ func TestMistypedHealthPathIsReportedUntilPromotion(t *testing.T) {
 	t.Parallel()
 	var requested atomic.Bool
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if requested.Store(true); r.URL.Path != "/health" {
+		requested.Store(true)
+		if r.URL.Path != "/health" {
 			w.WriteHeader(http.StatusNotFound)
 		}
 	}))
@@ -237,7 +242,8 @@ func TestGuardHealthPathFollowsOutboundRules(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var requested, down atomic.Bool
 			app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if requested.Store(true); r.URL.Path != "/health" {
+				requested.Store(true)
+				if r.URL.Path != "/health" {
 					w.WriteHeader(http.StatusNotFound)
 				} else if down.Load() {
 					w.WriteHeader(http.StatusServiceUnavailable)

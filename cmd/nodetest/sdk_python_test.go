@@ -32,7 +32,8 @@ func TestPythonSDKGetsLongerGracePeriod(t *testing.T) {
 				python.register("python", "10.2.0.1")
 				java.register("java", "10.2.0.2")
 				faketime.Pass(time.Second)
-				if home.Stop(); x.restart {
+				home.Stop()
+				if x.restart {
 					home.Start()
 				}
 				faketime.Pass(36 * time.Second)

@@ -32,7 +32,7 @@ func (s *simulation) checkChange(c change, acknowledged bool) {
 	for node := range s.up {
 		seen = append(seen, c.observe(node))
 	}
-	if states := slices.Compact(slices.Clone(seen)); len(states) > 1 || states[0] != c.after && (acknowledged || states[0] != c.before) {
+	if states := slices.Compact(slices.Clone(seen)); len(states) > 1 || (states[0] != c.after && (acknowledged || states[0] != c.before)) {
 		s.failf("after %s from %q to %q (acknowledged: %t), the nodes have %q", c.name, c.before, c.after, acknowledged, seen)
 	}
 }

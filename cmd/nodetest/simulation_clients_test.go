@@ -43,7 +43,8 @@ func (s *simulation) stayConnected(done <-chan struct{}, node int, module string
 				pushed(c, node, p)
 				alive = p.Type != "ConnectResetRequest"
 			case <-tick.C:
-				if alive = c.succeeds("HealthCheckRequest", `{}`); alive {
+				alive = c.succeeds("HealthCheckRequest", `{}`)
+				if alive {
 					fresh = !step(c, node, fresh) && fresh
 				}
 			}
@@ -160,7 +161,8 @@ func (s *simulation) provideOverHTTP(done <-chan struct{}, r *rand.Rand, id int)
 				known = !strings.Contains(body, "20404")
 			}
 			if !known {
-				if _, known = send(http.MethodPost, "/v1/ns/instance", ip); known {
+				_, known = send(http.MethodPost, "/v1/ns/instance", ip)
+				if known {
 					s.report(registered, ip)
 				}
 			}

@@ -140,7 +140,7 @@ func (s *simulation) leaseEnd(d death, observer int) time.Time {
 			period = d.how.timeout + reconnectGrace + sweepTime
 		}
 		// Any node may own an HTTP instance. A connection depends only on its own node.
-		if st.leases < shutsDown || d.how != missedBeats && st.node != d.node && st.node != observer {
+		if st.leases < shutsDown || (d.how != missedBeats && st.node != d.node && st.node != observer) {
 			continue
 		}
 		held := healed.Add(healTime)

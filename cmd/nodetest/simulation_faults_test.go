@@ -148,7 +148,8 @@ var faults = []fault{
 		description, apply := damage.Plan(s.lab.Nodes[i].Dir(), s.hostRandom)
 		s.unplug(i)
 		s.lab.Nodes[i].Stop()
-		if s.t.Log(description); apply() != nil {
+		s.t.Log(description)
+		if apply() != nil {
 			s.failf("failed to %s", description)
 		}
 		return func() {

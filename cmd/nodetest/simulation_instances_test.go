@@ -57,7 +57,8 @@ func (s *simulation) report(state int, ips ...string) {
 			continue
 		}
 		in := &expectation{}
-		if s.instances[ip] = in; state == unknown {
+		s.instances[ip] = in
+		if state == unknown {
 			continue
 		}
 		from := map[int]*time.Time{registered: &in.required, deregistered: &in.forbidden}[state]
@@ -73,7 +74,7 @@ func (s *simulation) report(state int, ips ...string) {
 // s.mu must be held.
 func (s *simulation) holdExpired(node int) bool {
 	st := s.current
-	return st != nil && min(st.duration+healTime, time.Since(st.began)) >= holdTime && (st.effect == partitionsNode || st.effect == isolatesNode && st.node == node)
+	return st != nil && min(st.duration+healTime, time.Since(st.began)) >= holdTime && (st.effect == partitionsNode || (st.effect == isolatesNode && st.node == node))
 }
 
 // checkList checks an instance list that a client has received from a node.

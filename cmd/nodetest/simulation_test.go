@@ -73,7 +73,8 @@ func simulate(t *testing.T, seed uint64) {
 	r := random(0)
 	size, steps := drawSteps(r, seed)
 	s := newSimulation(t, size, steps, time.Duration(r.IntN(2)*r.IntN(5))*time.Millisecond)
-	if s.hostRandom = random(1); r.IntN(2) == 0 { // clock skew
+	s.hostRandom = random(1)
+	if r.IntN(2) == 0 { // clock skew
 		s.advanceClock(r, r.IntN(size))
 	}
 
@@ -121,7 +122,8 @@ func newSimulation(t *testing.T, size int, steps []step, latency time.Duration) 
 			if size == 1 {
 				s.Cluster.Standalone, s.Cluster.MemberList = true, nil
 			}
-			if s.Auth.Enabled = settings.Yes; i == 0 { // every node with the password would hash it
+			s.Auth.Enabled = settings.Yes
+			if i == 0 { // every node with the password would hash it
 				s.Auth.AdminPassword = "the-first-one"
 			}
 		})
@@ -189,7 +191,8 @@ func (s *simulation) start(i int) {
 func (s *simulation) setReachable(i int, up bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.up[i] = nil; up {
+	s.up[i] = nil
+	if up {
 		s.up[i] = new(*s.lab.Nodes[i])
 	}
 }

@@ -153,7 +153,8 @@ func TestSlowDisksCauseNoRepeatedElections(t *testing.T) {
 				st.Equal(s.t, "ready", s.isReady(0) && s.isReady(1) && s.isReady(2), true)
 			}
 			st.Equal(s.t, "term", s.term(leader), term)
-			if st.Equal(s.t, "still the leader", s.lab.Nodes[leader].Leads(), true); delay == forever {
+			st.Equal(s.t, "still the leader", s.lab.Nodes[leader].Leads(), true)
+			if delay == forever {
 				s.expectStallDiagnosed(leader)
 			}
 		})

@@ -79,7 +79,8 @@ func TestTokenRevocationReachesAllNodesWithinASecond(t *testing.T) {
 		if bystander.isClosed() {
 			t.Error("the stream of another token has ended")
 		}
-		if time.Sleep(10 * time.Second); !bystander.isClosed() {
+		time.Sleep(10 * time.Second)
+		if !bystander.isClosed() {
 			t.Error("a stream outlasts the expiry of its token")
 		}
 	})
@@ -93,7 +94,8 @@ func TestTokenLastUseIsReplicated(t *testing.T) {
 			_, body := l.Nodes[2].Get(tokenRoute+"s", nil, "accessToken", admin)
 			return !strings.Contains(body, `"lastUsed":`) || strings.Contains(body, `"lastUsed":0`)
 		}
-		if time.Sleep(20 * time.Second); !unused() {
+		time.Sleep(20 * time.Second)
+		if !unused() {
 			t.Error("a new token has been used")
 		}
 		login(t, l.Nodes[1], "anybody", secret)

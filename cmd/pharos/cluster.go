@@ -55,7 +55,7 @@ func clusterStatus(ctx context.Context, c *cli.Call) error {
 // standalone, it falls back to the server's API.
 func listMembers(ctx context.Context, c *cli.Call) ([]member, error) {
 	hasServerFlags := len(serverArgs(c)) > 0
-	if c.Server != "" || !hasServerFlags && cli.Flag[string](c, "profile") != "" {
+	if c.Server != "" || (!hasServerFlags && cli.Flag[string](c, "profile") != "") {
 		return queryServer(ctx, c, "")
 	}
 	l, err := loadSettings(c)
@@ -74,7 +74,7 @@ func listMembers(ctx context.Context, c *cli.Call) ([]member, error) {
 		return nil, err
 	}
 	server := ""
-	if hasServerFlags || c.Getenv("PHAROS_SERVER") == "" && (hasNodeAuth || l.Settings.Server.Port != settings.Default().Server.Port) {
+	if hasServerFlags || (c.Getenv("PHAROS_SERVER") == "" && (hasNodeAuth || l.Settings.Server.Port != settings.Default().Server.Port)) {
 		server = localURL(&l.Settings)
 	}
 	members, serverErr := queryServer(ctx, c, server)

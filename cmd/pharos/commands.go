@@ -164,7 +164,7 @@ func loadStartupSettings(ctx context.Context, c *cli.Call) (*settings.Loaded, er
 }
 
 func asUsageError(l *settings.Loaded, err error) (*settings.Loaded, error) {
-	if e, ok := errors.AsType[*settings.Error](err); ok && strings.HasPrefix(e.Source, "flag ") || errors.Is(err, settings.ErrCommandLine) {
+	if e, ok := errors.AsType[*settings.Error](err); (ok && strings.HasPrefix(e.Source, "flag ")) || errors.Is(err, settings.ErrCommandLine) {
 		return nil, cli.Usagef("%w", err)
 	}
 	return l, err

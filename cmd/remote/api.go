@@ -71,7 +71,8 @@ func unwrapEnvelope(b []byte) ([]byte, error) {
 		Message string
 		Data    json.RawMessage
 	}
-	if _ = json.Unmarshal(b, &e); e.Code == nil { // arrays and plain text have no envelope
+	_ = json.Unmarshal(b, &e)
+	if e.Code == nil { // arrays and plain text have no envelope
 		return b, nil
 	}
 	if *e.Code != 0 && *e.Code != http.StatusOK {
@@ -129,7 +130,8 @@ func listAll[T any](ctx context.Context, a *apiClient, path string, p url.Values
 		if no == 1 {
 			all, total = nil, *got.TotalCount
 		}
-		if all = append(all, got.PageItems...); total == *got.TotalCount && len(all) >= total {
+		all = append(all, got.PageItems...)
+		if total == *got.TotalCount && len(all) >= total {
 			return all, nil
 		} else if total != *got.TotalCount || len(got.PageItems) == 0 {
 			no, failed = 0, failed+1

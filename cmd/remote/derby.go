@@ -30,7 +30,8 @@ func readCSV(name string, columns int) ([][]string, error) {
 	// quoted CRs with 0xff, which never occurs in UTF-8.
 	quoted := false
 	for i, c := range b {
-		if quoted = quoted != (c == '"'); quoted && c == '\r' {
+		quoted = quoted != (c == '"')
+		if quoted && c == '\r' {
 			b[i] = 0xff
 		}
 	}

@@ -69,7 +69,7 @@ func detect(ctx context.Context, a *apiClient, side *link.Side) error {
 	if errors.Is(err, link.ErrDown) {
 		return err
 	}
-	if err != nil || len(users) > 0 && !slices.ContainsFunc(users, func(u account) bool { return strings.HasPrefix(u.Password, "$2") }) {
+	if err != nil || (len(users) > 0 && !slices.ContainsFunc(users, func(u account) bool { return strings.HasPrefix(u.Password, "$2") })) {
 		side.Kinds = slices.DeleteFunc(side.Kinds, transfer.Kind.IsAccount)
 		side.Limits = append(side.Limits, "users, roles and permissions: the server does not return password hashes to this user"+useDatabaseHint)
 	}

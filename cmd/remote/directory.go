@@ -63,7 +63,8 @@ func (e *export) readZip(name, namespace string) error {
 	}
 	defer func() { _ = z.Close() }() // read-only
 	for _, f := range z.File {
-		if e.uncompressedBytes += int(min(f.UncompressedSize64, maxExportBytes)); e.uncompressedBytes >= maxExportBytes {
+		e.uncompressedBytes += int(min(f.UncompressedSize64, maxExportBytes))
+		if e.uncompressedBytes >= maxExportBytes {
 			return errExportTooLarge
 		}
 	}

@@ -77,7 +77,8 @@ func (e *expander) resolve(body string, depth int) (string, error) {
 }
 
 func (e *expander) spend(n int) error {
-	if e.budget -= n; e.budget < 0 {
+	e.budget -= n
+	if e.budget < 0 {
 		return errTooDeep
 	}
 	return nil
@@ -94,7 +95,8 @@ func closingBrace(s string) int {
 		case s[i] == '{' && depth > 0: // Spring also balances plain braces inside a placeholder
 			depth++
 		case s[i] == '}':
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return i
 			}
 		}

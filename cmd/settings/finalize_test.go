@@ -161,7 +161,8 @@ func TestContainerVariables(t *testing.T) {
 	if got := l.Settings.Storage.Pool.ConnectionTimeout; got != 20*time.Second {
 		t.Errorf("DB_POOL_CONNECTION_TIMEOUT: %v", got)
 	}
-	if l = mustLoad(t, "", nil, []string{"PHAROS_DATA_SERVICE_HOST=10.0.0.1", "PHAROS_DATA_SERVICE_PORT_HTTP=80", "PHAROS_DATA_PORT_80_TCP_ADDR=10.0.0.1"}); len(l.Ignored) > 0 {
+	l = mustLoad(t, "", nil, []string{"PHAROS_DATA_SERVICE_HOST=10.0.0.1", "PHAROS_DATA_SERVICE_PORT_HTTP=80", "PHAROS_DATA_PORT_80_TCP_ADDR=10.0.0.1"})
+	if len(l.Ignored) > 0 {
 		t.Errorf("complained of what Kubernetes sets: %q", l.Ignored)
 	}
 }

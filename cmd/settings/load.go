@@ -141,7 +141,7 @@ func (l *Loaded) read(r *sourceReader, k settingDef) error {
 func (l *Loaded) relevantErrors(keys []settingDef, invalid map[string]error) (errs []error) {
 	s := &l.Settings
 	for _, k := range keys {
-		isUnused := k.externalDBOnly && !s.Storage.External() || k.oidcOnly && s.Auth.SystemType != "oidc"
+		isUnused := (k.externalDBOnly && !s.Storage.External()) || (k.oidcOnly && s.Auth.SystemType != "oidc")
 		isOptional := hasAnyPrefix(k.name, tokenSecretKey, identityKey) // only an undefined placeholder makes them invalid
 		if err := invalid[k.name]; err != nil && !isUnused && !isOptional {
 			errs = append(errs, err)

@@ -85,7 +85,7 @@ func (r *sourceReader) rawValue(name string) entry {
 // isNacosCluster reports whether Nacos would run as a cluster. urlSource is the source of the
 // database URL: the variables of the image imply the image's default mode, which is cluster.
 func (l *Loaded) isNacosCluster(urlSource string) bool {
-	return !l.Settings.Cluster.Standalone || hasAnyPrefix(urlSource, "environment MYSQL_", "environment PGSQL_") && !l.isExplicitlyStandalone()
+	return !l.Settings.Cluster.Standalone || (hasAnyPrefix(urlSource, "environment MYSQL_", "environment PGSQL_") && !l.isExplicitlyStandalone())
 }
 
 func (l *Loaded) isExplicitlyStandalone() bool {
@@ -118,7 +118,8 @@ func (l *Loaded) requireLogin(c *Choice, name, source string) {
 	if *c != Unsaid {
 		return
 	}
-	if *c = Yes; l.sources != nil {
+	*c = Yes
+	if l.sources != nil {
 		l.sources[authPrefix+name] = source
 	}
 }
@@ -133,14 +134,15 @@ func (l *Loaded) ResolveNacosVersion(detected, recorded bool) {
 	l.Warnings = slices.DeleteFunc(l.Warnings, func(s Sign) bool { return s.Cure == setManagementSwitches })
 	a := &l.Settings.Auth
 	// In any other mode, these APIs already require a login once an administrator exists.
-	losesLogin := a.Mode == "" && (a.Admin == Unsaid && a.AdminAPI() == AuthOff || a.Console == Unsaid && a.ConsoleAPI() == AuthOff)
+	losesLogin := a.Mode == "" && ((a.Admin == Unsaid && a.AdminAPI() == AuthOff) || (a.Console == Unsaid && a.ConsoleAPI() == AuthOff))
 	kept := Sign{
 		"the database is from Nacos 3, which requires a login for the console and the admin API, but this server keeps its earlier default and requires none",
 		setManagementSwitches,
 	}
 	switch {
 	case recorded:
-		if l.Settings.Origin.Nacos = 3; losesLogin {
+		l.Settings.Origin.Nacos = 3
+		if losesLogin {
 			l.requireManagementLogin()
 		}
 	case losesLogin && l.Settings.Origin.Takeover != No && !slices.Contains(l.Kept, kept):

@@ -39,7 +39,8 @@ func (e environ) options(keys []settingDef) *propertiesFile {
 	}
 	var tree map[string]any
 	d := json.NewDecoder(strings.NewReader(e["SPRING_APPLICATION_JSON"]))
-	if d.UseNumber(); d.Decode(&tree) == nil { // Nacos would not start with invalid JSON
+	d.UseNumber()
+	if d.Decode(&tree) == nil { // Nacos would not start with invalid JSON
 		all = flattenJSON(all, "", tree)
 	}
 	all = slices.DeleteFunc(append(all, arguments...), func(p property) bool {

@@ -35,12 +35,12 @@ func (l *Loaded) ignorePublicSecrets(rules rules) {
 	var names []string
 	if secret := a.TokenSecret; secret != "" {
 		_, err := auth.NewSigner(secret, a.TokenExpire)
-		if err != nil || auth.CheckSecret(secret) != nil || rules != releasedRules && isPublicTokenSecret(secret) {
+		if err != nil || auth.CheckSecret(secret) != nil || (rules != releasedRules && isPublicTokenSecret(secret)) {
 			a.TokenSecret, names = "", append(names, tokenSecretKey)
 		}
 	}
 	if key, value := a.IdentityKey, a.IdentityValue; key+value != "" {
-		if auth.CheckIdentity(key, value) != nil || rules != releasedRules && (isExample(value) || auth.CheckClusterSecret(value) != nil) {
+		if auth.CheckIdentity(key, value) != nil || (rules != releasedRules && (isExample(value) || auth.CheckClusterSecret(value) != nil)) {
 			a.IdentityKey, a.IdentityValue, names = "", "", append(names, identityKey)
 		}
 	}

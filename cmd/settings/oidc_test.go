@@ -21,7 +21,7 @@ func TestProviderSettings(t *testing.T) {
 		// Invalid OIDC settings do not prevent startup if OIDC is disabled.
 		p + "ISSUER_URI=<yours> " + p + "AUTHORIZATION_ENDPOINT=https://id.example/may": "",
 	} {
-		if _, err := settings.Load(nil, strings.Fields(env)); (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
+		if _, err := settings.Load(nil, strings.Fields(env)); (err == nil) != (refusal == "") || (err != nil && !strings.Contains(err.Error(), refusal)) {
 			t.Errorf("%s: %v, want %q", env, err, refusal)
 		}
 	}

@@ -147,7 +147,8 @@ func (r *sourceReader) propertyIn(f *propertiesFile, name string) entry {
 	k := propertyKey(name)
 	e, found, err := r.lookupExpanded(r.options, k)
 	if !found {
-		if e, found = r.env.lookupSpring(k); !found {
+		e, found = r.env.lookupSpring(k)
+		if !found {
 			e, _, err = r.lookupExpanded(f, k)
 		}
 	}

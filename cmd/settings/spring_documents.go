@@ -48,7 +48,8 @@ func parsePropertiesDocuments(raw []byte) (docs [][]property, err error) {
 	}
 	text, _ := cluster.Text(raw) // parseProperties has checked the encoding
 	for i, line := range splitLines(string(text)) {
-		if line = strings.TrimRight(line, " \t"); line != "#---" && line != "!---" {
+		line = strings.TrimRight(line, " \t")
+		if line != "#---" && line != "!---" {
 			continue
 		}
 		if n := slices.IndexFunc(props, func(p property) bool { return p.line > i }); n >= 0 {
@@ -90,7 +91,8 @@ func decodeYAML(raw []byte) (docs [][]property, err error) {
 		} else if err != nil {
 			return nil, errors.New(oneLine(err.Error()))
 		}
-		if f.flatten("", &root); f.budget < 0 {
+		f.flatten("", &root)
+		if f.budget < 0 {
 			return nil, fmt.Errorf("the file is limited to %d YAML nodes, including aliases", maxYAMLNodes)
 		}
 		docs, f.props = append(docs, f.props), nil
@@ -103,7 +105,8 @@ type yamlFlattener struct {
 }
 
 func (f *yamlFlattener) flatten(name string, n *yaml.Node) {
-	if f.budget--; f.budget < 0 {
+	f.budget--
+	if f.budget < 0 {
 		return
 	}
 	switch n.Kind {

@@ -146,10 +146,11 @@ func (s *springLoader) loadGroup(group []location) error {
 // loadFile adds the active documents of a file, each followed by the files that it imports.
 func (s *springLoader) loadFile(path, extension string) error {
 	absolute, err := filepath.Abs(path)
-	if st, statErr := os.Stat(path); err != nil || slices.Contains(s.files, absolute) || statErr == nil && st.IsDir() {
+	if st, statErr := os.Stat(path); err != nil || slices.Contains(s.files, absolute) || (statErr == nil && st.IsDir()) {
 		return err // Docker creates a directory if the source of a mount is missing
 	}
-	if s.files = append(s.files, absolute); len(s.files) > maxSettingsFiles {
+	s.files = append(s.files, absolute)
+	if len(s.files) > maxSettingsFiles {
 		return fmt.Errorf("%s: the settings are limited to %d files; merge some of them", path, maxSettingsFiles)
 	}
 	docs, err := s.reader.files.readDocuments(path, extension)
@@ -188,7 +189,7 @@ func (s *springLoader) loadReferences(e entry, dir string, names []string) error
 		kind, path := s.resolve(path, dir)
 		st, err := os.Stat(path)
 		switch {
-		case kind == "" || err != nil && !isOptional:
+		case kind == "" || (err != nil && !isOptional):
 			s.unread = append(s.unread, Sign{
 				e.source + " makes Nacos read the settings in " + oneLine(maskURL(reference)) + ", which Pharos cannot find or read",
 				"copy those settings to a file that Pharos reads, and correct or remove the reference",

@@ -36,7 +36,8 @@ func (r *sourceReader) activeProfiles() []string {
 // splitNames splits a comma-separated list, and drops empty elements.
 func splitNames(s string) (names []string) {
 	for name := range strings.SplitSeq(s, ",") {
-		if name = strings.TrimSpace(name); name != "" {
+		name = strings.TrimSpace(name)
+		if name != "" {
 			names = append(names, name)
 		}
 	}

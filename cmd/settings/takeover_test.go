@@ -294,11 +294,13 @@ func TestNacos3Database(t *testing.T) {
 	} {
 		l := setup{env: env}.mustLoad(t, false)
 		before := l.Settings.Auth.ConsoleAPI()
-		if l.ResolveNacosVersion(true, false); l.Settings.Auth.ConsoleAPI() != before || (len(l.Kept) > 0) != (before != want) {
+		l.ResolveNacosVersion(true, false)
+		if l.Settings.Auth.ConsoleAPI() != before || (len(l.Kept) > 0) != (before != want) {
 			t.Errorf("%s, upgraded: the console has mode %s; warnings: %s", env, l.Settings.Auth.ConsoleAPI(), join(l.Kept))
 		}
 		l = setup{env: env}.mustLoad(t, false)
-		if l.ResolveNacosVersion(true, true); l.Settings.Auth.ConsoleAPI() != want || l.Settings.Auth.AdminAPI() != want || len(l.Kept) > 0 {
+		l.ResolveNacosVersion(true, true)
+		if l.Settings.Auth.ConsoleAPI() != want || l.Settings.Auth.AdminAPI() != want || len(l.Kept) > 0 {
 			t.Errorf("%s, taken over: the console has mode %s, want %s; warnings: %s", env, l.Settings.Auth.ConsoleAPI(), want, join(l.Kept))
 		}
 	}

@@ -64,7 +64,8 @@ func nonEmptyText(ptr *string) value {
 func oneOf(ptr *string, choices ...string) value {
 	named := slices.DeleteFunc(slices.Clone(choices), func(s string) bool { return s == "" })
 	return field[string]{ptr: ptr, format: identity, allowed: "one of " + strings.Join(named, ", "), parse: func(s string) (string, error) {
-		if s = strings.ToLower(s); !slices.Contains(named, s) {
+		s = strings.ToLower(s)
+		if !slices.Contains(named, s) {
 			return "", errInvalidValue
 		}
 		return s, nil

@@ -80,7 +80,7 @@ type transport struct {
 
 func (s signal) newTransport(rule egress.Rule) (transport, error) {
 	// Reject an invalid endpoint, for which the SDK would fall back to localhost.
-	if u, err := url.Parse(s.option("ENDPOINT")); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+	if u, err := url.Parse(s.option("ENDPOINT")); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 		return transport{}, errors.New("OTEL_EXPORTER_OTLP_ENDPOINT must be a URL that starts with http:// or https://")
 	}
 	dial := rule.Dialer(defaultTimeout).DialContext
@@ -104,7 +104,8 @@ func (s signal) tlsConfig() (*tls.Config, error) {
 		if err != nil {
 			return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_CERTIFICATE: %w", err)
 		}
-		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM(pem) {
 			return nil, errors.New("OTEL_EXPORTER_OTLP_CERTIFICATE must be a file that contains PEM certificates")
 		}
 	}

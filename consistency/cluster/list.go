@@ -32,14 +32,16 @@ func ParseList(text string, defaultPort int) ([]string, error) {
 		l, _, _ = strings.Cut(l, "#")
 		for entry := range strings.SplitSeq(l, ",") {
 			entry, _, _ = strings.Cut(entry, "?")
-			if entry = strings.TrimSpace(entry); entry == "" {
+			entry = strings.TrimSpace(entry)
+			if entry == "" {
 				continue
 			}
 			addr, err := parseAddr(entry, defaultPort)
 			if err != nil {
 				return nil, fmt.Errorf("member list, line %d: %w", line, err)
 			}
-			if out = append(out, addr); len(out) > maxMembers {
+			out = append(out, addr)
+			if len(out) > maxMembers {
 				return nil, fmt.Errorf("member list is limited to %d nodes", maxMembers)
 			}
 		}

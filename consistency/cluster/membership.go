@@ -174,7 +174,8 @@ func (m *Membership) Remove(addr string) error {
 	if !ok {
 		return fmt.Errorf("%s is not a member of the cluster", addr)
 	}
-	if addr = member.Addr; addr == m.opt.Self {
+	addr = member.Addr
+	if addr == m.opt.Self {
 		return errors.New("a node cannot remove itself; send the request to another node")
 	}
 	m.update(func() {

@@ -121,7 +121,8 @@ func (m *Membership) runPingLoop(ctx context.Context) {
 			count[x.Addr]++
 			round := count[x.Addr]
 			wg.Go(func() {
-				if m.pingMember(ctx, x); m.opt.Relay && ctx.Err() == nil {
+				m.pingMember(ctx, x)
+				if m.opt.Relay && ctx.Err() == nil {
 					m.checkRoute(ctx, x.Addr, round)
 				}
 			})
@@ -157,7 +158,7 @@ func (m *Membership) handlePingFailure(addr string, err error) {
 	m.mu.Lock()
 	x := m.members[addr]
 	refused, unauthenticated := errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, peer.ErrUnauthenticated)
-	same := x == nil || x.State == Down && x.Refused == refused && x.Unauthenticated == unauthenticated
+	same := x == nil || (x.State == Down && x.Refused == refused && x.Unauthenticated == unauthenticated)
 	if x != nil && same {
 		x.Fails++ // The state is unchanged, so no new view is needed.
 	}
@@ -280,7 +281,7 @@ func (m *Membership) handleJoin(_ context.Context, r joinRequest) (joinResponse,
 	member := m.members[r.Addr] != nil
 	duplicate := r.ID == m.opt.ID
 	for a, x := range m.members {
-		duplicate = duplicate || a != r.Addr && x.ID == r.ID && x.State != Down
+		duplicate = duplicate || (a != r.Addr && x.ID == r.ID && x.State != Down)
 	}
 	m.mu.Unlock()
 	if duplicate {

@@ -26,7 +26,7 @@ func (m *Membership) checkRoute(ctx context.Context, addr string, round int) {
 	}
 	before := m.opt.Peer.Via(x.PeerAddr())
 	periodic := round%pingsPerReroute == 0
-	due := x.Fails == 2 || x.Fails == 1 && (x.Refused || before != "") || periodic && (x.Fails > 2 || before != "")
+	due := x.Fails == 2 || (x.Fails == 1 && (x.Refused || before != "")) || (periodic && (x.Fails > 2 || before != ""))
 	if !due || m.rerouting[addr] {
 		m.mu.Unlock()
 		return
@@ -45,7 +45,7 @@ func (m *Membership) checkRoute(ctx context.Context, addr string, round int) {
 			relays = append(relays, r.PeerAddr())
 		}
 	}
-	if len(relays) == 0 && before == "" || m.opt.Peer.Reroute(ctx, x.PeerAddr(), relays, m.opt.PingTimeout) != nil {
+	if (len(relays) == 0 && before == "") || m.opt.Peer.Reroute(ctx, x.PeerAddr(), relays, m.opt.PingTimeout) != nil {
 		return
 	}
 	switch via := m.opt.Peer.Via(x.PeerAddr()); via {

@@ -20,7 +20,8 @@ func TestRetireKeepsNoNodeOut(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newTestCluster(t)
 				nodes := c.startThree()
-				if nodes[0].Retire(addr(2)); len(nodes[0].View().Members) != 3 {
+				nodes[0].Retire(addr(2))
+				if len(nodes[0].View().Members) != 3 {
 					t.Fatal("a responding node was retired")
 				}
 				nodes[2].stop()

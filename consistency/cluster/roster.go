@@ -26,7 +26,7 @@ type rosterEntry struct {
 // supersedes reports whether e replaces old. On equal stamps, a removal wins, so that all nodes
 // converge.
 func (e rosterEntry) supersedes(old rosterEntry) bool {
-	return e.Stamp > old.Stamp || e.Stamp == old.Stamp && e.Left && !old.Left
+	return e.Stamp > old.Stamp || (e.Stamp == old.Stamp && e.Left && !old.Left)
 }
 
 // set records a join or, if removed is true, a removal, with a stamp later than the previous one.
@@ -42,7 +42,7 @@ func (r roster) merge(other roster) (changed bool) {
 		if _, err := parseAddr(addr, 0); err != nil {
 			continue
 		}
-		if old, ok := r[addr]; !ok && len(r) < maxMembers && !e.isExpired() || ok && e.supersedes(old) {
+		if old, ok := r[addr]; (!ok && len(r) < maxMembers && !e.isExpired()) || (ok && e.supersedes(old)) {
 			r[addr], changed = e, true
 		}
 	}

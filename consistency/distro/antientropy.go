@@ -136,7 +136,8 @@ func (s *Syncer) repairBuckets(ctx context.Context, l *link, v *cluster.View, ro
 	step, remaining := s.bucketsPerMessage(true), mismatched.count()
 	for b := range mismatched.all() {
 		buckets.add(b)
-		if remaining--; buckets.count() < step && remaining > 0 {
+		remaining--
+		if buckets.count() < step && remaining > 0 {
 			continue
 		}
 		if !s.exchangeVersions(ctx, l, v, roundStart, &buckets) {

@@ -29,7 +29,8 @@ func (s *Syncer) completeTombstone(sender string, r *Record) bool {
 	if s.subjects == nil || r.Subject != "" {
 		return true
 	}
-	if r.Subject = s.subjects.Of(r.ID); r.Subject == "" || sender == s.opt.Members.Self() {
+	r.Subject = s.subjects.Of(r.ID)
+	if r.Subject == "" || sender == s.opt.Members.Self() {
 		return true
 	}
 	_, replaced := s.subjects.Successor(r.ID, r.Subject)

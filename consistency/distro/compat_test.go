@@ -23,7 +23,8 @@ func TestTombstoneWithoutSubjectIsDeferred(t *testing.T) {
 			after time.Duration
 			want  int
 		}{{4 * time.Second, 1}, {7 * time.Second, 0}} {
-			if faketime.Pass(step.after); len(peer.snapshot()) != step.want {
+			faketime.Pass(step.after)
+			if len(peer.snapshot()) != step.want {
 				t.Errorf("after a further %v: got %v, want %d records", step.after, peer.snapshot(), step.want)
 			}
 		}
@@ -44,7 +45,8 @@ func TestClockFollowsTheFastestNode(t *testing.T) {
 		}
 		for range 16 {
 			before := b.Now()
-			if time.Sleep(time.Hour); !b.Now().After(before) {
+			time.Sleep(time.Hour)
+			if !b.Now().After(before) {
 				t.Errorf("the clock went from %v to %v, want a later time", before, b.Now())
 			}
 		}

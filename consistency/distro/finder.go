@@ -71,7 +71,7 @@ func ownedAmong(alive []string, addr string) ownerFilter {
 func (s *Syncer) unreachable(v *cluster.View) ownerFilter {
 	retained := []ownerKey{homeKey(v.Self)}
 	for i := range v.Members {
-		if m := &v.Members[i]; m.State != cluster.Down || !m.Stopped && min(s.since(m.Refresh), s.since(s.startedAt)) < s.opt.Hold {
+		if m := &v.Members[i]; m.State != cluster.Down || (!m.Stopped && min(s.since(m.Refresh), s.since(s.startedAt)) < s.opt.Hold) {
 			retained = append(retained, homeKey(m.Addr))
 		}
 	}

@@ -80,7 +80,8 @@ func (i *Index[T]) Drop(l *Listing[T], id string) {
 	var none T
 	c.record = none
 	p.replaceGroup(c, nil)
-	if p.free = append(p.free, c); len(p.free) == cellsPerBlock*len(p.blocks) {
+	p.free = append(p.free, c)
+	if len(p.free) == cellsPerBlock*len(p.blocks) {
 		p.blocks, p.free = nil, nil
 	}
 }

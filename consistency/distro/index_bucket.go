@@ -90,7 +90,8 @@ func (p *indexBucket[T]) replaceGroup(c *cell[T], next *ownerGroup) {
 	c.confirmedAt = c.lastConfirmed()
 	if g := c.group.Swap(next); g != nil {
 		g.checksum -= c.checksumTerm
-		if g.size--; g.size == 0 {
+		g.size--
+		if g.size == 0 {
 			p.groups = slices.DeleteFunc(p.groups, func(x *ownerGroup) bool { return x == g })
 		}
 	}

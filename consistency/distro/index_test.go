@@ -108,7 +108,7 @@ func compareWithScan(t *testing.T, r *rand.Rand, ids []string) {
 		}
 		var want checksums
 		for id, x := range s.all {
-			if x.Home == owner || x.Home == "" && pickOwner(alive, "", x.Tag) == owner {
+			if x.Home == owner || (x.Home == "" && pickOwner(alive, "", x.Tag) == owner) {
 				want.add(id, x.Rev)
 			}
 			if got := x.listing.Seen(); got != lease.At(x.Seen) {
@@ -151,7 +151,8 @@ func TestIndexReadsOnlyRequestedBuckets(t *testing.T) {
 	s, want := newIndexedStore(), 0
 	for i := range 10_000 {
 		id := fmt.Sprintf("10.0.0.1:%d", i)
-		if s.put(Entry{ID: id, Tag: id}); bucketOf(id) == 7 {
+		s.put(Entry{ID: id, Tag: id})
+		if bucketOf(id) == 7 {
 			want++
 		}
 	}

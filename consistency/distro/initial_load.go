@@ -52,7 +52,8 @@ func (s *Syncer) WarmUp(ctx context.Context) error {
 // of the records, or 0 if no peer supplied it.
 func (s *Syncer) markReady(completeFor time.Duration) {
 	complete := s.opt.Recall == nil || s.opt.Recall(completeFor)
-	if s.completeSince = time.Now(); complete {
+	s.completeSince = time.Now()
+	if complete {
 		s.completeSince = s.completeSince.Add(-completeFor)
 	}
 	if !s.ready.Swap(true) {
@@ -123,7 +124,8 @@ func (s *Syncer) loadDump(ctx context.Context, m cluster.Member, scope uint64) (
 			return nil, false, err
 		}
 		next := r.uvarint()
-		if recs, spare = r.records(spare), recs; r.err != nil || next <= from {
+		recs, spare = r.records(spare), recs
+		if r.err != nil || next <= from {
 			return nil, false, fmt.Errorf("%s: %w", m.Addr, errMalformedMessage)
 		}
 		from = next
@@ -144,7 +146,8 @@ func (s *Syncer) mergePages(m cluster.Member, fetch func() (recs []Record, more 
 		s.loading.Store(!s.Ready())
 		merging.Wait()
 		merging.Go(func() { s.mergeRecords(m.Addr, recs) })
-		if n += len(recs); !more {
+		n += len(recs)
+		if !more {
 			return n, nil
 		}
 	}

@@ -138,7 +138,8 @@ func (l *link) run() {
 		} else {
 			wait, retry = l.syncer.opt.Batch, minRetryDelay
 		}
-		if l.finishBatch(err == nil); waiting != nil {
+		l.finishBatch(err == nil)
+		if waiting != nil {
 			close(waiting)
 		}
 		select {

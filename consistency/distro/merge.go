@@ -77,7 +77,8 @@ func (s *Syncer) admitRecords(recs []Record) (live, rejected []Record) {
 	self := s.opt.Members.Self()
 	for i := range recs {
 		r := &recs[i]
-		if s.clock.See(r.Rev); r.Gone || r.Home == self && s.Ready() {
+		s.clock.See(r.Rev)
+		if r.Gone || (r.Home == self && s.Ready()) {
 			continue
 		}
 		switch gone, superseded := s.tombstones.admit(r.ID, r.Version); {
@@ -96,7 +97,8 @@ func (s *Syncer) admitRecords(recs []Record) (live, rejected []Record) {
 func (s *Syncer) appendRetained(recs []Record, ids []string) []Record {
 	for _, id := range ids {
 		if r, ok := s.resolveState(id); ok {
-			if recs = append(recs, r); !r.Gone {
+			recs = append(recs, r)
+			if !r.Gone {
 				s.tombstones.admit(id, r.Version) // The record has outlived its tombstone.
 			}
 		}

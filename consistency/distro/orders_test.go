@@ -188,7 +188,8 @@ func (x *explorer) possibleEvents() (all []orderEvent) {
 }
 
 func (x *explorer) apply(e orderEvent) {
-	switch x.path = append(x.path, e); {
+	x.path = append(x.path, e)
+	switch {
 	case e.what == registerNew:
 		x.publish(e.node, x.newID, slices.Concat(x.ips[1:], x.ips[:1])) // SDKs do not preserve the order
 	case e.what == closeOld && x.drain:
@@ -207,14 +208,16 @@ func (x *explorer) apply(e orderEvent) {
 // collect records the state of a node, and the messages that it could send now.
 func (x *explorer) collect(node int) {
 	for _, id := range x.syncers[node].TakeQueued() {
-		if x.queued[node] = append(x.queued[node], id); !slices.Contains(x.ids, id) {
+		x.queued[node] = append(x.queued[node], id)
+		if !slices.Contains(x.ids, id) {
 			x.ids = append(x.ids, id)
 		}
 	}
 	var names []string
 	for _, id := range x.ids {
 		message, err := x.syncers[node].Write(id)
-		if x.must(err); len(message) > 0 {
+		x.must(err)
+		if len(message) > 0 {
 			name := x.describe(message)
 			x.messages[name], names = message, append(names, name)
 		}

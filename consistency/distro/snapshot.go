@@ -70,7 +70,8 @@ func (s *Syncer) handleSnapshot(ctx context.Context, b []byte) ([]byte, error) {
 	buf, _ := s.dumpBuffers.Get().(*messageWriter)
 	defer s.dumpBuffers.Put(buf)
 	var more bool
-	if buf.b, more = pass.next(buf.b[:0]); !more {
+	buf.b, more = pass.next(buf.b[:0])
+	if !more {
 		return pageResponse(0, buf.b), nil
 	}
 	s.mu.Lock()
@@ -96,7 +97,7 @@ func (s *Syncer) loadSnapshot(ctx context.Context, m cluster.Member) (int, error
 			return nil, false, err
 		}
 		next := r.uvarint()
-		if r.err != nil || next != 0 && next != page+1 {
+		if r.err != nil || (next != 0 && next != page+1) {
 			return nil, false, fmt.Errorf("%s: %w", m.Addr, errMalformedMessage)
 		}
 		page, decode, spare = next, spare, decode

@@ -139,7 +139,7 @@ func TestUnauthenticatedHostReceivesNothing(t *testing.T) {
 				}
 				began := time.Now()
 				got, err := io.ReadAll(tc)
-				if len(got) != 0 || err != nil && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, syscall.EPIPE) {
+				if len(got) != 0 || (err != nil && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, syscall.EPIPE)) {
 					t.Errorf("got %q, %v", got, err)
 				}
 				if time.Since(began) > handshakeTimeout {

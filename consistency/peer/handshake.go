@@ -150,7 +150,7 @@ func clientHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Id
 // classifyHandshakeError distinguishes an unresponsive peer from a peer that closed the connection
 // after the TLS handshake, which indicates a different secret or CA.
 func classifyHandshakeError(err error) error {
-	if ne, ok := errors.AsType[net.Error](err); ok && ne.Timeout() || errors.Is(err, net.ErrClosed) {
+	if ne, ok := errors.AsType[net.Error](err); (ok && ne.Timeout()) || errors.Is(err, net.ErrClosed) {
 		return wrap(ErrUnreachable, err)
 	}
 	return wrap(ErrUnauthenticated, err)

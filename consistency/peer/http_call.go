@@ -28,7 +28,7 @@ var errNeedsStream = errors.New("the request cannot be forwarded as a call")
 // sendAsCall sends r once as a call. It does not consume r.Body.
 func (f *forwarder) sendAsCall(r *http.Request, v *Forwarded) (*http.Response, error) {
 	ctx := r.Context()
-	if v.deadline == "" || r.ContentLength >= largeBodyBytes || hasBody(r) && (r.GetBody == nil || r.ContentLength <= 0) {
+	if v.deadline == "" || r.ContentLength >= largeBodyBytes || (hasBody(r) && (r.GetBody == nil || r.ContentLength <= 0)) {
 		return nil, errNeedsStream
 	}
 	c, _, err := f.n.getConn(ctx, r.URL.Host, laneForward)
@@ -73,7 +73,8 @@ func (f *forwarder) readResponse(r *http.Request, b []byte) (*http.Response, err
 	if err != nil {
 		return nil, err
 	}
-	if f.clocks.observe(r.URL.Host, timestamp); resp.StatusCode == statusLate {
+	f.clocks.observe(r.URL.Host, timestamp)
+	if resp.StatusCode == statusLate {
 		return nil, errLate
 	}
 	resp.Request = r
@@ -127,7 +128,8 @@ func (w *responseBuffer) WriteHeader(status int) {
 
 // Write implements http.ResponseWriter.
 func (w *responseBuffer) Write(b []byte) (int, error) {
-	if w.WriteHeader(http.StatusOK); len(w.body)+len(b) > w.limit {
+	w.WriteHeader(http.StatusOK)
+	if len(w.body)+len(b) > w.limit {
 		w.err = ErrTooLarge
 		return 0, w.err
 	}

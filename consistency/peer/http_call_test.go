@@ -53,7 +53,8 @@ func TestForwardedRequestsShareAConnection(t *testing.T) {
 			t.Error(err)
 		}
 		close(hold)
-		if wg.Wait(); started.Load() != requests {
+		wg.Wait()
+		if started.Load() != requests {
 			t.Errorf("served %d of %d requests", started.Load(), requests)
 		}
 	})

@@ -59,7 +59,8 @@ func encodeHTTPRequest(r *http.Request, f *Forwarded) ([]byte, error) {
 	} {
 		b = appendField(b, field)
 	}
-	if b = appendHTTPHeader(b, r.Header); !hasBody(r) {
+	b = appendHTTPHeader(b, r.Header)
+	if !hasBody(r) {
 		return appendField(b, ""), nil
 	}
 	body, err := r.GetBody()
@@ -102,7 +103,7 @@ func decodeHTTPResponse(b []byte) (resp *http.Response, timestamp string, err er
 	const maxStatus = 999
 	in := fieldReader{b: b}
 	timestamp, status, header, body := in.text(), in.number(), in.header(), in.field()
-	if in.failed || status > maxStatus || status != statusLate && status < http.StatusOK {
+	if in.failed || status > maxStatus || (status != statusLate && status < http.StatusOK) {
 		return nil, "", errMalformedResponse
 	}
 	code := int(status)

@@ -90,7 +90,8 @@ func (n *Node) setRoute(addr, relayAddr string) {
 		r.mu.Unlock()
 		return
 	}
-	if delete(r.via, addr); relayAddr != "" {
+	delete(r.via, addr)
+	if relayAddr != "" {
 		r.via[addr] = relayAddr
 	}
 	old := r.tunnels[addr]

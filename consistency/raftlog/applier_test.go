@@ -75,7 +75,8 @@ func (d *disk) Apply(cmds []raftlog.Command) ([]raftlog.Answer, error) {
 		_, _ = fmt.Fprint(h, next.Chain, c.Index, string(c.Data))
 		next.Chain, next.Applied, next.Count = h.Sum64(), c.Index, next.Count+1
 	}
-	if d.history = append(d.history, d.state); len(d.history) > 8 {
+	d.history = append(d.history, d.state)
+	if len(d.history) > 8 {
 		d.history = d.history[1:]
 	}
 	d.state = next

@@ -38,7 +38,7 @@ func openBlobStore(o Options, logs raft.LogStore) (blobStore, error) {
 	return f, f.each(func(index, term uint64, path string) error {
 		var l raft.Log
 		err := logs.GetLog(index, &l)
-		if err == nil && l.Term == term || err != nil && !errors.Is(err, raft.ErrLogNotFound) {
+		if (err == nil && l.Term == term) || (err != nil && !errors.Is(err, raft.ErrLogNotFound)) {
 			return err
 		}
 		return os.Remove(path)

@@ -54,7 +54,7 @@ func (g *bootstrapGrant) tryGrant(candidate string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := time.Now()
-	if g.candidateID != "" && g.candidateID != candidate && now.Before(g.expiresAt) || g.reservedFor != candidate && now.Before(g.reservedUntil) {
+	if (g.candidateID != "" && g.candidateID != candidate && now.Before(g.expiresAt)) || (g.reservedFor != candidate && now.Before(g.reservedUntil)) {
 		return false
 	}
 	g.candidateID, g.expiresAt = candidate, now.Add(grantTTL)
@@ -163,7 +163,8 @@ func (n *Node) bootstrapOrJoin(ctx context.Context, s *store) error {
 				return err
 			}
 		}
-		if n.pauseBootstrap(ctx); ctx.Err() != nil {
+		n.pauseBootstrap(ctx)
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
@@ -189,7 +190,7 @@ func (n *Node) shouldJoin(ctx context.Context, a bootstrapResponse) bool {
 		return a.HasState
 	}
 	// A responder without entries does not know its cluster's epoch yet.
-	return l.Last > 0 && (isVoter(l.Servers, n.ID()) || l.Epoch == "" || l.HasLeader && n.leadsQuorum(ctx, a.Addr)) && !n.isFenced(ctx, l.Epoch)
+	return l.Last > 0 && (isVoter(l.Servers, n.ID()) || l.Epoch == "" || (l.HasLeader && n.leadsQuorum(ctx, a.Addr))) && !n.isFenced(ctx, l.Epoch)
 }
 
 // leadsQuorum reports whether a quorum confirms the node at addr as its leader. A survivor still

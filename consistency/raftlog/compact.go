@@ -25,7 +25,8 @@ func (n *Node) updateConfig(change func(*raft.ReloadableConfig)) error {
 	defer n.configMu.Unlock()
 	current := n.raft.ReloadableConfig()
 	updated := current
-	if change(&updated); updated == current {
+	change(&updated)
+	if updated == current {
 		return nil
 	}
 	return n.raft.ReloadConfig(updated)

@@ -174,7 +174,7 @@ func isElectable(candidate bootstrapResponse, responses []bootstrapResponse) boo
 	for _, s := range servers {
 		grantsVote := func(a bootstrapResponse) bool {
 			l := a.Log
-			return a.ID == string(s.ID) && (l == nil || l.Last == 0 || isVoter(l.Servers, candidate.ID) && compareLogs(l, candidate.Log) <= 0)
+			return a.ID == string(s.ID) && (l == nil || l.Last == 0 || (isVoter(l.Servers, candidate.ID) && compareLogs(l, candidate.Log) <= 0))
 		}
 		switch {
 		case s.Suffrage != raft.Voter:
@@ -191,7 +191,7 @@ func isElectable(candidate bootstrapResponse, responses []bootstrapResponse) boo
 // list is a name too, but an address from DNS can pass to an unrelated pod.
 func (n *Node) matchSuccessor(s raft.Server, all []raft.Server) func(bootstrapResponse) bool {
 	name := distinctName(n.opt.Members.View(), s, all)
-	if addr, err := peer.MemberOf(string(s.Address)); name == "" || err == nil && !n.usesDNS() && n.opt.Members.Lists(addr) {
+	if addr, err := peer.MemberOf(string(s.Address)); name == "" || (err == nil && !n.usesDNS() && n.opt.Members.Lists(addr)) {
 		return func(a bootstrapResponse) bool { return a.Addr == string(s.Address) }
 	}
 	return func(a bootstrapResponse) bool { return cluster.NameOf(a.ID) == name }

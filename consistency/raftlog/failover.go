@@ -32,7 +32,8 @@ func (h *electionHistory) observe(term uint64) (steps int, expired <-chan time.T
 	}
 	recent := h.times[max(0, len(h.times)-electionsPerStep*maxBackoffSteps):]
 	h.times = slices.DeleteFunc(recent, func(t time.Time) bool { return time.Since(t) >= electionWindow })
-	if steps = len(h.times) / electionsPerStep; steps > 0 {
+	steps = len(h.times) / electionsPerStep
+	if steps > 0 {
 		expired = time.After(electionWindow - time.Since(h.times[0]))
 	}
 	return steps, expired

@@ -19,7 +19,7 @@ func TestApplySkipsOnlyIgnorableKinds(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			n := new(Node)
 			_, err := n.apply([]*raft.Log{{Index: 7, Type: raft.LogCommand, Data: []byte(tt.entry)}})
-			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
+			if (err == nil) != (tt.want == "") || (err != nil && !strings.Contains(err.Error(), tt.want)) {
 				t.Errorf("got %v, want %q", err, tt.want)
 			}
 			if got := n.Applied(); got != tt.applied {

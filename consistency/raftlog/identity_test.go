@@ -52,7 +52,8 @@ func TestClusterIDAfterCompaction(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, hasID := newTestCluster(t, 3, nil), tt.oldHasID
 				c.tune = func(i int, o *raftlog.Options, _ *cluster.Options) {
-					if o.TrailingLogs = 1; hasID {
+					o.TrailingLogs = 1
+					if hasID {
 						o.Identity = c.nodes[i].disk
 					}
 				}
@@ -60,12 +61,14 @@ func TestClusterIDAfterCompaction(t *testing.T) {
 				returning := c.nodes[2]
 				returning.set("key", "old")
 				c.close()
-				if hasID = tt.newHasID; !tt.joins {
+				hasID = tt.newHasID
+				if !tt.joins {
 					c.nodes[0], c.nodes[1] = c.newNode(0, "new0"), c.newNode(1, "new1")
 				}
 				c.nodes[0].start()
 				c.nodes[1].start()
-				if time.Sleep(20 * time.Second); tt.joins {
+				time.Sleep(20 * time.Second)
+				if tt.joins {
 					if err := c.leader().RemoveServer(t.Context(), host(2)); err != nil {
 						t.Fatal(err)
 					}

@@ -176,7 +176,8 @@ func (s *lazyLogStore) loadData(l *raft.Log) (*raft.Log, error) {
 func (s *lazyLogStore) loadBatch(logs []*raft.Log, limit int) (full, rest []*raft.Log, err error) {
 	size := 0
 	for i, l := range logs {
-		if size += s.size(l); i > 0 && size > limit {
+		size += s.size(l)
+		if i > 0 && size > limit {
 			return full, logs[i:], nil
 		}
 		f, err := s.loadData(l)
@@ -237,7 +238,8 @@ func (s *lazyLogStore) trailingCount(lastIndex, maxCount uint64, maxBytes int) u
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for n := uint64(0); n < min(maxCount, lastIndex); n++ {
-		if maxBytes -= s.commands[lastIndex-n].size; maxBytes < 0 {
+		maxBytes -= s.commands[lastIndex-n].size
+		if maxBytes < 0 {
 			return max(n, 1)
 		}
 	}

@@ -235,7 +235,7 @@ func TestAddressChanges(t *testing.T) {
 		l.waitConverged(time.Second)
 		found := false
 		for _, s := range l.leader().Stats().Servers {
-			found = found || s.ID == n.id && s.Addr == host(9)
+			found = found || (s.ID == n.id && s.Addr == host(9))
 		}
 		if !found || len(l.leader().Stats().Servers) != 3 {
 			t.Errorf("%+v", l.leader().Stats().Servers)

@@ -82,7 +82,7 @@ func (n *Node) fetchProgress(ctx context.Context, addr raft.ServerAddress) (p pr
 func (n *Node) hasCaughtUp(ctx context.Context, addr raft.ServerAddress) bool {
 	commit := n.raft.CommitIndex()
 	p, unsupported, err := n.fetchProgress(ctx, addr)
-	return err == nil && (unsupported || p.Last > 0 && p.Last+maxPromoteLag >= commit)
+	return err == nil && (unsupported || (p.Last > 0 && p.Last+maxPromoteLag >= commit))
 }
 
 // AwaitVote blocks until this node is a voter or ctx is canceled. For a learner, it waits only

@@ -246,7 +246,8 @@ func (n *Node) collectBatch(first *proposal) (batch []*proposal, overflow *propo
 	for len(batch) < maxPackedCommands {
 		select {
 		case p := <-n.queue:
-			if size += len(p.data); size > maxPackedBytes {
+			size += len(p.data)
+			if size > maxPackedBytes {
 				return batch, p
 			}
 			batch = append(batch, p)

@@ -66,7 +66,8 @@ func TestCatchUpAfterLongDowntime(t *testing.T) {
 					offline.start()
 					began := time.Now()
 					for offline.disk.get("k") != last {
-						if time.Sleep(100 * time.Millisecond); time.Since(began) > 3*time.Second {
+						time.Sleep(100 * time.Millisecond)
+						if time.Since(began) > 3*time.Second {
 							t.Fatalf("away for %d s, behind for more than %v", seconds, time.Since(began))
 						}
 					}

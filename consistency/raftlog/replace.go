@@ -47,7 +47,7 @@ func isVoter(servers []raft.Server, id string) bool {
 // isReplaced reports whether server s has stopped responding and another node has its name.
 func (n *Node) isReplaced(v *cluster.View, s raft.Server, all []raft.Server) bool {
 	name := distinctName(v, s, all)
-	if m, ok := v.ByID(string(s.ID)); name == "" || ok && m.State <= cluster.Up || string(s.ID) == n.ID() {
+	if m, ok := v.ByID(string(s.ID)); name == "" || (ok && m.State <= cluster.Up) || string(s.ID) == n.ID() {
 		return false
 	}
 	return slices.ContainsFunc(v.Members, func(m cluster.Member) bool {
@@ -82,7 +82,7 @@ func (n *Node) retireUnnamedPredecessor(ctx context.Context, servers []raft.Serv
 	}
 	for _, s := range servers {
 		m, known := n.opt.Members.View().ByID(string(s.ID))
-		if cluster.NameOf(string(s.ID)) != "" || s.Suffrage != raft.Voter || known && isResponding(m) {
+		if cluster.NameOf(string(s.ID)) != "" || s.Suffrage != raft.Voter || (known && isResponding(m)) {
 			continue
 		}
 		if _, _, err := n.fetchProgress(ctx, s.Address); err != nil {
@@ -100,7 +100,8 @@ func (n *Node) retireWithRetries(ctx context.Context, s raft.Server) error {
 		if err == nil {
 			return nil
 		}
-		if sleep(ctx, retireRetryDelay); ctx.Err() != nil {
+		sleep(ctx, retireRetryDelay)
+		if ctx.Err() != nil {
 			return err
 		}
 	}

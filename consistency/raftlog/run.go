@@ -64,7 +64,8 @@ func (n *Node) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if n.startedEmpty = empty; empty {
+	n.startedEmpty = empty
+	if empty {
 		if err := n.bootstrapOrJoin(ctx, s); err != nil {
 			return ignoreIfCanceled(ctx, err)
 		}

@@ -83,7 +83,7 @@ func (n *Node) findFasterMembers(ctx context.Context) (faster []string) {
 	defer cancel()
 	blind := !n.isLeader() || n.opt.Disk.Overdue() >= blindLimit
 	for _, a := range cluster.Ask[struct{}, bool](ctx, n.opt.Members, n.opt.Peer, rpcDisk, struct{}{}) {
-		if a.Value || blind && errors.Is(a.Err, peer.ErrNoHandler) {
+		if a.Value || (blind && errors.Is(a.Err, peer.ErrNoHandler)) {
 			faster = append(faster, a.Address)
 		}
 	}
@@ -117,7 +117,8 @@ func (n *Node) handOver(ctx context.Context, term uint64, faster []string) {
 		if p.Last > n.raft.LastIndex() { // There is a new leader, which has not reached this node.
 			return
 		}
-		if healthy++; p.Last >= last {
+		healthy++
+		if p.Last >= last {
 			successor, last = s, p.Last
 		}
 	}

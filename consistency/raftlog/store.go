@@ -190,7 +190,7 @@ func (n *Node) isStateCurrent(s *store, bootstrapped bool) (bool, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for k, index := range h.Applied {
-		if n.appliedByKind[k] < index || !bootstrapped && n.appliedIndex == 0 { // the first snapshot has data, but no index
+		if n.appliedByKind[k] < index || (!bootstrapped && n.appliedIndex == 0) { // the first snapshot has data, but no index
 			return false, nil
 		}
 	}

@@ -346,7 +346,8 @@ func (p *pipeline) send(message raft.AppendEntriesRequest, resp *raft.AppendEntr
 	limit := time.AfterFunc(timeoutFor(sizeOf(message.Entries)), func() { _ = p.Close() })
 	defer limit.Stop()
 	f, err := p.AppendPipeline.AppendEntries(&message, resp)
-	if p.last = nil; err == nil && len(message.Entries) == 0 {
+	p.last = nil
+	if err == nil && len(message.Entries) == 0 {
 		p.last = f
 	}
 	return f, err

@@ -63,7 +63,7 @@ func (b *boltFile) readMeta(fileSize uint64) (found bool) {
 		m, h := page[boltHeaderSize:], fnv.New64a()
 		_, _ = h.Write(m[:56]) // never fails
 		pageSize, tx := boltUint32(m[8:]), binary.NativeEndian.Uint64(m[48:])
-		if boltUint32(m) != boltMagic || h.Sum64() != binary.NativeEndian.Uint64(m[56:]) || pageSize < 1<<10 || offset != 0 && offset != pageSize || tx < newest {
+		if boltUint32(m) != boltMagic || h.Sum64() != binary.NativeEndian.Uint64(m[56:]) || pageSize < 1<<10 || (offset != 0 && offset != pageSize) || tx < newest {
 			continue
 		}
 		found, newest = true, tx
@@ -96,7 +96,7 @@ func (b *boltFile) isValidTree(id uint64, low, high []byte) bool {
 
 func (b *boltFile) isValidPage(page, low, high []byte) bool {
 	kind, count := binary.NativeEndian.Uint16(page[8:]), int(binary.NativeEndian.Uint16(page[10:]))
-	if kind != boltLeafPage && (kind != boltBranchPage || count == 0) || (count+1)*boltHeaderSize > len(page) {
+	if (kind != boltLeafPage && (kind != boltBranchPage || count == 0)) || (count+1)*boltHeaderSize > len(page) {
 		return false
 	}
 	for i := count; i > 0; i-- { // each key is the upper bound of its predecessor

@@ -17,7 +17,7 @@ const MarkSuffix = ".check"
 type mark struct{ term, index uint64 }
 
 func (m mark) isBefore(other mark) bool {
-	return m.term < other.term || m.term == other.term && m.index < other.index
+	return m.term < other.term || (m.term == other.term && m.index < other.index)
 }
 
 func (m mark) encode() []byte {

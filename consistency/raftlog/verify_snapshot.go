@@ -125,7 +125,7 @@ func (s snapshotName) verifyMeta(dir string) ([]byte, error) {
 		CRC         []byte
 	}
 	sum, _ := os.ReadFile(filepath.Join(dir, metaCheckFile)) //nolint:gosec // as above; releases up to 0.4.0 wrote no checksum
-	if json.Unmarshal(b, &meta) != nil || s != (snapshotName{meta.ID, meta.Term, meta.Index}) || len(sum) == 4 && binary.BigEndian.Uint32(sum) != crc(b) {
+	if json.Unmarshal(b, &meta) != nil || s != (snapshotName{meta.ID, meta.Term, meta.Index}) || (len(sum) == 4 && binary.BigEndian.Uint32(sum) != crc(b)) {
 		return nil, damaged(path, "it does not match its checksum or its directory")
 	}
 	return meta.CRC, nil

@@ -126,7 +126,7 @@ func TestLeaderChecksLogVersion(t *testing.T) {
 			for _, key := range []string{"a", "new", "b", "c", "new", "d"} {
 				wg.Go(func() {
 					_, err := n.propose(5*time.Second, op{Key: key, Value: "1"})
-					if old := errors.Is(err, raftlog.ErrOldMember); old != (key == "new") || err != nil && !old {
+					if old := errors.Is(err, raftlog.ErrOldMember); old != (key == "new") || (err != nil && !old) {
 						t.Errorf("%s, with others: %s: %v", n.id, key, err)
 					}
 				})

@@ -104,7 +104,8 @@ func (m *Monitor) add(op *operation) (delay func(string)) {
 func (m *Monitor) remove(op *operation) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if delete(m.pending, op); m.overdue > 0 && m.oldest().began > m.now-Limit {
+	delete(m.pending, op)
+	if m.overdue > 0 && m.oldest().began > m.now-Limit {
 		m.overdue = 0
 	}
 }
@@ -215,7 +216,8 @@ func (m *Monitor) tick() {
 		if op.cancel == nil {
 			continue
 		}
-		if due = due || m.now-op.began >= slowAge; m.overdue > 0 {
+		due = due || m.now-op.began >= slowAge
+		if m.overdue > 0 {
 			op.cancel(ErrStalled)
 		}
 	}

@@ -53,7 +53,8 @@ func (q *Queue) add(size int, run func()) (done <-chan struct{}) {
 		return nil
 	}
 	j := job{run, size + jobBytes, make(chan struct{})}
-	if q.jobs, q.bytes = append(q.jobs, j), q.bytes+j.bytes; len(q.jobs) == 1 {
+	q.jobs, q.bytes = append(q.jobs, j), q.bytes+j.bytes
+	if len(q.jobs) == 1 {
 		go q.work(j) // exits when the queue is empty
 	}
 	return j.done
@@ -65,7 +66,8 @@ func (q *Queue) work(j job) {
 		q.mu.Lock()
 		close(j.done)
 		q.jobs[0], q.jobs, q.bytes = job{}, q.jobs[1:], q.bytes-j.bytes
-		if more = len(q.jobs) > 0; more {
+		more = len(q.jobs) > 0
+		if more {
 			j = q.jobs[0]
 		} else {
 			q.behind = false

@@ -129,7 +129,8 @@ func (h *auditHandlers) listFromAllNodes(q *middleware.Request) (any, error) {
 	found, err := h.Audit.FindRedacted(query, h.redact)
 	nodes := peers.Ask(q.Context(), h.Peers, queryAudit, query, func(more []audit.Record) {
 		for _, r := range more { // nodes running an earlier release do not redact
-			if h.redact(&r); query.Matches(&r) {
+			h.redact(&r)
+			if query.Matches(&r) {
 				found = append(found, r)
 			}
 		}

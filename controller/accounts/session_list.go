@@ -89,7 +89,7 @@ func (h *sessionHandlers) clusterSessions(q *middleware.Request, user *string) (
 // with token authentication.
 func (h *sessionHandlers) currentSession(q *middleware.Request) auth.ConsoleSession {
 	s, err := h.Guard.Session(q)
-	if err != nil || q.User != "" && s.User != q.User {
+	if err != nil || (q.User != "" && s.User != q.User) {
 		return auth.ConsoleSession{}
 	}
 	return s

@@ -128,7 +128,8 @@ func (h *ssoHandlers) finishLogin(q *middleware.Request) (any, error) {
 	who, err := h.Auth.FinishLogin(q.Context(), auth.Callback{
 		Ticket: q.Cookie(ticketCookie), State: f.Text("state"), Code: f.Text("code"), Error: f.Text("error"), Description: f.Text("error_description"),
 	})
-	if q.User = who.User; err != nil {
+	q.User = who.User
+	if err != nil {
 		return nil, err
 	}
 	// The redirect chain started on another site, so the browser omits the SameSite=Strict session

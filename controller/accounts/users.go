@@ -27,12 +27,15 @@ func (h *userHandlers) login(q *middleware.Request) (any, error) {
 	var err error
 	if t := middleware.BearerToken(q); t != "" {
 		s, err = h.Auth.Resume(t)
-	} else if t = q.Params.Get("accessToken"); t != "" {
-		s, err = h.Auth.Resume(t)
-	} else if s, err = h.Auth.Login(loginContext(q), user, password, q.Address()); err == nil {
-		h.Auth.NotePassword(s.User, q.Address(), form.Agent(q))
 	} else {
-		h.Auth.NoteFailedLogin(user, form.Agent(q))
+		t = q.Params.Get("accessToken")
+		if t != "" {
+			s, err = h.Auth.Resume(t)
+		} else if s, err = h.Auth.Login(loginContext(q), user, password, q.Address()); err == nil {
+			h.Auth.NotePassword(s.User, q.Address(), form.Agent(q))
+		} else {
+			h.Auth.NoteFailedLogin(user, form.Agent(q))
+		}
 	}
 	if err == nil && isBrowserLogin(q) {
 		s, err = h.Auth.AdmitBrowser(s)

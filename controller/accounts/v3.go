@@ -38,7 +38,8 @@ func (h *userHandlers) createV3(q *middleware.Request) (any, error) {
 func (h *userHandlers) hasPermission(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
-	if f.Keep(q.Viewer().MayGrant(resource)); f.Err != nil {
+	f.Keep(q.Viewer().MayGrant(resource))
+	if f.Err != nil {
 		return nil, f.Err
 	}
 	return h.Auth.HasPermission(role, resource, action), nil

@@ -129,7 +129,8 @@ func (h *handlers) getRestoreView(q *middleware.Request) (any, error) {
 func (h *handlers) getRestoreItem(q *middleware.Request) (any, error) {
 	query, err := h.parseQuery(q)
 	f := form.Of(q)
-	if query.Name = f.Required("name"); err != nil || f.Err != nil {
+	query.Name = f.Required("name")
+	if err != nil || f.Err != nil {
 		return nil, cmp.Or(err, f.Err)
 	}
 	return h.TimeMachine.Item(q.Context(), &query, f.Optional("kind", "config"), q.Params.Get("part"), form.Secrets(q, h.Masker).Show)

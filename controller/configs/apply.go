@@ -52,7 +52,8 @@ func (a *changeSetAPI) parseChangeSet(q *middleware.Request) (*config.ChangeSet,
 		}
 		set.Steps = append(set.Steps, *s)
 		k := config.Key{Tenant: set.Tenant, Group: s.Group, DataID: s.DataID}
-		if f.Keep(rejectMasked(s.Content)); !a.NoParamCheck && a.Config.UnlessStored(k, legal.ConfigKey("", k.DataID, k.Group)) != nil {
+		f.Keep(rejectMasked(s.Content))
+		if !a.NoParamCheck && a.Config.UnlessStored(k, legal.ConfigKey("", k.DataID, k.Group)) != nil {
 			f.Fail(service.BadParam, "config name %.400q is too long or contains characters other than letters, digits and _-.:", s.Group+"/"+s.DataID)
 		}
 	}

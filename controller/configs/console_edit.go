@@ -161,7 +161,8 @@ const maxRepushConnections = 1000
 func parseConnections(f *form.Form) []string {
 	var out []string
 	for c := range strings.SplitSeq(f.FullText("connections"), ",") {
-		if c = strings.TrimSpace(c); c != "" && len(out) <= maxRepushConnections {
+		c = strings.TrimSpace(c)
+		if c != "" && len(out) <= maxRepushConnections {
 			out = append(out, c)
 		}
 	}

@@ -168,7 +168,8 @@ func (a *consoleReadAPI) previewGray(q *middleware.Request) (any, error) {
 		if !named {
 			continue
 		}
-		if out.Count++; out.Count > maxListenersPerResponse {
+		out.Count++
+		if out.Count > maxListenersPerResponse {
 			out.Truncated = true
 			continue
 		}

@@ -40,7 +40,7 @@ func (a *listenerAPI) listByConfig(q *middleware.Request) (any, error) {
 // substring.
 func (a *listenerAPI) listByIP(q *middleware.Request) (any, error) {
 	return a.listByIPFiltered(q, func(k config.Key, tenant string, all bool) bool {
-		return all || k.Tenant == "" || tenant != "" && strings.Contains(config.GroupKey(k), tenant)
+		return all || k.Tenant == "" || (tenant != "" && strings.Contains(config.GroupKey(k), tenant))
 	})
 }
 

@@ -157,7 +157,8 @@ func (d Deps) searchItemView(q *middleware.Request, s config.Search) func(*confi
 func (a *configAPI) listNamespace(param string) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
-		if f.Declared(param, "String"); f.Err != nil {
+		f.Declared(param, "String")
+		if f.Err != nil {
 			return nil, f.Err
 		}
 		rows, err := a.Config.OfNamespace(q.Context(), form.Tenant(q)) // the namespace that was authorized

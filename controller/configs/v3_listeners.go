@@ -29,7 +29,7 @@ func (a *listenerAPI) listByIPV3(q *middleware.Request) (any, error) {
 		return nil, service.Errorf(service.ParamMissing, "Required parameter 'ip' type String is not present")
 	}
 	v, err := a.listByIPFiltered(q, func(k config.Key, tenant string, all bool) bool {
-		return k.Tenant == tenant || tenant == "" && all
+		return k.Tenant == tenant || (tenant == "" && all)
 	})
 	if s, ok := v.(listenerStatus); ok {
 		return watchingV3{"ip", s.Listeners}, err

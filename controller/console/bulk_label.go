@@ -61,7 +61,8 @@ func splitTags(list *string) []string {
 		return tags
 	}
 	for t := range strings.SplitSeq(*list, ",") {
-		if t = strings.TrimSpace(t); t != "" {
+		t = strings.TrimSpace(t)
+		if t != "" {
 			tags = append(tags, t)
 		}
 	}

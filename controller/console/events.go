@@ -49,7 +49,7 @@ func topicName(t live.Topic) string {
 	var name strings.Builder
 	name.WriteString(t.Kind)
 	for i, part := range []string{t.Namespace, t.Group, t.Name} {
-		if part == "" && (i > 0 || t.Kind != live.Configs && t.Kind != live.Config && t.Kind != live.Services && t.Kind != live.Service) {
+		if part == "" && (i > 0 || (t.Kind != live.Configs && t.Kind != live.Config && t.Kind != live.Services && t.Kind != live.Service)) {
 			break
 		}
 		if part == "" {
@@ -68,7 +68,7 @@ func matchesTopic(wanted []string, name string) bool {
 	}
 	return slices.ContainsFunc(wanted, func(w string) bool {
 		prefix, all := strings.CutSuffix(w, "*")
-		return w == name || all && strings.HasPrefix(name, prefix)
+		return w == name || (all && strings.HasPrefix(name, prefix))
 	})
 }
 

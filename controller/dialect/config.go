@@ -123,7 +123,8 @@ func writeConfigText(q *middleware.Request, status int, s string) {
 	ct := middleware.TextPlain
 	first, _, _ := strings.Cut(q.Header("Accept"), ",")
 	first, _, _ = strings.Cut(first, ";")
-	switch first = strings.TrimSpace(first); {
+	first = strings.TrimSpace(first)
+	switch {
 	case first == "application/json":
 		ct = middleware.JSONUTF8
 	case first == "text/html", strings.HasSuffix(first, "xml"):

@@ -53,7 +53,8 @@ func (s *Server) startExchange(b []byte, client netip.Addr, tcp bool) (x *exchan
 		s.Metrics.countRejected(reasonMalformed)
 		return nil
 	}
-	if x, _ = s.exchangePool.Get().(*exchange); x == nil {
+	x, _ = s.exchangePool.Get().(*exchange)
+	if x == nil {
 		x = &exchange{scratch: new(resolve.Scratch)}
 	}
 	*x = exchange{client: client.Unmap().WithZone(""), tcp: tcp, start: time.Now(), maxSize: dns.MinMsgSize, scratch: x.scratch}
@@ -147,7 +148,7 @@ func (s *Server) readEDNS(x *exchange) int {
 	x.opt = &dns.OPT{Hdr: dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT, Class: upstream.Payload}}
 	x.opt.SetDo(opt.Do())
 	x.maxSize = min(max(int(opt.UDPSize()), dns.MinMsgSize), upstream.Payload)
-	if first, ok := x.query.Extra[0].(*dns.OPT); ok && first != opt || opt.Hdr.Name != "." {
+	if first, ok := x.query.Extra[0].(*dns.OPT); (ok && first != opt) || opt.Hdr.Name != "." {
 		return dns.RcodeFormatError
 	}
 	if opt.Version() != 0 {

@@ -129,10 +129,10 @@ func FuzzMessage(f *testing.F) {
 	}
 	s := newServer(0)
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if m, size := roundTrip(t, s, b, allowedClient, false); size > upstream.Payload || m != nil && m.Rcode == dns.RcodeServerFailure {
+		if m, size := roundTrip(t, s, b, allowedClient, false); size > upstream.Payload || (m != nil && m.Rcode == dns.RcodeServerFailure) {
 			t.Errorf("%d bytes: %v", size, m)
 		}
-		if m, size := roundTrip(t, s, b, deniedClient, false); size > len(b) || m != nil && m.Rcode != dns.RcodeRefused {
+		if m, size := roundTrip(t, s, b, deniedClient, false); size > len(b) || (m != nil && m.Rcode != dns.RcodeRefused) {
 			t.Errorf("%d bytes for %d of a stranger: %v", size, len(b), m)
 		}
 	})

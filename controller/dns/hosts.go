@@ -90,7 +90,8 @@ func (c *hostCache) refresh(name string, h *hostEntry) {
 		found, err := c.lookUp(ctx, name)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if h.lookupDone, h.lastLookupAt = nil, time.Now(); err == nil {
+		h.lookupDone, h.lastLookupAt = nil, time.Now()
+		if err == nil {
 			h.addresses = found
 		}
 	}()

@@ -91,7 +91,7 @@ func (s *Server) checkForwardLoop(self netip.AddrPort) error {
 	for _, servers := range s.o.Forward.Rules {
 		for _, server := range servers {
 			to, _ := netip.ParseAddrPort(server)
-			if to == self || to.Port() == self.Port() && self.Addr().IsUnspecified() && to.Addr().IsLoopback() {
+			if to == self || (to.Port() == self.Port() && self.Addr().IsUnspecified() && to.Addr().IsLoopback()) {
 				return fmt.Errorf("the upstream server %s %w", server, ErrLoop)
 			}
 		}

@@ -40,7 +40,8 @@ func (c *connLimiter) release(client netip.Addr) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.total--
-	if c.byClient[client]--; c.byClient[client] == 0 {
+	c.byClient[client]--
+	if c.byClient[client] == 0 {
 		delete(c.byClient, client)
 	}
 }

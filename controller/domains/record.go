@@ -70,7 +70,8 @@ func (h *handlers) updateRecord(q *middleware.Request) (any, error) {
 
 func (h *handlers) putRecord(q *middleware.Request, f *form.Form, id string) (any, error) {
 	ref := parseZoneRef(f)
-	if applyRecordParams(f, &zones.Record{}); f.Err != nil {
+	applyRecordParams(f, &zones.Record{})
+	if f.Err != nil {
 		return nil, f.Err
 	}
 	e, err := h.Zones.PutRecord(q.Context(), ref, id, func(r *zones.Record) { applyRecordParams(f, r) }, serviceReadCheck(q))

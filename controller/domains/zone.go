@@ -90,7 +90,8 @@ func applySettingsParams(f *form.Form, s *zones.Settings) {
 func (h *handlers) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, set := f.FullText("zone"), zones.Settings{TTL: zones.DefaultTTL}
-	if applySettingsParams(&f, &set); f.Err != nil {
+	applySettingsParams(&f, &set)
+	if f.Err != nil {
 		return nil, f.Err
 	}
 	return true, h.Zones.Create(q.Context(), name, set)
@@ -99,7 +100,8 @@ func (h *handlers) create(q *middleware.Request) (any, error) {
 func (h *handlers) update(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref := parseZoneRef(&f)
-	if applySettingsParams(&f, &zones.Settings{}); f.Err != nil {
+	applySettingsParams(&f, &zones.Settings{})
+	if f.Err != nil {
 		return nil, f.Err
 	}
 	return true, h.Zones.Update(q.Context(), ref, func(s *zones.Settings) { applySettingsParams(&f, s) })

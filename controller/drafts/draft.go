@@ -90,7 +90,8 @@ func (h *handlers) setPolicy(q *middleware.Request) (any, error) {
 	f.FullText("namespaceId")
 	f.Keep(q.Viewer().MustOwn(form.Tenant(q)))
 	space, err := h.Namespaces.Get(q.Context(), form.Tenant(q))
-	if f.Keep(err); f.Err != nil {
+	f.Keep(err)
+	if f.Err != nil {
 		return nil, f.Err
 	}
 	err = h.Gate.Require(q.Context(), h.actor(q), review.Policy{
@@ -106,7 +107,8 @@ func (h *handlers) setPolicy(q *middleware.Request) (any, error) {
 func (h *handlers) removePolicy(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.FullText("namespaceId")
-	if f.Keep(q.Viewer().MustOwn(form.Tenant(q))); f.Err != nil {
+	f.Keep(q.Viewer().MustOwn(form.Tenant(q)))
+	if f.Err != nil {
 		return nil, f.Err
 	}
 	return true, h.Gate.Lift(q.Context(), service.NamespaceID(form.Tenant(q)))

@@ -145,7 +145,8 @@ func TestFirstErrorIsKept(t *testing.T) {
 	f.Declared("second", "String")
 	f.Integer("n", 0)
 	f.IDs("n")
-	if f.Port(); f.Err == nil || f.Err.Error() != "Param 'first' is required." {
+	f.Port()
+	if f.Err == nil || f.Err.Error() != "Param 'first' is required." {
 		t.Error(f.Err)
 	}
 }

@@ -89,7 +89,8 @@ func In[T any](o Order, compare func(a, b T) int) func(a, b T) int {
 // SplitList returns the trimmed, nonempty items of a comma-separated list.
 func SplitList(list string) (items []string) {
 	for item := range strings.SplitSeq(list, ",") {
-		if item = strings.TrimSpace(item); item != "" {
+		item = strings.TrimSpace(item)
+		if item != "" {
 			items = append(items, item)
 		}
 	}

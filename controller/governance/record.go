@@ -43,10 +43,11 @@ func (h *recordHandlers) parseTableAndKey(f *form.Form, writing bool) (doctable.
 	kind, k := f.Required("kind"), parseServiceKey(f).Record()
 	var known []string
 	for _, t := range h.registry.Tables() {
-		if t.Kind().Of != doctable.OfService || t.Kind().Secret || writing && !t.Checked() {
+		if t.Kind().Of != doctable.OfService || t.Kind().Secret || (writing && !t.Checked()) {
 			continue
 		}
-		if known = append(known, t.Kind().Name); t.Kind().Name == kind {
+		known = append(known, t.Kind().Name)
+		if t.Kind().Name == kind {
 			return t, k
 		}
 	}

@@ -239,7 +239,8 @@ func (h *handlers) fillView(view *topologyView, g *live.Graph, ns string, focus 
 			st := h.Availability.Of(v)
 			health := st.HealthWith(int(st.Serving), t.Instances-v.Standby())
 			t.State, t.Serving, t.Usual, t.Expected = st.State, health.Serving, int(st.Usual), health.Expected
-			if t.Health = health.Level; t.Health == sla.LevelIdle {
+			t.Health = health.Level
+			if t.Health == sla.LevelIdle {
 				t.Health = healthEmpty
 			}
 		}

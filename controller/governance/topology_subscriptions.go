@@ -65,7 +65,7 @@ func (u *subscriptionCount) caller() live.GraphNode {
 
 // focusRank returns 0 for an edge that starts or ends at the focus node, and 1 for any other edge.
 func focusRank(focus, from, to live.GraphNode) int {
-	if from == focus || to == focus || focus.Kind == live.GroupNode && (from.Group == focus.Name || to.Group == focus.Name) {
+	if from == focus || to == focus || (focus.Kind == live.GroupNode && (from.Group == focus.Name || to.Group == focus.Name)) {
 		return 0
 	}
 	return 1
@@ -100,7 +100,8 @@ func (h *handlers) localSubscriptions(f *topologyFilter, who auth.Viewer, limit 
 			row.Pollers = append(row.Pollers, poller)
 		}
 	})
-	if out.Total = len(out.Rows); out.Total > limit {
+	out.Total = len(out.Rows)
+	if out.Total > limit {
 		out.Rows = service.Window(out.Rows, 0, limit, func(a, b subscriptionCount) int {
 			fromA, toA, fromB, toB := a.caller(), serviceNode(a.To), b.caller(), serviceNode(b.To)
 			return cmp.Or(focusRank(focus, fromA, toA)-focusRank(focus, fromB, toB), b.Count-a.Count, compareNodes(toA, toB), compareNodes(fromA, fromB))

@@ -104,7 +104,7 @@ func Cluster(v string) error { return Chars("cluster", v, maxClusterNameLen, "_-
 // isForbidden reports whether r may not appear in a name. Nacos forbids white space and Chinese
 // characters. Pharos also forbids control characters and invalid UTF-8.
 func isForbidden(r rune) bool {
-	return r <= ' ' || r == 0x7F || r >= 0x4E00 && r <= 0x9FA5 || r == utf8.RuneError
+	return r <= ' ' || r == 0x7F || (r >= 0x4E00 && r <= 0x9FA5) || r == utf8.RuneError
 }
 
 // isVisibleASCII reports whether v consists only of visible ASCII characters, as nearly all names
@@ -147,7 +147,7 @@ func ServiceName(v string) error {
 	for i, r := range v {
 		bad := isForbidden(r) || strings.HasPrefix(v[i:], "@@")
 		if i == 0 {
-			bad = r == '@' || r < ' ' && r != '\t' || r == 0x7F || r == utf8.RuneError
+			bad = r == '@' || (r < ' ' && r != '\t') || r == 0x7F || r == utf8.RuneError
 		}
 		if bad {
 			return Illegal(name, BadChars)

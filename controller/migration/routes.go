@@ -96,7 +96,8 @@ func (h *handlers) put(isAccountRoute bool) middleware.Handler {
 		if json.Unmarshal([]byte(q.Params.Get("content")), &c) != nil {
 			return nil, service.Errorf(service.BadParam, "content must be a JSON object with record, expect and origin")
 		}
-		if c.Key = parseKey(q); c.Key.Kind.IsAccount() != isAccountRoute {
+		c.Key = parseKey(q)
+		if c.Key.Kind.IsAccount() != isAccountRoute {
 			return nil, service.Errorf(service.BadParam, "wrong endpoint for this kind: send users, roles and permissions to transfer/account, and all other kinds to transfer/record")
 		}
 		for _, v := range c.Versions {

@@ -137,7 +137,8 @@ func (s *section) addParam(line string) error {
 		if s.ownParam(name) != nil {
 			return fmt.Errorf("parameter %q is described twice", name)
 		}
-		if p.names = append(p.names, name); extra {
+		p.names = append(p.names, name)
+		if extra {
 			p.extra = append(p.extra, name)
 		}
 	}

@@ -89,7 +89,8 @@ func (a *api) missing() (problems []string, used map[usage]bool) {
 		}
 		for name := range a.inputs(endpoint) {
 			p := op.lookup(name)
-			if used[usage{p, name}] = true; p == nil {
+			used[usage{p, name}] = true
+			if p == nil {
 				problems = append(problems, fmt.Sprintf("%s: parameter %s has no description", endpoint, name))
 			}
 		}

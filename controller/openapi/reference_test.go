@@ -176,7 +176,8 @@ func (a *api) paramName(op *section, name string) string {
 		return text
 	}
 	for i, endpoint := range with {
-		if with[i] = apiOf(endpoint); slices.Contains(without, with[i]) {
+		with[i] = apiOf(endpoint)
+		if slices.Contains(without, with[i]) {
 			with[i] = endpoint[strings.LastIndexByte(endpoint, '/'):]
 		}
 	}

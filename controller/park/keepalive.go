@@ -108,7 +108,8 @@ type keptConn struct {
 
 func (c *keptConn) beginIdle() {
 	now := time.Now()
-	if c.streak = min(c.streak+1, busyStreak); now.Sub(c.idleSince) >= busyInterval {
+	c.streak = min(c.streak+1, busyStreak)
+	if now.Sub(c.idleSince) >= busyInterval {
 		c.streak = 0
 	}
 	c.idleSince = now

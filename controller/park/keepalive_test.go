@@ -111,7 +111,8 @@ func TestIdleConnectionMemoryBudget(t *testing.T) {
 	}
 	awaitIdleInLot(t)
 	size := (liveHeap() - before) / connections
-	if t.Logf("%d bytes per idle connection", size); size > budget || h.open() != connections {
+	t.Logf("%d bytes per idle connection", size)
+	if size > budget || h.open() != connections {
 		t.Errorf("%d connections are open; want %d, with at most %d bytes each", h.open(), connections, budget)
 	}
 }

@@ -205,7 +205,8 @@ func (l *Lot) addSpot(s *Spot, srv *http.Server) error {
 		return nil
 	}
 	l.parkedCount++
-	if l.spotsSinceFree++; l.spotsSinceFree >= freeMemoryThreshold && l.freeTimer == nil {
+	l.spotsSinceFree++
+	if l.spotsSinceFree >= freeMemoryThreshold && l.freeTimer == nil {
 		l.freeTimer = time.AfterFunc(freeMemoryDelay, l.freeMemory)
 	}
 	return nil
@@ -298,7 +299,8 @@ func (l *Lot) dequeue(batch []*Spot, wait bool) []*Spot {
 	n := min(writeBatchSize, len(l.readySpots))
 	batch = append(batch, l.readySpots[:n]...)
 	clear(l.readySpots[:n])
-	if l.readySpots = l.readySpots[n:]; len(l.readySpots) == 0 {
+	l.readySpots = l.readySpots[n:]
+	if len(l.readySpots) == 0 {
 		l.readySpots = nil // release the memory after a burst
 	}
 	if len(l.readySpots) > 0 || l.closed {

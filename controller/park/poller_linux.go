@@ -102,7 +102,8 @@ func (p *poller) watch(s *Spot) error {
 	err2 := raw.Control(func(fd uintptr) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if p.gen++; p.gen == 0 {
+		p.gen++
+		if p.gen == 0 {
 			p.gen++
 		}
 		s.pollState = pollState{int32(fd), p.gen} //nolint:gosec // file descriptors fit in an int32

@@ -167,15 +167,17 @@ func (h *serviceHandlers) findServices(q *middleware.Request, f *form.Form, nonE
 		return !unfiltered || len(all) < limit
 	})
 	for _, b := range all { // match outside the lock, because the caller supplies the patterns
-		if k := b.Key(); unfiltered || name.MatchString(k.Service) && group.MatchString(k.Group) && q.Sees(k.Resource()) {
-			if total++; len(first) < limit {
+		if k := b.Key(); unfiltered || (name.MatchString(k.Service) && group.MatchString(k.Group) && q.Sees(k.Resource())) {
+			total++
+			if len(first) < limit {
 				first = append(first, k)
 			}
 		}
 	}
 	if unfiltered { // the iteration stopped early, so use the totals
 		sums := h.Naming.Sum(naming.Scope{Namespace: namespace})
-		if total = sums.Services; only {
+		total = sums.Services
+		if only {
 			total -= sums.Empty
 		}
 	}

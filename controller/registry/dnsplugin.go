@@ -81,7 +81,8 @@ func (p *pluginHandlers) listHosts(q *middleware.Request) (any, error) {
 	k := pluginKey(&f)
 	clusters, healthyOnly := f.Optional("clusters", ""), f.IsTrue("healthyOnly", false)
 	f.Keep(q.MayRequested(k.Resource(), auth.Read))
-	if f.Keep(p.Naming.Known(k)); f.Err != nil {
+	f.Keep(p.Naming.Known(k))
+	if f.Err != nil {
 		return nil, f.Err
 	}
 	p.recordQuery(q, k, f.Optional("clientIP", ""), "")

@@ -45,7 +45,7 @@ func Closed(n *naming.Service) func(*middleware.Request) (response middleware.Ra
 			}
 		}
 		set := sw.OverriddenStatus != nil && *sw.OverriddenStatus != ""
-		if !set && n.Ready() || strings.HasPrefix(q.Header("User-Agent"), "Nacos-Server") {
+		if (!set && n.Ready()) || strings.HasPrefix(q.Header("User-Agent"), "Nacos-Server") {
 			return middleware.Raw{}, false
 		}
 		msg := n.Gate(r.Method != http.MethodGet && r.Method != http.MethodHead)

@@ -69,7 +69,7 @@ func (h *beatHandlers) beat(q *middleware.Request) (any, error) {
 func (h *beatHandlers) fingerprint(q *middleware.Request, f *form.Form) naming.Beat {
 	r := q.HTTP()
 	if q.Params.Get("beat") == "" || // a light heartbeat is already cheap
-		r.ContentLength != 0 && q.Params.Body == nil { // the raw body is unavailable, as with a multipart form
+		(r.ContentLength != 0 && q.Params.Body == nil) { // the raw body is unavailable, as with a multipart form
 		return naming.Beat{}
 	}
 	b := naming.Beat{Key: h.parseKey(f), IP: f.Optional("ip", ""), Port: f.ParsePort(f.Optional("port", "0"))}

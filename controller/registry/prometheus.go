@@ -64,12 +64,12 @@ func targetOf(i *naming.Instance) target {
 // response if any label name contains characters other than letters, digits and underscores.
 func labelName(s string) string {
 	name := strings.Map(func(r rune) rune {
-		if r == '_' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' {
+		if r == '_' || (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') {
 			return r
 		}
 		return '_'
 	}, s)
-	if name == "" || name[0] >= '0' && name[0] <= '9' {
+	if name == "" || (name[0] >= '0' && name[0] <= '9') {
 		return "_" + name
 	}
 	return name

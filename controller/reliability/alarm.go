@@ -43,7 +43,8 @@ type causeView struct {
 func (h *handlers) serviceCause(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, language := f.ServiceKey(), f.Optional("language", "en")
-	if f.Keep(alarm.CheckLanguage(language)); f.Err != nil {
+	f.Keep(alarm.CheckLanguage(language))
+	if f.Err != nil {
 		return nil, f.Err
 	}
 	return causeView{h.Alarms.ServiceCause(q.Context(), k, language, q.Viewer())}, nil
@@ -55,7 +56,8 @@ func (h *handlers) saveReceiver(q *middleware.Request) (any, error) {
 	text := func(name string) string { return strings.TrimSpace(q.Params.Get(name)) }
 	list := func(name string) (all []string) {
 		for item := range strings.SplitSeq(text(name), ",") {
-			if item = strings.TrimSpace(item); item != "" {
+			item = strings.TrimSpace(item)
+			if item != "" {
 				all = append(all, item)
 			}
 		}

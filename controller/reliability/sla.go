@@ -54,7 +54,8 @@ func (h *handlers) setObjective(q *middleware.Request) (any, error) {
 	return true, h.SLA.SetObjective(q.Context(), k, func(o *sla.Objective) error {
 		f, oldMinShare := form.Of(q), o.MinShare
 		o.Target, o.Days, o.MinShare = f.Double("target", o.Target), f.Int("days", o.Days), f.Double("minShare", o.MinShare)
-		if o.Revision = int64(f.Int("revision", int(o.Revision))); f.Err != nil {
+		o.Revision = int64(f.Int("revision", int(o.Revision)))
+		if f.Err != nil {
 			return service.Errorf(service.BadParam, "target and minShare must be numbers, such as 99.9; days and revision must be integers")
 		}
 		// For compatibility, changing minShare without passing atMinShare clears AtMinShare, which

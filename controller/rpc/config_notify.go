@@ -171,7 +171,8 @@ func (c *configClient) reauthorize() (resumed []*configListener) {
 	defer c.mu.Unlock()
 	for _, w := range c.listeners {
 		wasDenied := w.denied
-		if c.updatePermission(w, w.user); wasDenied && !w.denied {
+		c.updatePermission(w, w.user)
+		if wasDenied && !w.denied {
 			resumed = append(resumed, w)
 		}
 	}
@@ -304,7 +305,8 @@ func (c *configClient) endFlight(w *configListener, generation uint32, done func
 	c.mu.Lock()
 	w.inFlight = false
 	missedTurn := w.turnGeneration != generation
-	if c.mu.Unlock(); missedTurn {
+	c.mu.Unlock()
+	if missedTurn {
 		w.Changed(nil)
 	}
 	if done != nil {

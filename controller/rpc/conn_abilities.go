@@ -12,7 +12,7 @@ func (r *setupRequest) isV3() bool {
 	_, version, _ := strings.Cut(string(r.Version), ":v")
 	major, _, _ := strings.Cut(version, ".")
 	n, err := strconv.Atoi(major)
-	return err == nil && n >= 3 || bool(r.Abilities["fuzzyWatch"] || r.Abilities["lock"])
+	return (err == nil && n >= 3) || bool(r.Abilities["fuzzyWatch"] || r.Abilities["lock"])
 }
 
 // abilityTable returns the server's ability table for c as JSON. An ability is true only if its

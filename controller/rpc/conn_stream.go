@@ -80,7 +80,8 @@ func (t *transport) handleSetup(stream *h2grpc.Stream, p *Payload) bool {
 	}
 	c := t.client()
 	if c == nil {
-		if c = t.newConn(stream, p, &r); !s.register(c) {
+		c = t.newConn(stream, p, &r)
+		if !s.register(c) {
 			return false
 		}
 		t.setupTimer.Stop()
@@ -132,7 +133,8 @@ func (t *transport) newConn(stream *h2grpc.Stream, p *Payload, r *setupRequest) 
 		}
 	}
 	c.viewer = config.Viewer{IP: c.ClientIP, Labels: config.LabelsOf(c.Labels, c.Version)}
-	if c.App = c.Labels["AppName"]; c.App == "" {
+	c.App = c.Labels["AppName"]
+	if c.App == "" {
 		c.App = "-"
 	}
 	return c

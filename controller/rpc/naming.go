@@ -110,7 +110,7 @@ func (n *Naming) handlePersistentInstance(ctx context.Context, c *Call, r *insta
 	if err != nil {
 		return nil, err
 	}
-	if r.Instance == nil || r.Type != registerInstance && r.Type != deregisterInstance {
+	if r.Instance == nil || (r.Type != registerInstance && r.Type != deregisterInstance) {
 		return nil, r.validationError()
 	}
 	reg := r.Instance.Registration(k, c.User)

@@ -202,7 +202,7 @@ func (s *Server) drainClients(ctx context.Context) {
 
 // isDraining reports whether clients are being sent to other nodes.
 func (s *Server) isDraining() bool {
-	return s.o.Drained != nil && s.o.Drained.Load() || s.o.Evacuating != nil && s.o.Evacuating.Load()
+	return (s.o.Drained != nil && s.o.Drained.Load()) || (s.o.Evacuating != nil && s.o.Evacuating.Load())
 }
 
 // checkStarted returns errStarting if neither naming nor config is ready.

@@ -30,7 +30,7 @@ func compareWithStdlib[T any]() func(*testing.T, []byte) bool {
 		var got, want T
 		null := bytes.HasPrefix(bytes.TrimLeft(body, " \t\r\n"), []byte("null"))
 		elapsed, takes := decode(body, &got) == nil, !null && json.NewDecoder(bytes.NewReader(body)).Decode(&want) == nil
-		if elapsed != takes || elapsed && !reflect.DeepEqual(got, want) {
+		if elapsed != takes || (elapsed && !reflect.DeepEqual(got, want)) {
 			t.Fatalf("%q as %T:\n%v %+v, want\n%v %+v", body, got, elapsed, got, takes, want)
 		}
 		return elapsed

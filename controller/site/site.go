@@ -221,7 +221,8 @@ func (f *file) compress() {
 	if err == nil {
 		err = z.Close()
 	}
-	if f.gzipped = b.Bytes(); err != nil { // writing to a buffer cannot fail
+	f.gzipped = b.Bytes()
+	if err != nil { // writing to a buffer cannot fail
 		f.gzipped = f.raw
 	}
 }

@@ -125,7 +125,8 @@ func leaveHandler(name string) middleware.Handler {
 
 func leaveV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	if f.Declared("addresses", "List"); f.Err != nil { // only this error uses the v2 envelope
+	f.Declared("addresses", "List")
+	if f.Err != nil { // only this error uses the v2 envelope
 		w, msg := dialect.Failure(f.Err)
 		b, err := dialect.JSON(dialect.NewResult(w.Code, w.Text, msg))
 		return middleware.Raw{Status: w.Status, ContentType: middleware.JSON, Body: b}, err
@@ -138,7 +139,7 @@ func requireJSON(q *middleware.Request) error {
 	contentType := q.Header("Content-Type")
 	kind, params, err := mime.ParseMediaType(contentType)
 	switch {
-	case err == nil && (kind == "application/json" || strings.HasPrefix(kind, "application/") && strings.HasSuffix(kind, "+json")),
+	case err == nil && (kind == "application/json" || (strings.HasPrefix(kind, "application/") && strings.HasSuffix(kind, "+json"))),
 		contentType == "" && q.HTTP().ContentLength == 0: // no body
 		return nil
 	case contentType == "":

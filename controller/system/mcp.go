@@ -91,7 +91,8 @@ func (h *mcpHandlers) list(q *middleware.Request) (any, error) {
 func (h *mcpHandlers) get(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := mcpRequest(q, &f, "")
-	if r.ID, r.Version, r.Secrets = mcpID(&f), f.Optional("version", ""), h.secrets(q); f.Err != nil {
+	r.ID, r.Version, r.Secrets = mcpID(&f), f.Optional("version", ""), h.secrets(q)
+	if f.Err != nil {
 		return nil, f.Err
 	}
 	r.Lookup = func(k naming.Key) error {
@@ -118,7 +119,8 @@ func (h *mcpHandlers) create(q *middleware.Request) (any, error) {
 func (h *mcpHandlers) update(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r, latest := mcpWrite(q, &f), f.Flag("latest", true)
-	if r.ID = mcpID(&f); f.Err != nil {
+	r.ID = mcpID(&f)
+	if f.Err != nil {
 		return nil, f.Err
 	}
 	err := h.registry.Update(q.Context(), r, latest)
@@ -129,7 +131,8 @@ func (h *mcpHandlers) update(q *middleware.Request) (any, error) {
 func (h *mcpHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := mcpRequest(q, &f, "")
-	if r.ID, r.Version, r.By = mcpID(&f), f.Optional("version", ""), form.Author(q, "srcUser"); f.Err != nil {
+	r.ID, r.Version, r.By = mcpID(&f), f.Optional("version", ""), form.Author(q, "srcUser")
+	if f.Err != nil {
 		return nil, f.Err
 	}
 	return "ok", mcpError(h.registry.Delete(q.Context(), r))

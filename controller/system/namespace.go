@@ -39,7 +39,7 @@ func (h *namespaceHandlers) getOrList(q *middleware.Request) (any, error) {
 			return nil, err
 		}
 		n, err := h.Namespaces.Get(q.Context(), id)
-		if service.Is(err, service.NamespaceMissing) || err == nil && !q.Viewer().Knows(n.ID) {
+		if service.Is(err, service.NamespaceMissing) || (err == nil && !q.Viewer().Knows(n.ID)) {
 			return nil, service.Errorf(service.Internal, "namespaceId [ %s ] not exist", id)
 		}
 		return namespaceView(n), err

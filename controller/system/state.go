@@ -53,7 +53,7 @@ const maxConfFileBytes = 64 << 10
 func (h *serverHandlers) readConfFile(name, def string) (any, error) {
 	path := filepath.Join(h.SetUp.ConfDir, name)
 	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && (!info.Mode().IsRegular() || info.Size() > maxConfFileBytes) {
+	if errors.Is(err, fs.ErrNotExist) || (err == nil && (!info.Mode().IsRegular() || info.Size() > maxConfFileBytes)) {
 		if def == "" {
 			return dialect.RestOK(nil), nil
 		}

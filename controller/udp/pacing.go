@@ -35,7 +35,7 @@ func (p *peer) admit(m push.Message) bool {
 		sub = &subscription{}
 		p.subscriptions[m.Key] = sub
 	}
-	if m.Seq <= sub.seq || sub.held != nil && m.Seq < sub.held.Seq {
+	if m.Seq <= sub.seq || (sub.held != nil && m.Seq < sub.held.Seq) {
 		return false
 	}
 	limit := blindInterval
@@ -64,7 +64,8 @@ func (p *peer) sendHeld(m push.Message) {
 func (p *peer) recordAck(m push.Message) {
 	p.acknowledges = true
 	if sub := p.subscriptions[m.Key]; sub != nil && sub.seq == m.Seq {
-		if sub.acked = time.Now(); sub.held != nil {
+		sub.acked = time.Now()
+		if sub.held != nil {
 			sub.timer.Reset(0)
 		}
 	}
@@ -75,7 +76,8 @@ func (p *peer) LastPush(key any) (checksum uint32, sent, acked time.Time) {
 	p.server.mu.Lock()
 	defer p.server.mu.Unlock()
 	if sub := p.subscriptions[key]; sub != nil {
-		if checksum, sent = sub.checksum, sub.sent; sub.held == nil {
+		checksum, sent = sub.checksum, sub.sent
+		if sub.held == nil {
 			acked = sub.acked
 		}
 	}

@@ -143,7 +143,8 @@ func (c *Claim) watch(on bool) {
 		a.watched++
 		p.watched[a] = struct{}{}
 	default:
-		if a.watched--; a.watched == 0 {
+		a.watched--
+		if a.watched == 0 {
 			a.idleChecks = 0
 			delete(p.watched, a)
 		}
@@ -179,7 +180,8 @@ func (c *Claim) Release() {
 func (p *Pool) grantWaiting() {
 	for e := p.waiting.Front(); e != nil && p.used < p.limit; {
 		c, _ := e.Value.(*Claim)
-		if e = e.Next(); c.fits() {
+		e = e.Next()
+		if c.fits() {
 			p.waiting.Remove(c.position)
 			c.position = nil
 			c.account.add(c.size)
@@ -202,12 +204,16 @@ func (p *Pool) evictStalled() {
 		if a.progress.Load() >= minProgress {
 			a.progress.Store(0)
 			a.idleChecks = 0
-		} else if a.idleChecks++; a.idleChecks >= stallChecks && starved {
-			delete(p.watched, a)
-			go a.evict()
+		} else {
+			a.idleChecks++
+			if a.idleChecks >= stallChecks && starved {
+				delete(p.watched, a)
+				go a.evict()
+			}
 		}
 	}
-	if p.checking = p.waiting.Len() > 0; p.checking {
+	p.checking = p.waiting.Len() > 0
+	if p.checking {
 		time.AfterFunc(stallCheckInterval, p.evictStalled)
 	}
 }

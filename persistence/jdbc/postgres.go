@@ -41,14 +41,16 @@ var postgresSetters = map[string]func(t *Target, v string) error{
 	"preparedstatementcachequeries": func(t *Target, v string) error { return disablePreparedStatements(t, v == "0") },
 	"preferquerymode":               func(t *Target, v string) error { return disablePreparedStatements(t, v == "simple") },
 	"channelbinding": func(t *Target, v string) error {
-		if t.Postgres.ChannelBinding = v; !containsWord("disable prefer require", v) {
+		t.Postgres.ChannelBinding = v
+		if !containsWord("disable prefer require", v) {
 			return fmt.Errorf("invalid channelBinding %q in the database URL: expected disable, prefer or require", truncate(v))
 		}
 		return nil
 	},
 	"pharoslayout": setLayout,
 	"pharostimezone": func(t *Target, v string) error {
-		if t.Loc = Zone(v); t.Loc == nil {
+		t.Loc = Zone(v)
+		if t.Loc == nil {
 			return fmt.Errorf("invalid pharosTimeZone %q in the database URL: expected a time zone such as Asia/Shanghai or GMT+8", truncate(v))
 		}
 		return nil
@@ -85,7 +87,8 @@ func (s Source) postgresTargets(rest string) ([]*Target, error) {
 	hosts, database := "", place
 	if remote, ok := strings.CutPrefix(place, "//"); ok {
 		var slash bool
-		if hosts, database, slash = strings.Cut(remote, "/"); !slash && hosts != "" {
+		hosts, database, slash = strings.Cut(remote, "/")
+		if !slash && hosts != "" {
 			return nil, errInvalidPostgresURL
 		}
 	}
@@ -204,7 +207,8 @@ func parseSeconds(k, v string) (time.Duration, error) {
 
 func setSocketTimeout(t *Target, v string) error {
 	limit, err := parseSeconds("socketTimeout", v)
-	if t.ReadTimeout = limit; limit > 0 {
+	t.ReadTimeout = limit
+	if limit > 0 {
 		t.Postgres.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
 			c, err := new(net.Dialer).DialContext(ctx, network, addr)
 			if err != nil {

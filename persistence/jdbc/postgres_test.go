@@ -83,7 +83,7 @@ func FuzzPostgresURL(f *testing.F) {
 			return // the URL may refer to a file
 		}
 		targets, err := jdbc.Source{URL: "jdbc:postgresql:" + rest, User: "u", Password: "hunter2"}.Targets()
-		if (err == nil) == (len(targets) == 0) || err != nil && strings.Contains(err.Error(), "hunter2") && !strings.Contains(rest, "hunter2") {
+		if (err == nil) == (len(targets) == 0) || (err != nil && strings.Contains(err.Error(), "hunter2") && !strings.Contains(rest, "hunter2")) {
 			t.Errorf("%d targets: %v", len(targets), err)
 		}
 	})

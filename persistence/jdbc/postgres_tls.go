@@ -77,7 +77,7 @@ func (p properties) postgresTLS(c *pgconn.Config) (err error) {
 func (p properties) postgresRoots(verifiesHost bool) (*x509.CertPool, error) {
 	home, _ := os.UserHomeDir() // on error, the default file is simply not found
 	text, err := keyStore{property: "sslrootcert", url: cmp.Or(p["sslrootcert"], filepath.Join(home, ".postgresql", "root.crt"))}.read()
-	if p["sslfactory"] == defaultJavaFactory || verifiesHost && p["sslrootcert"] == "" && errors.Is(err, fs.ErrNotExist) {
+	if p["sslfactory"] == defaultJavaFactory || (verifiesHost && p["sslrootcert"] == "" && errors.Is(err, fs.ErrNotExist)) {
 		return x509.SystemCertPool()
 	}
 	if err != nil {

@@ -166,7 +166,8 @@ func (p properties) target() (*Target, error) {
 }
 
 func setLayout(t *Target, v string) error {
-	if t.Layout = v; v != "2" && v != "3" {
+	t.Layout = v
+	if v != "2" && v != "3" {
 		return fmt.Errorf("invalid pharosLayout %q in the database URL: expected 2 or 3", truncate(v))
 	}
 	return nil

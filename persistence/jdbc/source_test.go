@@ -96,7 +96,7 @@ func TestJDBCParameters(t *testing.T) {
 		"sessionVariables=innodb_lock_wait_timeout=5,@a='x,y;z';@@session.b=(1,2)":                      "@a:'x,y;z' b:(1,2)",
 		"sessionVariables=sql_mode='STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION',group_concat_max_len=9": "sql_mode:CONCAT('STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION',',STRICT_TRANS_TABLES')",
 	} {
-		if got := show(read(query)); part == "" && got != std || !strings.Contains(got, part) {
+		if got := show(read(query)); (part == "" && got != std) || !strings.Contains(got, part) {
 			t.Errorf("%s: %s, want %q", query, got, cmp.Or(part, std))
 		}
 	}
@@ -181,7 +181,7 @@ func TestJDBCRejectsInvalidURLs(t *testing.T) {
 		"jdbc:mysql://u:word@d/n?sslMode=VERIFY_CA&trustCertificateKeyStoreUrl=file:nowhere&password=word": "failed to read",
 	} {
 		_, err := jdbc.Source{URL: url, User: "u", Password: "word"}.Targets()
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(url, "u:word") && strings.Contains(err.Error(), "word") {
+		if err == nil || !strings.Contains(err.Error(), want) || (strings.Contains(url, "u:word") && strings.Contains(err.Error(), "word")) {
 			t.Errorf("%s: %v", url, err)
 		}
 	}

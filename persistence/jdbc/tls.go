@@ -120,7 +120,7 @@ func (p *sslProperties) setSuites(c *tls.Config) error {
 	}
 	older := []uint16{tls.TLS_RSA_WITH_AES_256_GCM_SHA384, tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_CBC_SHA, tls.TLS_RSA_WITH_AES_128_CBC_SHA}
 	for _, s := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
-		if slices.Contains(wanted, s.Name) || wanted == nil && (!s.Insecure || slices.Contains(older, s.ID)) {
+		if slices.Contains(wanted, s.Name) || (wanted == nil && (!s.Insecure || slices.Contains(older, s.ID))) {
 			c.CipherSuites = append(c.CipherSuites, s.ID)
 		}
 	}

@@ -19,7 +19,7 @@ func records(all ...string) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		for _, x := range all {
 			key, value, hasValue := strings.Cut(x, "=")
-			if b := []byte(value); !hasValue && !yield(key, nil) || hasValue && !yield(key, b) {
+			if b := []byte(value); (!hasValue && !yield(key, nil)) || (hasValue && !yield(key, b)) {
 				return
 			}
 		}

@@ -62,14 +62,16 @@ func Open(path string) (*Reader, error) {
 		r.At = time.UnixMilli(int64(binary.LittleEndian.Uint64(frame))) //nolint:gosec // written from an int64
 		return true
 	})
-	if r.Torn = errors.Is(err, errTorn); err != nil && !r.Torn {
+	r.Torn = errors.Is(err, errTorn)
+	if err != nil && !r.Torn {
 		return nil, err
 	}
 	r.isLive = make([]bool, len(hashes))
 	later := make(map[uint64]struct{}, len(hashes))
 	for i, h := range slices.Backward(hashes) {
 		known := len(later)
-		if later[h] = struct{}{}; len(later) > known {
+		later[h] = struct{}{}
+		if len(later) > known {
 			r.isLive[i] = sizes[i] > 0
 			r.liveSize += int64(sizes[i])
 		}
@@ -83,7 +85,8 @@ func (r *Reader) Each(fn func(key, value []byte)) error {
 	i := 0
 	_, err := scanFrames(r.path, func(frame []byte) bool {
 		return i < len(r.isLive) && eachRecord(frame, func(key, value []byte, _ int) {
-			if i++; i <= len(r.isLive) && r.isLive[i-1] {
+			i++
+			if i <= len(r.isLive) && r.isLive[i-1] {
 				fn(key, value)
 			}
 		})

@@ -45,7 +45,7 @@ func TestOpen(t *testing.T) {
 		{"cut", newKeyring(t, false, "old"), "a", sealed[:strings.LastIndex(sealed, ":")], seal.ErrMalformed},
 	} {
 		got, err := tt.ring.Open([]byte(tt.name), tt.sealed)
-		if !errors.Is(err, tt.want) || err == nil && string(got) != text {
+		if !errors.Is(err, tt.want) || (err == nil && string(got) != text) {
 			t.Errorf("%s: %q, %v", tt.what, got, err)
 		}
 	}

@@ -113,7 +113,8 @@ func callPeriodically(ctx context.Context, s *sdk, call [3]string, due time.Time
 		}
 		limit := time.AfterFunc(readyTimeout, func() { _ = s.conn.Close() })
 		_, err := s.call(call[0], call[1+len(times)%2])
-		if limit.Stop(); err != nil {
+		limit.Stop()
+		if err != nil {
 			return nil, err
 		}
 		times = append(times, milliseconds(time.Since(due)))

@@ -233,7 +233,8 @@ func (f *replicationTracker) register(worker, n int, start time.Time) error {
 		if i%sampleEvery == 0 {
 			one.at = time.Now()
 			for on := range f.nodes {
-				if one.node = on; on != with {
+				one.node = on
+				if on != with {
 					f.todo <- one
 				}
 			}

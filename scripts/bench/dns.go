@@ -27,7 +27,8 @@ func (b *bench) dns(ctx context.Context) error {
 	name := func(i int) string { return "svc-" + strconv.Itoa(i/instancesPerService) }
 	files := map[string][]byte{"Corefile": fmt.Appendf(nil, "nacos:%s {\nbind 127.0.0.1\nhosts %s/hosts {\nttl 5\nreload 0\n}\n}\n", corednsPort, dir)}
 	for i := range n {
-		if files["hosts"] = fmt.Appendf(files["hosts"], "%s %s.nacos\n", address(i), name(i)); i%instancesPerService == 0 {
+		files["hosts"] = fmt.Appendf(files["hosts"], "%s %s.nacos\n", address(i), name(i))
+		if i%instancesPerService == 0 {
 			files["queries"] = fmt.Appendf(files["queries"], "%s.nacos A\n", name(i))
 		}
 	}

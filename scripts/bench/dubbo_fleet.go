@@ -165,7 +165,8 @@ func (f *dubboFleet) deploy(ctx context.Context) (phaseResult, error) {
 	slowness, endSlowness := context.WithCancel(ctx)
 	defer endSlowness()
 	for _, p := range f.all {
-		if p.link.Store(shared); p.slow {
+		p.link.Store(shared)
+		if p.slow {
 			p.link.Store(&link{bitsPerSecond: slowLinkRate, removed: slowness.Done()})
 		}
 	}

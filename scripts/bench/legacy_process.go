@@ -141,7 +141,8 @@ func (p *legacyProcess) sendHeartbeats(ctx context.Context) {
 		`"cluster":"DEFAULT","metadata":%s,"scheduled":false,"period":5000,"stopped":false}`, legacyPort, p.ip, p.app, legacyMetadata)) + "&"
 	for body := full; pause(ctx, beatInterval); {
 		response, ok := p.naming(ctx, http.MethodPut, "/beat", p.instanceParams(legacyPort), body, "10200")
-		if body = full; bytes.Contains(response, []byte(`"lightBeatEnabled":true`)) {
+		body = full
+		if bytes.Contains(response, []byte(`"lightBeatEnabled":true`)) {
 			body = ""
 		}
 		if !ok { // the server may have lost the instance

@@ -12,7 +12,8 @@ func TestOpenLoopCountsStallInLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
 		stallsOnce := func() error {
-			if asked++; asked == 3 {
+			asked++
+			if asked == 3 {
 				time.Sleep(350 * time.Millisecond)
 			}
 			return nil

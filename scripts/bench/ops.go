@@ -29,7 +29,8 @@ func (b *bench) ops(ctx context.Context) error {
 	for _, group := range slices.Backward(groups) {
 		var measured []*comparison
 		measured, err = b.measureGroup(ctx, group, nacos)
-		if all = append(measured, all...); err != nil {
+		all = append(measured, all...)
+		if err != nil {
 			break
 		}
 	}
@@ -273,7 +274,7 @@ func (c *comparison) seed(ctx context.Context, p serverKind) error {
 	const healthyFor = 12 * time.Second // HTTP instances become unhealthy 15 s after a heartbeat
 	op, to, all := c.workloads[p].op, c.workloads[p].to, c.dataset()
 	fades := op.naming && !op.isGRPC() && time.Since(to.seeded)+c.length > healthyFor
-	if p == kindBaseline || !to.seeded.IsZero() && !fades {
+	if p == kindBaseline || (!to.seeded.IsZero() && !fades) {
 		return nil
 	}
 	seed, n := all.configSeed(), 2*int(all)

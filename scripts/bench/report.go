@@ -31,7 +31,8 @@ func (b *bench) table(columns ...string) {
 func (b *bench) row(cells ...any) {
 	texts := make([]string, len(cells))
 	for i, cell := range cells {
-		if texts[i] = fmt.Sprint(cell); texts[i] == "" {
+		texts[i] = fmt.Sprint(cell)
+		if texts[i] == "" {
 			texts[i] = "–"
 		}
 		switch x := cell.(type) {
@@ -49,7 +50,7 @@ func formatNumber(x float64) string {
 	switch size := math.Abs(x); {
 	case math.IsNaN(x), math.IsInf(x, 0):
 		return "–"
-	case size >= 100 || x == math.Trunc(x) && size < 10:
+	case size >= 100 || (x == math.Trunc(x) && size < 10):
 		return thousands(int(math.Round(x)))
 	case size >= 10:
 		return strconv.FormatFloat(x, 'f', 1, 64)

@@ -91,7 +91,8 @@ func (s *sdk) ackControlFrame(f http2.Frame) {
 // consumed.
 func (s *sdk) refill(n uint32, flows ...*inflow) {
 	for _, f := range flows {
-		if f.used += n; f.used >= windowSize/2 {
+		f.used += n
+		if f.used >= windowSize/2 {
 			s.write(func() { _ = s.frames.WriteWindowUpdate(f.stream, f.used) })
 			f.used = 0
 		}

@@ -135,7 +135,8 @@ func sendLimited(ctx context.Context, host string, conns, n int, request func(i 
 	for c := range conns {
 		wg.Go(func() {
 			w, err := dial(ctx, host)
-			if errs[c] = err; err != nil {
+			errs[c] = err
+			if err != nil {
 				return
 			}
 			defer w.close()

@@ -56,12 +56,13 @@ func isStable(steps []warmupStep) bool {
 func (b *bench) warmUp(ctx context.Context, j *jvm, title string, step func(*samples) (int, error)) (stable bool, _ error) {
 	var steps []warmupStep
 	start := time.Now()
-	for failures := 0; len(steps) == 0 || !stable && time.Since(start) < b.warmup; {
+	for failures := 0; len(steps) == 0 || (!stable && time.Since(start) < b.warmup); {
 		var f samples
 		compiling, before := j.startCompilerMeter(), j.cpu()
 		n, err := step(&f)
 		if err != nil {
-			if failures++; failures == maxWarmupFailures || !pause(ctx, time.Second) {
+			failures++
+			if failures == maxWarmupFailures || !pause(ctx, time.Second) {
 				return false, fmt.Errorf("warm-up: %w", err)
 			}
 			continue

@@ -17,7 +17,8 @@ func TestIncrementalChecksumsMatchComputed(t *testing.T) {
 	for range 2000 {
 		key, digest := strconv.Itoa(r.IntN(500)), r.Uint64N(4)
 		kept.Change(key, all[key], digest)
-		if all[key] = digest; digest == 0 {
+		all[key] = digest
+		if digest == 0 {
 			delete(all, key)
 		}
 	}
@@ -46,7 +47,8 @@ func TestUnchangedSourceIsNotScanned(t *testing.T) {
 		} {
 			time.Sleep(step.wait)
 			changed.CompareAndSwap(false, step.change)
-			if cache.get(s); scans != step.scans {
+			cache.get(s)
+			if scans != step.scans {
 				t.Errorf("%s: %d scans, want %d", step.name, scans, step.scans)
 			}
 		}

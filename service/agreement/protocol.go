@@ -85,7 +85,7 @@ func (c *checksumCache) get(s *Source) checksums {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now := time.Now(); c.sums == nil || now.Sub(c.computedAt) >= checksumTTL && (s.Changed == nil || s.Changed()) {
+	if now := time.Now(); c.sums == nil || (now.Sub(c.computedAt) >= checksumTTL && (s.Changed == nil || s.Changed())) {
 		sums, keys := s.computeChecksums()
 		c.computedAt, c.sums = now, sums
 		c.keyCount.Store(keys)

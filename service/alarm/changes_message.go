@@ -218,7 +218,8 @@ func (c composer) changeMessage(changes []Change) notify.Message {
 	changes = slices.Clone(changes)
 	for i := range changes {
 		x := &changes[i]
-		if x.Link, x.NamespaceName = c.link(x.Link), c.names[x.Namespace]; c.omitNotes {
+		x.Link, x.NamespaceName = c.link(x.Link), c.names[x.Namespace]
+		if c.omitNotes {
 			x.Note = ""
 		}
 	}

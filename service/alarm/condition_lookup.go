@@ -103,7 +103,7 @@ func Lookup(id string) Condition { return *conditionOf(id) }
 // there is none.
 func ForCheck(check string) Condition {
 	for i := range conditionTable {
-		if row := &conditionTable[i]; row.ID == check && !row.Silent || slices.Contains(strings.Fields(row.doctorChecks), check) {
+		if row := &conditionTable[i]; (row.ID == check && !row.Silent) || slices.Contains(strings.Fields(row.doctorChecks), check) {
 			return *row
 		}
 	}

@@ -48,7 +48,7 @@ func (s *Service) ServiceFindings(scope naming.Scope) []Finding {
 		return nil
 	}
 	return slices.DeleteFunc(s.availabilityFindings(), func(f Finding) bool {
-		return scope.Namespace != "" && f.Subject.Namespace != scope.Namespace || !scope.Who.Sees(f.resource())
+		return (scope.Namespace != "" && f.Subject.Namespace != scope.Namespace) || !scope.Who.Sees(f.resource())
 	})
 }
 
@@ -78,7 +78,8 @@ func NodeFindings(states []nodes.State) (found []Finding) {
 	hasLeader, lostAt := false, int64(0)
 	for i := range states {
 		n := &states[i]
-		if hasLeader = hasLeader || knowsLeader(n); n.State != ops.Up {
+		hasLeader = hasLeader || knowsLeader(n)
+		if n.State != ops.Up {
 			lostAt = max(lostAt, n.Seen)
 		}
 		if isDown(n) {

@@ -120,6 +120,6 @@ func (s *Service) Silencer() func(*Cause) bool {
 	matches := func(c Cause) bool { return slices.ContainsFunc(all, func(x *Silence) bool { return x.matches(&c) }) }
 	return func(c *Cause) bool {
 		nodes := affected[*c]
-		return matches(*c) || len(nodes) > 0 && !slices.ContainsFunc(nodes, func(address string) bool { return !matches(nodeCause(c.Condition, address)) })
+		return matches(*c) || (len(nodes) > 0 && !slices.ContainsFunc(nodes, func(address string) bool { return !matches(nodeCause(c.Condition, address)) }))
 	}
 }

@@ -73,7 +73,8 @@ func (s *Service) retryDeferredMail(ctx context.Context) {
 // retryMail makes one attempt, and leaves in m.to the recipients that need another.
 func (s *Service) retryMail(ctx context.Context, m *deferredMail) {
 	r := s.receivers.Get(m.receiver)
-	if m.to = slices.DeleteFunc(m.to, func(to string) bool { return r == nil || !slices.Contains(r.To, to) }); len(m.to) == 0 {
+	m.to = slices.DeleteFunc(m.to, func(to string) bool { return r == nil || !slices.Contains(r.To, to) })
+	if len(m.to) == 0 {
 		return
 	}
 	target := r.Target

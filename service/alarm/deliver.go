@@ -106,7 +106,7 @@ func (s *Service) dueAlarms(r *Receiver, silenced func(*Cause) bool, upcoming ma
 	for _, e := range s.ledger.active {
 		notifiedAt, wasNotified := e.Told[r.Name]
 		isFiring := e.State == Firing && s.isActiveNode // a node that only resolves alarms cannot confirm the others
-		if e.State == Resolved && wasNotified || isFiring && age(notifiedAt) >= repeatInterval && s.matchesFilters(r, &e.Alarm) && !silenced(&e.Cause) {
+		if (e.State == Resolved && wasNotified) || (isFiring && age(notifiedAt) >= repeatInterval && s.matchesFilters(r, &e.Alarm) && !silenced(&e.Cause)) {
 			all = append(all, e)
 			due[transition{e.Condition, e.State}]++
 		}

@@ -38,7 +38,8 @@ func (s *Service) evaluate(obs *observation) {
 		if firing[c] != nil || counts[c.Condition] >= maxFiringAlarms {
 			continue
 		}
-		if s.pendingSince[c] = f.Since; age(f.Since) < conditionOf(c.Condition).For {
+		s.pendingSince[c] = f.Since
+		if age(f.Since) < conditionOf(c.Condition).For {
 			continue
 		}
 		s.ledger.edit(&entry{Alarm: Alarm{ID: rand.Text(), State: Firing, Finding: f, Fired: now}}, func(e *entry) {
@@ -46,7 +47,8 @@ func (s *Service) evaluate(obs *observation) {
 				e.Owner, e.Team = s.o.Owner(c.serviceKey())
 			}
 		})
-		if counts[c.Condition]++; counts[c.Condition] == maxFiringAlarms {
+		counts[c.Condition]++
+		if counts[c.Condition] == maxFiringAlarms {
 			s.o.Log.Warn("firing alarm limit reached; new alarms are delayed until others end", "condition", c.Condition, "count", maxFiringAlarms)
 		}
 	}
@@ -62,7 +64,7 @@ func (s *Service) mergeFiringByCause() map[Cause]*entry {
 			continue
 		}
 		if duplicate := all[e.Cause]; duplicate != nil {
-			if duplicate.Fired < e.Fired || duplicate.Fired == e.Fired && duplicate.ID < e.ID {
+			if duplicate.Fired < e.Fired || (duplicate.Fired == e.Fired && duplicate.ID < e.ID) {
 				e, duplicate = duplicate, e
 			}
 			s.ledger.edit(e, func(e *entry) {

@@ -119,7 +119,7 @@ func (c composer) otherCauseLines(of *View) string {
 // sharesAdvice reports whether one line of advice covers two alarms. Services that are down share
 // the advice of the first one, whose command serves as the example.
 func sharesAdvice(a, b *View) bool {
-	return a.State == b.State && (a.Advice == b.Advice || a.Condition == ServiceDown && b.Condition == ServiceDown)
+	return a.State == b.State && (a.Advice == b.Advice || (a.Condition == ServiceDown && b.Condition == ServiceDown))
 }
 
 // alarmMessage builds a notification from sorted alarms. Alarms that do not fit in the text are

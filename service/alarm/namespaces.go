@@ -62,7 +62,8 @@ func (s *Service) NameNamespaces(ctx context.Context, views []View, language str
 	names := s.namespaceNames(ctx)
 	for i := range views {
 		v := &views[i]
-		if v.NamespaceName = names[v.Subject.Namespace]; v.NamespaceName != "" {
+		v.NamespaceName = names[v.Subject.Namespace]
+		if v.NamespaceName != "" {
 			v.Summary = localizer(language).summary(v.Condition, v.Parameters(language))
 		}
 	}

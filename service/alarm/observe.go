@@ -166,7 +166,8 @@ func (s *Service) observeNodes(obs *observation, statuses map[string]*nodeStatus
 			}
 		}
 	}
-	if s.lastCommit = commit; !hasLeader {
+	s.lastCommit = commit
+	if !hasLeader {
 		obs.add(nodeFinding(NoLeader, "", Facts{}))
 	}
 }

@@ -120,7 +120,8 @@ func (s *Service) ServiceCause(ctx context.Context, k naming.Key, language strin
 func (s *Service) viewsFor(ctx context.Context, r *Receiver, due []*entry) []View {
 	l, views, firing := localizer(r.Language), make([]View, len(due)), make([]Finding, len(due))
 	for i, e := range due {
-		if views[i] = l.view(&e.Alarm); e.State == Firing {
+		views[i] = l.view(&e.Alarm)
+		if e.State == Firing {
 			firing[i] = e.Finding
 		}
 	}

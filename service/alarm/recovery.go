@@ -37,7 +37,7 @@ func (s *Service) shouldResolve(statuses map[string]*nodeStatus) bool {
 	self, before := s.o.Peers.Self(), s.isResolver
 	s.isResolver = statuses[self].Settling && (s.o.Members == nil || len(statuses) > len(s.o.Members())/2)
 	for address, st := range statuses {
-		if st.Ready || st.Acting || st.Settling && address < self {
+		if st.Ready || st.Acting || (st.Settling && address < self) {
 			s.isResolver = false
 		}
 	}

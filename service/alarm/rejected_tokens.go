@@ -36,7 +36,8 @@ func clientParams(names []string) string {
 		names[i] = strings.ReplaceAll(oneLine(name), ",", " ")
 	}
 	slices.Sort(names)
-	if names = slices.Compact(names); len(names) > maxNamedClients {
+	names = slices.Compact(names)
+	if len(names) > maxNamedClients {
 		names = append(names[:maxNamedClients], "…")
 	}
 	return url.Values{"clients": {strings.Join(names, clientSeparator)}}.Encode()

@@ -207,7 +207,7 @@ func (s *Service) mergeDeliveries(into, from map[string]Delivery) {
 	for name, d := range from {
 		// A delivery that is dated in the future must not hide the later ones.
 		wrong, oldWrong := wallclock.IsFuture(d.At), wallclock.IsFuture(into[name].At)
-		if into[name].At == 0 || oldWrong && !wrong || wrong == oldWrong && d.At >= into[name].At {
+		if into[name].At == 0 || (oldWrong && !wrong) || (wrong == oldWrong && d.At >= into[name].At) {
 			into[name] = d
 		}
 	}
@@ -256,11 +256,12 @@ func (s *Service) shouldBeActive(statuses map[string]*nodeStatus) bool {
 	me, hasActive, lowest := statuses[self], false, true
 	for address, st := range statuses {
 		hasActive = hasActive || st.Acting
-		if address < self && (st.Acting || st.Ready && !me.Acting) {
+		if address < self && (st.Acting || (st.Ready && !me.Acting)) {
 			lowest = false
 		}
 	}
-	if s.vacantRounds++; hasActive {
+	s.vacantRounds++
+	if hasActive {
 		s.vacantRounds = 0
 	}
 	return me.Ready && lowest && (me.Acting || s.vacantRounds >= failoverRounds || s.o.Members == nil)

@@ -54,7 +54,7 @@ func (s *Silence) matches(c *Cause) bool {
 func (s *Silence) Covers(x service.Subject) bool {
 	is := func(want, have string) bool { return want == "" || want == have }
 	return is(s.Namespace, x.Namespace) && is(s.Group, x.Group) &&
-		(is(s.Name, x.Name) || strings.Contains(s.Name, "*") && service.SearchFor(s.Name).Match(x.Name))
+		(is(s.Name, x.Name) || (strings.Contains(s.Name, "*") && service.SearchFor(s.Name).Match(x.Name)))
 }
 
 // Allows returns nil if the viewer may view, create or end the silence. That requires ownership of its

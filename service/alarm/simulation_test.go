@@ -158,7 +158,8 @@ func TestRandomFailuresAreReportedExactly(t *testing.T) {
 			// The first second is not observed, nor is each restart until the sample one minute
 			// after it.
 			st.Equal(t, "observed, instances, listed outages", fmt.Sprint(r.Observed, len(r.Instances), len(r.Recent)), fmt.Sprint(end-1-restarts*159, replicas, want.Outages))
-			if outages, alarms = outages+want.Outages, alarms+len(want.Alarms)/2; t.Failed() {
+			outages, alarms = outages+want.Outages, alarms+len(want.Alarms)/2
+			if t.Failed() {
 				return
 			}
 		}

@@ -64,7 +64,8 @@ func transmit[T any](ctx context.Context, t *transmission, full composer, items 
 			"此接收方拒收了 %d 条告警或变更（共 %d 条），请在控制台查看。"), omitted, len(items)),
 	})
 	// A receiver that accepts nothing at all is broken, so the items remain due.
-	if t.done = t.done || omitted < len(items); t.done {
+	t.done = t.done || omitted < len(items)
+	if t.done {
 		t.err = fmt.Errorf("%d of %d items were not delivered: %w", omitted, len(items), rejection)
 	}
 }

@@ -99,7 +99,7 @@ func (l *Log) Append(r Record) error {
 		return err
 	}
 	out := l.mainFile
-	if r.Outcome == Denied || r.Outcome == Failed && r.User == "" && r.Resource == "" { // any caller could flood the main log with failures on a public endpoint
+	if r.Outcome == Denied || (r.Outcome == Failed && r.User == "" && r.Resource == "") { // any caller could flood the main log with failures on a public endpoint
 		out = l.deniedFile
 	}
 	_, err = out.Write(append(b, '\n'))

@@ -125,7 +125,8 @@ func TestRedact(t *testing.T) {
 		{"gRPC call", "ConfigPublishRequest", params{"name": "a"}, params{"name": "a"}},
 	} {
 		r := audit.Record{Path: c.path, Params: c.got}
-		if r.Redact([]string{"dataId"}); !maps.Equal(r.Params, c.want) {
+		r.Redact([]string{"dataId"})
+		if !maps.Equal(r.Params, c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, r.Params, c.want)
 		}
 	}

@@ -42,7 +42,8 @@ func ActOf(ctx context.Context) *Act {
 func (a *Act) Wrote(before, after string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.wrote = true; a.before+a.after == "" {
+	a.wrote = true
+	if a.before+a.after == "" {
 		a.before, a.after = before, after
 	}
 }

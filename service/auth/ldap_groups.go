@@ -56,7 +56,7 @@ func groupFilter(pattern, dn, user string) string {
 // search. The connection c must be bound as the user, and may be rebound as the search account.
 func (l *LDAP) resolveGroups(c *ldap.Conn, user string, entry *ldap.Entry) ldapUser {
 	storedName := entry.GetEqualFoldAttributeValue(l.o.Attribute)
-	m := ldapUser{name: ldapPrefix + user, canonical: storedName == user || !l.o.CaseSensitive && strings.ToLower(storedName) == user}
+	m := ldapUser{name: ldapPrefix + user, canonical: storedName == user || (!l.o.CaseSensitive && strings.ToLower(storedName) == user)}
 	groups := entry.GetEqualFoldAttributeValues(l.o.GroupAttribute)
 	if m.canonical && l.o.GroupFilter != "" {
 		var found []string
@@ -68,7 +68,7 @@ func (l *LDAP) resolveGroups(c *ldap.Conn, user string, entry *ldap.Entry) ldapU
 		if err != nil || len(dn.RDNs) == 0 || len(dn.RDNs[0].Attributes) == 0 {
 			continue
 		}
-		m.Admin = m.Admin || l.groups.admins != nil && l.groups.admins.EqualFold(dn)
+		m.Admin = m.Admin || (l.groups.admins != nil && l.groups.admins.EqualFold(dn))
 		if l.groups.base == nil || l.groups.base.AncestorOfFold(dn) {
 			m.Groups = append(m.Groups, dn.RDNs[0].Attributes[0].Value)
 		}
@@ -106,7 +106,8 @@ func (s *Service) authenticateExternal(ctx context.Context, user, password strin
 	}
 	var reason string // stays empty if the directory lacks the user
 	m, err := l.login(ctx, user, password, func(account string, correct bool) bool {
-		if reason = "rejected by LDAP"; s.policy.LockedUntil(account) != 0 {
+		reason = "rejected by LDAP"
+		if s.policy.LockedUntil(account) != 0 {
 			reason = "account locked"
 		}
 		return s.policy.Attempt(account, correct, login)
@@ -117,7 +118,7 @@ func (s *Service) authenticateExternal(ctx context.Context, user, password strin
 	if Person(m.name) != m.name {
 		return "", ErrAnonymous
 	}
-	if s.snapshots.externalUsers.Get(m.name) == nil && (!m.canonical || m.err == nil && m.samePermissions(&externalUser{})) { // there is nothing to store
+	if s.snapshots.externalUsers.Get(m.name) == nil && (!m.canonical || (m.err == nil && m.samePermissions(&externalUser{}))) { // there is nothing to store
 		return m.name, nil
 	}
 	if !m.canonical {
@@ -141,7 +142,7 @@ func (s *Service) authenticateExternal(ctx context.Context, user, password strin
 // group's roles that the new record o does not grant.
 func (s *Service) storedGrantsMore(name string, o *externalUser) bool {
 	old, d := s.snapshots.externalUsers.Get(name), s.snapshots.Load()
-	return old != nil && (old.Admin && !o.Admin || slices.ContainsFunc(old.Groups, func(g string) bool {
+	return old != nil && ((old.Admin && !o.Admin) || slices.ContainsFunc(old.Groups, func(g string) bool {
 		return d.users[groupPrefix+g] != nil && !slices.Contains(o.Groups, g)
 	}))
 }

@@ -92,7 +92,7 @@ func TestLDAPGroupsThatCannotBeStored(t *testing.T) {
 		s.failWrites.Store(away)
 		l, err := s.Login(ctx, "alice", "alice-password", "")
 		may := s.Authorize(l.User, Resource{Namespace: "dev", Group: "G", Kind: Config, Name: "d"}, Read) == nil
-		if in != (err == nil) || !in && !service.Is(err, service.Unavailable) || may != reads {
+		if in != (err == nil) || (!in && !service.Is(err, service.Unavailable)) || may != reads {
 			t.Errorf("reads: %t, %v", may, err)
 		}
 	}

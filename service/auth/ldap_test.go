@@ -128,7 +128,7 @@ func TestLDAP(t *testing.T) {
 		"a password is never lowered": {lower, "alice", "ALICE-PASSWORD", ""},
 	} {
 		got, err := c.by.Authenticate(t.Context(), c.user, c.password)
-		if got != c.want || c.want == "" && service.CodeOf(err) != service.Unauthorized {
+		if got != c.want || (c.want == "" && service.CodeOf(err) != service.Unauthorized) {
 			t.Errorf("%s: %q, %v, want %q", name, got, err, c.want)
 		}
 	}
@@ -223,7 +223,8 @@ func startBindServer(t *testing.T, result byte) (address string) {
 			id, code := buf[4], byte(0)
 			switch buf[5] {
 			case 0x60: // bind
-				if binds++; binds > 1 {
+				binds++
+				if binds > 1 {
 					code = result
 				}
 				respond(id, 0x61, 10, 1, code, 4, 0, 4, 0)

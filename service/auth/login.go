@@ -28,7 +28,8 @@ func (s *Service) Login(ctx context.Context, user, password, address string) (Se
 	hash := s.hashOf(user)
 	name, err := s.Password(ctx, user, password, address)
 	if err == nil {
-		if s.syncCutoffs(ctx); s.hashOf(user) != hash { // an old password must not get the new generation
+		s.syncCutoffs(ctx)
+		if s.hashOf(user) != hash { // an old password must not get the new generation
 			name, err = s.Password(ctx, user, password, address)
 		}
 	}
@@ -100,7 +101,8 @@ func (s *Service) checkPassword(ctx context.Context, a passwordCheck) (string, e
 	}
 	if a.mayWait { // another node may have just marked the account
 		blocking.Begin(ctx)
-		if s.Fresh(ctx, 0); !s.rejectsPasswordOf(name) {
+		s.Fresh(ctx, 0)
+		if !s.rejectsPasswordOf(name) {
 			return name, nil
 		}
 	}
@@ -149,7 +151,7 @@ func (s *Service) matchPassword(ctx context.Context, a passwordCheck) (string, e
 // isLocalFailure reports whether a result of verifyPassword counts as a wrong local password. An LDAP
 // outage does, because LDAP is tried only after the local password has failed.
 func (s *Service) isLocalFailure(err error) bool {
-	return service.Is(err, service.Unauthorized) || err != nil && s.o.Second != nil
+	return service.Is(err, service.Unauthorized) || (err != nil && s.o.Second != nil)
 }
 
 // loginHash returns the hash against which to check a login, or "" if no local password may match.
@@ -165,7 +167,7 @@ func (s *Service) loginHash(user, password string) string {
 
 // isLDAPPlaceholder reports whether password could match only the row that Nacos creates for an LDAP user.
 func (s *Service) isLDAPPlaceholder(user, password string) bool {
-	return strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || s.o.Second != nil && password == "nacos")
+	return strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || (s.o.Second != nil && password == "nacos"))
 }
 
 // hashOf returns the user's stored password hash, or "".

@@ -42,7 +42,7 @@ func (s *Service) NotePassword(user, address, agent string) {
 func (c *adminClients) record(who adminClient, now adminLogin) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if last, known := c.lastLogins[who]; known && last.hash == now.hash && now.at.Sub(last.at) < time.Minute || !known && len(c.lastLogins) >= maxAdminClients {
+	if last, known := c.lastLogins[who]; (known && last.hash == now.hash && now.at.Sub(last.at) < time.Minute) || (!known && len(c.lastLogins) >= maxAdminClients) {
 		return
 	}
 	if c.lastLogins == nil {

@@ -80,7 +80,8 @@ func (a *loginAttempts) guessCount() int {
 
 // release ends one pending login.
 func (a *loginAttempts) release(password policy.Digest) {
-	if a.pending[password]--; a.pending[password] <= 0 {
+	a.pending[password]--
+	if a.pending[password] <= 0 {
 		delete(a.pending, password)
 	}
 }

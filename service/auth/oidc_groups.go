@@ -118,7 +118,7 @@ func (s *Service) saveLogin(ctx context.Context, name string, next *externalUser
 			return a.Name == b.Name && a.Unknown == b.Unknown && slices.Equal(a.Values, b.Values) &&
 				(!b.FromUserInfo() || b.Read-a.Read < lastUsedStoreInterval.Milliseconds())
 		})
-		return !same || !next.Login.Bearer && (old.Since < next.Since || old.Login.Bearer || old.Login.Name != next.Login.Name)
+		return !same || (!next.Login.Bearer && (old.Since < next.Since || old.Login.Bearer || old.Login.Name != next.Login.Name))
 	}
 	if !due() {
 		return

@@ -71,7 +71,7 @@ func (s *snapshot) linkedNames(user string) []string {
 // samePerson reports whether two usernames belong to one user.
 func (s *snapshot) samePerson(a, b string) bool {
 	u := s.recordAccounts[a]
-	return a == b || u != nil && slices.Contains(u.linkedNames, b)
+	return a == b || (u != nil && slices.Contains(u.linkedNames, b))
 }
 
 // SamePerson reports whether the viewer and user are one person. A named token counts as its creator.

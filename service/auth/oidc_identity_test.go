@@ -245,11 +245,12 @@ func TestUnknownGroups(t *testing.T) {
 			with.known["iat"] = ago(age)
 			stored := s.mustLogIn(t, p, user, with.known)
 			for range 2 { // a login with unknown groups does not confirm them
-				if _, err := s.logIn(t, p, user, with.unknown); denied != (err != nil) || denied && !strings.Contains(err.Error(), "cannot confirm the groups") || !s.readsDev(stored) {
+				if _, err := s.logIn(t, p, user, with.unknown); denied != (err != nil) || (denied && !strings.Contains(err.Error(), "cannot confirm the groups")) || !s.readsDev(stored) {
 					t.Errorf("%s: got %v and the groups %v", user, err, s.GroupsOf(stored))
 				}
 			}
-			if s.mustLogIn(t, p, user, nil); s.readsDev(stored) {
+			s.mustLogIn(t, p, user, nil)
+			if s.readsDev(stored) {
 				t.Errorf("%s: a login without groups keeps them", user)
 			}
 		}

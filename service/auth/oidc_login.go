@@ -128,7 +128,8 @@ func (s *Service) FinishDevice(ctx context.Context, ticket string) (_ Session, s
 		return Session{}, false, idp.ErrLapsed
 	}
 	who, err := s.provider.PollDevice(ctx, &attempt)
-	if slowDown = errors.Is(err, idp.ErrSlowDown); slowDown || errors.Is(err, idp.ErrPending) {
+	slowDown = errors.Is(err, idp.ErrSlowDown)
+	if slowDown || errors.Is(err, idp.ErrPending) {
 		return Session{}, slowDown, nil
 	}
 	if err != nil {

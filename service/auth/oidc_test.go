@@ -36,7 +36,8 @@ func openRecordService(tb testing.TB, o Options) *recordService {
 	_, x.db = openService(tb)
 	o.Store, o.Write, o.Signer, o.Log = x.db, x.db.Apply, newTestSigner(tb), slog.New(slog.DiscardHandler)
 	o.Records = doctable.Store{DB: x.db, Log: o.Log, Registry: &doctable.Registry{}, Write: func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-		if x.writes.Add(1); x.failWrites.Load() {
+		x.writes.Add(1)
+		if x.failWrites.Load() {
 			return persistence.Result{}, service.Errorf(service.Unavailable, "no leader")
 		}
 		return x.db.Apply(ctx, op)

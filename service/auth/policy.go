@@ -62,7 +62,8 @@ func (s *Service) LoginPolicy(ctx context.Context) LoginPolicy {
 			User: name, Type: s.policy.Type(name), PasswordExpires: s.passwordExpiry(name),
 			LockedUntil: until, LockedByAddress: by.Address, LockedByClient: by.Client,
 		}
-		if _, a.UsedBySDK = slices.BinarySearch(used, name); s.hasPassword(name) && a != (LoginAccount{User: name}) {
+		_, a.UsedBySDK = slices.BinarySearch(used, name)
+		if s.hasPassword(name) && a != (LoginAccount{User: name}) {
 			p.Accounts = append(p.Accounts, a)
 		}
 	}
@@ -157,8 +158,8 @@ func (s *Service) requireEnforcement(ctx context.Context, old, next LoginRules) 
 
 // requireDecisions rejects turning on a rule that can stop logins while SDKs may use an unmarked account.
 func (s *Service) requireDecisions(ctx context.Context, old, next LoginRules, marks map[string]string) error {
-	if turnsOn := old.MaxFailures == 0 && next.MaxFailures > 0 || old.ExpirySeconds == 0 && next.ExpirySeconds > 0 ||
-		!old.RejectPasswords && next.RejectPasswords; !turnsOn {
+	if turnsOn := (old.MaxFailures == 0 && next.MaxFailures > 0) || (old.ExpirySeconds == 0 && next.ExpirySeconds > 0) ||
+		(!old.RejectPasswords && next.RejectPasswords); !turnsOn {
 		return nil
 	}
 	used, unreachable := s.sdkAccounts(ctx)
@@ -177,8 +178,8 @@ func (s *Service) requireDecisions(ctx context.Context, old, next LoginRules, ma
 // requireSSOAdmin rejects turning on SSOOnly or RejectPasswords until single sign-on has worked for
 // an administrator.
 func (s *Service) requireSSOAdmin(old, next LoginRules) error {
-	turnsOn := !old.SSOOnly && next.SSOOnly || !old.RejectPasswords && next.RejectPasswords
-	if !turnsOn || s.provider != nil && s.hasConsoleAdmin(next, nil, "") {
+	turnsOn := (!old.SSOOnly && next.SSOOnly) || (!old.RejectPasswords && next.RejectPasswords)
+	if !turnsOn || (s.provider != nil && s.hasConsoleAdmin(next, nil, "")) {
 		return nil
 	}
 	return service.Errorf(service.BadParam, "cannot require single sign-on: no administrator has logged in with it; configure it and log in first").
@@ -229,7 +230,8 @@ func (s *Service) isLastConsoleAdmin(user string) bool {
 
 // Unlock ends a user's lockout on all nodes. A user who is not locked is not an error.
 func (s *Service) Unlock(ctx context.Context, user string) error {
-	if s.Fresh(ctx, 0); !s.hasPassword(user) {
+	s.Fresh(ctx, 0)
+	if !s.hasPassword(user) {
 		return errNoPasswordAccount(user)
 	}
 	return s.policy.Unlock(ctx, policyName(user))

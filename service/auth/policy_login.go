@@ -31,7 +31,7 @@ func policyName(user string) string {
 
 // hasPassword reports whether user is a local user or a possible LDAP user.
 func (s *Service) hasPassword(user string) bool {
-	return s.hashOf(user) != "" || s.o.Second != nil && strings.HasPrefix(user, ldapPrefix) && Person(user) == user && len(user) <= len(ldapPrefix)+maxLoginNameBytes
+	return s.hashOf(user) != "" || (s.o.Second != nil && strings.HasPrefix(user, ldapPrefix) && Person(user) == user && len(user) <= len(ldapPrefix)+maxLoginNameBytes)
 }
 
 // passwordExpiry returns when a user's password expires, in Unix milliseconds, or 0 if it does not.
@@ -55,7 +55,8 @@ func (s *Service) checkLogin(ctx context.Context, a passwordCheck) (string, erro
 	}
 	if a.mayWait { // another node may have just changed the password
 		blocking.Begin(ctx)
-		if s.Fresh(ctx, 0); !s.isPasswordExpired(name) && s.passwords.isCached(s.hashOf(name), a.password) {
+		s.Fresh(ctx, 0)
+		if !s.isPasswordExpired(name) && s.passwords.isCached(s.hashOf(name), a.password) {
 			return name, nil
 		}
 	}
@@ -89,7 +90,7 @@ func (s *Service) rejectsPasswordOf(user string) bool {
 // consoleRequiresSSO reports whether r admits only single sign-on users to the console. RejectPasswords
 // applies even without a provider, so that a node with incomplete settings is no way around it.
 func (s *Service) consoleRequiresSSO(r LoginRules) bool {
-	return r.RejectPasswords || r.SSOOnly && s.provider != nil
+	return r.RejectPasswords || (r.SSOOnly && s.provider != nil)
 }
 
 // admitToConsole returns an error if the login policy keeps an authenticated user out of the console.

@@ -154,7 +154,8 @@ func (s *Service) DescribeDenial(user string, r Resource, action Action, request
 	case r.Kind == Owner:
 		d.Action = ReadWrite
 	}
-	if d.Resource = r.String(); r.Fixed == "" && canonicalNamespace(r.Namespace) == "" {
+	d.Resource = r.String()
+	if r.Fixed == "" && canonicalNamespace(r.Namespace) == "" {
 		d.Resource = service.PublicNamespace + d.Resource
 	}
 	d.Message = fmt.Sprintf("Missing permission %q on %.250q.", d.Action, d.Resource)

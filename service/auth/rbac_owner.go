@@ -67,7 +67,7 @@ func (v Viewer) Owned(grants []Grant) []Grant {
 // ownsAll reports whether pattern matches only resources in namespaces that the user owns.
 func (v Viewer) ownsAll(pattern string) bool {
 	r := patternAsResource(pattern)
-	return v.Admin() || r.Fixed == "" && v.Owns(r.Namespace)
+	return v.Admin() || (r.Fixed == "" && v.Owns(r.Namespace))
 }
 
 // patternAsResource parses a permission pattern as a Resource, with each "*" as a literal

@@ -105,13 +105,15 @@ func newRule(role, resource, action string) rule {
 	p := strings.ReplaceAll(resource, ".*", "*")
 	ns, rest, ok := strings.Cut(p, ":")
 	group, name, ok2 := strings.Cut(rest, ":")
-	if r.grantsOwnership = group == "*" && name == Owner+"/*" && action == ReadWrite; r.grantsOwnership {
+	r.grantsOwnership = group == "*" && name == Owner+"/*" && action == ReadWrite
+	if r.grantsOwnership {
 		name = "*"
 	}
 	if configs, found := strings.CutPrefix(name, proposeKind+"/"); found && action == ReadOnly {
 		name, r.grantsPropose = Config+"/"+configs, true
 	}
-	if r.hasParts = ok && ok2; r.hasParts {
+	r.hasParts = ok && ok2
+	if r.hasParts {
 		r.namespace, r.group, r.name = service.NewPattern(canonicalNamespace(ns)), service.NewPattern(group), service.NewPattern(name)
 		if kind, rest, _ := strings.Cut(name, "/"); rest == "*" && !strings.Contains(kind, "*") {
 			r.kind = kind
@@ -129,9 +131,9 @@ func (p *rule) allows(r Resource, action Action) bool {
 		r.Kind, action = Config, Propose
 	}
 	if action == Propose {
-		return p.allows(r, Write) || p.grantsPropose && p.allows(r, Read)
+		return p.allows(r, Write) || (p.grantsPropose && p.allows(r, Read))
 	}
-	if strings.IndexByte(p.action, byte(action)) < 0 || r.Kind == Reveal && !p.grantsReveal || r.Kind == Owner && !p.grantsOwnership {
+	if strings.IndexByte(p.action, byte(action)) < 0 || (r.Kind == Reveal && !p.grantsReveal) || (r.Kind == Owner && !p.grantsOwnership) {
 		return false
 	}
 	if r.Kind == Discovery && !p.grantsDiscovery {
@@ -149,7 +151,7 @@ func (p *rule) allows(r Resource, action Action) bool {
 // isPartial reports whether the rule covers only some groups or names in a namespace. Rules for
 // Reveal or Discovery do not count.
 func (p *rule) isPartial() bool {
-	return p.hasParts && !p.grantsReveal && !p.grantsDiscovery && (!p.group.MatchesAll() || !p.name.MatchesAll() && p.kind == "")
+	return p.hasParts && !p.grantsReveal && !p.grantsDiscovery && (!p.group.MatchesAll() || (!p.name.MatchesAll() && p.kind == ""))
 }
 
 // matchName matches kind/name. It avoids building that string for the common patterns.

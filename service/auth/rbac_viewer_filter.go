@@ -26,5 +26,5 @@ func (v Viewer) Namespaces() []string {
 
 // includes reports whether a namespace passes the filter. "*" stands for all namespaces.
 func (v Viewer) includes(namespace string) bool {
-	return v.within == nil || namespace != "*" && slices.Contains(*v.within, service.NamespaceID(namespace))
+	return v.within == nil || (namespace != "*" && slices.Contains(*v.within, service.NamespaceID(namespace)))
 }

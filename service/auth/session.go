@@ -242,7 +242,7 @@ func (s *Service) extendSession(c ConsoleSession, at time.Time) ConsoleSession {
 // time stay the same, so revocations still apply. text is empty if renewal is not due, if the
 // password has expired, or if the user must log in again at the identity provider.
 func (s *Service) RenewSession(c ConsoleSession) (text string, _ ConsoleSession, err error) {
-	due := s.policy.IdleTimeout() > 0 || c.Active != 0 || time.Until(c.Expires) < s.o.Signer.ttl/2 && !s.isProviderUser(s.snapshots.Load(), c.User)
+	due := s.policy.IdleTimeout() > 0 || c.Active != 0 || (time.Until(c.Expires) < s.o.Signer.ttl/2 && !s.isProviderUser(s.snapshots.Load(), c.User))
 	if !due || s.isPasswordExpired(c.User) {
 		return "", c, nil
 	}

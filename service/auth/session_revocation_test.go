@@ -98,7 +98,7 @@ func TestSessionRevocationReachesAllNodes(t *testing.T) {
 				for which, text := range map[string]string{"mine": w.mine, "other": w.other, "third": w.third, "theirs": w.theirs} {
 					over := x.over[which]
 					_, err := s.Session(text)
-					if over != errors.Is(err, ErrExpired) || !over && err != nil {
+					if over != errors.Is(err, ErrExpired) || (!over && err != nil) {
 						t.Errorf("%s on %s: %v, want it over: %v", which, node, err, over)
 					}
 				}

@@ -90,7 +90,7 @@ func newSnapshot(users []persistence.User, roles []persistence.Role, perms []per
 	for _, r := range roles {
 		d.roles[r.Role] = nil
 		d.hasAdminRole = d.hasAdminRole || r.Role == AdminRole
-		d.hasProviderAdmin = d.hasProviderAdmin || r.Role == AdminRole && hasExternalPrefix(r.User)
+		d.hasProviderAdmin = d.hasProviderAdmin || (r.Role == AdminRole && hasExternalPrefix(r.User))
 		if r.User == "" { // the empty name stands for an unauthenticated caller
 			continue
 		}

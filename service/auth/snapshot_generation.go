@@ -38,7 +38,8 @@ func (s *snapshot) setGeneration(previous *snapshot) {
 		}
 	}
 	if previous != nil {
-		if s.permissionGeneration = previous.permissionGeneration; s.fingerprint != previous.fingerprint {
+		s.permissionGeneration = previous.permissionGeneration
+		if s.fingerprint != previous.fingerprint {
 			s.permissionGeneration++
 		}
 	}

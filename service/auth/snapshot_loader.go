@@ -145,7 +145,7 @@ func (l *tableLoader) install(d *snapshot, reload, changes uint64) {
 	l.snapshots.Store(d)
 	l.loadedChanges.Store(changes)
 	// Turning off a provider must not open the management APIs that its administrators closed.
-	if len(d.admins) > 0 || d.hasProviderAdmin || d.hasAdminRole && l.methods.upgraded {
+	if len(d.admins) > 0 || d.hasProviderAdmin || (d.hasAdminRole && l.methods.upgraded) {
 		l.hadAdmin.Store(true)
 	}
 	l.loaded.Store(true)

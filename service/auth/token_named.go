@@ -161,7 +161,7 @@ func (s *Service) NamedTokens(creator *string) []NamedToken {
 		return all
 	}
 	for _, r := range s.snapshots.namedTokens.Records {
-		if r.Value == nil || creator != nil && !d.samePerson(*creator, r.Value.Maker) {
+		if r.Value == nil || (creator != nil && !d.samePerson(*creator, r.Value.Maker)) {
 			continue
 		}
 		t := s.withEffectiveExpiry(r.Value.NamedToken)

@@ -45,7 +45,7 @@ func (t *tokenRecord) hash() (h [sha256.Size]byte) {
 // addToken adds the account of a named token to the snapshot, unless a local user has the same
 // name. previous is the preceding snapshot, or nil.
 func (s *snapshot) addToken(name string, t *tokenRecord, previous *snapshot) {
-	if u := s.users[name]; t == nil || u != nil && u.passwordHash != "" || Person(t.Maker) != t.Maker {
+	if u := s.users[name]; t == nil || (u != nil && u.passwordHash != "") || Person(t.Maker) != t.Maker {
 		return
 	}
 	creator := s.account(t.Maker)

@@ -202,8 +202,8 @@ func (s *Service) AddRole(ctx context.Context, role, user string) error {
 
 // mayHaveRoles reports whether user exists, or is a possible name of an external user or group.
 func (s *Service) mayHaveRoles(user string) bool {
-	return s.canLogIn(s.snapshots.Load(), user) || s.supportsGroups() && strings.HasPrefix(user, groupPrefix) ||
-		s.provider != nil && strings.HasPrefix(user, oidcPrefix) && Person(user) == user
+	return s.canLogIn(s.snapshots.Load(), user) || (s.supportsGroups() && strings.HasPrefix(user, groupPrefix)) ||
+		(s.provider != nil && strings.HasPrefix(user, oidcPrefix) && Person(user) == user)
 }
 
 // RemoveRole removes a role from a user, or from all users if user is empty. It does not remove the

@@ -32,8 +32,8 @@ func newLoginMethods(o *Options) loginMethods {
 
 // admits reports whether someone can log in as a, or as a member of the group a.
 func (p loginMethods) admits(a *account) bool {
-	return isUsableHash(a.passwordHash) || p.ldap && strings.HasPrefix(a.name, ldapPrefix) ||
-		p.oidc && strings.HasPrefix(a.name, oidcPrefix) || (p.ldap || p.oidc) && strings.HasPrefix(a.name, groupPrefix)
+	return isUsableHash(a.passwordHash) || (p.ldap && strings.HasPrefix(a.name, ldapPrefix)) ||
+		(p.oidc && strings.HasPrefix(a.name, oidcPrefix)) || ((p.ldap || p.oidc) && strings.HasPrefix(a.name, groupPrefix))
 }
 
 // HasAdmin reports whether there is an administrator who can log in.
@@ -60,9 +60,9 @@ type SetupState struct {
 func (s *Service) SetupState() (state SetupState) {
 	d := s.snapshots.Load()
 	for name, u := range d.users {
-		state.Replaces = state.Replaces || u.stored && foldName(name) == foldName(AdminName)
+		state.Replaces = state.Replaces || (u.stored && foldName(name) == foldName(AdminName))
 	}
-	state.NeedsCode = state.Replaces || d.hasAdminRole || len(d.admins) == 0 && s.tables.hadAdmin.Load() // a restore empties the tables
+	state.NeedsCode = state.Replaces || d.hasAdminRole || (len(d.admins) == 0 && s.tables.hadAdmin.Load()) // a restore empties the tables
 	return state
 }
 

@@ -20,7 +20,7 @@ func (s *Service) AppointAdmin(ctx context.Context, user string) error {
 	if err := s.Reload(ctx); err != nil {
 		return translateDBError(err)
 	}
-	if a := s.snapshots.Load().account(user); a == nil || !a.stored && a.external == nil || !s.tables.methods.admits(a) {
+	if a := s.snapshots.Load().account(user); a == nil || (!a.stored && a.external == nil) || !s.tables.methods.admits(a) {
 		return service.Errorf(service.BadParam, "user %.60q cannot become an administrator; name a user who is in the user list and can log in", user).
 			Keyed("invalid", "reason", "admin_unknown")
 	}

@@ -111,7 +111,8 @@ func usableGroups(groups []string) []string {
 // changed, so a known user can log in without a quorum. It ignores data older than the record, so
 // an old token cannot restore a group.
 func (s *Service) storeExternalUser(ctx context.Context, name string, o externalUser) error {
-	switch o.Groups = usableGroups(o.Groups); {
+	o.Groups = usableGroups(o.Groups)
+	switch {
 	case s.snapshots.externalUsers == nil:
 		return errNoRecords
 	case s.snapshots.Load().isLocalUser(name) || Person(name) != name:
@@ -121,7 +122,8 @@ func (s *Service) storeExternalUser(ctx context.Context, name string, o external
 	}
 	next := func(old *externalUser) (*externalUser, error) {
 		_, newest := s.snapshots.newestRecord(s.snapshots.Load().linkedNames(name))
-		switch newest = cmp.Or(newest, old); {
+		newest = cmp.Or(newest, old)
+		switch {
 		case old == nil:
 			return &o, s.checkLookalike(name)
 		case old.Subject != o.Subject:
@@ -133,7 +135,7 @@ func (s *Service) storeExternalUser(ctx context.Context, name string, o external
 	}
 	known := s.snapshots.externalUsers.Get(name)
 	_, newest := s.snapshots.newestRecord(s.snapshots.Load().linkedNames(name))
-	if want, err := next(known); err != nil || want == known && s.snapshots.Load().reflectsRecord(name, cmp.Or(newest, known)) {
+	if want, err := next(known); err != nil || (want == known && s.snapshots.Load().reflectsRecord(name, cmp.Or(newest, known))) {
 		return err
 	}
 	ctx = audit.With(ctx, nil) // the change history shows the login, and there is nothing to undo
@@ -183,7 +185,8 @@ func (s *Service) checkLookalike(name string) error {
 // sign-on user.
 func (s *Service) checkLocalName(name string) error {
 	prefix, _, hasPrefix := strings.Cut(foldName(name), "_")
-	if prefix += "_"; hasPrefix && (prefix == oidcPrefix && s.provider != nil || prefix == groupPrefix && s.supportsGroups()) {
+	prefix += "_"
+	if hasPrefix && ((prefix == oidcPrefix && s.provider != nil) || (prefix == groupPrefix && s.supportsGroups())) {
 		return service.Errorf(service.BadParam, "the prefix %s is reserved for external users and groups; assign a role to this name without creating a user, or choose another name", prefix)
 	}
 	return nil
@@ -243,5 +246,5 @@ func (s *Service) canLogIn(d *snapshot, name string) bool {
 	if u := d.users[name]; u != nil && u.passwordHash != "" {
 		return true
 	}
-	return s.o.Second != nil && strings.HasPrefix(name, ldapPrefix) || s.isProviderUser(d, name)
+	return (s.o.Second != nil && strings.HasPrefix(name, ldapPrefix)) || s.isProviderUser(d, name)
 }

@@ -40,7 +40,7 @@ func (s *Service) removeOrphanedRoles(ctx context.Context, name string) error {
 		return translateDBError(err)
 	}
 	for _, r := range rows.Items {
-		if u := s.snapshots.Load().users[r.User]; u != nil && u.stored || r.Role == AdminRole && s.isLastAdmin(r.User) {
+		if u := s.snapshots.Load().users[r.User]; (u != nil && u.stored) || (r.Role == AdminRole && s.isLastAdmin(r.User)) {
 			continue
 		}
 		if err := s.RemoveRole(ctx, r.Role, r.User); err != nil {

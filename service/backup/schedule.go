@@ -87,7 +87,8 @@ func (s *Service) runSchedule(ctx context.Context, checkInterval time.Duration) 
 				continue
 			}
 			last, err := s.backUpIfDue(ctx)
-			if s.recordAttempt(ctx, last, err); err != nil {
+			s.recordAttempt(ctx, last, err)
+			if err != nil {
 				next, backoff = time.Now().Add(backoff), min(2*backoff, maxBackoff, s.o.Interval)
 			} else {
 				next, backoff = last.Created.Truncate(s.o.Interval).Add(s.o.Interval), checkInterval

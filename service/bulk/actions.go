@@ -114,7 +114,7 @@ func (a *Acts) Plan(ctx context.Context, actor *Actor, action, undoneID string, 
 		p.listenerCounts, _ = a.listeners.CountConnected(ctx, configsOf(acts)) // an unreachable node must not block the plan
 	}
 	check := func(r auth.Resource, do auth.Action) error {
-		if actor.Viewer.Allows(r, do) || do == auth.Write && actor.Viewer.Allows(r, auth.Propose) { // a plan can become a change request
+		if actor.Viewer.Allows(r, do) || (do == auth.Write && actor.Viewer.Allows(r, auth.Propose)) { // a plan can become a change request
 			return nil
 		}
 		return errNotAllowed()
@@ -174,7 +174,8 @@ type actionResult struct {
 }
 
 func (a *Acts) execute(ctx context.Context, actor *Actor, act Act) (x actionResult) {
-	if x.err = act.authorize(ctx, a, actor, actor.May); x.err == nil {
+	x.err = act.authorize(ctx, a, actor, actor.May)
+	if x.err == nil {
 		x.undo, x.err = act.execute(ctx, a, actor)
 	}
 	return x

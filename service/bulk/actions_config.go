@@ -153,7 +153,7 @@ func (r *restoreConfig) loadContent(ctx context.Context, s *Acts) (content, key 
 	}
 	for i := range page.Items {
 		h := &page.Items[i]
-		if op := strings.TrimSpace(h.Op); h.MD5 != r.previous.MD5 || h.PublishType == "gray" || op != "D" && op != "U" {
+		if op := strings.TrimSpace(h.Op); h.MD5 != r.previous.MD5 || h.PublishType == "gray" || (op != "D" && op != "U") {
 			continue
 		}
 		full, err := s.config.Version(ctx, r.previous.ConfigKey, h.NID)

@@ -121,7 +121,7 @@ func (u *updateInstance) plan(p *planner) Item {
 		if d.Shown.Ephemeral {
 			it.Warnings = append(it.Warnings, newWarning("comes_back"))
 		}
-	case !u.isUndo && (u.change.Reset && d.Set == nil || !u.change.Reset && u.next == u.before && !u.outlastsDrain(p.naming)):
+	case !u.isUndo && ((u.change.Reset && d.Set == nil) || (!u.change.Reset && u.next == u.before && !u.outlastsDrain(p.naming))):
 		it.Effect, it.Warnings = None, []Warning{newWarning("same")}
 	}
 	if p.actor.Viewer.Sees(u.key.Resource()) {

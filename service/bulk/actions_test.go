@@ -125,7 +125,8 @@ func TestInheritedTypesSurviveEdits(t *testing.T) {
 			expectType("type change undone")
 			undo = o.apply(o.plan("delete", bulk.RemoveConfig(k, "")), bulk.Done)
 			o.apply(o.plan("create", undo...), bulk.Done)
-			if expectType("deletion undone"); typ != "" {
+			expectType("deletion undone")
+			if typ != "" {
 				servicetest.Must(t, n.Config.Publish(t.Context(), config.Publish{Key: k, Content: "2", Type: &typ}))
 				expectType("edited")
 			}

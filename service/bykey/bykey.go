@@ -136,7 +136,8 @@ func maskRange(text string, from, to int, hidden []span) string {
 		}
 		from = max(from, s[1])
 	}
-	if b.WriteString(text[min(from, end):end]); max(from, end) < to {
+	b.WriteString(text[min(from, end):end])
+	if max(from, end) < to {
 		b.WriteString("…")
 	}
 	return strings.ToValidUTF8(b.String(), "")

@@ -108,7 +108,8 @@ func TestOneOccurrenceIsReplacedAndSecretsStayHidden(t *testing.T) {
 		k, actor := servicetest.Config("dev", "a.yaml"), s.actor(auth.Viewer{})
 		s.n.Publish(k, "nodes: db,db2,db\npassword: hunter2\nnote: hunter2 hunter2x\n")
 		secret, err := s.Find(t.Context(), actor, nil, keypaths.Query{Value: "hunter2", Match: keypaths.MatchWord})
-		if servicetest.Must(t, err); strings.Contains(asJSON(secret), "hunter2") {
+		servicetest.Must(t, err)
+		if strings.Contains(asJSON(secret), "hunter2") {
 			t.Error(asJSON(secret))
 		}
 
@@ -165,7 +166,8 @@ func TestMaskedSecretsCannotBeGuessed(t *testing.T) {
 		_, err = s.Copy(t.Context(), actor, transfer)
 		servicetest.Refused(t, "a copy of a secret", err, service.Forbidden)
 		compared, err := s.Compare(t.Context(), s.actor(auth.Viewer{}), transfer)
-		if servicetest.Must(t, err); len(compared.Keys) != 2 || strings.Contains(asJSON(compared), "hunter2") {
+		servicetest.Must(t, err)
+		if len(compared.Keys) != 2 || strings.Contains(asJSON(compared), "hunter2") {
 			t.Error(asJSON(compared))
 		}
 	})

@@ -136,16 +136,19 @@ func (s *search) searchConfig(k config.Key, gray, content string) {
 	if c != nil && c.EncryptedKey != "" {
 		return
 	}
-	if s.Unread--; c == nil {
+	s.Unread--
+	if c == nil {
 		return
 	}
-	if s.Truncated = s.Truncated || time.Now().After(s.deadline); s.Truncated {
+	s.Truncated = s.Truncated || time.Now().After(s.deadline)
+	if s.Truncated {
 		return
 	}
 	s.Searched++
 	text := content
 	if isMaskedFor(s.actor, k) {
-		if text = s.masker.Hide(content).Shown; text != content {
+		text = s.masker.Hide(content).Shown
+		if text != content {
 			s.Masked++
 		}
 	}
@@ -155,19 +158,21 @@ func (s *search) searchConfig(k config.Key, gray, content string) {
 	}
 	secrets := s.masker.Spans(text)
 	secretsAndValue := concatSorted(secrets, valueSpans(c.Type, k.DataID, text, s.query))
-	if s.Truncated = s.hitCount+len(hits) > maxHits; s.Truncated {
+	s.Truncated = s.hitCount+len(hits) > maxHits
+	if s.Truncated {
 		hits = hits[:maxHits-s.hitCount]
 	}
 	m := &Match{Copy: Copy{service.NamespaceID(k.Tenant), k.Group, k.DataID, gray, config.Digest(content)}, Locked: s.lockReason(s.actor, k, content)}
 	for _, h := range hits {
-		s.Secret = s.Secret || s.query.Value != "" && overlaps(secrets, h.From, h.To)
+		s.Secret = s.Secret || (s.query.Value != "" && overlaps(secrets, h.From, h.To))
 		hit := Hit{Line: lineAt(text, h.From), Path: h.Path, Snippet: excerpt(text, h.From, h.To, secrets), Fixed: h.Fixed, maskedSnippet: excerpt(text, h.From, h.To, secretsAndValue)}
 		if s.query.Match != keypaths.MatchValue && s.query.Value != "" {
 			hit.Parts = excerptParts(text, h.From, h.To, secrets)
 		}
 		m.Hits = append(m.Hits, hit)
 	}
-	if s.hitCount += len(hits); len(hits) > 0 {
+	s.hitCount += len(hits)
+	if len(hits) > 0 {
 		s.Items = append(s.Items, m)
 	}
 }

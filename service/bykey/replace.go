@@ -88,7 +88,8 @@ func (r *Replacement) normalizeAndCheck(configs *config.Service) error {
 		if err := configs.CheckKey(c.key()); err != nil {
 			return err
 		}
-		if hits += len(c.Hits); len(c.Hits) == 0 || c.Hits[0] < 0 || c.Hits[len(c.Hits)-1] >= maxHits {
+		hits += len(c.Hits)
+		if len(c.Hits) == 0 || c.Hits[0] < 0 || c.Hits[len(c.Hits)-1] >= maxHits {
 			return service.Errorf(service.BadParam, "hits (or occurrences, if match is set) must contain the indexes of matches that the search found in that config version")
 		}
 	}
@@ -131,7 +132,8 @@ func (s *Service) planReplacement(ctx context.Context, actor *bulk.Actor, r *Rep
 		n := max(len(c.before), len(c.after))
 		copies[c.Namespace]++
 		size[c.Namespace] += n
-		if totalBytes += n; copies[c.Namespace] > maxVersionsPerNamespace || size[c.Namespace] > maxBytesPerNamespace || totalBytes > maxTotalBytes {
+		totalBytes += n
+		if copies[c.Namespace] > maxVersionsPerNamespace || size[c.Namespace] > maxBytesPerNamespace || totalBytes > maxTotalBytes {
 			return nil, service.Errorf(service.TooLarge, "a replacement is limited to %d configs and %d MiB per namespace, and to %d MiB in total; select fewer configs", maxVersionsPerNamespace, maxBytesPerNamespace>>20, maxTotalBytes>>20)
 		}
 		secrets := s.masker.Spans(c.before)
@@ -166,7 +168,8 @@ func (s *Service) planChange(ctx context.Context, actor *bulk.Actor, r *Replacem
 		c.Problem = lockedChanged
 		return c, nil
 	}
-	if c.Problem = s.lockReason(actor, k, string(t.Content)); c.Problem != "" {
+	c.Problem = s.lockReason(actor, k, string(t.Content))
+	if c.Problem != "" {
 		return c, nil
 	}
 	c.before, c.typ = string(t.Content), t.Type
@@ -265,7 +268,7 @@ func (s *Service) Replace(ctx context.Context, actor *bulk.Actor, tenant string,
 
 // In reports whether text contains the old or the new value.
 func (r *Replacement) In(text string) bool {
-	return r.Query.Value != "" && strings.Contains(text, r.Query.Value) || r.With != "" && strings.Contains(text, r.With)
+	return (r.Query.Value != "" && strings.Contains(text, r.Query.Value)) || (r.With != "" && strings.Contains(text, r.With))
 }
 
 // publish writes content to the config version c if that version still has the MD5 in c. A canary

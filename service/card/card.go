@@ -107,7 +107,8 @@ func (c Card) withChange(k naming.Key, change Change) (Card, error) {
 }
 
 func (c *Card) setField(field, text string) (err error) {
-	switch text = strings.TrimSpace(text); field {
+	text = strings.TrimSpace(text)
+	switch field {
 	case "description":
 		c.Description, err = text, checkText(field, text, maxDescriptionLength, "\r\n\t")
 	case "owner":
@@ -158,13 +159,15 @@ func checkChoice(field, text string, choices ...string) error {
 
 func parseList(field, text string) (items []string, _ error) {
 	for item := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == '，' }) {
-		if item = strings.TrimSpace(item); item == "" || slices.Contains(items, item) {
+		item = strings.TrimSpace(item)
+		if item == "" || slices.Contains(items, item) {
 			continue
 		}
 		if err := checkText("each item in "+field, item, maxNameLength, ""); err != nil {
 			return nil, err
 		}
-		if items = append(items, item); len(items) > maxItems {
+		items = append(items, item)
+		if len(items) > maxItems {
 			return nil, badParamf("a catalog entry is limited to %d %s", maxItems, field)
 		}
 	}
@@ -179,13 +182,14 @@ func parseLinks(text string) (links []Link, _ error) {
 			continue
 		}
 		l := Link{strings.Join(words[:len(words)-1], " "), words[len(words)-1]}
-		if u, err := url.Parse(l.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		if u, err := url.Parse(l.URL); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
 			return nil, badParamf("link %d must end with a URL that begins with http:// or https://", len(links)+1)
 		}
 		if err := cmp.Or(checkText("link title", l.Title, maxNameLength, ""), checkText("link URL", l.URL, maxURLLength, "")); err != nil {
 			return nil, err
 		}
-		if links = append(links, l); len(links) > maxItems {
+		links = append(links, l)
+		if len(links) > maxItems {
 			return nil, badParamf("a catalog entry is limited to %d links", maxItems)
 		}
 	}

@@ -83,7 +83,8 @@ func (s *Service) warnRetiredInstances(ctx context.Context, alreadyLogged map[in
 		var added, callers []string
 		for _, in := range s.o.Naming.View(k).Instances {
 			at := instanceKey{k, in.IP, in.Port}
-			if present[at] = true; !alreadyLogged[at] {
+			present[at] = true
+			if !alreadyLogged[at] {
 				added = append(added, naming.Address(in.IP, in.Port))
 			}
 		}

@@ -123,7 +123,7 @@ func (s *Service) Save(ctx context.Context, ref Ref, change Change) (int64, erro
 			base = versionOf(old).Card
 		}
 		next, err := base.withChange(ref.Key, change)
-		if err != nil || old.Value != nil && slices.Equal(next.fieldValues(), base.fieldValues()) { // skip no-op saves, so that a CI pipeline does not push old versions out of the history
+		if err != nil || (old.Value != nil && slices.Equal(next.fieldValues(), base.fieldValues())) { // skip no-op saves, so that a CI pipeline does not push old versions out of the history
 			return old.Value, err
 		}
 		if body, err := json.Marshal(next); err != nil || len(body) > maxBytes {

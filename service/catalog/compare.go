@@ -139,7 +139,7 @@ func (c Configs) pairConfigs(viewer auth.Viewer, query *Comparing) ([]*Pair, err
 		}
 		for i := range found {
 			k := found[i].Key
-			if !query.DataID.Match(k.DataID) || !query.Group.Match(k.Group) || !query.Any.Match(k.DataID) && !query.Any.Match(k.Group) || !viewer.Sees(config.Resource(*k)) {
+			if !query.DataID.Match(k.DataID) || !query.Group.Match(k.Group) || (!query.Any.Match(k.DataID) && !query.Any.Match(k.Group)) || !viewer.Sees(config.Resource(*k)) {
 				continue
 			}
 			n := name{k.Group, k.DataID}
@@ -223,7 +223,8 @@ func (c Configs) keyChanges(ctx context.Context, secrets mask.Viewer, left, righ
 	if format == "" || format != keypaths.Format(r.Type, right.Key.DataID) || l.EncryptedKey != "" || r.EncryptedKey != "" || ctx.Err() != nil {
 		return out
 	}
-	if *budget -= l.Size + r.Size; *budget < 0 || max(l.Size, r.Size) > keypaths.MaxText {
+	*budget -= l.Size + r.Size
+	if *budget < 0 || max(l.Size, r.Size) > keypaths.MaxText {
 		return out
 	}
 	before, after, ok := c.readContents(ctx, left, right)

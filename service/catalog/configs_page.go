@@ -72,7 +72,8 @@ func (p *ConfigPage) fillFromIndex(cache *config.Cache, q *ConfigQuery) {
 		if at >= q.To {
 			break
 		}
-		if at++; at > q.From {
+		at++
+		if at > q.From {
 			p.Rows = append(p.Rows, x)
 		}
 	}

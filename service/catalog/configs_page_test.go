@@ -61,15 +61,17 @@ func TestIndexedConfigPagesMatchFullScan(t *testing.T) {
 			var counts config.Counts
 			for i, k := range keys {
 				it := n.Config.Cache().Get(k)
-				if it == nil || q.Tenant != nil && k.Tenant != *q.Tenant || !viewer.Sees(config.Resource(k)) {
+				if it == nil || (q.Tenant != nil && k.Tenant != *q.Tenant) || !viewer.Sees(config.Resource(k)) {
 					continue
 				}
-				if counts.Gray += len(it.Grays()); it.Formal != nil {
+				counts.Gray += len(it.Grays())
+				if it.Formal != nil {
 					want = append(want, config.Found{Key: &keys[i], Item: it})
 				}
 			}
 			counts.Total = len(want)
-			if slices.SortFunc(want, catalog.CompareConfigs(q.By, listeners.Counts{})); q.Down {
+			slices.SortFunc(want, catalog.CompareConfigs(q.By, listeners.Counts{}))
+			if q.Down {
 				slices.Reverse(want)
 			}
 			got, err := catalog.Configs{Config: n.Config, Listeners: n.Listeners}.Page(t.Context(), viewer, c.Masker.Viewer(viewer.Allows, false), &q)

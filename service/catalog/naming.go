@@ -52,7 +52,7 @@ func (f *InstanceFilter) isEmpty() bool {
 func (f *InstanceFilter) forEachMatch(services []*naming.Brief, fn func(naming.Placed)) {
 	var placed []naming.Placed
 	for _, b := range services {
-		if k := b.Key(); f.Service != "" && k.Service != f.Service || f.Group != "" && k.Group != f.Group {
+		if k := b.Key(); (f.Service != "" && k.Service != f.Service) || (f.Group != "" && k.Group != f.Group) {
 			continue
 		}
 		placed = b.AppendPlaced(placed[:0])

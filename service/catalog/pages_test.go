@@ -14,7 +14,8 @@ import (
 )
 
 func pageOf[T any](all []T, r catalog.Rows, compare func(a, b T) int) []T {
-	if slices.SortFunc(all, compare); r.Descending {
+	slices.SortFunc(all, compare)
+	if r.Descending {
 		slices.Reverse(all)
 	}
 	return all[min(r.From, len(all)):min(r.To, len(all))]

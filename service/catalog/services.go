@@ -83,7 +83,8 @@ func (l *serviceList) unregistered() (out []*naming.Brief) {
 		keys = append(keys, b.Key())
 	}
 	if l.q.State != "empty" { // the "empty" filter lists services that can be deleted
-		if keys = append(keys, l.q.Also...); l.q.Cards != nil && l.Cards != nil {
+		keys = append(keys, l.q.Also...)
+		if l.q.Cards != nil && l.Cards != nil {
 			keys = append(keys, l.Cards.Keys(l.matchesKey)...)
 		}
 	}
@@ -173,11 +174,11 @@ func (a Availability) bySubscribers(ctx context.Context, services []*naming.Brie
 
 // hasState reports whether a service is in the given registry state or SLA state.
 func (a Availability) hasState(b *naming.Brief, state string) bool {
-	if serviceStates[state](b) || state == sla.Down && isDown(b) {
+	if serviceStates[state](b) || (state == sla.Down && isDown(b)) {
 		return true
 	}
 	st := a.status(b.Key())
-	return st.State == state || state == stateDegraded && st.HealthOf(b).Level == sla.LevelWarn
+	return st.State == state || (state == stateDegraded && st.HealthOf(b).Level == sla.LevelWarn)
 }
 
 // Compare returns a function that orders services by a column and then by name. The columns are

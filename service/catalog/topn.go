@@ -12,10 +12,11 @@ type topN[T any] struct {
 }
 
 func (t *topN[T]) add(row T) {
-	if t.n <= 0 || t.truncated && t.compare(row, t.rows[t.n-1]) > 0 {
+	if t.n <= 0 || (t.truncated && t.compare(row, t.rows[t.n-1]) > 0) {
 		return
 	}
-	if t.rows = append(t.rows, row); len(t.rows)/2 > t.n {
+	t.rows = append(t.rows, row)
+	if len(t.rows)/2 > t.n {
 		t.rows, t.truncated = service.Window(t.rows, 0, t.n, t.compare), true
 	}
 }

@@ -82,7 +82,8 @@ func parseLines(text string) (Table, error) {
 func parseList(list string) (map[string]string, error) {
 	labels := map[string]string{}
 	for item := range strings.SplitSeq(list, ",") {
-		if item = strings.TrimSpace(item); item == "" {
+		item = strings.TrimSpace(item)
+		if item == "" {
 			continue
 		}
 		name, value, ok := strings.Cut(item, "=")

@@ -244,7 +244,8 @@ func (c *Cache) removeGray(k Key, name string) {
 // did.
 func (c *Cache) compareAndSwap(k Key, old, n *Item) (done bool) {
 	c.update(k, func(now *Item) (*Item, bool) {
-		if done = now == old; !done {
+		done = now == old
+		if !done {
 			return now, false
 		}
 		return n, !sameContent(old, n)

@@ -207,7 +207,8 @@ func (s *Service) EachText(ctx context.Context, found []Found, fn func(x Found, 
 	for len(found) > 0 {
 		ids, size := make([]int64, 0, maxBatchRows), 0
 		for _, x := range found[:min(len(found), maxBatchRows)] {
-			if size += x.Item.Formal.Size; size > maxBatchBytes && len(ids) > 0 {
+			size += x.Item.Formal.Size
+			if size > maxBatchBytes && len(ids) > 0 {
 				break
 			}
 			ids = append(ids, x.About().ID)

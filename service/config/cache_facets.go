@@ -76,13 +76,15 @@ func (f *facets) adjustCounts(x Found, delta int) {
 
 func (f *facets) add(k facet, delta int) {
 	n := f.counts[k] + delta
-	if f.counts[k] = n; n == 0 {
+	f.counts[k] = n
+	if n == 0 {
 		delete(f.counts, k)
 	}
 	if f.ranks == nil {
 		return
 	}
-	if f.ranks.Delete(facetCount{k, n - delta}); n > 0 {
+	f.ranks.Delete(facetCount{k, n - delta})
+	if n > 0 {
 		f.ranks.ReplaceOrInsert(facetCount{k, n})
 	}
 }

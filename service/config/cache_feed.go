@@ -47,7 +47,7 @@ func (s *Service) replaceItem(e *persistence.Event) {
 	for done := false; !done; { // only a concurrent Load can interfere
 		old := s.cache.Get(e.Key)
 		now := s.itemFromRows(e.Main, e.Grays, old)
-		done = old == now || sameContent(old, now) && (old.Formal == nil || old.Formal.sameRow(now.Formal)) || s.cache.compareAndSwap(e.Key, old, now)
+		done = old == now || (sameContent(old, now) && (old.Formal == nil || old.Formal.sameRow(now.Formal))) || s.cache.compareAndSwap(e.Key, old, now)
 		s.contents.evictReplaced(now, s.cache.Get(e.Key))
 	}
 }

@@ -99,7 +99,8 @@ func (x *index) adjustCounts(tenant string, it *Item, delta int) {
 	n.add(it, delta)
 	x.totals.add(it, delta)
 	x.configCount += delta
-	if x.tenants[tenant] = n; n == (Counts{}) {
+	x.tenants[tenant] = n
+	if n == (Counts{}) {
 		delete(x.tenants, tenant)
 	}
 }

@@ -48,7 +48,8 @@ func TestDigestsAreFollowed(t *testing.T) {
 				if got[k] != old {
 					t.Errorf("%v was %d, not %d", k, got[k], old)
 				}
-				if got[k] = now; now == 0 {
+				got[k] = now
+				if now == 0 {
 					delete(got, k)
 				}
 			})

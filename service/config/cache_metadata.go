@@ -32,7 +32,7 @@ func aboutOf(r *persistence.ConfigInfo, tags string) *About {
 }
 
 // equal reports whether a and b hold the same metadata. Either may be nil.
-func (a *About) equal(b *About) bool { return a == b || a != nil && b != nil && *a == *b }
+func (a *About) equal(b *About) bool { return a == b || (a != nil && b != nil && *a == *b) }
 
 // updateMetadata applies a change of ID, description or tags to the cache. It notifies no listeners.
 func (c *Cache) updateMetadata(k Key, o *Row) {

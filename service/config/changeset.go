@@ -121,7 +121,7 @@ func (s *Set) Add(kind string, data any, descriptions ...string) error {
 // journal entry.
 func (s *Set) Full(nextBytes int) bool {
 	const maxWrites, maxBytes = 1000, 4 << 20
-	return len(s.Writes) >= maxWrites || len(s.Writes) > 0 && s.contentBytes+nextBytes > maxBytes
+	return len(s.Writes) >= maxWrites || (len(s.Writes) > 0 && s.contentBytes+nextBytes > maxBytes)
 }
 
 // record adds op to the set as a compare-and-set. It returns the error that the database would
@@ -146,7 +146,8 @@ func (s *Set) record(ctx context.Context, op persistence.Op) (none persistence.R
 	case !exists && want.present, exists && want.md5 != "" && want.md5 != w.Before:
 		return none, persistence.ErrConflict
 	}
-	if w.Op = asCompareAndSet(op, w.Before); s.sink != nil {
+	w.Op = asCompareAndSet(op, w.Before)
+	if s.sink != nil {
 		if err := s.checkPlanned(w); err != nil {
 			return none, err
 		}

@@ -41,7 +41,7 @@ func (s *Set) Apply(ctx context.Context) (*Applied, error) {
 		return nil, err
 	}
 	ctx, j := s.withAuthor(ctx), s.s.journal
-	if j == nil || len(s.Writes) <= 1 && len(s.Extras) == 0 { // a single write is already atomic
+	if j == nil || (len(s.Writes) <= 1 && len(s.Extras) == 0) { // a single write is already atomic
 		return s.execute(ctx, nil)
 	}
 	ctx = context.WithoutCancel(ctx)
@@ -174,7 +174,8 @@ func (s *Set) writeAll(ctx context.Context, e *journalEntry) error {
 	var order []Key
 	of := map[Key][]*Write{}
 	for _, w := range s.Writes {
-		if of[w.Key] = append(of[w.Key], w); len(of[w.Key]) == 1 {
+		of[w.Key] = append(of[w.Key], w)
+		if len(of[w.Key]) == 1 {
 			order = append(order, w.Key)
 		}
 	}
@@ -194,10 +195,12 @@ func (s *Set) writeAll(ctx context.Context, e *journalEntry) error {
 func (s *Set) writeSequence(ctx context.Context, e *journalEntry, writes []*Write, halted *atomic.Bool) error {
 	rejected := halted.Load()
 	for i, w := range writes {
-		if w.Err = errEarlierWriteRejected; !rejected {
+		w.Err = errEarlierWriteRejected
+		if !rejected {
 			w.Err = s.write(ctx, e, w, writes[i+1:])
 		}
-		if rejected = w.Err != nil; Transient(w.Err) {
+		rejected = w.Err != nil
+		if Transient(w.Err) {
 			return w.Err
 		}
 		if s.Halts && rejected && !Overtook(w.Err) {

@@ -216,7 +216,8 @@ func (a *Applier) encodeSet(c *Set) (_ string, err error) {
 
 // documentJSON decrypts and decompresses a document of the current or a legacy journal.
 func (a *Applier) documentJSON(d *persistence.Document) (b []byte, err error) {
-	switch b = []byte(d.Body); {
+	b = []byte(d.Body)
+	switch {
 	case strings.HasPrefix(d.Body, seal.Prefix):
 		b, err = a.decrypt(d)
 	case !strings.HasPrefix(d.Body, "{"):
@@ -244,7 +245,8 @@ func (a *Applier) Run(ctx context.Context) error {
 		failed := map[string]error{}
 		for _, kind := range append(slices.Collect(maps.Keys(a.legacyReaders)), journalKind) {
 			open, err := a.j.DB.Documents(ctx, kind)
-			if all = errors.Join(all, err); err != nil || len(open) > 0 {
+			all = errors.Join(all, err)
+			if err != nil || len(open) > 0 {
 				a.pending.Store(true)
 			}
 			for i := range open {
@@ -264,7 +266,7 @@ func (a *Applier) resumeEntry(ctx context.Context, d *persistence.Document) erro
 	const legacyGracePeriod = 5 * time.Second // for a node of an earlier release, which cannot be queried
 	const followerDelay = 30 * time.Second
 	age := time.Since(time.UnixMilli(d.Modified)).Abs()
-	if a.j.DB.IsInherited(d) || !a.s.o.Leads() && (d.Kind != journalKind || age < followerDelay) {
+	if a.j.DB.IsInherited(d) || (!a.s.o.Leads() && (d.Kind != journalKind || age < followerDelay)) {
 		return nil
 	}
 	e, busy := &journalEntry{kind: d.Kind, key: d.Key, revision: d.Revision}, d.Kind != journalKind && age < legacyGracePeriod

@@ -91,7 +91,8 @@ func TestFinisherErrors(t *testing.T) {
 
 			out, err := set.Apply(ctx)
 			got := current()
-			if got.Failed = err != nil; out != nil {
+			got.Failed = err != nil
+			if out != nil {
 				got.Skipped = len(out.Skipped)
 			}
 			st.Equal(t, name, got, c.want)

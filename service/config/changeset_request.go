@@ -125,7 +125,7 @@ func (a *Applier) checkStep(ctx context.Context, c *ChangeSet, s *Step) (typ str
 	switch {
 	case err != nil:
 		return "", err
-	case now == nil && (s.Remove || s.Expect != ExpectAbsent && s.Expect != ExpectAny), now != nil && now.MD5 != s.Expect && s.Expect != ExpectAny:
+	case now == nil && (s.Remove || (s.Expect != ExpectAbsent && s.Expect != ExpectAny)), now != nil && now.MD5 != s.Expect && s.Expect != ExpectAny:
 		return "", &OvertakenError{}
 	case now == nil, s.Remove:
 		return s.Type, nil

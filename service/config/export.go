@@ -36,7 +36,8 @@ func (s *Service) Export(ctx context.Context, e Export, authorize Permit) (*Expo
 	names := map[string]bool{}
 	var denied error
 	err := s.db.EachKey(ctx, e, func(id int64, k Key) error {
-		if denied = authorize(k); denied != nil {
+		denied = authorize(k)
+		if denied != nil {
 			return denied
 		}
 		if len(e.IDs) > 0 { // only a selection by ID can span namespaces
@@ -179,7 +180,7 @@ func isPlainScalar(s string) bool {
 		return false
 	}
 	for i, r := range s {
-		letter := r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z'
+		letter := (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z')
 		if !letter && (i == 0 || !strings.ContainsRune("0123456789._- /", r)) {
 			return false
 		}
@@ -206,7 +207,7 @@ func doubleQuoted(s string) string {
 			b.WriteString(`\r`)
 		case r == '\t':
 			b.WriteString(`\t`)
-		case r < ' ' || r >= 0x7f && r <= 0xa0 || r == 0x2028 || r == 0x2029 || r == 0xfeff:
+		case r < ' ' || (r >= 0x7f && r <= 0xa0) || r == 0x2028 || r == 0x2029 || r == 0xfeff:
 			b.WriteString(`\u`)
 			for shift := 12; shift >= 0; shift -= 4 {
 				b.WriteByte(digits[r>>shift&15])

@@ -70,7 +70,7 @@ func checkGray(name string, r GrayRule) error {
 		return badParamf("invalid gray rule: grayType must be beta, tag or tagv2; for tagv2, grayVersion 1.0.0 accepts one expression such as key=a,b and 1.1.0 accepts several joined by && or ||")
 	}
 	tag, tagged := strings.CutPrefix(name, persistence.TagPrefix)
-	if (name == persistence.BetaName) != (r.Type == "beta") || tagged != (r.Type == "tag") || tagged && tag != r.Expr {
+	if (name == persistence.BetaName) != (r.Type == "beta") || tagged != (r.Type == "tag") || (tagged && tag != r.Expr) {
 		return badParamf("invalid grayName: use beta for grayType beta, tag_ followed by the tag for grayType tag, and any other name for grayType tagv2")
 	}
 	return nil
@@ -83,7 +83,7 @@ func (r *compiledRule) matches(v Viewer) bool {
 		return r.labels.matches(v)
 	}
 	if r.betaTargets != nil {
-		return v.IP != "" && slices.Contains(r.betaIPs, service.CanonicalIP(v.IP)) || r.selectors != nil && r.selectors.matches(v)
+		return (v.IP != "" && slices.Contains(r.betaIPs, service.CanonicalIP(v.IP))) || (r.selectors != nil && r.selectors.matches(v))
 	}
 	return v.Tag != "" && v.Tag == r.tag
 }

@@ -105,7 +105,7 @@ func (r *labelResolver) resolve(p *labelGroup) addressSet {
 func (r *labelResolver) scanInstances(p *labelGroup) map[netip.Addr]time.Time {
 	found, missing := map[netip.Addr]time.Time{}, maps.Clone(p.registered)
 	r.Instances(service.NamespaceID(p.tenant), func(ip, cluster string, metadata Metadata) {
-		if value, _ := metadata.Get(p.key); value == p.value || p.zone && cluster == p.value {
+		if value, _ := metadata.Get(p.key); value == p.value || (p.zone && cluster == p.value) {
 			found[canonicalAddress(ip)] = time.Time{}
 		}
 		if len(missing) > 0 {
@@ -159,7 +159,8 @@ func (s *Service) FollowPlaces(ctx context.Context) error {
 		case <-again:
 		}
 		began := time.Now()
-		if again = nil; s.cache.refreshLabelGroups() {
+		again = nil
+		if s.cache.refreshLabelGroups() {
 			again = time.After(labelGracePeriod / rescans)
 		}
 		select {

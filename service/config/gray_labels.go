@@ -63,11 +63,13 @@ func parseLabelRule(version, expr string) (labelRule, bool) {
 		terms := map[string][]string{}
 		for term := range strings.SplitSeq(alternative, "&&") {
 			key, values, _ := strings.Cut(term, "=")
-			if key = strings.TrimSpace(key); !isLabelWord(key) || terms[key] != nil {
+			key = strings.TrimSpace(key)
+			if !isLabelWord(key) || terms[key] != nil {
 				return nil, false
 			}
 			for v := range strings.SplitSeq(values, ",") {
-				if v = strings.TrimSpace(v); !isLabelWord(v) {
+				v = strings.TrimSpace(v)
+				if !isLabelWord(v) {
 					return nil, false
 				}
 				terms[key] = append(terms[key], v)
@@ -75,7 +77,7 @@ func parseLabelRule(version, expr string) (labelRule, bool) {
 		}
 		r = append(r, terms)
 	}
-	return r, version == "1.1.0" || version == "1.0.0" && len(r) == 1 && len(r[0]) == 1
+	return r, version == "1.1.0" || (version == "1.0.0" && len(r) == 1 && len(r[0]) == 1)
 }
 
 func (r labelRule) matches(v Viewer) bool {

@@ -57,7 +57,7 @@ func parseSelectors(list string) *selectorSet {
 	a, found := &selectorSet{}, false
 	for item := range strings.SplitSeq(list, ",") {
 		isSelector, err := a.add(strings.TrimSpace(item))
-		found = found || isSelector && err == nil
+		found = found || (isSelector && err == nil)
 	}
 	if !found {
 		return nil
@@ -71,7 +71,8 @@ func normalizeTargetList(list string) (string, error) {
 	var items []string
 	seen, terms := map[string]bool{}, false
 	for item := range strings.SplitSeq(list, ",") {
-		if item = strings.TrimSpace(item); item == "" || seen[item] {
+		item = strings.TrimSpace(item)
+		if item == "" || seen[item] {
 			continue
 		}
 		isSelector, err := a.add(item)
@@ -173,7 +174,7 @@ func canonicalAddress(s string) netip.Addr {
 // matches reports whether any selector matches the client.
 func (s *selectorSet) matches(v Viewer) bool {
 	ip := canonicalAddress(v.IP)
-	if s.share > 0 && s.rank(ip, v.IP) < s.share || slices.ContainsFunc(s.nets, func(p netip.Prefix) bool { return p.Contains(ip) }) {
+	if (s.share > 0 && s.rank(ip, v.IP) < s.share) || slices.ContainsFunc(s.nets, func(p netip.Prefix) bool { return p.Contains(ip) }) {
 		return true
 	}
 	return slices.ContainsFunc(s.groups, func(p *labelGroup) bool { return p.has(ip) || v.label(p.key) == p.value })
@@ -222,7 +223,8 @@ func (s *Service) compileFor(k Key, stored GrayRule) (compiledRule, bool) {
 	if r.betaTargets == nil {
 		return r, ok
 	}
-	if r.selectors = parseSelectors(strings.Clone(stored.Expr)); r.selectors != nil {
+	r.selectors = parseSelectors(strings.Clone(stored.Expr))
+	if r.selectors != nil {
 		r.selectors.seed = seedOf(k)
 		for _, l := range r.selectors.labels {
 			r.selectors.groups = append(r.selectors.groups, s.cache.labels.groupFor(labelGroupKey{intern(k.Tenant), l}))

@@ -14,7 +14,7 @@ func (s *Service) FindDeleted(ctx context.Context, f HistoryFilter, limit int, s
 	var seen []Key
 	f.Removals = true
 	return s.FindReleases(ctx, f, limit, func(h *HistoryRow) bool {
-		if !search.Match(h.DataID) && !search.Match(h.Group) || s.MD5(h.ConfigKey, "") != "" || slices.Contains(seen, h.ConfigKey) {
+		if (!search.Match(h.DataID) && !search.Match(h.Group)) || s.MD5(h.ConfigKey, "") != "" || slices.Contains(seen, h.ConfigKey) {
 			return false
 		}
 		seen = append(seen, h.ConfigKey)

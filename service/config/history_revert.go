@@ -51,7 +51,8 @@ func (s *Service) Locate(ctx context.Context, tenant string, m Made, atMillis in
 			continue
 		}
 		if r.isRemoval() == (m.After == ExpectAbsent) && matches(m.Before, r.Previous) && (r.isRemoval() || matches(m.After, cmp.Or(r.MD5, after))) {
-			if nid = page.Items[i].NID; r.At <= atMillis {
+			nid = page.Items[i].NID
+			if r.At <= atMillis {
 				break
 			}
 		}
@@ -267,7 +268,8 @@ func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, curr
 		kind = c.Type
 	}
 	var conflict *merge.ConflictError
-	if next.content, conflict = merge.Config(kind, h.DataID, after.content, current.content, before.content); conflict != nil {
+	next.content, conflict = merge.Config(kind, h.DataID, after.content, current.content, before.content)
+	if conflict != nil {
 		return nil, conflictError(conflict)
 	}
 	if t.gray != "" && next.content != current.content {
@@ -285,7 +287,7 @@ func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, curr
 func (s *versionState) revertAttributes(before, after *versionState, m Made) {
 	old, became := before.attributes(), after.attributes()
 	for i, a := range s.attributes() {
-		edited := m.KeepDesc && a == &s.desc || m.KeepTags && a == &s.tags
+		edited := (m.KeepDesc && a == &s.desc) || (m.KeepTags && a == &s.tags)
 		if !edited && sameAttribute(*a, *became[i]) && !sameAttribute(*a, *old[i]) {
 			*a = *old[i]
 		}

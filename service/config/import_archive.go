@@ -125,7 +125,8 @@ var errReadLimit = errors.New("read limit exceeded")
 
 // ReadAt implements io.ReaderAt.
 func (r *limitedReaderAt) ReadAt(p []byte, at int64) (int, error) {
-	if r.remaining -= int64(len(p)); r.remaining < 0 {
+	r.remaining -= int64(len(p))
+	if r.remaining < 0 {
 		return 0, errReadLimit
 	}
 	return r.ReaderAt.ReadAt(p, at)
@@ -193,7 +194,8 @@ func (a *archive) checkLimits(files []*zip.File) (memory int64, err error) {
 		default:
 			largest = max(largest, size)
 		}
-		if total += size; total > maxExtractedBytes {
+		total += size
+		if total > maxExtractedBytes {
 			return 0, archiveErrorf("the archive is larger than %d GB when extracted; split the archive and import each part", maxExtractedBytes>>30)
 		}
 	}
@@ -222,7 +224,8 @@ func normalizeEntries(files []*zip.File) []zipEntry {
 		for strings.HasPrefix(name, "./") {
 			name = name[2:]
 		}
-		if name = strings.TrimLeft(name, "/"); name != "" && !strings.HasSuffix(name, "/") && !strings.HasPrefix(name, "__MACOSX/") {
+		name = strings.TrimLeft(name, "/")
+		if name != "" && !strings.HasSuffix(name, "/") && !strings.HasPrefix(name, "__MACOSX/") {
 			out = append(out, zipEntry{name, f})
 		}
 	}
@@ -254,7 +257,7 @@ func enclosingFolder(entries []zipEntry) string {
 		}
 		top = first
 	}
-	if !deep || shallow && !meta {
+	if !deep || (shallow && !meta) {
 		return ""
 	}
 	return top + "/"
@@ -306,7 +309,8 @@ func (a *archive) forEachConfig(ctx context.Context, fn func(m *archivedConfig, 
 		}
 		nonEmpty = append(nonEmpty, m)
 	}
-	if a.configs = nonEmpty; len(nonEmpty) == 0 {
+	a.configs = nonEmpty
+	if len(nonEmpty) == 0 {
 		return ErrNoConfigs
 	}
 	return nil

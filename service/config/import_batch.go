@@ -70,7 +70,7 @@ func (p *batchPublisher) flush(ctx context.Context) error {
 	}
 	_, err := p.set.Apply(ctx)
 	for _, w := range p.set.Writes {
-		if w.Err == nil || p.policy == Overwrite && Overtook(w.Err) { // equivalent to the conflicting write arriving just afterward
+		if w.Err == nil || (p.policy == Overwrite && Overtook(w.Err)) { // equivalent to the conflicting write arriving just afterward
 			p.out.Succeeded++
 		} else {
 			err = cmp.Or(err, p.recordConflict(w.Key, w.Err))

@@ -138,7 +138,8 @@ func TestPreviewMemoryIsBounded(t *testing.T) {
 	}
 	before, seen := used(), 0
 	_, err := s.PlanImport(t.Context(), "", bytes.NewReader(file), allowAll, func(*config.Planned) {
-		if seen++; seen == len(all) {
+		seen++
+		if seen == len(all) {
 			if now := used(); now > before+16<<20 {
 				t.Errorf("%d MB are in memory", (now-before)>>20)
 			}

@@ -132,7 +132,7 @@ func TestImport(t *testing.T) {
 				c.policy = config.Abort
 			}
 			got, err := importArchive(context.Background(), s, c.file, c.policy, allowAll)
-			if !errors.Is(err, c.err) || c.err == nil && err != nil {
+			if !errors.Is(err, c.err) || (c.err == nil && err != nil) {
 				t.Fatalf("error %v, want %v", err, c.err)
 			}
 			if !cmp.Equal(got, c.want) {
@@ -236,7 +236,7 @@ func TestExportRoundTrip(t *testing.T) {
 				if r.Content != "content "+text || r.AppName != fmt.Sprint("app", i) {
 					t.Errorf("%q: content %q, app %q", text, r.Content, r.AppName)
 				}
-				if (v2 || strings.TrimSpace(text) != "") && *r.Desc != text || *r.Type != "yaml" {
+				if ((v2 || strings.TrimSpace(text) != "") && *r.Desc != text) || *r.Type != "yaml" {
 					t.Errorf("%q: desc %q, type %q", text, *r.Desc, *r.Type)
 				}
 			}

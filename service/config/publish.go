@@ -252,7 +252,7 @@ func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, author A
 		return err
 	}
 	_, err := s.write(ctx, persistence.RemoveConfig{ConfigKey: k, Writer: author.writer(), Count: s.usageQuotas(), CAS: md5, Grays: true})
-	if errors.Is(err, persistence.ErrConflict) || md5 != "" && errors.Is(err, persistence.ErrNotFound) {
+	if errors.Is(err, persistence.ErrConflict) || (md5 != "" && errors.Is(err, persistence.ErrNotFound)) {
 		return service.Errorf(service.Stale, "modified or deleted by another request")
 	}
 	if errors.Is(err, persistence.ErrNotFound) {

@@ -27,7 +27,8 @@ func (t *Touched) Watch(authorize Permit) Permit {
 		if err := authorize(k); err != nil {
 			return err
 		}
-		if t.count++; t.count <= maxTouched {
+		t.count++
+		if t.count <= maxTouched {
 			t.keys, t.md5s = append(t.keys, k), append(t.md5s, t.service.MD5(k, ""))
 		}
 		return nil

@@ -94,7 +94,7 @@ func (s *Service) PublishExpecting(ctx context.Context, p Publish, expect string
 	switch expect {
 	case ExpectAny:
 	case ExpectAbsent:
-		if gray != "" && s.MD5(p.Key, gray) != "" || gray == "" && old != nil {
+		if (gray != "" && s.MD5(p.Key, gray) != "") || (gray == "" && old != nil) {
 			return nil, s.Overtaken(ctx, p.Key, gray)
 		}
 		p.Absent = true
@@ -123,7 +123,7 @@ func (s *Service) prepareGray(ctx context.Context, p *Publish, formal *Row) (err
 		}
 	}
 	// A canary version edited from an older main version would silently undo the newer version.
-	if p.BaseMD5 != "" && (formal == nil || formal.MD5 != "" && formal.MD5 != p.BaseMD5) {
+	if p.BaseMD5 != "" && (formal == nil || (formal.MD5 != "" && formal.MD5 != p.BaseMD5)) {
 		return s.Overtaken(ctx, p.Key, "")
 	}
 	if p.AppName == nil && formal != nil {

@@ -44,7 +44,7 @@ func TestPublishRejectsInvalidInput(t *testing.T) {
 	} {
 		err := s.Publish(context.Background(), c.p)
 		e, _ := errors.AsType[*service.Error](err)
-		if e == nil || e.Code != c.code || c.msg != "" && e.Msg != c.msg {
+		if e == nil || e.Code != c.code || (c.msg != "" && e.Msg != c.msg) {
 			t.Errorf("%+v: %v, want %q", c.p.Key, err, c.msg)
 		}
 	}
@@ -69,7 +69,7 @@ func TestCompareAndSet(t *testing.T) {
 	} {
 		c.p.Key = app
 		err := s.Publish(ctx, c.p)
-		if (err == nil) != c.ok || err != nil && service.CodeOf(err) != service.Stale {
+		if (err == nil) != c.ok || (err != nil && service.CodeOf(err) != service.Stale) {
 			t.Errorf("%q on %q: %v", c.p.Content, c.p.CASMD5, err)
 		}
 	}
@@ -204,7 +204,7 @@ func TestQuotas(t *testing.T) {
 		{in("dev", 1), "x", service.OverTenant},
 	} {
 		err := s.Publish(ctx, config.Publish{Key: c.k, Content: c.content})
-		if err == nil && c.want != 0 || err != nil && service.CodeOf(err) != c.want {
+		if (err == nil && c.want != 0) || (err != nil && service.CodeOf(err) != c.want) {
 			t.Errorf("%v: %v, want code %d", c.k, err, c.want)
 		}
 	}
@@ -237,13 +237,15 @@ func TestSwitches(t *testing.T) {
 		t.Errorf("nothing is %s", got)
 	}
 	publish(t, s, config.Publish{Key: k, Content: "isFixedPolling=true\nfixedPollingInertval=15000"})
-	if w = s.Switches(); !w.Fixed || w.Wait(30_000_000_000).String() != "15s" {
+	w = s.Switches()
+	if !w.Fixed || w.Wait(30_000_000_000).String() != "15s" {
 		t.Errorf("fixed: %+v", w)
 	}
 	if err := s.Remove(context.Background(), k, "", config.Author{}); err != nil {
 		t.Fatal(err)
 	}
-	if w = s.Switches(); w.Fixed {
+	w = s.Switches()
+	if w.Fixed {
 		t.Error("the switches stay when their config goes")
 	}
 }
@@ -267,7 +269,7 @@ func TestPublishRetainsOmittedMetadata(t *testing.T) {
 			}
 			text.WriteByte('|')
 		}
-		if c := s.Copy(app, ""); c.Type != *r.Type || r.Desc != nil && c.About.Desc != *r.Desc {
+		if c := s.Copy(app, ""); c.Type != *r.Type || (r.Desc != nil && c.About.Desc != *r.Desc) {
 			t.Errorf("memory has %+v of %s", c, text.String())
 		}
 		return text.String()

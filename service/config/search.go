@@ -88,7 +88,8 @@ func (s *Service) syncIfShort(ctx context.Context, q Search, found int) bool {
 	switch m := newSearchMatcher(q); {
 	case found >= served, q.DataID == "" && q.Group == "":
 	case !q.Blur && q.DataID != "" && q.Group != "":
-		if served = 0; s.Copy(Key{Tenant: q.Tenant, Group: q.Group, DataID: q.DataID}, "") != nil {
+		served = 0
+		if s.Copy(Key{Tenant: q.Tenant, Group: q.Group, DataID: q.DataID}, "") != nil {
 			served = 1
 		}
 	default:

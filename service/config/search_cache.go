@@ -92,7 +92,7 @@ func (m *searchMatcher) countTagMatches(tags string) int {
 
 // matchesAll reports whether the search returns every config in its namespace exactly once.
 func (m *searchMatcher) matchesAll() bool {
-	open := func(none bool, p *service.Pattern) bool { return none || p != nil && p.MatchesAll() }
+	open := func(none bool, p *service.Pattern) bool { return none || (p != nil && p.MatchesAll()) }
 	return open(m.anyDataID, m.dataID) && open(m.anyGroup, m.group) && m.q.AppName == "" && len(m.q.Types)+len(m.q.Tags) == 0 && m.matchContent == nil
 }
 

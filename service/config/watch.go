@@ -46,7 +46,7 @@ func (c *Cache) Watch(w *Waiter, k Key, md5 string, l Listener) (changed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e := s.find(hash, k)
-	if e != nil && e.item.MD5(l.Viewer()) != md5 || e == nil && md5 != "" {
+	if (e != nil && e.item.MD5(l.Viewer()) != md5) || (e == nil && md5 != "") {
 		return true
 	}
 	c.subscribe(s, e, w, k, l)
@@ -124,7 +124,8 @@ func (e *entry) markNotified(affected func(Listener) bool) (all, first []Listene
 		if !affected(w.listener) {
 			continue
 		}
-		if all = append(all, w.listener); w.notified {
+		all = append(all, w.listener)
+		if w.notified {
 			continue
 		}
 		first = append(first, w.listener)

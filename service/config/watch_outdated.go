@@ -50,7 +50,7 @@ func (l *Lag) isExpired(now time.Time) bool {
 	if l.isLongPoll() {
 		closedTTL = closedPollLagTTL
 	}
-	return now.Sub(l.Since) > lagTTL || !l.closedAt.IsZero() && now.Sub(l.closedAt) > closedTTL
+	return now.Sub(l.Since) > lagTTL || (!l.closedAt.IsZero() && now.Sub(l.closedAt) > closedTTL)
 }
 
 // isLongPoll reports whether the client uses long polling, in which each request may use a new

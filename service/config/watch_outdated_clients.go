@@ -221,14 +221,16 @@ func (l *configLags) clearOutdated(x *trackedLag) {
 	}
 	if x.position != nil {
 		traits := traitsOf(&x.Client)
-		if l.movable[traits].Remove(x.position); l.movable[traits].Len() == 0 {
+		l.movable[traits].Remove(x.position)
+		if l.movable[traits].Len() == 0 {
 			delete(l.movable, traits)
 		}
 	}
 	l.setDuplicate(x, false)
 	x.caughtUp, x.position = true, nil
 	l.outdatedCount--
-	if x.host.outdatedCount--; x.host.outdatedCount == 0 {
+	x.host.outdatedCount--
+	if x.host.outdatedCount == 0 {
 		l.removeHost(x.host)
 	}
 }

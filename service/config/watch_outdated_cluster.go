@@ -192,7 +192,7 @@ func (l *Lags) applyStates(entries []rankedLag, states []pollerState, md5 string
 			l.removeIfEmpty(w)
 		case x.polled:
 			hasOriginal := slices.ContainsFunc(states, func(s pollerState) bool { return s.Original != nil && s.Original.compare(e.rank) < 0 })
-			w.setDuplicate(x, hasOriginal || i > 0 && e.proxied)
+			w.setDuplicate(x, hasOriginal || (i > 0 && e.proxied))
 		}
 	}
 }

@@ -142,7 +142,8 @@ func rawRecordOf[T any](r Record[T]) Text {
 
 func (u untypedTable[T]) Keys(yield func(Key, int64) bool) {
 	for k, r := range u.t.Records {
-		if k.Namespace = u.t.namespaceOf(k, r.Value); !yield(k, r.Revision) {
+		k.Namespace = u.t.namespaceOf(k, r.Value)
+		if !yield(k, r.Revision) {
 			return
 		}
 	}

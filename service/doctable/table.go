@@ -138,7 +138,8 @@ func (t *Table[T]) adjustCount(k Key, v *T, delta int) {
 }
 
 func addCount(counts map[string]int, namespace string, delta int) {
-	if counts[namespace] += delta; counts[namespace] == 0 {
+	counts[namespace] += delta
+	if counts[namespace] == 0 {
 		delete(counts, namespace)
 	}
 }

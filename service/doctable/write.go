@@ -35,7 +35,8 @@ func (t *Table[T]) Latest(ctx context.Context, ref Ref) (Record[T], error) {
 }
 
 func (t *Table[T]) readExpected(ref Ref) (r Record[T], err error) {
-	if r = t.Read(ref.Key); ref.Revision != nil && *ref.Revision != r.Revision {
+	r = t.Read(ref.Key)
+	if ref.Revision != nil && *ref.Revision != r.Revision {
 		err = service.Errorf(service.Conflict, "the record has been modified since you read it and is now at revision %d; reload it and try again", r.Revision)
 	}
 	return r, err

@@ -89,8 +89,9 @@ func (list *Findings) addAlarms(firing []alarm.View) {
 			list.markAlarm(a, affected)
 		}
 		explained := slices.ContainsFunc(*list, func(f Finding) bool { return f.Condition == a.Condition && f.Node == node && f.Check != a.Condition })
-		local := a.Subject.Kind == "receiver" || a.Subject.Kind == "database" || a.Subject.Kind == "node" && a.Condition != alarm.NodeLagging
-		if counts[a.Condition]++; explained || local || counts[a.Condition] > maxPerCondition || !Known(a.Condition) {
+		local := a.Subject.Kind == "receiver" || a.Subject.Kind == "database" || (a.Subject.Kind == "node" && a.Condition != alarm.NodeLagging)
+		counts[a.Condition]++
+		if explained || local || counts[a.Condition] > maxPerCondition || !Known(a.Condition) {
 			continue
 		}
 		var pairs []string
@@ -101,7 +102,8 @@ func (list *Findings) addAlarms(firing []alarm.View) {
 		}
 		list.Add(a.Condition, node, pairs...)
 		added := &(*list)[len(*list)-1]
-		if added.Alarm = a.Condition; a.Silenced {
+		added.Alarm = a.Condition
+		if a.Silenced {
 			added.Severity = Note
 		}
 	}

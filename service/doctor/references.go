@@ -206,8 +206,8 @@ func (s *referenceScan) hasSubject(x *alarm.Silence, firing []alarm.View) bool {
 		return x.Covers(service.Subject{Namespace: service.NamespaceID(namespace), Group: group, Name: name})
 	}
 	return slices.ContainsFunc(firing, func(v alarm.View) bool { return x.Covers(v.Subject) }) ||
-		s.Naming != nil && slices.ContainsFunc(s.Naming.Names(x.Namespace), func(k naming.Key) bool { return covers(k.Namespace, k.Group, k.Service) }) ||
-		s.Config != nil && len(s.Config.Cache().Keys(func(k config.Key) bool { return covers(k.Tenant, k.Group, k.DataID) })) > 0
+		(s.Naming != nil && slices.ContainsFunc(s.Naming.Names(x.Namespace), func(k naming.Key) bool { return covers(k.Namespace, k.Group, k.Service) })) ||
+		(s.Config != nil && len(s.Config.Cache().Keys(func(k config.Key) bool { return covers(k.Tenant, k.Group, k.DataID) })) > 0)
 }
 
 func (s *referenceScan) checkPermission(holder string, p auth.Permission) {

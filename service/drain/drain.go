@@ -182,7 +182,7 @@ func (s *Service) availableVoters(ctx context.Context, excluded string) (availab
 		}
 		voters++
 		serves := func(a cluster.Answer[peerStatus]) bool { // older versions lack the RPC and are never drained
-			return a.Address == member && (a.Value.Ready && !a.Value.Draining && !a.Value.Stalled && !a.Value.Unwritable || errors.Is(a.Err, peer.ErrNoHandler))
+			return a.Address == member && ((a.Value.Ready && !a.Value.Draining && !a.Value.Stalled && !a.Value.Unwritable) || errors.Is(a.Err, peer.ErrNoHandler))
 		}
 		if member != excluded && slices.ContainsFunc(all, serves) {
 			available = append(available, x.Addr)

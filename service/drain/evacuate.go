@@ -125,7 +125,7 @@ func (s *Service) healthierPeers(ctx context.Context, local *peerStatus) (health
 	faster, stalled := s.diskState()
 	anyDisk := !stalled || s.isEvacuating() // one slow probe must not bring the clients back
 	for _, a := range cluster.Ask[*bool, peerStatus](ctx, s.o.Members, s.o.Peer, rpcStatus, nil) {
-		sameFault := local.Ready && local.Unwritable && a.Value.Unwritable || !anyDisk && !slices.Contains(faster, a.Address)
+		sameFault := (local.Ready && local.Unwritable && a.Value.Unwritable) || (!anyDisk && !slices.Contains(faster, a.Address))
 		if a.Err == nil && !a.Value.Draining && a.Value.healthRank() > local.healthRank() && !sameFault {
 			healthier = append(healthier, a.Address)
 		}

@@ -11,7 +11,7 @@ import (
 func HideURL(raw string) string {
 	const hidden = "******"
 	u, err := url.Parse(raw)
-	if err != nil || u.User == nil && strings.Contains(raw, "@") { // a password that contains a slash is parsed as a host
+	if err != nil || (u.User == nil && strings.Contains(raw, "@")) { // a password that contains a slash is parsed as a host
 		return hidden
 	}
 	origin := u.Scheme + "://" + u.Host

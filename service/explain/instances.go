@@ -60,7 +60,8 @@ func (s *Service) Instances(ctx context.Context, q InstanceQuestion, viewer auth
 		slices.Sort(names)
 		e.suggestNames(names)
 	}
-	switch e.Gets = listed > 0; {
+	e.Gets = listed > 0
+	switch {
 	case q.Instance == "":
 		e.Summary = e.sprintf("The client gets %d of %d instances.", listed, total)
 	case e.Gets:
@@ -149,7 +150,8 @@ func (s *Service) addInstanceSteps(ctx context.Context, e *builder, q *InstanceQ
 		if omissions[i] == naming.Listed {
 			listed++
 		}
-		if total++; total > maxInstances {
+		total++
+		if total > maxInstances {
 			continue
 		}
 		if !in.Healthy {

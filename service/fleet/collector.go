@@ -142,7 +142,8 @@ func (c *collector) addNamingClient(id string) {
 		if !info.Connected {
 			p.shared.Subscribed = append(p.shared.Subscribed, overlap.ID(id, k.Namespace, k.Group, k.Service, subscribed[i].Clusters))
 		}
-		if p.Subscribes++; p.Detail != nil {
+		p.Subscribes++
+		if p.Detail != nil {
 			p.Detail.Subscriptions = append(p.Detail.Subscriptions, u)
 		}
 	}
@@ -166,10 +167,12 @@ func (c *collector) addInstances(p *Client, id string) {
 		if !allServing {
 			state = cmp.Or(c.serviceStateOf(*k).faults[naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}], stateOK)
 		}
-		if c.recordActivity(p, k.Namespace, state); p.Service == "" {
+		c.recordActivity(p, k.Namespace, state)
+		if p.Service == "" {
 			p.Service = k.Service
 		}
-		if p.Registers++; p.Detail != nil {
+		p.Registers++
+		if p.Detail != nil {
 			p.Detail.Instances = append(p.Detail.Instances, Use{k.Namespace, k.Group, k.Service, in.IP, in.Port, state})
 		}
 	})
@@ -231,7 +234,7 @@ func (c *collector) addConfigs() {
 		id := newClientIdentity(l.IP, l.App)
 		p := c.addListener(id, l)
 		p.Seen = max(p.Seen, c.lastSeen(l, now))
-		p.Within = p.Within || l.Troubled() && c.Listeners.Wants(l, config.Namespace(c.namespace), c.viewer)
+		p.Within = p.Within || (l.Troubled() && c.Listeners.Wants(l, config.Namespace(c.namespace), c.viewer))
 		if !listened[pair{id, l.Key()}] {
 			p.Listens++
 		}
@@ -255,7 +258,8 @@ func (c *collector) addConfigs() {
 func (c *collector) addListener(id clientIdentity, l *listeners.Line) *Client {
 	p := c.partFor(id)
 	c.recordActivity(p, l.Namespace, listenerState(l))
-	if p.Agent = cmp.Or(p.Agent, l.Agent); p.Detail != nil {
+	p.Agent = cmp.Or(p.Agent, l.Agent)
+	if p.Detail != nil {
 		p.Detail.Configs = append(p.Detail.Configs, listeners.Row{Line: *l})
 	}
 	return p

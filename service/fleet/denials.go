@@ -198,7 +198,7 @@ func separateDenials(parts []*Client) []*Client {
 		}
 	}
 	parts = slices.DeleteFunc(parts, func(p *Client) bool {
-		return p.Persistent && denied[p.IP] && active[p.IP] || p.Hidden && !active[p.IP]
+		return (p.Persistent && denied[p.IP] && active[p.IP]) || (p.Hidden && !active[p.IP])
 	})
 	for _, p := range parts {
 		p.Persistent = false
@@ -212,7 +212,7 @@ func (c *Client) mergeDenial(d *Denial) {
 	case d == nil:
 	case old == nil, old.Resource == "" && d.Resource != "":
 		c.Denial = d
-	case (old.Resource == "") == (d.Resource == "") && (d.At > old.At || d.At == old.At && d.Resource < old.Resource):
+	case (old.Resource == "") == (d.Resource == "") && (d.At > old.At || (d.At == old.At && d.Resource < old.Resource)):
 		c.Denial = d
 	}
 }
@@ -246,7 +246,7 @@ func (c *collector) addDenials(namespaceIDs map[string]string) {
 	for i := range all {
 		e := &all[i]
 		id, agent, ok := c.identifySender(&e.Attempt)
-		if !ok || !c.includesIP(id.ip) || e.user != "" && c.Auth.Authorize(e.user, e.Resource, e.Action) == nil {
+		if !ok || !c.includesIP(id.ip) || (e.user != "" && c.Auth.Authorize(e.user, e.Resource, e.Action) == nil) {
 			continue
 		}
 		d, target := &Denial{Action: string(e.Action), At: e.lastDenied.UnixMilli(), since: e.firstDenied.UnixMilli()}, e.Resource
@@ -270,7 +270,8 @@ func (c *collector) addDenials(namespaceIDs map[string]string) {
 			p.escalateState(stateDenied)
 		}
 		p.mergeDenial(d)
-		if p.Seen = max(p.Seen, d.At); p.Agent == "" {
+		p.Seen = max(p.Seen, d.At)
+		if p.Agent == "" {
 			p.Agent = agent
 		}
 	}

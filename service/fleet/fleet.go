@@ -193,7 +193,8 @@ func mergeParts(parts []*Client) []*Client {
 			known.mergeFrom(p)
 			continue
 		}
-		if all[clientIdentity{ip: p.IP, app: p.App}] = p; p.App != "" {
+		all[clientIdentity{ip: p.IP, app: p.App}] = p
+		if p.App != "" {
 			apps[p.IP] = append(apps[p.IP], p)
 		}
 	}
@@ -240,7 +241,8 @@ func (s *Service) collectClients(ctx context.Context, q clientsRequest, n int, v
 		roll.Also = append(roll.Also, c.IP)
 	}
 	parts, more := s.localClients(&q, roll)
-	if parts = append(parts, remote...); roll.Text.Blank() { // with a search, the omitted clients do not match
+	parts = append(parts, remote...)
+	if roll.Text.Blank() { // with a search, the omitted clients do not match
 		f.More = more
 	}
 	f.Clients = slices.DeleteFunc(mergeParts(separateDenials(parts)), func(c *Client) bool { return c.Hidden })
@@ -322,7 +324,8 @@ func (s *Service) normalizeDetail(c *Client, viewer auth.Viewer) {
 	c.Registers, c.Subscribes, c.Listens, c.Reads, c.Within = len(d.Instances), len(d.Subscriptions), 0, 0, false
 	lines := make([]listeners.Line, len(d.Configs))
 	for i := range d.Configs {
-		if lines[i] = d.Configs[i].Line; lines[i].State == stateReads {
+		lines[i] = d.Configs[i].Line
+		if lines[i].State == stateReads {
 			c.Reads++
 		} else {
 			c.Listens++

@@ -118,7 +118,7 @@ func (l *Limiter) AllowState(now time.Time, account, remote, reported string, r 
 	}
 	hash := maphash.Comparable(l.seed, [2]uint64{maphash.String(l.seed, account), maphash.String(l.seed, address)})
 	at, set := max(now.Sub(l.start), 0), &l.sets[hash%limiterSets]
-	first := l.recordFirst(hash, r.Key, at) || r.Twice && l.recordFirst(^hash, r.Key, at)
+	first := l.recordFirst(hash, r.Key, at) || (r.Twice && l.recordFirst(^hash, r.Key, at))
 
 	set.mu.Lock()
 	c := set.findOrAdd(hash|1, account, address)

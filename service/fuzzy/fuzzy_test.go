@@ -64,7 +64,8 @@ func (f *fixture) watchConfigs(limits fuzzy.Limits) {
 	f.Hub = fuzzy.Configs(n.Config.Cache(), limits)
 	f.set = func(name string, exists bool) {
 		k := servicetest.Config("", name)
-		if version++; exists {
+		version++
+		if exists {
 			n.Publish(k, strconv.Itoa(version))
 		} else {
 			servicetest.Must(f.t, n.Config.Remove(f.t.Context(), k, "", config.Author{}))

@@ -206,7 +206,8 @@ func (h *Hub) reportedNames(r Request) (nameSet, error) {
 			return nil, err
 		}
 		if !visible || !h.source.exists(n) {
-			if missingCount++; missingCount > h.limits.Matches || len(n.Group)+len(n.Name) > maxTextBytes {
+			missingCount++
+			if missingCount > h.limits.Matches || len(n.Group)+len(n.Name) > maxTextBytes {
 				continue
 			}
 		}

@@ -173,7 +173,7 @@ func (w *watch) reconcile(compareAll bool) (changes []Change) {
 			changes = append(changes, Change{Name: id.Value(), Gone: true})
 		}
 	}
-	if compareAll || w.withheld && len(w.known) < limit {
+	if compareAll || (w.withheld && len(w.known) < limit) {
 		fresh, w.withheld = w.topic.names, false
 	}
 	for id := range fresh {
@@ -203,7 +203,8 @@ func (w *watch) exceedsLimit() bool {
 	remaining := w.hub.limits.Matches
 	for id := range w.topic.names {
 		if w.isVisible(id) {
-			if remaining--; remaining < 0 {
+			remaining--
+			if remaining < 0 {
 				return true
 			}
 		}

@@ -45,7 +45,7 @@ func (o outcome) next(t *Target, r Result, now time.Time) outcome {
 // isTimeout reports whether err is a timeout.
 func isTimeout(err error) bool {
 	var n net.Error
-	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &n) && n.Timeout()
+	return errors.Is(err, context.DeadlineExceeded) || (errors.As(err, &n) && n.Timeout())
 }
 
 // metricLabel returns the label value for r in metrics.

@@ -56,7 +56,8 @@ func setHeaders(req *http.Request, list string) {
 		if !ok || name == "" || strings.Contains(value, ":") {
 			continue
 		}
-		if n++; n > maxHeaders {
+		n++
+		if n > maxHeaders {
 			return
 		}
 		if strings.EqualFold(name, "Host") {

@@ -87,7 +87,7 @@ func serveTCP(tb testing.TB, fn func(c net.Conn)) string {
 // isTimeout reports whether a probe timed out.
 func isTimeout(err error) bool {
 	var n net.Error
-	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &n) && n.Timeout()
+	return errors.Is(err, context.DeadlineExceeded) || (errors.As(err, &n) && n.Timeout())
 }
 
 // checkVerdict runs a probe and checks its verdict. Probe timeouts are fixed and a slow machine can
@@ -98,7 +98,8 @@ func checkVerdict(t *testing.T, p health.Probe, target health.Target, want healt
 	defer cancel()
 	var r health.Result
 	wait.Eventually(t, func() error {
-		if r = p(ctx, &target); r.Verdict != want && isTimeout(r.Err) {
+		r = p(ctx, &target)
+		if r.Verdict != want && isTimeout(r.Err) {
 			return r.Err
 		}
 		return ctx.Err()

@@ -14,7 +14,7 @@ func (s *Scheduler) Recheck(k Key, ip string, port uint16) bool {
 		return false
 	}
 	c := a.checks[k]
-	if c == nil || c.lastOutcome.verdict == Unknown && c.lastOutcome.failureMessage != "" {
+	if c == nil || (c.lastOutcome.verdict == Unknown && c.lastOutcome.failureMessage != "") {
 		return false
 	}
 	c.passes = max(c.passes, sw.Times-1)

@@ -227,7 +227,8 @@ func (s *Scheduler) syncService(ctx context.Context, k Key) {
 		}
 		c.target = t
 	}
-	if s.byService[k] = kept; len(kept) == 0 {
+	s.byService[k] = kept
+	if len(kept) == 0 {
 		delete(s.byService, k)
 	}
 }

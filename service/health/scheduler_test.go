@@ -64,7 +64,8 @@ func TestChecksDoNotOverlap(t *testing.T) {
 	withScheduler(t, []health.Target{target(1, health.TCP, true)}, func(w *fakeRegistry, _ *health.Scheduler) {
 		w.set(func() { w.latency = 10 * time.Minute })
 		faketime.Pass(5 * time.Minute)
-		if w.set(func() {}); len(w.checkTimes) != 1 {
+		w.set(func() {})
+		if len(w.checkTimes) != 1 {
 			w.tb.Errorf("%d checks of one instance at once", len(w.checkTimes))
 		}
 	})

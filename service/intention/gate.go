@@ -130,7 +130,8 @@ func (g *Gate) Admit(k naming.Key, c naming.Caller) error {
 		return nil
 	}
 	c = truncateAppName(c)
-	if g.recordDenial(k, c); p.Mode != Enforce {
+	g.recordDenial(k, c)
+	if p.Mode != Enforce {
 		return nil
 	}
 	return service.Errorf(service.Forbidden, "the intentions of service %s deny this caller (app %s, user %s, address %s); ask the service owner for access",

@@ -50,7 +50,7 @@ type Policy struct {
 
 func (p *Policy) denies(c naming.Caller) bool {
 	address, _ := netip.ParseAddr(service.CanonicalIP(c.Address)) // an invalid address matches no network
-	return p.Deny.match(c, address) || p.Default == Deny && !p.Allow.match(c, address)
+	return p.Deny.match(c, address) || (p.Default == Deny && !p.Allow.match(c, address))
 }
 
 // Sources is a list of callers, each written as app:NAME, user:NAME or address:NETWORK.
@@ -139,7 +139,8 @@ func (c Change) parseListField(field string, limit int, into *[]string) error {
 	}
 	var all []string
 	for item := range strings.SplitSeq(text, ",") {
-		if item = strings.TrimSpace(item); item != "" {
+		item = strings.TrimSpace(item)
+		if item != "" {
 			all = append(all, item)
 		}
 	}
@@ -162,7 +163,9 @@ func (p *Policy) validate() error {
 		problem = "default must be allow or deny"
 	case (p.SentinelApp != "" || len(p.SentinelResources) > 0) && (!isValidName(p.SentinelApp) || len(p.SentinelResources) == 0):
 		problem = "sentinelApp and sentinelResources must be set together, and sentinelApp must be a valid application name"
-	case slices.ContainsFunc(p.Dubbo, func(s string) bool { return !isValidName(s) || strings.Contains(s, ":") && strings.Count(s, ":") != 2 }):
+	case slices.ContainsFunc(p.Dubbo, func(s string) bool {
+		return !isValidName(s) || (strings.Contains(s, ":") && strings.Count(s, ":") != 2)
+	}):
 		problem = "each dubbo entry must be an application name or interface:version:group (with both colons)"
 	case p.Default == Deny && len(p.clientAccess().Callers) == 0 && len(p.generatedRules("")) > 0:
 		problem = "allow must include at least one application (app:NAME): Sentinel and Dubbo identify callers only by application, and treat an empty allow list as allowing all callers"

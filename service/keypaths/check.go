@@ -79,7 +79,8 @@ func losesFirstKey(text string) bool {
 }
 
 func checkerFor(kind, name string) func(string) *Fault {
-	if kind = strings.ToLower(kind); kind == "" || kind == "text" {
+	kind = strings.ToLower(kind)
+	if kind == "" || kind == "text" {
 		kind = extension(name)
 	}
 	return map[string]func(string) *Fault{

@@ -44,7 +44,7 @@ func TestCheck(t *testing.T) {
 		// Try the text as is, with a byte order mark, and with Windows line endings.
 		for _, text := range []string{x.text, "\ufeff" + x.text, strings.ReplaceAll(x.text, "\n", "\r\n")} {
 			got := keypaths.Check(x.kind, x.name, text)
-			if x.line == 0 && got != nil || x.line != 0 && (got == nil || got[0].Line != x.line || !strings.Contains(got[0].Cause, x.cause)) {
+			if (x.line == 0 && got != nil) || (x.line != 0 && (got == nil || got[0].Line != x.line || !strings.Contains(got[0].Cause, x.cause))) {
 				t.Errorf("%s %q: %v, want line %d with %q", x.name, text, got, x.line, x.cause)
 			}
 		}
@@ -105,14 +105,16 @@ func TestYAMLErrorNamesTheLineThatLacksASpace(t *testing.T) {
 		broken := slices.Clone(lines)
 		broken[i] = strings.TrimPrefix(lines[i], " ")
 		if got := keypaths.Check("yaml", "", strings.Join(broken, "\n")); got != nil {
-			if rejected++; got[0].Line == i+1 {
+			rejected++
+			if got[0].Line == i+1 {
 				exact++
 			} else {
 				t.Errorf("seed %d: got line %d, want %d", seed, got[0].Line, i+1)
 			}
 		}
 	}
-	if t.Logf("%d of %d errors name the changed line", exact, rejected); rejected < 100 {
+	t.Logf("%d of %d errors name the changed line", exact, rejected)
+	if rejected < 100 {
 		t.Errorf("only %d texts were rejected", rejected)
 	}
 }

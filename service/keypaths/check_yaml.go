@@ -25,7 +25,8 @@ func findMisplacedTab(text string) *Fault {
 			s.scanScalar(n.from, n.to, n.style)
 		}
 	}
-	if s.scanSyntax(len(text)); s.tabOffset < 0 {
+	s.scanSyntax(len(text))
+	if s.tabOffset < 0 {
 		return nil
 	}
 	return &Fault{lineAt(text, s.tabOffset), "invalid YAML: Spring cannot read a tab here; replace it with a space"}

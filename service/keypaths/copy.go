@@ -39,7 +39,7 @@ func parsePair(format, source, target string) (*treePair, error) {
 		return nil, ErrUnread
 	}
 	// Documents are matched by position, which is valid only if both texts have the same documents.
-	if format == "properties" && propertyDocumentSeparator.MatchString(source+"\n"+target) || !slices.Equal(p.source.documentSignature(), p.target.documentSignature()) {
+	if (format == "properties" && propertyDocumentSeparator.MatchString(source+"\n"+target)) || !slices.Equal(p.source.documentSignature(), p.target.documentSignature()) {
 		return nil, ErrUnread
 	}
 	p.matchNodes()
@@ -52,7 +52,7 @@ func (t *tree) documentSignature() (all []string) {
 	several := false
 	for _, n := range t.nodes {
 		if root := n.parent == nil && !n.isScalar(); root || profileKey.MatchString(n.path) {
-			all, several = append(all, n.path+"="+n.value), several || root && n.path != ""
+			all, several = append(all, n.path+"="+n.value), several || (root && n.path != "")
 		}
 	}
 	if !several {
@@ -164,7 +164,7 @@ func (p *treePair) findDestination(leaf *node) (at *node, missing []*node) {
 		return nil, nil
 	}
 	at = p.targetNodes[n.id]
-	if at.pinned || n == leaf && (!at.isLeaf() || at.containsPinned()) || n != leaf && (at.style != n.style || at.hasMergeKey && len(missing) > 1) {
+	if at.pinned || (n == leaf && (!at.isLeaf() || at.containsPinned())) || (n != leaf && (at.style != n.style || (at.hasMergeKey && len(missing) > 1))) {
 		return nil, nil
 	}
 	return at, missing
@@ -250,7 +250,8 @@ func (p *treePair) copyLeaf(leaf *node) bool {
 		s = p.overwrite(at, leaf)
 	}
 	want[leaf.id] = leaf.canonical()
-	if p.target = parseTree(t.format, t.text[:s.from]+s.raw+t.text[s.to:]); p.target == nil {
+	p.target = parseTree(t.format, t.text[:s.from]+s.raw+t.text[s.to:])
+	if p.target == nil {
 		return false
 	}
 	p.targetNodes = p.assignIDs(p.target)

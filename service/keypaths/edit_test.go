@@ -270,7 +270,7 @@ func FuzzEdit(f *testing.F) {
 			differences, _ := keypaths.Differences(format, other, text)
 			for _, d := range differences[:min(len(differences), 3)] {
 				after, err := keypaths.Copy(format, other, text, []string{d.Path})
-				if d.Source == nil || err == nil && (strings.Contains(d.Path, "[") || strings.HasPrefix(other[d.Source[0]:], "[")) {
+				if d.Source == nil || (err == nil && (strings.Contains(d.Path, "[") || strings.HasPrefix(other[d.Source[0]:], "["))) {
 					continue // a new list item moves the items after it
 				}
 				if c, unread := keypaths.Compare(format, text, after); format == "json" && err == nil && unread == nil && len(c.Added)+len(c.Changed) > 1 {

@@ -115,7 +115,8 @@ func (q Query) findInNode(t *tree, n *node, limit int) (hits []Hit) {
 	all = all[:min(len(all), limit)]
 	places := t.locate(n, all)
 	for i, o := range all {
-		if h.at = o; places != nil {
+		h.at = o
+		if places != nil {
 			h.From, h.To = places[i][0], places[i][1]
 		}
 		hits = append(hits, h)
@@ -138,7 +139,7 @@ func (t *tree) locate(n *node, all []occurrence) (places [][2]int) {
 			}
 		}
 		i, found := slices.BinarySearch(inValue, o.from)
-		if !found || len(inRaw) != len(inValue) || len(places) > 0 && n.from+inRaw[i] < places[len(places)-1][1] {
+		if !found || len(inRaw) != len(inValue) || (len(places) > 0 && n.from+inRaw[i] < places[len(places)-1][1]) {
 			return nil
 		}
 		places = append(places, [2]int{n.from + inRaw[i], n.from + inRaw[i] + len(spelled)})

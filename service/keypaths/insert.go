@@ -31,7 +31,8 @@ func (p *treePair) inlineValue(n *node, inFlow bool) string {
 	case n.style >= styleObject:
 		members := make([]string, len(n.members))
 		for i, m := range n.members {
-			if members[i] = p.inlineValue(m, true); m.name != "" {
+			members[i] = p.inlineValue(m, true)
+			if m.name != "" {
 				members[i] = m.name + ": " + members[i]
 			}
 		}

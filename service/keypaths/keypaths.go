@@ -30,7 +30,8 @@ type Changes struct {
 // Format returns a config's key-value format: "yaml", "properties", "json", or "" for any other. If
 // the config's type is empty or "text", the extension of its name decides.
 func Format(kind, name string) string {
-	switch kind = strings.ToLower(kind); kind {
+	kind = strings.ToLower(kind)
+	switch kind {
 	case "yaml", "properties", "json":
 		return kind
 	case "", "text":

@@ -13,7 +13,8 @@ import (
 func relaxedPath(path string) string {
 	bracketed := false
 	return strings.Map(func(c rune) rune {
-		switch bracketed = c == '[' || bracketed && c != ']'; {
+		bracketed = c == '[' || (bracketed && c != ']')
+		switch {
 		case bracketed:
 			return c
 		case c == '-' || c == '_':
@@ -71,11 +72,12 @@ func (p *treePair) matchNodes() {
 func (p *treePair) assignIDs(t *tree) map[string]*node {
 	all := make(map[string]*node, len(t.nodes))
 	for _, n := range t.nodes {
-		if n.id = p.idOf(n); n.id == "" {
+		n.id = p.idOf(n)
+		if n.id == "" {
 			continue
 		}
 		n.copyWhole = n.style == styleList && p.lists[n.id].whole
-		n.pinned = n.pinned || all[n.id] != nil && n.style != styleProperty // parsers disagree on which duplicate wins
+		n.pinned = n.pinned || (all[n.id] != nil && n.style != styleProperty) // parsers disagree on which duplicate wins
 		all[n.id] = n
 	}
 	return all
@@ -151,7 +153,8 @@ func numberItems(numbers map[string]int, items []*node, key string) bool {
 		if value == "" || seen[value] {
 			return false
 		}
-		if seen[value] = true; numbers[value] == 0 {
+		seen[value] = true
+		if numbers[value] == 0 {
 			numbers[value] = len(numbers) + 1
 		}
 	}
@@ -225,7 +228,8 @@ func propertySummaries(name string, items map[int][]*node) (all []itemSignature)
 		var content, identity []string
 		for _, n := range items[i] {
 			_, key, _ := strings.Cut(n.id[len(name):], "]")
-			if content = append(content, key+"="+n.value); slices.Contains(identityKeys(), strings.TrimPrefix(key, ".")) {
+			content = append(content, key+"="+n.value)
+			if slices.Contains(identityKeys(), strings.TrimPrefix(key, ".")) {
 				identity = append(identity, n.value)
 			}
 		}

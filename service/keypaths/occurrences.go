@@ -70,7 +70,8 @@ func fieldsAfterScheme(scheme, rest string) (fields []urlField) {
 	parameter, field, from := urlParameter, urlField{encoded: true, safe: unreserved + "/:,"}, len(prefixBefore(rest, "?"))
 	// Other JDBC drivers, such as those of MariaDB and SQL Server, read their parameters literally.
 	if strings.Contains(scheme, "jdbc:") && !strings.Contains(scheme, ":mysql") && !strings.Contains(scheme, ":postgresql") {
-		if field = (urlField{separator: "&"}); len(prefixBefore(rest, ";")) < from {
+		field = (urlField{separator: "&"})
+		if len(prefixBefore(rest, ";")) < from {
 			parameter, field.separator, from = jdbcProperty, ";", 0
 		}
 	} else if at := strings.LastIndexByte(prefixBefore(rest, "/?"), '@'); at >= 0 {
@@ -95,7 +96,7 @@ func (o occurrence) encodeReplacement(oldValue, replacement string) (string, boo
 	return urlToken.ReplaceAllStringFunc(replacement, func(token string) string {
 		c := token[0]
 		switch {
-		case len(token) > 1 && (c == '$' || c == '%' && typedEncoded):
+		case len(token) > 1 && (c == '$' || (c == '%' && typedEncoded)):
 			return token
 		case c == '%':
 			return "%25" + token[1:]
@@ -169,7 +170,7 @@ func (q Query) occurrences(s string) []occurrence {
 	slices.SortStableFunc(all, func(a, b occurrence) int { return cmp.Compare(a.from, b.from) })
 	end, inWord := 0, wordCharFunc(q.Value)
 	return slices.DeleteFunc(all, func(o occurrence) bool {
-		if o.from < end || q.Match == MatchWord && !o.isWord(s, inWord) {
+		if o.from < end || (q.Match == MatchWord && !o.isWord(s, inWord)) {
 			return true
 		}
 		end = o.to
@@ -195,7 +196,7 @@ func encodedOccurrences(s, value string, fields []urlField) (all []occurrence) {
 // isWordChar reports whether c can be part of a word. Chinese characters are excluded, because
 // Chinese has no spaces between words.
 func isWordChar(c rune) bool {
-	return c == '_' || unicode.IsDigit(c) || unicode.IsLetter(c) && !unicode.Is(unicode.Han, c)
+	return c == '_' || unicode.IsDigit(c) || (unicode.IsLetter(c) && !unicode.Is(unicode.Han, c))
 }
 
 // wordCharFunc returns the predicate for characters that extend value into a longer word. A colon
@@ -211,7 +212,7 @@ func wordCharFunc(value string) func(rune) bool {
 // between word characters continues a word, as in 10.0.0.1, 1.9.2 and db-replica.example.com.
 func (o occurrence) isWord(s string, inWord func(rune) bool) bool {
 	continues := func(edge, next, afterNext rune) bool {
-		return inWord(edge) && (inWord(next) || (next == '.' || next == '-') && inWord(afterNext))
+		return inWord(edge) && (inWord(next) || ((next == '.' || next == '-') && inWord(afterNext)))
 	}
 	first, _ := utf8.DecodeRuneInString(s[o.from:])
 	left, size := utf8.DecodeLastRuneInString(s[:o.from])

@@ -30,7 +30,8 @@ type Edit struct{ From, To, NewFrom, NewTo int }
 // syntaxOf returns a config's syntax, based on its type or file extension: yaml, json, properties,
 // xml, toml, html, or "" for any other.
 func syntaxOf(kind, name string) string {
-	if kind = strings.ToLower(kind); kind == "" || kind == "text" {
+	kind = strings.ToLower(kind)
+	if kind == "" || kind == "text" {
 		kind = extension(name)
 	}
 	return map[string]string{"yaml": "yaml", "yml": "yaml", "json": "json", "properties": "properties", "xml": "xml", "toml": "toml", "html": "html"}[kind]
@@ -48,7 +49,7 @@ var safeUnquoted = regexp.MustCompile(`^[\pL\pN_][\pL\pN_./+=@-]*$`)
 func Replace(kind, name, text string, q Query, chosen []int, replacement string) (string, []Edit, error) {
 	format := syntaxOf(kind, name)
 	t := parseTree(format, text)
-	if len(chosen) == 0 || t == nil && format != "" && !safeUnquoted.MatchString(replacement) {
+	if len(chosen) == 0 || (t == nil && format != "" && !safeUnquoted.MatchString(replacement)) {
 		return "", nil, ErrUnsafe
 	}
 	groups := selectHits(q.find(t, text, slices.Max(chosen)+1), chosen)
@@ -80,7 +81,7 @@ func Replace(kind, name, text string, q Query, chosen []int, replacement string)
 func selectHits(hits []Hit, chosen []int) (groups [][]Hit) {
 	for k, i := range chosen {
 		switch {
-		case i < 0 || i >= len(hits) || hits[i].Fixed || k > 0 && i <= chosen[k-1]:
+		case i < 0 || i >= len(hits) || hits[i].Fixed || (k > 0 && i <= chosen[k-1]):
 			return nil
 		case k > 0 && hits[i].node != nil && hits[i].node == hits[chosen[k-1]].node:
 			groups[len(groups)-1] = append(groups[len(groups)-1], hits[i])
@@ -134,7 +135,8 @@ func (t *tree) rewrite(n *node, all []occurrence, old, replacement string) (spli
 			return splice{}, false
 		}
 		value.WriteString(n.value[inValue:o.from] + part)
-		if inValue = o.to; places == nil {
+		inValue = o.to
+		if places == nil {
 			continue
 		}
 		if escaped[part] == "" {
@@ -188,7 +190,7 @@ func printsAsTyped(raw string) bool {
 	}
 	number, _ := strconv.ParseFloat(raw, 64) // raw matches boolOrNumber
 	size := math.Abs(number)
-	return strconv.FormatFloat(number, 'f', -1, 64) == strings.TrimSuffix(raw, ".0") && (size == 0 || size >= 1e-3 && size < 1e7)
+	return strconv.FormatFloat(number, 'f', -1, 64) == strings.TrimSuffix(raw, ".0") && (size == 0 || (size >= 1e-3 && size < 1e7))
 }
 
 // decodesToValue reports whether raw, written at the position of n, would be parsed as n.value.
@@ -205,7 +207,7 @@ func (t *tree) decodesToValue(n *node, raw string) bool {
 	case t.format == "json":
 		var value string
 		return n.style == styleDoubleQuoted && json.Unmarshal([]byte(raw), &value) == nil && value == n.value
-	case n.style == stylePlain && (yaml11NonString.MatchString(raw) || n.parent.flow && strings.ContainsAny(raw, ",[]{}:?")):
+	case n.style == stylePlain && (yaml11NonString.MatchString(raw) || (n.parent.flow && strings.ContainsAny(raw, ",[]{}:?"))):
 		return false
 	}
 	var doc yaml.Node

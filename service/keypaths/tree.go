@@ -94,7 +94,8 @@ func parseAsRead(format, text string) *tree {
 
 // add appends a node. It returns false if there are too many nodes or the path is too long.
 func (t *tree) add(n *node) bool {
-	if t.nodes = append(t.nodes, n); n.parent != nil {
+	t.nodes = append(t.nodes, n)
+	if n.parent != nil {
 		n.parent.members = append(n.parent.members, n)
 	}
 	return len(t.nodes) <= 2*MaxKeys && len(n.path) <= maxPathBytes
@@ -127,7 +128,8 @@ func (t *tree) skipUncommented(at int, set string) int {
 }
 
 func (t *tree) parseJSON(begin int) bool {
-	if t.uncommented = textfile.BlankJSONComments(t.text); !json.Valid([]byte(t.uncommented[begin:])) {
+	t.uncommented = textfile.BlankJSONComments(t.text)
+	if !json.Valid([]byte(t.uncommented[begin:])) {
 		return false
 	}
 	in := json.NewDecoder(strings.NewReader(t.uncommented[begin:]))
@@ -141,7 +143,8 @@ func (t *tree) parseJSON(begin int) bool {
 
 func (t *tree) parseJSONValue(next func() (token json.Token, from, to int), n *node, depth int) bool {
 	var token json.Token
-	if token, n.from, n.to = next(); n.name == "" {
+	token, n.from, n.to = next()
+	if n.name == "" {
 		n.start = n.from
 	}
 	if depth > maxDepth || !t.add(n) {
@@ -152,7 +155,8 @@ func (t *tree) parseJSONValue(next func() (token json.Token, from, to int), n *n
 		n.style, n.tag, n.value = styleDoubleQuoted, strTag, v
 		return true
 	case json.Delim:
-		if n.style, n.flow = styleList, true; v == '{' {
+		n.style, n.flow = styleList, true
+		if v == '{' {
 			n.style = styleObject
 		}
 	default:

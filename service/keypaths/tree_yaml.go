@@ -35,7 +35,8 @@ func (t *tree) parseYAML(begin int) bool {
 		if len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null" {
 			continue
 		}
-		if r.collectAliases(&doc); !r.read(doc.Content[0], root, 0) || root.isScalar() {
+		r.collectAliases(&doc)
+		if !r.read(doc.Content[0], root, 0) || root.isScalar() {
 			return false
 		}
 	}
@@ -52,7 +53,7 @@ func (r *yamlReader) collectAliases(y *yaml.Node) {
 
 // seek advances the cursor to y and returns its byte offset.
 func (r *yamlReader) seek(y *yaml.Node) int {
-	for r.at < len(r.text) && (r.line < y.Line || r.line == y.Line && r.column < y.Column) {
+	for r.at < len(r.text) && (r.line < y.Line || (r.line == y.Line && r.column < y.Column)) {
 		c, size := utf8.DecodeRuneInString(r.text[r.at:])
 		r.at, r.column = r.at+size, r.column+1
 		if strings.ContainsRune("\r\n\u0085\u2028\u2029", c) && (c != '\r' || !strings.HasPrefix(r.text[r.at:], "\n")) {
@@ -79,10 +80,11 @@ func (r *yamlReader) skipTrivia(offset int, chars, prefixes string) int {
 }
 
 func (r *yamlReader) read(y *yaml.Node, n *node, depth int) bool {
-	if n.from = r.seek(y); n.name == "" {
+	n.from = r.seek(y)
+	if n.name == "" {
 		n.start = n.from
 	}
-	n.pinned = n.pinned || r.aliased[y] || y.Style&yaml.TaggedStyle != 0 || n.parent != nil && n.parent.pinned
+	n.pinned = n.pinned || r.aliased[y] || y.Style&yaml.TaggedStyle != 0 || (n.parent != nil && n.parent.pinned)
 	if depth > maxDepth || !r.add(n) {
 		return false
 	}
@@ -112,7 +114,8 @@ func (r *yamlReader) readMembers(y *yaml.Node, n *node, depth int) bool {
 		m := &node{parent: n, path: nextItemPath(n)}
 		if n.style == styleObject {
 			key, k := y.Content[i], &node{}
-			if k.from = r.seek(key); key.Kind != yaml.ScalarNode || !r.readScalar(key, k) || k.from == k.to {
+			k.from = r.seek(key)
+			if key.Kind != yaml.ScalarNode || !r.readScalar(key, k) || k.from == k.to {
 				return false
 			}
 			m.path, m.name, m.start, m.pinned = joinPath(n.path, key.Value), r.text[k.from:k.to], k.from, key.Value == "<<"
@@ -138,10 +141,12 @@ func (r *yamlReader) readScalar(y *yaml.Node, n *node) bool {
 		n.to, n.missingSeparator, n.pinned = n.from, " ", n.pinned || y.Anchor != ""
 		return true
 	}
-	if n.from = r.skipTrivia(n.from, spaces, "&!"); n.from == len(r.text) {
+	n.from = r.skipTrivia(n.from, spaces, "&!")
+	if n.from == len(r.text) {
 		return false
 	}
-	switch n.to = n.from; {
+	n.to = n.from
+	switch {
 	case y.Style&yaml.DoubleQuotedStyle != 0:
 		n.style = styleDoubleQuoted
 		return r.scanQuoted(n, '"')

@@ -156,13 +156,14 @@ func (t *tree) documents(o readOptions) (all [][]leaf, ok bool) {
 		switch {
 		case n.style == styleProperty:
 			at = w.child(at, n, 0)
-		case o.keepAliases || n.member("apiVersion") != nil && n.member("kind") != nil: // Kubernetes-style documents do not override each other
+		case o.keepAliases || (n.member("apiVersion") != nil && n.member("kind") != nil): // Kubernetes-style documents do not override each other
 			at.path, at.label = n.path, n.path
 		}
 		if n.style != styleProperty || propertyDocumentSeparator.MatchString(t.text[end:n.start]) {
 			all, first = append(all, w.leaves[first:]), len(w.leaves)
 		}
-		if end = n.to; !w.walk(at, 0) {
+		end = n.to
+		if !w.walk(at, 0) {
 			return nil, false
 		}
 	}
@@ -191,7 +192,8 @@ func splitActivation(document []leaf) (profiles []string, rest []leaf) {
 		}
 	}
 	for name := range strings.SplitSeq(strings.Join(slices.Collect(maps.Values(names)), ","), ",") {
-		if name = strings.TrimSpace(name); name != "" || len(names) == 0 {
+		name = strings.TrimSpace(name)
+		if name != "" || len(names) == 0 {
 			profiles = append(profiles, name+platform)
 		}
 	}
@@ -238,7 +240,8 @@ func (t *tree) settings(o readOptions) settings {
 		if t.format != "json" {
 			profiles, leaves = splitActivation(leaves)
 		}
-		if size += len(profiles) * len(leaves); size > maxVisits {
+		size += len(profiles) * len(leaves)
+		if size > maxVisits {
 			return nil
 		}
 		for path, s := range groupLeaves(leaves, i, o.relaxed && t.format != "json") {

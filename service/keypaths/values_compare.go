@@ -51,7 +51,8 @@ func (s Secrets) ChangedValues(format, before, after string) *service.ValueChang
 			continue
 		}
 		leafDiffer(func(before, after leaf) {
-			if out.Total++; out.Total <= maxListed {
+			out.Total++
+			if out.Total <= maxListed {
 				out.Keys = append(out.Keys, describeChange(k.profile, before, after))
 			}
 		}).compare(a.leaves, b.leaves, 0)

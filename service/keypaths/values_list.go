@@ -98,7 +98,8 @@ func (s leafSet) items() (items []leafSet) {
 		byIndex[index][rest] = l
 	}
 	for i := range len(byIndex) {
-		if items = append(items, byIndex["["+strconv.Itoa(i)]); items[i] == nil {
+		items = append(items, byIndex["["+strconv.Itoa(i)])
+		if items[i] == nil {
 			return nil
 		}
 	}

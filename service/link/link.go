@@ -97,7 +97,8 @@ func (l *Link) Once(ctx context.Context) error {
 	m := newMerger(l)
 	for range rounds {
 		out := m.runRound(ctx)
-		if l.recordResult(0, out); out.err != nil {
+		l.recordResult(0, out)
+		if out.err != nil {
 			return out.err
 		}
 		if !out.wrote {
@@ -156,7 +157,8 @@ func callBoth[T any](l *Link, fetch func(side int) (T, error)) (out [2]T, errs [
 	var wg sync.WaitGroup
 	for i, s := range l.sides {
 		wg.Go(func() {
-			if out[i], errs[i] = fetch(i); errs[i] != nil {
+			out[i], errs[i] = fetch(i)
+			if errs[i] != nil {
 				errs[i] = fmt.Errorf("%s: %w", s.Name, errs[i])
 			}
 		})

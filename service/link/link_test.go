@@ -61,7 +61,8 @@ func (s *fakeServer) Get(_ context.Context, k transfer.Key) (r transfer.Record, 
 func (s *fakeServer) set(name, v string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.configs[name] = v; v == "" {
+	s.configs[name] = v
+	if v == "" {
 		delete(s.configs, name)
 	}
 }
@@ -219,13 +220,15 @@ func TestRandomFaults(t *testing.T) {
 					want[name] = []string{"", "1", "2"}[r.IntN(3)]
 					s.set(name, want[name])
 				}
-				if m.runRound(p.t.Context()); r.IntN(4) == 0 {
+				m.runRound(p.t.Context())
+				if r.IntN(4) == 0 {
 					m = newMerger(p.Link)
 				}
 			}
 			*p.a, *p.b = fakeServer{configs: p.a.configs}, fakeServer{configs: p.b.configs}
 			p.syncAndExpect("||0")
-			if maps.DeleteFunc(want, func(_, v string) bool { return v == "" }); !maps.Equal(p.a.configs, want) || !maps.Equal(p.b.configs, want) {
+			maps.DeleteFunc(want, func(_, v string) bool { return v == "" })
+			if !maps.Equal(p.a.configs, want) || !maps.Equal(p.b.configs, want) {
 				p.t.Errorf("seed %d: %v and %v, want %v", seed, p.a.configs, p.b.configs, want)
 			}
 		})
@@ -238,7 +241,8 @@ func TestMirrors(t *testing.T) {
 		after := func(d time.Duration, what string, a, b int) {
 			p.t.Helper()
 			faketime.Pass(d)
-			if m.runRound(p.t.Context()); len(p.a.instances) != a || len(p.b.instances) != b {
+			m.runRound(p.t.Context())
+			if len(p.a.instances) != a || len(p.b.instances) != b {
 				p.t.Fatalf("%s: %v and %v", what, p.a.instances, p.b.instances)
 			}
 		}
@@ -328,7 +332,8 @@ func TestLinkRecognizesItsMirrors(t *testing.T) {
 		p.rules.Services.Match = []string{"G/edited"}
 		foreign := add("foreign")
 		p.b.instances[foreign] = Instance{Key: foreign, Healthy: true, Metadata: map[string]string{"pharos.origin": "a"}}
-		if restart("a service is not carried any more", 2, 1); !p.b.instances[foreign].Healthy {
+		restart("a service is not carried any more", 2, 1)
+		if !p.b.instances[foreign].Healthy {
 			p.t.Error("the mirror of another link is gone")
 		}
 		delete(p.a.instances, foreign)

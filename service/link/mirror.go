@@ -61,7 +61,8 @@ func newMirrorer(l *Link) *mirrorer {
 
 func (m *mirrorer) runRound(ctx context.Context) roundResult {
 	out := roundResult{start: time.Now(), equal: map[transfer.Kind]int{}, providers: map[string]int{}}
-	if out.err = m.loadManaged(); out.err != nil {
+	out.err = m.loadManaged()
+	if out.err != nil {
 		return out
 	}
 	namespaceIDs, errs := m.namespaces(ctx, m.namespaceIDs)
@@ -143,7 +144,7 @@ func (m *mirrorer) planMirrors(side int, local, origin *inventory) (steps []*mir
 	}
 	stale := maps.Clone(local.mirrors)
 	for k, in := range local.unselectedMirrors { // remove the mirrors that this link manages, and any whose original no longer exists
-		if m.managed[side][k] || m.mirrorsTo(side) && origin.unselectedOwn != nil && !origin.unselectedOwn[k] {
+		if m.managed[side][k] || (m.mirrorsTo(side) && origin.unselectedOwn != nil && !origin.unselectedOwn[k]) {
 			stale[k] = in
 		}
 	}

@@ -100,7 +100,8 @@ func (l *Link) checkUnlisted(ctx context.Context) roundResult {
 		return out
 	}
 	namespaceIDs, errs := l.namespaces(ctx, nil)
-	if out.err = cmp.Or(errs[:]...); out.err == nil {
+	out.err = cmp.Or(errs[:]...)
+	if out.err == nil {
 		_, out.differences, out.err = l.listInstances(ctx, src, namespaceIDs)
 	}
 	return out

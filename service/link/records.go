@@ -63,21 +63,25 @@ func (m *merger) replicates(k transfer.Key) bool {
 
 func (m *merger) runRound(ctx context.Context) roundResult {
 	out := roundResult{start: time.Now(), equal: map[transfer.Kind]int{}}
-	if out.err = m.refreshItems(ctx); out.err != nil {
+	out.err = m.refreshItems(ctx)
+	if out.err != nil {
 		return out
 	}
 	out.minPause = min(3*time.Since(out.start), 10*time.Second) // listing is expensive, because Nacos includes config content
 	due := m.dueItems()
 	for _, kind := range m.kinds {
-		if out.err = m.mergeAll(ctx, due[kind], false); out.err != nil {
+		out.err = m.mergeAll(ctx, due[kind], false)
+		if out.err != nil {
 			return out
 		}
 	}
-	if due, out.err = m.allowedDeletions(); out.err != nil {
+	due, out.err = m.allowedDeletions()
+	if out.err != nil {
 		return out
 	}
 	for _, kind := range slices.Backward(m.kinds) {
-		if out.err = m.mergeAll(ctx, due[kind], true); out.err != nil {
+		out.err = m.mergeAll(ctx, due[kind], true)
+		if out.err != nil {
 			return out
 		}
 	}
@@ -130,7 +134,7 @@ func (m *merger) refreshItems(ctx context.Context) (err error) {
 		}
 	}
 	maps.DeleteFunc(m.items, func(k transfer.Key, it *syncItem) bool {
-		return !m.replicates(k) || it.ancestor == ancestor{} && (!it.listed || m.isOrphanedRole(k))
+		return !m.replicates(k) || (it.ancestor == ancestor{} && (!it.listed || m.isOrphanedRole(k)))
 	})
 	m.namespaceCount = len(namespaceIDs)
 	m.missingNamespaces, err = m.unknownNamespaces(ctx, lists)

@@ -140,5 +140,5 @@ func (r *Rules) tooManyDeletions(deletions int, emptied bool) bool {
 	if r.MaxDeletions > 0 {
 		return deletions > r.MaxDeletions
 	}
-	return deletions > defaultLimit || emptied && deletions > limitIfEmptied
+	return deletions > defaultLimit || (emptied && deletions > limitIfEmptied)
 }

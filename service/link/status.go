@@ -52,7 +52,8 @@ func (l *Link) recordResult(part int, out roundResult) bool {
 		l.results[part].err = out.err
 		return old.err == nil && l.results[1-part].err == nil
 	}
-	if l.results[part] = out; l.results[1-part].err != nil {
+	l.results[part] = out
+	if l.results[1-part].err != nil {
 		return false
 	}
 	return old.err != nil || old.start.IsZero() || len(old.differences) != len(out.differences) || !maps.Equal(old.providers, out.providers)
@@ -69,7 +70,8 @@ func (l *Link) Status() Status {
 	l.mu.Lock()
 	s, records, instances := l.status, l.results[0], l.results[1]
 	l.mu.Unlock()
-	if s.Compared = records.start; l.isMirroring() && instances.start.Before(s.Compared) {
+	s.Compared = records.start
+	if l.isMirroring() && instances.start.Before(s.Compared) {
 		s.Compared = instances.start
 	}
 	if err := cmp.Or(records.err, instances.err); err != nil {

@@ -85,7 +85,7 @@ func (f *Filter) includesNamespace(k config.Key) bool {
 func (s *Service) listLocal(f *Filter, viewer auth.Viewer, maxRows int) peers.Rows[Line] {
 	keys := s.listenedKeys()
 	maps.DeleteFunc(keys, func(k config.Key, _ int) bool {
-		return !f.includesNamespace(k) && f.State != Trouble || !viewer.Sees(config.Resource(k))
+		return (!f.includesNamespace(k) && f.State != Trouble) || !viewer.Sees(config.Resource(k))
 	})
 	lines := s.candidates(f, keys)
 	if *f == (Filter{Namespace: f.Namespace}) {
@@ -96,7 +96,7 @@ func (s *Service) listLocal(f *Filter, viewer auth.Viewer, maxRows int) peers.Ro
 	}
 	lines = slices.DeleteFunc(lines, func(l Line) bool {
 		if f.State == Trouble {
-			return !l.Troubled() || !f.includesNamespace(l.Key()) && !s.Wants(&l, *f.Namespace, viewer)
+			return !l.Troubled() || (!f.includesNamespace(l.Key()) && !s.Wants(&l, *f.Namespace, viewer))
 		}
 		return f.State != "" && f.State != l.State
 	})

@@ -127,7 +127,7 @@ func (l *Line) Key() config.Key {
 
 // Troubled reports whether the client is outdated, or listens to a missing config that is not
 // optional.
-func (l *Line) Troubled() bool { return l.State == Behind || l.State == Missing && !l.Optional }
+func (l *Line) Troubled() bool { return l.State == Behind || (l.State == Missing && !l.Optional) }
 
 // Polls reports whether the client uses HTTP long polling.
 func (l *Line) Polls() bool { return l.Transport == transportPoll }
@@ -165,7 +165,7 @@ func (s *Service) linesOf(k config.Key, filter clientFilter) []Line {
 		if c == nil {
 			c = &config.Client{IP: w.Viewer.IP, Tag: w.Viewer.Tag}
 		}
-		if !filter.accepts(c) || listed[[2]string{c.Address, c.IP}] && c.Address != "" {
+		if !filter.accepts(c) || (listed[[2]string{c.Address, c.IP}] && c.Address != "") {
 			continue
 		}
 		if c.Transport != "" { // a connection may listen under both names of the public namespace
@@ -284,7 +284,7 @@ func (s *Service) Watchers(ctx context.Context, k config.Key) map[string]string 
 	m := s.WatchersHere(k)
 	peers.Ask(ctx, s.peers, rpcListeners, listenersRequest{k}, func(more []Line) {
 		for i := range more {
-			if l := &more[i]; l.State != Behind || !l.Polls() && !l.Disconnected { // a poller does not listen while it fetches
+			if l := &more[i]; l.State != Behind || (!l.Polls() && !l.Disconnected) { // a poller does not listen while it fetches
 				m[l.IP] = max(m[l.IP], l.MD5)
 			}
 		}

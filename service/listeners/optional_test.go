@@ -24,7 +24,8 @@ func TestOnlySpringCloudVariantsAreOptional(t *testing.T) {
 			{Agent: x.agent, Group: "G", DataID: x.served, State: Current},
 			{Agent: x.agent, Group: x.missingGroup, DataID: x.missing, State: Missing},
 		}
-		if markOptional(lines); lines[1].Optional != x.want || lines[1].Troubled() == x.want {
+		markOptional(lines)
+		if lines[1].Optional != x.want || lines[1].Troubled() == x.want {
 			t.Errorf("%+v: optional is %v", x, lines[1].Optional)
 		}
 	}

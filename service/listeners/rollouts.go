@@ -88,7 +88,7 @@ func (s *Service) Candidates(ctx context.Context, k config.Key, n int, target []
 		}
 		all = append(all, lines...)
 		missing = slices.DeleteFunc(missing, func(ip string) bool { return seen[service.CanonicalIP(ip)] })
-		if len(seen) >= n && len(missing) == 0 || !time.Now().Before(deadline) {
+		if (len(seen) >= n && len(missing) == 0) || !time.Now().Before(deadline) {
 			return all
 		}
 		select {
@@ -184,10 +184,11 @@ func (s *Service) localRollouts(keys []config.Key) []Rollout {
 // number of such configs. A nil tenant means all namespaces.
 func (s *Service) Rollouts(ctx context.Context, tenant *string, viewer auth.Viewer, limit int) (all []Rollout, configCount int, nodes []peers.Answer) {
 	keys := slices.DeleteFunc(s.configs.Cache().Grayed(), func(k config.Key) bool {
-		return tenant != nil && k.Tenant != *tenant || !viewer.Sees(config.Resource(k))
+		return (tenant != nil && k.Tenant != *tenant) || !viewer.Sees(config.Resource(k))
 	})
 	configCount, keys = len(keys), keys[:min(len(keys), limit)]
-	if all = s.localRollouts(keys); len(all) == 0 {
+	all = s.localRollouts(keys)
+	if len(all) == 0 {
 		return all, configCount, []peers.Answer{}
 	}
 	id := func(r *Rollout) [4]string { return [4]string{r.Namespace, r.Group, r.DataID, r.Name} }

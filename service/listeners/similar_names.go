@@ -70,7 +70,7 @@ func differsByTypo(a, b string) bool {
 	case i == len(a):
 		return false
 	default:
-		return a[i+1:] == b[i+1:] || a[i] == b[i+1] && a[i+1] == b[i] && a[i+2:] == b[i+2:]
+		return a[i+1:] == b[i+1:] || (a[i] == b[i+1] && a[i+1] == b[i] && a[i+2:] == b[i+2:])
 	}
 }
 
@@ -156,7 +156,8 @@ func (s *Service) WithNear(lines []Line, viewer auth.Viewer) []Row {
 	s.SetNames(lines, viewer)
 	near, rows := NearNames(s.configs.Cache(), viewer), make([]Row, len(lines))
 	for i := range lines {
-		if rows[i].Line = lines[i]; lines[i].State == Missing && !lines[i].Optional {
+		rows[i].Line = lines[i]
+		if lines[i].State == Missing && !lines[i].Optional {
 			rows[i].Near = near(lines[i].Key())
 		}
 	}

@@ -100,7 +100,7 @@ func coversAll(namespace string, viewer auth.Viewer) bool {
 func (m *Monitor) countListeners(n *activity, namespace string, viewer auth.Viewer) {
 	cache, all := m.o.Config.Cache(), coversAll(namespace, viewer)
 	visible := func(k config.Key) bool {
-		return all || (namespace == "" || k.Tenant == config.Namespace(namespace)) && viewer.Sees(config.Resource(k))
+		return all || ((namespace == "" || k.Tenant == config.Namespace(namespace)) && viewer.Sees(config.Resource(k)))
 	}
 	if all {
 		n.Listeners = cache.Listeners()

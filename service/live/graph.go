@@ -176,7 +176,7 @@ func reachable(m map[GraphNode]map[GraphNode]*GraphEdge, links map[GraphNode][]G
 // if n fails. An application that provides services is represented by these services.
 func (g *Graph) Dependents(n GraphNode) []GraphNode {
 	all := reachable(g.in, g.provided, n, 0)
-	maps.DeleteFunc(all, func(x GraphNode, _ bool) bool { return x == n || x.Kind == ApplicationNode && len(g.provided[x]) > 0 })
+	maps.DeleteFunc(all, func(x GraphNode, _ bool) bool { return x == n || (x.Kind == ApplicationNode && len(g.provided[x]) > 0) })
 	return slices.Collect(maps.Keys(all))
 }
 

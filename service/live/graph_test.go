@@ -104,7 +104,8 @@ func TestGraphTransformations(t *testing.T) {
 	for _, n := range g.Dependents(serviceNode("price")) {
 		hit = append(hit, n.Name)
 	}
-	if slices.Sort(hit); strings.Join(hit, " ") != "order stock web" || g.Subscribers(serviceNode("stock")) != 5 || g.Has(serviceNode("none")) {
+	slices.Sort(hit)
+	if strings.Join(hit, " ") != "order stock web" || g.Subscribers(serviceNode("stock")) != 5 || g.Has(serviceNode("none")) {
 		t.Errorf("%v, %d", hit, g.Subscribers(serviceNode("stock")))
 	}
 }

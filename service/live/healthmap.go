@@ -64,7 +64,7 @@ func (m *Monitor) removedServices(in naming.Scope) (removed []*naming.Brief) {
 		return nil
 	}
 	for k, status := range m.o.SLA.Troubled() {
-		if status.State != sla.Down || in.Namespace != "" && k.Namespace != in.Namespace || !in.Who.Sees(k.Resource()) {
+		if status.State != sla.Down || (in.Namespace != "" && k.Namespace != in.Namespace) || !in.Who.Sees(k.Resource()) {
 			continue
 		}
 		if b := m.o.Naming.Brief(k); !b.Exists {
@@ -88,9 +88,9 @@ func (m *Monitor) healthOf(b *naming.Brief) ServiceHealth {
 // hasRecovered reports whether v is a ServiceDown or ServiceShrunk alarm whose service has since
 // improved. Such an alarm keeps firing for a while to avoid repeated notifications.
 func (m *Monitor) hasRecovered(v *alarm.View) bool {
-	if m.o.SLA == nil || v.Condition != alarm.ServiceDown && v.Condition != alarm.ServiceShrunk {
+	if m.o.SLA == nil || (v.Condition != alarm.ServiceDown && v.Condition != alarm.ServiceShrunk) {
 		return false
 	}
 	state := m.o.SLA.Status(serviceKey(&v.Subject)).State
-	return state == sla.Up || state == sla.Flapping || state == sla.Shrunk && v.Condition == alarm.ServiceDown
+	return state == sla.Up || state == sla.Flapping || (state == sla.Shrunk && v.Condition == alarm.ServiceDown)
 }

@@ -107,7 +107,8 @@ func groupIncidents(problems []Problem, affected map[service.Subject]affectedCli
 	all, critical := make([]Incident, 0, len(groups)), 0
 	for id, group := range groups {
 		x := newIncident(id, group, affected)
-		if all = append(all, x); x.Severity == levelBad {
+		all = append(all, x)
+		if x.Severity == levelBad {
 			critical++
 		}
 	}
@@ -123,7 +124,8 @@ func incidentIDs(problems []Problem, affected map[service.Subject]affectedClient
 	degraded, lost := false, map[service.Subject]bool{}
 	for i := range problems {
 		p := &problems[i]
-		if degraded = degraded || isClusterProblem(p); p.Kind == alarm.NodeDown {
+		degraded = degraded || isClusterProblem(p)
+		if p.Kind == alarm.NodeDown {
 			lost[*p.Target] = true
 		}
 	}

@@ -27,7 +27,7 @@ type Leaders struct {
 func (l *Leaders) Observe(current Lead) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if n := len(l.list); n == 0 && current.Leader == "" || n > 0 && l.list[n-1].Leader == current.Leader {
+	if n := len(l.list); (n == 0 && current.Leader == "") || (n > 0 && l.list[n-1].Leader == current.Leader) {
 		return false
 	}
 	l.list = keepLast(append(l.list, current), maxLeaderChanges)

@@ -213,7 +213,8 @@ func (g *Glance) finalize() {
 	g.Verdict = Verdict{levelOK, []Reason{}}
 	counts := map[string]int{}
 	for i := range g.Problems {
-		if counts[g.Problems[i].Kind]++; g.Problems[i].Severity == levelBad {
+		counts[g.Problems[i].Kind]++
+		if g.Problems[i].Severity == levelBad {
 			g.Verdict.Level = levelBad
 		} else if g.Verdict.Level == levelOK && g.Problems[i].Severity == levelWarn {
 			g.Verdict.Level = levelWarn

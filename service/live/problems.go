@@ -78,7 +78,7 @@ func (m *Monitor) firingAlarms(in naming.Scope, language string) []alarm.View {
 		return nil
 	}
 	return slices.DeleteFunc(m.o.Alarms.List(false, language, in.Who), func(v alarm.View) bool {
-		return m.hasRecovered(&v) || in.Namespace != "" && v.Subject.Namespace != "" && v.Subject.Namespace != in.Namespace
+		return m.hasRecovered(&v) || (in.Namespace != "" && v.Subject.Namespace != "" && v.Subject.Namespace != in.Namespace)
 	})
 }
 
@@ -120,7 +120,7 @@ func (m *Monitor) mergeProblems(ctx context.Context, language string, current []
 			p.Params["condition"] = v.Condition
 		}
 		// A current finding of the same condition has newer counts than its alarm.
-		if !seen || v.State == alarm.Firing && v.Condition != p.Kind {
+		if !seen || (v.State == alarm.Firing && v.Condition != p.Kind) {
 			p.Params["title"], p.Params["summary"], p.Params["advice"] = v.Title, v.Summary, v.Advice
 		}
 		if silenced(&cause) {

@@ -56,7 +56,7 @@ type Query struct {
 }
 
 func (q *Query) includesKind(kind string) bool {
-	return slices.Contains(q.Kinds, kind) || len(q.Kinds) == 0 && kind != hitContent && kind != hitDeleted && kind != hitClient
+	return slices.Contains(q.Kinds, kind) || (len(q.Kinds) == 0 && kind != hitContent && kind != hitDeleted && kind != hitClient)
 }
 
 // hitCollector collects the results of one user's search.
@@ -106,11 +106,13 @@ func (m *Monitor) Search(ctx context.Context, viewer auth.Viewer, q Query, limit
 	if err := m.searchDeleted(ctx, f); err != nil {
 		return nil, false, err
 	}
-	if m.searchClients(ctx, f); len(f.hits) == 0 {
+	m.searchClients(ctx, f)
+	if len(f.hits) == 0 {
 		f.hits = f.typoHits
 	}
 	more = f.partial || len(f.hits) > limit
-	if hits = service.Window(f.hits, 0, limit, compareHits); hits == nil {
+	hits = service.Window(f.hits, 0, limit, compareHits)
+	if hits == nil {
 		hits = []Hit{}
 	}
 	return hits, more, nil
@@ -194,7 +196,8 @@ func redactSnippet(content string, line int, snippet string) string {
 	from, text := 0, ""
 	for l := range strings.Lines(content) {
 		from, text = from+len(text), l
-		if line--; line == 0 {
+		line--
+		if line == 0 {
 			break
 		}
 	}

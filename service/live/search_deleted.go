@@ -63,7 +63,8 @@ func (m *Monitor) searchDeleted(ctx context.Context, f *hitCollector) error {
 		if seen[k] || m.o.Config.HistoryStart(ctx, k.Tenant).Excludes(&l.rows[i]) {
 			continue
 		}
-		if seen[k] = true; m.o.Config.MD5(k, "") == "" && f.viewer.Sees(config.Resource(k)) {
+		seen[k] = true
+		if m.o.Config.MD5(k, "") == "" && f.viewer.Sees(config.Resource(k)) {
 			f.addIfMatches(Hit{Kind: hitDeleted, Namespace: service.NamespaceID(k.Tenant), Group: k.Group, Name: k.DataID}, k.DataID, k.Group)
 		}
 	}

@@ -86,7 +86,7 @@ func buildBlocks(cache *config.Cache) (blocks []nameBlock) {
 	}
 	all, _ := cache.ByID(nil)
 	for x := range all {
-		if len(records) == blockRecords || len(records) > 0 && records[0].key.Tenant != x.Key.Tenant {
+		if len(records) == blockRecords || (len(records) > 0 && records[0].key.Tenant != x.Key.Tenant) {
 			flush()
 		}
 		for _, name := range [...]string{x.Key.DataID, x.Key.Group, x.About().AppName, x.About().Desc} {
@@ -164,7 +164,8 @@ func (s *configSearch) requiredWords(b *nameBlock) (words []string, longest stri
 		if s.matchesNamespace(ns, word) {
 			continue
 		}
-		if words = append(words, word); len(word) > len(longest) {
+		words = append(words, word)
+		if len(word) > len(longest) {
 			longest = word
 		}
 	}

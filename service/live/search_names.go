@@ -58,7 +58,7 @@ func (c *hitCollector) match(ns string, names ...string) (m matchQuality, ok boo
 // matchesNamespace reports whether word is a prefix of the ID ns, or of a word in its display name.
 func (c *hitCollector) matchesNamespace(ns, word string) bool {
 	startsWithWord := func(name string) bool { return strings.HasPrefix(name, word) }
-	return startsWithWord(strings.ToLower(ns)) || len(c.words) > 1 && slices.ContainsFunc(c.namespaceWords[ns], startsWithWord)
+	return startsWithWord(strings.ToLower(ns)) || (len(c.words) > 1 && slices.ContainsFunc(c.namespaceWords[ns], startsWithWord))
 }
 
 // indexIn returns the lowest index of word in any of the names, ignoring their case, or -1 if none
@@ -111,7 +111,8 @@ func (c *hitCollector) addHit(h Hit, m matchQuality) {
 	if m.hasTypo {
 		list = &c.typoHits
 	}
-	if *list = append(*list, h); len(*list) == 2*c.limit {
+	*list = append(*list, h)
+	if len(*list) == 2*c.limit {
 		*list = service.Window(*list, 0, c.limit, compareHits)
 		if !m.hasTypo {
 			c.worst = new(c.hits[c.limit-1])
@@ -133,7 +134,7 @@ func (c *hitCollector) isOutranked(ns, name string, rank int) bool {
 		return false
 	}
 	order := cmp.Or(c.rankIn(ns, rank)-c.worst.rank, len(name)-len(c.worst.Name))
-	return order > 0 || order == 0 && name > c.worst.Name
+	return order > 0 || (order == 0 && name > c.worst.Name)
 }
 
 // addIfMatches records a hit if its names match the query. The caller must have checked that the

@@ -49,14 +49,14 @@ func (n *namingSearch) matchService(k naming.Key) {
 }
 
 func (n *namingSearch) matchInstances(k naming.Key, b *naming.Brief) {
-	if anywhere, first := b.MayHave(n.Text); !anywhere || n.isOutranked(k.Namespace, k.Service, rankPrefix) || !first && n.isOutranked(k.Namespace, k.Service, rankSubstring) {
+	if anywhere, first := b.MayHave(n.Text); !anywhere || n.isOutranked(k.Namespace, k.Service, rankPrefix) || (!first && n.isOutranked(k.Namespace, k.Service, rankSubstring)) {
 		return
 	}
 	onlyAtStart := n.isOutranked(k.Namespace, k.Service, rankSubstring)
 	b.EachInstance(func(in *naming.Instance) {
 		var buf [64]byte
 		address := in.AppendAddress(buf[:0])
-		if at := strings.Index(string(address), n.Text); at == 0 || at > 0 && !onlyAtStart {
+		if at := strings.Index(string(address), n.Text); at == 0 || (at > 0 && !onlyAtStart) {
 			detail := string(address)
 			n.addIfContains(Hit{Kind: hitInstance, Namespace: k.Namespace, Group: k.Group, Name: k.Service, Detail: detail}, detail)
 		}

@@ -80,7 +80,8 @@ func (s *Series) trend(name string, useMean bool) []*float64 {
 		if out[at] == nil {
 			out[at] = new(float64)
 		}
-		if samples[at]++; useMean {
+		samples[at]++
+		if useMean {
 			*out[at] += (v - *out[at]) / samples[at]
 		} else {
 			*out[at] = v

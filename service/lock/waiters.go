@@ -125,7 +125,8 @@ func (ws *waiters) onCommit(op persistence.Op, res persistence.Result) {
 	var toNotify []waiter
 	ws.mu.Lock()
 	if q := ws.queues[k]; q != nil {
-		if q.notifiedCount = 0; res.N == 0 {
+		q.notifiedCount = 0
+		if res.N == 0 {
 			toNotify = q.appendToNotify(nil)
 		}
 	}

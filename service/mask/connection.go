@@ -45,7 +45,8 @@ func (m *Masker) findInConnections(text string, isValue bool) (_ []span, rest st
 	c := connectionScanner{masker: m, text: text, isValue: isValue && !strings.Contains(text, "\n")}
 	start, end := 0, 0
 	for line := range strings.Lines(text) {
-		if end += len(line); end < len(text) && properties.IsContinued(line) {
+		end += len(line)
+		if end < len(text) && properties.IsContinued(line) {
 			continue
 		}
 		c.scanLine(start, end)
@@ -157,7 +158,7 @@ func (c *connectionScanner) scanURLs() {
 // Redis clients read it as the password, and Git hosts accept an access token there.
 func isToken(scheme, user string) bool {
 	const shortestToken = 20
-	return !reference.MatchString(user) && (strings.HasPrefix(scheme, "redis") || strings.HasPrefix(scheme, "http") && len(user) >= shortestToken)
+	return !reference.MatchString(user) && (strings.HasPrefix(scheme, "redis") || (strings.HasPrefix(scheme, "http") && len(user) >= shortestToken))
 }
 
 // hideUserinfo hides a password that starts at offset from and ends at an "@" before offset to, and
@@ -223,7 +224,8 @@ func (c *connectionScanner) scanAddresses() {
 		case notCredentials.MatchString(credentials):
 			from = -1
 		default:
-			if from = passwordStart(c.line[:at[0]], word); from < 0 && at[2] >= 0 { // certainly a DSN, so its password has spaces
+			from = passwordStart(c.line[:at[0]], word)
+			if from < 0 && at[2] >= 0 { // certainly a DSN, so its password has spaces
 				from = passwordStart(c.line[:at[0]], start)
 			}
 		}
@@ -267,7 +269,7 @@ func (c *connectionScanner) scanParameters() {
 			continue
 		}
 		v := c.valueAt(name)
-		if !v.closed && name < firstSeparator || from > v.to { // the key of the line, not a parameter
+		if (!v.closed && name < firstSeparator) || from > v.to { // the key of the line, not a parameter
 			continue
 		}
 		if end := c.hideParameter(from, v, c.separatorAfter(name, v)); end >= 0 {

@@ -11,7 +11,7 @@ import (
 // findInJSON finds the secrets in a valid JSON object or array. It returns false for any other
 // text.
 func (m *Masker) findInJSON(text string) ([]span, bool) {
-	if t := strings.TrimLeft(text, " \t\r\n"); t == "" || t[0] != '{' && t[0] != '[' || !json.Valid([]byte(text)) {
+	if t := strings.TrimLeft(text, " \t\r\n"); t == "" || (t[0] != '{' && t[0] != '[') || !json.Valid([]byte(text)) {
 		return nil, false
 	}
 	w := jsonScanner{masker: m, text: text, decoder: json.NewDecoder(strings.NewReader(text))}
@@ -142,15 +142,16 @@ func (s *jsonScanner) handleScalar(t string, from int) {
 	if top != nil {
 		defer func() { top.expectsValue = false }()
 	}
-	hidden = s.isFlagValue(t) || hidden && !s.masker.isOption(path, raw)
+	hidden = s.isFlagValue(t) || (hidden && !s.masker.isOption(path, raw))
 	if !hidden && s.masker.mayHaveSecrets(t) {
 		passwords, rest := s.masker.findInConnections(t, true)
-		if hidden = s.masker.containsSecrets(rest); !hidden {
+		hidden = s.masker.containsSecrets(rest)
+		if !hidden {
 			s.hideParts(t, from, path, slices.Concat(passwords, s.masker.findInArguments(t), findHTTPCredentials(t)))
 		}
 	}
 	switch {
-	case raw == "null" || raw == `""` || top != nil && top.hidden: // empty, or hidden together with its object
+	case raw == "null" || raw == `""` || (top != nil && top.hidden): // empty, or hidden together with its object
 	case hidden:
 		s.spans = append(s.spans, secret)
 	case top != nil && top.object && isNameKey(top.key) && s.masker.isSecret("", t):

@@ -97,7 +97,8 @@ func (l *lineScanner) scanLine(i int) int {
 // of its value in t, the text of that line. The offset is -1 if there is no such name.
 func (l *lineScanner) suffixValue(i int, t string) (name string, from int) {
 	if at := suffixDirective.FindStringSubmatchIndex(t); at != nil {
-		if name = t[at[2]:at[3]]; !forwarding.MatchString(name) && l.masker.hasSecretSuffix("", name) {
+		name = t[at[2]:at[3]]
+		if !forwarding.MatchString(name) && l.masker.hasSecretSuffix("", name) {
 			return name, at[3]
 		}
 	}
@@ -269,7 +270,8 @@ func (l *lineScanner) lastValueLine(i, from int) int {
 	switch {
 	case indent >= 0: // a commented-out value can only continue in comments
 		var in nestingTracker
-		if in.read(v); in.quote != "" {
+		in.read(v)
+		if in.quote != "" {
 			indent = 0 // an open quote can continue at any indentation
 		}
 		last = l.commentBlock(i, indent, bare)
@@ -334,7 +336,8 @@ func (n *nestingTracker) read(t string) {
 			}
 			open = false
 		case '{', '[':
-			if open = true; n.brackets {
+			open = true
+			if n.brackets {
 				n.depth++
 			}
 		case '}', ']':

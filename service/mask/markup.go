@@ -84,12 +84,14 @@ func findEndTag(text string, from int, name string) int {
 			return len(text)
 		}
 		i += at
-		if at = i + len(name); at == len(text) || text[at] != '>' && text[at] != '/' && !isSpace(text[at]) {
+		at = i + len(name)
+		if at == len(text) || (text[at] != '>' && text[at] != '/' && !isSpace(text[at])) {
 			continue // a longer name, or the end of the text
 		}
 		switch {
 		case text[i-2:i] == "</": // i >= 2, because the start tag precedes it
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return i - 2
 			}
 		case text[i-1] == '<':

@@ -165,7 +165,7 @@ func TestNeighborsStayVisible(t *testing.T) {
 		"db {\n  password = x\n  SEEN = 1\n}\n", "passwords=[\n'a',\n]\nSEEN=1\n", "password=it's\nSEEN=1\n",
 	} {
 		got := newTestMasker(t).Hide(text).Shown
-		if strings.Count(got, "SEEN") != strings.Count(text, "SEEN") || !strings.Contains(got, Token) && strings.Contains(text, "x") {
+		if strings.Count(got, "SEEN") != strings.Count(text, "SEEN") || (!strings.Contains(got, Token) && strings.Contains(text, "x")) {
 			t.Errorf("%q is shown as %q", text, got)
 		}
 	}

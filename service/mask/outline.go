@@ -14,7 +14,8 @@ func splitLines(text string) (lines []line) {
 	for t := range strings.Lines(text) {
 		n := newLine(text, from, from+len(strings.TrimSuffix(t, "\n")))
 		from += len(t)
-		if t = strings.TrimSpace(t); strings.HasPrefix(t, "[") && sectionHeader.MatchString(t) {
+		t = strings.TrimSpace(t)
+		if strings.HasPrefix(t, "[") && sectionHeader.MatchString(t) {
 			section, _, _ = strings.Cut(strings.TrimLeft(t, "["), "]")
 		}
 		depth := sort.Search(len(open), func(i int) bool { return lines[open[i]].column >= n.column })
@@ -83,7 +84,8 @@ var leadingKey = regexp.MustCompile(`^[\s#-]*["'<]?([\pL\pN_.\[\]-]+)["']?[ \t]*
 // withPaths sorts and merges the passwords of connection strings, and gives each the path of its
 // line's key.
 func withPaths(text string, passwords []span) []span {
-	if passwords = mergeSpans(text, passwords); len(passwords) == 0 {
+	passwords = mergeSpans(text, passwords)
+	if len(passwords) == 0 {
 		return nil
 	}
 	l := lineScanner{text: text, lines: splitLines(text)}

@@ -42,7 +42,8 @@ func isWordName(key string) bool {
 	const maxWords, maxLetters = 8, 32
 	words := 0
 	for word := range strings.FieldsFuncSeq(key, func(r rune) bool { return !unicode.IsLetter(r) }) {
-		if words++; words > maxWords || utf8.RuneCountInString(word) > maxLetters {
+		words++
+		if words > maxWords || utf8.RuneCountInString(word) > maxLetters {
 			return false
 		}
 	}

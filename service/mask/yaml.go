@@ -110,7 +110,7 @@ func (s *yamlScanner) walkMapping(n *yaml.Node, path string, hidden bool) {
 	namesSecret := false
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		k, v := n.Content[i], n.Content[i+1]
-		namesSecret = namesSecret || isNameKey(k.Value) && v.Kind == yaml.ScalarNode && s.masker.isSecret("", v.Value)
+		namesSecret = namesSecret || (isNameKey(k.Value) && v.Kind == yaml.ScalarNode && s.masker.isSecret("", v.Value))
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		k, v := n.Content[i], n.Content[i+1]
@@ -118,7 +118,7 @@ func (s *yamlScanner) walkMapping(n *yaml.Node, path string, hidden bool) {
 		if path != "" {
 			childPath = path + "." + childPath
 		}
-		s.walk(v, childPath, hidden || s.masker.isSecret(path, k.Value) || namesSecret && isValueKey(k.Value))
+		s.walk(v, childPath, hidden || s.masker.isSecret(path, k.Value) || (namesSecret && isValueKey(k.Value)))
 	}
 }
 

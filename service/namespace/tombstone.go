@@ -183,7 +183,7 @@ func (t *Tombstones) waitCurrent(ctx context.Context) error {
 func (t *Tombstones) find(id string, loggedAt time.Time) *tombstone {
 	ts := t.table.Get(id)
 	// A tombstone is written shortly before its deletion is logged.
-	if loggedAt.IsZero() || ts != nil && loggedAt.UnixMilli() <= max(ts.Start.Time, ts.Deleted+time.Minute.Milliseconds()) {
+	if loggedAt.IsZero() || (ts != nil && loggedAt.UnixMilli() <= max(ts.Start.Time, ts.Deleted+time.Minute.Milliseconds())) {
 		return ts
 	}
 	return &tombstone{Deleted: loggedAt.UnixMilli(), RevokeAll: true}

@@ -199,7 +199,8 @@ func (m *Memory) allNotes() iter.Seq2[string, []byte] {
 				if b := m.s.encodeLiveNote(buf, c, e.key); more && b != nil {
 					more = yield(recordID(c.id, slotKey{e.key, 0}), b)
 				}
-				if count++; more && count%maxNotesPerCatchUp == 0 {
+				count++
+				if more && count%maxNotesPerCatchUp == 0 {
 					more = m.catchUp(yield)
 				}
 			}

@@ -203,7 +203,8 @@ func (m *Memory) restoreRecords(file *notes.Reader, removalsOnly bool) (count in
 			if removalsOnly {
 				r.Heard = time.Time{} // so that a local expiry cannot remove an instance that peers have heard from
 			}
-			if count, recs = count+1, append(recs, r); len(recs) == maxRestoreBatch {
+			count, recs = count+1, append(recs, r)
+			if len(recs) == maxRestoreBatch {
 				replicas.Syncer.Take(recs)
 				recs = recs[:0]
 			}

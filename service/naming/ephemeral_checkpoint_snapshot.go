@@ -81,7 +81,7 @@ func (w *snapshotEncoder) appendPage(b []byte) (page []byte, more bool) {
 			continue
 		}
 		rec, ok := w.r.lookupRecord(reg, data[:0])
-		if at, gone := w.r.replicas.Syncer.Gone(rec.ID); !ok || gone && at.Ends(rec.Version) {
+		if at, gone := w.r.replicas.Syncer.Gone(rec.ID); !ok || (gone && at.Ends(rec.Version)) {
 			continue
 		}
 		encoded = noteRecord{rec.Rev, rec.Data}.appendTo(appendLiveHeader(encoded[:0], rec.Home))

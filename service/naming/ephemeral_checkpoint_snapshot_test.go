@@ -51,7 +51,8 @@ func TestSnapshotCopiesEveryRecord(t *testing.T) {
 		ids := slices.Sorted(slices.Values(idsOf(source.s)))
 		source.forget(ids[len(ids)-2]) // leaves a batch without slot 0
 		n.forget(ids...)
-		if ids = idsOf(source.s); len(ids) != 1500 || len(idsOf(n.s)) != 0 {
+		ids = idsOf(source.s)
+		if len(ids) != 1500 || len(idsOf(n.s)) != 0 {
 			t.Fatalf("before the load, the nodes have %d and %d records", len(ids), len(idsOf(n.s)))
 		}
 
@@ -120,7 +121,7 @@ func TestSnapshotPagesAreSequential(t *testing.T) {
 			}
 			faketime.Pass(tt.wait)
 			_, err := l.nodes[1].peer.Call(t.Context(), peerAt(0), "distro.snapshot", []byte{1, tt.id, tt.page})
-			if (err != nil) != tt.rejected || tt.rejected && peer.CodeOf(err) < peer.FirstFree {
+			if (err != nil) != tt.rejected || (tt.rejected && peer.CodeOf(err) < peer.FirstFree) {
 				t.Errorf("%s: got %v", tt.name, err)
 			}
 		}

@@ -83,7 +83,7 @@ func TestRecallDamagedCheckpoint(t *testing.T) {
 				time.Sleep(tt.downtime)
 				s, _, log := recallCheckpoint(t, path)
 				assertEqual(t, ips(hosts(t, s, "lamps")), tt.want)
-				if err := s.Known(keyOf("lamps")); (err == nil) != tt.known || !tt.known && !service.Is(err, service.Unavailable) {
+				if err := s.Known(keyOf("lamps")); (err == nil) != tt.known || (!tt.known && !service.Is(err, service.Unavailable)) {
 					t.Errorf("Known returned %v, want a trusted list: %v", err, tt.known)
 				}
 				if !strings.Contains(log.String(), tt.message) {

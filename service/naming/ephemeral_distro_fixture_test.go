@@ -188,7 +188,7 @@ const callRequest = "test.request"
 func (n *node) route(ctx context.Context, r request) (string, error) {
 	v := n.members.View()
 	tag := naming.Address(r.IP, r.Port)
-	if distro.Responsible(v, tag) || r.Op == "beat" && n.s.Answers(keyOf(r.Service), r.IP, r.Port) {
+	if distro.Responsible(v, tag) || (r.Op == "beat" && n.s.Answers(keyOf(r.Service), r.IP, r.Port)) {
 		return n.handle(ctx, r)
 	}
 	m, ok := v.Member(distro.Owner(v, tag))

@@ -61,7 +61,7 @@ const resyncWindow = 10 * time.Second
 // mayBeStale reports whether this node may have missed registrations on other nodes, because it was
 // recently paused or isolated.
 func (s *ephemeralService) mayBeStale() bool {
-	return s.paused() || s.replicas != nil && s.clock.Since(s.replicas.lastIsolated.Load()) < resyncWindow
+	return s.paused() || (s.replicas != nil && s.clock.Since(s.replicas.lastIsolated.Load()) < resyncWindow)
 }
 
 // reconnectsHiddenUntil returns when a partition last hid all other nodes' registrations, or 0.

@@ -107,7 +107,7 @@ func (r *Registry) mergeAll(from string, recs []distro.Record, changes *mergeNot
 	for i := range recs {
 		rec := &recs[i]
 		name, p, ok := splitRecordID(rec.ID)
-		if !ok || !strings.HasSuffix(name, "#true") && rec.Home == "" && !rec.Gone {
+		if !ok || (!strings.HasSuffix(name, "#true") && rec.Home == "" && !rec.Gone) {
 			r.replicas.log.Warn("received an invalid instance record from another node", "node", from)
 			continue
 		}
@@ -201,7 +201,8 @@ func (r *Registry) confirmationTime(from string, rec *distro.Record, now int64) 
 func (r *Registry) mergeRecord(name string, p slotKey, rec *distro.Record, parser *recordParser, now, confirmed int64) (changed, localWins bool) {
 	c := r.lockClient([]byte(name))
 	if reg := c.registrationAt(p); reg != nil && !rec.Later(reg.version()) {
-		if localWins = rec.Rev != reg.rev; !localWins {
+		localWins = rec.Rev != reg.rev
+		if !localWins {
 			reg.lastBeat.Store(max(reg.lastBeat.Load(), lease.At(rec.Heard)))
 			r.markConfirmed(reg, confirmed)
 		}
@@ -244,7 +245,8 @@ func (r *Registry) storeReplica(c *client, p slotKey, in *Instance, rec *distro.
 		r.indexRecordAs(reg, rec.ID)
 		reg.lastBeat.Store(max(reg.lastBeat.Load(), heard))
 		r.markConfirmed(reg, confirmed)
-		if changed = !reg.reported.equal(in); changed {
+		changed = !reg.reported.equal(in)
+		if changed {
 			reg.entry.mu.Lock()
 			r.replaceInstance(reg, in.cloneWithIP(ip), now)
 			reg.entry.mu.Unlock()

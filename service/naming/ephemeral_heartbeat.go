@@ -111,7 +111,7 @@ func (s *ephemeralService) recordHeartbeat(id []byte, k Key, now int64, hb heart
 	}
 	c.mu.Lock()
 	reg := c.registration(k)
-	if reg == nil || hb.requireSameSum && reg.beatSum != hb.sum || isMirror(reg.reported) {
+	if reg == nil || (hb.requireSameSum && reg.beatSum != hb.sum) || isMirror(reg.reported) {
 		c.mu.Unlock()
 		return nil, false
 	}

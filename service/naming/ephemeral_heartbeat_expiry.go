@@ -126,7 +126,8 @@ func (s *ephemeralService) checkClient(c *client, second int64, now time.Time) {
 		return
 	}
 	var keys []Key
-	switch c.mu.Lock(); {
+	c.mu.Lock()
+	switch {
 	case c.orphaned.Load():
 		keys = s.checkOrphan(c, lease.At(now))
 	case !c.removed:

@@ -75,7 +75,7 @@ type orphanState struct {
 // markOrphaned starts the grace period of c, if its connection belonged to this node and is not
 // open. crowd is the number of connections that were lost with it. c.mu must be held.
 func (r *Registry) markOrphaned(c *client, crowd int) {
-	if local := c.homeNode == "" || r.replicas != nil && c.homeNode == r.replicas.self; !local || c.open {
+	if local := c.homeNode == "" || (r.replicas != nil && c.homeNode == r.replicas.self); !local || c.open {
 		return
 	}
 	if !c.orphaned.Swap(true) {
@@ -100,7 +100,7 @@ func (s *ephemeralService) checkOrphan(c *client, now int64) []Key {
 // isRestored reports whether a lease was last renewed before this cluster node could serve clients.
 func (s *ephemeralService) isRestored(renewed int64) bool {
 	at := s.orphans.restoredAt.Load()
-	return s.replicas != nil && (renewed <= at || at == 0 && s.orphans.readySince == 0)
+	return s.replicas != nil && (renewed <= at || (at == 0 && s.orphans.readySince == 0))
 }
 
 // leaseStart returns the time from which a lease runs. A restored lease waits for checkStartup.
@@ -150,7 +150,7 @@ func (s *ephemeralService) Known(k Key) error {
 	if !s.orphans.restoreFailed.Load() {
 		return nil
 	}
-	if v := s.View(k); len(v.Instances) > 0 || v.Exists && !v.Ephemeral {
+	if v := s.View(k); len(v.Instances) > 0 || (v.Exists && !v.Ephemeral) {
 		return nil
 	}
 	return service.Errorf(service.Unavailable, "the server has just started and is still waiting for instances of %s to register; try again in a few seconds", k.Grouped())

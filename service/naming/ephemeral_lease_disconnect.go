@@ -46,7 +46,8 @@ func (m *massDisconnect) observe(clock *lease.Clock, affected, total int) (began
 	if affected < minMassDisconnect || affected*massDisconnectDivisor < total {
 		return false
 	}
-	if began = clock.Since(m.at) > burstTail; began {
+	began = clock.Since(m.at) > burstTail
+	if began {
 		m.crowd = total
 	}
 	m.at = lease.Now()
@@ -129,7 +130,8 @@ func (s *ephemeralService) closeConnection(id string) *client {
 	wasOpen := c.open
 	c.open = false
 	s.former.forget(c)
-	if s.unsubscribeAll(c); !wasOpen || len(c.regs) == 0 {
+	s.unsubscribeAll(c)
+	if !wasOpen || len(c.regs) == 0 {
 		return nil
 	}
 	return c

@@ -160,7 +160,7 @@ func TestOtherClientsCannotExtendALease(t *testing.T) {
 		r.publish(t, "dead", "s", reg("s", "10.0.0.1", 1))
 		r.Moving("dead")
 		for second := range 18 {
-			if listed := len(r.View(keyOf("s")).Instances) > 0; second <= 15 && !listed || second > 16 && listed {
+			if listed := len(r.View(keyOf("s")).Instances) > 0; (second <= 15 && !listed) || (second > 16 && listed) {
 				t.Errorf("after %d s: listed is %v, want a removal after 15 to 16 s", second, listed)
 			}
 			for i := range 120 {

@@ -99,7 +99,7 @@ func (s *ephemeralService) removeOrphaned(k Key, choose func(e *entry) []*regist
 	for _, reg := range old {
 		c := reg.client
 		c.mu.Lock()
-		if reg.isRemoved() || !c.orphaned.Load() && !slices.Contains(unreachable, c.homeNode) {
+		if reg.isRemoved() || (!c.orphaned.Load() && !slices.Contains(unreachable, c.homeNode)) {
 			c.mu.Unlock()
 			continue
 		}

@@ -247,17 +247,19 @@ func (x *index) indexEntry(e *entry) {
 
 // replace sets the Brief of e and updates its position in the sorted sets.
 func (n *namespaceIndex) replace(e *entry, previous, current *Brief) {
-	sameLowest := previous.lowestAddress == current.lowestAddress || previous.lowestAddress != nil && current.lowestAddress != nil && compareAddresses(previous.lowestAddress, current.lowestAddress) == 0
+	sameLowest := previous.lowestAddress == current.lowestAddress || (previous.lowestAddress != nil && current.lowestAddress != nil && compareAddresses(previous.lowestAddress, current.lowestAddress) == 0)
 	if !sameLowest && previous.lowestAddress != nil {
 		n.byLowestAddress.remove(addressKeyOf(previous))
 	}
-	if e.brief = current; !sameLowest && current.lowestAddress != nil {
+	e.brief = current
+	if !sameLowest && current.lowestAddress != nil {
 		n.byLowestAddress.add(addressKeyOf(current))
 	}
 	n.byName.set(e, previous.Exists, current.Exists)
 	n.byGroupedName.set(e, previous.Exists, current.Exists)
 	setMembership(n.faulty, e, current.faultyCount > 0)
-	if n.groups[e.key.Group] += oneIf(current.Exists) - oneIf(previous.Exists); n.groups[e.key.Group] == 0 {
+	n.groups[e.key.Group] += oneIf(current.Exists) - oneIf(previous.Exists)
+	if n.groups[e.key.Group] == 0 {
 		delete(n.groups, e.key.Group)
 	}
 }

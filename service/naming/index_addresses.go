@@ -53,7 +53,8 @@ func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (
 	defer x.unlock()
 	visible := x.visibleNamespaces(in)
 	total, known := x.countVisibleClients(visible)
-	if known = known && match == nil; !known {
+	known = known && match == nil
+	if !known {
 		total = 0
 	}
 	var info ClientInfo // reused to avoid allocations
@@ -62,14 +63,16 @@ func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (
 			break
 		}
 		if match != nil {
-			if info = c.info(); !match(&info) {
+			info = c.info()
+			if !match(&info) {
 				continue
 			}
 		}
 		if !x.isClientVisible(c, visible) {
 			continue
 		}
-		if total += oneIf(!known); len(ids) < n {
+		total += oneIf(!known)
+		if len(ids) < n {
 			ids = append(ids, c.id)
 		}
 	}

@@ -113,7 +113,8 @@ func (x *index) indexClient(c *client) {
 		current = c.appendNamespaces(current)
 	}
 	c.mu.Unlock()
-	if st.listed, st.multiNamespace = len(current) > 0, len(current) > 1; st.listed {
+	st.listed, st.multiNamespace = len(current) > 0, len(current) > 1
+	if st.listed {
 		st.namespace = current[0]
 	}
 	setMembership(x.interactive, c, st.listed && interactive)
@@ -122,7 +123,8 @@ func (x *index) indexClient(c *client) {
 		x.listClient(c, current)
 	}
 	x.adjustClientCounts(c, -1)
-	if c.indexed = (summaryHandle{}); !gone {
+	c.indexed = (summaryHandle{})
+	if !gone {
 		c.indexed = unique.Make(st)
 	}
 	x.adjustClientCounts(c, 1)
@@ -137,7 +139,8 @@ func (x *index) adjustClientCounts(c *client, n int) {
 		x.counts.Owned += n
 		x.counts.OwnedInstances += n * st.instances
 	}
-	switch x.counts.Clients += n; {
+	x.counts.Clients += n
+	switch {
 	case c.connected:
 		x.counts.Connected += n
 	case c.ephemeral:
@@ -154,7 +157,8 @@ func (x *index) listClient(c *client, namespaces []string) {
 	}
 	var other *client
 	if !c.connected {
-		if other = x.firstClientAt(c.ip); len(namespaces) > 1 || other != nil && !x.usesNamespace(other, namespaces[0]) {
+		other = x.firstClientAt(c.ip)
+		if len(namespaces) > 1 || (other != nil && !x.usesNamespace(other, namespaces[0])) {
 			x.mixedAddresses[c.ip] = struct{}{}
 		}
 	}
@@ -163,7 +167,8 @@ func (x *index) listClient(c *client, namespaces []string) {
 		sp.clients++
 		sp.addresses += oneIf(!c.connected && (other == nil || !x.isNamespaceUsedAt(c.ip, namespace)))
 	}
-	if x.listed.add(c); len(namespaces) > 1 {
+	x.listed.add(c)
+	if len(namespaces) > 1 {
 		x.multiNamespace[c] = append([]string(nil), namespaces...)
 	}
 }
@@ -182,7 +187,7 @@ func (x *index) unlistClient(c *client, namespaces []string) {
 	for _, namespace := range namespaces {
 		sp := x.namespaces[namespace]
 		sp.clients--
-		sp.addresses -= oneIf(last || !c.connected && !x.isNamespaceUsedAt(c.ip, namespace))
+		sp.addresses -= oneIf(last || (!c.connected && !x.isNamespaceUsedAt(c.ip, namespace)))
 		x.dropIfEmpty(namespace, sp)
 	}
 }
@@ -192,7 +197,7 @@ func (x *index) httpClientsAt(ip string) iter.Seq[*client] {
 	return func(yield func(*client) bool) {
 		prefix := ip + ":"
 		for c := range x.listed.from(func(c *client) bool { return c.id >= prefix }) {
-			if !strings.HasPrefix(c.id, prefix) || !c.connected && c.ip == ip && !yield(c) {
+			if !strings.HasPrefix(c.id, prefix) || (!c.connected && c.ip == ip && !yield(c)) {
 				return
 			}
 		}

@@ -46,7 +46,8 @@ func (s *runSet[T]) add(item T) {
 	}
 	run, at := s.seek(func(x T) bool { return s.compare(x, item) >= 0 })
 	items := slices.Insert(s.runs[run], at, item)
-	if s.runs[run] = items; len(items) >= maxRunLength {
+	s.runs[run] = items
+	if len(items) >= maxRunLength {
 		s.runs = slices.Replace(s.runs, run, run+1, slices.Clone(items[:maxRunLength/2]), slices.Clone(items[maxRunLength/2:]))
 	}
 }

@@ -25,12 +25,14 @@ type Brief struct {
 func (e *entry) buildBrief() *Brief {
 	b := &Brief{Exists: e.exists, Ephemeral: e.ephemeral, e: e, meta: e.meta}
 	for _, reg := range e.regs {
-		if b.registeredCount++; !reg.reported.Healthy {
+		b.registeredCount++
+		if !reg.reported.Healthy {
 			b.unhealthyCount++
 		}
 	}
 	e.eachVisible(func(in *Instance, repeated bool) {
-		if b.countWithDuplicates++; !repeated {
+		b.countWithDuplicates++
+		if !repeated {
 			b.add(in)
 		}
 	})
@@ -38,7 +40,8 @@ func (e *entry) buildBrief() *Brief {
 		b.servingCount, b.standbyCount = int32(v.Serving()), int32(v.Standby()) //nolint:gosec // at most instanceCount
 	}
 	for _, sub := range e.subs {
-		if b.subscriberCount++; sub.client.connected {
+		b.subscriberCount++
+		if sub.client.connected {
 			b.streamCount++
 		}
 	}
@@ -58,7 +61,8 @@ func (e *entry) eachVisible(fn func(in *Instance, repeated bool)) {
 			sameAddress.Instances = sameAddress.Instances[:0]
 		}
 		repeated := sameAddress.containsEqual(in)
-		if fn(in, repeated); !repeated {
+		fn(in, repeated)
+		if !repeated {
 			sameAddress.Instances = append(sameAddress.Instances, in)
 		}
 	}
@@ -66,7 +70,8 @@ func (e *entry) eachVisible(fn func(in *Instance, repeated bool)) {
 
 // add counts an instance while b is being built.
 func (b *Brief) add(in *Instance) {
-	if b.instanceCount++; in.Healthy {
+	b.instanceCount++
+	if in.Healthy {
 		b.healthyCount++
 	}
 	if !in.Enabled {

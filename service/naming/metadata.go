@@ -128,8 +128,8 @@ func (m *Metadata) Map() map[string]string {
 
 // Equal reports whether m and o have the same entries.
 func (m *Metadata) Equal(o *Metadata) bool {
-	return m == o || m.Len() == o.Len() &&
-		(m.Len() == 0 || slices.EqualFunc(m.entries, o.entries, func(a, b *metadataEntry) bool { return a == b || a.Pair == b.Pair }))
+	return m == o || (m.Len() == o.Len() &&
+		(m.Len() == 0 || slices.EqualFunc(m.entries, o.entries, func(a, b *metadataEntry) bool { return a == b || a.Pair == b.Pair })))
 }
 
 // with returns m with the entries of top added or replaced.

@@ -63,7 +63,8 @@ func (in *interner) parseLarge(raw string) (*Metadata, error) {
 		hash := 31*maphash.String(in.seed, p.Name) + maphash.String(in.seed, p.Value)
 		e := in.entries.get(hash)
 		if e == nil || e.Pair != p {
-			if e = newMetadataEntry(p); i < maxSharedPairs {
+			e = newMetadataEntry(p)
+			if i < maxSharedPairs {
 				in.entries.put(hash, e)
 			}
 		}

@@ -65,7 +65,8 @@ func scanStringPairs(pairs []Pair, raw string) (_ []Pair, ok bool) {
 		if p.Value, ok = s.scanString(); !ok {
 			break
 		}
-		if pairs = append(pairs, p); s.accept('}') {
+		pairs = append(pairs, p)
+		if s.accept('}') {
 			return pairs, s.rest == "" && utf8.ValidString(raw)
 		}
 	}
@@ -99,7 +100,8 @@ func (s *pairScanner) scanString() (string, bool) {
 			escaped = true
 			i++
 		case '"':
-			if s.rest = text[i+1:]; !escaped {
+			s.rest = text[i+1:]
+			if !escaped {
 				return text[:i], true
 			}
 			var value string
@@ -135,7 +137,8 @@ func parseJSONPairs(raw string) ([]Pair, error) {
 	pairs := make([]Pair, 0, len(obj))
 	for k, v := range obj {
 		p := Pair{Name: k}
-		switch v = bytes.TrimSpace(v); v[0] {
+		v = bytes.TrimSpace(v)
+		switch v[0] {
 		case '{', '[':
 			return nil, errNotPairs
 		case '"':

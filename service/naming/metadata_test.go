@@ -36,7 +36,8 @@ func TestSimilarMetadataIsShared(t *testing.T) {
 		register(t, s, dubboProvider(i))
 	}
 	each := (indexedBytes() - before) / n
-	if t.Logf("%d bytes per instance", each); each > 1000 {
+	t.Logf("%d bytes per instance", each)
+	if each > 1000 {
 		t.Errorf("an instance uses %d bytes, want at most 1000", each)
 	}
 }

@@ -173,12 +173,13 @@ func (s *overrideService) updateOverlay(ctx context.Context, k Key, at overlayKe
 // state is always stored, so that the split sends the instance no traffic.
 func (c *overlayChange) apply(reported *Instance, o *Overlay) {
 	if c.weight != nil {
-		if o.Weight = nilIfEqual(c.weight, reported.Weight); c.inRollout && *c.weight <= 0 {
+		o.Weight = nilIfEqual(c.weight, reported.Weight)
+		if c.inRollout && *c.weight <= 0 {
 			o.Weight = c.weight
 		}
 	}
 	if c.enabled != nil {
-		o.Enabled = nilIfEqual(c.enabled, reported.Enabled || c.inRollout && !*c.enabled)
+		o.Enabled = nilIfEqual(c.enabled, reported.Enabled || (c.inRollout && !*c.enabled))
 	}
 	if c.hasMetadata {
 		o.Metadata = c.metadata.diffFrom(reported.Metadata)

@@ -48,15 +48,15 @@ func (o *Overlay) apply(in *Instance) *Instance {
 
 // isEmpty reports whether o is nil or overrides nothing.
 func (o *Overlay) isEmpty() bool {
-	return o == nil || o.Weight == nil && o.Enabled == nil && o.Metadata.Len() == 0
+	return o == nil || (o.Weight == nil && o.Enabled == nil && o.Metadata.Len() == 0)
 }
 
 // isDue reports whether o should be deleted. limit is the retention, in ms, after an instance has
 // expired. owned is true if o is obsolete, or if the instance was deregistered on this node and the
 // grace period has passed. This node deletes an owned overlay, and the leader deletes the others.
 func (o *Overlay) isDue(now, limit int64) (due, owned bool) {
-	owned = o.obsolete || o.deregistered && now-o.expiredAt >= overlayGraceWindow.Milliseconds()
-	return owned || o.expiredAt != 0 && now-o.expiredAt >= limit, owned
+	owned = o.obsolete || (o.deregistered && now-o.expiredAt >= overlayGraceWindow.Milliseconds())
+	return owned || (o.expiredAt != 0 && now-o.expiredAt >= limit), owned
 }
 
 // overlay returns the overlay of an instance, or nil. e.mu must be held.
@@ -71,7 +71,8 @@ func (e *entry) overlay(k overlayKey) *Overlay {
 func (e *entry) reportedAt(k overlayKey) (reported *Instance) {
 	for i, reg := range e.regs {
 		if reg.overlayKey() == k {
-			if reported = reg.reported; !e.isSuperseded(i) {
+			reported = reg.reported
+			if !e.isSuperseded(i) {
 				break
 			}
 		}
@@ -87,7 +88,8 @@ func (e *entry) reviveOverlay(k overlayKey, now int64) {
 		return
 	}
 	back := *o
-	if _, back.obsolete = o.isDue(now, now); !back.obsolete {
+	_, back.obsolete = o.isDue(now, now)
+	if !back.obsolete {
 		back.expiredAt, back.deregistered, back.lastReported = 0, false, nil
 	}
 	e.overlays[k] = &back

@@ -81,7 +81,8 @@ func (s *persistentService) register(ctx context.Context, k Key, in Instance, us
 		if err := s.writer.readBarrier(ctx); err != nil {
 			return err
 		}
-		if old = s.persistentInstance(k, in.IP, in.Port); old != nil && old.equal(&in) {
+		old = s.persistentInstance(k, in.IP, in.Port)
+		if old != nil && old.equal(&in) {
 			return nil
 		}
 	}
@@ -140,7 +141,8 @@ func (s *persistentService) deregister(ctx context.Context, r *Registration) (re
 		} else if err := s.writer.readBarrier(ctx); err != nil {
 			return false, err
 		}
-		if in = s.persistentInstance(r.Key, r.IP, r.Port); in == nil {
+		in = s.persistentInstance(r.Key, r.IP, r.Port)
+		if in == nil {
 			return false, nil
 		}
 	}
@@ -205,7 +207,8 @@ func (s *persistentService) Targets(yield func(Target) bool) {
 				continue
 			}
 			set, _ := v.Meta.Cluster(in.Cluster)
-			if more = yield(Target{v.Key, in.IP, in.Port, in.Cluster, in.Healthy, set}); !more {
+			more = yield(Target{v.Key, in.IP, in.Port, in.Cluster, in.Healthy, set})
+			if !more {
 				return
 			}
 		}

@@ -212,7 +212,8 @@ func compactRegs(regs []*registration, inline *[1]*registration) []*registration
 		clear(inline[copy(inline[:], regs):])
 		return inline[:len(regs)]
 	}
-	if inline[0] = nil; len(regs) < cap(regs)/4 {
+	inline[0] = nil
+	if len(regs) < cap(regs)/4 {
 		return slices.Clone(regs)
 	}
 	return regs

@@ -134,7 +134,7 @@ func TestInstanceEventsAreBounded(t *testing.T) {
 			}
 		}
 		all, since := s.Happenings(keyOf("x"))
-		if len(all) != 512 || !since.After(began) || all[0].At != since.Add(time.Second).UnixMilli() && all[0].At != since.UnixMilli() {
+		if len(all) != 512 || !since.After(began) || (all[0].At != since.Add(time.Second).UnixMilli() && all[0].At != since.UnixMilli()) {
 			t.Errorf("%d are kept, since %v: the first of %v", len(all), since, time.UnixMilli(all[0].At))
 		}
 		for i := range all[1:] {

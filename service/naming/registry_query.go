@@ -153,7 +153,8 @@ func (s *Service) ClientsHere(match func(*ClientInfo) bool, isVisible func(Key) 
 	var ids []string
 	var info ClientInfo // reused to avoid allocations
 	s.eachClient(func(c *client) {
-		if info = c.info(); !match(&info) {
+		info = c.info()
+		if !match(&info) {
 			return
 		}
 		owned := s.ownsClient(c)

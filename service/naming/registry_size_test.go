@@ -119,7 +119,8 @@ func TestAClientWithManyServicesKeepsThemInOrder(t *testing.T) {
 		service, grows := rnd.IntN(40), step/300%2 == 0
 		k := keyOf("s" + strconv.Itoa(service))
 		if grows != (rnd.IntN(40) == 0) {
-			if publishService(t, s, service); !slices.Contains(want, k) {
+			publishService(t, s, service)
+			if !slices.Contains(want, k) {
 				want = append(want, k)
 			}
 		} else {

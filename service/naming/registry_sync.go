@@ -52,7 +52,7 @@ func (r *Registry) syncsOf(e *entry) map[string]bool {
 	for _, reg := range e.regs {
 		if current, ok := reg.syncState(); ok {
 			origin, _ := reg.reported.Metadata.Get(MetaOrigin)
-			confirmed[origin] = confirmed[origin] || current && reg.lastBeat.Load() >= oldest
+			confirmed[origin] = confirmed[origin] || (current && reg.lastBeat.Load() >= oldest)
 		}
 	}
 	if len(confirmed) == 0 {

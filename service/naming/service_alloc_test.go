@@ -41,7 +41,8 @@ func TestRegistrationAndHeartbeatAllocations(t *testing.T) {
 				t.Fatal(err)
 			}
 		})
-		if t.Logf("%s: %v allocations", tc.name, got); got > tc.limit {
+		t.Logf("%s: %v allocations", tc.name, got)
+		if got > tc.limit {
 			t.Errorf("%s: want at most %v allocations", tc.name, tc.limit)
 		}
 	}

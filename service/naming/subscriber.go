@@ -244,8 +244,11 @@ func (s *subscriptionService) Follow(id string, sub Subscriber) error {
 		b.entry.mu.Lock()
 		b.options = unique.Make(o)
 		b.entry.mu.Unlock()
-	} else if added = s.subscribe(c, &sub); !added {
-		err = service.Errorf(service.TooMany, "a client is limited to %d service subscriptions", maxSubscriptions)
+	} else {
+		added = s.subscribe(c, &sub)
+		if !added {
+			err = service.Errorf(service.TooMany, "a client is limited to %d service subscriptions", maxSubscriptions)
+		}
 	}
 	c.mu.Unlock()
 	if added {

@@ -91,13 +91,16 @@ func (c *client) identity(buffer []*Key, isVisible func(Key) bool) (own []*Key, 
 	several := slices.ContainsFunc(c.regs, func(reg *registration) bool { return reg.entry != c.regs[0].entry })
 	for _, reg := range c.regs {
 		k := &reg.entry.key
-		if slices.Contains(own, k) || isVisible != nil && !isVisible(*k) {
+		if slices.Contains(own, k) || (isVisible != nil && !isVisible(*k)) {
 			continue
 		}
 		if app := dubboApplication(k, reg.reported); several && app != "" {
 			dubboApp = min(cmp.Or(dubboApp, app), app)
-		} else if own = append(own, k); len(own) > maxOwnServices {
-			return own[:0], dubboApp
+		} else {
+			own = append(own, k)
+			if len(own) > maxOwnServices {
+				return own[:0], dubboApp
+			}
 		}
 	}
 	return own, dubboApp

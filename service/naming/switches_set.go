@@ -256,7 +256,7 @@ func (s *Service) Status() string {
 // is true for any method except GET and HEAD.
 func (s *Service) Gate(write bool) string {
 	st := s.Status()
-	if st == "UP" || st == "WRITE_ONLY" && write || st == "READ_ONLY" && !write {
+	if st == "UP" || (st == "WRITE_ONLY" && write) || (st == "READ_ONLY" && !write) {
 		return ""
 	}
 	return "server is " + st + "now, please try again later!"

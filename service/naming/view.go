@@ -94,7 +94,8 @@ func (e *entry) buildView(split *Split, overlay func(overlayKey) *Overlay, shown
 		if v.containsEqual(in) || e.isSuperseded(i) {
 			continue
 		}
-		if v.add(in); divided {
+		v.add(in)
+		if divided {
 			off = append(off, in.Drained() || overlay(reg.overlayKey()).isSwitchedOff())
 		}
 	}

@@ -19,7 +19,8 @@ const (
 func (v *View) Omissions(clusters string, healthyOnly bool, consumer string, labels Labels) (reasons []Omission, protected bool) {
 	reasons = make([]Omission, len(v.Instances))
 	for i, in := range v.Instances {
-		if reasons[i] = IsDisabled; in.Enabled {
+		reasons[i] = IsDisabled
+		if in.Enabled {
 			reasons[i] = NoShare
 		}
 	}

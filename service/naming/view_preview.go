@@ -16,7 +16,7 @@ import (
 func (v *View) LossWarnings(after *View) []service.Warning {
 	had, left := v.Serving(), after.Serving()
 	switch {
-	case left == 0 && (had > 0 || v.canRecover() && !after.canRecover()):
+	case left == 0 && (had > 0 || (v.canRecover() && !after.canRecover())):
 		return []service.Warning{{Key: instanceplan.LastServing, Message: "this change leaves no serving instance, so calls to the service will fail"}}
 	case left*2 < had:
 		return []service.Warning{{

@@ -219,5 +219,5 @@ func (v *View) appendHosts(b []byte) []byte {
 }
 
 func isAddressAtOrBefore(a, b *Instance) bool {
-	return a.IP < b.IP || a.IP == b.IP && a.Port <= b.Port
+	return a.IP < b.IP || (a.IP == b.IP && a.Port <= b.Port)
 }

@@ -87,7 +87,7 @@ func (s *Split) forceEnable(reported *Instance, o *Overlay) *Instance {
 
 // isSwitchedOff reports whether the overlay disables the instance or removes its weight.
 func (o *Overlay) isSwitchedOff() bool {
-	return o != nil && (o.Enabled != nil && !*o.Enabled || o.Weight != nil && *o.Weight <= 0)
+	return o != nil && ((o.Enabled != nil && !*o.Enabled) || (o.Weight != nil && *o.Weight <= 0))
 }
 
 // Served returns the View that callers receive. It has the same instances in the same order, but
@@ -104,7 +104,7 @@ func (v *View) Served() *View {
 // applied. It returns v itself if there is no split, or if the split sends traffic only to other
 // clusters.
 func (v *View) servedIn(clusters string) *View {
-	if v.served == nil || len(v.servedClusters) > 0 && !slices.ContainsFunc(v.servedClusters, func(c string) bool { return inClusters(clusters, c) }) {
+	if v.served == nil || (len(v.servedClusters) > 0 && !slices.ContainsFunc(v.servedClusters, func(c string) bool { return inClusters(clusters, c) })) {
 		return v
 	}
 	return v.served
@@ -198,7 +198,8 @@ func (s *Split) weights(all []*Instance, off []bool) []float64 {
 		if in.Weight > 0 {
 			weights[i] = min(in.Weight, MaxWeight)
 		}
-		if present[tier[i]] += weights[i]; in.Healthy {
+		present[tier[i]] += weights[i]
+		if in.Healthy {
 			healthy[tier[i]] += weights[i]
 		}
 	}

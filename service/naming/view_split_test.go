@@ -109,7 +109,8 @@ func TestSplitWeightsAreTheSmallestIntegersInEveryCluster(t *testing.T) {
 			}
 			divisor = gcd(divisor, int(w))
 			for _, scope := range []string{all[i].Cluster, "all clusters"} {
-				if total[scope] += w; split.Chosen(all[i]) {
+				total[scope] += w
+				if split.Chosen(all[i]) {
 					chosen[scope] += w
 				}
 			}

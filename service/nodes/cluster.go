@@ -88,7 +88,7 @@ func LogOf(nodes []State) *Log {
 		if v == nil {
 			v = &Log{}
 		}
-		if r.Term > v.Term || r.Term == v.Term && v.Leader == "" {
+		if r.Term > v.Term || (r.Term == v.Term && v.Leader == "") {
 			v.Term, v.Leader = r.Term, r.Leader
 		}
 		v.Voters = max(v.Voters, r.Voters)

@@ -78,7 +78,7 @@ func (t *Target) Check() error {
 	switch u, err := url.Parse(t.URL); {
 	case !slices.Contains(types, t.Type):
 		return service.Errorf(service.BadParam, "type must be one of %s", strings.Join(types, ", "))
-	case err != nil || len(t.URL) > maxURLLength || u.Hostname() == "" || u.Scheme != scheme && u.Scheme != scheme+"s":
+	case err != nil || len(t.URL) > maxURLLength || u.Hostname() == "" || (u.Scheme != scheme && u.Scheme != scheme+"s"):
 		return service.Errorf(service.BadParam, "the URL must start with %s:// or %[1]ss://, include a host, and be at most %d bytes long", scheme, maxURLLength)
 	case len(t.Secret) > maxFieldLength || len(t.User) > maxFieldLength:
 		return service.Errorf(service.BadParam, "secret and user are each limited to %d bytes", maxFieldLength)

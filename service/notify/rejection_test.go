@@ -70,7 +70,8 @@ func startProxy(t *testing.T, to string) (address *url.URL, requests chan string
 	t.Helper()
 	requests = make(chan string, 20)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if requests <- r.Method + " " + r.Host; r.Header.Get("Proxy-Authorization") != "Basic YW5uOnB3" { // ann:pw
+		requests <- r.Method + " " + r.Host
+		if r.Header.Get("Proxy-Authorization") != "Basic YW5uOnB3" { // ann:pw
 			w.WriteHeader(http.StatusProxyAuthRequired)
 			return
 		}

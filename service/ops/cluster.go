@@ -119,7 +119,8 @@ func Survey(ctx context.Context, p *peer.Node, seeds []string) ([]Node, error) {
 	err := service.Errorf(service.Unavailable, "no cluster member addresses are configured")
 	for _, addr := range seeds {
 		var askErr error
-		if seedStatus, askErr = Ask(ctx, p, addr); askErr == nil {
+		seedStatus, askErr = Ask(ctx, p, addr)
+		if askErr == nil {
 			err = nil
 			break
 		}
@@ -267,7 +268,8 @@ func (c *Cluster) removePeers(ctx context.Context, peers []string) error {
 		if !ok {
 			continue
 		}
-		if addr = member.Addr; addr != v.Self {
+		addr = member.Addr
+		if addr != v.Self {
 			err = c.Members.Remove(addr)
 		} else {
 			var others []string

@@ -173,7 +173,8 @@ func (s *Service) Members(prefix string) []Member {
 // error.
 func (s *Service) InState(prefix, state string) ([]Member, error) {
 	if state != "" {
-		switch state = strings.ToUpper(state); state {
+		state = strings.ToUpper(state)
+		switch state {
 		case Starting, Up, Suspicious, Down, Isolation:
 		default:
 			return nil, service.Errorf(service.BadState, "Illegal state: %s", strings.ToLower(state))

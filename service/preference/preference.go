@@ -74,7 +74,8 @@ func (s *Service) Put(ctx context.Context, user, name, value string) error {
 	case value != "" && !json.Valid([]byte(value)):
 		return service.Errorf(service.BadParam, "value is not valid JSON")
 	}
-	if value = escapeNonASCII(value); len(value) > maxStoredBytes {
+	value = escapeNonASCII(value)
+	if len(value) > maxStoredBytes {
 		return service.Errorf(service.TooLarge, "value exceeds %d bytes after its non-ASCII characters are escaped", maxStoredBytes)
 	}
 	op := persistence.PutPreference{User: user, Name: name, Value: value, Bounds: persistence.PreferenceBounds{Names: maxPerUser, Bytes: maxBytesPerUser, Rows: maxRows}}

@@ -245,7 +245,8 @@ func TestFullQueueClosesConnection(t *testing.T) {
 		c := h.Content("x", nil)
 		n := 0
 		for h.Tell("slow", push.Message{Key: n, Content: c}) {
-			if n++; n > 100_000 {
+			n++
+			if n > 100_000 {
 				t.Fatal("nothing bounds what waits for a connection")
 			}
 		}

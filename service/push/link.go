@@ -103,7 +103,8 @@ func (l *Link) Request(c *Content, timeout time.Duration, done func(error)) {
 	default:
 		l.pending = append(l.pending, d)
 	}
-	if l.out.mu.Unlock(); err != nil {
+	l.out.mu.Unlock()
+	if err != nil {
 		done(err)
 		return
 	}
@@ -175,12 +176,14 @@ func (l *Link) complete(seq int64, err error) {
 	for _, earlier := range l.pending[:i] {
 		earlier.skipped = cmp.Or(earlier.skipped, now)
 	}
-	if d.rejected = errors.Is(err, errRejected); !d.rejected || l.latest[d.key] != d {
+	d.rejected = errors.Is(err, errRejected)
+	if !d.rejected || l.latest[d.key] != d {
 		l.remove(i)
 	} else if isNews {
 		l.fail(d, now)
 	}
-	if l.out.mu.Unlock(); isNews {
+	l.out.mu.Unlock()
+	if isNews {
 		l.report(d, err, now)
 	}
 }

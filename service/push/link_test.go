@@ -105,7 +105,8 @@ func TestLaggingSubscriberIsReportedAndDelaysNoOther(t *testing.T) {
 		if got := h.Lagging(); !maps.Equal(got, map[string]time.Duration{"slow": 7 * time.Second}) {
 			t.Errorf("lagging: %v", got)
 		}
-		if slow.play("+0 +1 9s"); len(h.Lagging()) > 0 {
+		slow.play("+0 +1 9s")
+		if len(h.Lagging()) > 0 {
 			t.Errorf("still lagging: %v", h.Lagging())
 		}
 	})

@@ -42,7 +42,8 @@ func (o *outbox) enqueue(m Message, senders *Pacer) bool {
 
 // add queues m, and reports whether the caller must start drain. o.mu must be held.
 func (o *outbox) add(m Message) (wasIdle bool) {
-	if wasIdle = !o.draining; wasIdle || o.first.Content != nil && o.first.Key == m.Key {
+	wasIdle = !o.draining
+	if wasIdle || (o.first.Content != nil && o.first.Key == m.Key) {
 		o.first, o.draining = m, true
 		return wasIdle
 	}
@@ -65,7 +66,8 @@ func (o *outbox) drain() {
 		if ok && o.link != nil {
 			d = o.link.track(m)
 		}
-		switch o.mu.Unlock(); {
+		o.mu.Unlock()
+		switch {
 		case !ok:
 			return
 		case d != nil:

@@ -141,7 +141,8 @@ func (h *Hub) standBy(ctx context.Context, t Topic, next <-chan []datagram) {
 			waiting = nil
 		}
 		h.standby.mu.Lock()
-		if done = len(waiting) == 0 && len(next) == 0; done {
+		done = len(waiting) == 0 && len(next) == 0
+		if done {
 			delete(h.standby.next, t)
 		}
 		h.standby.mu.Unlock()
@@ -155,7 +156,7 @@ func (h *Hub) sendUndelivered(ctx context.Context, t Topic, waiting []datagram) 
 		owner := delivered[subscriptionID(d.id, d.clusters)]
 		if c, ok := h.peerConn(d.id).(pacedConn); ok && owner.Checksum == d.message.Checksum && owner.Age < maxOwnerPushAge {
 			// An older list from this node must not have arrived after the owner's list.
-			if _, sent, acked := c.LastPush(d.message.Key); sent.IsZero() || !acked.IsZero() && began.Sub(acked) > owner.Age {
+			if _, sent, acked := c.LastPush(d.message.Key); sent.IsZero() || (!acked.IsZero() && began.Sub(acked) > owner.Age) {
 				continue
 			}
 		}

@@ -192,7 +192,8 @@ func (h *Hub) takeReady() (t Topic, s *topicState, recipients map[string]struct{
 		return t, nil, nil, false
 	}
 	t = h.readyTopics[0]
-	if h.readyTopics = h.readyTopics[1:]; len(h.readyTopics) > 0 {
+	h.readyTopics = h.readyTopics[1:]
+	if len(h.readyTopics) > 0 {
 		h.wakeWorker() // wake another worker for the rest
 	} else {
 		h.readyTopics = nil

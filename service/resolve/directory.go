@@ -101,7 +101,8 @@ func (d *Directory) Keys() []naming.Key {
 }
 
 func removeFromIndex[K comparable](m map[K][]*serviceEntry, k K, entry *serviceEntry) {
-	if m[k] = slices.DeleteFunc(m[k], func(o *serviceEntry) bool { return o == entry }); len(m[k]) == 0 {
+	m[k] = slices.DeleteFunc(m[k], func(o *serviceEntry) bool { return o == entry })
+	if len(m[k]) == 0 {
 		delete(m, k)
 	}
 }
@@ -127,7 +128,8 @@ func (d *Directory) setAddresses(entry *serviceEntry, addresses []netip.Addr) {
 func (d *Directory) adjustParentCounts(entry *serviceEntry, delta int) {
 	for _, name := range d.composeNames(entry, entry.service.forms(), entry.group.forms(), entry.namespace.forms()) {
 		for _, above, ok := strings.Cut(name, "."); ok; _, above, ok = strings.Cut(above, ".") {
-			if d.parents[above] += delta; d.parents[above] == 0 {
+			d.parents[above] += delta
+			if d.parents[above] == 0 {
 				delete(d.parents, above)
 			}
 		}
@@ -140,7 +142,8 @@ func (d *Directory) adjustQualifierCounts(entry *serviceEntry, delta int) {
 	for _, g := range entry.group.forms() {
 		for _, n := range entry.namespace.forms() {
 			ending := g + "." + n
-			if d.qualifiers[ending] += delta; d.qualifiers[ending] == 0 {
+			d.qualifiers[ending] += delta
+			if d.qualifiers[ending] == 0 {
 				delete(d.qualifiers, ending)
 			}
 		}

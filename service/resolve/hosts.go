@@ -49,7 +49,7 @@ func (r *Resolver) flatten(q *Question, p *pool) (flat *pool, pendingErr error) 
 	}
 	for _, host := range p.endpoints {
 		for _, kind := range []uint16{dns.TypeA, dns.TypeAAAA} {
-			if host.ip != nil || host.addressWeight == 0 || len(kinds) > 0 && !kinds[kind] {
+			if host.ip != nil || host.addressWeight == 0 || (len(kinds) > 0 && !kinds[kind]) {
 				continue
 			}
 			found, err := r.resolveHost(q, host.IP, kind)

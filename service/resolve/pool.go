@@ -71,10 +71,11 @@ func (r *Resolver) viewPool(entry *serviceEntry, v *naming.View, clusters string
 	first := 0
 	for _, in := range hosts {
 		e := endpoint{Instance: in, ip: addressOf(in).AsSlice()}
-		if !in.Serving() || e.ip == nil && !isHostName(in.IP) {
+		if !in.Serving() || (e.ip == nil && !isHostName(in.IP)) {
 			continue
 		}
-		if p.endpoints = append(p.endpoints, e); p.endpoints[first].IP != in.IP {
+		p.endpoints = append(p.endpoints, e)
+		if p.endpoints[first].IP != in.IP {
 			first = len(p.endpoints) - 1
 		}
 		p.endpoints[first].addressWeight += in.Weight

@@ -30,11 +30,13 @@ type target struct {
 func (d *Directory) parse(name string) (t target) {
 	qualified := d.isQualified(name)
 	// Instance names take priority, so that no service can hijack them.
-	if t.entry = d.lookUpInstance(name, qualified, &t); t.entry == nil {
+	t.entry = d.lookUpInstance(name, qualified, &t)
+	if t.entry == nil {
 		t.entry = d.lookUp(name, qualified)
 	}
 	if t.entry == nil {
-		if name = t.cutPort(name); t.proto {
+		name = t.cutPort(name)
+		if t.proto {
 			t.entry = cmp.Or(d.lookUpInstance(name, qualified, &t), d.lookUp(name, qualified))
 		}
 	}
@@ -58,7 +60,8 @@ func (d *Directory) lookUpInstance(name string, qualified bool, t *target) *serv
 	if entry == nil {
 		return nil
 	}
-	if t.address = parseAddressLabel(first); !t.address.IsValid() {
+	t.address = parseAddressLabel(first)
+	if !t.address.IsValid() {
 		return nil
 	}
 	return entry
@@ -112,7 +115,8 @@ func (r *Resolver) targetPool(q *Question, t *target) (*pool, error) {
 	}
 	var clusters []string
 	if t.cluster != "" {
-		if clusters = slices.DeleteFunc(v.Clusters(), func(c string) bool { return lowerASCII(c) != t.cluster }); len(clusters) == 0 {
+		clusters = slices.DeleteFunc(v.Clusters(), func(c string) bool { return lowerASCII(c) != t.cluster })
+		if len(clusters) == 0 {
 			return &pool{}, nil
 		}
 	}
@@ -204,8 +208,11 @@ func (r *Resolver) answerSRV(q *Question, p *pool, t *target) (a Answer) {
 		}
 		if e.ip == nil {
 			srv.Target = dns.CanonicalName(e.IP)
-		} else if srv.Target = addressLabel(e.addr()) + "." + domain; ports[srv.Target] == nil {
-			a.Additional = append(a.Additional, e.record(srv.Target, p.ttl))
+		} else {
+			srv.Target = addressLabel(e.addr()) + "." + domain
+			if ports[srv.Target] == nil {
+				a.Additional = append(a.Additional, e.record(srv.Target, p.ttl))
+			}
 		}
 		if !slices.Contains(ports[srv.Target], srv.Port) {
 			a.Records, ports[srv.Target] = append(a.Records, srv), append(ports[srv.Target], srv.Port)

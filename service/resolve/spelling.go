@@ -47,7 +47,8 @@ func newSpelling(text string, splitAtDots bool) spelling {
 		labels = strings.Split(text, ".")
 	}
 	for i, l := range labels {
-		if labels[i] = toLabel(l); labels[i] == "" || len(labels[i]) > maxLabelLength {
+		labels[i] = toLabel(l)
+		if labels[i] == "" || len(labels[i]) > maxLabelLength {
 			return s
 		}
 	}
@@ -152,7 +153,8 @@ func parseReverse(name string) netip.Addr {
 	}
 	var digits [nibbles]byte
 	for i := range digits {
-		if digits[nibbles-1-i] = rest[2*i]; rest[2*i+1] != '.' {
+		digits[nibbles-1-i] = rest[2*i]
+		if rest[2*i+1] != '.' {
 			return netip.Addr{}
 		}
 	}

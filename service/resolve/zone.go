@@ -23,7 +23,8 @@ func (r *Resolver) answerInZone(q *Question, z *zones.Zone, name string) Answer 
 	if name == z.Name {
 		a = r.answerApex(q, soa)
 	} else if !exists {
-		if a, exists = r.answerReverse(q, name); !exists && !r.enclosesZone(name) {
+		a, exists = r.answerReverse(q, name)
+		if !exists && !r.enclosesZone(name) {
 			a.Rcode = dns.RcodeNameError
 		}
 	}

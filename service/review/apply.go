@@ -44,7 +44,7 @@ func (s *Service) ownDrafts() []*Draft {
 func (s *Service) expireAndReencrypt(ctx context.Context, reencrypt bool) (err error) {
 	for _, d := range s.ownDrafts() {
 		age := wallclock.Now(s.o.Retention).Sub(time.UnixMilli(max(d.Created, d.Decided)))
-		if age > draftTTL && !d.State.isInProgress() || age > time.Hour && d.State == saving {
+		if (age > draftTTL && !d.State.isInProgress()) || (age > time.Hour && d.State == saving) {
 			err = s.remove(ctx, d.ID)
 		} else if reencrypt {
 			err = s.contents.reencrypt(ctx, d.ID)

@@ -22,7 +22,7 @@ func (a Actor) isApprover(entries []string) bool {
 	return slices.ContainsFunc(entries, func(entry string) bool {
 		team, isTeam := strings.CutPrefix(entry, teamPrefix)
 		isUser := entry == auth.Person(entry) && a.Viewer.SamePerson(entry) // also matches the user's earlier names
-		return !strings.HasSuffix(entry, deletedSuffix) && (isUser || a.Viewer.InGroup(entry) || isTeam && a.Viewer.HasRole(team))
+		return !strings.HasSuffix(entry, deletedSuffix) && (isUser || a.Viewer.InGroup(entry) || (isTeam && a.Viewer.HasRole(team)))
 	})
 }
 
@@ -43,7 +43,7 @@ func (p *Policy) ApproverFilter(users *auth.Service) (func(name string) bool, er
 func (p *Policy) UnmatchedApprovers(users *auth.Service) []string {
 	return slices.DeleteFunc(slices.Clone(p.Approvers), func(entry string) bool {
 		team, isTeam := strings.CutPrefix(entry, teamPrefix)
-		return !strings.HasSuffix(entry, deletedSuffix) && (users.MayExist(entry) || isTeam && team != "" && len(users.Roles("", team, false)) > 0)
+		return !strings.HasSuffix(entry, deletedSuffix) && (users.MayExist(entry) || (isTeam && team != "" && len(users.Roles("", team, false)) > 0))
 	})
 }
 
@@ -65,7 +65,7 @@ func (a Actor) qualifyTeams(entries []string) []string {
 // after that time are left alone.
 func (g *Gate) RetireApprover(ctx context.Context, user string, savedBefore time.Time) error {
 	for k, r := range g.policies.Records {
-		if !slices.Contains(r.Value.Approvers, user) || !savedBefore.IsZero() && r.Modified > savedBefore.UnixMilli() {
+		if !slices.Contains(r.Value.Approvers, user) || (!savedBefore.IsZero() && r.Modified > savedBefore.UnixMilli()) {
 			continue
 		}
 		err := g.policies.Update(ctx, k.Namespace, func(old *Policy) (*Policy, error) {

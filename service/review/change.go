@@ -220,7 +220,8 @@ func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
 		return err
 	}
 	if c.isNoop() {
-		if delete(r.changes, c.Target); len(r.changes) == 0 && c.isRolloutWrite() {
+		delete(r.changes, c.Target)
+		if len(r.changes) == 0 && c.isRolloutWrite() {
 			r.tenant, r.sameRollout = w.Key.Tenant, c
 		}
 		return nil
@@ -233,8 +234,11 @@ func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
 		}
 		if c.startsRollout() {
 			c.Stable, r.size = &stable, r.size+len(stable.Content)
-		} else if r.stableSize += len(stable.Content); r.stableSize <= maxStableBytes {
-			c.Stable = &stable
+		} else {
+			r.stableSize += len(stable.Content)
+			if r.stableSize <= maxStableBytes {
+				c.Stable = &stable
+			}
 		}
 	}
 	return r.add(w.Key.Tenant, c)
@@ -244,7 +248,8 @@ func (r *changeRecorder) add(tenant string, c *Change) error {
 	if len(r.changes) > 0 && tenant != r.tenant {
 		return service.Errorf(service.BadParam, "a change request cannot span namespaces; submit a separate change request for each namespace")
 	}
-	if r.size += len(c.Before.Content) + len(c.After.Content); r.size > maxBytes || len(r.changes) == maxChanges {
+	r.size += len(c.Before.Content) + len(c.After.Content)
+	if r.size > maxBytes || len(r.changes) == maxChanges {
 		return tooLargeError()
 	}
 	r.tenant, r.changes[c.Target] = tenant, *c

@@ -140,7 +140,7 @@ func (c *configChange) differs(m move) bool {
 func (c *configChange) movesOf(x *Change) (all []move) {
 	for m, listeners := range c.moves {
 		cause := c.changeOf(m.from)
-		if cause == nil || m.from == "" || m.to != m.from && c.changeOf(m.to) != nil && m.to != "" {
+		if cause == nil || m.from == "" || (m.to != m.from && c.changeOf(m.to) != nil && m.to != "") {
 			cause = cmp.Or(c.changeOf(m.to), cause)
 		}
 		if listeners > 0 && cause == x && c.differs(m) {
@@ -274,7 +274,7 @@ func (c *configChange) warnings(x *Change) (all []service.Warning) {
 func (c *configChange) exclusionWarnings(stable *Change) (all []service.Warning) {
 	const maxNamed = 5
 	for _, g := range c.itemAfter.Grays() {
-		if x := c.changeOf(g.Name); g.MD5 == stable.After.digest() || x != nil && x.Before.Content != x.After.Content {
+		if x := c.changeOf(g.Name); g.MD5 == stable.After.digest() || (x != nil && x.Before.Content != x.After.Content) {
 			continue
 		}
 		count := len(c.addresses[g.Name])

@@ -50,7 +50,7 @@ func (p *Policy) validate() error {
 func (p *Policy) exempts(k config.Key) bool {
 	return slices.ContainsFunc(p.Exempt, func(pattern string) bool {
 		return service.NewPattern(pattern).Match(k.Group+"/"+k.DataID) ||
-			pattern == exemptDubbo && dubbo.IsMetadata(k.Group, k.DataID) || pattern == exemptMCP && config.SelfPublisher(k) == exemptMCP
+			(pattern == exemptDubbo && dubbo.IsMetadata(k.Group, k.DataID)) || (pattern == exemptMCP && config.SelfPublisher(k) == exemptMCP)
 	})
 }
 

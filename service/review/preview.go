@@ -58,7 +58,8 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 	if action == "restore" && len(all) == 1 && len(p.Effects) > 0 {
 		p.Effects[0].Warnings = append(p.Effects[0].Warnings, s.rollbackWarnings(ctx, all[0])...)
 	}
-	if p.Effects = append(p.Effects, s.withInstanceEffects(actor.Viewer, others, instances)...); len(p.Effects) > 0 {
+	p.Effects = append(p.Effects, s.withInstanceEffects(actor.Viewer, others, instances)...)
+	if len(p.Effects) > 0 {
 		p.Namespace = cmp.Or(p.Effects[0].Namespace, namespace)
 	}
 	return p, nil
@@ -114,7 +115,8 @@ func (p *plannedWrites) record(ctx context.Context, w *config.Write) error {
 		delete(p.changes, id)
 		return nil
 	}
-	if p.size += len(c.Before.Content) + len(c.After.Content); p.size > maxPreviewBytes {
+	p.size += len(c.Before.Content) + len(c.After.Content)
+	if p.size > maxPreviewBytes {
 		c.Before.omitContent()
 		c.After.omitContent()
 		p.omitted[w.Key] = true
@@ -192,7 +194,8 @@ func (s *Service) loadCurrent(ctx context.Context, all []*configChange) (err err
 			if err != nil {
 				return err
 			}
-			if size += len(v.Content); size > maxPreviewBytes {
+			size += len(v.Content)
+			if size > maxPreviewBytes {
 				v.omitContent()
 				c.omitted = true
 			}
@@ -287,7 +290,7 @@ func (s *Service) buildPreview(actor Actor, action, namespace string, all []*con
 	p := &service.Preview{Action: action, Namespace: namespace, Effects: []service.Effect{}}
 	for _, c := range all {
 		onlyProposes := actor.Viewer.Rights(config.Resource(c.key)) == auth.ReadPropose
-		p.RequiresApproval = p.RequiresApproval || onlyProposes || s.o.Gate.Admit(c.key) != nil && !c.onlyAborts()
+		p.RequiresApproval = p.RequiresApproval || onlyProposes || (s.o.Gate.Admit(c.key) != nil && !c.onlyAborts())
 		for _, e := range c.effects(action) {
 			if x := c.changeOf(""); x != nil && e.Action == "update" && s.o.RolledBackWarnings != nil {
 				e.Warnings = append(s.o.RolledBackWarnings(c.key, x.After.digest()), e.Warnings...)

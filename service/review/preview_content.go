@@ -21,7 +21,8 @@ func (s *Service) describeContent(actor Actor, c *configChange, e *service.Effec
 		return
 	}
 	before, after := stringOrEmpty(e.Before), stringOrEmpty(e.After)
-	if actor.maskEffect(c.key, e, secrets); after == "" {
+	actor.maskEffect(c.key, e, secrets)
+	if after == "" {
 		if e.Action == "delete" && e.Part == "" {
 			e.Warnings = append(e.Warnings, s.deletionWarnings(c)...)
 		}
@@ -53,7 +54,8 @@ func (c *configChange) isEncrypted() bool {
 func (s *Service) deletionWarnings(c *configChange) []service.Warning {
 	a := c.before[""].Attributes
 	typ, isGuess := s.o.Configs.RestoredType(c.key)
-	if a.Type = strings.ToLower(cmp.Or(a.Type, typ)); !isGuess || a == (Attributes{Type: typ, App: a.App, DataKey: a.DataKey}) {
+	a.Type = strings.ToLower(cmp.Or(a.Type, typ))
+	if !isGuess || a == (Attributes{Type: typ, App: a.App, DataKey: a.DataKey}) {
 		return nil
 	}
 	return []service.Warning{{
@@ -98,7 +100,8 @@ func concealValues(values *service.ValueChanges, secrets []string) {
 	for _, secret := range secrets {
 		for i := range values.Keys {
 			v := &values.Keys[i]
-			if v.Before, v.After, v.Secret = "", "", true; secret != "" {
+			v.Before, v.After, v.Secret = "", "", true
+			if secret != "" {
 				v.Key, v.Profile = strings.ReplaceAll(v.Key, secret, "…"), strings.ReplaceAll(v.Profile, secret, "…")
 			}
 		}

@@ -21,7 +21,7 @@ func (s *Service) addLeftoverWarnings(ctx context.Context, actor Actor, action s
 	var g errgroup.Group
 	g.SetLimit(listenerQueries)
 	for _, c := range all {
-		if !reverts && !c.onlyAborts() || c.omitted || !actor.Viewer.Allows(config.Resource(c.key), auth.Read) {
+		if (!reverts && !c.onlyAborts()) || c.omitted || !actor.Viewer.Allows(config.Resource(c.key), auth.Read) {
 			continue
 		}
 		if e := c.firstEffect(p); e != nil {

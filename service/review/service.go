@@ -208,7 +208,7 @@ func notOpenError(d *Draft) error {
 // namespace selects all namespaces.
 func (s *Service) List(actor Actor, namespace string, includeClosed bool) []*Draft {
 	all := slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool {
-		return namespace != "" && d.Namespace != namespace || d.State.Closed() && !includeClosed || !actor.canView(d)
+		return (namespace != "" && d.Namespace != namespace) || (d.State.Closed() && !includeClosed) || !actor.canView(d)
 	})
 	slices.SortStableFunc(all, func(a, b *Draft) int { return cmp.Compare(b.Created, a.Created) })
 	return all
@@ -255,7 +255,8 @@ func (s *Service) Get(ctx context.Context, actor Actor, id string) (v View, err 
 	for _, x := range body.Extras {
 		v.Also = append(v.Also, x.Says...)
 	}
-	if v.Changes = body.Changes; err == nil && v.State == Open {
+	v.Changes = body.Changes
+	if err == nil && v.State == Open {
 		v.Stale, err = s.staleTargets(ctx, v.Draft, v.Changes)
 		v.Gray = s.unaffectedRollouts(v.Draft)
 	}
@@ -298,7 +299,7 @@ func (s *Service) Decide(ctx context.Context, actor Actor, id string, to State, 
 		return nil, err
 	}
 	switch denial := actor.checkReview(d, s.o.Gate.policyOf(d.Namespace)); {
-	case to == Withdrawn && (!actor.isUser(d.Author) || auth.Person(actor.name()) != actor.name() && actor.name() != d.Author): // a token may withdraw only the requests that it submitted itself
+	case to == Withdrawn && (!actor.isUser(d.Author) || (auth.Person(actor.name()) != actor.name() && actor.name() != d.Author)): // a token may withdraw only the requests that it submitted itself
 		return nil, service.Errorf(service.Forbidden, "only the author can withdraw a change request; reject it instead")
 	case to != Withdrawn && denial != nil:
 		return nil, denial
@@ -311,7 +312,8 @@ func (s *Service) Decide(ctx context.Context, actor Actor, id string, to State, 
 	if err != nil {
 		return nil, err
 	}
-	if d = s.awaitOutcome(ctx, d); d.Problem != "" {
+	d = s.awaitOutcome(ctx, d)
+	if d.Problem != "" {
 		return d, service.Errorf(service.Conflict, "%s", d.Problem).Keyed("review_" + string(d.State))
 	}
 	if d.State.isInProgress() {

@@ -90,7 +90,7 @@ func (x *Split) baselineWith(v *naming.View, incomplete bool) string {
 func (x *Split) laterReleaseMatcher() func(*naming.Instance) bool {
 	// An instance that was rolled back by its address could be mistaken for a later release after a restart.
 	byAddress := slices.ContainsFunc(termsOf(x.Instances), func(term string) bool { return !strings.Contains(term, "=") })
-	if !x.isFinished() || x.Baseline == "" || x.Share == 0 && byAddress {
+	if !x.isFinished() || x.Baseline == "" || (x.Share == 0 && byAddress) {
 		return func(*naming.Instance) bool { return false }
 	}
 	named, keys, baseline := selectorMatcher(x.Instances, x.Others, x.Out), labelKeys(x.Baseline), termsOf(x.Baseline)

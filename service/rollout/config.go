@@ -294,7 +294,7 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 		m := &o.members[i]
 		m.Crashed, m.Selected, m.evidence = false, 0, evidence{}
 		suspects[m.place] = m.Canary && (active == nil || active.Stopped == nil)
-		m.Accepted = m.Accepted || m.Canary && !suspects[m.place] && m.state() == healthFailed
+		m.Accepted = m.Accepted || (m.Canary && !suspects[m.place] && m.state() == healthFailed)
 		if newPath {
 			m.PathError, m.Unchecked, m.WarmUp = "", false, 0
 		}
@@ -308,7 +308,8 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 	}
 	author := writableBy(c.o.Auth.Viewer(x.Author))
 	o.probeMembers(ctx, x.Settings, author)
-	if o.update(); newPath {
+	o.update()
+	if newPath {
 		o.members.excusePath()
 	}
 	o.members.excuse(func(m *member) bool { return !suspects[m.place] })

@@ -71,7 +71,8 @@ func (a *autoRollout) secondsText() string {
 func targetTerms(target string) (terms []string) {
 	seen := map[string]bool{"": true}
 	for term := range strings.SplitSeq(target, ",") {
-		if term = strings.TrimSpace(term); !seen[term] {
+		term = strings.TrimSpace(term)
+		if !seen[term] {
 			terms, seen[term] = append(terms, term), true
 		}
 	}
@@ -119,7 +120,8 @@ type stageClock struct {
 func (s *stageClock) tick(obstacle cause, length time.Duration) bool {
 	now := time.Now()
 	elapsed := now.Sub(cmp.Or(s.last, now))
-	if s.last, s.stuck = now, s.stuck+elapsed; !obstacle.needsOperator() {
+	s.last, s.stuck = now, s.stuck+elapsed
+	if !obstacle.needsOperator() {
 		s.stuck = 0
 	}
 	switch obstacle.Reason {

@@ -53,7 +53,8 @@ func (f *fleet) fetch() {
 			continue
 		}
 		f.act("read", host)
-		if f.received[host] = append(f.received[host], content); content == newContent && f.reaction != "" && (f.only == "" || f.only == host) {
+		f.received[host] = append(f.received[host], content)
+		if content == newContent && f.reaction != "" && (f.only == "" || f.only == host) {
 			f.act(f.reaction, host)
 		}
 	}
@@ -62,7 +63,8 @@ func (f *fleet) fetch() {
 // ship starts an automatic rollout with five stages of 30 seconds.
 func (f *fleet) ship() {
 	r := guard("back")
-	if r.Seconds = 150; f.pathless {
+	r.Seconds = 150
+	if f.pathless {
 		r.HealthPath, r.HealthPort = nil, nil
 	}
 	r.User = f.author.User

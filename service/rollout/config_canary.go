@@ -148,7 +148,7 @@ func (o *observation) unobservableCause(awaitStartup bool) cause {
 	var addresses []string
 	unobservable := o.unobservable()
 	for _, ms := range o.uncovered() {
-		if slices.ContainsFunc(ms, func(m member) bool { return !unobservable(m) || awaitStartup && m.state() == healthStarting }) {
+		if slices.ContainsFunc(ms, func(m member) bool { return !unobservable(m) || (awaitStartup && m.state() == healthStarting) }) {
 			continue
 		}
 		for i := range ms {
@@ -219,7 +219,8 @@ func (o *observation) isProxy(m *member) bool {
 	}
 	local, unseen := 0, false
 	for _, in := range o.s.o.Naming.View(m.Service).Instances {
-		if unseen = unseen || o.byName[[2]string{in.IP, m.App}] == nil; in.IP == m.IP {
+		unseen = unseen || o.byName[[2]string{in.IP, m.App}] == nil
+		if in.IP == m.IP {
 			local++
 		}
 	}

@@ -34,7 +34,7 @@ func (o *observation) clientOf(m *member) *client {
 // must have read the config after it was selected.
 func (o *observation) hasContent(m *member) bool {
 	c := o.clientOf(m)
-	return c.fetched || !m.Listens && c.LastRead > max(o.since, m.Selected)
+	return c.fetched || (!m.Listens && c.LastRead > max(o.since, m.Selected))
 }
 
 // recordEvidence adds this observation to the evidence of each canary.
@@ -64,8 +64,8 @@ func (o *observation) recordEvidence(hasPath bool) {
 // restart is that the client stops listening and reads the config again.
 func (o *observation) recordLapse(m *member, now int64, hasPath bool) {
 	c := o.clientOf(m)
-	if m.hasFailed() || m.Listens && c.listeners == 0 {
-		m.Down, m.Confirmed = cmp.Or(m.Down, now), m.Confirmed || m.Down != 0 && m.hasFailed() && !m.Accepted
+	if m.hasFailed() || (m.Listens && c.listeners == 0) {
+		m.Down, m.Confirmed = cmp.Or(m.Down, now), m.Confirmed || (m.Down != 0 && m.hasFailed() && !m.Accepted)
 		return
 	}
 	if restarted := !hasPath && m.Down != 0 && m.Good != 0 && c.LastRead > m.Good; o.automatic && (m.Confirmed || restarted) {
@@ -80,10 +80,11 @@ func (o *observation) recordLapse(m *member, now int64, hasPath bool) {
 // not expired yet.
 func (o *observation) anticipateExpiry(m *member) {
 	survived := m.Down >= max(o.changed, m.Selected)+reactionTime
-	if m.Left != 0 || !survived || !m.Listens || m.Fault != faultPath && m.Fault != faultUnhealthy || o.clientOf(m).listeners > 0 {
+	if m.Left != 0 || !survived || !m.Listens || (m.Fault != faultPath && m.Fault != faultUnhealthy) || o.clientOf(m).listeners > 0 {
 		return
 	}
-	if m.Left = m.Down; o.members.replaces(m) {
+	m.Left = m.Down
+	if o.members.replaces(m) {
 		m.Replaced, m.Fault = true, ""
 	} else {
 		m.Left = 0

@@ -79,7 +79,8 @@ func (c *Configs) forgetOldest(ctx context.Context) (err error) {
 	ended, oldestKey := 0, doctable.Key{}
 	for key, r := range c.guards.Records {
 		if g := r.Value; g.Withdrawn && len(g.Members) == 0 && !g.wasRolledBack() && wallclock.Age(g.Ended) > publishGrace && !c.guards.Inherited(key) {
-			if ended++; ended == 1 || r.Modified < oldest.Modified {
+			ended++
+			if ended == 1 || r.Modified < oldest.Modified {
 				oldest, oldestKey = r, key
 			}
 		}
@@ -100,7 +101,8 @@ func (c *Configs) check(ctx context.Context, key doctable.Key, r doctable.Record
 	k := guardedConfig(key)
 	w.due = false
 	next, err := c.advance(ctx, k, *r.Value, w)
-	if w.lastCheck = time.Now(); err == nil && (w.due || !reflect.DeepEqual(next, r.Value)) {
+	w.lastCheck = time.Now()
+	if err == nil && (w.due || !reflect.DeepEqual(next, r.Value)) {
 		r.Revision, err = c.guards.Put(ctx, key, r.Revision, "", next)
 	}
 	if err != nil || !w.due {
@@ -110,8 +112,11 @@ func (c *Configs) check(ctx context.Context, key doctable.Key, r doctable.Record
 	if g.Withdrawn {
 		if err = c.repairCanaries(ctx, k, &g); err == nil {
 			return nil
-		} else if g.Repair = repairImpossible; config.Transient(err) {
-			g.Repair = "" // nothing was sent
+		} else {
+			g.Repair = repairImpossible
+			if config.Transient(err) {
+				g.Repair = "" // nothing was sent
+			}
 		}
 	} else {
 		err = c.performStep(ctx, k, &g, w.base)
@@ -160,7 +165,8 @@ func (c *Configs) recordEnd(ctx context.Context, k config.Key, g *configGuard, w
 		return err
 	}
 	main, err := c.o.Configs.Detail(ctx, k)
-	if g.markWithdrawn(); g.MD5 == "" || main != nil && main.MD5 == g.MD5 {
+	g.markWithdrawn()
+	if g.MD5 == "" || (main != nil && main.MD5 == g.MD5) {
 		g.Members, g.Stopped = nil, &configStop{}
 	} else {
 		g.Leftover = c.findLeftover(ctx, k, g, &w.added)
@@ -184,7 +190,8 @@ func (c *Configs) followEnded(ctx context.Context, k config.Key, g *configGuard,
 	case g.hasLeftover() && main.Modified <= g.Ended && wallclock.Age(g.Ended) <= planTTL: // also after a user's rollback
 	case main.Modified > g.Stopped.At, wallclock.Age(g.Stopped.At) > planTTL: // no longer worth reporting
 		g.Leftover = leftover.Report{}
-		if g.Stopped, g.Readers = new(configStop), nil; g.HealthPath == "" && g.Auto.Seconds == 0 {
+		g.Stopped, g.Readers = new(configStop), nil
+		if g.HealthPath == "" && g.Auto.Seconds == 0 {
 			return nil
 		}
 	}

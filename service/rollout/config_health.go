@@ -166,7 +166,7 @@ func (o *observation) unregisteredReaders() map[string][]string {
 		if !c.canary || c.listeners > 0 || age > startupLimit || left[c.IP]+reactionTime > c.LastRead || slices.Contains(o.habitual, c.IP) {
 			continue
 		}
-		if c.Connected || c.App != "" && age < warmUpLimit { // an SDK, unlike curl, sends an application name
+		if c.Connected || (c.App != "" && age < warmUpLimit) { // an SDK, unlike curl, sends an application name
 			all[reasonStarting] = append(all[reasonStarting], c.IP)
 		}
 		if !c.Connected {
@@ -223,8 +223,8 @@ func (o *observation) uncovered() map[naming.Key]members {
 // is enough, unless that instance is merely gone, as it would be after scaling in.
 func (o *observation) blames() bool {
 	sides := o.members.byService()
-	return o.members.blamesCanary() || o.automatic && slices.ContainsFunc(o.members, func(m member) bool {
+	return o.members.blamesCanary() || (o.automatic && slices.ContainsFunc(o.members, func(m member) bool {
 		isGone := m.Fault != faultStartup && m.Fault != faultCrashLoop && (m.Left != 0 || !o.hasContent(&m))
 		return m.Canary && m.state() == healthFailed && (m.Crashed || !isGone) && !sides[m.Service].othersFail()
-	})
+	}))
 }

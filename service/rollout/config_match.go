@@ -59,7 +59,7 @@ func (o *observation) updateKnown(c *client) bool {
 			m.Polls, m.Listens = c.polls, true
 		}
 		// The labels of a former listener are unknown.
-		if m.Canary != c.canary && (c.listeners > 0 || c.canary && m.Left == 0) {
+		if m.Canary != c.canary && (c.listeners > 0 || (c.canary && m.Left == 0)) {
 			m.Canary, m.Selected = c.canary, time.Now().UnixMilli()
 		}
 	}
@@ -73,13 +73,14 @@ func (o *observation) add(c *client, at place) {
 		if m.IP == at.IP && m.Port == at.Port {
 			return
 		}
-		if hasCanary = hasCanary || m.Canary && m.Service == at.Service; m.Canary == c.canary {
+		hasCanary = hasCanary || (m.Canary && m.Service == at.Service)
+		if m.Canary == c.canary {
 			sameSide++
 		}
 	}
 	m := member{place: at, Canary: c.canary, App: c.App, Polls: c.polls || !c.Connected, Listens: c.listeners > 0}
 	// Half of the room is reserved for the instances that canaries are compared with.
-	if sameSide >= maxSideMembers || !hasCanary && sameSide >= maxSideMembers/2 {
+	if sameSide >= maxSideMembers || (!hasCanary && sameSide >= maxSideMembers/2) {
 		o.omitted = append(o.omitted, m)
 		return
 	}

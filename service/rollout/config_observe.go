@@ -162,7 +162,8 @@ func (o *observation) findClients(ctx context.Context) {
 	for _, r := range readers {
 		c := find(r.IP, r.App)
 		c.Reads += r.Reads
-		if c.LastRead, c.Connected = max(c.LastRead, r.LastRead), c.Connected || r.Connected; c.listeners == 0 {
+		c.LastRead, c.Connected = max(c.LastRead, r.LastRead), c.Connected || r.Connected
+		if c.listeners == 0 {
 			c.canary = o.selects(config.Viewer{IP: c.IP})
 		}
 	}
@@ -177,7 +178,8 @@ func (o *observation) update() {
 	o.members.update(o.s.o.Naming.View, o.exits, o.changed, incomplete)
 	for i := range o.members {
 		m := &o.members[i]
-		if o.anticipateExpiry(m); m.Left != 0 && !m.Replaced && !incomplete {
+		o.anticipateExpiry(m)
+		if m.Left != 0 && !m.Replaced && !incomplete {
 			o.followRestart(m)
 		}
 	}
@@ -189,15 +191,16 @@ func (o *observation) followRestart(m *member) {
 	latest, byLabel := &client{}, m.Canary && !o.selects(config.Viewer{IP: m.IP})
 	for _, c := range o.clients {
 		if c.App == m.App && c.LastRead > latest.LastRead &&
-			(c.IP == m.IP || (c.canary == m.Canary || byLabel && c.listeners == 0) && slices.Contains(o.unmatched, c)) {
+			(c.IP == m.IP || ((c.canary == m.Canary || (byLabel && c.listeners == 0)) && slices.Contains(o.unmatched, c))) {
 			latest = c
 		}
 	}
-	if m.LastRead = cmp.Or(m.LastRead, max(latest.LastRead, m.Left)); latest.LastRead <= m.LastRead {
+	m.LastRead = cmp.Or(m.LastRead, max(latest.LastRead, m.Left))
+	if latest.LastRead <= m.LastRead {
 		return
 	}
 	m.Restarted = cmp.Or(m.Restarted, latest.LastRead)
-	if !latest.Connected && !m.Polls || time.Now().UnixMilli()-m.Restarted > startupLimit {
+	if (!latest.Connected && !m.Polls) || time.Now().UnixMilli()-m.Restarted > startupLimit {
 		m.Fault = faultStartup
 	} else if m.Fault == faultLost {
 		m.Fault = ""

@@ -67,7 +67,8 @@ func (r *healthReport) add(in *instanceHealth) {
 	if in.Canary {
 		side = &r.Canary
 	}
-	if side.add(in.State); len(r.Instances) < 3*maxSideMembers {
+	side.add(in.State)
+	if len(r.Instances) < 3*maxSideMembers {
 		r.Instances = append(r.Instances, *in)
 	} else {
 		r.Truncated = true

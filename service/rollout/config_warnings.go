@@ -53,7 +53,8 @@ func (c *Configs) outdatedWarning(ctx context.Context, k config.Key, name string
 func (o *observation) uncoveredWarning(viewer auth.Viewer) *service.Warning {
 	var names []string
 	for k, ms := range o.uncovered() {
-		if names = append(names, ms[0].IP); viewer.Sees(k.Resource()) {
+		names = append(names, ms[0].IP)
+		if viewer.Sees(k.Resource()) {
 			names[len(names)-1] = k.Service
 		}
 	}

@@ -71,7 +71,8 @@ func (s *Service) localDelivery(q deliveryRequest) (d nodeDelivery) {
 	hasAcked := s.o.Hub.Receipts(push.Topic(q.Key), q.Revision)
 	s.o.Naming.Followers(q.Key, func(f naming.Follower) {
 		d.Pollers = appendPoller(d.Pollers, q.Key, f.ClientID, f.Clusters)
-		if d.Subscribers++; !hasAcked(f.ClientID, f.Clusters) {
+		d.Subscribers++
+		if !hasAcked(f.ClientID, f.Clusters) {
 			d.Pending, d.Addresses = d.Pending+1, append(d.Addresses, f.By.Address)
 			d.PendingPollers = appendPoller(d.PendingPollers, q.Key, f.ClientID, f.Clusters)
 		}

@@ -184,7 +184,8 @@ func (s *Service) DrainAddress(ctx context.Context, r DrainRequest) (DrainResult
 	defer timeout.Stop()
 	for {
 		delay, done := d.advance(ctx)
-		if d.checkLosses(ctx); done {
+		d.checkLosses(ctx)
+		if done {
 			result := newDrainResult(d.active(), skipped)
 			result.Warnings = append(result.Warnings, d.lossWarnings()...)
 			return result, nil
@@ -257,7 +258,8 @@ func (d *addressDrain) advance(ctx context.Context) (delay time.Duration, done b
 		action = drainCount
 	default:
 	}
-	switch d.status = d.send(ctx, action); {
+	d.status = d.send(ctx, action)
+	switch {
 	case d.status.Listed > 0:
 		d.stage = stageDisabling
 	case d.stage == stageSettling, d.status.SilentNodes > 0:

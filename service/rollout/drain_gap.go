@@ -101,7 +101,7 @@ func (s *Service) queryImpact(ctx context.Context, gaps ...gap) map[naming.Key]g
 func (s *Service) localOutages(gaps []gap) (keys []naming.Key) {
 	for _, g := range gaps {
 		affected := false
-		s.o.Naming.Followers(g.Key, func(f naming.Follower) { affected = affected || !f.Denied && g.emptiesClusters(f.Clusters) })
+		s.o.Naming.Followers(g.Key, func(f naming.Follower) { affected = affected || (!f.Denied && g.emptiesClusters(f.Clusters)) })
 		if affected {
 			keys = append(keys, g.Key)
 		}

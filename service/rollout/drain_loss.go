@@ -43,7 +43,8 @@ func (d *addressDrain) checkLosses(ctx context.Context) {
 		if len(x.losses) > 0 || d.hasInstance(k, false) {
 			continue
 		}
-		if x.losses = d.s.o.Naming.UndrainedView(k, d.selects).LossWarnings(d.s.o.Naming.View(k)); len(x.losses) > 0 {
+		x.losses = d.s.o.Naming.UndrainedView(k, d.selects).LossWarnings(d.s.o.Naming.View(k))
+		if len(x.losses) > 0 {
 			changes = append(changes, x.change)
 		}
 	}
@@ -55,7 +56,8 @@ func (d *addressDrain) lossWarnings() (all []service.Warning) {
 	keys := map[string][]naming.Key{}
 	for _, k := range sortedKeys(d.active()) {
 		for _, w := range d.services[k].losses {
-			if keys[w.Message] = append(keys[w.Message], k); len(keys[w.Message]) == 1 {
+			keys[w.Message] = append(keys[w.Message], k)
+			if len(keys[w.Message]) == 1 {
 				all = append(all, w)
 			}
 		}

@@ -73,7 +73,8 @@ func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, au
 		ms = append(ms, absentCanary(v.Key, x, exits, index))
 	}
 	s.probe(ctx, ms, x.guard(), s.splitPermissions(v.Key, author), probeAll)
-	if ms.update(func(naming.Key) *naming.View { return v }, exits, decidedAt, s.o.Naming.Incomplete()); isFirst {
+	ms.update(func(naming.Key) *naming.View { return v }, exits, decidedAt, s.o.Naming.Incomplete())
+	if isFirst {
 		ms.excusePath()
 	}
 	return ms.pruned(false)
@@ -122,7 +123,7 @@ func (m *splitMonitor) checkSplits(ctx context.Context) error {
 	g.SetLimit(maxWorkers)
 	for key, d := range m.splits.Records {
 		k := naming.KeyOf(key)
-		if d.Value.Rise == nil && !d.Value.isGuarded() || m.splits.Inherited(key) {
+		if (d.Value.Rise == nil && !d.Value.isGuarded()) || m.splits.Inherited(key) {
 			continue
 		}
 		w := before[k]
@@ -193,7 +194,8 @@ func (m *splitMonitor) nextSplit(ctx context.Context, k naming.Key, d doctable.R
 	}
 	next := *x
 	next.Stepped, next.Decided = d.Revision+1, since
-	if next.Share = x.Rise.next(x.Share); next.Share == x.Rise.Target {
+	next.Share = x.Rise.next(x.Share)
+	if next.Share == x.Rise.Target {
 		next.Rise = nil
 		next.Baseline = next.baselineWith(m.o.Naming.View(k), false)
 	}

@@ -112,7 +112,7 @@ func (m *member) state() string {
 // hasFailed reports whether the member counts against its version. That includes a member that is
 // restarting after a crash, although the guard waits for it.
 func (m *member) hasFailed() bool {
-	return m.state() == healthFailed || !m.Unknown && (m.Accepted && m.Fault != "" || m.state() == healthStarting && m.Restarted != 0 && !m.Graceful)
+	return m.state() == healthFailed || (!m.Unknown && ((m.Accepted && m.Fault != "") || (m.state() == healthStarting && m.Restarted != 0 && !m.Graceful)))
 }
 
 // doubtFault reevaluates a fault while the registry may lack instances. Only a response to the health
@@ -122,7 +122,8 @@ func (m *member) doubtFault(before departure) {
 		m.departure = before // keep probing it
 	}
 	proven := m.Left == 0 && m.failsPath() && m.PathError != pathTimedOut && m.PathError != pathNoResponse
-	if m.Unknown = !proven; proven {
+	m.Unknown = !proven
+	if proven {
 		m.Fault = faultPath
 	}
 }
@@ -179,7 +180,8 @@ func (ms members) update(view func(naming.Key) *naming.View, exits map[place][]e
 	now, registered := time.Now().UnixMilli(), ms.instances(view)
 	for i := range ms {
 		m, before := &ms[i], ms[i].departure
-		if m.Unknown = false; registered[m.place] != nil {
+		m.Unknown = false
+		if registered[m.place] != nil {
 			m.setRegistered(registered[m.place], exits[m.place], now)
 		} else {
 			m.setGone(exits[m.place], now)
@@ -188,9 +190,9 @@ func (ms members) update(view func(naming.Key) *naming.View, exits map[place][]e
 			m.doubtFault(before)
 		}
 		received := max(changedAt, m.Selected)
-		m.Crashed = m.Crashed || m.Canary && !m.Replaced && !incomplete && slices.ContainsFunc(exits[m.place], func(x exit) bool {
+		m.Crashed = m.Crashed || (m.Canary && !m.Replaced && !incomplete && slices.ContainsFunc(exits[m.place], func(x exit) bool {
 			return !x.Graceful && x.At >= received-noticeDelay && x.At < received+reactionTime
-		})
+		}))
 	}
 	for i := range ms {
 		m := &ms[i]
@@ -242,7 +244,7 @@ func (ms members) pruned(strict bool) members {
 			return false
 		}
 		canary := sides[m.Service].canary
-		return m.Left != 0 && m.Left < before && !canary.isFailing() && (!m.Canary || canary.Healthy > 0 && m.Restarted == 0)
+		return m.Left != 0 && m.Left < before && !canary.isFailing() && (!m.Canary || (canary.Healthy > 0 && m.Restarted == 0))
 	})
 }
 
@@ -278,7 +280,7 @@ func (s *sides) isSharedOutage() bool { return s.canary.isFailing() && s.othersF
 
 func (s *sides) othersFail() bool {
 	o := s.others
-	return o.Failed > 0 && o.Failed >= o.Healthy || o.Healthy == 0 && o.gone > 0
+	return (o.Failed > 0 && o.Failed >= o.Healthy) || (o.Healthy == 0 && o.gone > 0)
 }
 
 func (ms members) byService() map[naming.Key]*sides {
@@ -296,7 +298,8 @@ func (ms members) byService() map[naming.Key]*sides {
 		if state == healthUnguarded && m.Fault == "" { // only the registry observes it
 			state = healthGood
 		}
-		if side.add(state); m.Left != 0 && !m.Replaced || state == healthStarting {
+		side.add(state)
+		if (m.Left != 0 && !m.Replaced) || state == healthStarting {
 			side.gone++
 		}
 	}

@@ -72,10 +72,12 @@ func (r GuardRequest) applyTo(g guardSettings) guardSettings {
 	if r.Seconds != 0 {
 		g.Action = cmp.Or(g.Action, stopRollBack)
 	}
-	if g.Action = *cmp.Or(r.Action, &g.Action); g.Action == "none" || g.Action == "" {
+	g.Action = *cmp.Or(r.Action, &g.Action)
+	if g.Action == "none" || g.Action == "" {
 		g = guardSettings{}
 	}
-	if g.HealthPath = *cmp.Or(r.HealthPath, &g.HealthPath); g.HealthPath == "" {
+	g.HealthPath = *cmp.Or(r.HealthPath, &g.HealthPath)
+	if g.HealthPath == "" {
 		g.HealthPort = 0
 	}
 	g.HealthPort = *cmp.Or(r.HealthPort, &g.HealthPort)
@@ -198,7 +200,8 @@ func (s *Service) describePath(e *service.Effect, ms members, g guardSettings) {
 	total, passed := 0, 0
 	for i := range ms {
 		if m := &ms[i]; m.Left == 0 {
-			if total++; m.PathError == "" {
+			total++
+			if m.PathError == "" {
 				passed++
 			} else if !m.Listens || !m.hasFailed() { // otherwise the config is at fault, and not the path
 				failed = append(failed, m.IP)
@@ -219,8 +222,9 @@ func (s *Service) ignoredPathWarning(ms members, g guardSettings, viewer auth.Vi
 	example := &member{PathError: "the cause requires read permission on the service"}
 	for i := range ms {
 		m := &ms[i]
-		if ignored := m.Unchecked || m.Excused == faultPath && !m.Accepted; ignored && m.Canary && m.Left == 0 && m.PathError != "" {
-			if failed = append(failed, m.IP); viewer.Sees(m.Service.Resource()) {
+		if ignored := m.Unchecked || (m.Excused == faultPath && !m.Accepted); ignored && m.Canary && m.Left == 0 && m.PathError != "" {
+			failed = append(failed, m.IP)
+			if viewer.Sees(m.Service.Resource()) {
 				example = m
 			}
 		}

@@ -81,7 +81,8 @@ func (s *Service) setPorts(ms members, g guardSettings, mayWrite func(naming.Key
 		if port == m.HealthPort && !recheck {
 			continue
 		}
-		if m.HealthPort, m.ForeignPort = port, false; port != 0 && port != int(m.Port) {
+		m.HealthPort, m.ForeignPort = port, false
+		if port != 0 && port != int(m.Port) {
 			ip := service.CanonicalIP(m.IP)
 			pending[ip] = append(pending[ip], m)
 		}
@@ -103,7 +104,7 @@ func (s *Service) markForeignPorts(byIP map[string][]*member, mayWrite func(nami
 			_, management := actuatorOf(in)
 			for _, m := range byIP[service.CanonicalIP(in.IP)] {
 				isTaken := m.HealthPort == int(in.Port) || m.HealthPort == management
-				m.ForeignPort = m.ForeignPort || isTaken && k.Namespace != m.Service.Namespace && !mayWrite(k)
+				m.ForeignPort = m.ForeignPort || (isTaken && k.Namespace != m.Service.Namespace && !mayWrite(k))
 			}
 		}
 	}
@@ -118,7 +119,7 @@ func writableBy(author auth.Viewer) func(naming.Key) bool {
 // permission. author is nil if unknown, and empty if login is disabled.
 func (s *Service) splitPermissions(own naming.Key, author *string) func(naming.Key) bool {
 	return func(k naming.Key) bool {
-		return k == own || author != nil && (*author == "" || s.o.Auth != nil && writableBy(s.o.Auth.Viewer(author))(k))
+		return k == own || (author != nil && (*author == "" || (s.o.Auth != nil && writableBy(s.o.Auth.Viewer(author))(k))))
 	}
 }
 
@@ -142,7 +143,8 @@ func (o *observation) suggest(previous *configGuard, viewer auth.Viewer) (s *sug
 		}
 		base, port := actuatorOf(in)
 		if source, _ := in.Metadata.Get("preserved.register.source"); source == "SPRING_CLOUD" || port != 0 {
-			if s = cmp.Or(s, &suggestion{base + "health", port, "spring"}); s.HealthPort != port {
+			s = cmp.Or(s, &suggestion{base + "health", port, "spring"})
+			if s.HealthPort != port {
 				s.HealthPort = 0 // each instance's own management port
 			}
 		}

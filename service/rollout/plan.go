@@ -171,11 +171,11 @@ func (p Plan) pauseReason(v *naming.View, plans []Plan) string {
 	var healthy, unhealthy, serving bool
 	for _, in := range v.Instances {
 		t := own[addressOf(in)]
-		rises := t != nil && t.Up && (p.Step == 0 || in.Enabled && in.Weight > 0)
+		rises := t != nil && t.Up && (p.Step == 0 || (in.Enabled && in.Weight > 0))
 		// A target may have restarted at another address.
-		rises = rises || t == nil && p.Step > 0 && p.hasTarget(true) && named(in) && in.Serving() && !draining[addressOf(in)]
-		healthy, unhealthy = healthy || rises && in.Healthy, unhealthy || rises && !in.Healthy
-		serving = serving || in.Serving() && !draining[addressOf(in)]
+		rises = rises || (t == nil && p.Step > 0 && p.hasTarget(true) && named(in) && in.Serving() && !draining[addressOf(in)])
+		healthy, unhealthy = healthy || (rises && in.Healthy), unhealthy || (rises && !in.Healthy)
+		serving = serving || (in.Serving() && !draining[addressOf(in)])
 	}
 	switch {
 	case p.Force:

@@ -40,7 +40,7 @@ func (s *Service) planGap(k naming.Key, p *Plan, plans []Plan) gap {
 // needsAdvance reports whether a plan of k is due, or may have to restore its instances.
 func (s *Service) needsAdvance(k naming.Key, plans []Plan) bool {
 	return slices.ContainsFunc(plans, func(p Plan) bool {
-		return p.isDue() || p.waitsTooLong() || p.hasRemovedTraffic() && len(s.planGap(k, &p, plans).Emptied) > 0
+		return p.isDue() || p.waitsTooLong() || (p.hasRemovedTraffic() && len(s.planGap(k, &p, plans).Emptied) > 0)
 	})
 }
 
@@ -48,7 +48,7 @@ func (s *Service) needsAdvance(k naming.Key, plans []Plan) bool {
 // respond, the previous result applies.
 func (s *Service) causesOutage(ctx context.Context, k naming.Key, p *Plan, plans []Plan) bool {
 	impact := s.queryImpact(ctx, s.planGap(k, p, plans))[k]
-	return impact == impactOutage || impact == impactUnknown && p.Held == HeldLast
+	return impact == impactOutage || (impact == impactUnknown && p.Held == HeldLast)
 }
 
 // scheduleRewind makes the next transition return p to step 0. It releases the instances that an

@@ -94,7 +94,7 @@ func (r *Request) buildTargets(n *naming.Service, v *naming.View) (all []Target,
 		down := in.Enabled && r.Kind != Ramp && named == (r.Kind == Drain)
 		// Skip mirrored instances. They follow their originals, which are controlled by plans in
 		// their own data center.
-		if _, mirror := in.Metadata.Get(naming.MetaOrigin); mirror || !first || !up && !down {
+		if _, mirror := in.Metadata.Get(naming.MetaOrigin); mirror || !first || (!up && !down) {
 			continue
 		}
 		if d, ok := n.DetailOf(v.Key, addressOf(in)); ok {
@@ -120,7 +120,8 @@ func (r *Request) newTarget(d naming.Detail, up, listed bool) Target {
 		t.After = Setting{t.Before.Weight, new(false)}
 		return t
 	}
-	if t.To = cmp.Or(r.Weight, max(in.Weight, 0), d.Sent.Weight, 1); t.To != d.Sent.Weight {
+	t.To = cmp.Or(r.Weight, max(in.Weight, 0), d.Sent.Weight, 1)
+	if t.To != d.Sent.Weight {
 		t.After.Weight = new(t.To)
 	}
 	if !d.Sent.Enabled {

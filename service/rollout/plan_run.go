@@ -80,7 +80,7 @@ func (s *Service) runDuePlans(ctx context.Context) (busy bool) {
 }
 
 func (p Plan) isDue() bool {
-	return p.State == Confirming || p.mustRewind() || p.isRunning() && time.Now().UnixMilli() >= p.Due
+	return p.State == Confirming || p.mustRewind() || (p.isRunning() && time.Now().UnixMilli() >= p.Due)
 }
 
 // latestDue returns when the plan's current wait would end if it began now.
@@ -143,7 +143,8 @@ func (s *Service) stepOrPause(ctx context.Context, k naming.Key, p *Plan, plans 
 	if reason == "" && p.Kind == Drain && p.State == Shifting && s.causesOutage(ctx, k, p, plans) {
 		reason = HeldLast
 	}
-	if p.Held = reason; reason != "" {
+	p.Held = reason
+	if reason != "" {
 		return nil
 	}
 	err := s.applyStep(ctx, k, p, p.Step+1, p.Author)
@@ -157,7 +158,8 @@ func unixMilliAfter(seconds float64) int64 { return time.Now().UnixMilli() + int
 // delayed plan does not rush to catch up. revision is the revision of the record that will store
 // the step.
 func (p *Plan) recordStep(revision int64) {
-	switch p.Step++; {
+	p.Step++
+	switch {
 	case p.Step < p.Steps:
 		p.Due = unixMilliAfter(float64(p.Seconds) / float64(p.Steps-1))
 	case p.Step == p.Steps && p.hasTarget(false):
@@ -169,7 +171,8 @@ func (p *Plan) recordStep(revision int64) {
 
 // checkAcks starts the grace period when all subscribers have acknowledged or the timeout has passed.
 func (s *Service) checkAcks(ctx context.Context, k naming.Key, p *Plan, d Delivery) {
-	if p.Delivery = d; d.Pending+d.SilentNodes == 0 || p.Timeout > 0 && time.Now().UnixMilli() >= p.Due {
+	p.Delivery = d
+	if d.Pending+d.SilentNodes == 0 || (p.Timeout > 0 && time.Now().UnixMilli() >= p.Due) {
 		p.extendGraceForCache(s.callerCacheWarning(s.queryCallers(ctx, k))) // callers may have subscribed since the plan started
 		p.State, p.Due = Settling, unixMilliAfter(float64(p.Grace))
 	}

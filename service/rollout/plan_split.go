@@ -42,10 +42,11 @@ func (p Plan) applyToSplit(x Split, step int) Split {
 	case step == 0 && swaps:
 		return *cmp.Or(p.Found, &Split{})
 	case step == 0:
-		if x.Enables = subtractSelector(x.Enables, p.Keeps); x.Plan != 0 {
+		x.Enables = subtractSelector(x.Enables, p.Keeps)
+		if x.Plan != 0 {
 			x.Instances = subtractSelector(x.Instances, p.Keeps)
 		}
-	case swaps && (step > p.Steps || step == p.Steps && !p.hasTarget(false)):
+	case swaps && (step > p.Steps || (step == p.Steps && !p.hasTarget(false))):
 		return Split{Instances: joinSelectors(p.Instances), Share: fullShare, Plan: p.ID, Baseline: p.Baseline}
 	case step > 1:
 	case swaps: // drop an earlier swap's percentages, so that this swap's weights take effect

@@ -11,7 +11,8 @@ import (
 // termsOf returns the distinct terms of the selectors.
 func termsOf(selectors ...string) (terms []string) {
 	for _, term := range service.Items(strings.Join(selectors, ",")) {
-		if term = strings.TrimSpace(term); term != "" && !slices.Contains(terms, term) {
+		term = strings.TrimSpace(term)
+		if term != "" && !slices.Contains(terms, term) {
 			terms = append(terms, term)
 		}
 	}
@@ -51,7 +52,7 @@ func selectorMatcher(selectors ...string) func(*naming.Instance) bool {
 		}
 	}
 	return func(in *naming.Instance) bool {
-		return len(addresses) > 0 && addresses[naming.Address(in.IP, in.Port)] ||
+		return (len(addresses) > 0 && addresses[naming.Address(in.IP, in.Port)]) ||
 			slices.ContainsFunc(labels, func(term string) bool { return matchesTerm(term, in) })
 	}
 }

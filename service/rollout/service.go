@@ -113,7 +113,8 @@ func (s *Service) Get(ctx context.Context, k naming.Key, id int64) (p Plan, err 
 }
 
 func findPlan(plans []Plan, id int64) (i int, err error) {
-	if i = slices.IndexFunc(plans, func(p Plan) bool { return p.ID == id }); i < 0 {
+	i = slices.IndexFunc(plans, func(p Plan) bool { return p.ID == id })
+	if i < 0 {
 		err = service.Errorf(service.NotFound, "rollout plan %d not found for this service; GET /v3/admin/governance/plan/list returns the retained plans", id)
 	}
 	return i, err
@@ -168,7 +169,8 @@ func (s *Service) addPlan(k naming.Key, plans []Plan, r Request, callers Callers
 		return nil, service.Errorf(service.BadParam, "nothing to do: no enabled instance would be drained (instances mirrored from another data center are never changed)").Keyed("plan_empty")
 	}
 	for _, other := range plans {
-		if p.ID = max(p.ID, other.ID+1); other.isRunning() && p.overlaps(other) {
+		p.ID = max(p.ID, other.ID+1)
+		if other.isRunning() && p.overlaps(other) {
 			return nil, service.Errorf(service.Conflict, "rollout plan %d is already changing some of these instances; wait for it to finish, or undo it", other.ID).Keyed("plan_running")
 		}
 	}

@@ -60,7 +60,8 @@ type Rise struct {
 
 // next returns the percentage that follows share.
 func (r *Rise) next(share float64) float64 {
-	if share = max(math.Round((share+r.Step)*100)/100, minShare); share > r.Target-r.Step/2 {
+	share = max(math.Round((share+r.Step)*100)/100, minShare)
+	if share > r.Target-r.Step/2 {
 		return r.Target
 	}
 	return share
@@ -73,7 +74,7 @@ type Stop struct {
 	Reason string  `json:"reason,omitempty"` // set only by the guard: "unhealthy", or an alarm's condition
 }
 
-func validShare(share float64) bool { return share == 0 || share >= minShare && share <= fullShare }
+func validShare(share float64) bool { return share == 0 || (share >= minShare && share <= fullShare) }
 
 func (x *Split) validate() error {
 	switch r := x.Rise; {
@@ -184,11 +185,13 @@ func (r *SplitRequest) setSelectors(x *Split, v *naming.View, laterSelector stri
 		case x.Share == fullShare: // the promoted version becomes the stable side, and older versions stay excluded
 			others = subtractSelector(joinSelectors(former, laterSelector), instances)
 		case x.Share == 0:
-			if x.Out = subtractSelector(joinSelectors(x.Out, former), instances); others != "" {
+			x.Out = subtractSelector(joinSelectors(x.Out, former), instances)
+			if others != "" {
 				others = subtractSelector(joinSelectors(others, laterSelector), instances)
 			}
 		default: // the previous canary joins the stable side
-			if x.Enables = joinSelectors(x.Enables, former); others != "" {
+			x.Enables = joinSelectors(x.Enables, former)
+			if others != "" {
 				others = joinSelectors(others, former)
 			}
 		}

@@ -64,7 +64,8 @@ type Member struct {
 func roundShare(share float64) float64 { return math.Round(share*100) / 100 }
 
 func (p *Part) add(in *naming.Instance, share float64) {
-	if p.Instances, p.Share = p.Instances+1, p.Share+share; in.Serving() {
+	p.Instances, p.Share = p.Instances+1, p.Share+share
+	if in.Serving() {
 		p.Serving++
 	}
 }
@@ -127,7 +128,8 @@ func (s *Service) traffic(d doctable.Record[Split], v *naming.View, includeInsta
 		t.Versions = append(t.Versions, *versions[name])
 	}
 	for _, p := range s.List(k) {
-		if p.Targets = []Target{}; p.isRunning() {
+		p.Targets = []Target{}
+		if p.isRunning() {
 			t.Plans = append(t.Plans, p)
 		}
 	}
@@ -166,7 +168,7 @@ func (s *Service) Rollouts(namespace string, viewer auth.Viewer) []Traffic {
 		}
 	}
 	maps.DeleteFunc(changed, func(k naming.Key, _ int64) bool {
-		return namespace != "" && k.Namespace != namespace || !viewer.Sees(k.Resource())
+		return (namespace != "" && k.Namespace != namespace) || !viewer.Sees(k.Resource())
 	})
 	all := make([]Traffic, 0, len(changed))
 	for _, k := range slices.SortedFunc(maps.Keys(changed), func(a, b naming.Key) int {

@@ -176,7 +176,8 @@ func (x *Split) clusterWarning(v *naming.View) *service.Warning {
 			continue
 		}
 		c := clusters[in.Cluster]
-		if c.all += share; compiled.Chosen(in) {
+		c.all += share
+		if compiled.Chosen(in) {
 			c.selected, overall = c.selected+share, overall+share
 		}
 		clusters[in.Cluster] = c

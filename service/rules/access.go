@@ -56,7 +56,8 @@ func (s *Service) PrepareAccess(ctx context.Context, k config.Key, old, next Acc
 		err = service.Errorf(service.BadParam, "rule %s is disabled; enable or delete it first", k.DataID)
 	default:
 		before, after = items(rule["conditions"]), updateBlockConditions(rule, r.kind.target(k.DataID), old, next)
-		if rule["conditions"] = after; len(after) == 0 && len(before) > 0 { // delete the config, because Dubbo ignores an empty list
+		rule["conditions"] = after
+		if len(after) == 0 && len(before) > 0 { // delete the config, because Dubbo ignores an empty list
 			return func(ctx context.Context, author config.Author) error { return s.Remove(ctx, c.Ref, c.Expect, author) }, nil
 		}
 	}

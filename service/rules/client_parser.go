@@ -42,7 +42,7 @@ func (f Field) isPrimitive() bool {
 // null. Jackson reads a null primitive as 0 or false, and Spring's binder rejects it.
 func (p parser) misreadsNull(f Field) bool {
 	defaultIsZero := scalarString(f.Default) == "0" || scalarString(f.Default) == "false"
-	return f.isPrimitive() && !f.Required && (p == springBinder || p == sentinelParser && !defaultIsZero)
+	return f.isPrimitive() && !f.Required && (p == springBinder || (p == sentinelParser && !defaultIsZero))
 }
 
 // misreadsInteger reports whether v is a string that holds an integer, but that the parser does not
@@ -54,7 +54,7 @@ func (p parser) misreadsInteger(f Field, v any) bool {
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
 	isYAML := p == dubboParser || p == springBinder // YAML reads 010 as 8
-	return p != 0 && (f.isCast || err != nil || isYAML && s != strconv.FormatInt(n, 10))
+	return p != 0 && (f.isCast || err != nil || (isYAML && s != strconv.FormatInt(n, 10)))
 }
 
 // ignoredFields returns the fields of f that have no effect in the object v, because their When
@@ -68,7 +68,7 @@ func (f Field) ignoredFields(v any) []Field {
 
 // isConvertible reports whether Jackson can convert v to the Java type of the field.
 func (f Field) isConvertible(v any) bool {
-	if v == nil || v == "" && f.isPrimitive() {
+	if v == nil || (v == "" && f.isPrimitive()) {
 		return true
 	}
 	if f.Type == Choice || f.Type == Integer {
@@ -114,7 +114,8 @@ func (p parser) normalizeRecord(f Field, v record) record {
 	}
 	for name, x := range v {
 		c, isKnown := known[name]
-		if out[name] = p.normalize(c, x); x == nil && (isKnown || p == sentinelParser) {
+		out[name] = p.normalize(c, x)
+		if x == nil && (isKnown || p == sentinelParser) {
 			delete(out, name)
 		}
 	}
@@ -140,7 +141,8 @@ func findLenientJSON(content string) (problem Problem, line int) {
 		for strict[at] == content[at] { // textfile.JSON only overwrites bytes
 			at++
 		}
-		if syntax = "a comment"; content[at] == ',' {
+		syntax = "a comment"
+		if content[at] == ',' {
 			syntax = "a trailing comma"
 		}
 	}

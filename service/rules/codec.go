@@ -146,7 +146,7 @@ func (k *Kind) lineOf(content, path string) int {
 // write returns content with its rules replaced by v. It fails if the result does not read back as
 // v, or if it alters another setting.
 func (k *Kind) write(content string, v any) (string, error) {
-	if current, problems, err := k.decode(content); err != nil || len(problems) == 0 && reflect.DeepEqual(current, v) {
+	if current, problems, err := k.decode(content); err != nil || (len(problems) == 0 && reflect.DeepEqual(current, v)) {
 		return content, err
 	}
 	out, err := k.renderContent(content, v)
@@ -160,7 +160,7 @@ func (k *Kind) write(content string, v any) (string, error) {
 	if len(problems) > 0 { // the problem lies outside the routes of an application's config
 		return "", errors.New(problems[0].Message)
 	}
-	if err != nil || !reflect.DeepEqual(reread, v) || k.Path != "" && !slices.Equal(otherSettings(content, k.Path), otherSettings(out, k.Path)) {
+	if err != nil || !reflect.DeepEqual(reread, v) || (k.Path != "" && !slices.Equal(otherSettings(content, k.Path), otherSettings(out, k.Path))) {
 		return "", errLayout
 	}
 	return out, nil

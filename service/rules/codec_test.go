@@ -105,7 +105,7 @@ func TestOnlyRoutesChange(t *testing.T) {
 		"refused: other line breaks":     {"a: 1\rb: 1\r" + key + " []\r", a, ""},
 	} {
 		got, err := k.write(c.before, parseQuoted(t, c.routes))
-		if (err != nil) != (c.after == "") || err == nil && got != c.after {
+		if (err != nil) != (c.after == "") || (err == nil && got != c.after) {
 			t.Errorf("%s: %v\n%s\nwant\n%s", name, err, got, c.after)
 		}
 	}

@@ -33,7 +33,7 @@ func gatewayKinds() []*Kind {
 func factoryField(name, example string, needsArgs bool) Field {
 	short := text(name).required().withExample(example).withCheck(func(at validator, v any) {
 		called, _, hasArgs := strings.Cut(scalarString(v), "=")
-		if !strings.HasPrefix(called, "${") && (called == "" || javaNonString.MatchString(called) || strings.ContainsAny(called, " /:,") || needsArgs && !hasArgs) {
+		if !strings.HasPrefix(called, "${") && (called == "" || javaNonString.MatchString(called) || strings.ContainsAny(called, " /:,") || (needsArgs && !hasArgs)) {
 			at.addProblem("syntax", "must look like", example)
 		}
 	})

@@ -75,8 +75,11 @@ func blockCaller(rules, in any) (any, error) {
 	callerName, listed := memberString(in, "caller"), service.Items(memberString(r, "limitApp"))
 	if len(listed) > 0 && numberOr(r, "strategy", 0) == 0 {
 		listed = slices.DeleteFunc(listed, func(name string) bool { return name == callerName })
-	} else if r["strategy"] = 1.0; !slices.Contains(listed, callerName) {
-		listed = append(listed, callerName)
+	} else {
+		r["strategy"] = 1.0
+		if !slices.Contains(listed, callerName) {
+			listed = append(listed, callerName)
+		}
 	}
 	if len(listed) == 0 {
 		return nil, service.Errorf(service.BadParam, "cannot block the only allowed caller, because an empty allow list allows all callers; allow another caller first").Keyed("last_caller")
@@ -100,7 +103,8 @@ func weightedCondition(condition string) record {
 		from, to = "", from
 	}
 	destinations := []any{}
-	if to = strings.TrimSpace(to); to != "" && to != "false" {
+	to = strings.TrimSpace(to)
+	if to != "" && to != "false" {
 		destinations = append(destinations, record{"match": to})
 	}
 	return record{"from": record{"match": strings.TrimSpace(from)}, "to": destinations}
@@ -122,7 +126,7 @@ func shiftTraffic(rules, in any) (any, error) {
 	}
 	conditions, c := upsert(conditions, func(c any) bool {
 		to := items(member(c, "to"))
-		shifted := len(to) == 2 || len(to) == 1 && numberOr(to[0], "weight", 0) == 100*weightPerPercent
+		shifted := len(to) == 2 || (len(to) == 1 && numberOr(to[0], "weight", 0) == 100*weightPerPercent)
 		return shifted && memberString(member(c, "from"), "match") == "" &&
 			!slices.ContainsFunc(to, func(d any) bool { return !strings.HasPrefix(memberString(d, "match"), prefix) })
 	})

@@ -45,7 +45,7 @@ func findProperty(content, path string) (property, error) {
 			if p.missing == "" && best.missing == "" {
 				return best, fmt.Errorf("the config defines %s more than once", path)
 			}
-			if p.missing == "" || i == 0 && len(p.missing) <= len(best.missing) {
+			if p.missing == "" || (i == 0 && len(p.missing) <= len(best.missing)) {
 				best = p
 			}
 		}
@@ -92,7 +92,8 @@ func setProperty(content, path string, v any, f Field) (string, error) {
 	printed, err := printYAML(n)
 	var block []string
 	for line := range strings.Lines(printed) {
-		if line = strings.TrimSuffix(line, "\n"); line != "" {
+		line = strings.TrimSuffix(line, "\n")
+		if line != "" {
 			line = strings.Repeat(" ", indent) + line
 		}
 		block = append(block, line+newline)

@@ -144,7 +144,8 @@ func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
 	d := &Draft{*r, r.Content}
 	d.Content, d.Value = "", c.Value
 	if preset != nil {
-		if d.Problems = validate(preset.Inputs, "", c.Value); len(d.Problems) > 0 {
+		d.Problems = validate(preset.Inputs, "", c.Value)
+		if len(d.Problems) > 0 {
 			return d, nil
 		}
 		if memberString(r.Value, "enabled") == "false" {
@@ -159,7 +160,8 @@ func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
 	if mask.Holds(fmt.Sprint(d.Value)) {
 		return nil, service.Errorf(service.BadParam, "the rule still contains the placeholder %s for masked secrets; replace each placeholder with the real value", mask.Token).Keyed("masked")
 	}
-	if d.Problems = validate(r.kind.Root, r.kind.target(c.Key.DataID), d.Value); len(d.Problems) > 0 {
+	d.Problems = validate(r.kind.Root, r.kind.target(c.Key.DataID), d.Value)
+	if len(d.Problems) > 0 {
 		return d, nil
 	}
 	if d.Content, err = r.kind.write(d.Before, d.Value); err != nil {
@@ -183,7 +185,8 @@ func (s *Service) resolvePreset(c *Change) (p *Preset, err error) {
 	if named := s.catalog().kindByDataID(c.Key.DataID); c.Kind == "" && named != nil {
 		c.Kind = named.ID
 	}
-	if c.Kind = cmp.Or(c.Kind, p.Kind); c.Kind != p.Kind {
+	c.Kind = cmp.Or(c.Kind, p.Kind)
+	if c.Kind != p.Kind {
 		return nil, service.Errorf(service.BadParam, "preset %s applies only to rules of kind %s", p.ID, p.Kind)
 	}
 	return p, nil
@@ -244,7 +247,7 @@ func (s *Service) Warnings(k config.Key, content string) (all []service.Warning)
 // omits the problems for which ignore returns true.
 func (s *Service) checkExcept(k config.Key, content string, syntaxErrors []keypaths.Fault, ignore func(*Kind, Problem) bool) (faults []keypaths.Fault) {
 	r := Rule{Content: content, kind: cmp.Or(s.catalog().kindByDataID(k.DataID), s.catalog().kindByContent(content))}
-	if r.kind == nil || len(content) > MaxBytes || len(syntaxErrors) > 0 && r.kind.Format != formatJSON {
+	if r.kind == nil || len(content) > MaxBytes || (len(syntaxErrors) > 0 && r.kind.Format != formatJSON) {
 		return syntaxErrors
 	}
 	if r.kind.Format == formatJSON {
@@ -255,7 +258,8 @@ func (s *Service) checkExcept(k config.Key, content string, syntaxErrors []keypa
 			return syntaxErrors // syntaxErrors already reports the merge conflict
 		}
 	}
-	if r.parse(r.kind.target(k.DataID)); r.Unreadable != "" && r.kind.Path == "" { // with a Path, the cause may lie outside the rules
+	r.parse(r.kind.target(k.DataID))
+	if r.Unreadable != "" && r.kind.Path == "" { // with a Path, the cause may lie outside the rules
 		return []keypaths.Fault{{Cause: "invalid rules: " + r.Unreadable}}
 	}
 	r.Problems = slices.DeleteFunc(r.Problems, func(p Problem) bool { return ignore(r.kind, p) })

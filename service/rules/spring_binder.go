@@ -57,7 +57,8 @@ func bindList(f Field, v any) any {
 func splitList(s string) []any {
 	all := []any{}
 	for item := range strings.SplitSeq(s, ",") {
-		if item = strings.TrimSpace(item); item != "" {
+		item = strings.TrimSpace(item)
+		if item != "" {
 			all = append(all, item)
 		}
 	}

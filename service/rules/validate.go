@@ -53,7 +53,7 @@ func validate(f Field, target string, v any) []Problem {
 
 func (p validator) checkValue(f Field, v any) {
 	s, isText := v.(string)
-	if v == nil || isText && (f.Type == Text || f.Type == Code) && strings.TrimSpace(s) == "" {
+	if v == nil || (isText && (f.Type == Text || f.Type == Code) && strings.TrimSpace(s) == "") {
 		if f.Required {
 			p.addProblem("required", "is required")
 		}

@@ -49,7 +49,7 @@ func TestConsoleHasAllLabels(t *testing.T) {
 	catalog, err := json.Marshal(newCatalog())
 	st.Must(t, err)
 	for _, m := range regexp.MustCompile(`"(label|id)":"(.*?)"`).FindAllStringSubmatch(string(catalog), -1) {
-		if m[1] == "label" && !strings.Contains(labels, " "+m[2]+": ") || !strings.Contains(string(words), m[2]) {
+		if (m[1] == "label" && !strings.Contains(labels, " "+m[2]+": ")) || !strings.Contains(string(words), m[2]) {
 			t.Errorf("no text for %s", m[0])
 		}
 	}

@@ -69,7 +69,8 @@ func (b *changeBuffer) add(c *changeReport) {
 	defer b.mu.Unlock()
 	b.usersChanged = b.usersChanged || c.Users
 	b.overflowed = b.overflowed || c.All
-	if b.scan = cmp.Or(c.Scan, b.scan); len(c.Tables) > 0 {
+	b.scan = cmp.Or(c.Scan, b.scan)
+	if len(c.Tables) > 0 {
 		b.tables = slices.Compact(slices.Sorted(slices.Values(append(b.tables, c.Tables...))))
 	}
 	if b.keys == nil {
@@ -106,7 +107,8 @@ func (b *changeBuffer) drain() changeReport {
 	c := changeReport{Users: b.usersChanged, All: b.overflowed, Tables: b.tables, Scan: b.scan}
 	for k, written := range b.keys {
 		c.Writes = append(c.Writes, b.writes[k])
-		if c.Configs = append(c.Configs, k); !written {
+		c.Configs = append(c.Configs, k)
+		if !written {
 			c.Found = append(c.Found, k)
 		}
 	}

@@ -71,11 +71,13 @@ func (f *Follower) shareHolds(ctx context.Context) {
 		}
 		m, isDue := f.o.DB.Missing(), time.Since(last) >= f.o.Scan
 		previous := size
-		if size = len(m.Configs) + len(m.Tables); 0 < size && size < previous {
+		size = len(m.Configs) + len(m.Tables)
+		if 0 < size && size < previous {
 			continue // peers lag behind a shrinking hold, so every exchange would list all of it
 		}
 		if differ := f.holdsDiffer.Swap(false); size != previous || differ || isDue {
-			if f.exchange(ctx, differ && isDue); isDue {
+			f.exchange(ctx, differ && isDue)
+			if isDue {
 				last = time.Now()
 			}
 		}

@@ -82,7 +82,8 @@ func (s *site) testRecords() {
 func (s *site) testWaysOut() {
 	ctx := s.t.Context()
 	for _, r := range []persistence.Resolution{persistence.WriteBack, persistence.WriteBack, persistence.AcceptDatabase} {
-		if execSQL(s.t, s.raw, "DELETE FROM config_info"); r == persistence.WriteBack {
+		execSQL(s.t, s.raw, "DELETE FROM config_info")
+		if r == persistence.WriteBack {
 			s.eachTable("DELETE FROM %s", "roles", "users")
 		}
 		page, err := s.nodes[0].config.Search(ctx, config.Search{Group: "G"}, 1, 100)

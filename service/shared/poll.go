@@ -61,7 +61,8 @@ func (f *Follower) pollHistory(ctx context.Context, now time.Time) (err error) {
 		f.restored.Store(true)
 		return err
 	}
-	if f.cursor = &next; !f.restored.Swap(false) && !batch.Rewound {
+	f.cursor = &next
+	if !f.restored.Swap(false) && !batch.Rewound {
 		f.recordUnclaimed(batch.Rows, now)
 	}
 	return nil

@@ -57,7 +57,7 @@ func (s *splitter) serve(ctx context.Context, client net.Conn) {
 	for p := login; len(p) > 4; p = readPacket(client) {
 		query := strings.TrimPrefix(string(p[5:]), "/*FORCE_MASTER*/ ")
 		s.statements.Add(1)
-		inTransaction = strings.HasPrefix(query, "START TRANS") || inTransaction && query != "COMMIT" && query != "ROLLBACK"
+		inTransaction = strings.HasPrefix(query, "START TRANS") || (inTransaction && query != "COMMIT" && query != "ROLLBACK")
 		if strings.HasPrefix(query, "SELECT") && !inTransaction {
 			_, _ = replica.Write(p)
 		} else {

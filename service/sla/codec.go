@@ -39,7 +39,8 @@ func (c *coder) numbers(all ...*uint32) {
 // length encodes or decodes an element count. Each element needs at least one byte, so a count
 // above the remaining input is invalid.
 func (c *coder) length(n int) int {
-	if codeNumber(c, &n); c.decoding && (n < 0 || n > len(c.buf)) {
+	codeNumber(c, &n)
+	if c.decoding && (n < 0 || n > len(c.buf)) {
 		c.buf, c.invalid = nil, true
 		return 0
 	}
@@ -101,7 +102,8 @@ func (r *dayRange) encodeOrDecode(c *coder) {
 func (t *Timing) encodeOrDecode(c *coder) {
 	mean, maxBits := math.Float32bits(t.Mean), math.Float32bits(t.Max)
 	codeNumber(c, &t.Count)
-	if c.numbers(&mean, &maxBits); c.decoding {
+	c.numbers(&mean, &maxBits)
+	if c.decoding {
 		t.Mean, t.Max = math.Float32frombits(mean), math.Float32frombits(maxBits)
 	}
 }

@@ -49,7 +49,8 @@ func BenchmarkCost(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			batch := func(measured bool) float64 {
 				feed := naming.OpenFeed(registry.Registry)
-				if s.sample(feed); !measured {
+				s.sample(feed)
+				if !measured {
 					feed.Close()
 				}
 				began := time.Now()

@@ -27,7 +27,7 @@ func (e *fileEntry) encodeOrDecode(c *coder) {
 	c.text(&e.Key.Service)
 	e.Record.encodeOrDecode(c)
 	// The last field is optional. Releases before 0.7.0 neither write nor read it.
-	if c.decoding && len(c.buf) > 0 || e.Record.Attendance != attended {
+	if (c.decoding && len(c.buf) > 0) || e.Record.Attendance != attended {
 		codeNumber(c, &e.Record.Attendance)
 	}
 }
@@ -96,7 +96,8 @@ func (s *Service) fileEntries(includeUnchanged bool) iter.Seq2[string, []byte] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	records := s.unsaved
-	if s.unsaved = map[naming.Key]*record{}; includeUnchanged {
+	s.unsaved = map[naming.Key]*record{}
+	if includeUnchanged {
 		records = maps.Clone(s.records)
 	}
 	saved := s.clock.Now
@@ -107,7 +108,8 @@ func (s *Service) fileEntries(includeUnchanged bool) iter.Seq2[string, []byte] {
 		for k, r := range records {
 			var later []byte
 			s.mu.RLock()
-			if b = (&fileEntry{k, *r}).append(b[:0]); s.clock.Now != saved {
+			b = (&fileEntry{k, *r}).append(b[:0])
+			if s.clock.Now != saved {
 				saved = s.clock.Now
 				later, _ = json.Marshal(s.clock)
 			}

@@ -123,7 +123,8 @@ func TestDepartedInstancesAreBounded(t *testing.T) {
 		}
 		file := notes.New(t.TempDir() + "/sla.bin")
 		defer func() { _ = file.Close() }()
-		if s.save(file); file.Size() > int64(30*many*each+50*departed) {
+		s.save(file)
+		if file.Size() > int64(30*many*each+50*departed) {
 			t.Errorf("the file has %d bytes", file.Size())
 		}
 	})

@@ -28,7 +28,7 @@ type Health struct {
 // a delay, so the counts take precedence.
 func (st Status) HealthWith(serving, instances int) Health {
 	h := Health{Level: LevelOK, Serving: serving, Expected: instances}
-	if st.State == Shrunk || st.State == Down && serving == 0 {
+	if st.State == Shrunk || (st.State == Down && serving == 0) {
 		h.Expected = max(instances, int(st.Usual))
 	}
 	switch {

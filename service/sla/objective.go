@@ -35,7 +35,7 @@ func orDefault(o *Objective) Objective {
 // MinShare counts only if an instance was lost.
 func (r *record) isShrunk(o Objective, now Seconds) bool {
 	have, threshold := float64(r.Serving)*100, o.MinShare*float64(r.usualCount(now))
-	return have < threshold || have == threshold && o.AtMinShare && r.hasLostInstance(now)
+	return have < threshold || (have == threshold && o.AtMinShare && r.hasLostInstance(now))
 }
 
 // hasLostInstance reports whether an enabled instance with a positive weight is unhealthy, or an

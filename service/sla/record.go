@@ -78,7 +78,8 @@ func (r *record) accrue(c *clock) *Tally {
 			t.Down += n
 		}
 	})
-	if r.Booked = c.Now; c.inGap() {
+	r.Booked = c.Now
+	if c.inGap() {
 		return new(Tally)
 	}
 	return r.Days.tallyFor(c.Now / day)
@@ -119,7 +120,7 @@ func (r *record) mergeInstances(c *clock, current []*naming.Instance, dst []inst
 	known := r.Instances
 	r.Present, r.Wanted, r.Serving = 0, 0, 0
 	for len(known)+len(current) > 0 {
-		if len(current) == 0 || len(known) > 0 && known[0].compare(current[0].IP, current[0].Port) < 0 {
+		if len(current) == 0 || (len(known) > 0 && known[0].compare(current[0].IP, current[0].Port) < 0) {
 			if in := &known[0]; in.leftAt() == 0 {
 				r.setHealth(c, in, false)
 				in.Past.Left = c.Now
@@ -181,7 +182,8 @@ func (r *record) setHealth(c *clock, in *instance, healthy bool) {
 	case in.Past == nil:
 		in.Past = new(instanceFailures)
 	}
-	if in.Past.Since = c.Now; in.First == c.Now { // never healthy, so this is not a drop
+	in.Past.Since = c.Now
+	if in.First == c.Now { // never healthy, so this is not a drop
 		return
 	}
 	if in.Past.Recent.add(c.Now) {

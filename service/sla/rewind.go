@@ -29,7 +29,8 @@ func (r *record) rewind(to Seconds) {
 	}
 	for i := range r.Instances {
 		in := &r.Instances[i]
-		if in.First = min(in.First, to); in.Past != nil {
+		in.First = min(in.First, to)
+		if in.Past != nil {
 			in.Past.Since, in.Past.Left = min(in.Past.Since, to), min(in.Past.Left, to)
 		}
 	}

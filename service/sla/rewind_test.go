@@ -15,7 +15,8 @@ func TestMeasurementResumesAfterTheClockIsSetBack(t *testing.T) {
 	now := toUint32(time.Now().Unix())
 	s.clock.skipTo(now + 365*day)
 	s.graceEnd = s.clock.Now + reconnectGracePeriod
-	if s.sample(feed); s.clock.Now > now+hour || s.graceEnd > now+hour {
+	s.sample(feed)
+	if s.clock.Now > now+hour || s.graceEnd > now+hour {
 		t.Errorf("time %d, grace period until %d, want about %d", s.clock.Now, s.graceEnd, now)
 	}
 }

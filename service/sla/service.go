@@ -140,8 +140,9 @@ func (s *Service) Run(ctx context.Context) error {
 // sample.
 func (s *Service) advanceClock(now Seconds) bool {
 	minority := !s.o.Majority()
-	wasUnavailable := now-s.clock.Now > maxPause || s.inMinority && !minority || !s.o.Naming.Ready()
-	if s.inMinority = minority; wasUnavailable && len(s.records) > 0 {
+	wasUnavailable := now-s.clock.Now > maxPause || (s.inMinority && !minority) || !s.o.Naming.Ready()
+	s.inMinority = minority
+	if wasUnavailable && len(s.records) > 0 {
 		s.graceEnd = now + reconnectGracePeriod
 	}
 	// A partitioned node loses the other nodes' clients. It keeps sampling for the alarms, because
@@ -265,7 +266,7 @@ func (s *Service) sweepTroubled() {
 	now := s.clock.Now
 	s.lastSweep = now
 	for k, r := range s.troubled {
-		if r.isDown() && (s.o.Exempt(k) || r.Present == 0 && now-r.Trouble.DownSince >= abandonTimeout && !s.Objective(k).Saved) {
+		if r.isDown() && (s.o.Exempt(k) || (r.Present == 0 && now-r.Trouble.DownSince >= abandonTimeout && !s.Objective(k).Saved)) {
 			r.stopMeasuring(&s.clock)
 			s.unsaved[k] = r
 		}
@@ -282,7 +283,8 @@ func (s *Service) pruneDeparted(limit int) {
 	for _, r := range s.records {
 		times = r.appendDepartureTimes(times)
 	}
-	if s.departedTotal = len(times); len(times) <= limit {
+	s.departedTotal = len(times)
+	if len(times) <= limit {
 		return
 	}
 	slices.Sort(times)
@@ -301,7 +303,8 @@ func (s *Service) trim() {
 		retention.Now = toUint32(s.o.Retention.Now().Unix())
 	}
 	for k, r := range s.records {
-		if r.trim(&s.clock, retention.firstDay(MaxDays)); r.Ended && (len(r.Days) == 0 || s.atServiceLimit) {
+		r.trim(&s.clock, retention.firstDay(MaxDays))
+		if r.Ended && (len(r.Days) == 0 || s.atServiceLimit) {
 			delete(s.records, k)
 		} else {
 			s.departedTotal += r.departedCount()

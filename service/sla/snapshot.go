@@ -42,7 +42,8 @@ func (s *Service) localSnapshots(q recordsRequest) (all []snapshot) {
 		if measured {
 			x = s.takeSnapshot(k, r, q.Instances)
 		}
-		if s.countSubscribers(&x); measured || x.Subscribers > 0 {
+		s.countSubscribers(&x)
+		if measured || x.Subscribers > 0 {
 			all = append(all, x)
 		}
 	}

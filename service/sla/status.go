@@ -61,7 +61,7 @@ func (s *Service) statusInGrace(k naming.Key, r *record) Status {
 		rest = rest[n:]
 	}
 	current.Wanted = max(current.Wanted, r.usualCount(now)) // a missing instance counts as lost
-	if current.Serving == 0 || current.Serving < current.Wanted && current.isShrunk(s.Objective(k), now) {
+	if current.Serving == 0 || (current.Serving < current.Wanted && current.isShrunk(s.Objective(k), now)) {
 		return Status{State: Unknown}
 	}
 	return Status{State: Up, Serving: current.Serving, Usual: current.Wanted}

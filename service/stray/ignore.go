@@ -45,7 +45,8 @@ func Parse(b []byte) (Filter, error) {
 	var f Filter
 	var faults textfile.Faults
 	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
 			continue
 		}
 		if len(f.rules) == maxRules {

@@ -118,7 +118,7 @@ func (c *Change) validate() error {
 func (c *Change) validatePermissions() error {
 	levels, ids := []string{accessNone, accessRead, accessReadWrite}, make([]string, len(c.Rights))
 	for i, r := range c.Rights {
-		if !slices.Contains(levels, r.Config) && r.Config != accessPropose || !slices.Contains(levels, r.Naming) {
+		if (!slices.Contains(levels, r.Config) && r.Config != accessPropose) || !slices.Contains(levels, r.Naming) {
 			return service.Errorf(service.BadParam, "config and naming must be r, rw or empty; config can also be rp")
 		}
 		if !isLiteralID(r.Namespace) || len(r.Namespace) > maxIDLength {
@@ -139,7 +139,7 @@ func hasDuplicates(names []string) bool {
 func (s *Service) planNamespaces(ctx context.Context, c *Change) (p writePlan, _ error) {
 	for _, r := range c.Rights {
 		id := r.Namespace
-		if id == service.PublicNamespace || r.Config+r.Naming == accessNone && !r.Owner {
+		if id == service.PublicNamespace || (r.Config+r.Naming == accessNone && !r.Owner) {
 			continue
 		}
 		exists, err := s.Namespaces.Exists(ctx, id)
@@ -159,13 +159,14 @@ func (s *Service) planNamespaces(ctx context.Context, c *Change) (p writePlan, _
 }
 
 func isInvalidIDRune(r rune) bool {
-	return r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '-'
+	return r > unicode.MaxASCII || (!unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '-')
 }
 
 func (s *Service) planMembers(ctx context.Context, c *Change) (leave, join writePlan, _ error) {
 	var current []string
 	for _, b := range s.Auth.Roles("", c.Name, false) {
-		if current = append(current, b.User); slices.Contains(c.Leave, b.User) {
+		current = append(current, b.User)
+		if slices.Contains(c.Leave, b.User) {
 			leave = append(leave, func() error { return s.Auth.RemoveRole(ctx, c.Name, b.User) })
 		}
 	}

@@ -33,7 +33,8 @@ func Documents(ctx context.Context, name, text string) (docs []*yaml.Node, err e
 	if len(text) > maxBytes {
 		return nil, Fault{File: name, Cause: fmt.Sprintf("the content is larger than %d MiB; split it into smaller parts", maxBytes>>20)}
 	}
-	if text = strings.TrimPrefix(text, bomUTF8); IsJSON(text) {
+	text = strings.TrimPrefix(text, bomUTF8)
+	if IsJSON(text) {
 		if docs, err = parseJSON(ctx, name, text); err != nil && name != "" {
 			if flow, yamlErr := parseYAML(ctx, text); yamlErr == nil && len(flow) == 1 && isPlainFlow(flow[0]) {
 				docs, err = flow, nil
@@ -200,7 +201,7 @@ func findErrorLine(text string, newReader func(string) io.Reader) int {
 	}
 	var ends []int
 	for i := range len(text) {
-		if text[i] == '\n' || text[i] == '\r' && !strings.HasPrefix(text[i:], "\r\n") || i == len(text)-1 {
+		if text[i] == '\n' || (text[i] == '\r' && !strings.HasPrefix(text[i:], "\r\n")) || i == len(text)-1 {
 			ends = append(ends, i+1)
 		}
 	}
@@ -218,7 +219,8 @@ func misindentedLine(text string, failedLine int) int {
 	for i, line := range strings.Split(text, "\n") {
 		if rest := strings.TrimLeft(line, " "); strings.TrimSpace(rest) != "" && rest[0] != '#' {
 			e := entry{i + 1, len(line) - len(rest), len(line) - len(strings.TrimLeft(rest, "- "))}
-			if count[e.indent]++; e.line <= failedLine {
+			count[e.indent]++
+			if e.line <= failedLine {
 				entries = append(entries, e)
 			}
 		}
@@ -228,7 +230,7 @@ func misindentedLine(text string, failedLine int) int {
 		if e.indent >= last.indent {
 			continue
 		}
-		rarer := count[e.indent] < count[last.indent] || count[e.indent] == count[last.indent] && e.indent%2 == 1
+		rarer := count[e.indent] < count[last.indent] || (count[e.indent] == count[last.indent] && e.indent%2 == 1)
 		if rarer && (e.indent == last.indent-1 || e.key == last.indent-1) {
 			return e.line
 		}
@@ -286,7 +288,8 @@ func Line(n *yaml.Node, path ...string) int {
 				next, line = m.value, m.key.Line
 			}
 		}
-		if n = next; n == nil {
+		n = next
+		if n == nil {
 			break
 		}
 	}

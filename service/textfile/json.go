@@ -17,7 +17,7 @@ const spaces = " \t\r\n"
 func IsJSON(text string) bool {
 	text = strings.TrimLeft(strings.TrimPrefix(text, bomUTF8), spaces)
 	rest := strings.TrimLeft(text, "[]{},"+spaces)
-	return strings.HasPrefix(rest, "//") || strings.HasPrefix(rest, "/*") || rest != text && strings.HasPrefix(rest, `"`)
+	return strings.HasPrefix(rest, "//") || strings.HasPrefix(rest, "/*") || (rest != text && strings.HasPrefix(rest, `"`))
 }
 
 // JSON converts JSON that may have comments, trailing commas or a byte order mark to strict JSON.
@@ -91,7 +91,8 @@ func blankCommentsAndCommas(b []byte) int {
 		case comma >= 0 && (c == ']' || c == '}'):
 			b[comma] = ' '
 		}
-		if comma = -1; c == ',' && strings.IndexByte("[{,:", last) < 0 {
+		comma = -1
+		if c == ',' && strings.IndexByte("[{,:", last) < 0 {
 			comma = i
 		}
 		last = c
@@ -162,7 +163,8 @@ func (t *jsonTree) next() (*yaml.Node, error) {
 	case string:
 		n.Value, n.Style = v, yaml.DoubleQuotedStyle
 	case json.Delim:
-		if n.Kind = yaml.SequenceNode; v == '{' {
+		n.Kind = yaml.SequenceNode
+		if v == '{' {
 			n.Kind = yaml.MappingNode
 		}
 		for t.tokens.More() {

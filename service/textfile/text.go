@@ -73,7 +73,7 @@ func Text(name string, b []byte) (string, error) {
 	at := 0
 	for at < len(b) {
 		r, size := utf8.DecodeRune(b[at:])
-		if r == 0 || r == utf8.RuneError && size == 1 {
+		if r == 0 || (r == utf8.RuneError && size == 1) {
 			break
 		}
 		at += size
@@ -89,7 +89,8 @@ func fromUTF16(name string, b []byte, order binary.ByteOrder) (string, error) {
 			if len(b) < 4 {
 				break
 			}
-			if r, size = utf16.DecodeRune(r, rune(order.Uint16(b[2:]))), 4; r == utf8.RuneError {
+			r, size = utf16.DecodeRune(r, rune(order.Uint16(b[2:]))), 4
+			if r == utf8.RuneError {
 				break
 			}
 		}

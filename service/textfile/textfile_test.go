@@ -172,7 +172,7 @@ func FuzzRead(f *testing.F) {
 			t.Errorf("a fault without its file: %v", err)
 		}
 		b, err := textfile.JSON("f", file)
-		if err == nil && !json.Valid(b) || json.Valid([]byte(file)) && string(b) != file {
+		if (err == nil && !json.Valid(b)) || (json.Valid([]byte(file)) && string(b) != file) {
 			t.Errorf("JSON gives %q, %v", b, err)
 		}
 	})

@@ -75,7 +75,7 @@ func (f *causeFinder) find(ctx context.Context, problems []alarm.Finding, viewer
 		f.store(found)
 		maps.Copy(suspects, found)
 	}
-	hidden := func(e *Event) bool { return !f.s.canView(viewer, e) || r != nil && !f.s.isInScope(r, e) }
+	hidden := func(e *Event) bool { return !f.s.canView(viewer, e) || (r != nil && !f.s.isInScope(r, e)) }
 	causes := make([]*alarm.PossibleCause, len(problems))
 	undone := map[string]bool{} // by event ID; not cached, so that an undo shows immediately
 	isUndone := func(x suspect) bool {

@@ -91,10 +91,11 @@ func (s *Service) suspectsOf(o onset, p *usage.Providers, changes []recentChange
 			continue
 		}
 		mayFollowOnset := x.event.At >= since-timeRounding // outages are sampled once per second
-		if mayFollowOnset && x.isRemedy() || !x.affects(o.subject, p.Addresses) {
+		if (mayFollowOnset && x.isRemedy()) || !x.affects(o.subject, p.Addresses) {
 			continue
 		}
-		if related = append(related, suspect{x.op, x.event, x.relation, x.isRemedy()}); len(related) == maxSuspects {
+		related = append(related, suspect{x.op, x.event, x.relation, x.isRemedy()})
+		if len(related) == maxSuspects {
 			break
 		}
 	}
@@ -128,7 +129,7 @@ func (s *Service) effectTest(ctx context.Context, e *Event) func(service.Subject
 // deletion. The start of a config rollout changes an existing config.
 func isCreation(e *Event) bool {
 	x := &e.Subject
-	return e.Action == actionCreate && (x.Kind == kindConfig && x.Part == "" || x.Kind == kindService || x.Kind == kindInstance)
+	return e.Action == actionCreate && ((x.Kind == kindConfig && x.Part == "") || x.Kind == kindService || x.Kind == kindInstance)
 }
 
 // isCreatedBeforeStart reports whether e is a creation that the service of an onset has served with

@@ -30,7 +30,7 @@ func addsCapacity(e *Event) bool {
 		Enabled, Healthy bool
 	}
 	_, _ = json.Unmarshal(e.Before, &before), json.Unmarshal(e.After, &after) // a missing state has zero values
-	return after.Healthy || after.Enabled && after.Weight > 0 && (!before.Enabled || after.Weight > before.Weight)
+	return after.Healthy || (after.Enabled && after.Weight > 0 && (!before.Enabled || after.Weight > before.Weight))
 }
 
 // isRemedy reports whether x restores capacity or takes back a change. earlier lists the changes
@@ -79,7 +79,7 @@ func (s *Service) isUndone(ctx context.Context, x suspect) bool {
 		return false
 	}
 	action, _ := describeAction(last)
-	return action == "rollout-abort" || bytes.Equal(last.After, e.Before) && !bytes.Equal(e.Before, e.After)
+	return action == "rollout-abort" || (bytes.Equal(last.After, e.Before) && !bytes.Equal(e.Before, e.After))
 }
 
 func (s *Service) isConfigUndone(ctx context.Context, x suspect) bool {
@@ -132,7 +132,8 @@ func (s *Service) offerUndo(c *alarm.PossibleCause, op *operation, e *Event, sus
 	case x.Kind == kindConfig && e.Release == "": // only a running canary has content to compare and roll back
 		if e.Action != actionDelete && s.o.Config.MD5(x.configKey(), x.Part) != "" {
 			c.Link = "/ns/" + url.PathEscape(x.Namespace) + "/configs/" + url.PathEscape(x.Group) + "/" + url.PathEscape(x.Name) + "?tab=gray"
-			if c.UndoLink = c.Link; x.Part == persistence.BetaName { // the command does not manage tag rollouts
+			c.UndoLink = c.Link
+			if x.Part == persistence.BetaName { // the command does not manage tag rollouts
 				c.UndoCommand = undoCommand("pharos rollout undo -g %s -n %s --dry-run", x.Namespace, x.Group, "config/"+x.Name)
 			}
 		}
@@ -191,7 +192,8 @@ func undoCommand(format, namespace string, args ...string) string {
 	for i, arg := range args {
 		words[i] = service.ShellWord(arg, "")
 	}
-	if namespace = service.ShellWord(namespace, ""); namespace == "" || slices.Contains(words, "") {
+	namespace = service.ShellWord(namespace, "")
+	if namespace == "" || slices.Contains(words, "") {
 		return ""
 	}
 	return fmt.Sprintf(format, strings.Join(words, " "), namespace)

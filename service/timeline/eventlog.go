@@ -220,7 +220,8 @@ func (l *eventLog) eventsSince(remote versionVector) eventBatch {
 	})
 	size := 0
 	for i, e := range events {
-		if size += e.size; size > maxFetchBytes && i > 0 {
+		size += e.size
+		if size > maxFetchBytes && i > 0 {
 			return eventBatch{Events: events[:i]}
 		}
 	}
@@ -254,7 +255,8 @@ func (l *eventLog) load(path string) error {
 	for _, e := range all {
 		l.insert(e)
 	}
-	if clear(l.unsaved); errors.Is(err, fs.ErrNotExist) {
+	clear(l.unsaved)
+	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return err

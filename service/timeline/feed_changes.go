@@ -89,8 +89,11 @@ func operationKeyOf(e, set *Event) operationKey {
 	if e.Release == "" || set != nil {
 		e = cmp.Or(set, e)
 		k.act = cmp.Or(e.Act, e.ID)
-	} else if k.act = e.ID; e.Action == actionDelete {
-		k.act, k.user, k.address, k.note, k.at = "", e.User, e.Address, e.Note, e.At
+	} else {
+		k.act = e.ID
+		if e.Action == actionDelete {
+			k.act, k.user, k.address, k.note, k.at = "", e.User, e.Address, e.Note, e.At
+		}
 	}
 	return k
 }
@@ -157,7 +160,8 @@ func (s *Service) operationsOf(ctx context.Context, events, rows []*Event, inclu
 			operations = append(operations, byKey[key])
 		}
 		op := byKey[key]
-		if op.events = append(op.events, e); e.Release != "" && e.Subject.Part == "" && e.Action != actionDelete {
+		op.events = append(op.events, e)
+		if e.Release != "" && e.Subject.Part == "" && e.Action != actionDelete {
 			published[e.Subject.configKey()] = op
 		}
 	}
@@ -224,7 +228,7 @@ func (op *operation) change() alarm.Change {
 	c.Action, c.Percent = describeAction(first)
 	listed := map[Subject]bool{}
 	for _, e := range op.events {
-		if stable := (Subject{Subject: e.Subject.Subject}); listed[e.Subject] || e.Subject.Kind == kindConfig && listed[stable] {
+		if stable := (Subject{Subject: e.Subject.Subject}); listed[e.Subject] || (e.Subject.Kind == kindConfig && listed[stable]) {
 			continue // a config and its rollouts count once
 		}
 		listed[e.Subject] = true
@@ -233,7 +237,8 @@ func (op *operation) change() alarm.Change {
 			c.Action = actionUpdate
 		}
 	}
-	if c.Count = len(c.Subjects); c.Count > 1 {
+	c.Count = len(c.Subjects)
+	if c.Count > 1 {
 		c.Percent = nil
 	}
 	if op.changeSet != nil && slices.Contains([]string{"import", "clone", "apply", "replace", "copy", "restore", "promote", "undo"}, op.changeSet.Subject.Name) {
@@ -294,7 +299,8 @@ func describeRollout(e *Event) (action string, percent *float64) {
 		Stopped   struct{ Act string }
 	}
 	_, _ = json.Unmarshal(e.Before, &before), json.Unmarshal(e.After, &after) // a missing state has zero values
-	if percent = &after.Share; after.Rise != nil {
+	percent = &after.Share
+	if after.Rise != nil {
 		percent = &after.Rise.Target
 	}
 	switch stopped := after.Stopped != before.Stopped; {

@@ -97,7 +97,8 @@ func readsDatabase(op persistence.Op) bool {
 func (s *Service) recordApplied(from *origin, events []*Event) {
 	for i, e := range events {
 		from.attribute(e)
-		if e.ID = from.ID; i > 0 {
+		e.ID = from.ID
+		if i > 0 {
 			e.ID = fmt.Sprintf("%s_%05d", from.ID, i)
 		}
 		if s.log.add(e) {

@@ -117,7 +117,7 @@ func (s *Service) fetchFromPeers(ctx context.Context) (responses []peers.Answer)
 			for _, e := range s.log.mergeBatch(batch) {
 				s.o.Changed(e)
 			}
-			more = more || len(batch.Events) > 0 && batch.Have == nil
+			more = more || (len(batch.Events) > 0 && batch.Have == nil)
 		})
 	}
 	s.saveSoon()
@@ -217,11 +217,13 @@ func eventOfSet(ctx context.Context, c *config.Set) *Event {
 			})
 		}
 	}
-	if e.Count = len(e.Configs); e.Count > 1 || e.Count == 1 && c.By.Draft != "" {
+	e.Count = len(e.Configs)
+	if e.Count > 1 || (e.Count == 1 && c.By.Draft != "") {
 		e.Configs, e.Undoable = e.Configs[:min(e.Count, maxUndoConfigs)], inHistory && e.Count <= maxUndoConfigs
 		return e
 	}
-	if e.Unlisted = e.Count == 1 && c.Name == undoSetName; e.Unlisted {
+	e.Unlisted = e.Count == 1 && c.Name == undoSetName
+	if e.Unlisted {
 		return e
 	}
 	return nil

@@ -59,10 +59,13 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 		return out, s.previewReverts(ctx, u, others, out.Done > 0)
 	}
 	for i := 0; i < len(others) && err == nil; i++ {
-		if revertErr := s.revert(ctx, u, others[i]); revertErr == nil || len(configs) > 0 && s.isCreationUndone(others[i], others) {
+		if revertErr := s.revert(ctx, u, others[i]); revertErr == nil || (len(configs) > 0 && s.isCreationUndone(others[i], others)) {
 			out.Done++
-		} else if out.Skipped = append(out.Skipped, others[i].Subject.String()+": "+service.Text(revertErr)); out.Done == 0 {
-			err = revertErr
+		} else {
+			out.Skipped = append(out.Skipped, others[i].Subject.String()+": "+service.Text(revertErr))
+			if out.Done == 0 {
+				err = revertErr
+			}
 		}
 	}
 	return out, err

@@ -185,7 +185,8 @@ func (s *Service) quoteExcerpt(x merge.Excerpt) string {
 // lineOffset returns the byte offset of the zero-based line n.
 func lineOffset(text string, n int) (offset int) {
 	for line := range strings.Lines(text) {
-		if n--; n < 0 {
+		n--
+		if n < 0 {
 			break
 		}
 		offset += len(line)

@@ -78,7 +78,8 @@ func (s *Service) prepareWrite(ctx context.Context, op persistence.Op, from *ori
 		events := after(ctx, r)
 		for _, e := range events {
 			e.Action = cmp.Or(e.Action, actionOf(e.Before, e.After))
-			if e.Undoable = e.Undoable && !from.NoUndo; len(e.Before)+len(e.After) > maxStateBytes {
+			e.Undoable = e.Undoable && !from.NoUndo
+			if len(e.Before)+len(e.After) > maxStateBytes {
 				e.Before, e.After, e.Undoable = redactState(e.Before), redactState(e.After), false
 			}
 		}
@@ -190,10 +191,11 @@ func (s *Service) prepareRecord(o *persistence.PutDocument) eventsFunc {
 	}
 	k := t.Kind().Parse(o.Key)
 	e := &Event{Subject: newSubject(o.Kind, t.Namespace(k, []byte(o.Body)), k.Group, k.Name, ""), Undoable: t.Kind().Portable}
-	if e.Before = encode(t.Read(k).Value); o.Body != "" {
+	e.Before = encode(t.Read(k).Value)
+	if o.Body != "" {
 		e.After = json.RawMessage(o.Body)
 	}
-	if t.Kind().Secret || e.After != nil && !json.Valid(e.After) {
+	if t.Kind().Secret || (e.After != nil && !json.Valid(e.After)) {
 		e.Before, e.After, e.Undoable = redactState(e.Before), redactState(e.After), false
 	}
 	return fixedEvents(e)
@@ -251,7 +253,8 @@ func (s *Service) prepareNaming(ctx context.Context, op persistence.Op) eventsFu
 func (s *Service) prepareAccess(op persistence.Op) eventsFunc {
 	removed := func(e *Event) eventsFunc {
 		return func(_ context.Context, r persistence.Result) []*Event {
-			if e.Before = opaqueState(); r.N == 0 {
+			e.Before = opaqueState()
+			if r.N == 0 {
 				return nil
 			}
 			return []*Event{e}

@@ -118,7 +118,8 @@ func TestRestoreOfSelectedItemsConflictsOnlyIfTheyChanged(t *testing.T) {
 				digests := map[string]string{"list": seen.Digest}
 				var selected []timemachine.Key
 				for _, e := range seen.Entries {
-					if digests[e.Name] = e.Digest; e.Name != "other" {
+					digests[e.Name] = e.Digest
+					if e.Name != "other" {
 						selected = append(selected, e.Key)
 					}
 				}

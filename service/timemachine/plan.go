@@ -51,7 +51,8 @@ func (c *comparison) planSteps(ctx context.Context, entries []Entry, prune bool,
 			continue
 		}
 		s, err := c.planStep(ctx, e.Key, author)
-		switch size += len(s.Op); {
+		size += len(s.Op)
+		switch {
 		case err != nil:
 			return nil, nil, err
 		case size > maxPlanBytes:

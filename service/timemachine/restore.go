@@ -204,7 +204,8 @@ func (s *Service) finisher(beforeConfigs bool) func(context.Context, []byte, *co
 		if err := json.Unmarshal(data, &p); err != nil {
 			return err
 		}
-		if p.Steps = slices.DeleteFunc(p.Steps, func(st step) bool { return st.precedesConfigs() != beforeConfigs }); len(p.Steps) == 0 {
+		p.Steps = slices.DeleteFunc(p.Steps, func(st step) bool { return st.precedesConfigs() != beforeConfigs })
+		if len(p.Steps) == 0 {
 			return nil
 		}
 		now, err := s.readState(ctx, s.o.Embedded, s.o.Rows, p.Tenant)

@@ -71,7 +71,8 @@ func loadCoverage(ctx context.Context, scope persistence.Scope, t time.Time, rul
 		if err != nil {
 			return nil, err
 		}
-		if coverage.trimmed = append(coverage.trimmed, trimmed...); r.Horizon().After(coverage.horizon) {
+		coverage.trimmed = append(coverage.trimmed, trimmed...)
+		if r.Horizon().After(coverage.horizon) {
 			coverage.horizon = r.Horizon()
 		}
 	}

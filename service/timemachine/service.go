@@ -201,7 +201,7 @@ func (c *comparison) removeUnselected(q *Query) {
 		if k.Kind == kindNamespace || k.Kind == kindPolicy {
 			return exists
 		}
-		return q.Group != "" && k.Group != q.Group || q.Name != "" && k.Name != q.Name
+		return (q.Group != "" && k.Group != q.Group) || (q.Name != "" && k.Name != q.Name)
 	}
 	maps.DeleteFunc(c.pastState, isExcluded)
 	maps.DeleteFunc(c.presentState, isExcluded)
@@ -236,7 +236,8 @@ func (c *comparison) view() View {
 	entries := []Entry{}
 	var differences strings.Builder
 	for _, k := range slices.Compact(keys) {
-		if entries = append(entries, Entry{k, c.statusOf(k), c.digestOf(k)}); c.statusOf(k) != statusSame {
+		entries = append(entries, Entry{k, c.statusOf(k), c.digestOf(k)})
+		if c.statusOf(k) != statusSame {
 			fmt.Fprintln(&differences, k, c.pastState[k].digest, c.presentState[k].digest)
 		}
 	}

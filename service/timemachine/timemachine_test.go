@@ -56,7 +56,8 @@ func TestViewAtEveryPointInHistory(t *testing.T) {
 		c.Start()
 		past := map[time.Time]string{}
 		for _, content := range []string{"", "1", "2", "", "3", "4"} {
-			if time.Sleep(time.Second); content == "" {
+			time.Sleep(time.Second)
+			if content == "" {
 				st.Must(t, n.Config.Remove(ctx, k, "", config.Author{}))
 			} else {
 				n.Publish(k, content)
@@ -65,7 +66,8 @@ func TestViewAtEveryPointInHistory(t *testing.T) {
 		}
 		for at, want := range past {
 			v, err := m.Item(ctx, &timemachine.Query{At: at, Group: k.Group, Name: "a"}, "config", "", func(_ config.Key, s string) string { return s })
-			if st.Must(t, err); (v.Past == nil) != (want == "") || v.Past != nil && v.Past.Content != want {
+			st.Must(t, err)
+			if (v.Past == nil) != (want == "") || (v.Past != nil && v.Past.Content != want) {
 				t.Errorf("at %v: %+v, want %q", at, v.Past, want)
 			}
 		}

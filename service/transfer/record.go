@@ -173,7 +173,8 @@ func Newest[T any](ids []T, readVersion func(T) (*Version, error)) (all []Versio
 		} else if v.Err != nil {
 			return nil, v.Err
 		}
-		if size += len(JSON(v)) + len(","); size > MaxHistoryBytes {
+		size += len(JSON(v)) + len(",")
+		if size > MaxHistoryBytes {
 			break
 		}
 		all = append(all, *v)

@@ -93,7 +93,8 @@ func (l *Listing) setChecksum(knownChecksum string) {
 		_, _ = h.Write([]byte(e.String() + e.Stamp)) // a hash write never fails
 		sum += h.Sum64()
 	}
-	if l.Sum = strconv.FormatUint(sum, 16); l.Sum == knownChecksum {
+	l.Sum = strconv.FormatUint(sum, 16)
+	if l.Sum == knownChecksum {
 		l.Entries = nil
 	}
 }

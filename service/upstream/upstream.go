@@ -45,7 +45,7 @@ func ParseRules(list []string) (Rules, error) {
 		}
 		_, addressErr := netip.ParseAddr(host)
 		_, nameErr := zones.Canonical(host)
-		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || addressErr != nil && nameErr != nil {
+		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || (addressErr != nil && nameErr != nil) {
 			return nil, fmt.Errorf("invalid DNS server %q; use host, host:port, [ipv6]:port or zone=host", item)
 		}
 		rules[zone] = append(rules[zone], net.JoinHostPort(host, port))

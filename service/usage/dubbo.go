@@ -42,7 +42,7 @@ func (r *Report) Uses(k naming.Key) []Edge {
 	p, owners, out, index := OfService(k), dubboOwners(r.naming, k), []Edge{}, map[Party]int{}
 	for i := range r.Edges {
 		e := &r.Edges[i]
-		if e.To == p || e.From != p && !slices.Contains(owners, e.From) {
+		if e.To == p || (e.From != p && !slices.Contains(owners, e.From)) {
 			continue
 		}
 		if at, known := index[e.To]; !known {

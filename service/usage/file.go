@@ -87,7 +87,8 @@ func writeRecords(path string, all []edgeRecord) error {
 	err := file.Rewrite(func(yield func(string, []byte) bool) {
 		var b []byte
 		for i := range all {
-			if b = all[i].encode(b[:0]); !yield(all[i].Key, b) {
+			b = all[i].encode(b[:0])
+			if !yield(all[i].Key, b) {
 				return
 			}
 		}

@@ -141,7 +141,7 @@ func TestFleet(t *testing.T) {
 			st.Equal(t, "edges, since, lossy", fmt.Sprint(len(r.Edges), r.Since, r.Lossy), fmt.Sprint(len(f.expected), began, false))
 			for _, e := range r.Edges {
 				want := f.expected[[2]usage.Party{e.From, e.To}]
-				if want == nil || e.Last != want.Last || days == 7 && (e.Seen != want.Seen || !slices.Equal(e.Via, want.Via)) {
+				if want == nil || e.Last != want.Last || (days == 7 && (e.Seen != want.Seen || !slices.Equal(e.Via, want.Via))) {
 					t.Fatalf("%d days: %+v, want %+v", days, e, want)
 				}
 			}

@@ -52,7 +52,8 @@ func (s *Service) ReadsHere(since time.Time, match func(*Read) bool) (out []Read
 		for i := range f {
 			f[i], key, _ = strings.Cut(key, "\n")
 		}
-		if r = (Read{config.Key{Tenant: tenantOf(f[3]), Group: f[4], DataID: f[5]}, f[6], f[7], seen.Last, seen.Queries}); match(&r) {
+		r = (Read{config.Key{Tenant: tenantOf(f[3]), Group: f[4], DataID: f[5]}, f[6], f[7], seen.Last, seen.Queries})
+		if match(&r) {
 			out = append(out, r)
 		}
 	}

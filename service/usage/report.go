@@ -73,7 +73,8 @@ func (s *Service) Report(ctx context.Context, namespace string, days int, viewer
 	merge(s.localEdges(q))
 	r.Answered = peers.Ask(ctx, s.o.Peers, rpcUsage, q, merge)
 	for _, e := range merged {
-		if slices.Sort(e.Via); e.From == e.To {
+		slices.Sort(e.Via)
+		if e.From == e.To {
 			r.Loops = append(r.Loops, *e)
 		} else {
 			r.Edges = append(r.Edges, *e)
@@ -91,7 +92,7 @@ func (r *Report) merge(into map[[2]Party]*Edge, n edgeRecord) *Edge {
 	if !from.isVisibleTo(r.viewer) {
 		from, n.Inferred = Party{Kind: KindOthers}, false
 	}
-	if !to.isVisibleTo(r.viewer) || to.Namespace != r.namespace && from.Namespace != r.namespace {
+	if !to.isVisibleTo(r.viewer) || (to.Namespace != r.namespace && from.Namespace != r.namespace) {
 		return nil
 	}
 	e := into[[2]Party{from, to}]
@@ -100,7 +101,8 @@ func (r *Report) merge(into map[[2]Party]*Edge, n edgeRecord) *Edge {
 		into[[2]Party{from, to}] = e
 		return e
 	}
-	if e.add(n.Seen); !slices.Contains(e.Via, via) {
+	e.add(n.Seen)
+	if !slices.Contains(e.Via, via) {
 		e.Via = append(e.Via, via)
 	}
 	return e
@@ -199,7 +201,8 @@ func (r *Report) Cycles() [][]Party {
 		for _, m := range members {
 			position[m] = math.MaxInt
 		}
-		if members = slices.DeleteFunc(members, func(m Party) bool { return m.Kind != KindService }); len(members) > 1 {
+		members = slices.DeleteFunc(members, func(m Party) bool { return m.Kind != KindService })
+		if len(members) > 1 {
 			cycles = append(cycles, slices.SortedFunc(slices.Values(members), Party.compare))
 		}
 		stack = stack[:at-1]

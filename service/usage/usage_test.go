@@ -135,7 +135,8 @@ func TestFullTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, st.New(t, 1).Nodes[0])
 		for i := range 100_000 {
-			if n.queries.Service(st.Service("dev", "busy"), "", strconv.Itoa(i)); (i+1)%5000 == 0 {
+			n.queries.Service(st.Service("dev", "busy"), "", strconv.Itoa(i))
+			if (i+1)%5000 == 0 {
 				n.report()
 			}
 		}
@@ -161,7 +162,8 @@ func TestConcurrentQueries(t *testing.T) {
 		for range 4 {
 			all.Go(func() {
 				for i := range 5000 {
-					if n.queries.Service(key("db"), "", "web"); i%1000 == 0 {
+					n.queries.Service(key("db"), "", "web")
+					if i%1000 == 0 {
 						n.report()
 					}
 				}
@@ -220,7 +222,8 @@ func BenchmarkQuery(b *testing.B) {
 			s := usage.New(usage.Options{Queries: q, Peers: peers.Alone(""), File: filepath.Join(b.TempDir(), "usage.bin")})
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				if q.Service(key("orders"), ips[i%callers], "checkout"); i%6000 == 0 {
+				q.Service(key("orders"), ips[i%callers], "checkout")
+				if i%6000 == 0 {
 					s.Report(b.Context(), "none", 1, auth.Viewer{})
 				}
 			}

@@ -117,7 +117,8 @@ func TestBesideBIND(t *testing.T) {
 		}
 		want := compileWithBIND(t, program, text)
 		slices.Sort(got)
-		if slices.Sort(want); !slices.Equal(got, want) {
+		slices.Sort(want)
+		if !slices.Equal(got, want) {
 			t.Fatalf("seed %d:\n%s\ngives\n%s\nand in BIND\n%s", seed, text, got, want)
 		}
 	}

@@ -152,7 +152,8 @@ func (s *Service) Import(ctx context.Context, in Import) (Imported, error) {
 func (s *Service) ImportFile(ctx context.Context, in Import) (r Report, err error) {
 	err = s.modify(ctx, in.Ref, func(name string, old *Zone) (*Zone, error) {
 		base := old
-		if r = (Report{}); old == nil {
+		r = (Report{})
+		if old == nil {
 			base = &Zone{Name: name, Settings: Settings{TTL: DefaultTTL}}
 			r.Created, r.Near = true, s.similarZone(name)
 		}

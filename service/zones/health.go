@@ -64,7 +64,8 @@ func (c *Checks) syncTargets(zones map[string]*Zone) {
 				continue
 			}
 			k := checkKeyOf(e)
-			if next[k] = old[k]; next[k] == nil {
+			next[k] = old[k]
+			if next[k] == nil {
 				next[k] = &checkState{target: targetOf(e)}
 			}
 		}

@@ -35,7 +35,8 @@ func (m *messageList) add(f textfile.Fault) {
 	if f == m.last { // the records of one $GENERATE repeat the same message
 		return
 	}
-	if m.last, m.total = f, m.total+1; m.total <= maxMessages {
+	m.last, m.total = f, m.total+1
+	if m.total <= maxMessages {
 		m.lines = append(m.lines, f.Error())
 	}
 }
@@ -311,7 +312,8 @@ func (p *fileParser) generate(args []string) error {
 func (p *fileParser) generateOne(raw rawRecord, name, template string, n int) error {
 	owner, nameErr := expandTemplate(name, n)
 	value, valueErr := expandTemplate(template, n)
-	if p.generatedBytes += len(name) + len(template) + len(owner) + len(value); p.generatedBytes > 4*MaxBytes {
+	p.generatedBytes += len(name) + len(template) + len(owner) + len(value)
+	if p.generatedBytes > 4*MaxBytes {
 		return fatalError{fmt.Errorf("a zone is limited to %d bytes; split it into smaller zones", MaxBytes)}
 	}
 	words, err := splitValue(value)

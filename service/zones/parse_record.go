@@ -18,12 +18,13 @@ import (
 // addRecord parses a record's value and adds the record to the zone. It does not add SOA records,
 // duplicates, or the implicit NS record of a Pharos export.
 func (p *fileParser) addRecord(raw rawRecord) error {
-	if p.recordCount++; p.recordCount > 2*MaxRecords { // $GENERATE can produce duplicates, which the zone's limit does not count
+	p.recordCount++
+	if p.recordCount > 2*MaxRecords { // $GENERATE can produce duplicates, which the zone's limit does not count
 		return fatalError{fmt.Errorf("a zone is limited to %d records", MaxRecords)}
 	}
 	value := strings.Join(raw.value, " ")
 	rr, ok := dns.NewZoneParser(strings.NewReader(". 0 IN "+raw.kind+" "+value+"\n"), p.origin, "").Next()
-	if !ok || value == "" || raw.kind == "SOA" && len(raw.value) != soaFields {
+	if !ok || value == "" || (raw.kind == "SOA" && len(raw.value) != soaFields) {
 		return fmt.Errorf("invalid value %.80q for record type %s (example: %s)", value, raw.kind, exampleValue(raw.kind))
 	}
 	if soa, ok := rr.(*dns.SOA); ok {
@@ -34,7 +35,7 @@ func (p *fileParser) addRecord(raw rawRecord) error {
 		return err
 	}
 	options, err := parseOptions(strings.Join(p.stmt.comments, " "), "service", "weight", "networks", "check", "ttl", "implicit")
-	if err != nil || raw.kind == "NS" && options["implicit"] == "true" {
+	if err != nil || (raw.kind == "NS" && options["implicit"] == "true") {
 		return err
 	}
 	e, err := p.buildEntry(raw, valueOf(rr), options)
@@ -90,7 +91,8 @@ func (p *fileParser) add(e *Entry, ownTTL bool) error {
 // setTTL sets the TTL of an unpublished entry. If ttl equals the zone's default, the entry inherits
 // the default instead.
 func (z *Zone) setTTL(e *Entry, ttl int) {
-	if e.TTL = &ttl; ttl == z.TTL {
+	e.TTL = &ttl
+	if ttl == z.TTL {
 		e.TTL = nil
 	}
 }
@@ -133,7 +135,8 @@ func (p *fileParser) unifyTTL(e *Entry, generated bool) {
 		}
 		p.warnf("the %s records of %s have different TTLs (%d and %d); using %d for all of them, as BIND does", e.Type, e.Name, other, own, set.ttl)
 	}
-	if e.TTL = new(set.ttl); !generated {
+	e.TTL = new(set.ttl)
+	if !generated {
 		set.run, p.lastTTL = p.ownerRun, e.TTL
 	}
 	p.sets[key] = set
@@ -165,7 +168,7 @@ func (p *fileParser) warnProviderFeatures(e *Entry) {
 // creates or replaces the zone, it also supplies the zone's settings.
 func (p *fileParser) handleSOA(raw rawRecord, soa *dns.SOA) error {
 	name := raw.owner
-	if written := strings.ToLower(p.stmt.words[0]); !p.stmt.indented && strings.Contains(written, ".") || written+"." == p.z.Name {
+	if written := strings.ToLower(p.stmt.words[0]); (!p.stmt.indented && strings.Contains(written, ".")) || written+"." == p.z.Name {
 		name = dns.Fqdn(written) // Cloudflare omits the final dot
 	}
 	switch {

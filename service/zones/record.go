@@ -73,7 +73,8 @@ func Canonical(name string) (string, error) {
 // suffix is limited to 128 characters, to leave room for service names.
 func Suffix(name string) (string, error) {
 	const maxLength = 128
-	if name = strings.Trim(name, "."); len(name) > maxLength {
+	name = strings.Trim(name, ".")
+	if len(name) > maxLength {
 		return "", fmt.Errorf("suffix is limited to %d characters", maxLength)
 	}
 	return Canonical(name)
@@ -82,7 +83,7 @@ func Suffix(name string) (string, error) {
 // Below reports whether name equals zone or is a subdomain of it. Both must be canonical.
 func Below(name, zone string) bool {
 	rest, ok := strings.CutSuffix(name, zone)
-	return ok && (rest == "" || zone == "." || strings.HasSuffix(rest, ".") && !strings.HasSuffix(rest, `\.`))
+	return ok && (rest == "" || zone == "." || (strings.HasSuffix(rest, ".") && !strings.HasSuffix(rest, `\.`)))
 }
 
 // Parent returns an absolute name without its first label, or "" for a top-level domain or the

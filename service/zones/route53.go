@@ -107,7 +107,7 @@ func (p *route53Parser) parseRecordSets() error {
 		if err := p.Decode(&set); err != nil {
 			return explainJSONError(err)
 		}
-		if set.Name == "" || set.Type == "" || len(set.ResourceRecords) == 0 && set.AliasTarget.DNSName == "" {
+		if set.Name == "" || set.Type == "" || (len(set.ResourceRecords) == 0 && set.AliasTarget.DNSName == "") {
 			return errNotRoute53
 		}
 		p.statements = append(p.statements, set.statements(line)...)

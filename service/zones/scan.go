@@ -29,10 +29,12 @@ func splitStatements(text string) iter.Seq[statement] {
 	return func(yield func(statement) bool) {
 		s, n := statement{}, 0
 		for line := range strings.SplitSeq(text, "\n") {
-			if n++; s.openParens == 0 {
+			n++
+			if s.openParens == 0 {
 				s = statement{line: n, indented: strings.IndexAny(line, " \t") == 0}
 			}
-			if s.scan(line); s.openParens == 0 && (len(s.words) > 0 || s.err != nil) && !yield(s) {
+			s.scan(line)
+			if s.openParens == 0 && (len(s.words) > 0 || s.err != nil) && !yield(s) {
 				return
 			}
 		}
@@ -55,17 +57,20 @@ func (s *statement) scan(line string) {
 		case '(':
 			s.openParens++
 		case ')':
-			if s.openParens--; s.openParens < 0 {
+			s.openParens--
+			if s.openParens < 0 {
 				s.openParens, s.err = 0, errors.New("closing parenthesis has no matching opening parenthesis")
 			}
 		case '"':
-			if n = 2 + indexUnescaped(line[1:], `"`); n > len(line) {
+			n = 2 + indexUnescaped(line[1:], `"`)
+			if n > len(line) {
 				s.openParens, s.err = max(0, s.openParens-strings.Count(line, ")")), errors.New("missing closing quotation mark on this line")
 				return
 			}
 			s.words = append(s.words, line[:n])
 		default:
-			if n = indexUnescaped(line, " \t;()\""); n > len(line) {
+			n = indexUnescaped(line, " \t;()\"")
+			if n > len(line) {
 				s.err = errors.New("a backslash cannot continue a line; enclose a multi-line record in parentheses")
 				return
 			}
@@ -94,7 +99,8 @@ func parseTTL(word string) (total int, err error) {
 		digits := len(rest) - len(strings.TrimLeft(rest, "0123456789"))
 		n, err := strconv.ParseUint(rest[:digits], 10, 32)
 		unit := 1.0
-		if rest = rest[digits:]; rest != "" {
+		rest = rest[digits:]
+		if rest != "" {
 			unit, rest = units[rest[0]], rest[1:]
 		}
 		if err != nil || unit == 0 {
@@ -173,7 +179,8 @@ func formatNibbles(n, width int, upper bool) string {
 // splitValue splits a record value from a $GENERATE template or a JSON string into words.
 func splitValue(value string) ([]string, error) {
 	var s statement
-	if s.scan(value); s.openParens > 0 || strings.ContainsAny(value, "\r\n") {
+	s.scan(value)
+	if s.openParens > 0 || strings.ContainsAny(value, "\r\n") {
 		return nil, fmt.Errorf("value %.80q must be a single line with balanced parentheses", value)
 	}
 	return s.words, s.err

@@ -120,7 +120,8 @@ func (z *Zone) Find(name string, qtype uint16, client netip.Addr) (found []*Entr
 		for encloser != "" && !z.hasName(encloser, client) {
 			encloser = Parent(encloser)
 		}
-		if name = "*." + encloser; !z.hasName(name, client) {
+		name = "*." + encloser
+		if !z.hasName(name, client) {
 			return nil, false
 		}
 	}

@@ -170,7 +170,8 @@ func TestConflictingChangeIsRetried(t *testing.T) {
 	st.Must(t, errors.Join(err, s.Create(t.Context(), "Corp.Example", Settings{})))
 	read, tries := s.List()[0].Serial, 0
 	st.Must(t, s.Update(t.Context(), corp, func(set *Settings) {
-		if set.TTL, tries = 9, tries+1; tries == 1 {
+		set.TTL, tries = 9, tries+1
+		if tries == 1 {
 			st.Must(t, other.Update(t.Context(), corp, func(set *Settings) { set.Comment = "theirs" }))
 		}
 	}))

@@ -100,7 +100,8 @@ func TestKills(t *testing.T) {
 		wait.True(t, "the restore", func() bool { return fileExists(dir, "pharos.tmp/*/pharos.db") || fileExists(dir, "pharos.db") })
 		time.Sleep(delay)
 		p.End(os.Kill)
-		if t.Log("restore cut off:", !fileExists(dir, "pharos.db")); !fileExists(dir, "pharos.db") {
+		t.Log("restore cut off:", !fileExists(dir, "pharos.db"))
+		if !fileExists(dir, "pharos.db") {
 			restore(t, "Restored", dir, withEncryption(), file)
 		}
 		s.Dir = dir

@@ -51,7 +51,7 @@ func TestBrokenHTTP(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			status, text := sendRaw(t, s, raw)
-			if status != 0 && (status < 400 || status > 499 && status != http.StatusNotImplemented && status != http.StatusHTTPVersionNotSupported) {
+			if status != 0 && (status < 400 || (status > 499 && status != http.StatusNotImplemented && status != http.StatusHTTPVersionNotSupported)) {
 				t.Errorf("answered %d %.200s", status, text)
 			}
 			checkErrorText(t, text)
@@ -145,7 +145,8 @@ func roundTrip(t *testing.T, s *server.Server, req *http.Request) (status int, t
 	t.Helper()
 	conn := dial(t, s)
 	go func() { _ = req.Write(conn) }()
-	if status, text = readResponse(t, conn); status == 0 {
+	status, text = readResponse(t, conn)
+	if status == 0 {
 		t.Fatal("the server hangs up without an answer")
 	}
 	return status, text

@@ -38,7 +38,8 @@ func checkPeakMemory(t *testing.T, s *server.Server, megabytes int64) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if t.Logf("peak memory: %d MB", peak>>20); peak>>20 > megabytes {
+	t.Logf("peak memory: %d MB", peak>>20)
+	if peak>>20 > megabytes {
 		t.Errorf("the server has used more than %d MB", megabytes)
 	}
 }
@@ -100,7 +101,8 @@ func sendUnfinishedCalls(c net.Conn, obeysWindow bool) {
 		_ = hpack.NewEncoder(&block).WriteField(hpack.HeaderField{Name: f[0], Value: f[1], Sensitive: true})
 	}
 	data, framer, frames := make([]byte, 16<<10), http2.NewFramer(c, nil), 600
-	if binary.BigEndian.PutUint32(data[1:], 10<<20); obeysWindow {
+	binary.BigEndian.PutUint32(data[1:], 10<<20)
+	if obeysWindow {
 		frames = 1
 	}
 	err := framer.WriteSettings()
@@ -195,7 +197,8 @@ func TestConnectionWithoutSetupTimesOut(t *testing.T) {
 	need.Long(t)
 	t.Parallel()
 	c := dialGRPC(t, server.Start(t, server.Options{}))
-	if sendUnfinishedCalls(c, true); !isClosedBy(c, time.Now().Add(30*time.Second+wait.Limit)) {
+	sendUnfinishedCalls(c, true)
+	if !isClosedBy(c, time.Now().Add(30*time.Second+wait.Limit)) {
 		t.Error("the connection is still open")
 	}
 }

@@ -157,7 +157,7 @@ func (r badRequest) mustBeRejected(t *testing.T, s *server.Server) {
 	}
 	req.Header.Set("Content-Type", contentType)
 	status, text := roundTrip(t, s, req)
-	rejected := status >= 400 && status < 500 || r.allow5xx && status == http.StatusInternalServerError || r.allow5xx && status == http.StatusNotImplemented
+	rejected := (status >= 400 && status < 500) || (r.allow5xx && status == http.StatusInternalServerError) || (r.allow5xx && status == http.StatusNotImplemented)
 	if !rejected {
 		t.Errorf("answered %d %.200s", status, text)
 	}

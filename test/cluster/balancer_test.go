@@ -34,7 +34,7 @@ func (l *harness) probeReadiness(ctx context.Context, n *node, pid int32) {
 // isBackend reports whether clients can reach a node. Without a load balancer, they always can.
 func (l *harness) isBackend(n *node) bool {
 	pid := n.pid.Load()
-	return !l.balanced || pid != 0 && n.readyPID.Load() == pid
+	return !l.balanced || (pid != 0 && n.readyPID.Load() == pid)
 }
 
 // backends returns the running nodes that clients can reach.

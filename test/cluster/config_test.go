@@ -171,7 +171,7 @@ func (p *configLoad) isLatest(key string, version int) (acked int, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	maybe, open := p.unknown[key]
-	return p.acked[key], version == p.acked[key] || open && version == maybe
+	return p.acked[key], version == p.acked[key] || (open && version == maybe)
 }
 
 // read polls the current keys on one node until ctx is done.

@@ -107,7 +107,7 @@ func (c *consumer) readStale(conn *rpcConn) {
 			Content   string
 			ErrorCode int
 		}
-		if json.Unmarshal(body, &found) != nil || err != nil && found.ErrorCode != notFound {
+		if json.Unmarshal(body, &found) != nil || (err != nil && found.ErrorCode != notFound) {
 			c.markStale(key)
 			continue
 		}

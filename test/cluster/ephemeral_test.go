@@ -308,7 +308,8 @@ func (g *ledger) compare(service string, got map[string]bool) (wrong []string) {
 // instances must never look empty.
 func (w *workload) pollLists(ctx context.Context, n *node) {
 	for s := 0; ctx.Err() == nil; s = (s + 1) % len(w.names) {
-		if pause(ctx, 2*w.pace); !w.l.isBackend(n) {
+		pause(ctx, 2*w.pace)
+		if !w.l.isBackend(n) {
 			continue
 		}
 		service, sent := w.names[s], time.Now()

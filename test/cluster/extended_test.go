@@ -182,7 +182,7 @@ func (s *scenario) changedRollout() string {
 
 // applies reports whether a fault can be injected. The node with the small disk may have been replaced.
 func (s *scenario) applies(f fault) bool {
-	return !f.smallDisk || s.l.smallDiskNode != nil && s.l.smallDiskNode.pid.Load() != 0
+	return !f.smallDisk || (s.l.smallDiskNode != nil && s.l.smallDiskNode.pid.Load() != 0)
 }
 
 // inject injects one fault, and waits until the cluster has recovered.
@@ -191,7 +191,8 @@ func (s *scenario) inject(f fault) {
 	between := func(minDelay, maxDelay time.Duration) time.Duration {
 		return minDelay + time.Duration(s.rand.Int64N(int64(maxDelay-minDelay))).Round(time.Millisecond)
 	}
-	if s.faultDuration = between(2*time.Second, 10*time.Second); s.rand.IntN(6) == 0 {
+	s.faultDuration = between(2*time.Second, 10*time.Second)
+	if s.rand.IntN(6) == 0 {
 		s.faultDuration = between(20*time.Second, 40*time.Second) // longer than the timeouts of members and heartbeats
 	}
 	s.revocations.prepare(between(0, s.faultDuration))

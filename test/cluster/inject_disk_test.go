@@ -41,7 +41,8 @@ func stallDisk(w *workload, n *node) {
 	w.l.logf("stall the disk of node %d", n.number)
 	n.disk.stalled.Store(true)
 	defer n.disk.stalled.Store(false)
-	if sleep(w.faultDuration); w.l.rand.IntN(2) == 0 {
+	sleep(w.faultDuration)
+	if w.l.rand.IntN(2) == 0 {
 		w.l.awaitEvacuation(n)
 	}
 	w.l.logf("heal")
@@ -89,7 +90,8 @@ func (d *stallableDisk) start(cmd *exec.Cmd) error {
 			d.unsupported.Store(true)
 		}
 		err := cmd.Start()
-		if started <- err; err != nil {
+		started <- err
+		if err != nil {
 			return
 		}
 		for again := true; again; {

@@ -119,7 +119,7 @@ func (m *mesh) set(from, to int, w impairment) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for p := range m.pipes {
-		if p.from == from && p.to == to || p.from == to && p.to == from {
+		if (p.from == from && p.to == to) || (p.from == to && p.to == from) {
 			p.close()
 		}
 	}

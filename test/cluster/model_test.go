@@ -195,7 +195,8 @@ func (m *model) setBySQL(v version, content string) {
 			m.minRecords[old]++
 		}
 	}
-	if m.served[v], m.unseen[v] = content, true; content == "" {
+	m.served[v], m.unseen[v] = content, true
+	if content == "" {
 		delete(m.served, v)
 		m.allowOutdatedRecords(v)
 	}
@@ -298,7 +299,7 @@ func (s *site) resolve(n *node, decision string) {
 		// A concurrent publish can outdate the preview, and a slow write-back takes several requests.
 		var progress struct{ Data struct{ Remaining int } }
 		r := n.callPatiently(s.t.Context(), http.MethodPost, endpoint+decision, values("expect", digest), s.l.console()...)
-		if !r.ok() || json.Unmarshal([]byte(r.body), &progress) == nil && progress.Data.Remaining > 0 {
+		if !r.ok() || (json.Unmarshal([]byte(r.body), &progress) == nil && progress.Data.Remaining > 0) {
 			return r.String()
 		}
 		return ""

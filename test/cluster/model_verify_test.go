@@ -229,7 +229,8 @@ func (m *model) findHistoryMismatch() string {
 	for row := range slices.Chunk(cells(m.s.t, m.db, query), 5) {
 		r := revision{row[0], row[1]}
 		rows[r.name] = append(rows[r.name], row[1:])
-		if delete(destroyed, r); row[2] != "I" && row[3] == "(SQL)" {
+		delete(destroyed, r)
+		if row[2] != "I" && row[3] == "(SQL)" {
 			records[r]++
 		}
 	}

@@ -117,7 +117,8 @@ func (s *site) watchRequests(ctx context.Context, what string, limit time.Durati
 	for lastSuccess := time.Now(); ctx.Err() == nil; pause(ctx, probeInterval) {
 		r := reply{err: errors.New("no node is ready")}
 		for _, n := range s.l.backends() { // an SDK retries on the other nodes
-			if r = send(n, ctx); r.ok() {
+			r = send(n, ctx)
+			if r.ok() {
 				lastSuccess = time.Now()
 				break
 			}
@@ -126,7 +127,8 @@ func (s *site) watchRequests(ctx context.Context, what string, limit time.Durati
 			longest, cause = d, r
 		}
 	}
-	if longest = longest.Round(time.Millisecond); longest > limit {
+	longest = longest.Round(time.Millisecond)
+	if longest > limit {
 		s.w.violation("%s was interrupted for %v, want at most %v: %s", what, longest, limit, cause)
 	} else if longest > 0 {
 		s.t.Logf("%s was interrupted for %v", what, longest)
@@ -159,10 +161,11 @@ func (s *site) watchSymptoms(ctx context.Context, m *monitor, r routine) {
 			}
 		}
 		for x, text := range found {
-			if streaks[x]++; streaks[x] == 1 {
+			streaks[x]++
+			if streaks[x] == 1 {
 				s.l.logf("%s", text)
 			}
-			unexpected := x.isAlarm && !slices.Contains(r.alarms, x.id) || !x.isAlarm && streaks[x] > 1 && !slices.Contains(warnings, x.id)
+			unexpected := (x.isAlarm && !slices.Contains(r.alarms, x.id)) || (!x.isAlarm && streaks[x] > 1 && !slices.Contains(warnings, x.id))
 			if unexpected && !reported[x] {
 				reported[x] = true
 				s.w.violation("unexpected %s", text)

@@ -315,7 +315,8 @@ func (o *overlap) shareForGood() {
 	o.verify(o.start())
 
 	kept, _ := filepath.Glob(filepath.Join(second.Dir, "former-copy-*"))
-	if o.instances--; len(kept) != 1 {
+	o.instances--
+	if len(kept) != 1 {
 		o.t.Fatalf("the former copy is in %v", kept)
 	}
 	o.verify(server.Start(o.t, server.Options{Settings: o.settings, Dir: kept[0]}))

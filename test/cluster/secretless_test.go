@@ -40,7 +40,8 @@ func logInAt(t *testing.T, s *server.Server) (token string) {
 	wait.Eventually(t, func() error {
 		status, body := request(t, http.MethodPost, s.URL("/v1/auth/login?"+values("username", "nacos", "password", secretlessPassword).Encode()))
 		_, rest, found := strings.Cut(body, `"accessToken":"`)
-		if token, _, _ = strings.Cut(rest, `"`); !found {
+		token, _, _ = strings.Cut(rest, `"`)
+		if !found {
 			return fmt.Errorf("login: %d %s", status, body)
 		}
 		return nil

@@ -23,7 +23,8 @@ func (l *harness) restartStallable(n *node) {
 	l.kill(n)
 	n.disk.allWrites = true
 	n.Change(func(o *server.Options) { o.Binary, o.Start = "", n.disk.start })
-	if l.start(n); n.disk.unsupported.Load() {
+	l.start(n)
+	if n.disk.unsupported.Load() {
 		need.Missing(l.t, seccompSupport)
 	}
 	l.t.Cleanup(func() { n.disk.stalled.Store(false) })
@@ -81,7 +82,8 @@ func stallAll(t *testing.T, l *harness) {
 	l.logf("all disks are stalled")
 	port := 0
 	r := first.callPatiently(t.Context(), http.MethodPost, "/v1/cs/configs", values("group", "G", "dataId", "a", "content", "1"), l.bearer()...)
-	if l.logf("publish: %s", r); r.status != http.StatusServiceUnavailable || len(l.all()) == 1 && !strings.Contains(r.body, "disk is stalled") {
+	l.logf("publish: %s", r)
+	if r.status != http.StatusServiceUnavailable || (len(l.all()) == 1 && !strings.Contains(r.body, "disk is stalled")) {
 		t.Errorf("a publish returned %s", r)
 	}
 	l.pollPause = time.Second
@@ -113,7 +115,8 @@ func TestStalledLeaderAmongOlderNodes(t *testing.T) {
 	l.restartStallable(n)
 	l.login(t.Context())
 	l.must(n, http.MethodPost, "/v3/admin/core/ops/raft", values("command", "transferLeader", "value", fmt.Sprintf("%s:%d", n.advertised, n.Port-1000)))
-	if l.awaitWritable(n); l.leader() != n {
+	l.awaitWritable(n)
+	if l.leader() != n {
 		t.Fatal("the upgraded node is not the leader")
 	}
 	l.logf("stall the disk of the leader")

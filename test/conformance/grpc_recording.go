@@ -153,7 +153,7 @@ func (t *Talk) causingTurn(l *Line) int {
 	batch := func(o Line) bool { return strings.HasSuffix(o.Type, "FuzzyWatchSyncRequest") }
 	answered := func(o Line) bool { return batch(o) && same(o, "requestId") }
 	for i, u := range slices.Backward(t.Turns) {
-		if batch(*l) && same(u.Do, "groupKeyPattern") || l.Auto && slices.ContainsFunc(u.Heard, answered) {
+		if (batch(*l) && same(u.Do, "groupKeyPattern")) || (l.Auto && slices.ContainsFunc(u.Heard, answered)) {
 			return i
 		}
 	}

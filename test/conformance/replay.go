@@ -118,7 +118,7 @@ var errDiffers = errors.New("the answers differ")
 func (p *player) playStep(ctx context.Context, s *Step) (diffs []string) {
 	anywhere := s.Method == http.MethodGet && len(p.opts.Bases) > 1
 	listed := p.opts.Listed.has(s)
-	if !anywhere || listed && len(s.Save) > 0 { // a listed GET may be sent only once, and later steps use its response
+	if !anywhere || (listed && len(s.Save) > 0) { // a listed GET may be sent only once, and later steps use its response
 		p.catchUp(ctx)
 	}
 	limit := seconds(s.Wait) // a listed step never matches, so it waits only this long
@@ -145,7 +145,7 @@ func (p *player) playStep(ctx context.Context, s *Step) (diffs []string) {
 		}
 		return nil
 	})
-	p.failed = p.failed || err != nil && !listed
+	p.failed = p.failed || (err != nil && !listed)
 	p.lastHeartbeat = nil
 	if strings.Contains(s.URL, "/instance/beat") {
 		p.lastHeartbeat = s

@@ -158,7 +158,8 @@ func TestReplayWaitsAndSaves(t *testing.T) {
 		t.Errorf("after %d attempts: %q", puts, results[1].Diffs)
 	}
 	want := []string{"/x/9?q=%zz|9 9 application/x-www-form-urlencoded b=9&c={{NONE}}", "/y/{{ID}}"}
-	if seen = slices.Compact(seen); !slices.Equal(seen, want) {
+	seen = slices.Compact(seen)
+	if !slices.Equal(seen, want) {
 		t.Errorf("sent %q, want %q", seen, want)
 	}
 	if len(results[2].Diffs) != 0 {
@@ -176,7 +177,8 @@ func TestReplayOnACluster(t *testing.T) {
 	requests := map[string]int{}
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header()["Content-Type"] = nil
-		if requests[r.Method+r.URL.Path]++; requests[r.Method+r.URL.Path] == 1 {
+		requests[r.Method+r.URL.Path]++
+		if requests[r.Method+r.URL.Path] == 1 {
 			w.WriteHeader(http.StatusNotFound)
 		}
 	}))

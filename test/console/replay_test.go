@@ -154,7 +154,7 @@ func (f *consoleSession) substituteIDs(r *Request) {
 	if strings.HasSuffix(r.Path, "/previous") {
 		put("id", f.configID)
 	}
-	if r.Path == "v1/auth/users" && r.Method == http.MethodDelete || r.Path == "v3/auth/user" && r.Method == http.MethodDelete || strings.HasSuffix(r.Path, "/search") && strings.Contains(r.Path, "auth/user") {
+	if (r.Path == "v1/auth/users" && r.Method == http.MethodDelete) || (r.Path == "v3/auth/user" && r.Method == http.MethodDelete) || (strings.HasSuffix(r.Path, "/search") && strings.Contains(r.Path, "auth/user")) {
 		put("username", "bob")
 	}
 	r.Query = q
@@ -214,7 +214,7 @@ func importForm(t *testing.T) (body, kind string) {
 
 // isUnsupported reports whether path is an endpoint that Pharos must report as not supported.
 func isUnsupported(path string) bool {
-	return strings.Contains(path, "v3/console/ai/") && !strings.Contains(path, "/mcp") || path == "v3/console/core/cluster/server/leave"
+	return (strings.Contains(path, "v3/console/ai/") && !strings.Contains(path, "/mcp")) || path == "v3/console/core/cluster/server/leave"
 }
 
 // replay sends a recorded request. It returns a description of the problem with the response, or ""

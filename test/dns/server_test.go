@@ -51,7 +51,8 @@ func TestWeights(t *testing.T) {
 		}
 	}
 	for ip, w := range weights {
-		if t.Logf("weight %g: %.2f %%", w, first[ip]); math.Abs(first[ip]-10*w) > tolerance {
+		t.Logf("weight %g: %.2f %%", w, first[ip])
+		if math.Abs(first[ip]-10*w) > tolerance {
 			t.Errorf("want %g %%", 10*w)
 		}
 	}

@@ -35,12 +35,14 @@ func TestClusterFaults(t *testing.T) {
 		finds := func(checks, fix string) (found doctor.Findings) {
 			t.Helper()
 			for range 60 {
-				if found = getData[doctor.Report](t, a, "GET /v3/admin/core/doctor").Findings; checksOf(found) == checks {
+				found = getData[doctor.Report](t, a, "GET /v3/admin/core/doctor").Findings
+				if checksOf(found) == checks {
 					break
 				}
 				time.Sleep(time.Second)
 			}
-			if checkFindings(t, found, checks, fix); t.Failed() {
+			checkFindings(t, found, checks, fix)
+			if t.Failed() {
 				t.FailNow()
 			}
 			return found

@@ -68,7 +68,7 @@ func getData[T any](t *testing.T, m *nodetest.Member, request string, header ...
 // finding contains the expected text.
 func checkFindings(t *testing.T, found doctor.Findings, checks, fix string) {
 	t.Helper()
-	if got := checksOf(found); got != checks || checks != "" && !strings.Contains(found[0].Cure, fix) {
+	if got := checksOf(found); got != checks || (checks != "" && !strings.Contains(found[0].Cure, fix)) {
 		t.Errorf("found %q, want %q with the cure %q:\n%+v", got, checks, fix, found)
 	}
 	for _, f := range found {

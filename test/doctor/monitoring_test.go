@@ -89,7 +89,7 @@ func checkQueriesHaveData(t *testing.T, exposed string) {
 	type object = map[string]any
 	var series, tests []object
 	for line := range strings.Lines(exposed + "up 1\n") {
-		if line[0] == '#' || strings.HasPrefix(line, "http_") && !strings.Contains(line, `/v1/ns/instance"`) { // one used endpoint is enough
+		if line[0] == '#' || (strings.HasPrefix(line, "http_") && !strings.Contains(line, `/v1/ns/instance"`)) { // one used endpoint is enough
 			continue
 		}
 		name, labels, _ := strings.Cut(line[:strings.LastIndexByte(line, ' ')], "{")

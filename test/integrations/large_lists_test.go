@@ -42,7 +42,7 @@ func TestLargeLists(t *testing.T) {
 	short := os.Getenv("PHAROS_PRODUCTS") == "ci" && need.Size(true, false)
 	for _, p := range selectedProducts(t) {
 		check, usesGRPC := checkLargeLists, strings.Contains(p.Speaks, "gRPC")
-		if !p.supports("discover") || p.Replay || short && (p.Kind != "SDK" || !usesGRPC) {
+		if !p.supports("discover") || p.Replay || (short && (p.Kind != "SDK" || !usesGRPC)) {
 			continue
 		}
 		if !usesGRPC {

@@ -37,7 +37,8 @@ func testRewrites(t *testing.T) {
 	for _, r := range results {
 		r.Verify(t, func(_, text string) []map[string]string { return parsed[text] })
 	}
-	if t.Logf("Spring read %d results", len(results)); len(results) < seeds {
+	t.Logf("Spring read %d results", len(results))
+	if len(results) < seeds {
 		t.Errorf("want at least %d results", seeds)
 	}
 }

@@ -196,7 +196,8 @@ func compareMembers(f rules.Field, path string, pharosValue, java map[string]any
 		if c.When != nil && !slices.Contains(c.When.In, fmt.Sprint(effective[c.When.Field])) {
 			continue
 		}
-		if effective[c.Name] = pharosValue[c.Name]; pharosValue[c.Name] == nil {
+		effective[c.Name] = pharosValue[c.Name]
+		if pharosValue[c.Name] == nil {
 			effective[c.Name] = c.Default
 		}
 		if javaValue, ok := java[c.Name]; ok {
@@ -217,7 +218,7 @@ func sameScalar(f rules.Field, pharosValue, java any) bool {
 	x, errA := strconv.ParseFloat(a, 64)
 	y, errB := strconv.ParseFloat(b, 64)
 	isText := f.Type == rules.Text || f.Type == rules.Code
-	return a == b || strings.Contains(a, "${") || !isText && errA == nil && errB == nil && x == y
+	return a == b || strings.Contains(a, "${") || (!isText && errA == nil && errB == nil && x == y)
 }
 
 func scalarText(v any) string {

@@ -127,7 +127,8 @@ func TestSpringRepair(t *testing.T) {
 				st.Equal(t, "health at startup", f.health(i), http.StatusOK)
 			}
 			version := f.instances[0].last("version")
-			if t.Log(version); !strings.Contains(version, "nacos-client "+sdk+".") {
+			t.Log(version)
+			if !strings.Contains(version, "nacos-client "+sdk+".") {
 				t.Fatal("the application uses another SDK")
 			}
 			f.await("none", 2)

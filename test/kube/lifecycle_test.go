@@ -94,7 +94,8 @@ func TestDeletedLeader(t *testing.T) {
 		sh.run("kubectl delete pod " + leader + " " + flags)
 		load.awaitWrite()
 		sh.await("kubectl wait pod/" + leader + " --for condition=Ready")
-		if ips = sh.awaitCluster("pharos", 3); sh.podIP(leader) == oldIP {
+		ips = sh.awaitCluster("pharos", 3)
+		if sh.podIP(leader) == oldIP {
 			t.Fatalf("%s still has the address %s", leader, oldIP)
 		}
 	}

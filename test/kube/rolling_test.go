@@ -103,7 +103,8 @@ func (l *callLog) add(line []byte) {
 	if len(l.providers) == 0 {
 		return
 	}
-	if l.calls++; call.Error != "" {
+	l.calls++
+	if call.Error != "" {
 		l.failures = append(l.failures, string(line))
 	}
 }

@@ -61,7 +61,8 @@ func TestServiceImportsFollowLayers(t *testing.T) {
 	unused := maps.Clone(groupOf)
 	forEachImport(t, "service/", func(file, imported string) {
 		from := groupOf[subpackageOf(file)]
-		switch delete(unused, subpackageOf(file)); {
+		delete(unused, subpackageOf(file))
+		switch {
 		case from == "" && imported == "":
 			t.Errorf("%s: add its package to the map in service/doc.go", file)
 		case strings.HasPrefix(imported, "service/") && !slices.Contains(allowed[from], groupOf[subpackageOf(imported)]):

@@ -164,7 +164,8 @@ func TestDrainDuringUpgrade(t *testing.T) {
 	for i := 10; ip == ""; i++ {
 		candidate := fmt.Sprint("10.2.", i/250, ".", i%250)
 		owner, err := clients[0].Download(t.Context(), "/v1/ns/operator/distro/client", url.Values{"ip": {candidate}, "port": {"80"}})
-		if must(t, err); strings.Contains(string(owner), cluster.Nodes[0].Addr()) {
+		must(t, err)
+		if strings.Contains(string(owner), cluster.Nodes[0].Addr()) {
 			ip = candidate
 		}
 	}

@@ -57,7 +57,8 @@ func resetToGenerated(t *testing.T, s *server.Server, settings map[string]string
 
 func adminClient(t *testing.T, s *server.Server, o client.Options) *client.Client {
 	t.Helper()
-	if o.Server = s.URL(""); o.Token == "" {
+	o.Server = s.URL("")
+	if o.Token == "" {
 		o.User = "nacos"
 	}
 	c, err := client.New(o)

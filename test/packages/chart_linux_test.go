@@ -207,7 +207,8 @@ func TestChartUpgradeChecks(t *testing.T) {
 		rest := out
 		for _, part := range tt.want {
 			var found bool
-			if _, rest, found = strings.Cut(rest, part); !found {
+			_, rest, found = strings.Cut(rest, part)
+			if !found {
 				t.Errorf("from %v to %s: the error lacks %q:\n%s", tt.from, tt.values, part, out)
 				break
 			}

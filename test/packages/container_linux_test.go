@@ -121,7 +121,8 @@ func (n *network) start(t *testing.T, c *container) {
 		n.names.Delete(c.name)
 	}
 	t.Cleanup(func() {
-		if c.stop(syscall.SIGKILL); t.Failed() {
+		c.stop(syscall.SIGKILL)
+		if t.Failed() {
 			t.Logf("%s at %s:\n%s", c.name, c.ip, log.Bytes()[max(0, log.Len()-2500):])
 		}
 	})

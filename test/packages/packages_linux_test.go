@@ -159,8 +159,11 @@ func (s shell) runTranscript(transcript string) (out string) {
 		line, want, _ := strings.Cut(strings.TrimSpace(command), "\n")
 		if args, ok := strings.CutPrefix(line, "docker "); ok {
 			s.docker(s, strings.Split(s.run(`printf '%s\n' `+args), "\n"))
-		} else if out = s.run(line); want != "" && out != want {
-			s.t.Fatalf("$ %s\n%s\nwant\n%s", line, out, want)
+		} else {
+			out = s.run(line)
+			if want != "" && out != want {
+				s.t.Fatalf("$ %s\n%s\nwant\n%s", line, out, want)
+			}
 		}
 	}
 	return out

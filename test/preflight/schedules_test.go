@@ -178,7 +178,7 @@ func TestSchedules(t *testing.T) {
 			predicted, started := strings.Contains(output, wouldStart), srv.Running()
 			t.Logf("started: %t, with %q", started, traits)
 			// A database host that is down is an error even if the server can start without it.
-			if predicted != started || !started && code == 0 || started && code != 0 && !strings.Contains(output, "database_down") && !strings.Contains(output, "former_nacos") {
+			if predicted != started || (!started && code == 0) || (started && code != 0 && !strings.Contains(output, "database_down") && !strings.Contains(output, "former_nacos")) {
 				t.Errorf("preflight exited with status %d:\n%s\nserver:\n%s", code, output, srv.Log())
 			}
 			srv.Kill()

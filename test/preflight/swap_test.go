@@ -66,7 +66,8 @@ func TestCloneForStaging(t *testing.T) {
 				t.Helper()
 				s := newSetup(t)
 				s.useDatabase(db, "")
-				if s.set(adminPassword, password); mode == "cluster" {
+				s.set(adminPassword, password)
+				if mode == "cluster" {
 					s.set("nacos.member.list", loopback(s.port))
 				}
 				testCloneForStaging(t, s)

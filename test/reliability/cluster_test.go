@@ -85,7 +85,8 @@ func TestAlarmsAcrossNodeFailures(t *testing.T) {
 					got = append(got, summarize(a))
 				}
 			}
-			if st.Equal(t, "alarms", slices.Sorted(slices.Values(got)), want); t.Failed() {
+			st.Equal(t, "alarms", slices.Sorted(slices.Values(got)), want)
+			if t.Failed() {
 				t.FailNow()
 			}
 			return last

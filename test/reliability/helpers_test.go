@@ -59,7 +59,8 @@ func (b *inbox) expect(t *testing.T, within time.Duration, want ...string) []mes
 	for _, m := range all {
 		got = append(got, st.Join(m.Alarms, summarize))
 	}
-	if st.Equal(t, "messages", got, want); t.Failed() {
+	st.Equal(t, "messages", got, want)
+	if t.Failed() {
 		t.FailNow()
 	}
 	return all

@@ -125,7 +125,8 @@ func setValue(g generator, content []entry, r Result) (all []Result) {
 	e, value := &content[g.IntN(len(content))], g.pick("0089", "010", "1234567890123456789012", "1.10", "on", "a: b #c")
 	e.value = map[string]string{"json": `"former"`, "yaml": "former", "properties": "former"}[g.format]
 	r.Base, r.Current = g.render(content), g.render(content)
-	if e.value = value; g.format != "properties" {
+	e.value = value
+	if g.format != "properties" {
 		e.value = `"` + value + `"`
 	}
 	r.Other = g.render(content)

@@ -24,7 +24,8 @@ func startSlowApp(t *testing.T, s *server.Server, healthPath string) {
 	t.Helper()
 	var broken atomic.Bool
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if time.Sleep(700 * time.Millisecond); r.URL.Path != healthPath {
+		time.Sleep(700 * time.Millisecond)
+		if r.URL.Path != healthPath {
 			w.WriteHeader(http.StatusNotFound)
 		} else if broken.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
@@ -60,7 +61,8 @@ func TestPipelineStep(t *testing.T) {
 		"paused":      {"limit: 9", "/health", "7", "limit: 5", true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if t.Parallel(); tt.long {
+			t.Parallel()
+			if tt.long {
 				need.Long(t)
 			}
 			sh := manual.AfterQuickStart(t, server.Start(t, server.Options{}))
@@ -68,7 +70,8 @@ func TestPipelineStep(t *testing.T) {
 			startSlowApp(t, sh.Server, tt.healthPath)
 			sh.Await("$ pharos config listeners app.yaml | grep -c '^127.0.0.1 '\n1")
 			out := sh.Output(step + "echo exit code $?")
-			if t.Log(out); !strings.HasSuffix(out, "exit code "+tt.exitCode) {
+			t.Log(out)
+			if !strings.HasSuffix(out, "exit code "+tt.exitCode) {
 				t.Errorf("want the exit code %s", tt.exitCode)
 			}
 			sh.Run("$ pharos config get app.yaml\n" + tt.final)

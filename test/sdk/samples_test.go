@@ -247,7 +247,8 @@ func (r sampleRunner) start(t *testing.T, code, service string) *sampleProcess {
 		close(p.exited)
 	}()
 	t.Cleanup(func() {
-		if <-p.exited; t.Failed() {
+		<-p.exited
+		if t.Failed() {
 			t.Logf("the sample:\n%s\nthe end of %s:\n%s", code, p.log, tail(p.log))
 		}
 	})

@@ -180,7 +180,7 @@ func runSuite(t *testing.T, s suite) {
 			if l.usesGRPC {
 				own.checks, own.tokenSeconds = s.grpcChecks, grpcTokenSeconds
 			}
-			if l.name == s.skipLanguage || len(own.checks) == 0 || (l.onlyByName || len(s.onlyLanguages) > 0) && !slices.Contains(s.onlyLanguages, l.name) {
+			if l.name == s.skipLanguage || len(own.checks) == 0 || ((l.onlyByName || len(s.onlyLanguages) > 0) && !slices.Contains(s.onlyLanguages, l.name)) {
 				continue
 			}
 			t.Run(l.name, func(t *testing.T) {

@@ -19,7 +19,8 @@ import (
 func grpcServerCheck(t *testing.T, port int, cfg *tls.Config) (serial int64, err error) {
 	t.Helper()
 	var seen atomic.Int64
-	if cfg = cfg.Clone(); cfg != nil {
+	cfg = cfg.Clone()
+	if cfg != nil {
 		cfg.VerifyConnection = func(s tls.ConnectionState) error {
 			seen.Store(s.PeerCertificates[0].SerialNumber.Int64())
 			return nil

@@ -177,7 +177,7 @@ func (l *leakTest) send(method, path string, form url.Values, header map[string]
 		Code    int
 		Message string
 	}
-	if status != http.StatusOK || json.Unmarshal([]byte(body), &envelope) == nil && envelope.Code != 0 && envelope.Code != http.StatusOK {
+	if status != http.StatusOK || (json.Unmarshal([]byte(body), &envelope) == nil && envelope.Code != 0 && envelope.Code != http.StatusOK) {
 		l.collect("an error response", body)
 	}
 }

@@ -146,7 +146,7 @@ func checkFileModes(t *testing.T, dir string) {
 	t.Helper()
 	for _, pattern := range []string{"pharos.db*", "audit*.log", "secrets/*"} {
 		files, err := filepath.Glob(filepath.Join(dir, pattern))
-		if err != nil || len(files) == 0 && pattern != "secrets/*" {
+		if err != nil || (len(files) == 0 && pattern != "secrets/*") {
 			t.Errorf("%s: %d files, %v", pattern, len(files), err)
 		}
 		for _, f := range files {

@@ -164,7 +164,7 @@ func TestConfiguredCertificate(t *testing.T) {
 	} {
 		wait.Equal(t, "the serial number over "+name, 12, func() int64 {
 			serial, err := serve()
-			if err != nil || serial != 11 && serial != 12 {
+			if err != nil || (serial != 11 && serial != 12) {
 				t.Fatalf("over %s during the renewal: serial %d, %v", name, serial, err)
 			}
 			return serial

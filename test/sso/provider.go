@@ -230,7 +230,8 @@ func (p *Provider) exchange(form url.Values) (status int, response any) {
 	var g grant
 	p.mu.Lock()
 	if known := p.grants[code]; known != nil {
-		if g = *known; g.claims != nil {
+		g = *known
+		if g.claims != nil {
 			delete(p.grants, code)
 		}
 	}

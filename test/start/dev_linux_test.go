@@ -61,7 +61,8 @@ func checkLoopbackOnly(t *testing.T, pid int) {
 		table, _ := os.ReadFile("/proc/net/" + protocol) // IPv6 may be disabled
 		for line := range strings.Lines(string(table)) {
 			if fields := strings.Fields(line); owned["socket:["+fields[9]+"]"] {
-				if found++; !strings.HasPrefix(fields[1], "0100007F:") {
+				found++
+				if !strings.HasPrefix(fields[1], "0100007F:") {
 					t.Errorf("%s socket at %s", protocol, fields[1])
 				}
 			}

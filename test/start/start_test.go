@@ -178,7 +178,7 @@ func TestConfigMasksSecrets(t *testing.T) {
 	} {
 		found := false
 		for line := range strings.SplitSeq(out, "\n") {
-			found = found || strings.HasPrefix(line, want[0]+" ") && containsAll(line, want[1:])
+			found = found || (strings.HasPrefix(line, want[0]+" ") && containsAll(line, want[1:]))
 		}
 		if !found {
 			t.Errorf("no line says %q", want)

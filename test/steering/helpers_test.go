@@ -39,7 +39,8 @@ func awaitMatch(t *testing.T, pattern string, get func() string) (match []string
 	re := regexp.MustCompile(pattern)
 	wait.Eventually(t, func() error {
 		text := get()
-		if match = re.FindStringSubmatch(text); match == nil {
+		match = re.FindStringSubmatch(text)
+		if match == nil {
 			return fmt.Errorf("%s is not in %s", pattern, text)
 		}
 		return nil

@@ -88,7 +88,8 @@ func TestIntentionsOverAllProtocols(t *testing.T) {
 			})
 		}
 	}
-	if awaitMatch(t, "10.0.0.7", allowed.last); strings.Contains(allowed.all(), `"hosts":[]`) {
+	awaitMatch(t, "10.0.0.7", allowed.last)
+	if strings.Contains(allowed.all(), `"hosts":[]`) {
 		t.Error("an allowed subscriber was sent an empty list")
 	}
 	admin.await("GET", governance+"/intention/denied?serviceName=orders", `"address":"127.0.0.1","user":"ann","app":"batch","lookups":\d+,"subscribed":true`)

@@ -94,7 +94,8 @@ func TestSplitOverDNS(t *testing.T) {
 				count++
 			}
 		}
-		if t.Log(count, "of 5000"); count < 400 || count > 600 { // 4.7 standard deviations
+		t.Log(count, "of 5000")
+		if count < 400 || count > 600 { // 4.7 standard deviations
 			t.Errorf("the new version came first in %d of 5000 answers, want 10 ± 2 %%", count)
 		}
 	}

@@ -26,7 +26,8 @@ func TestDistributedDatabase(t *testing.T) {
 	for i, block := range []int{2, 0, 1, 0} {
 		use(block)
 		status, body := c.publish(t.Context(), "a", "v"+strconv.Itoa(i+1))
-		if c.checkResponse(t, "publish", http.StatusOK, "true", status, body); i == 0 {
+		c.checkResponse(t, "publish", http.StatusOK, "true", status, body)
+		if i == 0 {
 			first = time.Now()
 			wait.True(t, "a later second", func() bool { return time.Now().Unix() > first.Unix() })
 		}

@@ -57,7 +57,8 @@ func testMillionHistoryRows(t *testing.T, db database.Server) {
 		before, began := rowsRead(t, db), time.Now()
 		work()
 		n := rowsRead(t, db) - before
-		if t.Logf("%s: %d rows in %s", what, n, time.Since(began).Round(time.Millisecond)); n > limit {
+		t.Logf("%s: %d rows in %s", what, n, time.Since(began).Round(time.Millisecond))
+		if n > limit {
 			t.Errorf("%s read %d rows, want at most %d", what, n, limit)
 		}
 		return n

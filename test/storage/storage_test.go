@@ -71,7 +71,8 @@ func (c client) publish(ctx context.Context, dataID, content string) (int, strin
 // election.
 func (c client) publishWithRetry(ctx context.Context, dataID, content string) (status int, body string) {
 	_ = wait.Poll(ctx, func() error { // the caller checks the last response
-		if status, body = c.publish(ctx, dataID, content); status == http.StatusServiceUnavailable {
+		status, body = c.publish(ctx, dataID, content)
+		if status == http.StatusServiceUnavailable {
 			return errors.New(body)
 		}
 		return nil
@@ -85,7 +86,7 @@ func (c client) get(ctx context.Context, dataID string) (int, string) {
 
 func (c client) checkResponse(t *testing.T, what string, status int, body string, gotStatus int, got string) {
 	t.Helper()
-	if status != gotStatus || body != "" && body != got {
+	if status != gotStatus || (body != "" && body != got) {
 		t.Errorf("%s: %d %.200q, want %d %q", what, gotStatus, got, status, body)
 	}
 }
@@ -108,7 +109,8 @@ func testDatabaseOutage(t *testing.T, db database.Server) {
 	if database.Of(db) == database.PostgreSQL {
 		unstorable, want, wantErr = "a\x00b", http.StatusInternalServerError, "unsupported characters" // Nacos returns 500 when a column rejects a value
 	}
-	if status, body = c.publish(ctx, "a", unstorable); status != want || !strings.Contains(body, wantErr) {
+	status, body = c.publish(ctx, "a", unstorable)
+	if status != want || !strings.Contains(body, wantErr) {
 		t.Errorf("what the database does not take: %d %s", status, body)
 	}
 	wait.True(t, "the state is copied", func() bool { return strings.Contains(s.Log(), "created local copy of external database") })
@@ -251,7 +253,8 @@ func testMigrate(t *testing.T, db database.Server) {
 		t.Fatalf("migrate: %d %s", code, out)
 	}
 	on.Restart()
-	if status, body = clientOf(on).get(ctx, "a"); status != 200 || body != "one" {
+	status, body = clientOf(on).get(ctx, "a")
+	if status != 200 || body != "one" {
 		t.Errorf("%d %q", status, body)
 	}
 }

@@ -86,7 +86,8 @@ func (s *meteredServer) checkBudget(budget float64, round func()) {
 		round()
 	}
 	each := (s.metric(counter) - before) / (rounds * roundSize)
-	if s.t.Logf("%.1f allocations per request", each); each > budget {
+	s.t.Logf("%.1f allocations per request", each)
+	if each > budget {
 		s.t.Errorf("want at most %v allocations per request", budget)
 	}
 }

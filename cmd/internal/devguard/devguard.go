@@ -75,7 +75,7 @@ func (g *guard) checkHost(r *http.Request) error {
 		return errUnspecified
 	}
 	// Browsers mark a cross-origin GET only if it is addressed to one of these hosts.
-	isMarked := name == "localhost" || ip.IsLoopback() && !ip.Is4In6()
+	isMarked := name == "localhost" || (ip.IsLoopback() && !ip.Is4In6())
 	if !isMarked && writesOnGet(r.URL.Path) {
 		return errWritingGet
 	}

@@ -87,7 +87,8 @@ func (p *pipe) write(b []byte, d *deadline) (n int, err error) {
 		if err != nil {
 			return n, err
 		}
-		if n, b = n+k, b[k:]; k > 0 {
+		n, b = n+k, b[k:]
+		if k > 0 {
 			continue
 		}
 		select {
@@ -166,7 +167,8 @@ func (p *pipe) tryRead(b []byte, cut bool) (n int, wait time.Duration, changed <
 		return 0, 0, p.changed, p.err
 	}
 	pkt := &p.packets[0]
-	if wait = time.Until(pkt.arrival); wait > 0 {
+	wait = time.Until(pkt.arrival)
+	if wait > 0 {
 		return 0, wait, p.changed, nil
 	}
 	n = copy(b, pkt.data)

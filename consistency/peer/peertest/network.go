@@ -114,7 +114,7 @@ func (n *Network) Reset(a, b string) {
 	n.mu.Lock()
 	var matched []*memConn
 	for c := range n.conns {
-		if c.local == a && c.remote == b || c.local == b && c.remote == a {
+		if (c.local == a && c.remote == b) || (c.local == b && c.remote == a) {
 			matched = append(matched, c)
 		}
 	}

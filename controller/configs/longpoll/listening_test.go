@@ -101,7 +101,7 @@ func TestChangedBody(t *testing.T) {
 func TestVersionNumber(t *testing.T) {
 	for v, want := range map[string]int{"": 200, "2.0.4": 204, "1.4.8": 148, "10.1.2": 1012, "2.x.3": 23, "99999999999999999999": 0} {
 		got := versionNumber(v)
-		if want == 0 && got < 204 || want != 0 && got != want {
+		if (want == 0 && got < 204) || (want != 0 && got != want) {
 			t.Errorf("%q: %d, want %d", v, got, want)
 		}
 	}

@@ -146,7 +146,8 @@ func (h *handlers) addSLA(q *middleware.Request, lines []serviceLine, keys []nam
 	}
 	all := h.Availability.SLA.Summaries(q.Context(), keys)
 	for i := range all {
-		if lines[i].SLA = &all[i]; !daily {
+		lines[i].SLA = &all[i]
+		if !daily {
 			all[i].Days = []sla.Day{}
 		}
 	}

@@ -126,7 +126,8 @@ func eachField(b []byte, fn func(num int, v []byte) error) error {
 		}
 		b = b[n:]
 		if kind != protowire.BytesType {
-			if n = protowire.ConsumeFieldValue(num, kind, b); n < 0 {
+			n = protowire.ConsumeFieldValue(num, kind, b)
+			if n < 0 {
 				return errMalformed
 			}
 			b = b[n:]

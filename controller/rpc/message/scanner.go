@@ -118,7 +118,7 @@ func (s *scanner) scanLiteral() []byte {
 			continue
 		}
 		w := s.advance(i)
-		if digits && i > 0 && (i == 1 || w[0] != '0') || string(w) == "true" || string(w) == "false" || string(w) == "null" || json.Valid(w) {
+		if (digits && i > 0 && (i == 1 || w[0] != '0')) || string(w) == "true" || string(w) == "false" || string(w) == "null" || json.Valid(w) {
 			return w
 		}
 		break

@@ -81,7 +81,8 @@ func TestHealthProbe(t *testing.T) {
 		wait.True(t, "an answer of "+c.address, func() bool {
 			ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 			defer cancel()
-			if r = check(ctx, &health.Target{Address: c.address, Cmd: c.service}); ctx.Err() != nil {
+			r = check(ctx, &health.Target{Address: c.address, Cmd: c.service})
+			if ctx.Err() != nil {
 				t.Fatalf("the check of %s has no limit of its own", c.address)
 			}
 			return r.Verdict == c.want || r.Verdict != health.Soft

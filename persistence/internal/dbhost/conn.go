@@ -146,7 +146,8 @@ type conn struct {
 
 // ResetSession implements driver.SessionResetter.
 func (c *conn) ResetSession(ctx context.Context) error {
-	if c.stopRestore(); c.generation != c.connector.generation.Load() {
+	c.stopRestore()
+	if c.generation != c.connector.generation.Load() {
 		return driver.ErrBadConn
 	}
 	return c.driverConn.ResetSession(ctx)

@@ -29,7 +29,8 @@ func (e outageError) reason() string {
 		if errors.Is(err, errStandby) {
 			continue
 		}
-		if reason = Reason(err); reason != "" {
+		reason = Reason(err)
+		if reason != "" {
 			break
 		}
 	}
@@ -122,7 +123,7 @@ func (g *Group) examine(ctx context.Context, h *Host, limit time.Duration) (cand
 	s, err := &g.generations, g.check(ctx, h)
 	isLast := h.Name == s.last.Host
 	isDemoted := isLast && errors.Is(err, errStandby)
-	if s.read == nil || err != nil && !isDemoted {
+	if s.read == nil || (err != nil && !isDemoted) {
 		return candidate{Host: h}, err
 	}
 	stored, readErr := s.read(ctx, h)
@@ -158,7 +159,8 @@ func (g *Group) useBest(ctx context.Context, writable []candidate, errs outageEr
 		if isOutdated {
 			s.waitingSince = since
 		}
-		if errs = append(errs, fmt.Errorf("%s: %w", h.Name, err)); stay {
+		errs = append(errs, fmt.Errorf("%s: %w", h.Name, err))
+		if stay {
 			h.probeErr.Store(nil)
 			break
 		}

@@ -101,7 +101,7 @@ func (s *generations) adopt(c candidate, required uint64, first *Host) {
 	switch {
 	case c.unread:
 	case c.stored.Number < required, isUnrecorded:
-		s.owed = Generation{Number: required + 1, Host: c.Name, Forced: c.number < required || !isNew && s.owed.Forced}
+		s.owed = Generation{Number: required + 1, Host: c.Name, Forced: c.number < required || (!isNew && s.owed.Forced)}
 	default:
 		s.owed = Generation{}
 	}

@@ -58,7 +58,8 @@ func (c *conn) discard() { c.generation = -1 }
 // seconds. MariaDB has a variable for idle transactions, which can stay set. MySQL only has
 // wait_timeout, which would also close the connection while it is idle in the pool; see scheduleRestore.
 func (c *conn) setMySQLTimeouts(ctx context.Context, seconds int) error {
-	if c.lastBegin = time.Now(); seconds == c.idleTimeoutSeconds || c.connector.fallbacks.pinsConnections.Load() {
+	c.lastBegin = time.Now()
+	if seconds == c.idleTimeoutSeconds || c.connector.fallbacks.pinsConnections.Load() {
 		return nil
 	}
 	c.hasSetTimeouts = true

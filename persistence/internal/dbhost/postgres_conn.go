@@ -36,7 +36,8 @@ func (p postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	c := &postgresConn{Conn: pgxConn, loc: p.setup.Loc}
 	// Products that are derived from an old PostgreSQL may lack this setting.
 	_, err = c.Conn.Conn().PgConn().Exec(ctx, "SHOW idle_in_transaction_session_timeout").ReadAll()
-	if c.hasIdleTimeout = err == nil; !c.IsValid() {
+	c.hasIdleTimeout = err == nil
+	if !c.IsValid() {
 		return nil, errors.Join(err, c.Close())
 	}
 	if p.setup.zone != nil {

@@ -70,7 +70,8 @@ func (h *hostSetup) initialize(ctx context.Context, c *mysql.Config) (err error)
 		return errUnsupportedDriver
 	}
 	database := "`" + strings.ReplaceAll(h.DBName, "`", "``") + "`"
-	if m = h.rehearsed(m); h.Create && h.rehearsal {
+	m = h.rehearsed(m)
+	if h.Create && h.rehearsal {
 		if err := rehearseCreateDatabase(ctx, m, database); err != nil {
 			return err
 		}
@@ -92,7 +93,8 @@ func (h *hostSetup) initialize(ctx context.Context, c *mysql.Config) (err error)
 	if err != nil {
 		return err
 	}
-	if h.loc = jdbc.Zone(name); h.loc == nil {
+	h.loc = jdbc.Zone(name)
+	if h.loc == nil {
 		return fmt.Errorf("the database server's time zone %.64q is ambiguous or unknown; in the database URL, replace connectionTimeZone=SERVER with a name such as connectionTimeZone=Asia/Shanghai", name)
 	}
 	return nil

@@ -77,7 +77,7 @@ func affectsAllWrites(err error, inCommit bool) bool {
 	case Conflict, Unavailable:
 		return info.reason != ""
 	default:
-		return isFromServer(err) || inCommit && errors.Is(err, ErrUnavailable)
+		return isFromServer(err) || (inCommit && errors.Is(err, ErrUnavailable))
 	}
 }
 

@@ -99,7 +99,7 @@ func (g *Guard) remember(path string) {
 func (g *Guard) isReplaced(path string) bool {
 	now, err := os.Stat(path)
 	was, ok := g.opened.Load(path)
-	return ok && (errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(was.(fs.FileInfo), now))
+	return ok && (errors.Is(err, fs.ErrNotExist) || (err == nil && !os.SameFile(was.(fs.FileInfo), now)))
 }
 
 func (g *Guard) chunk(n int64) sums {

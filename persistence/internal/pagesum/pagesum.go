@@ -166,7 +166,8 @@ func sumFile(path string) (all sums, _ error) {
 	defer func() { _ = f.Close() }()
 	for buf := make([]byte, chunkPages*pageSize); ; {
 		chunk, err := sumChunk(f, int64(len(all)), buf)
-		if all = append(all, chunk...); err != nil || len(chunk) < chunkPages {
+		all = append(all, chunk...)
+		if err != nil || len(chunk) < chunkPages {
 			return all, err
 		}
 	}

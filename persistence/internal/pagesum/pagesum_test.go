@@ -77,7 +77,8 @@ func TestCrashNeverLooksLikeDamage(t *testing.T) {
 			fmt.Sprintf("VACUUM INTO '%s.%s'", path, sync), "PRAGMA integrity_check",
 		} {
 			must(t, c.Exec(statement))
-			if verify(); failed != nil {
+			verify()
+			if failed != nil {
 				t.Fatalf("%s: %v", statement, failed)
 			}
 		}
@@ -100,7 +101,8 @@ func TestReadFindsDamage(t *testing.T) {
 		if err := c.Exec("PRAGMA shrink_memory; SELECT x FROM t"); !errors.Is(err, sqlite3.IOERR_DATA) || !errors.Is(reported, ErrDamaged) {
 			t.Errorf("db%s: the read returned %v and reported %v", suffix, err, reported)
 		}
-		if closeAll(); !errors.Is(Verify(path), ErrDamaged) {
+		closeAll()
+		if !errors.Is(Verify(path), ErrDamaged) {
 			t.Errorf("db%s: closing the database hid the damage", suffix)
 		}
 	}

@@ -70,7 +70,7 @@ func (f databaseFile) DeviceCharacteristics() vfs.DeviceCharacteristic {
 // ReadAt implements vfs.File.
 func (f databaseFile) ReadAt(p []byte, off int64) (int, error) {
 	n, err := f.File.ReadAt(p, off)
-	if len(p) != pageSize || err != nil && !errors.Is(err, io.EOF) {
+	if len(p) != pageSize || (err != nil && !errors.Is(err, io.EOF)) {
 		return n, err
 	}
 	sum := checksum(p[:n])
@@ -127,7 +127,7 @@ type logFile struct {
 // ReadAt implements vfs.File.
 func (f *logFile) ReadAt(p []byte, off int64) (int, error) {
 	n, err := f.File.ReadAt(p, off)
-	if len(p) != pageSize || err != nil && !errors.Is(err, io.EOF) {
+	if len(p) != pageSize || (err != nil && !errors.Is(err, io.EOF)) {
 		return n, err
 	}
 	sum := checksum(p[:n])
@@ -162,7 +162,8 @@ func (f *logFile) WriteAt(p []byte, off int64) (int, error) {
 	case err != nil: // SQLite will overwrite this transaction
 		f.g.committed, f.commit = f.g.synced, position{}
 	case len(p) == frameHeaderSize:
-		if f.commit = (position{}); committedPages(p) > 0 {
+		f.commit = (position{})
+		if committedPages(p) > 0 {
 			f.commit = position{frameSalt(p), off + frameSize}
 		}
 		if f.commit.end > 0 && f.commit.end == f.g.committed.end { // a large transaction writes its salts last

@@ -66,7 +66,8 @@ func (w *wal) read(r io.Reader) error {
 	if b[3]&1 != 0 {
 		c.order = binary.BigEndian
 	}
-	if c.add(b[:24]); !c.equals(b[24:]) {
+	c.add(b[:24])
+	if !c.equals(b[24:]) {
 		return nil
 	}
 	w.salt, w.pages = binary.BigEndian.Uint64(b[16:]), map[int64]uint32{}
@@ -111,7 +112,7 @@ func (w *wal) verify(path string, want state) error {
 // withoutReplaced clears the checksums of the pages that an interrupted checkpoint may have changed.
 func (w *wal) withoutReplaced(pages sums) sums {
 	for i := range pages {
-		if _, replaced := w.pages[int64(i)]; replaced || w.end > 0 && int64(i) >= w.pageCount {
+		if _, replaced := w.pages[int64(i)]; replaced || (w.end > 0 && int64(i) >= w.pageCount) {
 			pages[i] = 0
 		}
 	}

@@ -60,10 +60,11 @@ func (s *state) observeHistory(o *observation) (began bool) {
 		m, ok := s.journal[c.Key]
 		return ok && m.NID == 0 && len(c.Rows) == 0 && !s.IsExplained(&c)
 	})
-	if began = s.Trusted && (!r.isOpen() || r.Undone) && (!h.Intact || unread); began {
+	began = s.Trusted && (!r.isOpen() || r.Undone) && (!h.Intact || unread)
+	if began {
 		*r = Rewind{Noticed: o.Now, From: s.Anchor()}
 	}
-	if began || h.Loading || r.isOpen() && !r.Undone && (r.Reached != h.Reached || s.progress.IsZero()) { // a new process has seen no stillness
+	if began || h.Loading || (r.isOpen() && !r.Undone && (r.Reached != h.Reached || s.progress.IsZero())) { // a new process has seen no stillness
 		s.progress = o.Now
 	}
 	if !r.isOpen() {
@@ -73,7 +74,7 @@ func (s *state) observeHistory(o *observation) (began bool) {
 	r.Unread = r.Unread || unread
 	r.Reached, r.Undone = h.Reached, h.Intact && !r.Unread
 	r.HasOldRows = h.First.NID != 0 && (h.First.At < r.From.At || h.First == s.Floor)
-	r.Confirmed = r.Confirmed || !h.Loading && s.isRestore(h)
+	r.Confirmed = r.Confirmed || (!h.Loading && s.isRestore(h))
 	return began
 }
 
@@ -83,7 +84,7 @@ func (s *state) isRestore(h *History) bool {
 	if r.Unread {
 		lastID++
 	}
-	if !r.Undone && r.HasOldRows && (h.Next > 0 && h.Next <= lastID || r.Noticed.Sub(s.reconnected) < settleTime) {
+	if !r.Undone && r.HasOldRows && ((h.Next > 0 && h.Next <= lastID) || r.Noticed.Sub(s.reconnected) < settleTime) {
 		return true
 	}
 	for _, u := range s.undone {
@@ -123,7 +124,8 @@ func (s *state) hadHistory(k Key) bool {
 
 // Remember adds a change to the journal. m has no ID if this node has just made the change.
 func (s *state) Remember(k Key, m Mark) {
-	if s.journal[k] = m; len(s.journal) <= 2*maxJournalEntries {
+	s.journal[k] = m
+	if len(s.journal) <= 2*maxJournalEntries {
 		return
 	}
 	newestFirst := slices.SortedFunc(slices.Values(s.Journal()), func(a, b Entry) int { return cmp.Compare(b.At, a.At) })
@@ -191,7 +193,7 @@ func (s *state) noteUndone(a *action, now time.Time) {
 		return
 	}
 	change.NID = cmp.Or(change.NID, lastRow(a.Rows).NID)
-	reverted := a.Stored.HasMain && (a.Stored.Modified < served.Modified || !served.HasMain && a.Stored.Modified <= change.At)
+	reverted := a.Stored.HasMain && (a.Stored.Modified < served.Modified || (!served.HasMain && a.Stored.Modified <= change.At))
 	if reverted && s.Rewind.isOpen() { // a second restore may follow before the first has settled
 		s.Rewind.Noticed, s.progress = now, now
 	}

@@ -53,7 +53,7 @@ func (s *state) closeEmptyHold() {
 
 // isIncomplete reports whether tables that follow config_info in a dump may still be empty.
 func (s *state) isIncomplete(h *History) bool {
-	return s.HoldTime > 0 && !s.releasing && (h.Loading || h.First.NID == 0 && (s.IsHolding() || s.Rewind.isOpen()))
+	return s.HoldTime > 0 && !s.releasing && (h.Loading || (h.First.NID == 0 && (s.IsHolding() || s.Rewind.isOpen())))
 }
 
 // judgeMissing returns the verdict for the configs whose absence nothing explains.
@@ -81,7 +81,7 @@ func (s *state) judgeTables(o *observation) {
 	for _, t := range o.Tables {
 		held := slices.Contains(s.HeldTables, t.Name)
 		switch {
-		case t.Emptied && !t.Written && s.Trusted && s.HoldTime > 0 && !s.releasing && (incomplete || held && t.Essential):
+		case t.Emptied && !t.Written && s.Trusted && s.HoldTime > 0 && !s.releasing && (incomplete || (held && t.Essential)):
 			s.HoldTable(t.Name, o.Now)
 		case held:
 			s.HeldTables = slices.DeleteFunc(slices.Clone(s.HeldTables), func(name string) bool { return name == t.Name })
@@ -91,7 +91,7 @@ func (s *state) judgeTables(o *observation) {
 }
 
 // IsRestoring reports whether the hold is expected to end by itself within settleTime.
-func (s *state) IsRestoring() bool { return s.releasing || s.Rewind.HasOldRows && !s.Rewind.Undone }
+func (s *state) IsRestoring() bool { return s.releasing || (s.Rewind.HasOldRows && !s.Rewind.Undone) }
 
 // review makes the decisions that depend on time.
 func (s *state) review(o *observation, p *plan) {
@@ -99,12 +99,12 @@ func (s *state) review(o *observation, p *plan) {
 	still := o.Now.Sub(s.progress) >= settleTime
 	if s.IsHolding() && !s.releasing {
 		expired := o.Now.Sub(s.HeldSince) >= s.HoldTime
-		completed := s.IsRestoring() || s.refilled && len(s.Held) < holdThreshold && len(s.HeldTables) == 0
-		if expired || still && completed {
+		completed := s.IsRestoring() || (s.refilled && len(s.Held) < holdThreshold && len(s.HeldTables) == 0)
+		if expired || (still && completed) {
 			s.Merge(Decisions{Ended: s.HeldSince})
 		}
 		s.releasing = !s.HeldSince.After(s.cutoff())
-		s.Rewind.Confirmed = s.Rewind.Confirmed || expired && s.Rewind.isOpen()
+		s.Rewind.Confirmed = s.Rewind.Confirmed || (expired && s.Rewind.isOpen())
 	}
 	if s.releasing {
 		p.Released, p.Recheck = true, slices.Collect(maps.Keys(s.Held))

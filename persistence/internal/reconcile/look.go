@@ -96,7 +96,8 @@ func (t *Tracker) lookAtBatch(ctx context.Context, keys []Key, hints Hints, repo
 		if err == nil {
 			t.decide(ctx, l)
 		}
-		if end(); err != nil {
+		end()
+		if err != nil {
 			return nil, err
 		}
 		keys, undecided = l.skipped, append(undecided, l.undecided...)
@@ -104,7 +105,8 @@ func (t *Tracker) lookAtBatch(ctx context.Context, keys []Key, hints Hints, repo
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, k := range keys {
-		if t.requestLook(k, hints[k]); len(t.state.Served[k].Canaries) > 0 {
+		t.requestLook(k, hints[k])
+		if len(t.state.Served[k].Canaries) > 0 {
 			t.deferred[k] = true
 		}
 	}
@@ -210,7 +212,8 @@ func (t *Tracker) decide(ctx context.Context, l *look) {
 func (t *Tracker) apply(ctx context.Context, l *look, a *action) bool {
 	c := Change{Key: a.Key, Content: a.Content, Records: a.Records}
 	if a.Verdict == verdictHeld {
-		if c.Content = nil; l.hints[a.Key]&Repeat != 0 && !l.reported {
+		c.Content = nil
+		if l.hints[a.Key]&Repeat != 0 && !l.reported {
 			c.Content = t.node.HeldContent(ctx, a.Key)
 		}
 	}

@@ -72,7 +72,7 @@ func (s *state) attachLosses(records []Record, outcomes []Outcome, now time.Time
 			continue
 		}
 		// A request can need the record before a review has reported the loss.
-		if !u.Lost.IsZero() || s.Rewind.isOpen() && (s.Rewind.Confirmed || u.Reverted) && s.Rewind.removed(u.Change) {
+		if !u.Lost.IsZero() || (s.Rewind.isOpen() && (s.Rewind.Confirmed || u.Reverted) && s.Rewind.removed(u.Change)) {
 			outcomes[i].Lost, seen[r.Key] = &u, true
 		}
 	}
@@ -110,7 +110,8 @@ func findNeeded(ctx context.Context, tx RowReader, records []Record) (outcomes [
 func (t *Tracker) MarkSent(k Key) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.unrecorded[k]--; t.unrecorded[k] <= 0 {
+	t.unrecorded[k]--
+	if t.unrecorded[k] <= 0 {
 		delete(t.unrecorded, k)
 	}
 }

@@ -114,7 +114,8 @@ func (t *Tracker) Exchange(ctx context.Context, peer Peer, scan bool) error {
 		if err := t.adoptConfigs(ctx, peer, r); err != nil {
 			return err
 		}
-		if q.Page, q.Scan = q.Page+1, false; q.Page < r.Pages {
+		q.Page, q.Scan = q.Page+1, false
+		if q.Page < r.Pages {
 			if r, err = peer.Hold(ctx, q); err != nil || r.Checksum != first.Checksum {
 				return err
 			}
@@ -175,7 +176,8 @@ func (t *Tracker) adoptHold(r *HoldPage) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s, now := t.state, t.node.Now()
-	if s.AddLosses(r.Losses, now); !s.CanHold(r.HeldSince, now) {
+	s.AddLosses(r.Losses, now)
+	if !s.CanHold(r.HeldSince, now) {
 		return
 	}
 	if s.IsHolding() {
@@ -258,7 +260,8 @@ func (t *Tracker) adoptBatch(ctx context.Context, peer Peer, r *HoldPage, offers
 	n = min(len(fetched), len(offers))
 	for i, c := range fetched[:n] {
 		o := offers[i]
-		if c.Rows = rows[o.Key]; c.Stored.MD5 != o.MD5 || slices.ContainsFunc(c.Rows, func(r Row) bool { return r.Op == Delete }) {
+		c.Rows = rows[o.Key]
+		if c.Stored.MD5 != o.MD5 || slices.ContainsFunc(c.Rows, func(r Row) bool { return r.Op == Delete }) {
 			continue
 		}
 		change := &Change{Key: o.Key, Content: c.Content}

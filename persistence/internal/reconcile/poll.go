@@ -49,7 +49,7 @@ func (t *Tracker) ApplyPublishes(ctx context.Context, reports map[Key]Publish, r
 		for _, c := range configs {
 			p, served, v := reports[c.Key], t.Served(c.Key), &c.Stored
 			v.Since = Mark{NID: p.HistoryID, At: v.Modified}
-			isNewer := v.Modified > served.Modified || v.Modified == served.Modified && p.HistoryID > served.Since.NID
+			isNewer := v.Modified > served.Modified || (v.Modified == served.Modified && p.HistoryID > served.Since.NID)
 			if isNewer && !c.Unreadable && v.ID == p.ID && v.MD5 == p.MD5 && t.apply(ctx, l, &action{Config: &c}) {
 				delete(rest, c.Key)
 			}
@@ -69,7 +69,7 @@ func (t *Tracker) FollowHistory(ctx context.Context, to Position, rows []Entry, 
 	}
 	var due bool
 	t.locked(func() {
-		due = rewound || !t.state.IsSettled() || t.node.Now().Sub(t.reviewed) >= reviewInterval || t.state.Floor.NID == 0 && len(rows) > 0
+		due = rewound || !t.state.IsSettled() || t.node.Now().Sub(t.reviewed) >= reviewInterval || (t.state.Floor.NID == 0 && len(rows) > 0)
 	})
 	if due {
 		if err := t.Review(ctx); err != nil {
@@ -120,11 +120,13 @@ func (t *Tracker) Review(ctx context.Context) error {
 	}
 	t.mu.Lock()
 	plan := t.step(&observation{History: h})
-	if t.reviewed = t.node.Now(); plan.Restored {
+	t.reviewed = t.node.Now()
+	if plan.Restored {
 		t.node.Schedule(ReopenRecords)
 	}
 	owesRecords := plan.Restored || len(t.unrecorded) > 0
-	if t.mu.Unlock(); owesRecords {
+	t.mu.Unlock()
+	if owesRecords {
 		t.node.Schedule(SendRecords)
 	}
 	for _, u := range plan.Lost {
@@ -174,7 +176,7 @@ func (t *Tracker) differing(ctx context.Context, keys []Key) (Hints, error) {
 	found := Hints{}
 	for _, k := range keys {
 		stored := digests[k]
-		if _, held := t.state.Held[k]; held && stored.HasMain || !held && !t.state.Served[k].sameContent(stored) {
+		if _, held := t.state.Held[k]; (held && stored.HasMain) || (!held && !t.state.Served[k].sameContent(stored)) {
 			found[k] = 0
 		} else if !held { // an earlier read must not bring back a version whose history is about to count as read
 			t.overtake(k)

@@ -25,7 +25,7 @@ type Record struct {
 // version, or shows that it was purged. The rows up to since are older than the main version.
 func preserved(rows []Row, canary, md5 string, since Mark) bool {
 	return slices.ContainsFunc(after(rows, since), func(r Row) bool { return r.isPurge() || r.has(canary, md5) }) ||
-		canary != "" && slices.ContainsFunc(rows, func(r Row) bool { return r.has(canary, md5) })
+		(canary != "" && slices.ContainsFunc(rows, func(r Row) bool { return r.has(canary, md5) }))
 }
 
 func (r Row) has(canary, md5 string) bool {
@@ -45,7 +45,7 @@ func (c *Config) unpreserved(served Version) (all []Canary) {
 	last := lastRow(c.Rows)
 	return slices.DeleteFunc(append(all, served.Canaries...), func(v Canary) bool {
 		isLeftByNacos := last.Op == Delete && !last.Direct && slices.Contains(c.Orphans, v)
-		return v.Name != "" && c.Written || slices.Contains(c.Stored.Canaries, v) || isLeftByNacos || preserved(c.Rows, v.Name, v.MD5, served.Since)
+		return (v.Name != "" && c.Written) || slices.Contains(c.Stored.Canaries, v) || isLeftByNacos || preserved(c.Rows, v.Name, v.MD5, served.Since)
 	})
 }
 
@@ -53,7 +53,8 @@ func (c *Config) unpreserved(served Version) (all []Canary) {
 func (s *state) NewRecord(k Key, canary, md5 string, now time.Time) Record {
 	served := s.Served[k]
 	r := Record{Key: k, Op: Update, Canary: canary, MD5: served.md5Of(canary), Found: now, Position: s.Position, Earlier: []Mark{served.Since}, MayBePurged: s.hadHistory(k)}
-	if _, r.Keep = s.Held[k]; md5 == "" {
+	_, r.Keep = s.Held[k]
+	if md5 == "" {
 		r.Op = Delete
 	}
 	return r
@@ -63,7 +64,7 @@ func (s *state) NewRecord(k Key, canary, md5 string, now time.Time) Record {
 func (s *state) records(o *observation, c *Config) (all []Record) {
 	served, h := s.Served[c.Key], o.History
 	_, held := s.Held[c.Key]
-	fromDump := h.Loading || held && s.refilled
+	fromDump := h.Loading || (held && s.refilled)
 	if _, recent := s.journal[c.Key]; recent && !served.HasMain && c.Stored.HasMain && (h.Loading || s.Rewind.isOpen()) {
 		all = append(all, Record{Key: c.Key, Op: Insert, Found: o.Now, Position: o.Position, FromDump: fromDump}) // a restore has undone a deletion
 	}
@@ -97,7 +98,8 @@ func (r *Record) isNeeded(rows []Row) bool {
 // resolve returns the operation of the row to add, or "" for none, and whether the row has content.
 // A DBA who removes a config's history together with its content may be purging a secret.
 func (r *Record) resolve(exists, hasHistory bool) (op string, withContent bool) {
-	if op = r.Op; op == Delete && r.Canary == "" && exists { // the row is back
+	op = r.Op
+	if op == Delete && r.Canary == "" && exists { // the row is back
 		op = Update
 	}
 	switch {

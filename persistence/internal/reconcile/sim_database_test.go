@@ -65,7 +65,8 @@ func (d *memoryDB) set(k Key, canary, content string, at int64) {
 
 func (d *memoryDB) put(k Key, v Version) {
 	d.configs = maps.Clone(d.configs)
-	if d.configs[k] = v; !v.Exists() {
+	d.configs[k] = v
+	if !v.Exists() {
 		delete(d.configs, k)
 	}
 }
@@ -91,7 +92,7 @@ func (d *memoryDB) write(k Key, canary, content string, at int64) Mark {
 func (d *memoryDB) Rows(_ context.Context, keys []Key, p Position, verify bool) (map[Key][]Row, error) {
 	all, byTime := map[Key][]Row{}, verify && !d.hasRow(p.End)
 	for _, r := range d.history {
-		if (byTime && r.At >= p.End.At || !byTime && r.NID > p.End.NID) && slices.Contains(keys, r.key) {
+		if ((byTime && r.At >= p.End.At) || (!byTime && r.NID > p.End.NID)) && slices.Contains(keys, r.key) {
 			all[r.key] = append(all[r.key], r.Row)
 		}
 	}
@@ -176,7 +177,7 @@ func (c connection) Published(ctx context.Context, reports []Publish) (all []Con
 		isLogged, hasContent := false, false
 		for _, r := range d.history {
 			isLogged = isLogged || r.NID == p.HistoryID
-			hasContent = hasContent || r.key == p.Key && r.NID >= p.First && r.NID <= p.HistoryID && r.has("", p.Replaced)
+			hasContent = hasContent || (r.key == p.Key && r.NID >= p.First && r.NID <= p.HistoryID && r.has("", p.Replaced))
 		}
 		if v := d.configs[p.Key]; v.ID == p.ID && (p.Replaced == "" || hasContent || !isLogged || c.sim.trustsReports) {
 			v.Canaries = nil

@@ -52,7 +52,8 @@ func (s *simulation) start(number int, d *disk) {
 
 // roundTrip lets other tasks run, and sometimes fails.
 func (p *process) roundTrip() error {
-	if p.sim.yield(); p.isKilled || p.sim.hasFaults && p.sim.oneIn(40) {
+	p.sim.yield()
+	if p.isKilled || (p.sim.hasFaults && p.sim.oneIn(40)) {
 		return errSimulated
 	}
 	return nil
@@ -116,14 +117,16 @@ func (p *process) Store(c Change) bool {
 		}
 		p.unsent = append(p.unsent, r)
 	}
-	if p.configs[c.Key] = p.changed(p.configs[c.Key], c); !p.configs[c.Key].Exists() {
+	p.configs[c.Key] = p.changed(p.configs[c.Key], c)
+	if !p.configs[c.Key].Exists() {
 		delete(p.configs, c.Key)
 	}
 	return true
 }
 
 func (p *process) Schedule(task Task) {
-	if p.due[task] = true; task == ReopenRecords && !p.isKilled {
+	p.due[task] = true
+	if task == ReopenRecords && !p.isKilled {
 		p.unsent, p.sent = slices.Concat(p.sent, p.unsent), nil
 		for i := range p.unsent {
 			p.unsent[i].Keep, p.unsent[i].FromDump = true, false
@@ -198,14 +201,15 @@ func (p *process) tryWrite(ctx context.Context, r revision, isRetry bool) (needs
 			return true
 		}
 	}
-	if r.content == "" && tx.configs[k].md5Of(r.canary) == "" || p.sim.oneIn(20) {
+	if (r.content == "" && tx.configs[k].md5Of(r.canary) == "") || p.sim.oneIn(20) {
 		return false
 	}
 	replaced := tx.configs[k].MD5
 	row := tx.write(k, r.canary, r.content, at)
 	v, w := tx.configs[k], Publish{Key: k}
 	p.sim.db = tx
-	if p.sim.logf("node %d writes %v in row %v", p.number, r, row); p.roundTrip() != nil { // the commit is not acknowledged
+	p.sim.logf("node %d writes %v in row %v", p.number, r, row)
+	if p.roundTrip() != nil { // the commit is not acknowledged
 		return false
 	}
 	if part == Main {
@@ -229,7 +233,8 @@ func (p *process) sendRecords(ctx context.Context, match func(Key) bool) error {
 	outcomes, err := p.tracker.Resolve(ctx, db, records)
 	for i, o := range outcomes {
 		r := records[i]
-		if p.sim.logf("node %d resolves %s %v as %q (purged: %t, lost: %v)", p.number, r.Op, revision{r.Key, r.Canary, r.MD5}, o.Op, o.Purged, o.Lost); o.Purged {
+		p.sim.logf("node %d resolves %s %v as %q (purged: %t, lost: %v)", p.number, r.Op, revision{r.Key, r.Canary, r.MD5}, o.Op, o.Purged, o.Lost)
+		if o.Purged {
 			r.MD5 = purgedMD5
 		} else if r.FromDump {
 			p.sent = append(p.sent, r)
@@ -287,7 +292,7 @@ func (p *process) runTasks(ctx context.Context) {
 	if due[SaveCheckpoint] && !p.isKilled {
 		p.checkpoint = p.tracker.Checkpoint()
 	}
-	if p.tracker.LookAtRequested(ctx) != nil || due[CompareAll] && p.compareAll(ctx) != nil {
+	if p.tracker.LookAtRequested(ctx) != nil || (due[CompareAll] && p.compareAll(ctx) != nil) {
 		p.Schedule(CompareAll)
 	}
 	if due[SendRecords] && !p.tracker.IsRewinding() && p.sendRecords(ctx, func(Key) bool { return true }) != nil {

@@ -137,7 +137,8 @@ func (s *simulation) run(ctx context.Context, seed uint64) error {
 		s.tasks = append(s.tasks, next)
 	}
 	for i := range holdThreshold + 6 {
-		if s.keys = append(s.keys, key(i)); i%5 != 0 {
+		s.keys = append(s.keys, key(i))
+		if i%5 != 0 {
 			s.db.write(key(i), "", "initial", hourAgo+int64(i)*1000)
 		}
 	}
@@ -224,7 +225,8 @@ func (s *simulation) exchange() {
 func (s *simulation) restart() {
 	p := s.anyNode()
 	s.logf("node %d is killed", p.number)
-	if p.isKilled = true; !s.oneIn(3) {
+	p.isKilled = true
+	if !s.oneIn(3) {
 		s.logf("node %d starts", p.number)
 		s.start(p.number, p.disk)
 		s.nodes[p.number].tick()

@@ -44,7 +44,8 @@ func (t *Tracker) Resume(o *Checkpoint, unsent []Key) {
 	for _, e := range o.Journal {
 		s.Remember(e.Key, e.Mark)
 	}
-	if s.AddLosses(o.Losses, t.node.Now()); s.IsHolding() {
+	s.AddLosses(o.Losses, t.node.Now())
+	if s.IsHolding() {
 		t.stoppedAt = s.HeldSince.Add(-time.Minute) // only a peer that ran before the hold can overrule it
 		for k, v := range s.Served {
 			if v.ID == t.node.ParkedID(k) {

@@ -145,7 +145,8 @@ func newState(holdTime time.Duration) *state {
 
 // Set stores the version that is served from now on, and stops holding the config.
 func (s *state) Set(k Key, v Version) {
-	if s.Served[k] = v; !v.Exists() {
+	s.Served[k] = v
+	if !v.Exists() {
 		delete(s.Served, k)
 	}
 	delete(s.waiting, k)

@@ -100,14 +100,16 @@ func (s *state) Step(o *observation) (p plan) {
 	p.Actions = make([]action, len(o.Configs))
 	var missing []*action
 	for i := range o.Configs {
-		if p.Actions[i] = s.classify(o, &o.Configs[i], origins); p.Actions[i].Verdict == verdictUndecided {
+		p.Actions[i] = s.classify(o, &o.Configs[i], origins)
+		if p.Actions[i].Verdict == verdictUndecided {
 			missing = append(missing, &p.Actions[i])
 		}
 	}
 	if len(missing) > 0 {
 		verdict := s.judgeMissing(o, len(missing))
 		for _, a := range missing {
-			if a.Verdict = verdict; verdict == verdictDeleted {
+			a.Verdict = verdict
+			if verdict == verdictDeleted {
 				a.Records = s.records(o, a.Config)
 			}
 		}
@@ -146,7 +148,7 @@ func (s *state) IsExplained(c *Config) bool {
 	served := s.Served[c.Key]
 	_, held := s.Held[c.Key]
 	inserted := c.Stored.HasMain && (held || !served.HasMain) && (len(c.Rows) == 0 || lastRow(c.Rows).Op == Delete)
-	return !s.Trusted || c.overtaken || !inserted && !c.isMissing(served) && len(c.unpreserved(served)) == 0
+	return !s.Trusted || c.overtaken || (!inserted && !c.isMissing(served) && len(c.unpreserved(served)) == 0)
 }
 
 // isMissing reports whether the served main version is gone without a deletion in the history.
@@ -187,7 +189,8 @@ func (s *state) Apply(a *action, now time.Time) {
 	case verdictHeld:
 		h.Outdated = h.Outdated || preserved(a.Rows, "", served.MD5, served.Since)
 		s.Hold(a.Key, h, now)
-		if delete(s.waiting, a.Key); !held {
+		delete(s.waiting, a.Key)
+		if !held {
 			s.progress = now
 		}
 	default:

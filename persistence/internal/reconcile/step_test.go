@@ -195,7 +195,8 @@ func TestAcceptanceEndsOnlyEarlierHolds(t *testing.T) {
 		n.poll(intact, time.Minute)
 		held := len(n.Held)
 		n.Merge(Decisions{Accepted: n.now.Add(time.Second)})
-		if n.observe(intact); held != 10 || n.IsHolding() {
+		n.observe(intact)
+		if held != 10 || n.IsHolding() {
 			t.Errorf("%d configs were held, and %d still are", held, len(n.Held))
 		}
 	}
@@ -232,7 +233,8 @@ func TestHoldEndsOnAllNodesTogether(t *testing.T) {
 	b.observe(restored, newest(12)...)
 	a.poll(restored, time.Minute)
 	b.Merge(a.Decisions)
-	if b.poll(restored, 2*time.Second); b.IsHolding() || len(b.Losses(b.now)) != 12 {
+	b.poll(restored, 2*time.Second)
+	if b.IsHolding() || len(b.Losses(b.now)) != 12 {
 		t.Errorf("%d held and %d lost", len(b.Held), len(b.Losses(b.now)))
 	}
 }
@@ -246,7 +248,8 @@ func TestUnreadWriteIsLost(t *testing.T) {
 	n.observe(empty, newest(1)...)
 	n.Advance(After(Mark{}), nil, n.Unread())
 	loaded.Next = configs + 1
-	if n.poll(loaded, time.Minute); len(n.Losses(n.now)) != 1 {
+	n.poll(loaded, time.Minute)
+	if len(n.Losses(n.now)) != 1 {
 		t.Errorf("losses: %v", n.Losses(n.now))
 	}
 }

@@ -75,7 +75,7 @@ func (t *Tracker) EachServed(fn func(k Key, v Version, held bool)) {
 func (t *Tracker) ServesRowsOf(table string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return len(t.tables[table]) > 0 || table == "config_info" && len(t.state.Served) > 0
+	return len(t.tables[table]) > 0 || (table == "config_info" && len(t.state.Served) > 0)
 }
 
 // IsHeld reports whether a config is held.

@@ -11,6 +11,6 @@ func IsMetadata(group, dataID string) bool {
 	const revisionLength, sideIndex = 32, 3 // hex digits in a revision; index in interface:version:group:side:application
 	parts := strings.Split(dataID, ":")
 	return group == "mapping" ||
-		len(group) == revisionLength && strings.Trim(group, "0123456789abcdef") == "" ||
-		len(parts) > sideIndex && (parts[sideIndex] == "provider" || parts[sideIndex] == "consumer")
+		(len(group) == revisionLength && strings.Trim(group, "0123456789abcdef") == "") ||
+		(len(parts) > sideIndex && (parts[sideIndex] == "provider" || parts[sideIndex] == "consumer"))
 }

@@ -23,7 +23,8 @@ func (s *Set[T]) homeSlot(h uint32) int {
 }
 
 func (s *Set[T]) next(i int) int {
-	if i++; i == len(s.hashes) {
+	i++
+	if i == len(s.hashes) {
 		return 0
 	}
 	return i
@@ -53,7 +54,8 @@ func (s *Set[T]) Find(hash uint64, match func(*T) bool) *T {
 
 // Add inserts item, whose key must not be in the set.
 func (s *Set[T]) Add(hash uint64, item *T) {
-	if s.n++; s.n*5 > len(s.hashes)*4 {
+	s.n++
+	if s.n*5 > len(s.hashes)*4 {
 		s.resize()
 	}
 	s.put(shortHash(hash), item)
@@ -80,7 +82,8 @@ func (s *Set[T]) Remove(hash uint64, item *T) {
 		}
 	}
 	s.hashes[free], s.items[free] = 0, nil
-	if s.n--; s.n*5+minSlots < len(s.hashes) {
+	s.n--
+	if s.n*5+minSlots < len(s.hashes) {
 		s.resize()
 	}
 }

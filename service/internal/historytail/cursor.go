@@ -97,7 +97,8 @@ func (c *Cursor) Read(ctx context.Context, db Source) (b Batch, _ error) {
 		ctx = persistence.OnPrimary(ctx)
 		rows, err = next.query(ctx, db)
 	}
-	if b.Rewound = err == nil && !next.isIntact(rows); b.Rewound {
+	b.Rewound = err == nil && !next.isIntact(rows)
+	if b.Rewound {
 		if err = next.rewind(ctx, db); err == nil {
 			rows, err = next.query(ctx, db)
 		}
@@ -109,7 +110,7 @@ func (c *Cursor) Read(ctx context.Context, db Source) (b Batch, _ error) {
 	known := next.Row
 	next.advance(rows, db.Shared())
 	b.Rows = slices.DeleteFunc(rows, func(r persistence.Change) bool {
-		return r.NID == known || r.NID <= next.OldRow && r.Modified.UnixMilli() <= next.OldTime
+		return r.NID == known || (r.NID <= next.OldRow && r.Modified.UnixMilli() <= next.OldTime)
 	})
 	*c = next
 	return b, nil
@@ -133,7 +134,7 @@ func (c *Cursor) Unread() []persistence.IDRange {
 
 // isIntact reports whether the result of query has the cursor's row, or was cut off before it.
 func (c *Cursor) isIntact(rows []persistence.Change) bool {
-	return c.Row == 0 || len(rows) == maxRows && rows[maxRows-1].NID < c.Row || slices.ContainsFunc(rows, func(r persistence.Change) bool {
+	return c.Row == 0 || (len(rows) == maxRows && rows[maxRows-1].NID < c.Row) || slices.ContainsFunc(rows, func(r persistence.Change) bool {
 		return r.NID == c.Row && (c.RowTime == 0 || r.Modified.UnixMilli() == c.RowTime)
 	})
 }
@@ -170,7 +171,7 @@ func (c *Cursor) advance(rows []persistence.Change, shared bool) {
 	count := map[bool]int{}
 	c.Gaps = slices.DeleteFunc(gaps, func(g gap) bool {
 		count[g.Block]++
-		return g.Before <= readTo && (!shared || count[g.Block] > maxGaps || !g.Block && wallclock.Age(g.Missed) > gapAge)
+		return g.Before <= readTo && (!shared || count[g.Block] > maxGaps || (!g.Block && wallclock.Age(g.Missed) > gapAge))
 	})
 }
 

@@ -50,7 +50,8 @@ func (h table) add(t *testing.T, c *Cursor, ids ...int64) (rewound bool) {
 		}
 		more, rewound = b.More, rewound || b.Rewound
 	}
-	if slices.Sort(ids); !slices.Equal(got, ids) {
+	slices.Sort(ids)
+	if !slices.Equal(got, ids) {
 		t.Fatalf("read %v, want %v", got, ids)
 	}
 	return rewound

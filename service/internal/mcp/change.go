@@ -75,7 +75,7 @@ func (r *Registry) checkUnchanged(ctx context.Context, data []byte, _ *config.Ap
 	}
 	ctx, s := persistence.OnPrimary(ctx), r.reloading(c.Tenant)
 	for _, state := range c.Configs {
-		if md5, err := s.md5(ctx, state.Key); err != nil || md5 != state.Before && md5 != state.After {
+		if md5, err := s.md5(ctx, state.Key); err != nil || (md5 != state.Before && md5 != state.After) {
 			return cmp.Or[error](err, errChanged)
 		}
 	}

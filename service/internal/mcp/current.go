@@ -37,7 +37,7 @@ func (s store) current(ctx context.Context, x index) (selection, error) {
 		return marked, err
 	}
 	for _, v := range slices.Backward(x.versions()) {
-		if other, err := s.inspect(ctx, x, v.text("version")); err != nil || other.running && !isDisabled(other.server) {
+		if other, err := s.inspect(ctx, x, v.text("version")); err != nil || (other.running && !isDisabled(other.server)) {
 			return other, err
 		}
 	}
@@ -131,7 +131,7 @@ func (t *switchTimes) stamp(k config.Key, x index, version string, following boo
 	defer t.mu.Unlock()
 	i := x.position(version)
 	last, known := t.servers[k]
-	if i < 0 || !known && len(x.versions()) == 1 {
+	if i < 0 || (!known && len(x.versions()) == 1) {
 		return
 	}
 	if t.servers == nil || len(t.servers) > maxEntries { // subscribers then get one redundant event

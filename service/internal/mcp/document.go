@@ -37,7 +37,8 @@ func (o object) remove(names ...string) {
 // copyFrom gives each named member the value that it has in src, or removes it if src lacks it.
 func (o object) copyFrom(src object, names ...string) {
 	for _, name := range names {
-		if o[name] = src[name]; src[name] == nil {
+		o[name] = src[name]
+		if src[name] == nil {
 			delete(o, name)
 		}
 	}

@@ -177,7 +177,8 @@ func (r *Registry) SetEndpoint(ctx context.Context, q *Request, connection, host
 		return r.deregister(ctx, q, x, connection, k, a)
 	}
 	reg := a.registration(k)
-	if reg.ShowID, reg.By = true, q.By.User; q.Version != "" {
+	reg.ShowID, reg.By = true, q.By.User
+	if q.Version != "" {
 		reg.Metadata = encode(object{"_mcp_server_version": q.Version})
 	}
 	return r.naming.Publish(connection, k, []naming.Registration{reg})

@@ -55,7 +55,8 @@ func (s store) detail(ctx context.Context, q *Request) (object, error) {
 		shape              shape
 	}{{toolsGroup, toolsRef, "toolSpec", toolsShape()}, {resourcesGroup, resourcesRef, "resourceSpec", nil}} {
 		k := config.Key{Tenant: s.tenant, Group: part.group, DataID: server.text(part.ref)}
-		if delete(server, part.ref); k.DataID == "" {
+		delete(server, part.ref)
+		if k.DataID == "" {
 			continue
 		}
 		doc, _, err := s.read(ctx, k, part.shape)
@@ -106,7 +107,7 @@ func (r *Registry) List(ctx context.Context, q *Request, visible func(auth.Resou
 	ids := map[string][]string{}
 	all = slices.DeleteFunc(all, func(e entry) bool {
 		ids[e.label()] = append(ids[e.label()], e.id)
-		matches := q.Name == "" || e.name == q.Name || blur && part.Match(e.name)
+		matches := q.Name == "" || e.name == q.Name || (blur && part.Match(e.name))
 		return !matches || len(ids[e.label()]) > 1 || !visible(q.Resource(e.name))
 	})
 	rest := all[min(int64(pageNo-1)*int64(size), int64(len(all))):]
@@ -116,7 +117,8 @@ func (r *Registry) List(ctx context.Context, q *Request, visible func(auth.Resou
 		if err != nil {
 			return nil, 0, err
 		}
-		if pageBytes += len(encode(x.object)); pageBytes > maxResponseBytes {
+		pageBytes += len(encode(x.object))
+		if pageBytes > maxResponseBytes {
 			return nil, 0, service.Errorf(service.TooLarge, "a page is limited to %d MiB; use a smaller pageSize", maxResponseBytes>>20)
 		}
 		q.maskSecrets(s.indexKey(x.text("id")), x.object, "repository")

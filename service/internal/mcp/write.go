@@ -30,7 +30,8 @@ func (r *Registry) Create(ctx context.Context, q *Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if q.ID, q.Name = "", cmp.Or(p.server.text("name"), q.Name); q.Name == "" {
+	q.ID, q.Name = "", cmp.Or(p.server.text("name"), q.Name)
+	if q.Name == "" {
 		return "", errNoName
 	}
 	if err := p.requireEndpoint(); err != nil {
@@ -65,7 +66,8 @@ func (r *Registry) Release(ctx context.Context, q *Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if q.ID, q.Name = "", p.server.text("name"); q.Name == "" {
+	q.ID, q.Name = "", p.server.text("name")
+	if q.Name == "" {
 		return "", errNoName
 	}
 	detail := p.server.child("versionDetail")
@@ -208,7 +210,7 @@ func (c *change) update(ctx context.Context, q *Request, p *spec, x index, mark 
 // mark applies a marking to x for the version that server specifies.
 func (c *change) mark(ctx context.Context, x index, server object, how marking) error {
 	marked, err := c.inspect(ctx, x, x.marked())
-	if err != nil || how == keepMark || how == markUnlessPinned && marked.isPinned(x) {
+	if err != nil || how == keepMark || (how == markUnlessPinned && marked.isPinned(x)) {
 		return err
 	}
 	version := server.child("versionDetail").text("version")
@@ -296,7 +298,8 @@ func (c *change) removeVersions(ctx context.Context, q *Request, x index) error 
 			}
 		}
 	}
-	if x.object["versionDetails"] = kept; len(kept) > 0 && x.text("latestPublishedVersion") == q.Version {
+	x.object["versionDetails"] = kept
+	if len(kept) > 0 && x.text("latestPublishedVersion") == q.Version {
 		last := kept[len(kept)-1].text("version")
 		server, _, err := c.read(ctx, c.versionKey(serverGroup, x.text("id"), last), serverShape())
 		if err != nil {

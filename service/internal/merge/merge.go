@@ -86,7 +86,7 @@ func Config(kind, name string, base, current, other Content) (Content, *Conflict
 	valid := func(text string) bool {
 		return strings.TrimSpace(text) != "" && len(keypaths.Check(kind, name, text)) == 0
 	}
-	if !valid(text) && (strings.TrimSpace(text) == "" || valid(current.Text) && valid(other.Text)) {
+	if !valid(text) && (strings.TrimSpace(text) == "" || (valid(current.Text) && valid(other.Text))) {
 		return Content{}, Differing("the merged content would not be valid", current.Text, text)
 	}
 	keys, err := keypaths.MergeConflicts(keypaths.Format(kind, name), base.Text, current.Text, other.Text, text)
@@ -189,7 +189,8 @@ func offsetHunk(outer, h hunk) hunk {
 func (d *differ) compare(region hunk) {
 	d.budget -= hunkSize(region)
 	for _, h := range lcs.DiffLines(d.a[region.Start:region.End], d.b[region.ReplStart:region.ReplEnd]) {
-		if h = offsetHunk(region, h); hunkSize(h) > coarseLines && hunkSize(h) < hunkSize(region) && d.budget > 0 {
+		h = offsetHunk(region, h)
+		if hunkSize(h) > coarseLines && hunkSize(h) < hunkSize(region) && d.budget > 0 {
 			d.compare(h)
 		} else {
 			d.alignKeys(h)
@@ -253,7 +254,7 @@ type merger struct {
 // nextSide returns the side whose next hunk comes first, and the opposite side.
 func (m *merger) nextSide() (first, second *side) {
 	c, o := m.current.hunks, m.other.hunks
-	if len(o) == 0 || len(c) > 0 && (c[0].Start < o[0].Start || c[0].Start == o[0].Start && c[0].End <= o[0].End) {
+	if len(o) == 0 || (len(c) > 0 && (c[0].Start < o[0].Start || (c[0].Start == o[0].Start && c[0].End <= o[0].End))) {
 		return &m.current, &m.other
 	}
 	return &m.other, &m.current

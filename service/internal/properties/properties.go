@@ -118,7 +118,8 @@ func InvalidEscape(text string) int {
 // them.
 func hasHexDigits(text string, at int) bool {
 	for range escapeLength - len(`\u`) {
-		if at = skip(text, at, ""); at == len(text) || !contains("0123456789abcdefABCDEF", text[at]) {
+		at = skip(text, at, "")
+		if at == len(text) || !contains("0123456789abcdefABCDEF", text[at]) {
 			return false
 		}
 		at++
@@ -141,7 +142,7 @@ func contains(set string, c byte) bool { return strings.IndexByte(set, c) >= 0 }
 // continuation is a backslash, a line ending or the end of s, and the next line's indentation.
 func continuationLength(s string) int {
 	rest, ok := strings.CutPrefix(s, `\`)
-	if !ok || rest != "" && !contains(newlines, rest[0]) {
+	if !ok || (rest != "" && !contains(newlines, rest[0])) {
 		return 0
 	}
 	rest = strings.TrimPrefix(strings.TrimPrefix(rest, "\r"), "\n")

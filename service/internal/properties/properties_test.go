@@ -73,7 +73,8 @@ func joinLines(text string) string {
 	var all []string
 	logical := ""
 	for line := range strings.SplitSeq(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {
-		switch line = strings.TrimLeft(line, " \t\f"); {
+		line = strings.TrimLeft(line, " \t\f")
+		switch {
 		case logical == "" && strings.IndexAny(line, "#!") == 0:
 		case properties.IsContinued(line):
 			logical += line[:len(line)-1]

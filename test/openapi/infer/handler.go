@@ -205,7 +205,7 @@ func (r *analysis) recordParam(names value, s schema, required bool) {
 		if old != nil && r.optional { // a conditional read, so omitting the parameter has no effect
 			delete(s, "default")
 		}
-		if old == nil || old["type"] == "string" && (len(old) == 1 || s["type"] != "string") {
+		if old == nil || (old["type"] == "string" && (len(old) == 1 || s["type"] != "string")) {
 			r.handler.Params[name] = s
 		}
 		if required && !set && !r.optional && len(names) == 1 {

@@ -34,10 +34,12 @@ func watchLost(c naming_client.INamingClient) *lostWatch {
 		_ = provider.Process.Kill()
 		w.killed = time.Now()
 	}()
-	if _, w.err = c.RegisterInstance(instance(lostService, livePort, nil)); w.err != nil {
+	_, w.err = c.RegisterInstance(instance(lostService, livePort, nil))
+	if w.err != nil {
 		return w
 	}
-	if w.sub, w.err = subscribe(c, lostService); w.err != nil {
+	w.sub, w.err = subscribe(c, lostService)
+	if w.err != nil {
 		return w
 	}
 	_, w.err = w.sub.await(waitLimit, func(s seen) bool {

@@ -200,7 +200,8 @@ func toldOfWrites(r *report, c naming_client.INamingClient, sub *subscription) {
 		if failed != nil {
 			return
 		}
-		if failed = write(); failed != nil {
+		failed = write()
+		if failed != nil {
 			return
 		}
 		answered := time.Now()

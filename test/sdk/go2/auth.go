@@ -41,11 +41,13 @@ func try(who account) (use, error) {
 	_, u.write = c.PublishConfig(vo.ConfigParam{DataId: "sdk-by-" + who.user, Group: group, Content: "x"})
 	p := instance("sdk-by-"+who.user, 9400, nil)
 	ok, err := n.RegisterInstance(p)
-	if u.register = err; err == nil && !ok {
+	u.register = err
+	if err == nil && !ok {
 		u.register = errUnsaid
 	}
 	list, err := n.GetAllServicesInfo(vo.GetAllServiceInfoParam{PageNo: 1, PageSize: 10})
-	if u.list = err; err == nil && list.Count == 0 { // the first account has registered a service
+	u.list = err
+	if err == nil && list.Count == 0 { // the first account has registered a service
 		u.list = errUnsaid
 	}
 	return u, nil

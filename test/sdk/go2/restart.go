@@ -125,7 +125,8 @@ func (c *consumer) call() {
 		c.mu.Lock()
 		c.calls++
 		if err != nil || !slices.ContainsFunc(all, func(i model.Instance) bool { return i.Port == mine }) {
-			if c.without++; c.without == 1 {
+			c.without++
+			if c.without == 1 {
 				c.first = fmt.Sprintf("%v %v after %v", all, err, time.Since(began))
 			}
 		}

@@ -54,7 +54,8 @@ func (s *Server) relay(client net.Conn, rule Rule) {
 		}
 		if sequence == 0 && len(body) > 0 && body[0] == comQuery {
 			statement, number := rule(string(body[1:]))
-			if body = append([]byte{comQuery}, statement...); number != 0 {
+			body = append([]byte{comQuery}, statement...)
+			if number != 0 {
 				to, sequence, body = client, 1, append(binary.LittleEndian.AppendUint16([]byte{errPacket}, number), "#HY000rejected by the proxy"...)
 			}
 		}

@@ -28,7 +28,8 @@ func Spawn(tb testing.TB, dir, program string, args ...string) *Program {
 	}
 	p.cmd.Dir, p.cmd.Env, p.cmd.Stdout, p.cmd.Stderr = dir, Environ(), out, out
 	err = p.cmd.Start()
-	if _ = out.Close(); err != nil {
+	_ = out.Close()
+	if err != nil {
 		tb.Fatal(err)
 	}
 	go func() {
@@ -36,7 +37,8 @@ func Spawn(tb testing.TB, dir, program string, args ...string) *Program {
 		close(p.ended)
 	}()
 	tb.Cleanup(func() {
-		if <-p.ended; tb.Failed() {
+		<-p.ended
+		if tb.Failed() {
 			text := p.Output()
 			tb.Logf("the end of the output of %s:\n%s", filepath.Base(program), text[max(0, len(text)-3000):])
 		}

@@ -40,7 +40,8 @@ func (a API) Credentials(ctx context.Context) (token string, roots *x509.CertPoo
 	if err != nil {
 		return "", nil, fmt.Errorf("kubernetes.caFile: %w", err)
 	}
-	if roots = x509.NewCertPool(); !roots.AppendCertsFromPEM([]byte(pem)) {
+	roots = x509.NewCertPool()
+	if !roots.AppendCertsFromPEM([]byte(pem)) {
 		return "", nil, errors.New("kubernetes.caFile: no PEM certificate found")
 	}
 	return strings.TrimSpace(token), roots, nil

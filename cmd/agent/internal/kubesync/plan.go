@@ -112,7 +112,7 @@ func (p *plan) addSlice(t target, service, slice *object, pods map[string]*objec
 	for _, e := range slice.Endpoints {
 		ip, ready := e.address()
 		at := netip.AddrPortFrom(ip, number)
-		if !ip.IsValid() || !ready && (number == 0 || t.instances[at].ready) {
+		if !ip.IsValid() || (!ready && (number == 0 || t.instances[at].ready)) {
 			continue
 		}
 		if number == 0 {

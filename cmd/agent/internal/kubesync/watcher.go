@@ -123,7 +123,8 @@ func (w *watcher) list(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if w.version = page.Metadata.ResourceVersion; w.version == "" {
+		w.version = page.Metadata.ResourceVersion
+		if w.version == "" {
 			return errors.New("the response is not a Kubernetes list; check kubernetes.server and any proxy")
 		}
 		for _, o := range page.Items {

@@ -190,7 +190,8 @@ func (w *worker) ensure(ctx context.Context, at netip.AddrPort, s spec, listed, 
 		return err
 	}
 	now := time.Now()
-	if w.lastWrite = now; !old.ready {
+	w.lastWrite = now
+	if !old.ready {
 		old.added = now
 	}
 	w.written[at] = registration{spec: s, current: current, added: old.added, renewAt: now.Add(jitter(renewInterval))}

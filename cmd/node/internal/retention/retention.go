@@ -37,7 +37,8 @@ func (s *state) advance(elapsed time.Duration, wall time.Time) {
 	if s.Lag == 0 || lag-s.Lag > probation { // a large jump must not inherit the probation of a short downtime
 		s.Lagging = 0
 	}
-	if s.Lag = lag; lag <= tolerance || s.Lagging >= probation {
+	s.Lag = lag
+	if lag <= tolerance || s.Lagging >= probation {
 		*s = state{Time: wall}
 	}
 }

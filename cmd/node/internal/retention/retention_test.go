@@ -24,7 +24,8 @@ func TestJumps(t *testing.T) {
 		{probation, 0, 0},
 	} {
 		wall = wall.Add(step.elapsed + step.jump)
-		if s.advance(step.elapsed, wall); wall.Sub(s.Time) != step.lag {
+		s.advance(step.elapsed, wall)
+		if wall.Sub(s.Time) != step.lag {
 			t.Fatalf("step %d: lag %v, want %v", i, wall.Sub(s.Time), step.lag)
 		}
 	}

@@ -61,7 +61,8 @@ func (g *abuseGuard) charge(now time.Time) error {
 		g.spent = max(min(g.spent, 0), g.spent-overheadPerSecond*int(min(elapsed, time.Minute)/time.Second))
 		g.refilled = now
 	}
-	if g.spent++; g.spent > overheadBurst {
+	g.spent++
+	if g.spent > overheadBurst {
 		return errOverhead
 	}
 	return nil

@@ -66,7 +66,8 @@ func TestDeadlineEndsCall(t *testing.T) {
 		c := newRawClient(t, server.dial)
 		must(t, errors.Join(c.open(unaryMethod, "grpc-timeout", "2S"), c.call([]byte(opHold), "grpc-timeout", "3000m")))
 		for _, want := range []time.Duration{2 * time.Second, 3 * time.Second} {
-			if c.expect(t, "RST_STREAM CANCEL"); time.Since(start) != want {
+			c.expect(t, "RST_STREAM CANCEL")
+			if time.Since(start) != want {
 				t.Errorf("the call ended after %v, want %v", time.Since(start), want)
 			}
 		}

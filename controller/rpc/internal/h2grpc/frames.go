@@ -92,7 +92,8 @@ func (c *Conn) handleData(f *http2.DataFrame) (*Stream, error) {
 		return nil, errIdleStream
 	}
 	// The connection's window never runs out, so a waiting stream blocks no other stream.
-	if c.unrefunded += int(f.Length); c.unrefunded >= receiveWindow/4 {
+	c.unrefunded += int(f.Length)
+	if c.unrefunded >= receiveWindow/4 {
 		c.out.refund(0, &c.unrefunded)
 	}
 	s := c.streams[f.StreamID]
@@ -114,7 +115,7 @@ func (c *Conn) handleData(f *http2.DataFrame) (*Stream, error) {
 			s.end(failure)
 		}
 	}
-	if discard || len(data) == 0 && !f.StreamEnded() {
+	if discard || (len(data) == 0 && !f.StreamEnded()) {
 		if err := c.abuse.charge(c.lastRead); err != nil {
 			return nil, err
 		}
@@ -207,7 +208,8 @@ func (c *Conn) handleSettings(f *http2.SettingsFrame) error {
 		}
 	}
 	for _, s := range c.streams {
-		if s.window += window - c.initialWindow; s.window > maxWindow {
+		s.window += window - c.initialWindow
+		if s.window > maxWindow {
 			return errWindowOverflow
 		}
 	}
@@ -227,13 +229,15 @@ func (c *Conn) handlePing(f *http2.PingFrame) error {
 func (c *Conn) handleWindowUpdate(f *http2.WindowUpdateFrame) error {
 	switch s := c.streams[f.StreamID]; {
 	case f.StreamID == 0:
-		if c.window += int64(f.Increment); c.window > maxWindow {
+		c.window += int64(f.Increment)
+		if c.window > maxWindow {
 			return errWindowOverflow
 		}
 	case c.isIdle(f.StreamID):
 		return errIdleStream
 	case s != nil:
-		if s.window += int64(f.Increment); s.window > maxWindow {
+		s.window += int64(f.Increment)
+		if s.window > maxWindow {
 			c.resetStream(s.id, http2.ErrCodeFlowControl)
 		}
 	}

@@ -105,7 +105,8 @@ func (c *Conn) handleHeaders(f *http2.MetaHeadersFrame) (ready *Stream, err erro
 		return nil, c.rejectStream(f.StreamID, http2.ErrCodeRefusedStream)
 	}
 	s := c.openStream(f.StreamID)
-	if s.contentLength = h.contentLength; h.path != c.config.StreamMethod || !h.isGRPC() {
+	s.contentLength = h.contentLength
+	if h.path != c.config.StreamMethod || !h.isGRPC() {
 		s.startReceiving()
 	}
 	if failure := s.configure(&h); failure != nil {
@@ -163,7 +164,8 @@ func (s *Stream) configure(h *requestHeaders) *status {
 	case h.path != c.config.UnaryMethod:
 		return &status{http.StatusOK, codes.Unimplemented, "unknown method " + h.path}
 	}
-	if s.gzip = h.encoding == "gzip"; !s.gzip && h.encoding != "" && h.encoding != "identity" {
+	s.gzip = h.encoding == "gzip"
+	if !s.gzip && h.encoding != "" && h.encoding != "identity" {
 		return &status{http.StatusOK, codes.Unimplemented, "unsupported grpc-encoding " + h.encoding + "; use gzip or identity"}
 	}
 	if h.timeout != "" {

@@ -90,7 +90,8 @@ func (m *Meter) update() {
 	default:
 		n += m.frameBytes + c.responseBytes + c.out.len() + max(0, c.activeCalls-freeCalls)*callBytes - anonymousAllowance
 	}
-	if n = max(0, n+backlogStep-1) / backlogStep * backlogStep; n == m.charged {
+	n = max(0, n+backlogStep-1) / backlogStep * backlogStep
+	if n == m.charged {
 		return
 	}
 	if m.hold == nil {
@@ -232,7 +233,8 @@ func (s *Stream) releaseRequest() {
 // startReceiving starts the timeout of a request or message. The caller must hold Conn.mu.
 func (s *Stream) startReceiving() {
 	c := s.conn
-	if s.receiving = c.lastRead; c.expiryTimer == nil {
+	s.receiving = c.lastRead
+	if c.expiryTimer == nil {
 		c.expiryTimer = time.AfterFunc(c.config.RequestTimeout, c.expireRequests)
 	}
 }
@@ -244,7 +246,7 @@ func (c *Conn) expireRequests() {
 	defer c.flushAndUnlock()
 	next, unfinished := c.config.RequestTimeout, false
 	for _, s := range c.streams {
-		if s.requestEnded || s.kind == bidirectional && s.prefixLen == 0 {
+		if s.requestEnded || (s.kind == bidirectional && s.prefixLen == 0) {
 			continue
 		}
 		if left := c.config.RequestTimeout - time.Since(s.receiving); left > 0 {
@@ -253,7 +255,8 @@ func (c *Conn) expireRequests() {
 			c.resetStream(s.id, http2.ErrCodeCancel)
 		}
 	}
-	if c.expiryTimer = nil; unfinished {
+	c.expiryTimer = nil
+	if unfinished {
 		c.expiryTimer = time.AfterFunc(next, c.expireRequests)
 	}
 }

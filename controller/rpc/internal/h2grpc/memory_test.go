@@ -64,7 +64,8 @@ func TestLargeCallsWaitForMemory(t *testing.T) {
 				calls.Go(func() { call(produce(len(large))) })
 			}
 		}
-		if calls.Wait(); time.Since(start) > 0 {
+		calls.Wait()
+		if time.Since(start) > 0 {
 			t.Errorf("the calls took %v", time.Since(start))
 		}
 		synctest.Wait()
@@ -158,7 +159,8 @@ func TestUnfinishedRequestsTimeOut(t *testing.T) {
 			time.Sleep(time.Second)
 			start := time.Now()
 			must(t, begin())
-			if c.expect(t, "RST_STREAM CANCEL"); time.Since(start) != requestTimeout {
+			c.expect(t, "RST_STREAM CANCEL")
+			if time.Since(start) != requestTimeout {
 				t.Errorf("stream %d was reset after %v", c.lastID, time.Since(start))
 			}
 		}
@@ -174,7 +176,8 @@ func TestMassTimeoutsAreNoFlood(t *testing.T) {
 		for range 8000 {
 			must(t, errors.Join(c.call([]byte(opWait)), c.WriteRSTStream(c.lastID, http2.ErrCodeCancel)))
 		}
-		if synctest.Wait(); len(server.closed) > 0 {
+		synctest.Wait()
+		if len(server.closed) > 0 {
 			t.Errorf("the client was disconnected for %q", <-server.closed)
 		}
 	})

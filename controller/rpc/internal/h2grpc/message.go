@@ -33,7 +33,8 @@ func (s *Stream) assemble(data []byte) *status {
 			s.startReceiving()
 		}
 		n := copy(s.prefix[s.prefixLen:], data)
-		if data, s.prefixLen = data[n:], s.prefixLen+n; s.prefixLen < prefixSize {
+		data, s.prefixLen = data[n:], s.prefixLen+n
+		if s.prefixLen < prefixSize {
 			return nil
 		}
 		size, failure := s.checkPrefix()
@@ -42,7 +43,8 @@ func (s *Stream) assemble(data []byte) *status {
 		}
 		n = min(len(data), size-len(s.partial))
 		s.grow(n, size)
-		if data, s.partial = data[n:], append(s.partial, data[:n]...); len(s.partial) < size {
+		data, s.partial = data[n:], append(s.partial, data[:n]...)
+		if len(s.partial) < size {
 			return nil
 		}
 		complete := message{s.partial, s.prefix[0] == 1}

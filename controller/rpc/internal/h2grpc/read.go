@@ -146,7 +146,8 @@ func (c *Conn) readFrame() (ready *Stream, err error) {
 	default:
 		ready, err = c.handleFrame(frame)
 	}
-	if c.Memory.update(); c.Memory.evicted {
+	c.Memory.update()
+	if c.Memory.evicted {
 		err = errBacklog
 	} else if c.out.len() > maxOutputBacklog {
 		err = errOutputBacklog
@@ -209,7 +210,8 @@ func (c *Conn) serveUnary(s *Stream) (isReader bool) {
 func (c *Conn) serveMessages(s *Stream) {
 	var failure *status
 	for _, m := range c.input.messages {
-		if failure = s.serveMessage(m); failure != nil {
+		failure = s.serveMessage(m)
+		if failure != nil {
 			break
 		}
 	}

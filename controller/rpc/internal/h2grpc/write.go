@@ -45,7 +45,8 @@ func (c *Conn) flushAndUnlock() {
 	if n == len(*b) {
 		releaseOutput(b)
 		c.mu.Lock()
-		if b, n = c.nextOutputAndUnlock(), 0; b == nil {
+		b, n = c.nextOutputAndUnlock(), 0
+		if b == nil {
 			return
 		}
 	}

@@ -60,7 +60,8 @@ func (a *Admission) Accepted(now time.Time) (inStorm bool) {
 
 // await implements Await. measure yields the CPU once and returns the scheduling delay.
 func (a *Admission) await(measure func() time.Duration) {
-	if a.count++; a.count%acceptBatchSize != 0 {
+	a.count++
+	if a.count%acceptBatchSize != 0 {
 		return
 	}
 	interval := minBatchInterval / time.Duration(runtime.GOMAXPROCS(0))

@@ -73,7 +73,7 @@ func (i *Instance) customID(k naming.Key) string {
 	if i.ID != "" {
 		return string(i.ID)
 	}
-	nonstandard := i.Cluster == nil || *i.Cluster == "" || i.Service != "" && string(i.Service) != k.Grouped()
+	nonstandard := i.Cluster == nil || *i.Cluster == "" || (i.Service != "" && string(i.Service) != k.Grouped())
 	if !nonstandard || i.Metadata.has("preserved.instance.id.generator") {
 		return ""
 	}

@@ -154,7 +154,7 @@ func (ss sources) isUnverifiedEmail(name string) bool {
 // the claim when a user has too many groups. The URL in _claim_sources is never requested.
 func (ss sources) withheldBy(name string) string {
 	for _, s := range ss {
-		if s.claims.object("_claim_names")[name] != nil || name == groupsClaim && s.claims.hasBool("hasgroups", true) {
+		if s.claims.object("_claim_names")[name] != nil || (name == groupsClaim && s.claims.hasBool("hasgroups", true)) {
 			return s.name
 		}
 	}

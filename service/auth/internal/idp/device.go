@@ -130,7 +130,8 @@ func (p *Provider) post(ctx context.Context, endpoint string, styles []oauth2.Au
 // sendForm adds the client's credentials to form and posts it.
 func (p *Provider) sendForm(ctx context.Context, endpoint string, style oauth2.AuthStyle, form url.Values) (status int, body []byte, _ error) {
 	basic := style == oauth2.AuthStyleInHeader
-	if form.Set("client_id", p.o.ClientID); !basic && p.o.ClientSecret != "" {
+	form.Set("client_id", p.o.ClientID)
+	if !basic && p.o.ClientSecret != "" {
 		form.Set("client_secret", p.o.ClientSecret)
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, endpoint, strings.NewReader(form.Encode()))

@@ -36,7 +36,7 @@ type Attempt struct {
 
 func (p *Provider) oauthConfig(d *discovery, callback string) *oauth2.Config {
 	style := oauth2.AuthStyleInHeader
-	if p.o.ClientSecret == "" || slices.Contains(d.Methods, "client_secret_post") && !slices.Contains(d.Methods, "client_secret_basic") {
+	if p.o.ClientSecret == "" || (slices.Contains(d.Methods, "client_secret_post") && !slices.Contains(d.Methods, "client_secret_basic")) {
 		style = oauth2.AuthStyleInParams
 	}
 	scopes := strings.Fields(p.o.Scope)

@@ -54,7 +54,7 @@ func (p *Person) Misses(earlier GroupClaim) bool {
 	if p.userInfoRead || slices.ContainsFunc(p.GroupClaims, func(c GroupClaim) bool { return c.Name == earlier.Name }) {
 		return false
 	}
-	return earlier.FromUserInfo() || p.isOktaAccessToken && earlier.Source == fromIDToken
+	return earlier.FromUserInfo() || (p.isOktaAccessToken && earlier.Source == fromIDToken)
 }
 
 // NeedsUserInfo reports whether a bearer token has the openid scope and lacks a name or groups that

@@ -202,7 +202,7 @@ func (d *discovery) check(issuer string) error {
 // isSecureEndpoint reports whether endpoint is a URL that is at least as secure as the issuer.
 func isSecureEndpoint(endpoint, issuer string) bool {
 	u, err := url.Parse(endpoint)
-	return err == nil && (u.Scheme == "https" || u.Scheme == "http" && !strings.HasPrefix(issuer, "https:"))
+	return err == nil && (u.Scheme == "https" || (u.Scheme == "http" && !strings.HasPrefix(issuer, "https:")))
 }
 
 func (d *discovery) hasKey(key *jose.JSONWebKey) bool {

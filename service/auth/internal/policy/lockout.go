@@ -125,7 +125,8 @@ func (s *Store) Attempt(name string, correct bool, login Login) bool {
 		p = &attempts{reset: correct}
 		s.pending[strings.Clone(name)] = p
 	}
-	if p.total.seen = time.Now(); correct {
+	p.total.seen = time.Now()
+	if correct {
 		s.forgetUnrepeated(name)
 	} else {
 		f := failure{login, newClaim()}
@@ -228,7 +229,8 @@ func (s *Store) store(ctx context.Context, name string, exchange Exchange) (lock
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err == nil && p != nil && s.pending[name] == p {
-		if p.unstored, p.reset = p.unstored[checked:], false; len(p.unstored) == 0 {
+		p.unstored, p.reset = p.unstored[checked:], false
+		if len(p.unstored) == 0 {
 			delete(s.pending, name)
 		}
 	}
@@ -250,7 +252,8 @@ func (s *Store) apply(name string, f *failures, a attempts) (lockedBy *Source) {
 		return nil
 	}
 	for _, failed := range a.unstored {
-		if s.count(name, f, failed.Login); f.Count >= r.MaxFailures {
+		s.count(name, f, failed.Login)
+		if f.Count >= r.MaxFailures {
 			return new(f.Last)
 		}
 	}

@@ -132,7 +132,8 @@ func runScript(t *testing.T, script string) {
 	}
 	down.Store(false)
 	time.Sleep(11 * time.Minute)
-	if synctest.Wait(); s.failures.Len()+len(s.pending)+len(other.pending) > 0 {
+	synctest.Wait()
+	if s.failures.Len()+len(s.pending)+len(other.pending) > 0 {
 		t.Error("lapsed failures were not removed")
 	}
 }

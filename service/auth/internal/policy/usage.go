@@ -79,7 +79,8 @@ func (s *Store) storeUse(ctx context.Context, name string) error {
 }
 
 func (s *Store) forgetUse(ctx context.Context, name string) error {
-	if s.noted.Delete(name); read(s.usage, name) == (usage{}) {
+	s.noted.Delete(name)
+	if read(s.usage, name) == (usage{}) {
 		return nil
 	}
 	return s.setUsage(ctx, name, usage{})
