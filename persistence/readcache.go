@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 const (
@@ -185,7 +186,7 @@ func (c *readCache) run(ctx context.Context, t *tracker) {
 			if _, ok := failures.record(); ok {
 				c.src.log.Warn(logCacheFailed, "error", err)
 			}
-			pause(ctx, syncRetryDelay)
+			sleep.For(ctx, syncRetryDelay)
 			t.checkpoint()
 		}
 		select {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // SyncScope says where [DB.Sync] looks for changes. Its fields can be combined.
@@ -232,7 +233,7 @@ func (t *tracker) syncRequested(ctx context.Context) error {
 func (t *tracker) work(ctx context.Context, wake signal, task string, fn func(context.Context) error) {
 	const maxDelay = 8 * syncRetryDelay
 	var failures failureThrottle
-	for delay := time.Duration(0); wake.wait(ctx); pause(ctx, max(delay, cacheWriteInterval)) {
+	for delay := time.Duration(0); wake.wait(ctx); sleep.For(ctx, max(delay, cacheWriteInterval)) {
 		err := fn(ctx)
 		delay = min(max(2*delay, syncRetryDelay), maxDelay)
 		if err == nil || ctx.Err() != nil {
@@ -280,12 +281,5 @@ func (t turn) run(ctx context.Context, fn func(context.Context) error) error {
 		return fn(ctx)
 	case <-ctx.Done():
 		return fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }

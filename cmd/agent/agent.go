@@ -91,15 +91,6 @@ func newDNSServer(d *DNS, names *serviceCache, log *slog.Logger) *dns.Server {
 	})
 }
 
-// sleep waits for d or until ctx is canceled, and reports whether ctx is still active.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
-}
-
 // failureLogger logs a recurring task's first failure, further failures at most once a minute, and
 // its recovery.
 type failureLogger struct {

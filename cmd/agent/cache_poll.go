@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -26,7 +27,7 @@ func (c *serviceCache) run(ctx context.Context) {
 	work.Go(func() {
 		saves := newFailureLogger(c.log, "save DNS cache")
 		for active := true; active; {
-			active = sleep(ctx, saveInterval)
+			active = sleep.For(ctx, saveInterval)
 			saves.record(ctx, c.save())
 		}
 	})

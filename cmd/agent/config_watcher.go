@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 const (
@@ -40,7 +41,7 @@ func (f *File) key(c *Config) client.ConfigKey {
 func (w *configWatcher) run(ctx context.Context, files *fileSyncer) {
 	reads, polls := newFailureLogger(w.log, "fetch configs"), newFailureLogger(w.log, "listen for config changes")
 	var applied time.Time
-	for wait := time.Duration(0); sleep(ctx, wait); {
+	for wait := time.Duration(0); sleep.For(ctx, wait); {
 		fetched, err := w.fetch(ctx)
 		if fetched || time.Since(applied) > client.LongPoll/2 {
 			files.queueRound(maps.Clone(w.contents))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
@@ -65,7 +66,7 @@ func writeSyncToken(ctx context.Context, f *File, user string, o Options) error 
 		if !final {
 			failures.record(ctx, err)
 		}
-		if final || !sleep(ctx, retryDelay) {
+		if final || !sleep.For(ctx, retryDelay) {
 			return fmt.Errorf("failed to create a token: %w", err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -51,7 +52,7 @@ func (r *registrar) run(ctx context.Context) {
 	calls := newFailureLogger(r.log, "register instance")
 	for r.instance.IP == "" {
 		var err error
-		if r.instance.IP, err = r.servers.ownIP(ctx); !calls.record(ctx, err) && !sleep(ctx, retryDelay) {
+		if r.instance.IP, err = r.servers.ownIP(ctx); !calls.record(ctx, err) && !sleep.For(ctx, retryDelay) {
 			return
 		}
 	}
@@ -99,7 +100,7 @@ func (r *registrar) runChecks(ctx context.Context) {
 			default:
 			}
 		}
-		if !sleep(ctx, r.check.Interval) {
+		if !sleep.For(ctx, r.check.Interval) {
 			return
 		}
 	}

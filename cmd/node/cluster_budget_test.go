@@ -18,6 +18,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/peer/peertest"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
 )
@@ -136,7 +137,7 @@ func TestClusterBudgets(t *testing.T) {
 	database := server.Proxy(server.Create("budgets"), func() mariadb.Rule { return c.newRule(&now) })
 	synctest.Test(t, func(t *testing.T) {
 		go func() {
-			for now.Store(time.Now().Unix()); sleepUnlessCanceled(t.Context(), time.Second); {
+			for now.Store(time.Now().Unix()); sleep.For(t.Context(), time.Second); {
 				now.Store(time.Now().Unix())
 			}
 		}()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 const (
@@ -53,7 +54,7 @@ func (s *leaderlessStart) borrow(ctx context.Context) {
 
 // run updates the flags until this node has caught up with a leader.
 func (s *leaderlessStart) run(ctx context.Context) error {
-	for sleepUnlessCanceled(ctx, proofInterval) && !s.cluster.caughtUp.Load() {
+	for sleep.For(ctx, proofInterval) && !s.cluster.caughtUp.Load() {
 		expiry := time.Now().Add(proofLifetime)
 		if !s.matchesCopy(ctx) {
 			s.current.reset()

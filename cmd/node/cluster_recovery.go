@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // A cluster on an external database that has lost most of its disks is rebuilt in three steps:
@@ -125,7 +126,7 @@ func (r *clusterRecovery) logWait(ctx context.Context, err error) {
 // heartbeat marks the recovery copy as in use while the cluster has no leader to do so, but may still
 // elect one.
 func (r *clusterRecovery) heartbeat(ctx context.Context) error {
-	for sleepUnlessCanceled(ctx, recoveryInterval) {
+	for sleep.For(ctx, recoveryInterval) {
 		if r.cluster.raft.HasLeader() || r.lost.Load() {
 			continue
 		}
@@ -141,7 +142,7 @@ func (r *clusterRecovery) heartbeat(ctx context.Context) error {
 func (r *clusterRecovery) run(ctx context.Context) error {
 	var last raftlog.Diagnosis
 	var checked time.Time
-	for count := 0; sleepUnlessCanceled(ctx, recoveryInterval); {
+	for count := 0; sleep.For(ctx, recoveryInterval); {
 		d := r.cluster.raft.Diagnose(ctx)
 		count++
 		if d != last {
@@ -211,14 +212,4 @@ func (r *clusterRecovery) flush(ctx context.Context) {
 		return
 	}
 	r.flushed = applied
-}
-
-// sleepUnlessCanceled waits for d, and returns false if ctx is canceled first.
-func sleepUnlessCanceled(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

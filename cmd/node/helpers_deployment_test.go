@@ -22,6 +22,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer/peertest"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // deployment simulates the pods of a StatefulSet on an external database. To keep a seed cheap, a pod
@@ -166,7 +167,7 @@ func (d *deployment) start(p *simulatedPod) {
 				d.run(ctx, p, n)
 			} else {
 				n.env.log.Info("failed to start", "error", err)
-				sleepUnlessCanceled(ctx, 3*time.Second)
+				sleep.For(ctx, 3*time.Second)
 			}
 			_ = n.Close()
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
 )
 
@@ -65,7 +66,7 @@ func (db *sharedDatabase) reset(t *testing.T) *writeLedger {
 	t.Helper()
 	db.used = 0
 	go func() {
-		for db.now.Store(time.Now().Unix()); sleepUnlessCanceled(t.Context(), time.Second); {
+		for db.now.Store(time.Now().Unix()); sleep.For(t.Context(), time.Second); {
 			db.now.Store(time.Now().Unix())
 		}
 	}()
@@ -132,7 +133,7 @@ func (l *writeLedger) query(statement string) (values []string) {
 // node attempts a write before it restarts.
 func keepWriting(n *Node, write func(context.Context, *Node) error) func(context.Context) error {
 	return func(ctx context.Context) error {
-		for pause := time.Millisecond; sleepUnlessCanceled(ctx, pause); {
+		for pause := time.Millisecond; sleep.For(ctx, pause); {
 			pause = 2500 * time.Millisecond
 			if !n.cluster.caughtUp.Load() || write(ctx, n) != nil {
 				pause = 150 * time.Millisecond

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // Timing of the bootstrap protocol. A node without Raft state polls all listed members. If any
@@ -174,7 +175,7 @@ func (n *Node) pauseBootstrap(ctx context.Context) {
 	if n.opt.Waiting != nil && !n.opt.OwnData {
 		n.opt.Waiting(ctx)
 	}
-	sleep(ctx, bootstrapPollInterval)
+	sleep.For(ctx, bootstrapPollInterval)
 }
 
 // memberCount returns the number of members, without the former addresses of pods.
@@ -222,20 +223,12 @@ func (n *Node) tryBootstrap(ctx context.Context, s *store, responses []bootstrap
 	first, err := chooseCandidate(responses)
 	switch {
 	case err != nil && n.opt.OwnData:
-		sleep(ctx, bootstrapGracePeriod) // Give the other nodes time to detect the conflict too.
+		sleep.For(ctx, bootstrapGracePeriod) // Give the other nodes time to detect the conflict too.
 		return false, err
 	case err != nil || first != n.ID():
 		return false, nil //nolint:nilerr // only the nodes that have data report the conflict
 	default:
 		return n.bootstrap(ctx, s, memberCount)
-	}
-}
-
-// sleep waits until d has elapsed or ctx is canceled.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 const (
@@ -45,7 +47,7 @@ func (n *Node) runCompaction(ctx context.Context) {
 		}
 		if err := n.compactOnce(); err != nil && ctx.Err() == nil {
 			n.opt.Logger.Warn("failed to compact Raft log; will retry", "error", err)
-			sleep(ctx, n.opt.raftConfig().SnapshotInterval)
+			sleep.For(ctx, n.opt.raftConfig().SnapshotInterval)
 		}
 	}
 }

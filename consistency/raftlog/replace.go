@@ -9,6 +9,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // A node that returns with an empty disk has a new ID, and may have a new address. It replaces the
@@ -100,7 +101,7 @@ func (n *Node) retireWithRetries(ctx context.Context, s raft.Server) error {
 		if err == nil {
 			return nil
 		}
-		sleep(ctx, retireRetryDelay)
+		sleep.For(ctx, retireRetryDelay)
 		if ctx.Err() != nil {
 			return err
 		}

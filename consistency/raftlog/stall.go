@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/stall"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // The Raft library sends heartbeats without touching the disk, so a leader whose disk hangs stays
@@ -55,7 +56,7 @@ func (n *Node) handleDisk(context.Context, struct{}) (bool, error) {
 
 // watchDisk maintains n.stalled, and hands over leadership during a stall.
 func (n *Node) watchDisk(ctx context.Context) {
-	for ; ctx.Err() == nil; sleep(ctx, stall.Interval) {
+	for ; ctx.Err() == nil; sleep.For(ctx, stall.Interval) {
 		err := n.opt.Disk.Err()
 		if err == nil {
 			if n.stalled.Load() == nil || n.isCurrent(ctx) {

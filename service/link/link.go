@@ -21,6 +21,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
@@ -104,7 +105,7 @@ func (l *Link) Once(ctx context.Context) error {
 		if !out.wrote {
 			break
 		}
-		sleep(ctx, l.rules.Interval/10)
+		sleep.For(ctx, l.rules.Interval/10)
 	}
 	round := newMirrorer(l).runRound
 	if !l.isMirroring() {
@@ -129,7 +130,7 @@ func (l *Link) Run(ctx context.Context) {
 				if l.recordResult(part, out) {
 					l.logStatus()
 				}
-				sleep(ctx, max(l.rules.Interval, out.minPause))
+				sleep.For(ctx, max(l.rules.Interval, out.minPause))
 			}
 		})
 	}
@@ -184,11 +185,4 @@ func forEachParallel[T any](ctx context.Context, items []T, fn func(T) error) er
 		})
 	}
 	return g.Wait()
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // AllNamespaces selects every Kubernetes namespace in Options.Namespaces.
@@ -75,7 +77,7 @@ func Run(ctx context.Context, o *Options) {
 			return
 		case <-changed:
 			s.replan(ctx)
-			sleep(ctx, planInterval)
+			sleep.For(ctx, planInterval)
 		case name := <-found:
 			s.ensureWorker(ctx, name)
 		case name := <-s.finished:
@@ -135,12 +137,5 @@ func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -131,12 +132,12 @@ func (r *registry) scan(ctx context.Context, found chan<- string) {
 	for page := 1; ctx.Err() == nil; {
 		switch count, err := r.scanPage(ctx, page, found); {
 		case !report(ctx, err):
-			sleep(ctx, checkInterval)
+			sleep.For(ctx, checkInterval)
 		case count == scanPageSize:
 			page++
 		default:
 			page = 1
-			sleep(ctx, scanInterval)
+			sleep.For(ctx, scanInterval)
 		}
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // selector selects the Services to sync. It cannot select their EndpointSlices, because a slice that
@@ -96,7 +98,7 @@ func (w *watcher) run(ctx context.Context, report func(context.Context, error) b
 			}
 		}
 		if errors.Is(err, errRelist) || !report(ctx, err) {
-			sleep(ctx, delay)
+			sleep.For(ctx, delay)
 		}
 	}
 }
