@@ -31,6 +31,10 @@ import (
 func testChangeSchedules(t *testing.T) {
 	t.Parallel()
 	succeeded := map[string]int{}
+	var regressions []uint64
+	if !need.Quick() {
+		regressions = []uint64{31} // promotes a canary whose content equals the stable version
+	}
 	schedule.Each(t, need.Size(2, 4), func(t *testing.T, seed uint64) {
 		t.Helper()
 		s := newChangeSchedule(t, seed)
@@ -40,7 +44,7 @@ func testChangeSchedules(t *testing.T) {
 				succeeded[kind]++
 			}
 		}
-	})
+	}, regressions...)
 	t.Log(succeeded)
 	for _, kind := range []string{"publish", "canary", "undo"} {
 		if succeeded[kind] == 0 {

@@ -115,11 +115,13 @@ func (s *state) followFloor(first Mark, now time.Time) {
 	}
 }
 
-// hadHistory reports whether this node knows that a config has recently had history rows. The row
-// itself is no evidence, because SQL can copy it.
+// hadHistory reports whether this node has read the history row of a config's last change, and that row
+// is recent. If a row vanishes before the node has read it, the node cannot tell a purge from a restore.
+// The config's own row is no evidence, because SQL can copy it.
 func (s *state) hadHistory(k Key) bool {
-	m, recent := s.journal[k]
-	return recent && m.At >= s.Floor.At
+	m := s.journal[k]
+	wasRead := m.NID != 0 && m.NID <= max(s.Position.End.NID, s.Anchor().NID)
+	return wasRead && m.At >= s.Floor.At
 }
 
 // Remember adds a change to the journal. m has no ID if this node has just made the change.

@@ -183,8 +183,9 @@ func (t *Tracker) adoptHold(r *HoldPage) {
 	if s.IsHolding() {
 		s.Backdate(r.HeldSince)
 	}
-	if t.started.After(r.Rewind.Noticed) && !s.Rewind.isOpen() {
-		s.Rewind = r.Rewind
+	if r.Rewind.isOpen() && t.started.After(r.Rewind.Noticed) && !s.Rewind.isOpen() {
+		// This node's own floor is newer than the rewind, and would make new rows look restored.
+		s.Rewind, s.Floor = r.Rewind, r.Floor
 	}
 }
 

@@ -38,7 +38,7 @@ type process struct {
 
 func (s *simulation) start(number int, d *disk) {
 	p := &process{disk: d, sim: s, number: number, clients: maps.Clone(d.configs), locked: map[Key]bool{}, busy: map[string]bool{}, seesDump: s.isLoading}
-	p.tracker = NewTracker(connection{p}, p, slog.New(slog.DiscardHandler), simulatedHold)
+	p.tracker = NewTracker(connection{p}, p, slog.New(slog.DiscardHandler), s.holdTime)
 	p.tracker.Load(maps.Clone(d.configs), nil)
 	if d.checkpoint != nil {
 		var unsent []Key

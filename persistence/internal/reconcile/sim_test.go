@@ -22,17 +22,26 @@ const (
 	simulatedHold = 5 * time.Minute
 )
 
-// TestSchedules runs three trackers on one database. Every version that stops being served must be in
-// the history, all nodes must converge, and servers alone must cause no record.
+// TestSchedules runs three trackers on one database.
 func TestSchedules(t *testing.T) {
 	t.Parallel()
-	schedule.Each(t, 200, func(t *testing.T, seed uint64) {
+	t.Run("races", testRaceSchedules)
+	t.Run("holds", testHoldSchedules)
+}
+
+// testRaceSchedules interleaves writes, SQL and failures. Every version that stops being served must be
+// in the history, all nodes must converge, and servers alone must cause no record.
+func testRaceSchedules(t *testing.T) {
+	regressions := []uint64{
+		100311, // a restore removes a publish before its node has read the history row, and the node restarts
+	}
+	schedule.EachCheap(t, 200, func(t *testing.T, seed uint64) {
 		t.Helper()
 		s := &simulation{}
 		if err := s.run(t.Context(), seed); err != nil {
 			t.Fatalf("%s%v", &s.trace, err)
 		}
-	})
+	}, regressions...)
 }
 
 func TestSeedReplaysExactly(t *testing.T) {
@@ -65,6 +74,7 @@ type revision struct {
 // simulation runs tasks as coroutines, one at a time, so its seed fixes every order.
 type simulation struct {
 	trustsReports bool // breaks rule 2
+	holdTime      time.Duration
 
 	rand  *rand.Rand
 	now   time.Time
@@ -84,6 +94,8 @@ type simulation struct {
 	retired []revision        // no longer served by some node
 	erased  map[revision]bool // was in the history until a DBA removed the row
 	purged  map[Key]bool
+
+	violation error // the first broken rule that a check during the run has found
 }
 
 func wholeSeconds(t time.Time) int64 { return t.Truncate(time.Second).UnixMilli() }
@@ -122,7 +134,9 @@ func (s *simulation) settle(rounds int, pause time.Duration) {
 	s.hasFaults = true
 }
 
-func (s *simulation) run(ctx context.Context, seed uint64) error {
+// prepare creates an empty database, and no nodes.
+func (s *simulation) prepare(ctx context.Context, seed uint64, holdTime time.Duration) {
+	s.holdTime = holdTime
 	s.rand, s.now, s.db = rand.New(rand.NewPCG(seed, 0)), start, &memoryDB{configs: map[Key]Version{}}
 	s.erased, s.purged = map[revision]bool{}, map[Key]bool{}
 	s.spawn = func(fn func(context.Context)) {
@@ -136,6 +150,10 @@ func (s *simulation) run(ctx context.Context, seed uint64) error {
 		})
 		s.tasks = append(s.tasks, next)
 	}
+}
+
+func (s *simulation) run(ctx context.Context, seed uint64) error {
+	s.prepare(ctx, seed, simulatedHold)
 	for i := range holdThreshold + 6 {
 		s.keys = append(s.keys, key(i))
 		if i%5 != 0 {
@@ -161,7 +179,7 @@ func (s *simulation) run(ctx context.Context, seed uint64) error {
 	}
 	s.settle(3, time.Second)
 	s.settle(8, simulatedHold/2)
-	return s.verify(hasSQL)
+	return cmp.Or(s.violation, s.verify(hasSQL))
 }
 
 func (s *simulation) verify(hasSQL bool) error {
@@ -218,8 +236,27 @@ func (s *simulation) write() {
 
 func (s *simulation) exchange() {
 	if p, peer := s.anyNode(), s.anyNode(); p != peer && p.tracker.IsFilled() {
-		s.spawn(func(ctx context.Context) { _ = p.tracker.Exchange(ctx, peer, s.oneIn(2)) })
+		s.spawn(func(ctx context.Context) {
+			known := peer.tracker.state.Decisions
+			if p.tracker.Exchange(ctx, peer, s.oneIn(2)) == nil && !p.isKilled {
+				s.violation = cmp.Or(s.violation, checkAfterExchange(p, known))
+			}
+		})
 	}
+}
+
+// checkAfterExchange checks the rules that hold even if other work ran during an exchange. known has
+// the peer's decisions from before the exchange. testHoldSchedules checks the remaining rules.
+func checkAfterExchange(p *process, known Decisions) error {
+	if own := p.tracker.state.Decisions; own.Merge(known) {
+		return fmt.Errorf("node %d has ignored its peer's decisions %v", p.number, known)
+	}
+	for _, k := range p.tracker.Missing().Configs {
+		if held, served := p.tracker.Served(k), p.clients[k]; !served.HasMain || served.MD5 != held.MD5 {
+			return fmt.Errorf("node %d holds %v as %v, but its clients have %v", p.number, k, held, served)
+		}
+	}
+	return nil
 }
 
 func (s *simulation) restart() {

@@ -93,12 +93,15 @@ func TestRecordWithAReusedIDIsNotRepeated(t *testing.T) {
 	}
 }
 
-func TestOnlyARememberedHistoryCanBePurged(t *testing.T) {
+func TestOnlyAHistoryThatWasReadCanBePurged(t *testing.T) {
 	t.Parallel()
-	const published, copied = 1, 99
-	for id, wantContent := range map[int]bool{published: false, copied: true} {
+	const published, justPublished, publishedDuringPoll, copied = 1, 2, 3, 99
+	for id, wantContent := range map[int]bool{published: false, justPublished: true, publishedDuringPoll: true, copied: true} {
 		for _, stored := range []Version{{}, version(id, "edited")} {
 			n := newNode()
+			n.Remember(key(publishedDuringPoll), Mark{At: start.UnixMilli()})
+			n.Advance(n.Position, nil, n.Unread())
+			n.Remember(key(justPublished), Mark{At: start.UnixMilli()})
 			n.Set(key(id), version(id, "old"))
 			record := n.observe(intact, Config{Key: key(id), Stored: stored}).Actions[0].Records[0]
 			if _, withContent := record.resolve(stored.HasMain, false); withContent != wantContent {
