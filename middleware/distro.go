@@ -131,7 +131,10 @@ func (d *Distro) Forward() Middleware {
 				return next(q)
 			}
 			v := d.opts.Members.View()
-			if distro.Responsible(v, tag) || (r.Copy != nil && r.Copy(q)) {
+			if distro.Responsible(v, tag) {
+				return next(q)
+			}
+			if replicaSuffices := r.Copy != nil && r.Copy(q); replicaSuffices {
 				return next(q)
 			}
 			return d.forward(q, next, strings.Clone(tag), v)
@@ -263,11 +266,12 @@ func readResponse(resp *http.Response) ([]byte, error) {
 func (q *Request) cloneForPeer(ctx context.Context, addr string) *http.Request {
 	from := q.Gin.Request
 	u := url.URL{Scheme: "http", Host: addr, Path: from.URL.Path, RawPath: from.URL.RawPath, RawQuery: from.URL.RawQuery}
-	body, form := q.Params.Body, true
-	if body == nil && strings.HasPrefix(q.Header("Content-Type"), "multipart/form-data") {
-		body, u.RawQuery = []byte(q.Params.Encode()), "" // Send the query and body parameters as one form.
-	} else if body == nil {
-		form = false
+	body := q.Params.Body
+	isMultipart := body == nil && strings.HasPrefix(q.Header("Content-Type"), "multipart/form-data")
+	sendsForm := body != nil || isMultipart
+	if isMultipart { // Send the query and body parameters as one form.
+		body = []byte(q.Params.Encode())
+		u.RawQuery = ""
 	}
 	r := http.Request{Method: from.Method, URL: &u, Host: from.Host, Header: make(http.Header, len(from.Header)), ContentLength: int64(len(body))}
 	if len(body) > 0 {
@@ -279,7 +283,7 @@ func (q *Request) cloneForPeer(ctx context.Context, addr string) *http.Request {
 			r.Header[name] = value
 		}
 	}
-	if form {
+	if sendsForm {
 		r.Header["Content-Type"] = []string{"application/x-www-form-urlencoded"}
 		if ct := q.Header("Content-Type"); isForm(ct) {
 			r.Header["Content-Type"] = []string{ct} // Preserve the charset.

@@ -34,7 +34,8 @@ func PingExternal(ctx context.Context, sources []jdbc.Source) (states []SourceSt
 			return states, fmt.Errorf("db.url.%d: %w", i, err)
 		}
 		for _, t := range targets {
-			states = append(states, SourceState{Host: t.Addr, Down: dbhost.LogIn(ctx, t)})
+			loginErr := dbhost.LogIn(ctx, t)
+			states = append(states, SourceState{Host: t.Addr, Down: loginErr})
 		}
 	}
 	return states, nil

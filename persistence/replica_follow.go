@@ -21,9 +21,14 @@ const maxFollowBytes = 4 << 20
 // followCopy applies changes from another server's recovery copy. Services reload afterward, as they
 // do after a snapshot.
 type followCopy struct {
-	Puts        []PutDocument // includes the claim, so a change of role rejects the whole op
-	Remove, Add []string      // encoded rows
-	Now         time.Time     // if set, the fencing token jumps ahead
+	// Puts includes the claim. If the server's role has changed meanwhile, the claim's revision check
+	// fails, which rejects the whole op.
+	Puts []PutDocument
+	// Remove and Add are encoded rows.
+	Remove, Add []string
+	// Now, if set, advances the fencing token of the distributed locks by fencingTokenMargin, past the
+	// tokens that the other server may have issued.
+	Now time.Time
 }
 
 func (followCopy) code() opCode { return opFollowCopy }
@@ -49,7 +54,8 @@ func (f followCopy) run(tx *txn) (Result, error) {
 	return Result{}, advanceFencingToken(tx, f.Now)
 }
 
-// copyContent is the decrypted recovery copy. It may be newer than its header.
+// copyContent is the decrypted recovery copy. The rows are read after the header, so they may include
+// later changes.
 type copyContent struct {
 	head   copyHeader
 	rows   []string
@@ -77,7 +83,8 @@ func (c *Copy) readContent(ctx context.Context, head copyHeader) (*copyContent, 
 	return content, err
 }
 
-// followerClaim returns the claim of a new follower that has loaded the content.
+// followerClaim returns the claim of a new follower that has loaded the content. Its lineage lists the
+// earlier owners of the copy, and then the current owner.
 func (c *copyContent) followerClaim() claim {
 	return claim{Token: rand.Text(), Role: roleFollower, Version: c.head.version, From: c.claim.From.with(c.head)}
 }
@@ -102,34 +109,38 @@ func isPrivateRow(row string) bool {
 	return d.Kind == kindStore && (d.Key == claimName || d.Key == clusterName)
 }
 
-// follow makes the embedded database a follower with the given content. A large change takes several
-// calls, of which the first ones only add rows.
-func (c *Copy) follow(ctx context.Context, held claim, content *copyContent) error {
-	op, missing := followCopy{Now: time.Now()}, map[string]bool{}
+// follow makes the embedded database, whose claim is current, a follower with the given content. A large
+// change takes several calls, of which the first ones only add rows.
+func (c *Copy) follow(ctx context.Context, current claim, content *copyContent) error {
+	op := followCopy{Now: time.Now()}
+	unmatched := map[string]bool{} // the rows of the copy that the embedded database has not shown yet
 	for _, row := range content.rows {
-		missing[row] = true
+		unmatched[row] = true
 	}
 	_, err := Image{c.embedded}.querier().eachEmbeddedOnlyRow(ctx, func(b []byte) error {
-		if row := string(b); missing[row] {
-			delete(missing, row)
+		if row := string(b); unmatched[row] {
+			delete(unmatched, row)
 		} else if !strings.HasPrefix(row, schemaTable+"\t") && !isPrivateRow(row) {
 			op.Remove = append(op.Remove, row)
 		}
 		return nil
 	})
-	op.Add = slices.DeleteFunc(slices.Collect(maps.Keys(missing)), isPrivateRow)
+	op.Add = slices.DeleteFunc(slices.Collect(maps.Keys(unmatched)), isPrivateRow)
 	sortCopyRows(op.Add)
 	if err := firstErr(err, c.checkColumns(ctx, op.Add)); err != nil {
 		return err
 	}
 	next := content.followerClaim()
-	if held.Role == roleFollower {
-		next.Token, next.Wanted = held.Token, held.Wanted
+	if current.Role == roleFollower {
+		next.Token, next.Wanted = current.Token, current.Wanted
 	}
-	if n := countFitting(slices.Concat(op.Add, op.Remove)); n < len(op.Add)+len(op.Remove) {
-		op.Add, op.Remove, next.Version = op.Add[:min(n, len(op.Add))], op.Remove[:max(0, n-len(op.Add))], ""
+	if fitting := countFitting(slices.Concat(op.Add, op.Remove)); fitting < len(op.Add)+len(op.Remove) {
+		added := min(fitting, len(op.Add))
+		op.Add = op.Add[:added]
+		op.Remove = op.Remove[:fitting-added]
+		next.Version = "" // no version is completely applied, so another call must follow
 	}
-	return c.commit(ctx, held, next, op)
+	return c.commit(ctx, current, next, op)
 }
 
 // countFitting returns how many of the rows fit one op, which is at least one.
@@ -156,8 +167,9 @@ func (c *Copy) checkColumns(ctx context.Context, sorted []string) error {
 		case err != nil:
 			return err
 		case table == schemaTable:
-			created[values[0]] = true
-		case known[table] == nil && created[table]:
+			tableName := values[0]
+			created[tableName] = true
+		case known[table] == nil && created[table]: // an earlier row creates the table with its columns
 		case slices.ContainsFunc(cols, func(col string) bool { return !slices.Contains(known[table], col) }):
 			return fmt.Errorf("the recovery copy has unknown columns in the table %s; upgrade this server to the version of the copy's holder", table)
 		}
@@ -165,13 +177,13 @@ func (c *Copy) checkColumns(ctx context.Context, sorted []string) error {
 	return nil
 }
 
-// commit applies op and replaces the claim held with next, in one transaction.
-func (c *Copy) commit(ctx context.Context, held, next claim, op followCopy) error {
+// commit applies op and replaces the current claim with next, in one transaction.
+func (c *Copy) commit(ctx context.Context, current, next claim, op followCopy) error {
 	body, err := json.Marshal(next)
 	if err != nil {
 		return err
 	}
-	put := PutDocument{Rows: maxRows, Document: Document{Kind: kindStore, Key: claimName, Revision: held.revision, Modified: time.Now().UnixMilli(), Body: string(body)}}
+	put := PutDocument{Rows: maxRows, Document: Document{Kind: kindStore, Key: claimName, Revision: current.revision, Modified: time.Now().UnixMilli(), Body: string(body)}}
 	if len(op.Puts)+len(op.Add)+len(op.Remove) == 0 { // 0.6.0 nodes can apply this, and nothing reloads
 		_, err = c.write(ctx, put)
 	} else {
@@ -184,7 +196,7 @@ func (c *Copy) commit(ctx context.Context, held, next claim, op followCopy) erro
 	return err
 }
 
-// swapClaim replaces the claim. It returns errCopyModified if held is outdated.
-func (c *Copy) swapClaim(ctx context.Context, held, next claim) error {
-	return c.commit(ctx, held, next, followCopy{})
+// swapClaim replaces the claim. It returns errCopyModified if current is outdated.
+func (c *Copy) swapClaim(ctx context.Context, current, next claim) error {
+	return c.commit(ctx, current, next, followCopy{})
 }

@@ -106,6 +106,7 @@ func (g PublishGray) Earlier() Op {
 	return g
 }
 
+// rejectsEarly implements earlyRejecter.
 func (PublishGray) rejectsEarly() {}
 
 func (g PublishGray) run(tx *txn) (Result, error) {
@@ -194,7 +195,9 @@ func (g *Gray) toHistoryRow(writer Writer, op string) historyRow {
 // upsertGrayRows writes the row in config_info_gray and, in the Nacos 3 layout, its compatibility
 // row under tenant "".
 func (g PublishGray) upsertGrayRows(tx *txn, old *Gray, sealed string) (id int64, err error) {
-	if id, err = g.writeRow(tx, tx.layout.storedTenant(g.Tenant), old, sealed); err != nil || tx.layout.publicTenantID == "" || g.Tenant != "" {
+	id, err = g.writeRow(tx, tx.layout.storedTenant(g.Tenant), old, sealed)
+	needsCompatRow := tx.layout.publicTenantID != "" && g.Tenant == ""
+	if err != nil || !needsCompatRow {
 		return id, err
 	}
 	compat, err := tx.rowIDs("config_info_gray", "", keyPairs("", g.ConfigKey, "", "gray_name", g.Name))

@@ -59,17 +59,17 @@ func (h PurgeHistory) trim(tx *txn, limit int) (n int64, err error) {
 		if n >= int64(limit) {
 			break
 		}
-		of, args := tx.layout.match(keyPairs("", k, k.Tenant)...)
+		ofConfig, args := tx.layout.match(keyPairs("", k, k.Tenant)...)
 		var last int64
-		ok, err := tx.queryRow("SELECT nid FROM his_config_info WHERE "+of+" ORDER BY "+tx.layout.newestFirst()+" LIMIT 1 OFFSET ?", append(args, h.Keep), &last)
+		ok, err := tx.queryRow("SELECT nid FROM his_config_info WHERE "+ofConfig+" ORDER BY "+tx.layout.newestFirst()+" LIMIT 1 OFFSET ?", append(args, h.Keep), &last)
 		if err != nil || !ok {
 			return n, err
 		}
-		older, position, err := tx.querier().relativeTo(tx.Statement.Context, "<=", last)
+		isOlder, olderArgs, err := tx.querier().relativeTo(tx.Statement.Context, "<=", last)
 		if err != nil {
 			return n, err
 		}
-		m, err := tx.exec(tx.layout.purgeHistorySQL(of+" AND "+older, tx.layout.oldestFirst()), append(append(args, position...), limit-int(n))...)
+		m, err := tx.exec(tx.layout.purgeHistorySQL(ofConfig+" AND "+isOlder, tx.layout.oldestFirst()), append(append(args, olderArgs...), limit-int(n))...)
 		if err != nil {
 			return n, err
 		}
@@ -92,7 +92,9 @@ func (c *HistoryCleaner) Run(ctx context.Context, before time.Time) error {
 	if err := c.purge(ctx, PurgeHistory{Before: before}); err != nil || c.Keep <= 0 {
 		return err
 	}
-	if !c.DB.Shared() { // each replica finds the configs in its own index
+	// Each replica of embedded storage finds the configs with too many rows in its own index. In an external
+	// database, only the configs that have changed are checked.
+	if !c.DB.Shared() {
 		return c.purge(ctx, PurgeHistory{Keep: c.Keep})
 	}
 	return c.trimChanged(OnPrimary(ctx))
@@ -132,7 +134,8 @@ func (c *HistoryCleaner) trimChanged(ctx context.Context) error {
 		if err := c.trim(ctx, q, keys); err != nil {
 			return err
 		}
-		c.checked = min(last, newest.NID) // later rows may belong to a config in seen
+		// The next run must read the rows after newest, which may belong to a config that is already trimmed.
+		c.checked = min(last, newest.NID)
 	}
 	return nil
 }
@@ -170,12 +173,12 @@ func (c *HistoryCleaner) trim(ctx context.Context, q querier, keys []ConfigKey) 
 // deleteThrough deletes the history of a stored key from its oldest row through the row last. It
 // finds the rows outside the transactions, which block other writers.
 func (c *HistoryCleaner) deleteThrough(ctx context.Context, q querier, k ConfigKey, last int64) error {
-	older, position, err := q.relativeTo(ctx, "<=", last)
+	isOlder, olderArgs, err := q.relativeTo(ctx, "<=", last)
 	if err != nil {
 		return err
 	}
 	ofConfig := predicateOf(q.layout.match(keyPairs("", k, k.Tenant)...))
-	excess := ofConfig.and(q.layout.withinConfig(older), position...)
+	excess := ofConfig.and(q.layout.withinConfig(isOlder), olderArgs...)
 	query := "SELECT nid FROM his_config_info" + excess.where() + " ORDER BY " + q.layout.withinConfig(q.layout.oldestFirst()) + " LIMIT ?"
 	for {
 		nids, err := queryAll(ctx, q, query, append(slices.Clip(excess.args), historyWindow), scanID)

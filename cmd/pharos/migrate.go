@@ -27,8 +27,8 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 	if !l.Settings.Storage.External() {
 		return cli.Usagef("no external database is configured; set spring.sql.init.platform (mysql or postgresql) and the db.* settings; to migrate from another server instead, run \"pharos migrate --from\"")
 	}
-	handOver := node.HandOver(&l.Settings)
-	defer func() { err = errors.Join(err, handOver()) }()
+	restoreFileOwner := node.HandOver(&l.Settings)
+	defer func() { err = errors.Join(err, restoreFileOwner()) }()
 	if err := node.UseTemp(l.Settings); err != nil {
 		return err
 	}

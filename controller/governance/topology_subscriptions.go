@@ -75,9 +75,10 @@ func compareNodes(a, b live.GraphNode) int {
 	return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.Group, b.Group), strings.Compare(a.Kind, b.Kind))
 }
 
-// localSubscriptions returns up to limit subscriptions on this node that the viewer may see. It prefers
-// the focus node's subscriptions. The others are needed too, because a dependency chain can pass through
-// clients of several cluster nodes. A graph of addresses has no such chains.
+// localSubscriptions returns up to limit subscriptions on this server that the viewer may see. It prefers
+// the subscriptions of the graph's focus. A graph of services also needs the other subscriptions, because
+// a dependency chain can pass through clients of several servers. A graph of addresses has no such
+// chains, so it is limited to the service or the client in focus.
 func (h *handlers) localSubscriptions(f *topologyFilter, who auth.Viewer, limit int) (out peers.Rows[subscriptionCount]) {
 	focus := parseNodeID(f.Focus)
 	oneService, oneClient := f.ByAddress && focus.Kind == live.ServiceNode, f.ByAddress && focus.Kind == live.ClientNode
@@ -132,7 +133,7 @@ func (h *handlers) subscriptionsForPeer(q *subscriptionsQuery, who auth.Viewer) 
 			out.Pollers[i] = u.Pollers
 		}
 		target := naming.Use{To: u.To}
-		u.To = naming.Key{}
+		u.To = naming.Key{} // the remaining fields identify the caller
 		out.Edges = append(out.Edges, [3]int{indexOf(u.Use), indexOf(target), u.Count})
 	}
 	return out

@@ -54,8 +54,8 @@ func (s *Server) checkConn(c *Conn, now time.Time) {
 		s.disconnect(c)
 		return
 	}
-	// The Java SDK cancels its stream after an oversized list, but stays connected while its health
-	// checks succeed. Its instances remain while it reconnects, as after a reconnect request.
+	// The Java SDK cancels its stream after an oversized instance list, but stays connected while its
+	// health checks succeed. Setting resetAt keeps its instances while it reconnects.
 	if lost := c.streamLostAt.Load(); lost != 0 && c.lastActive.Load() > lost+resetTimeout.Milliseconds() {
 		s.o.Log.Warn("disconnecting client that has closed its push stream; a list may exceed its size limit", "connection", c.ID)
 		c.resetAt.Store(lease.Now())
@@ -72,7 +72,8 @@ func (s *Server) checkConn(c *Conn, now time.Time) {
 	case idle >= idleTimeout+2*probeTimeout && c.probing.Load(): // the probe itself could not be sent
 		s.disconnect(c)
 	case c.probing.CompareAndSwap(false, true):
-		go c.Push("ClientDetectionRequest", Raw(`,"module":"internal"`), probeTimeout, func(err error) { // returns no later than when the connection closes
+		// Push can block, but returns no later than when the connection closes.
+		go c.Push("ClientDetectionRequest", Raw(`,"module":"internal"`), probeTimeout, func(err error) {
 			if err == nil {
 				c.touch()
 				c.probing.Store(false)

@@ -28,9 +28,10 @@ func runHook(ctx context.Context, hook func(context.Context, string) error, name
 	return hook(ctx, name)
 }
 
-// removeOrphanedRoles removes the roles of a deleted user, which Nacos leaves in the table, under
-// each spelling that the database treats as name. It skips external users and groups, which have no
-// user row by design, and keeps AdminRole if no other administrator can log in.
+// removeOrphanedRoles removes the roles of a deleted user, which Nacos leaves in the table. The
+// database's collation may also match other spellings of the name, whose roles stay only if such a user
+// exists. It skips external users and groups, which have no user row by design, and keeps AdminRole if
+// no other administrator can log in.
 func (s *Service) removeOrphanedRoles(ctx context.Context, name string) error {
 	if hasExternalPrefix(name) {
 		return nil
@@ -73,9 +74,9 @@ func (s *Service) NamespaceGrants(id string) (grants []Grant, owned bool) {
 // RemoveNamespaceScopes removes the permissions that name a namespace from the scopes of the named
 // tokens that were created up to the given time. The rest of each scope stays valid.
 func (s *Service) RemoveNamespaceScopes(ctx context.Context, id string, createdBefore time.Time) error {
-	names := func(p Permission) bool { return inNamespace(p.Resource, id) }
+	isInNamespace := func(p Permission) bool { return inNamespace(p.Resource, id) }
 	affected := func(t *NamedToken) bool {
-		return t.Created <= createdBefore.UnixMilli() && slices.ContainsFunc(t.Scope, names)
+		return t.Created <= createdBefore.UnixMilli() && slices.ContainsFunc(t.Scope, isInNamespace)
 	}
 	for _, t := range s.NamedTokens(nil) {
 		if !affected(&t) {
@@ -86,7 +87,7 @@ func (s *Service) RemoveNamespaceScopes(ctx context.Context, id string, createdB
 				return old, nil
 			}
 			next := *old
-			next.Scope = slices.DeleteFunc(slices.Clone(old.Scope), names)
+			next.Scope = slices.DeleteFunc(slices.Clone(old.Scope), isInNamespace)
 			return &next, nil
 		})
 		if err != nil {

@@ -37,7 +37,9 @@ type facetCount struct {
 // facets counts the configs that have each facet. It is guarded by index.mu.
 type facets struct {
 	counts map[facet]int
-	ranks  tree[facetCount] // built on first use, like the totals in counts, to speed up startup
+	// ranks is built on first use, to speed up startup. While it is nil, counts has no totals over all
+	// namespaces.
+	ranks tree[facetCount]
 }
 
 // replace updates the counts after a config changed.

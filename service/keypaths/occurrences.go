@@ -28,6 +28,9 @@ type urlField struct {
 // maxEncodedField is the size in bytes of the longest URL field that is searched in decoded form.
 const maxEncodedField = 1024
 
+// unreserved is the punctuation that needs no encoding in any part of a URL.
+const unreserved = "-._~"
+
 var (
 	urlScheme     = regexp.MustCompile(`(?i)[a-z][a-z0-9+.:-]*://`)
 	urlParameter  = regexp.MustCompile(`[?&][^=&#]+=([^&#]*)`)
@@ -65,21 +68,39 @@ func prefixBefore(s, chars string) string {
 
 // fieldsAfterScheme returns the user name, password and parameter values of one URL, as offsets in
 // rest, the part after the scheme.
-func fieldsAfterScheme(scheme, rest string) (fields []urlField) {
-	const unreserved = "-._~"
-	parameter, field, from := urlParameter, urlField{encoded: true, safe: unreserved + "/:,"}, len(prefixBefore(rest, "?"))
-	// Other JDBC drivers, such as those of MariaDB and SQL Server, read their parameters literally.
-	if strings.Contains(scheme, "jdbc:") && !strings.Contains(scheme, ":mysql") && !strings.Contains(scheme, ":postgresql") {
-		field = (urlField{separator: "&"})
-		if len(prefixBefore(rest, ";")) < from {
-			parameter, field.separator, from = jdbcProperty, ";", 0
-		}
-	} else if at := strings.LastIndexByte(prefixBefore(rest, "/?"), '@'); at >= 0 {
-		colon := len(prefixBefore(rest[:at], ":"))
-		fields = []urlField{{to: colon, encoded: true, safe: unreserved}, {from: min(colon+1, at), to: at, encoded: true, safe: unreserved}}
+func fieldsAfterScheme(scheme, rest string) []urlField {
+	queryStart := len(prefixBefore(rest, "?")) // len(rest) if there is no query
+	// The JDBC drivers of MySQL and PostgreSQL percent-decode their parameters. Other drivers, such as
+	// those of MariaDB and SQL Server, read them literally.
+	isLiteral := strings.Contains(scheme, "jdbc:") && !strings.Contains(scheme, ":mysql") && !strings.Contains(scheme, ":postgresql")
+	if !isLiteral {
+		encodedValue := urlField{encoded: true, safe: unreserved + "/:,"}
+		return append(credentialFields(rest), parameterFields(rest, queryStart, urlParameter, encodedValue)...)
 	}
-	for _, m := range parameter.FindAllStringSubmatchIndex(rest[from:], -1) {
-		field.from, field.to = from+m[2], from+m[3]
+	if firstSemicolon := len(prefixBefore(rest, ";")); firstSemicolon < queryStart { // host;name=value;name=value
+		return parameterFields(rest, 0, jdbcProperty, urlField{separator: ";"})
+	}
+	return parameterFields(rest, queryStart, urlParameter, urlField{separator: "&"})
+}
+
+// credentialFields returns the user name and the password at the start of "user:password@host", or
+// nil if there is no "@". A missing password is an empty field.
+func credentialFields(rest string) []urlField {
+	at := strings.LastIndexByte(prefixBefore(rest, "/?"), '@')
+	if at < 0 {
+		return nil
+	}
+	userEnd := len(prefixBefore(rest[:at], ":"))
+	user := urlField{from: 0, to: userEnd, encoded: true, safe: unreserved}
+	password := urlField{from: min(userEnd+1, at), to: at, encoded: true, safe: unreserved}
+	return []urlField{user, password}
+}
+
+// parameterFields returns a copy of field for each value that the first group of pattern matches in
+// rest[start:].
+func parameterFields(rest string, start int, pattern *regexp.Regexp, field urlField) (fields []urlField) {
+	for _, m := range pattern.FindAllStringSubmatchIndex(rest[start:], -1) {
+		field.from, field.to = start+m[2], start+m[3]
 		fields = append(fields, field)
 	}
 	return fields
@@ -92,6 +113,8 @@ func (o occurrence) encodeReplacement(oldValue, replacement string) (string, boo
 	if !f.encoded {
 		return replacement, !strings.ContainsAny(replacement, f.separator)
 	}
+	// If the user's old value has percent escapes, and was found without decoding, the user has typed it
+	// in encoded form. The escapes in the replacement then stay as they are.
 	typedEncoded := percentEscape.MatchString(oldValue) && o.to-o.from == len(oldValue)
 	return urlToken.ReplaceAllStringFunc(replacement, func(token string) string {
 		c := token[0]
@@ -147,7 +170,8 @@ func allIndexes(s, substr string) (all []int) {
 	}
 }
 
-// occurrences returns the places where s contains q.Value, in order.
+// occurrences returns the places where s contains q.Value, in order. Of overlapping places, it
+// returns the first. With MatchWord, it returns only whole words.
 func (q Query) occurrences(s string) []occurrence {
 	if q.Value == "" {
 		return nil
@@ -168,14 +192,15 @@ func (q Query) occurrences(s string) []occurrence {
 		all = append(all, o)
 	}
 	slices.SortStableFunc(all, func(a, b occurrence) int { return cmp.Compare(a.from, b.from) })
-	end, inWord := 0, wordCharFunc(q.Value)
-	return slices.DeleteFunc(all, func(o occurrence) bool {
-		if o.from < end || (q.Match == MatchWord && !o.isWord(s, inWord)) {
-			return true
+	inWord := wordCharFunc(q.Value)
+	kept := all[:0]
+	for _, o := range all {
+		overlaps := len(kept) > 0 && o.from < kept[len(kept)-1].to
+		if !overlaps && (q.Match != MatchWord || o.isWord(s, inWord)) {
+			kept = append(kept, o)
 		}
-		end = o.to
-		return false
-	})
+	}
+	return kept
 }
 
 // encodedOccurrences returns the places where a URL field contains value in percent-encoded form.

@@ -20,13 +20,15 @@ const (
 	minInfixTypoLength = 6
 )
 
-// Hit ranks, best first. A hit outside the preferred namespace has otherNamespacePenalty added to
-// its rank.
+// Hit ranks, best first.
 const (
 	rankPrefix = iota
 	rankSubstring
-	otherNamespacePenalty
 )
+
+// otherNamespacePenalty is added to the rank of a hit outside the preferred namespace, which then
+// follows all hits inside it.
+const otherNamespacePenalty = rankSubstring + 1
 
 // matchQuality describes how well an item's names match the query.
 type matchQuality struct {
@@ -55,7 +57,8 @@ func (c *hitCollector) match(ns string, names ...string) (m matchQuality, ok boo
 	return m, ok
 }
 
-// matchesNamespace reports whether word is a prefix of the ID ns, or of a word in its display name.
+// matchesNamespace reports whether word is a prefix of the ID ns. In a search of several words, it
+// may also be a prefix of a word in the namespace's display name.
 func (c *hitCollector) matchesNamespace(ns, word string) bool {
 	startsWithWord := func(name string) bool { return strings.HasPrefix(name, word) }
 	return startsWithWord(strings.ToLower(ns)) || (len(c.words) > 1 && slices.ContainsFunc(c.namespaceWords[ns], startsWithWord))
@@ -147,19 +150,19 @@ func (c *hitCollector) addIfMatches(h Hit, names ...string) {
 
 // searchClients searches the addresses and application names of config listeners on all nodes, if
 // the query includes that kind of hit.
-func (m *Monitor) searchClients(ctx context.Context, f *hitCollector) {
-	if m.o.Config == nil || m.o.Listeners == nil || !f.includesKind(hitClient) || len(f.words) == 0 {
+func (m *Monitor) searchClients(ctx context.Context, c *hitCollector) {
+	if m.o.Config == nil || m.o.Listeners == nil || !c.includesKind(hitClient) || len(c.words) == 0 {
 		return
 	}
-	longest := slices.MaxFunc(f.words, func(a, b string) int { return cmp.Compare(len(a), len(b)) })
-	lines, _ := m.o.Listeners.List(ctx, listeners.Filter{Namespace: f.Namespace, Text: longest, PerClient: true}, f.viewer, maxHits)
+	longest := slices.MaxFunc(c.words, func(a, b string) int { return cmp.Compare(len(a), len(b)) })
+	lines, _ := m.o.Listeners.List(ctx, listeners.Filter{Namespace: c.Namespace, Text: longest, PerClient: true}, c.viewer, maxHits)
 	slices.SortFunc(lines.Rows, listeners.Compare)
 	seen := map[Hit]bool{}
 	for i := range lines.Rows {
 		l := &lines.Rows[i]
 		if h := (Hit{Kind: hitClient, Namespace: l.Namespace, Name: l.App, Detail: l.IP}); !seen[h] {
 			seen[h] = true
-			f.addIfMatches(h, l.App, l.IP)
+			c.addIfMatches(h, l.App, l.IP)
 		}
 	}
 }

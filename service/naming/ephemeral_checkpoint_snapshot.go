@@ -9,12 +9,13 @@ import (
 	"github.com/pharos-registry/pharos/consistency/lease"
 )
 
-// A starting node loads a peer's instances as a snapshot: checkpoint notes, grouped by service, that
-// the peer encodes from memory one page at a time. Each instance has these fields:
+// A starting node loads a peer's instances as a snapshot, which the peer encodes from memory one page
+// at a time, grouped by service. A snapshot reuses the encoding of a checkpoint entry, which is called
+// a note (ephemeral_checkpoint_note.go). Each instance has these fields:
 //
 //	key    its record ID
-//	note   a live note with this instance alone, because a batch can have gaps or exceed a page
-//	ages   of its last heartbeat and confirmation, so that its lease continues
+//	note   a note with this instance alone; a client's batch of instances could exceed a page
+//	ages   of its last heartbeat (Heard) and confirmation (Seen), so that its lease continues
 //
 // The key and the note omit the suffix that they share with the previous instance of the page. That
 // suffix is usually the service name and the metadata.
@@ -40,7 +41,7 @@ func (snapshots) NewDecoder() func([]byte) ([]distro.Record, error) {
 type snapshotEncoder struct {
 	r         *Registry
 	nextShard int
-	entries   []*entry // the rest of the current shard; may contain nil
+	entries   []*entry // the rest of the current shard
 	regs      []*registration
 	nextReg   int
 }
@@ -71,7 +72,7 @@ func (w *snapshotEncoder) nextRegistration() *registration {
 
 func (w *snapshotEncoder) appendPage(b []byte) (page []byte, more bool) {
 	var lastID string
-	var data, encoded, lastEncoded []byte
+	var dataBuffer, encoded, lastEncoded []byte
 	for size, now := 0, time.Now(); size < snapshotPageBytes; {
 		reg := w.nextRegistration()
 		if reg == nil {
@@ -80,15 +81,22 @@ func (w *snapshotEncoder) appendPage(b []byte) (page []byte, more bool) {
 		if !reg.client.ephemeral {
 			continue
 		}
-		rec, ok := w.r.lookupRecord(reg, data[:0])
-		if at, gone := w.r.replicas.Syncer.Gone(rec.ID); !ok || (gone && at.Ends(rec.Version)) {
+		rec, ok := w.r.lookupRecord(reg, dataBuffer[:0])
+		if !ok {
 			continue
 		}
+		if tombstone, gone := w.r.replicas.Syncer.Gone(rec.ID); gone && tombstone.Ends(rec.Version) {
+			continue // the instance is about to be removed from the registry
+		}
 		encoded = noteRecord{rec.Rev, rec.Data}.appendTo(appendLiveHeader(encoded[:0], rec.Home))
-		b = appendWithoutSuffix(appendWithoutSuffix(b, rec.ID, lastID), encoded, lastEncoded)
-		b = appendAge(appendAge(b, rec.Heard, now), rec.Seen, now)
+		b = appendWithoutSuffix(b, rec.ID, lastID)
+		b = appendWithoutSuffix(b, encoded, lastEncoded)
+		b = appendAge(b, rec.Heard, now)
+		b = appendAge(b, rec.Seen, now)
 		size += len(rec.ID) + len(encoded)
-		data, lastID, encoded, lastEncoded = rec.Data, rec.ID, lastEncoded, encoded
+		lastID = rec.ID
+		dataBuffer = rec.Data
+		encoded, lastEncoded = lastEncoded, encoded // the next note overwrites the older buffer
 	}
 	return b, true
 }

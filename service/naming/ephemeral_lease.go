@@ -19,12 +19,13 @@ import (
 //	connection closed                  none, once a mass disconnect is ruled out
 //	redirect, or a close at a node     reconnectGrace of the client's instances
 //	  that was just paused or isolated
-//	mass disconnect, restart           reconnectGrace of those and of all affected connections
+//	mass disconnect, restart           reconnectGrace of the client's instances plus all affected connections
 //	connection's node shut down        distro.DefaultLost
 //	connection's node unreachable      Options.ClientExpired
 //
-// All periods are listening time; see leaseAge for their upper bound. Package distro applies the
-// last two rows. A client whose connection is gone while its lease runs is an orphan.
+// All periods are listening time, which excludes the time in which this node was paused. See leaseAge
+// for their upper bound. Package distro applies the last two rows. A client whose connection is gone
+// while its lease runs is an orphan.
 const (
 	// minReconnectGrace is how long SDKs may need to reconnect and register again. They wait up to
 	// 5 s between connection attempts, and check for pending registrations every 3 s.
@@ -54,13 +55,17 @@ func (c *client) allowance() time.Duration {
 }
 
 // leaseAge returns how much of its grace period a lease has used since it was renewed. Until
-// divertedUntil, renewals may have gone to another node, so that time does not count. Whatever
-// happens, the result is at most Options.ClientExpired and the two allowances below the listening
-// time.
+// divertedUntil, renewals may have gone to another node, so that time does not count. After a pause of
+// this node, up to resumeAllowance does not count either. Both exceptions are limited, so that every
+// lease ends.
 func (s *ephemeralService) leaseAge(renewed, divertedUntil int64) time.Duration {
 	start := max(renewed, divertedUntil)
-	elapsed, listened := time.Duration(lease.Now()-start)*time.Millisecond, s.clock.Since(start)
-	return max(listened, s.clock.Since(renewed)-s.clientExpired-takeoverAllowance) - min(elapsed-listened, resumeAllowance)
+	elapsed := time.Duration(lease.Now()-start) * time.Millisecond
+	listened := s.clock.Since(start)
+	paused := elapsed - listened
+	maxDiversion := s.clientExpired + takeoverAllowance
+	age := max(listened, s.clock.Since(renewed)-maxDiversion)
+	return age - min(paused, resumeAllowance)
 }
 
 // orphanState is the node's state for orphans. Each orphan has its own lease.
@@ -87,20 +92,30 @@ func (r *Registry) markOrphaned(c *client, crowd int) {
 }
 
 // checkOrphan removes c if its lease has ended, and returns the services that it published.
-// Otherwise it schedules the next check. c.mu must be held.
+// Otherwise it schedules the next check. A restored lease does not end before clients can reconnect
+// to this node. c.mu must be held.
 func (s *ephemeralService) checkOrphan(c *client, now int64) []Key {
 	left := time.Duration(c.graceSeconds)*time.Second + c.allowance() - s.leaseAge(c.lastActive.Load(), s.reconnectsHiddenUntil())
-	if left < 0 && (s.orphans.readySince != 0 || !s.isRestored(c.lastActive.Load())) {
+	isReady := s.orphans.readySince != 0
+	if left < 0 && (isReady || !s.isRestored(c.lastActive.Load())) {
 		return s.removeClient(c, now)
 	}
+	// Checks run once per sweepInterval, so schedule one sweep early. A time in the past means the next sweep.
 	s.wheel.scheduleClient(c, now+(left-sweepInterval).Milliseconds())
 	return nil
 }
 
 // isRestored reports whether a lease was last renewed before this cluster node could serve clients.
 func (s *ephemeralService) isRestored(renewed int64) bool {
-	at := s.orphans.restoredAt.Load()
-	return s.replicas != nil && (renewed <= at || (at == 0 && s.orphans.readySince == 0))
+	if s.replicas == nil {
+		return false
+	}
+	restoredAt := s.orphans.restoredAt.Load()
+	if renewed <= restoredAt {
+		return true
+	}
+	isStillLoading := restoredAt == 0 && s.orphans.readySince == 0
+	return isStillLoading
 }
 
 // leaseStart returns the time from which a lease runs. A restored lease waits for checkStartup.
@@ -118,9 +133,11 @@ func (s *ephemeralService) canClientsReturn() bool {
 	return s.Ready() && (r == nil || r.Reachable == nil || r.Reachable() || s.clock.Since(s.servingSince) >= s.clientExpired)
 }
 
-// checkStartup starts the restored leases once their clients can return. After their grace period,
-// it stops Known from returning errors, and notifies the subscribers of services that are still
-// empty.
+// checkStartup starts the restored leases once their clients can return.
+//
+// If the previous run's instances could not be restored, Known returns errors for empty services. After
+// clients have had minReconnectGrace to register again, checkStartup ends these errors, and notifies
+// the subscribers of services that are still empty.
 func (s *ephemeralService) checkStartup() {
 	switch o := &s.orphans; {
 	case o.readySince == 0 && s.canClientsReturn():

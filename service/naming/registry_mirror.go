@@ -18,14 +18,14 @@ func isMirror(in *Instance) bool {
 	return ok
 }
 
-// withoutOrigin removes MetaOrigin from overlay metadata. Only the registration decides whether an
+// withoutOrigin removes MetaOrigin from the metadata of an override. Only the registration decides whether an
 // instance is a mirror; a mirror that looked like an original would be mirrored back.
-func withoutOrigin(set *Metadata) *Metadata {
+func withoutOrigin(override *Metadata) *Metadata {
 	mark := func(p Pair) bool { return p.Name == MetaOrigin }
-	if !slices.ContainsFunc(set.Pairs(), mark) {
-		return set
+	if !slices.ContainsFunc(override.Pairs(), mark) {
+		return override
 	}
-	return NewMetadata(slices.DeleteFunc(set.Pairs(), mark))
+	return NewMetadata(slices.DeleteFunc(override.Pairs(), mark))
 }
 
 // mirrorTTL returns how long c's mirrors survive after their replicator stops renewing them. c.mu

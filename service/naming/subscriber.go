@@ -89,7 +89,7 @@ func (s *subscriptionService) reauthorize(c *client) (resumed []Subscriber) {
 	defer c.mu.Unlock()
 	for _, b := range slices.Backward(slices.Clone(c.subs)) { // unsubscribe modifies c.subs
 		switch denied := s.isDenied(b.entry.key, b.options.Value().caller); {
-		case denied && !c.open:
+		case denied && !c.open: // only a subscription on an open connection is kept for a later resumption
 			s.unsubscribe(c, b)
 		case denied != b.denied:
 			b.entry.mu.Lock()
@@ -111,6 +111,7 @@ func (s *subscription) subscriber() Subscriber {
 	}
 }
 
+// Subscribe adds or renews the subscription of a client that receives pushes over UDP.
 func (s *subscriptionService) Subscribe(sub Subscriber) {
 	sw := s.switches.load()
 	if sub.Port == 0 || !sw.Push || !sw.supportsUDPPush(sub.Agent) || len(sub.Clusters)+max(len(sub.App), len(sub.By.App))+len(sub.Agent) > maxSubscriptionBytes {
@@ -201,7 +202,7 @@ func (r *Registry) unsubscribe(c *client, b *subscription) {
 	e.mu.Lock()
 	e.subs = withoutSubscription(e.subs, b)
 	r.index.markBothStale(c, e)
-	r.releaseEntry(e)
+	r.releaseEntry(e) // unlocks e.mu
 }
 
 func (s *subscriptionService) Subscribers(k Key) []Subscriber {
@@ -228,6 +229,7 @@ func (r *Registry) unsubscribeAll(c *client) {
 	}
 }
 
+// Follow adds or updates a subscription of the connection with the given ID.
 func (s *subscriptionService) Follow(id string, sub Subscriber) error {
 	if len(sub.Clusters)+max(len(sub.App), len(sub.By.App))+len(sub.Agent) > maxSubscriptionBytes {
 		return service.Errorf(service.BadParam, "the cluster names, application name and user agent of a subscription are limited to %d bytes in total", maxSubscriptionBytes)

@@ -48,7 +48,8 @@ type serviceEntry struct {
 func NewDirectory(s Scheme) *Directory {
 	return &Directory{
 		Scheme: s, byKey: map[naming.Key]*serviceEntry{}, byName: map[string][]*serviceEntry{},
-		byAddress: map[netip.Addr][]*serviceEntry{}, parents: map[string]int{"dns": 1}, qualifiers: map[string]int{},
+		byAddress: map[netip.Addr][]*serviceEntry{}, qualifiers: map[string]int{},
+		parents: map[string]int{"dns": 1}, // the parent of nameServer
 	}
 }
 
@@ -122,9 +123,9 @@ func (d *Directory) setAddresses(entry *serviceEntry, addresses []netip.Addr) {
 	entry.addresses = addresses
 }
 
-// adjustParentCounts adds delta to the reference counts of all ancestors of an entry's names. They
-// must exist, because resolvers apply NXDOMAIN to all subdomains of a name (RFC 8020). d.mu must be
-// held.
+// adjustParentCounts adds delta to the reference counts of all ancestors of an entry's names. A query
+// for an ancestor must not return NXDOMAIN, which resolvers apply to all its subdomains (RFC 8020). d.mu
+// must be held.
 func (d *Directory) adjustParentCounts(entry *serviceEntry, delta int) {
 	for _, name := range d.composeNames(entry, entry.service.forms(), entry.group.forms(), entry.namespace.forms()) {
 		for _, above, ok := strings.Cut(name, "."); ok; _, above, ok = strings.Cut(above, ".") {
@@ -214,7 +215,10 @@ func (d *Directory) lookUp(name string, qualified bool) *serviceEntry {
 		if dot < 0 {
 			break
 		}
-		name, group, namespace = name[:dot], name[dot+1:], group
+		// Split off one more label. The label that was read as the group becomes the namespace.
+		namespace = group
+		group = name[dot+1:]
+		name = name[:dot]
 	}
 	return nil
 }
@@ -234,6 +238,7 @@ func (d *Directory) bestMatch(service, group, namespace string) (best *serviceEn
 	}
 	top := 0
 	for _, entry := range d.byName[service] {
+		// noMatch is 0, so the product is noMatch if either part does not match.
 		nameScore := entry.service.match(service) * part(&entry.group, group, entry.key.Group == d.Group)
 		namespaceScore := part(&entry.namespace, namespace, entry.key.Namespace == d.Namespace)
 		if nameScore == noMatch || namespaceScore == noMatch {
@@ -241,7 +246,8 @@ func (d *Directory) bestMatch(service, group, namespace string) (best *serviceEn
 		}
 		// The namespace match takes priority, because any provider can choose its group and service
 		// name.
-		if rank := namespaceScore*exactMatch*exactMatch + nameScore; rank > top {
+		const maxNameScore = exactMatch * exactMatch
+		if rank := namespaceScore*maxNameScore + nameScore; rank > top {
 			top, best = rank, entry
 		} else if rank == top {
 			best = nil

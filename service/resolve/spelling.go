@@ -104,7 +104,9 @@ func UniqueLabel(k naming.Key) string {
 	sum := sha256.Sum256([]byte(k.Namespace + "##" + k.Grouped()))
 	start := toLabel(k.Service)
 	start = strings.TrimRight(start[:min(len(start), maxLabelLength-digestLength-2)], "-")
-	if len(start) <= 2 { // hyphens in positions 3 and 4 are reserved (RFC 5890, section 2.3.1)
+	// A label must not start with a hyphen, and hyphens in positions 3 and 4 are reserved (RFC 5890,
+	// section 2.3.1). The prefix therefore gets at least three characters.
+	if len(start) <= 2 {
 		start = "svc" + start
 	}
 	return start + "--" + hex.EncodeToString(sum[:digestLength/2])

@@ -73,7 +73,7 @@ func Text(name string, b []byte) (string, error) {
 	at := 0
 	for at < len(b) {
 		r, size := utf8.DecodeRune(b[at:])
-		if r == 0 || (r == utf8.RuneError && size == 1) {
+		if r == 0 || (r == utf8.RuneError && size == 1) { // NUL suggests UTF-16 without a byte order mark
 			break
 		}
 		at += size

@@ -8,7 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// The key of a config read consists of readKeyPrefix, the target, the address and the application.
+// The key of a config read has eight fields, each ending in a newline: "read", ViaQuery, KindConfig,
+// the namespace, the group, the data ID, the client's address and its application.
 // It has fewer fields than an edge key, so older releases skip it when they load the file.
 const (
 	readKeyPrefix     = "read\n"
@@ -52,7 +53,10 @@ func (s *Service) ReadsHere(since time.Time, match func(*Read) bool) (out []Read
 		for i := range f {
 			f[i], key, _ = strings.Cut(key, "\n")
 		}
-		r = (Read{config.Key{Tenant: tenantOf(f[3]), Group: f[4], DataID: f[5]}, f[6], f[7], seen.Last, seen.Queries})
+		r = Read{
+			Key: config.Key{Tenant: tenantOf(f[3]), Group: f[4], DataID: f[5]},
+			IP:  f[6], App: f[7], Last: seen.Last, Count: seen.Queries,
+		}
 		if match(&r) {
 			out = append(out, r)
 		}
