@@ -29,7 +29,7 @@ type SyncScope struct {
 	All      bool         // every config and table
 
 	Tables        bool     // the accounts and namespaces
-	WrittenTables []string // like Tables, after a peer's event with these tables
+	WrittenTables []string // like Tables, and names the tables that a peer has written
 }
 
 // PublishedRow identifies the row that a publish has written.
@@ -80,8 +80,8 @@ func (d *DB) repeatEmbedded(ctx context.Context, keys []ConfigKey) error {
 	return nil
 }
 
-// Served returns the MD5 of each main version that the events of an external database add up to. The
-// MD5 is "" for a config that has only canary versions.
+// Served returns the MD5 of each main version that this node serves from an external database, which is the
+// result of all events so far. The MD5 is "" for a config that has only canary versions.
 func (d *DB) Served() map[ConfigKey]string {
 	all := map[ConfigKey]string{}
 	if t := d.tracker(); t != nil {
@@ -108,7 +108,7 @@ type tracker struct {
 	mu        sync.Mutex // guards the following fields; a leaf lock
 	stamps    stampState
 	events    uint64             // counts the changes of the served configs
-	touched   map[IDRange]uint64 // the count at the last change in each range; see touch
+	touched   map[IDRange]uint64 // the value of events at the last change in each range; see touch
 	requested request
 }
 
@@ -147,6 +147,7 @@ func (t *tracker) sync(ctx context.Context, s *SyncScope) error {
 	if t.db.external.primary.Load() == nil {
 		return t.db.external.unavailableError()
 	}
+	// The first request to search for changes compares the whole database, which covers all but s.History.
 	if !t.IsFilled() && (s.All || s.Modified || s.History != nil) {
 		if err := t.fill(OnPrimary(ctx)); err != nil || s.History == nil {
 			return err
@@ -179,7 +180,8 @@ func (t *tracker) syncConfigs(ctx context.Context, s *SyncScope) error {
 	defer t.mu.Unlock()
 	if err == nil && stamps != nil {
 		t.stamps = *stamps
-		maps.DeleteFunc(t.touched, func(_ IDRange, at uint64) bool { return at <= stamps.events })
+		// The scan has covered the ranges that were touched before it read the stamps.
+		maps.DeleteFunc(t.touched, func(_ IDRange, lastEvent uint64) bool { return lastEvent <= stamps.events })
 	}
 	return err
 }

@@ -58,12 +58,14 @@ func (t trackedDatabase) History(ctx context.Context, anchor reconcile.Mark, nee
 	if h.Intact {
 		return h, nil
 	}
+	// The anchor row is gone. Find the last row that remains before it, and check whether a new row has its ID.
 	reached, err := q.historyMark(ctx, "WHERE nid <= ? AND gmt_modified <= ? ORDER BY nid DESC", anchor.NID, q.layout.timeValue(time.UnixMilli(anchor.At)))
 	if err != nil {
 		return nil, err
 	}
 	reused, err := q.historyMark(ctx, "WHERE nid = ?", anchor.NID)
-	h.Reached, h.Next = reached.NID, cmp.Or(reused.NID, h.Next)
+	h.Reached = reached.NID
+	h.Next = cmp.Or(reused.NID, h.Next)
 	return h, err
 }
 
@@ -108,6 +110,8 @@ type historyReader struct{ querier }
 
 // Rows implements reconcile.RowReader.
 func (q historyReader) Rows(ctx context.Context, keys []reconcile.Key, p reconcile.Position, verify bool) (_ map[reconcile.Key][]reconcile.Row, err error) {
+	// The rows that follow p are selected by p's unread ID ranges if possible, and otherwise by time. If the
+	// database does not allocate IDs in order, a row that matches either condition is selected.
 	byID := len(p.Unread) > 0
 	if byID && verify && p.End.At != 0 && len(keys) > 0 {
 		if byID, err = q.hasHistoryRow(ctx, p.End); err != nil {

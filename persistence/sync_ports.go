@@ -54,6 +54,8 @@ func (t trackedDatabase) Published(ctx context.Context, all []reconcile.Publish)
 	if err != nil {
 		return nil, err
 	}
+	// Select each row by ID. If p.Replaced is set, the history must also have a row with that content, unless
+	// the history row of the publish is missing too.
 	var anyOf predicate
 	for _, p := range all {
 		cond, args := "c.id = ?", []any{p.ID}
@@ -66,7 +68,7 @@ func (t trackedDatabase) Published(ctx context.Context, all []reconcile.Publish)
 		anyOf.conds, anyOf.args = append(anyOf.conds, cond), append(anyOf.args, args...)
 	}
 	rows, err := q.mainVersions(ctx, "("+strings.Join(anyOf.conds, " OR ")+")", anyOf.args, new(int))
-	if errors.Is(err, errBatchFull) { // a look reads smaller batches
+	if errors.Is(err, errBatchFull) { // the tracker then reads these configs in smaller batches
 		return nil, nil
 	}
 	for i := range rows {
@@ -95,7 +97,7 @@ func (t trackedDatabase) KeysOf(ctx context.Context, ids []int64) (all []reconci
 
 // CompareNames implements reconcile.Database.
 func (t trackedDatabase) CompareNames(ctx context.Context, found reconcile.Hints) error {
-	return t.compare(OnPrimary(ctx), allRanges()[:1], true, found)
+	return t.compare(OnPrimary(ctx), allRanges()[:1], true, found) // main versions, names only
 }
 
 // trackedNode implements reconcile.Node. The content of a change is a versions value, or the *Event of

@@ -11,9 +11,13 @@ import (
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
 
-// A version that SQL has replaced moves to an outbox in the read cache, and from there to the history
-// of the external database. If a dump made the change, the version stays in the outbox until that dump
-// has replaced the history, or for reconcile.RestoreWindow. Earlier releases ignore the table.
+// When SQL replaces a version directly in the external database, the node adds a history row for the change,
+// which is called a record. The version moves to an outbox in the read cache, and from there to the history.
+// If loading a dump made the change, the version stays in the outbox until that dump has replaced the history,
+// or for reconcile.RestoreWindow. Earlier releases ignore the table.
+//
+// The column sent is 0 for an unsent entry, and otherwise the time of sending in Unix milliseconds. The column
+// restored is set by reopenRecords.
 const createOutbox = `CREATE TABLE IF NOT EXISTS pharos_outbox (
 	seq INTEGER PRIMARY KEY, data_id TEXT NOT NULL, group_id TEXT NOT NULL, tenant_id TEXT NOT NULL,
 	sent INTEGER NOT NULL DEFAULT 0, restored INTEGER NOT NULL DEFAULT 0, body TEXT NOT NULL)`
@@ -107,7 +111,7 @@ func (pruneOutbox) run(tx *txn) (Result, error) {
 }
 
 // readOutbox returns a batch of unsent entries, of one config if only is not nil. An entry that
-// cannot be decrypted has no operation.
+// cannot be decrypted has an empty Record.Op.
 func (c *readCache) readOutbox(ctx context.Context, only *ConfigKey) ([]outboxEntry, error) {
 	q, err := c.db.querier(liveOnly)
 	if err != nil {
@@ -128,7 +132,11 @@ func (c *readCache) readOutbox(ctx context.Context, only *ConfigKey) ([]outboxEn
 		err := r.Scan(&e.seq, &k.DataID, &k.Group, &k.Tenant, &restored, &body)
 		body, _ = q.decrypt(ConfigKey(*k), body)
 		_ = json.Unmarshal([]byte(body), e)
-		size, e.Record.Keep, e.Record.FromDump = size+len(body), e.Record.Keep || restored, e.Record.FromDump && !restored
+		size += len(body)
+		if restored { // the restore has happened, so the entry need not stay in the outbox once it is sent
+			e.Record.Keep = true
+			e.Record.FromDump = false
+		}
 		return err
 	})
 	if errors.Is(err, errBatchFull) {
@@ -145,7 +153,7 @@ func (t *tracker) recordWhenSettled(ctx context.Context) error {
 	return t.record(ctx, nil)
 }
 
-// record adds the owed rows to the history, of one config if only is not nil.
+// record adds the unsent outbox entries to the history. If only is not nil, it sends only that config's entries.
 func (t *tracker) record(ctx context.Context, only *ConfigKey) error {
 	err := t.cache.flush(ctx, cacheReadTimeout)
 	for more := true; more && err == nil; {
@@ -201,7 +209,7 @@ func (a *addRecords) run(tx *txn) (res Result, _ error) {
 	for i := range a.entries {
 		records[i] = a.entries[i].Record
 		if !a.entries[i].isComplete() {
-			records[i].Op = ""
+			records[i].Op = "" // yields no history row
 		}
 	}
 	outcomes, err := a.tracker.Resolve(tx.Statement.Context, historyReader{tx.querier()}, records)
@@ -236,7 +244,7 @@ func (t *txn) insertRecords(entries []outboxEntry, outcomes []reconcile.Outcome)
 	for i := 0; i < len(entries) && err == nil; i++ {
 		e, k, op := &entries[i], ConfigKey(entries[i].Record.Key), outcomes[i].Op
 		e.discard = outcomes[i].Purged
-		if op == "" {
+		if op == "" { // the entry needs no history row
 			continue
 		}
 		keys = append(keys, k)
@@ -244,7 +252,7 @@ func (t *txn) insertRecords(entries []outboxEntry, outcomes []reconcile.Outcome)
 			var row historyRow
 			row, err = e.toHistoryRow(t, by, op)
 			rows = append(rows, row)
-		} else if err = t.addHistoryRows(rows); err == nil {
+		} else if err = t.addHistoryRows(rows); err == nil { // keeps the order, since a creation is not batched
 			rows, err = nil, t.recordCreation(k, by)
 		}
 	}
@@ -286,7 +294,13 @@ func (t *txn) recordCreation(k ConfigKey, by Writer) error {
 // isComplete reports whether the read cache had the content that the record is about.
 func (e *outboxEntry) isComplete() bool {
 	v := e.Versions
-	return e.Record.Op == reconcile.Insert || (v.Main != nil && md5Hex(v.Main.Content) == e.Record.MD5) || (len(v.Grays) > 0 && md5Hex(v.Grays[0].Content) == e.Record.MD5)
+	if e.Record.Op == reconcile.Insert { // a creation replaces no content
+		return true
+	}
+	if v.Main != nil && md5Hex(v.Main.Content) == e.Record.MD5 {
+		return true
+	}
+	return len(v.Grays) > 0 && md5Hex(v.Grays[0].Content) == e.Record.MD5
 }
 
 // toHistoryRow returns a row with the preserved version.
@@ -297,7 +311,12 @@ func (e *outboxEntry) toHistoryRow(tx *txn, by Writer, op string) (_ historyRow,
 	case e.discard:
 		return row, nil
 	case c != nil:
-		row.id, row.appName, row.storedContent, row.md5, row.dataKey, row.extInfo = c.ID, c.AppName, c.Content, c.MD5, c.EncryptedDataKey, c.asPublish().extInfo()
+		row.id = c.ID
+		row.appName = c.AppName
+		row.storedContent = c.Content
+		row.md5 = c.MD5
+		row.dataKey = c.EncryptedDataKey
+		row.extInfo = c.asPublish().extInfo()
 	default:
 		row = e.Versions.Grays[0].toHistoryRow(by, op)
 	}

@@ -15,7 +15,10 @@ import (
 )
 
 // A scan finds the configs that may differ from the served state. It reads no content, may reach a
-// replica, and decides nothing.
+// replica, and decides nothing. It compares the [Stamp] of each ID range with the previous scan, and then
+// the rows of the changed ranges with the served state.
+//
+// In this file, keys[k] |= 0 adds the config k to the set without changing any hints that it already has.
 
 const (
 	// scanPageSize is the number of rows per query of a scan.
@@ -26,6 +29,7 @@ const (
 	maxClockSkew = time.Minute
 )
 
+// allRanges returns two ranges: all main versions, and then all canary versions.
 func allRanges() []IDRange {
 	return []IDRange{{First: math.MinInt32, Last: math.MaxInt64}, {Grays: true}}
 }
@@ -55,6 +59,8 @@ func (t *tracker) touch(e *Event) {
 	}
 }
 
+// next returns the state that follows s, given newly read stamps. The first scan has no previous stamps, so it
+// counts only the recently modified ranges as changed.
 func (s *stampState) next(stamps map[IDRange]Stamp) *stampState {
 	next := &stampState{stamps: stamps, events: s.events}
 	for r, stamp := range stamps {
@@ -82,7 +88,7 @@ func (d *DB) ScanChecksum() (sum uint64) {
 	for r, stamp := range t.stamps.stamps {
 		sum += reconcile.Hash(strconv.FormatInt(r.Last, 10), stamp.Sum)
 	}
-	return sum | 1
+	return sum | 1 // never 0, which means that there is no tracker
 }
 
 // scan adds the differing configs to keys, if s asks for that. It returns the stamps that it has read.
@@ -94,7 +100,8 @@ func (t *tracker) scan(ctx context.Context, s *SyncScope, keys reconcile.Hints) 
 	isEmpty := !t.ServesRowsOf("config_info")
 	t.locked(func() {
 		last = t.stamps
-		last.changed, last.events = slices.AppendSeq(slices.Clip(last.changed), maps.Keys(t.touched)), t.events
+		last.changed = slices.AppendSeq(slices.Clip(last.changed), maps.Keys(t.touched))
+		last.events = t.events
 	})
 	stamps, err := t.db.Stamps(ctx)
 	if err != nil {
@@ -117,12 +124,14 @@ func (t *tracker) scan(ctx context.Context, s *SyncScope, keys reconcile.Hints) 
 // compare adds the configs that differ from the given rows to keys. With namesOnly, it finds only
 // the configs that were added or removed, and saves the database from hashing content.
 func (t *tracker) compare(ctx context.Context, ranges []IDRange, namesOnly bool, keys reconcile.Hints) error {
-	ids, present := mergeIDRanges(ranges), map[int64]uint64{}
+	ids := mergeIDRanges(ranges)
+	present := map[int64]uint64{} // the hash of each stored row's key, by row ID
 	seed := maphash.MakeSeed()
 	err := t.db.eachSummary(ctx, ids, namesOnly, func(row *ConfigInfo) {
 		served := t.Served(reconcile.Key(row.ConfigKey))
 		present[row.ID] = maphash.Comparable(seed, row.ConfigKey)
-		if served.ID != row.ID || !served.HasMain || (!namesOnly && !served.SameRow(versions{Main: row}.summary())) {
+		isNew := served.ID != row.ID || !served.HasMain
+		if isNew || (!namesOnly && !served.SameRow(versions{Main: row}.summary())) {
 			keys[reconcile.Key(row.ConfigKey)] |= 0
 		}
 	})
@@ -133,6 +142,8 @@ func (t *tracker) compare(ctx context.Context, ranges []IDRange, namesOnly bool,
 	if err != nil {
 		return err
 	}
+	// Find the served configs whose row is gone or whose canary versions differ. canaries is nil if they were
+	// not read.
 	t.EachServed(func(name reconcile.Key, v reconcile.Version, held bool) {
 		k := ConfigKey(name)
 		missing := v.HasMain && containsID(ids, v.ID) && present[v.ID] != maphash.Comparable(seed, k)
@@ -141,7 +152,7 @@ func (t *tracker) compare(ctx context.Context, ranges []IDRange, namesOnly bool,
 		}
 		delete(canaries, k)
 	})
-	for k := range canaries {
+	for k := range canaries { // stored, but not served
 		keys[reconcile.Key(k)] |= 0
 	}
 	return nil
@@ -151,7 +162,7 @@ func (t *tracker) compare(ctx context.Context, ranges []IDRange, namesOnly bool,
 func mergeIDRanges(ranges []IDRange) (merged []IDRange) {
 	for _, r := range slices.SortedFunc(slices.Values(ranges), func(a, b IDRange) int { return cmp.Compare(a.First, b.First) }) {
 		switch last := len(merged) - 1; {
-		case r.Grays:
+		case r.Grays: // not a range of IDs
 		case last >= 0 && r.First-1 <= merged[last].Last:
 			merged[last].Last = max(merged[last].Last, r.Last)
 		default:
@@ -219,7 +230,8 @@ func (d *DB) summaryPage(ctx context.Context, r IDRange, parts []IDRange, namesO
 	return rows, err
 }
 
-// between returns the condition that a column is within two bounds, for which it may be too narrow.
+// between returns the condition that a column is within two bounds. On PostgreSQL, it casts the bounds,
+// because they may not fit the column's type.
 func (l *layout) between(column string) string {
 	if l.dialect == postgresDialect {
 		return column + " BETWEEN CAST(? AS bigint) AND CAST(? AS bigint)"
@@ -236,14 +248,16 @@ func (d *DB) readCanaries(ctx context.Context) (map[ConfigKey][]reconcile.Canary
 		rows, err = q.graysWithoutContent(ctx, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{after, scanPageSize} })
 		for i := range rows {
 			g := &rows[i]
-			after, all[g.ConfigKey] = g.ID, withCanary(all[g.ConfigKey], g)
+			all[g.ConfigKey] = withCanary(all[g.ConfigKey], g)
+			after = g.ID
 		}
 		more = len(rows) == scanPageSize
 	}
 	return all, err
 }
 
-// notice requests a look at the rows that a query has just shown with other content than is served.
+// notice takes the rows that a query has just returned, and asks the tracker to reread each config whose
+// content differs from the served content.
 func (d *DB) notice(rows []ConfigInfo) {
 	t := d.tracker()
 	if t == nil {

@@ -97,11 +97,13 @@ func (t *tracker) loadOrigin(ctx context.Context) error {
 	}
 	var o cacheOrigin
 	if json.Unmarshal([]byte(doc.Body), &o) != nil || o.Database != t.databaseName() || time.Since(synced) > maxTrustedAge {
+		// The read cache is not trusted, so empty its outbox. pruneOutbox ensures that the table exists.
 		_, err := t.cache.db.Apply(ctx, mirrorBatch{pruneOutbox{}, mirrorTable{Table: "pharos_outbox"}})
 		return err
 	}
-	if o.Memory == nil {
-		o.Memory, o.Seen = &reconcile.Memory{HeldSince: o.HeldSince}, synced
+	if o.Memory == nil { // release 0.5.0 stored the origin
+		o.Memory = &reconcile.Memory{HeldSince: o.HeldSince}
+		o.Seen = synced
 		o.Memory.Position, o.Journal, o.Losses = t.loadEarlierJournal(ctx, o.LastHistory)
 	}
 	var unsent []reconcile.Key
@@ -117,12 +119,13 @@ func (t *tracker) loadOrigin(ctx context.Context) error {
 	})
 }
 
-// loadEarlierJournal converts the journal of 0.5.0. That release stored lastHistory less often.
+// loadEarlierJournal converts and deletes the journal of 0.5.0. That release stored lastHistory less often than
+// the journal, so the position ends at the newest journal entry if that entry is later.
 func (t *tracker) loadEarlierJournal(ctx context.Context, lastHistory int64) (_ reconcile.Position, journal []reconcile.Entry, losses []reconcile.Undone) {
 	var entries []struct {
 		reconcile.Entry
 
-		Lost int64 `json:"lost"`
+		Lost int64 `json:"lost"` // in Unix milliseconds; 0 unless the change was lost
 	}
 	end := reconcile.Mark{NID: lastHistory}
 	if err := errors.Join(t.db.LoadCheckpoint(ctx, &entries), t.db.SaveCheckpoint(ctx, nil)); err != nil {

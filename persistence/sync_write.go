@@ -34,7 +34,8 @@ func (w *trackedWrite) apply(ctx context.Context, op Op) (Result, error) {
 	return w.tracker.db.external.apply(context.WithValue(ctx, trackedWriteKey{}, w), op)
 }
 
-// write applies op to the external database.
+// write applies op to the external database. If op finds a change that the tracker does not know, write applies
+// and records that change, and retries op once.
 func (t *tracker) write(ctx context.Context, op Op) (Result, error) {
 	if tables := tablesOf(op); tables != nil {
 		if err := t.writeBackTables(ctx, tables); err != nil {
@@ -60,7 +61,8 @@ func (t *tracker) write(ctx context.Context, op Op) (Result, error) {
 
 // commit applies the event of a local write. The caller holds the config's write lock.
 func (t *tracker) commit(e *Event, at time.Time) {
-	c, written := reconcile.Change{Key: e.Key.retained(), Content: e}, versions{Main: e.Main}.summary()
+	c := reconcile.Change{Key: e.Key.retained(), Content: e}
+	written := versions{Main: e.Main}.summary()
 	switch e.Kind {
 	case MainChanged:
 		c.Part = reconcile.Main
@@ -68,8 +70,9 @@ func (t *tracker) commit(e *Event, at time.Time) {
 		c.Part = reconcile.Metadata
 	case GrayChanged, GrayRemoved:
 		g := &e.Grays[0]
-		c.Part, written.Canaries = reconcile.OneCanary, []reconcile.Canary{{Name: g.Name, Rule: g.Rule, MD5: g.MD5}}
-	default:
+		c.Part = reconcile.OneCanary
+		written.Canaries = []reconcile.Canary{{Name: g.Name, Rule: g.Rule, MD5: g.MD5}}
+	default: // c.Part stays reconcile.Whole
 	}
 	t.Commit(c, written, reconcile.Mark{NID: e.HistoryID, At: at.UnixMilli()})
 }
@@ -77,7 +80,11 @@ func (t *tracker) commit(e *Event, at time.Time) {
 // isBehind reports whether a row, which may be nil, shows a change that is not applied or not recorded.
 func (t *tracker) isBehind(k ConfigKey, row *ConfigInfo) bool {
 	served := t.Served(reconcile.Key(k))
-	return served.HasMain != (row != nil) || (row != nil && row.MD5 != served.MD5) || (t.Owes(reconcile.Key(k)) && !t.IsRewinding())
+	exists := row != nil
+	if served.HasMain != exists || (exists && row.MD5 != served.MD5) {
+		return true // not applied
+	}
+	return t.Owes(reconcile.Key(k)) && !t.IsRewinding()
 }
 
 // catchUp applies the changes to the given configs, and tries to record them.
@@ -205,7 +212,9 @@ func (c *ConfigInfo) asPublish() PublishConfig {
 
 func (t *txn) reinstateGray(g *Gray) error {
 	old, err := t.lockGrayRow(g.ConfigKey, g.Name)
-	if rule, invalid := ParseGrayRule(g.Rule); err == nil && old == nil && invalid == nil && g.Err == nil {
+	rule, ruleErr := ParseGrayRule(g.Rule)
+	isUsable := ruleErr == nil && g.Err == nil
+	if err == nil && old == nil && isUsable {
 		_, err = PublishGray{
 			ConfigKey: g.ConfigKey, Writer: Writer{SrcUser: g.SrcUser, SrcIP: deref(g.SrcIP), Time: g.Modified},
 			Name: g.Name, Rule: rule, Content: g.Content, MD5: g.MD5, EncryptedDataKey: g.EncryptedDataKey, AppName: g.AppName,

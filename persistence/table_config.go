@@ -107,6 +107,7 @@ func (c PublishConfig) run(tx *txn) (Result, error) {
 	case c.InsertOnly:
 		return Result{}, ErrExists
 	case c.CAS != "":
+		// A row without an MD5 matches any CAS.
 		if ok, err := tx.hasDigest(c.ConfigKey, old, c.CAS); err != nil || (!ok && old.md5 != "") {
 			return Result{}, firstErr(err, ErrConflict)
 		}
@@ -201,7 +202,10 @@ func (c PublishConfig) update(tx *txn, old *storedConfig) (Result, error) {
 	} else {
 		c.Tags = old.tags
 	}
-	c.AppName, res.AppName, res.Tags, res.Type, res.Desc = &app, app, normalizeTags(c.Tags), c.Type, c.Desc
+	c.AppName = &app
+	res.AppName = app
+	res.Tags = normalizeTags(c.Tags)
+	res.Type, res.Desc = c.Type, c.Desc
 	res.Row = c.writtenRow(tx, &res, old.created)
 	return res, tx.writeCompatRow(c, sealed)
 }

@@ -17,7 +17,8 @@ func (d *DB) KeysByIDs(ctx context.Context, ids []int64) (keys []ConfigKey, err 
 	}
 	from, and := s.layout.configSource()
 	held := d.heldByID(ids)
-	keys, ids = slices.Collect(maps.Values(held)), slices.DeleteFunc(slices.Clone(ids), func(id int64) bool { return held[id] != ConfigKey{} })
+	keys = slices.Collect(maps.Values(held)) // the database has no rows for held configs
+	ids = slices.DeleteFunc(slices.Clone(ids), func(id int64) bool { return held[id] != ConfigKey{} })
 	for part := range slices.Chunk(ids, 512) {
 		in, args := idPlaceholders(part)
 		err := s.eachRow(ctx, "SELECT c.data_id, c.group_id, c.tenant_id"+from+and+"c.id IN "+in, args, func(r *sql.Rows) error {
@@ -92,8 +93,8 @@ func (d *DB) readConfigBatch(ctx context.Context, mode readMode, ids []int64) (r
 	})
 	rest = ids[n:]
 	if errors.Is(err, errBatchFull) {
-		at, _ := slices.BinarySearch(ids, rows[len(rows)-1].ID)
-		rest, err = ids[at+1:], nil
+		lastRead, _ := slices.BinarySearch(ids, rows[len(rows)-1].ID)
+		rest, err = ids[lastRead+1:], nil
 	}
 	if err == nil {
 		err = s.addDataKeys(ctx, rows)

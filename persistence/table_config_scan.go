@@ -13,6 +13,8 @@ const configPageSize = 1000
 // and Tags, but no Content, SrcIP, Use, Effect, Schema or Created. fn may query the database, and
 // must not modify or retain the row.
 func (d *DB) ScanConfigs(ctx context.Context, fn func(*ConfigInfo) error) error {
+	// Two buffers alternate: while fn processes page, a goroutine reads the following rows into next. After a
+	// short page, next stays empty, which ends the loop.
 	var next []ConfigInfo
 	var readAhead sync.WaitGroup
 	defer readAhead.Wait()

@@ -65,14 +65,15 @@ func (q querier) relativeTo(ctx context.Context, relation string, nid int64) (co
 // edgeOfGroup returns the SQL aggregate for the NID of the first ("MIN") or last ("MAX") history row
 // of a group.
 func (l *layout) edgeOfGroup(pick string) string {
-	if l.isHistoryByTime() { // MySQL 5.7 has no window functions
+	if l.isHistoryByTime() {
+		// MySQL 5.7 has no window functions. Aggregate the time joined with the padded NID, and extract the NID.
 		return "CAST(RIGHT(" + pick + "(CONCAT(gmt_modified, LPAD(nid, 20, '0'))), 20) AS UNSIGNED)"
 	}
 	return pick + "(nid)"
 }
 
-// insertHistory runs the INSERT of one history row that has the given id column and time, and
-// checks the ID that it gets.
+// insertHistory runs the INSERT of one history row that has the given id column and time. It passes the
+// row's NID to a tracked write, and uses the NID to detect ID blocks; see historyIDs.
 func (t *txn) insertHistory(configID int64, at time.Time, query string, args ...any) error {
 	ids := t.layout.historyIDs
 	w, isTracked := t.Statement.Context.Value(trackedWriteKey{}).(*trackedWrite)
@@ -90,6 +91,7 @@ func (t *txn) insertHistory(configID int64, at time.Time, query string, args ...
 	if isTracked {
 		w.historyID = nid
 	}
+	// An ID far below the highest known ID shows that the database allocates IDs in blocks.
 	switch {
 	case err != nil || nid == 0:
 		return err
@@ -143,6 +145,7 @@ func (t *txn) placeLast(nid int64, at time.Time) error {
 	if !found || lastNID == nid {
 		return err
 	}
+	// Rows with equal times sort by NID, so a row with a lower NID needs a later time.
 	if lastNID > nid && last.Sub(at) < maxPostdating {
 		last = last.Add(time.Second)
 	}

@@ -38,8 +38,10 @@ func (sc Scope) FirstChanges(ctx context.Context, t time.Time) ([]History, error
 	if err != nil {
 		return nil, err
 	}
-	first, byTime := map[ConfigKey]int64{}, s.layout.isHistoryByTime()
+	first := map[ConfigKey]int64{}
+	byTime := s.layout.isHistoryByTime()
 	err = sc.aggregateAfter(ctx, s, t, s.layout.mainVersionRows(), s.layout.edgeOfGroup("MIN"), func(k ConfigKey, nid int64) {
+		// Periods arrive oldest first. If the history is ordered by NID, a later period can still have the first row.
 		if known, ok := first[k]; !ok || (!byTime && nid < known) {
 			first[k] = nid
 		}
@@ -114,7 +116,8 @@ func (q querier) periodsAfter(ctx context.Context, tenant string, t time.Time) (
 	return nil, err
 }
 
-// needsPeriods reports whether the time index is the best way to the history of a stored tenant.
+// needsPeriods reports whether the history of a stored tenant should be read in periods, through the time index.
+// That requires a time index, and is unnecessary if the tenant index finds at most historyWindow rows.
 func (q querier) needsPeriods(ctx context.Context, tenant string) (bool, error) {
 	if !q.layout.external {
 		return false, nil
@@ -140,7 +143,10 @@ func (sc Scope) TrimmedBy(ctx context.Context, t time.Time, r Retention) ([]Conf
 	if err != nil || r.Keep == 0 {
 		return nil, err
 	}
-	counts, enforced := map[ConfigKey]int64{}, predicate{}.and("gmt_modified <= ?", s.layout.timeValue(r.end().Add(time.Second)))
+	// A config may have lost rows if it reached the limit between t and the end of the policy, and no row at or
+	// before t remains.
+	counts := map[ConfigKey]int64{}
+	enforced := predicate{}.and("gmt_modified <= ?", s.layout.timeValue(r.end().Add(time.Second)))
 	if err := sc.aggregateAfter(ctx, s, t, enforced, "COUNT(*)", func(k ConfigKey, n int64) { counts[k] += n }); err != nil {
 		return nil, err
 	}
@@ -202,7 +208,7 @@ func (d *DB) RecordRetention(ctx context.Context, write func(context.Context, Op
 	}
 	all = slices.DeleteFunc(all, func(old Retention) bool { return old.Days == r.Days && old.Keep == r.Keep })
 	for i := range all {
-		all[i].Until = all[i].end()
+		all[i].Until = all[i].end() // ends the policy that was in effect
 	}
 	body, err := json.Marshal(append(all, r))
 	if err != nil {

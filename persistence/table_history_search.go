@@ -25,7 +25,8 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 		if err != nil {
 			return nil, err
 		}
-		all, f.Before = append(all, rows...), stop.NID
+		all = append(all, rows...)
+		f.Before = stop.NID
 		if stop.NID == 0 {
 			return all, nil
 		}
@@ -89,7 +90,8 @@ func (s *historySearch) subject() (p predicate) {
 	f, l := s.f, s.q.layout
 	if f.Tenant != nil {
 		column := "tenant_id"
-		if !l.external && (f.DataID != "" || (!f.From.IsZero() && !f.To.IsZero())) {
+		hasClosedPeriod := !f.From.IsZero() && !f.To.IsZero()
+		if !l.external && (f.DataID != "" || hasClosedPeriod) {
 			column = "+" + column // makes SQLite use the more selective index
 		}
 		p = predicateOf(l.match(column, l.storedTenant(*f.Tenant)))
@@ -119,6 +121,7 @@ func (s *historySearch) plan(ctx context.Context) error {
 		}
 		return s.limitToWindow(ctx)
 	case len(period.conds) > 0:
+		// beyond is zero if the period has at most historyWindow rows.
 		if beyond, err := s.q.historyAt(ctx, period, "gmt_modified", historyWindow); beyond.NID == 0 {
 			s.order = unindexedNID + " DESC" // the period is short enough to sort
 			return err
@@ -137,7 +140,9 @@ func (s *historySearch) plan(ctx context.Context) error {
 // that row anywhere, so a row outside the period does not end the search.
 func (s *historySearch) skipToPeriod(ctx context.Context) error {
 	next, err := s.q.historyAt(ctx, s.scanned, s.order, 0)
-	if next.NID == 0 || (!next.Modified.Before(s.f.From) && (s.f.To.IsZero() || !next.Modified.After(s.f.To))) {
+	tooEarly := next.Modified.Before(s.f.From)
+	tooLate := !s.f.To.IsZero() && next.Modified.After(s.f.To)
+	if next.NID == 0 || (!tooEarly && !tooLate) { // there is nothing to skip
 		return err
 	}
 	next, err = s.q.historyAt(ctx, s.period().and(unindexedNID+" <= ?", next.NID), unindexedNID+" DESC", 0)

@@ -115,8 +115,8 @@ func (AcquireLock) code() opCode { return opAcquireLock }
 func (l AcquireLock) run(tx *txn) (Result, error) {
 	r, err := l.readLock(tx)
 	switch {
-	case err != nil:
-	case r.holds == 0:
+	case err != nil: // returned below
+	case r.holds == 0: // the lock is free
 		if err = l.purgeIfFull(tx); err == nil {
 			r.token, err = issueFencingToken(tx, l.Now)
 		}
@@ -128,7 +128,9 @@ func (l AcquireLock) run(tx *txn) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	r.origin, r.serial, r.holds, r.expires = l.Origin, l.Serial, r.holds+1, max(r.expires, l.Expires.UnixMilli())
+	r.origin, r.serial = l.Origin, l.Serial
+	r.holds++
+	r.expires = max(r.expires, l.Expires.UnixMilli())
 	return l.writeLock(tx, r)
 }
 
@@ -192,7 +194,8 @@ func (l ReleaseLock) run(tx *txn) (Result, error) {
 	case l.isDuplicate(r):
 		return r.result(), nil
 	}
-	r.origin, r.serial, r.holds = l.Origin, l.Serial, r.holds-1
+	r.origin, r.serial = l.Origin, l.Serial
+	r.holds--
 	return l.writeLock(tx, r)
 }
 

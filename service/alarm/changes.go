@@ -44,7 +44,7 @@ type changeSubscriber struct {
 	unsaved      bool
 	nextSaveAt   time.Time
 	nextReadAt   time.Time // the change history is not read again before this time
-	version      string    // history version at the last complete read
+	version      string    // history version at the last complete read, or "" to read again
 	pendingSince time.Time // when the change history first differed from the version field
 }
 
@@ -62,7 +62,8 @@ func (s *Service) followChanges(ctx context.Context) error {
 	defer wg.Wait()
 	tick := time.NewTicker(changePollInterval)
 	defer tick.Stop()
-	subscribers, previous := map[string]*changeSubscriber{}, ""
+	subscribers := map[string]*changeSubscriber{}
+	latestVersion := "" // the history version that was read last; a poll reads it only if a receiver subscribes
 	for {
 		select {
 		case <-ctx.Done():
@@ -71,7 +72,7 @@ func (s *Service) followChanges(ctx context.Context) error {
 		}
 		s.removeUnsubscribed(ctx, subscribers)
 		currentVersion := sync.OnceValue(func() string { return s.historyVersion(ctx) })
-		last := previous
+		previousVersion := latestVersion
 		for key, record := range s.receivers.Records {
 			r := record.Value
 			if len(r.Changes) == 0 || s.receivers.Inherited(key) {
@@ -81,9 +82,9 @@ func (s *Service) followChanges(ctx context.Context) error {
 				subscribers[r.Name] = &changeSubscriber{}
 			}
 			sub, version := subscribers[r.Name], currentVersion()
-			previous = version
+			latestVersion = version
 			if sub.busy.CompareAndSwap(false, true) {
-				wg.Go(func() { s.serveReceiver(ctx, r, sub, version, version == last) })
+				wg.Go(func() { s.serveReceiver(ctx, r, sub, version, version == previousVersion) })
 			}
 		}
 	}
@@ -152,9 +153,13 @@ func (s *Service) loadProgress(ctx context.Context, r *Receiver, sub *changeSubs
 	if err != nil {
 		return err
 	}
-	sub.progress, sub.version, sub.unsaved = changeProgress{Start: r.ChangesStart, Position: r.ChangesStart}, "", false
+	sub.progress = changeProgress{Start: r.ChangesStart, Position: r.ChangesStart}
+	sub.version = ""
+	sub.unsaved = false
 	if p := stored.Value; p != nil && bytes.Equal(p.Start, r.ChangesStart) {
-		sub.progress, sub.nextReadAt = *p, time.Now().Add(min(changeInterval, changeInterval-age(p.Sent)))
+		sub.progress = *p
+		// Wait for the rest of changeInterval since the last delivery.
+		sub.nextReadAt = time.Now().Add(min(changeInterval, changeInterval-age(p.Sent)))
 	}
 	return nil
 }
@@ -172,13 +177,19 @@ func (s *Service) sendChanges(ctx context.Context, r *Receiver, sub *changeSubsc
 		return nil
 	}
 	sub.unsaved = sub.unsaved || !bytes.Equal(sub.progress.Position, batch.Next)
-	sub.progress.Position, sub.version, sub.pendingSince, sub.nextReadAt = batch.Next, version, time.Time{}, time.Time{}
-	if batch.Incomplete {
-		sub.version, sub.nextReadAt = "", time.Now().Add(changeInterval)
+	sub.progress.Position = batch.Next
+	sub.version = version
+	sub.pendingSince = time.Time{}
+	sub.nextReadAt = time.Time{}
+	if batch.Incomplete { // read again later, even if the history has not grown
+		sub.version = ""
+		sub.nextReadAt = time.Now().Add(changeInterval)
 	}
 	if len(batch.Changes) > 0 {
 		pause := max(changeInterval, time.Duration(t.requests)*changeInterval/2) // rejected requests count toward rate limits too
-		sub.progress.Sent, sub.nextSaveAt, sub.nextReadAt = time.Now().UnixMilli(), time.Time{}, time.Now().Add(pause)
+		sub.progress.Sent = time.Now().UnixMilli()
+		sub.nextSaveAt = time.Time{} // save the position immediately
+		sub.nextReadAt = time.Now().Add(pause)
 	}
 	return nil
 }

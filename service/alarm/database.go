@@ -34,7 +34,7 @@ func (s *Service) mergeDatabaseFindings(obs *observation, responding []string) {
 		var affected []string
 		for _, address := range responding {
 			c := nodeCause(condition, address)
-			if _, found := obs.findings[c]; found && !s.isFiring(c) { // a node's earlier alarm has its own cause
+			if _, found := obs.findings[c]; found && !s.isFiring(c) { // an alarm that already fires for a node stays separate
 				affected = append(affected, address)
 			}
 		}
@@ -42,6 +42,8 @@ func (s *Service) mergeDatabaseFindings(obs *observation, responding []string) {
 			continue
 		}
 		merged := databaseCause(condition)
+		// A connection failure on a single node stays that node's finding, unless no other node responds and the
+		// database's alarm is already firing.
 		isLastWitness := len(responding) == 1 && s.isFiring(merged)
 		if condition == DatabaseDown && len(affected) == 1 && !isLastWitness {
 			continue
@@ -120,6 +122,7 @@ func (s *Service) Silencer() func(*Cause) bool {
 	matches := func(c Cause) bool { return slices.ContainsFunc(all, func(x *Silence) bool { return x.matches(&c) }) }
 	return func(c *Cause) bool {
 		nodes := affected[*c]
-		return matches(*c) || (len(nodes) > 0 && !slices.ContainsFunc(nodes, func(address string) bool { return !matches(nodeCause(c.Condition, address)) }))
+		isUnsilenced := func(address string) bool { return !matches(nodeCause(c.Condition, address)) }
+		return matches(*c) || (len(nodes) > 0 && !slices.ContainsFunc(nodes, isUnsilenced))
 	}
 }

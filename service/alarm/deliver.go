@@ -42,9 +42,10 @@ func (s *Service) upcomingTransitions(evaluatedAt time.Time) map[transition]int 
 // groupWaitDelay. During a flood, e also waits for the upcoming alarms, but at most for
 // groupInterval, after which a second notification would be allowed anyway.
 func (e *entry) isReadyToSend(due, upcoming map[transition]int) bool {
-	t, waited := transition{e.Condition, e.State}, age(e.Fired)
+	t := transition{e.Condition, e.State}
+	waited := age(e.Fired)
 	if e.State != Firing {
-		waited = age(e.Ended) - resolveDelay
+		waited = age(e.Ended) - resolveDelay // an alarm is resolved resolveDelay after the time in Ended
 	} else if waited < groupWaitDelay {
 		return false
 	}
@@ -58,7 +59,8 @@ type Delivery struct {
 	Test  bool   `json:"test,omitempty"`
 }
 
-// deliver sends each receiver that has due alarms one notification that contains all of them.
+// deliver sends each receiver that has due alarms one notification that contains all of them. minority
+// means that this node cannot reach a quorum, which the notification then says.
 func (s *Service) deliver(ctx context.Context, minority bool, upcoming map[transition]int) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -105,8 +107,11 @@ func (s *Service) dueAlarms(r *Receiver, silenced func(*Cause) bool, upcoming ma
 	due := map[transition]int{}
 	for _, e := range s.ledger.active {
 		notifiedAt, wasNotified := e.Told[r.Name]
-		isFiring := e.State == Firing && s.isActiveNode // a node that only resolves alarms cannot confirm the others
-		if (e.State == Resolved && wasNotified) || (isFiring && age(notifiedAt) >= repeatInterval && s.matchesFilters(r, &e.Alarm) && !silenced(&e.Cause)) {
+		isResolutionDue := e.State == Resolved && wasNotified
+		// A node that only resolves alarms cannot confirm that an alarm is still firing. notifiedAt is 0 until a
+		// notification succeeds, so the first notification is due immediately.
+		isFiringDue := e.State == Firing && s.isActiveNode && age(notifiedAt) >= repeatInterval
+		if isResolutionDue || (isFiringDue && s.matchesFilters(r, &e.Alarm) && !silenced(&e.Cause)) {
 			all = append(all, e)
 			due[transition{e.Condition, e.State}]++
 		}
@@ -118,6 +123,7 @@ func (s *Service) dueAlarms(r *Receiver, silenced func(*Cause) bool, upcoming ma
 	return all
 }
 
+// recordDelivery updates the notification state of the sent alarms after an attempt; see entry.Told.
 func (s *Service) recordDelivery(receiver string, sent []*entry, at int64, delivered bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -130,7 +136,8 @@ func (s *Service) recordDelivery(receiver string, sent []*entry, at int64, deliv
 				e.Told[receiver] = 0
 				return
 			}
-			e.Told[receiver], e.Notified = at, cmp.Or(e.Notified, at)
+			e.Told[receiver] = at
+			e.Notified = cmp.Or(e.Notified, at)
 			if sentEntry.State != Firing {
 				delete(e.Told, receiver)
 			}

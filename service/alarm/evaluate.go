@@ -23,7 +23,9 @@ func (s *Service) evaluate(obs *observation) {
 	incomplete := s.o.Incomplete != nil && s.o.Incomplete()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, firing, counts := time.Now().UnixMilli(), s.mergeFiringByCause(), map[string]int{}
+	now := time.Now().UnixMilli()
+	firing := s.mergeFiringByCause()
+	counts := map[string]int{} // firing alarms by condition
 	maps.DeleteFunc(s.pendingSince, func(c Cause, _ int64) bool { return obs.findings[c] == Finding{} })
 	maps.DeleteFunc(s.absentSince, func(c Cause, _ int64) bool { return firing[c] == nil })
 	for c, e := range firing {
@@ -65,7 +67,7 @@ func (s *Service) mergeFiringByCause() map[Cause]*entry {
 		}
 		if duplicate := all[e.Cause]; duplicate != nil {
 			if duplicate.Fired < e.Fired || (duplicate.Fired == e.Fired && duplicate.ID < e.ID) {
-				e, duplicate = duplicate, e
+				e, duplicate = duplicate, e // e must be the earlier alarm
 			}
 			s.ledger.edit(e, func(e *entry) {
 				for name, at := range duplicate.Told {
@@ -83,7 +85,7 @@ func markDropped(e *entry) { e.State, e.Ended, e.Told = Dropped, time.Now().Unix
 
 // updateFiring updates or ends a firing alarm. The caller must hold s.mu.
 func (s *Service) updateFiring(e *entry, obs *observation) {
-	since := cmp.Or(s.absentSince[e.Cause], time.Now().UnixMilli())
+	since := cmp.Or(s.absentSince[e.Cause], time.Now().UnixMilli()) // when the finding disappeared, if it has
 	delete(s.absentSince, e.Cause)
 	if f, ok := obs.findings[e.Cause]; ok {
 		if f.Facts != e.Facts {
@@ -96,7 +98,7 @@ func (s *Service) updateFiring(e *entry, obs *observation) {
 		s.ledger.edit(e, func(e *entry) { e.State, e.Ended, e.Told = Resolved, since, nil })
 	case state == Dropped:
 		s.ledger.edit(e, markDropped)
-	case state == Firing:
+	case state == Firing: // recovery is not confirmed
 	case age(since) < resolveDelay:
 		s.absentSince[e.Cause] = since
 	default:
@@ -115,7 +117,11 @@ func (s *Service) stateWithoutFinding(e *entry, obs *observation) string {
 		return Resolved
 	}
 	switch state := s.o.SLA.Status(e.serviceKey()).State; {
-	case state == sla.Gone, state == sla.Unknown && (age(e.Since) > unknownServiceTTL || s.deletedSinceFiring(e)) && !s.o.SLA.Settling():
+	case state == sla.Gone:
+		return Dropped
+	// Give up on an unknown service after unknownServiceTTL or after its deletion, but not while clients may
+	// still be reconnecting.
+	case state == sla.Unknown && (age(e.Since) > unknownServiceTTL || s.deletedSinceFiring(e)) && !s.o.SLA.Settling():
 		return Dropped
 	case state == sla.Unknown, state == sla.Down:
 		return Firing

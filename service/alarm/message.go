@@ -86,8 +86,8 @@ func (c composer) alarmLine(v *View) string {
 
 // causeLines returns the description of an alarm's possible cause, and the line with its undo link.
 // It omits the links if an earlier alarm has the same cause.
-func (c composer) causeLines(of *View, earlier []View) (text, undo string) {
-	cause := of.PossibleCause
+func (c composer) causeLines(view *View, earlier []View) (text, undo string) {
+	cause := view.PossibleCause
 	if cause == nil {
 		return "", ""
 	}
@@ -98,18 +98,18 @@ func (c composer) causeLines(of *View, earlier []View) (text, undo string) {
 	if slices.ContainsFunc(earlier, func(v View) bool { return v.PossibleCause != nil && v.PossibleCause.ID == cause.ID }) {
 		return text, ""
 	}
-	label := fmt.Sprintf(c.choose("Preview undoing the possible cause (%s): ", "预览撤销可能的原因（%s）："), oneLine(of.Subject.Name))
+	label := fmt.Sprintf(c.choose("Preview undoing the possible cause (%s): ", "预览撤销可能的原因（%s）："), oneLine(view.Subject.Name))
 	return text + linkLine(c.choose("Diff: ", "差异："), cause.Link), linkLine(label, cause.UndoLink)
 }
 
 // otherCauseLines describes the other candidates of an alarm's possible cause.
-func (c composer) otherCauseLines(of *View) string {
-	if of.PossibleCause == nil {
+func (c composer) otherCauseLines(view *View) string {
+	if view.PossibleCause == nil {
 		return ""
 	}
 	var text strings.Builder
-	for i := range of.PossibleCause.Others {
-		x := &of.PossibleCause.Others[i]
+	for i := range view.PossibleCause.Others {
+		x := &view.PossibleCause.Others[i]
 		fmt.Fprintf(&text, c.choose("Also possible: %s at %s\n", "也可能是：%s（%s）\n"), x.Summary, formatTime(x.At, c.zone))
 		text.WriteString(linkLine(c.choose("Diff: ", "差异："), x.Link))
 	}
@@ -132,36 +132,39 @@ func (c composer) alarmMessage(due []View) notify.Message {
 		footer = linkLine(c.choose("All alarms: ", "全部告警："), c.link("/alarms")) + footer
 	}
 	var text strings.Builder
-	views, more, advice := make([]View, len(due)), 0, ""
+	views := make([]View, len(due))
+	omitted := 0
+	pendingAdvice := "" // the advice and undo links of the current run of alarms, written when the run ends
 	for i := range due {
 		views[i] = c.complete(&due[i])
-		line, next := c.alarmLine(&views[i]), ""
+		line := c.alarmLine(&views[i])
+		nextAdvice := "" // replaces pendingAdvice if this alarm fits
 		if views[i].State == Firing {
-			next = "→ " + views[i].Advice + "\n"
+			nextAdvice = "→ " + views[i].Advice + "\n"
 		}
 		if i > 0 && sharesAdvice(&views[i-1], &views[i]) {
-			next = advice
+			nextAdvice = pendingAdvice
 		} else {
-			line = advice + line
+			line = pendingAdvice + line
 		}
-		room := c.limit - text.Len() - len(line) - len(next) - len(footer) - reserve
-		if more > 0 || room < 0 {
-			more++
+		room := c.limit - text.Len() - len(line) - len(nextAdvice) - len(footer) - reserve
+		if omitted > 0 || room < 0 {
+			omitted++
 			continue
 		}
 		text.WriteString(line)
 		if cause, undo := c.causeLines(&views[i], views[:i]); len(cause)+len(undo) <= room {
 			text.WriteString(cause)
-			next += undo
+			nextAdvice += undo
 			if others := c.otherCauseLines(&views[i]); len(cause)+len(undo)+len(others) <= room/(len(due)-i) { // leave room for the remaining alarms
 				text.WriteString(others)
 			}
 		}
-		advice = next
+		pendingAdvice = nextAdvice
 	}
-	text.WriteString(advice)
-	if more > 0 {
-		fmt.Fprintf(&text, c.choose("%d more alarms are listed in the console\n", "另有 %d 条，见控制台\n"), more)
+	text.WriteString(pendingAdvice)
+	if omitted > 0 {
+		fmt.Fprintf(&text, c.choose("%d more alarms are listed in the console\n", "另有 %d 条，见控制台\n"), omitted)
 	}
 	return notify.Message{Title: c.title(views), Text: text.String() + footer, Alarms: views}
 }

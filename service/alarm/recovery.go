@@ -34,14 +34,16 @@ func (s *Service) trackRecoveries() {
 // shouldResolve reports whether this node resolves alarms because no node can be active. It must reach a
 // quorum and have the lowest address, in two consecutive rounds. Call shouldResolve once per round.
 func (s *Service) shouldResolve(statuses map[string]*nodeStatus) bool {
-	self, before := s.o.Peers.Self(), s.isResolver
+	self := s.o.Peers.Self()
+	wasResolver := s.isResolver
 	s.isResolver = statuses[self].Settling && (s.o.Members == nil || len(statuses) > len(s.o.Members())/2)
 	for address, st := range statuses {
-		if st.Ready || st.Acting || (st.Settling && address < self) {
+		canBeActive := st.Ready || st.Acting
+		if canBeActive || (st.Settling && address < self) {
 			s.isResolver = false
 		}
 	}
-	return before && s.isResolver
+	return wasResolver && s.isResolver
 }
 
 // resolveRecovered resolves the alarms of the services that have been up for resolveDelay, and sends the

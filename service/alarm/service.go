@@ -180,15 +180,19 @@ type nodeStatus struct {
 }
 
 func (s *Service) localStatus(q statusRequest) *nodeStatus {
-	settling, isMember := s.o.SLA.Settling(), s.o.Removed == nil || !s.o.Removed()
+	settling := s.o.SLA.Settling()
+	isMember := s.o.Removed == nil || !s.o.Removed()
 	st := &nodeStatus{Ready: isMember && !settling, Settling: isMember && settling}
 	if q.Findings {
-		st.Node, st.Findings = s.o.Self(), append(s.outdatedConfigFindings(), s.certificateFindings()...)
+		st.Node = s.o.Self()
+		st.Findings = append(s.outdatedConfigFindings(), s.certificateFindings()...)
 		st.Watched = s.watchedFindings()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	st.Acting, st.Entries, st.Deliveries = s.isActiveNode, s.ledger.differingEntries(q.Digest), maps.Clone(s.deliveries)
+	st.Acting = s.isActiveNode
+	st.Entries = s.ledger.differingEntries(q.Digest)
+	st.Deliveries = maps.Clone(s.deliveries)
 	st.ChangeDeliveries = maps.Clone(s.changeDeliveries)
 	return st
 }
@@ -206,8 +210,11 @@ func (s *Service) mergeStatus(st *nodeStatus) {
 func (s *Service) mergeDeliveries(into, from map[string]Delivery) {
 	for name, d := range from {
 		// A delivery that is dated in the future must not hide the later ones.
-		wrong, oldWrong := wallclock.IsFuture(d.At), wallclock.IsFuture(into[name].At)
-		if into[name].At == 0 || (oldWrong && !wrong) || (wrong == oldWrong && d.At >= into[name].At) {
+		old := into[name]
+		isFuture, oldIsFuture := wallclock.IsFuture(d.At), wallclock.IsFuture(old.At)
+		correctsOld := oldIsFuture && !isFuture
+		followsOld := isFuture == oldIsFuture && d.At >= old.At
+		if old.At == 0 || correctsOld || followsOld {
 			into[name] = d
 		}
 	}
@@ -218,7 +225,7 @@ func (s *Service) mergeDeliveries(into, from map[string]Delivery) {
 // node then evaluates alarms and sends notifications.
 func (s *Service) runRound(ctx context.Context) {
 	s.mu.Lock()
-	q := statusRequest{s.ledger.digest, s.isActiveNode || s.o.Members == nil}
+	q := statusRequest{Digest: s.ledger.digest, Findings: s.isActiveNode || s.o.Members == nil}
 	s.mu.Unlock()
 	statuses := map[string]*nodeStatus{s.o.Peers.Self(): s.localStatus(q)}
 	for _, a := range peers.Each[statusRequest, *nodeStatus](ctx, s.o.Peers, rpcStatus, q) {
@@ -232,7 +239,7 @@ func (s *Service) runRound(ctx context.Context) {
 	s.isActiveNode = active
 	s.mu.Unlock()
 	// A node that has just become active waits one round before it evaluates, so that it can detect
-	// another active node first.
+	// another active node first. In that round, it has not requested findings.
 	if !active || !q.Findings || ctx.Err() != nil {
 		clear(s.pendingSince)
 		s.trackRecoveries()
@@ -253,10 +260,13 @@ func (s *Service) runRound(ctx context.Context) {
 // vacantRounds.
 func (s *Service) shouldBeActive(statuses map[string]*nodeStatus) bool {
 	self := s.o.Peers.Self()
-	me, hasActive, lowest := statuses[self], false, true
+	me := statuses[self]
+	hasActive := false
+	lowest := true // no rival has a lower address
 	for address, st := range statuses {
 		hasActive = hasActive || st.Acting
-		if address < self && (st.Acting || (st.Ready && !me.Acting)) {
+		isRival := st.Acting || (st.Ready && !me.Acting) // a mere candidate does not displace an active node
+		if address < self && isRival {
 			lowest = false
 		}
 	}

@@ -29,16 +29,18 @@ type Silence struct {
 
 func (s *Silence) isExpired() bool { return time.Now().UnixMilli() >= s.Until }
 
-// cappedSilences returns all silences, sorted by ID. A silence that was stored in the future lasts
-// for its original duration, counted from when this node first noticed that. The record is not
-// changed, because this node's clock may be the wrong one.
+// cappedSilences returns all silences, sorted by ID. If a record's modification time is in the future, its
+// silence lasts for its original duration, counted from when this node first noticed that time. The record
+// is not changed, because this node's clock may be the wrong one.
 func (s *Service) cappedSilences() []*Silence {
 	all := make([]*Silence, 0, s.silences.Len())
 	for _, r := range s.silences.Records {
 		x := *r.Value
 		if wallclock.IsFuture(r.Modified) {
 			noticed, _ := s.futureSilences.LoadOrStore(x.ID, time.Now())
-			x.Until += time.Now().Add(-time.Since(noticed.(time.Time))).UnixMilli() - r.Modified
+			// time.Since uses the monotonic clock, so noticedAt stays correct if the wall clock is set.
+			noticedAt := time.Now().Add(-time.Since(noticed.(time.Time))).UnixMilli()
+			x.Until += noticedAt - r.Modified
 		}
 		all = append(all, &x)
 	}

@@ -46,9 +46,9 @@ func (s *Service) PlanTeam(ctx context.Context, receiver, team string, subscribe
 	return func() error {
 		r := s.receivers.Get(receiver)
 		switch {
-		case subscribe == (r != nil && slices.Contains(r.Teams, team)):
+		case subscribe == (r != nil && slices.Contains(r.Teams, team)): // already in the requested state
 			return nil
-		case !subscribe && !slices.ContainsFunc(r.Teams, func(other string) bool { return other != team }):
+		case !subscribe && !slices.ContainsFunc(r.Teams, func(other string) bool { return other != team }): // the last team
 			return s.RemoveReceiver(ctx, receiver)
 		}
 		return s.receivers.Update(ctx, receiver, func(old *Receiver) (*Receiver, error) { return withTeam(old, receiver, team, subscribe) })

@@ -44,14 +44,15 @@ func transmit[T any](ctx context.Context, t *transmission, full composer, items 
 	defer cancel()
 	noNotes := full
 	noNotes.omitNotes = true
-	plain, previous := noNotes, ""
+	plain := noNotes
 	plain.console = ""
+	rejectedText := "" // a simpler form with the same text is not sent again
 	for _, c := range []composer{full, noNotes, plain} {
 		m := compose(c, items)
-		if m.Text != previous && !t.send(ctx, m) {
-			return
+		if m.Text != rejectedText && !t.send(ctx, m) {
+			return // delivered, or failed for a reason other than its content
 		}
-		previous = m.Text
+		rejectedText = m.Text
 	}
 	rejection := t.err
 	omitted, ok := t.bisect(ctx, len(items), func(from, to int) notify.Message { return compose(plain, items[from:to]) })
@@ -75,7 +76,7 @@ func transmit[T any](ctx context.Context, t *transmission, full composer, items 
 func (t *transmission) bisect(ctx context.Context, n int, compose func(from, to int) notify.Message) (omitted int, ok bool) {
 	for rejected := [][2]int{{0, n}}; len(rejected) > 0; rejected = rejected[1:] {
 		from, to := rejected[0][0], rejected[0][1]
-		if to-from == 1 || t.requests+2 > maxRequests {
+		if to-from == 1 || t.requests+2 > maxRequests { // a single item, or no requests left for two halves
 			omitted += to - from
 			continue
 		}

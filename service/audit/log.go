@@ -123,8 +123,9 @@ type Query struct {
 
 // Matches reports whether q selects a record.
 func (q Query) Matches(r *Record) bool {
+	isDeniedAnonymous := r.User == "" && r.Outcome == Denied
 	switch {
-	case q.User != "" && r.User != q.User && (r.User != "" || r.Outcome != Denied || r.Params["username"] != q.User),
+	case q.User != "" && r.User != q.User && (!isDeniedAnonymous || r.Params["username"] != q.User),
 		q.Outcome != "" && r.Outcome != q.Outcome,
 		!q.From.IsZero() && r.Time.Before(q.From),
 		!q.To.IsZero() && r.Time.After(q.To):

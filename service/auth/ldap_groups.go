@@ -56,7 +56,8 @@ func groupFilter(pattern, dn, user string) string {
 // search. The connection c must be bound as the user, and may be rebound as the search account.
 func (l *LDAP) resolveGroups(c *ldap.Conn, user string, entry *ldap.Entry) ldapUser {
 	storedName := entry.GetEqualFoldAttributeValue(l.o.Attribute)
-	m := ldapUser{name: ldapPrefix + user, canonical: storedName == user || (!l.o.CaseSensitive && strings.ToLower(storedName) == user)}
+	canonical := storedName == user || (!l.o.CaseSensitive && strings.ToLower(storedName) == user)
+	m := ldapUser{name: ldapPrefix + user, canonical: canonical}
 	groups := entry.GetEqualFoldAttributeValues(l.o.GroupAttribute)
 	if m.canonical && l.o.GroupFilter != "" {
 		var found []string
@@ -115,10 +116,12 @@ func (s *Service) authenticateExternal(ctx context.Context, user, password strin
 	if err != nil {
 		return "", loginError{err, reason}
 	}
-	if Person(m.name) != m.name {
+	if Person(m.name) != m.name { // the name has the form of a named token's principal name
 		return "", ErrAnonymous
 	}
-	if s.snapshots.externalUsers.Get(m.name) == nil && (!m.canonical || (m.err == nil && m.samePermissions(&externalUser{}))) { // there is nothing to store
+	// A user without a record needs none if the name is not canonical, or if the user is known to have no groups.
+	hasRecord := s.snapshots.externalUsers.Get(m.name) != nil
+	if !hasRecord && (!m.canonical || (m.err == nil && m.samePermissions(&externalUser{}))) {
 		return m.name, nil
 	}
 	if !m.canonical {
@@ -142,7 +145,14 @@ func (s *Service) authenticateExternal(ctx context.Context, user, password strin
 // group's roles that the new record o does not grant.
 func (s *Service) storedGrantsMore(name string, o *externalUser) bool {
 	old, d := s.snapshots.externalUsers.Get(name), s.snapshots.Load()
-	return old != nil && ((old.Admin && !o.Admin) || slices.ContainsFunc(old.Groups, func(g string) bool {
-		return d.users[groupPrefix+g] != nil && !slices.Contains(o.Groups, g)
-	}))
+	if old == nil {
+		return false
+	}
+	if old.Admin && !o.Admin {
+		return true
+	}
+	return slices.ContainsFunc(old.Groups, func(g string) bool {
+		hasRoles := d.users[groupPrefix+g] != nil
+		return hasRoles && !slices.Contains(o.Groups, g)
+	})
 }

@@ -29,7 +29,9 @@ func (s *Service) Login(ctx context.Context, user, password, address string) (Se
 	name, err := s.Password(ctx, user, password, address)
 	if err == nil {
 		s.syncCutoffs(ctx)
-		if s.hashOf(user) != hash { // an old password must not get the new generation
+		// If the password has just changed, check it again. Otherwise the old password would get a token that the
+		// change does not revoke.
+		if s.hashOf(user) != hash {
 			name, err = s.Password(ctx, user, password, address)
 		}
 	}
@@ -114,11 +116,15 @@ func (s *Service) matchPassword(ctx context.Context, a passwordCheck) (string, e
 	if a.user == "" || a.password == "" || len(a.user) > maxLoginNameBytes || IsNamed(a.password) { // never send a named token to LDAP
 		return "", ErrAnonymous
 	}
-	version, hash, account := s.Version(), s.loginHash(a.user, a.password), policyName(a.user)
+	version := s.Version()
+	hash := s.loginHash(a.user, a.password)
+	account := policyName(a.user)
 	if s.passwords.isCached(hash, a.password) && s.policy.Attempt(account, true, policy.Login{}) {
 		return a.user, nil
 	}
-	if s.policy.CanLock(account) { // guesses that are throttled or canceled are not counted, so they must not probe the cache
+	// A guess that is throttled or canceled does not count toward a lockout. Drop the cached password, so that
+	// further guesses cannot be tested against the cache without being counted.
+	if s.policy.CanLock(account) {
 		s.passwords.verified.Invalidate(hash)
 	}
 	blocking.Begin(ctx)
@@ -129,13 +135,14 @@ func (s *Service) matchPassword(ctx context.Context, a passwordCheck) (string, e
 	}
 	name, err := s.verifyPassword(ctx, a, hash, login)
 	if service.Is(err, service.Unauthorized) && a.mayWait && s.Fresh(ctx, version) {
-		if now := s.loginHash(a.user, a.password); now != hash && now != "" {
-			hash = now
+		// Another node may have just created the user or changed the password.
+		if newHash := s.loginHash(a.user, a.password); newHash != hash && newHash != "" {
+			hash = newHash
 			name, err = s.verifyPassword(ctx, a, hash, login)
 		}
 	}
 	err = s.explainFailure(err, a.user)
-	if hash == "" {
+	if hash == "" { // no local password was checked, so no failure is counted here
 		s.policy.NoteUnverified(account, login.Digest)
 	} else if s.isLocalFailure(err) {
 		s.policy.Attempt(account, false, login)

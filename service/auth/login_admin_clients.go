@@ -39,17 +39,21 @@ func (s *Service) NotePassword(user, address, agent string) {
 
 // record stores a login. It skips a repeat with the same password hash within a minute, and skips
 // new clients once the map is full.
-func (c *adminClients) record(who adminClient, now adminLogin) {
+func (c *adminClients) record(who adminClient, login adminLogin) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if last, known := c.lastLogins[who]; (known && last.hash == now.hash && now.at.Sub(last.at) < time.Minute) || (!known && len(c.lastLogins) >= maxAdminClients) {
+	last, known := c.lastLogins[who]
+	if known && last.hash == login.hash && login.at.Sub(last.at) < time.Minute {
+		return
+	}
+	if !known && len(c.lastLogins) >= maxAdminClients {
 		return
 	}
 	if c.lastLogins == nil {
 		c.lastLogins = map[adminClient]adminLogin{}
 	}
 	// Copy the strings, which could otherwise keep a whole request body in memory.
-	c.lastLogins[adminClient{strings.Clone(who.user), strings.Clone(who.address), strings.Clone(who.agent)}] = now
+	c.lastLogins[adminClient{strings.Clone(who.user), strings.Clone(who.address), strings.Clone(who.agent)}] = login
 }
 
 // Holders lists the applications that use an administrator's password, one description for each

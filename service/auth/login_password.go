@@ -95,18 +95,21 @@ func (p *passwordChecker) check(ctx context.Context, user, hash, password string
 		return true, nil
 	}
 	guess, hashDigest := p.digest(user, password), p.digest(hash, "")
-	if was, ok := p.rejected.GetIfPresent(string(guess[:])); ok && (was == hashDigest || hash == "") { // a lockout must not change the timing
+	// A cached rejection applies while the hash is unchanged. It also applies to the empty hash of a locked
+	// account, because a lockout must not change the timing.
+	if rejectedFor, ok := p.rejected.GetIfPresent(string(guess[:])); ok && (rejectedFor == hashDigest || hash == "") {
 		return false, nil
 	}
-	against, possible := hash, len(password) <= maxPasswordBytes
+	against := hash
+	canMatch := len(password) <= maxPasswordBytes
 	if !isUsableHash(hash) { // a non-bcrypt hash matches no password
-		against, possible = dummyHash(), false
+		against, canMatch = dummyHash(), false
 	}
-	if !possible { // still hash, to take the same time
+	if !canMatch { // still hash, to take the same time
 		password = password[:min(len(password), maxPasswordBytes)]
 	}
 	err := bcrypt.CompareHashAndPassword([]byte(against), []byte(password))
-	if err != nil || !possible {
+	if err != nil || !canMatch {
 		p.rejected.Set(string(guess[:]), hashDigest)
 		return false, nil
 	}

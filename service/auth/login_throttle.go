@@ -116,17 +116,20 @@ func (t *loginThrottle) reserve(p throttleKey, password policy.Digest, now time.
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	a := t.attemptsFor(p, now)
-	// A caller that cannot wait sends its password with every request, and each check may query LDAP.
+	// A repeated password normally counts once. A caller that cannot wait sends its password with every request,
+	// however, and each check may query LDAP, so its repeats are limited too.
 	if a.guessCount() <= maxFreeFailures && (mayWait || a.failed[password]+a.pending[password] <= maxFreeFailures) {
 		a.pending[password]++
 		return a, 0, nil
 	}
-	d := min(minLoginDelay<<min(max(len(a.failed)-maxFreeFailures-1, 0), maxDelayDoublings), maxLoginDelay)
+	// The delay doubles with each further wrong password, and starts when the previous delayed login proceeds.
+	doublings := min(max(len(a.failed)-maxFreeFailures-1, 0), maxDelayDoublings)
+	delay := min(minLoginDelay<<doublings, maxLoginDelay)
 	at := now
 	if a.next.After(at) {
 		at = a.next
 	}
-	at = at.Add(d)
+	at = at.Add(delay)
 	if !mayWait || t.waitingCount == maxDelayedLogins || at.Sub(now) > maxQueueDelay {
 		return nil, 0, service.Errorf(service.TooMany, "too many failed logins; try again later")
 	}

@@ -50,9 +50,12 @@ func (u *externalUser) lastKnown(name string, current []idp.GroupClaim) (last gr
 			return c
 		}
 	}
-	// Earlier releases did not store which claim a group came from.
-	if only := len(current) == 1; u != nil && u.Login == nil && (only || name == "groups") {
-		last.Admin, last.Read = u.Admin && only, time.Unix(u.Since, 0).UnixMilli()
+	// Earlier releases stored no Login, and thus not which claim a group came from. The groups that no current
+	// claim lists are attributed to this claim if it is the only claim or is named "groups".
+	isOnlyClaim := len(current) == 1
+	if u != nil && u.Login == nil && (isOnlyClaim || name == "groups") {
+		last.Admin = u.Admin && isOnlyClaim
+		last.Read = time.Unix(u.Since, 0).UnixMilli()
 		last.Values = slices.DeleteFunc(slices.Clone(u.Groups), func(group string) bool {
 			return group == everyoneGroup || slices.ContainsFunc(current, func(c idp.GroupClaim) bool { return slices.Contains(c.Values, group) })
 		})
@@ -88,6 +91,7 @@ func (s *Service) recordFor(who *idp.Person, old *externalUser) externalUser {
 		if c.Unknown != "" {
 			last := old.lastKnown(c.Name, current)
 			c.Values, c.Admin, c.Read = last.Values, last.Admin, last.Read
+			// Expired values that grant roles are retained, so that checkUnreadableGroupClaims denies access.
 			if c.isExpired() && !s.snapshots.Load().grantsRoles(&c) {
 				c.Values = nil
 			}
@@ -97,7 +101,8 @@ func (s *Service) recordFor(who *idp.Person, old *externalUser) externalUser {
 		}
 		c.Values = usableGroups(c.Values)
 		login.GroupClaims = append(login.GroupClaims, c)
-		next.Groups, next.Admin = append(next.Groups, c.Values...), next.Admin || c.Admin
+		next.Groups = append(next.Groups, c.Values...)
+		next.Admin = next.Admin || c.Admin
 	}
 	next.Groups = usableGroups(next.Groups)
 	return next
@@ -114,11 +119,18 @@ func (s *Service) saveLogin(ctx context.Context, name string, next *externalUser
 		if old == nil || old.Subject != next.Subject || old.Since > next.Since || !old.samePermissions(next) {
 			return false
 		}
-		same := old.Login != nil && slices.EqualFunc(old.Login.GroupClaims, next.Login.GroupClaims, func(a, b groupClaim) bool {
-			return a.Name == b.Name && a.Unknown == b.Unknown && slices.Equal(a.Values, b.Values) &&
-				(!b.FromUserInfo() || b.Read-a.Read < lastUsedStoreInterval.Milliseconds())
+		sameClaims := old.Login != nil && slices.EqualFunc(old.Login.GroupClaims, next.Login.GroupClaims, func(a, b groupClaim) bool {
+			needsRefresh := b.FromUserInfo() && b.Read-a.Read >= lastUsedStoreInterval.Milliseconds()
+			return a.Name == b.Name && a.Unknown == b.Unknown && slices.Equal(a.Values, b.Values) && !needsRefresh
 		})
-		return !same || (!next.Login.Bearer && (old.Since < next.Since || old.Login.Bearer || old.Login.Name != next.Login.Name))
+		if !sameClaims {
+			return true
+		}
+		if next.Login.Bearer {
+			return false
+		}
+		// An interactive login is stored if it is newer, replaces a bearer token's details, or has another name.
+		return old.Since < next.Since || old.Login.Bearer || old.Login.Name != next.Login.Name
 	}
 	if !due() {
 		return

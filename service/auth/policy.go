@@ -126,7 +126,7 @@ func (s *Service) parseMarks(c LoginPolicyChange) (map[string]string, error) {
 			switch {
 			case !s.hasPassword(user):
 				return nil, errNoPasswordAccount(user)
-			case cmp.Or(marks[policyName(user)], accountType) != accountType:
+			case cmp.Or(marks[policyName(user)], accountType) != accountType: // already marked with the other type
 				return nil, service.Errorf(service.BadParam, "user %q cannot be both a person and an application; choose one", user)
 			}
 			marks[policyName(user)] = accountType
@@ -158,8 +158,10 @@ func (s *Service) requireEnforcement(ctx context.Context, old, next LoginRules) 
 
 // requireDecisions rejects turning on a rule that can stop logins while SDKs may use an unmarked account.
 func (s *Service) requireDecisions(ctx context.Context, old, next LoginRules, marks map[string]string) error {
-	if turnsOn := (old.MaxFailures == 0 && next.MaxFailures > 0) || (old.ExpirySeconds == 0 && next.ExpirySeconds > 0) ||
-		(!old.RejectPasswords && next.RejectPasswords); !turnsOn {
+	turnsOnLockout := old.MaxFailures == 0 && next.MaxFailures > 0
+	turnsOnExpiry := old.ExpirySeconds == 0 && next.ExpirySeconds > 0
+	turnsOnRejection := !old.RejectPasswords && next.RejectPasswords
+	if !turnsOnLockout && !turnsOnExpiry && !turnsOnRejection {
 		return nil
 	}
 	used, unreachable := s.sdkAccounts(ctx)
@@ -189,22 +191,23 @@ func (s *Service) requireSSOAdmin(old, next LoginRules) error {
 // requireConsoleAdmin rejects marks that take the console away from its last administrator, unless
 // newAdmin replaces that administrator.
 func (s *Service) requireConsoleAdmin(r LoginRules, marks map[string]string, newAdmin string) error {
-	switch remains := s.hasConsoleAdmin(r, marks, ""); {
-	case newAdmin == "" && !remains && s.hasConsoleAdmin(r, nil, ""):
+	switch adminRemains := s.hasConsoleAdmin(r, marks, ""); {
+	case newAdmin == "" && !adminRemains && s.hasConsoleAdmin(r, nil, ""): // the new marks remove the last administrator
 		return service.Errorf(service.BadParam, "applications cannot use the console, so it would have no administrator; name another local user as a new administrator").
 			Keyed("policy_last_admin")
 	case newAdmin == "":
 		return nil
 	case !s.snapshots.Load().isLocalUser(newAdmin) || !isUsableHash(s.hashOf(newAdmin)):
 		return service.Errorf(service.BadParam, "the new administrator must be a local user who can log in")
-	case remains && !s.IsAdmin(newAdmin):
+	case adminRemains && !s.IsAdmin(newAdmin):
 		return service.Errorf(service.BadParam, "another administrator can still use the console; omit the new administrator")
 	}
 	return nil
 }
 
 // hasConsoleAdmin reports whether an administrator other than except could use the console with the
-// given rules and new marks. External users count only if a login has recorded them.
+// given rules and new marks, which are account types by policyName. marks may be nil and except may be empty.
+// External users count only if a login has recorded them.
 func (s *Service) hasConsoleAdmin(r LoginRules, marks map[string]string, except string) bool {
 	d := s.snapshots.Load()
 	return slices.ContainsFunc(s.Users("", false), func(user string) bool {

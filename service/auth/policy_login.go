@@ -31,7 +31,11 @@ func policyName(user string) string {
 
 // hasPassword reports whether user is a local user or a possible LDAP user.
 func (s *Service) hasPassword(user string) bool {
-	return s.hashOf(user) != "" || (s.o.Second != nil && strings.HasPrefix(user, ldapPrefix) && Person(user) == user && len(user) <= len(ldapPrefix)+maxLoginNameBytes)
+	if s.hashOf(user) != "" {
+		return true
+	}
+	isLDAPName := s.o.Second != nil && strings.HasPrefix(user, ldapPrefix)
+	return isLDAPName && Person(user) == user && len(user) <= len(ldapPrefix)+maxLoginNameBytes
 }
 
 // passwordExpiry returns when a user's password expires, in Unix milliseconds, or 0 if it does not.
@@ -96,7 +100,7 @@ func (s *Service) consoleRequiresSSO(r LoginRules) bool {
 // admitToConsole returns an error if the login policy keeps an authenticated user out of the console.
 func (s *Service) admitToConsole(user string) error {
 	switch {
-	case s.policy.IsRecovering(user):
+	case s.policy.IsRecovering(user): // an offline password reset suspends the restrictions
 	case s.policy.Type(policyName(Person(user))) == policy.Application:
 		return errApplication
 	case s.consoleRequiresSSO(s.policy.Rules()) && !s.isProviderUser(s.snapshots.Load(), user):
@@ -123,6 +127,7 @@ func (s *Service) AdmitBrowser(login Session) (Session, error) {
 		return Session{}, err
 	}
 	login.TTL = idle
+	// The signer adds its fixed lifetime to the issue time, so backdate the token to make it expire after idle.
 	login.Token, err = s.o.Signer.sign(t.User, time.Now().Add(idle-s.o.Signer.ttl), t.generation)
 	return login, err
 }

@@ -110,7 +110,8 @@ func newRule(role, resource, action string) rule {
 		name = "*"
 	}
 	if configs, found := strings.CutPrefix(name, proposeKind+"/"); found && action == ReadOnly {
-		name, r.grantsPropose = Config+"/"+configs, true
+		name = Config + "/" + configs
+		r.grantsPropose = true
 	}
 	r.hasParts = ok && ok2
 	if r.hasParts {
@@ -118,7 +119,8 @@ func newRule(role, resource, action string) rule {
 		if kind, rest, _ := strings.Cut(name, "/"); rest == "*" && !strings.Contains(kind, "*") {
 			r.kind = kind
 		}
-		r.grantsReveal, r.grantsDiscovery = r.grantsOwnership || strings.HasPrefix(name, Reveal+"/"), strings.HasPrefix(name, Discovery+"/")
+		r.grantsReveal = r.grantsOwnership || strings.HasPrefix(name, Reveal+"/")
+		r.grantsDiscovery = strings.HasPrefix(name, Discovery+"/")
 	} else {
 		r.wholePattern = service.NewPattern(p)
 	}
@@ -133,7 +135,10 @@ func (p *rule) allows(r Resource, action Action) bool {
 	if action == Propose {
 		return p.allows(r, Write) || (p.grantsPropose && p.allows(r, Read))
 	}
-	if strings.IndexByte(p.action, byte(action)) < 0 || (r.Kind == Reveal && !p.grantsReveal) || (r.Kind == Owner && !p.grantsOwnership) {
+	if strings.IndexByte(p.action, byte(action)) < 0 {
+		return false
+	}
+	if (r.Kind == Reveal && !p.grantsReveal) || (r.Kind == Owner && !p.grantsOwnership) { // no wildcard grants these kinds
 		return false
 	}
 	if r.Kind == Discovery && !p.grantsDiscovery {
@@ -151,7 +156,11 @@ func (p *rule) allows(r Resource, action Action) bool {
 // isPartial reports whether the rule covers only some groups or names in a namespace. Rules for
 // Reveal or Discovery do not count.
 func (p *rule) isPartial() bool {
-	return p.hasParts && !p.grantsReveal && !p.grantsDiscovery && (!p.group.MatchesAll() || (!p.name.MatchesAll() && p.kind == ""))
+	if !p.hasParts || p.grantsReveal || p.grantsDiscovery {
+		return false
+	}
+	coversAllNames := p.name.MatchesAll() || p.kind != ""
+	return !p.group.MatchesAll() || !coversAllNames
 }
 
 // matchName matches kind/name. It avoids building that string for the common patterns.

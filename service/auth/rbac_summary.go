@@ -19,15 +19,16 @@ func (s *Service) Reach(user, namespace string) Reach {
 		Naming: u.actions(Resource{Namespace: namespace, Kind: Naming}),
 		Owner:  u.owns(namespace),
 	}
-	// A token's access can be partial because of its scope or because of its creator's permissions.
-	in := func(p *rule) bool { return p.hasParts && p.namespace.Match(canonicalNamespace(namespace)) }
+	inNamespace := func(p *rule) bool { return p.hasParts && p.namespace.Match(canonicalNamespace(namespace)) }
 	reads := func(p *rule) bool { return strings.IndexByte(p.action, byte(Read)) >= 0 }
+	// A token's access can be partial because of its scope or because of its creator's permissions.
 	for principal := u; principal != nil && !principal.admin; principal = principal.creator {
-		r.Part = r.Part || principal.findRule(func(p *rule) bool { return p.isPartial() && in(p) }) != nil
-		r.Reads = r.Reads || principal.findRule(func(p *rule) bool { return p.isPartial() && in(p) && reads(p) }) != nil
+		r.Part = r.Part || principal.findRule(func(p *rule) bool { return p.isPartial() && inNamespace(p) }) != nil
+		r.Reads = r.Reads || principal.findRule(func(p *rule) bool { return p.isPartial() && inNamespace(p) && reads(p) }) != nil
 	}
-	r.Part = r.Part && u.hasRule(func(p *rule) bool { return !p.hasParts || in(p) })
-	r.Reads = r.Reads && u.hasRule(func(p *rule) bool { return (!p.hasParts || in(p)) && reads(p) })
+	// For a token, both its scope and its creator must have a rule that can apply to the namespace.
+	r.Part = r.Part && u.hasRule(func(p *rule) bool { return !p.hasParts || inNamespace(p) })
+	r.Reads = r.Reads && u.hasRule(func(p *rule) bool { return (!p.hasParts || inNamespace(p)) && reads(p) })
 	return r
 }
 

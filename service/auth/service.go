@@ -194,7 +194,7 @@ const catchUpTimeout = time.Second
 // Fresh is a read barrier: it catches up with the writes of other nodes, and reports whether the
 // auth data has changed since version, a result of Version. If so, the caller should reevaluate a
 // denial. If catching up fails or Options.Current is nil, Fresh returns false and the current data
-// stays in use.
+// stays in use. A caller that needs only the barrier passes 0 and ignores the result.
 func (s *Service) Fresh(ctx context.Context, version uint64) bool {
 	if s.o.Current == nil {
 		return false
@@ -257,8 +257,10 @@ func (s *Service) deferRejection(err error) error {
 // expired nor revoked.
 func (s *Service) validateToken(token string) (Token, error) {
 	now := time.Now()
-	t, ok := s.tokens.GetIfPresent(token)
-	if ok = ok && !s.needsReverification(t, now) && (t.signedWith == nil || s.o.Signer.accepts(t.signedWith)); !ok {
+	t, isCached := s.tokens.GetIfPresent(token)
+	// A cached Pharos token counts only while the signer accepts its key. A provider's token has no signedWith.
+	useCached := isCached && !s.needsReverification(t, now) && (t.signedWith == nil || s.o.Signer.accepts(t.signedWith))
+	if !useCached {
 		var err error
 		if t, err = s.verifyUncached(token); err != nil {
 			return Token{}, err
@@ -270,7 +272,7 @@ func (s *Service) validateToken(token string) (Token, error) {
 	case s.isInvalidated(t):
 		return Token{}, ErrExpired
 	}
-	if !ok {
+	if !useCached {
 		s.tokens.Set(strings.Clone(token), t) // do not keep the request body in memory
 	}
 	return t, nil

@@ -31,8 +31,8 @@ type ConsoleSession struct {
 	Issued  time.Time `json:"t"`
 	Expires time.Time `json:"e"`
 
-	// The generations under the user's token cutoff and under the cutoff of EndSessions. Both are 0
-	// in a session from 0.4.0 or earlier.
+	// The session is revoked once the user's token cutoff reaches TokenGeneration, or the cutoff of EndSessions
+	// reaches SessionGeneration; see token_generation.go. Both are 0 in a session from 0.4.0 or earlier.
 	TokenGeneration   int64 `json:"g,omitempty"`
 	SessionGeneration int64 `json:"s,omitempty"`
 
@@ -184,7 +184,8 @@ func (s *Service) OpenSessionAt(user, origin string) (text string, c ConsoleSess
 	d := s.snapshots.Load()
 	at := issueTime(d.sessionCutoffOf(user))
 	c = s.extendSession(ConsoleSession{ID: rand.Text(), User: user, Issued: at.Truncate(time.Second), OriginTag: s.OriginTag(origin)}, at)
-	c.TokenGeneration, c.SessionGeneration = generationAfter(d.cutoffOf(user)), generationAfter(d.sessionCutoffOf(user))
+	c.TokenGeneration = generationAfter(d.cutoffOf(user))
+	c.SessionGeneration = generationAfter(d.sessionCutoffOf(user))
 	text, err = s.o.Signer.encodeSession(c)
 	return text, c, err
 }
@@ -227,11 +228,12 @@ func (s *Service) hasEnded(c *ConsoleSession) bool {
 func (s *Service) extendSession(c ConsoleSession, at time.Time) ConsoleSession {
 	lifetime := s.o.Signer.ttl
 	if s.isProviderUser(s.snapshots.Load(), c.User) {
-		lifetime = min(lifetime, maxSSOSessionTTL) - at.Sub(c.Issued)
+		lifetime = min(lifetime, maxSSOSessionTTL) - at.Sub(c.Issued) // counted from the login, so it never extends
 	}
 	c.Active = 0
 	if idle := s.policy.IdleTimeout(); idle > 0 {
-		lifetime, c.Active = min(lifetime, idle), at.Unix()
+		lifetime = min(lifetime, idle)
+		c.Active = at.Unix()
 	}
 	c.Expires = at.Add(lifetime).Truncate(time.Second)
 	return c
@@ -242,7 +244,9 @@ func (s *Service) extendSession(c ConsoleSession, at time.Time) ConsoleSession {
 // time stay the same, so revocations still apply. text is empty if renewal is not due, if the
 // password has expired, or if the user must log in again at the identity provider.
 func (s *Service) RenewSession(c ConsoleSession) (text string, _ ConsoleSession, err error) {
-	due := s.policy.IdleTimeout() > 0 || c.Active != 0 || (time.Until(c.Expires) < s.o.Signer.ttl/2 && !s.isProviderUser(s.snapshots.Load(), c.User))
+	// c.Active is also set if the idle timeout was turned off since the last renewal.
+	hasIdleTimeout := s.policy.IdleTimeout() > 0 || c.Active != 0
+	due := hasIdleTimeout || (time.Until(c.Expires) < s.o.Signer.ttl/2 && !s.isProviderUser(s.snapshots.Load(), c.User))
 	if !due || s.isPasswordExpired(c.User) {
 		return "", c, nil
 	}

@@ -40,7 +40,7 @@ func readAccounts(ctx context.Context, store Store, methods loginMethods) (*snap
 // such as "App" for "app". Nacos looks up a user's roles with SQL, so the collation of the roles
 // table decides which spellings are equal. The database is queried only for likely candidates.
 func (s *snapshot) linkSpellings(ctx context.Context, store Store) error {
-	orphans := map[string]bool{}
+	orphans := map[string]bool{} // the folded names that have roles but no row in the users table
 	for name, u := range s.users {
 		if !u.stored && !hasExternalPrefix(name) {
 			orphans[foldName(name)] = true
@@ -59,7 +59,9 @@ func (s *snapshot) linkSpellings(ctx context.Context, store Store) error {
 		}
 		for _, r := range rows.Items {
 			if other := s.users[r.User]; other != nil && !other.stored && !slices.Contains(u.spellings, other) {
-				u.spellings, u.rules, u.admin = append(u.spellings, other), append(u.rules, other.rules...), u.admin || other.admin
+				u.spellings = append(u.spellings, other)
+				u.rules = append(u.rules, other.rules...)
+				u.admin = u.admin || other.admin
 			}
 		}
 	}

@@ -86,11 +86,13 @@ func (l *tableLoader) reload(ctx context.Context) error {
 		ctx = persistence.WithoutFallback(ctx) // nor must an outage
 	}
 	d, err := l.readOnPrimary(ctx)
-	if errors.Is(err, persistence.ErrNoFallback) {
+	if errors.Is(err, persistence.ErrNoFallback) { // the database is unavailable, so the current snapshot stays
 		return nil
 	}
+	// A table that suddenly is empty may be in the middle of a restore from a dump. The sync lets the database
+	// layer hold such a table, which means that reads return its previous rows.
 	if db, ok := l.store.(*persistence.DB); ok && db.Shared() && err == nil && lacksTable(d, l.snapshots.Load()) {
-		if err = l.sync(ctx); err == nil { // if a dump is loading, the table is held from now on
+		if err = l.sync(ctx); err == nil {
 			d, err = l.readOnPrimary(ctx)
 		}
 	}

@@ -32,8 +32,13 @@ func newLoginMethods(o *Options) loginMethods {
 
 // admits reports whether someone can log in as a, or as a member of the group a.
 func (p loginMethods) admits(a *account) bool {
-	return isUsableHash(a.passwordHash) || (p.ldap && strings.HasPrefix(a.name, ldapPrefix)) ||
-		(p.oidc && strings.HasPrefix(a.name, oidcPrefix)) || ((p.ldap || p.oidc) && strings.HasPrefix(a.name, groupPrefix))
+	if isUsableHash(a.passwordHash) {
+		return true
+	}
+	isLDAPUser := p.ldap && strings.HasPrefix(a.name, ldapPrefix)
+	isOIDCUser := p.oidc && strings.HasPrefix(a.name, oidcPrefix)
+	isGroup := (p.ldap || p.oidc) && strings.HasPrefix(a.name, groupPrefix)
+	return isLDAPUser || isOIDCUser || isGroup
 }
 
 // HasAdmin reports whether there is an administrator who can log in.
@@ -62,7 +67,8 @@ func (s *Service) SetupState() (state SetupState) {
 	for name, u := range d.users {
 		state.Replaces = state.Replaces || (u.stored && foldName(name) == foldName(AdminName))
 	}
-	state.NeedsCode = state.Replaces || d.hasAdminRole || (len(d.admins) == 0 && s.tables.hadAdmin.Load()) // a restore empties the tables
+	lostAdmins := len(d.admins) == 0 && s.tables.hadAdmin.Load() // for example, a restore has emptied the tables
+	state.NeedsCode = state.Replaces || d.hasAdminRole || lostAdmins
 	return state
 }
 
@@ -120,7 +126,8 @@ func (s *Service) setUpAdmin(ctx context.Context, password string, allow func(re
 	if err != nil {
 		return FirstAdmin{}, err
 	}
-	admin, matches := FirstAdmin{User: AdminName, Password: password}, false
+	admin := FirstAdmin{User: AdminName, Password: password}
+	matches := false // the user exists and already has this password
 	if existing != nil {
 		if matches, err = s.passwords.check(ctx, existing.Name, existing.Password, password); err != nil {
 			return FirstAdmin{}, err
@@ -200,5 +207,6 @@ func (s *Service) storedUser(ctx context.Context, name string) (*persistence.Use
 	if err != nil || len(rows.Items) == 0 {
 		return nil, translateDBError(err)
 	}
-	return &rows.Items[max(0, slices.IndexFunc(rows.Items, func(u persistence.User) bool { return u.Name == name }))], nil
+	exact := slices.IndexFunc(rows.Items, func(u persistence.User) bool { return u.Name == name })
+	return &rows.Items[max(0, exact)], nil // without an exact match, the first row
 }

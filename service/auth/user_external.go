@@ -73,13 +73,15 @@ func (s *snapshot) addExternalUser(names []string, o *externalUser) {
 	}
 	u := account{admin: o.Admin, external: o, linkedNames: names}
 	for _, holder := range s.roleHolders(names, o) {
-		u.roles, u.admin = append(u.roles, holder.roles...), u.admin || holder.admin
+		u.roles = append(u.roles, holder.roles...)
+		u.admin = u.admin || holder.admin
 	}
 	slices.Sort(u.roles)
 	u.roles = slices.Compact(u.roles)
 	u.rules = s.rulesOf(u.roles)
-	for _, u.name = range names {
-		s.recordAccounts[u.name] = new(u)
+	for _, name := range names {
+		u.name = name
+		s.recordAccounts[name] = new(u) // each name gets its own copy
 	}
 }
 
@@ -120,7 +122,8 @@ func (s *Service) storeExternalUser(ctx context.Context, name string, o external
 	case len(o.Groups) > maxGroups:
 		return service.Errorf(service.Forbidden, "user %s is in more than %d groups; configure LDAP or the identity provider to send only the groups that Pharos needs", name, maxGroups).Keyed(keySSOName)
 	}
-	next := func(old *externalUser) (*externalUser, error) {
+	// nextRecord returns the record that replaces old, or old itself if nothing has to be written.
+	nextRecord := func(old *externalUser) (*externalUser, error) {
 		_, newest := s.snapshots.newestRecord(s.snapshots.Load().linkedNames(name))
 		newest = cmp.Or(newest, old)
 		switch {
@@ -133,14 +136,15 @@ func (s *Service) storeExternalUser(ctx context.Context, name string, o external
 		}
 		return &o, nil
 	}
+	// Decide on local data first. Skip the write if the record would not change and the snapshot includes it.
 	known := s.snapshots.externalUsers.Get(name)
 	_, newest := s.snapshots.newestRecord(s.snapshots.Load().linkedNames(name))
-	if want, err := next(known); err != nil || (want == known && s.snapshots.Load().reflectsRecord(name, cmp.Or(newest, known))) {
+	if want, err := nextRecord(known); err != nil || (want == known && s.snapshots.Load().reflectsRecord(name, cmp.Or(newest, known))) {
 		return err
 	}
 	ctx = audit.With(ctx, nil) // the change history shows the login, and there is nothing to undo
 	_, err := s.snapshots.externalUsers.Change(ctx, doctable.Ref{Key: doctable.Key{Name: name}, Author: name}, func(old doctable.Record[externalUser]) (*externalUser, error) {
-		return next(old.Value)
+		return nextRecord(old.Value)
 	})
 	return err
 }

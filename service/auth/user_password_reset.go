@@ -33,16 +33,18 @@ func (r PasswordReset) ReplacesPassword() bool {
 
 // PreparePasswordReset validates a reset of a local administrator's password, and writes nothing.
 // An empty user selects [AdminName], or else the only local administrator. If no local
-// administrator can log in, user may also be AdminName or any local user, and becomes one.
+// administrator can log in, user may also be AdminName or any local user, and becomes an administrator.
 func (s *Service) PreparePasswordReset(user, password string) (PasswordReset, error) {
 	admins := s.localAdmins()
 	if user == "" && len(admins) == 1 {
 		user = admins[0]
 	}
 	user = cmp.Or(user, AdminName)
-	current, promote := s.hashOf(user), !slices.Contains(admins, user)
-	switch { // the argument is not quoted, in case it is a misplaced password
-	case !promote:
+	current := s.hashOf(user)
+	promote := !slices.Contains(admins, user)
+	// The errors do not quote user, in case that argument is a misplaced password.
+	switch {
+	case !promote: // the user is already a local administrator
 	case slices.ContainsFunc(admins, func(name string) bool { return isUsableHash(s.hashOf(name)) }):
 		return PasswordReset{}, service.Errorf(service.NotFound, "the user must be one of the local administrators: %s", strings.Join(admins, ", "))
 	case user != AdminName && !s.snapshots.Load().isLocalUser(user):
@@ -53,6 +55,7 @@ func (s *Service) PreparePasswordReset(user, password string) (PasswordReset, er
 	}
 	r := PasswordReset{User: user, Hash: current, Replaces: sha256Hex(current), Promote: promote}
 	var err error
+	// A promoted user who already has this password keeps the stored hash, and thus the tokens and sessions.
 	if !promote || bcrypt.CompareHashAndPassword([]byte(current), []byte(password)) != nil {
 		r.Hash, err = hashPassword(password)
 	}
@@ -74,6 +77,7 @@ func (s *Service) ResetPassword(ctx context.Context, r PasswordReset) error {
 	switch current := s.hashOf(r.User); {
 	case row != nil && row.Name != r.User:
 		return service.Errorf(service.Conflict, "the database treats %q as the existing user %q; reset the password of that user instead", r.User, row.Name)
+	// The stored hash is neither the new hash nor the hash to replace, or the user was deleted.
 	case current != r.Hash && sha256Hex(current) != r.Replaces, row == nil && !r.Promote:
 		return service.Errorf(service.Conflict, "user %s was changed or deleted after the reset was prepared", r.User)
 	case row == nil:

@@ -39,7 +39,10 @@ func (s *Service) Schedule() Schedule {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := s.schedule
-	out.Node, out.Target, out.Interval, out.Keep = s.o.Node, s.o.Store.String(), int64(s.o.Interval/time.Second), s.o.Keep
+	out.Node = s.o.Node
+	out.Target = s.o.Store.String()
+	out.Interval = int64(s.o.Interval / time.Second)
+	out.Keep = s.o.Keep
 	return out
 }
 
@@ -89,9 +92,11 @@ func (s *Service) runSchedule(ctx context.Context, checkInterval time.Duration) 
 			last, err := s.backUpIfDue(ctx)
 			s.recordAttempt(ctx, last, err)
 			if err != nil {
-				next, backoff = time.Now().Add(backoff), min(2*backoff, maxBackoff, s.o.Interval)
+				next = time.Now().Add(backoff)
+				backoff = min(2*backoff, maxBackoff, s.o.Interval)
 			} else {
-				next, backoff = last.Created.Truncate(s.o.Interval).Add(s.o.Interval), checkInterval
+				next = last.Created.Truncate(s.o.Interval).Add(s.o.Interval) // the start of the following interval
+				backoff = checkInterval
 			}
 		}
 	})
@@ -110,7 +115,8 @@ func (s *Service) recordAttempt(ctx context.Context, last File, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.schedule.Last, s.schedule.Error = cmp.Or(last, s.schedule.Last), ""
+	s.schedule.Last = cmp.Or(last, s.schedule.Last)
+	s.schedule.Error = ""
 	if err != nil {
 		s.schedule.Error = err.Error()
 		s.schedule.Failures++
@@ -205,12 +211,12 @@ func withTag(name, tag string) string {
 // splitTag returns the name of a scheduled backup without its installation tag, and the tag. A name
 // that has no tag is returned unchanged, with an empty tag.
 func splitTag(name string) (_, tag string) {
-	const at = len(scheduledLayout) - len(scheduledSuffix)
+	const dash = len(scheduledLayout) - len(scheduledSuffix) // the index of the "-" between the time and the tag
 	rest, ok := strings.CutSuffix(name, scheduledSuffix)
-	if !ok || len(rest) <= at+1 || rest[at] != '-' || strings.Trim(rest[at+1:], "0123456789") != "" {
+	if !ok || len(rest) <= dash+1 || rest[dash] != '-' || strings.Trim(rest[dash+1:], "0123456789") != "" {
 		return name, ""
 	}
-	return rest[:at] + scheduledSuffix, rest[at+1:]
+	return rest[:dash] + scheduledSuffix, rest[dash+1:]
 }
 
 // ownBackups returns the scheduled backups that belong to this installation, newest first, and
@@ -230,7 +236,9 @@ func (s *Service) ownBackups(ctx context.Context, scheduled []File, tag string) 
 			legacy = append(legacy, f)
 		}
 	}
-	if len(legacy) > 0 && s.o.Rows == s.o.Embedded && len(own)+len(legacy) == len(scheduled) {
+	isEmbedded := s.o.Rows == s.o.Embedded
+	hasForeignTag := len(own)+len(legacy) != len(scheduled)
+	if len(legacy) > 0 && isEmbedded && !hasForeignTag {
 		if predates, err := s.o.Rows.Predates(ctx, legacy[0].Created); err != nil {
 			return nil, err
 		} else if predates {

@@ -147,6 +147,8 @@ func (a *Acts) Get(user, id string) (*Plan[Act], error) {
 // failed action is reported in its outcome, not as an error. Apply does nothing if the plan is
 // running or has finished, and returns ErrExpired if the plan expired before it was applied.
 func (a *Acts) Apply(ctx context.Context, actor *Actor, p *Plan[Act], record func(r Record, outcome Outcome, msg string)) error {
+	// p.Apply requests one result at a time, but actions are executed in batches. pending holds the actions that
+	// p.Apply has yet to request, and results holds the results of those that the last batch has executed.
 	pending := p.Pending()
 	var results []actionResult
 	return p.Apply(func(act Act) Result[Act] {
@@ -189,13 +191,15 @@ func (a *Acts) executeBatch(ctx context.Context, actor *Actor, acts []Act) (resu
 	if len(first) == 0 {
 		return []actionResult{a.execute(ctx, actor, acts[0])}
 	}
-	set, actionOfWrite := a.config.NewSet("bulk", first[0].Tenant, actor.By), []int{}
+	set := a.config.NewSet("bulk", first[0].Tenant, actor.By)
+	actionOfWrite := []int{} // for each of set.Writes, the index of the action that planned it
 	set.Anyway = true
 	for i, act := range acts {
 		if k := configsOf(acts[i : i+1]); len(k) == 0 || k[0].Tenant != set.Tenant || set.Full(0) {
 			break
 		}
-		for results = append(results, a.execute(set.Plan(ctx), actor, act)); len(actionOfWrite) < len(set.Writes); {
+		results = append(results, a.execute(set.Plan(ctx), actor, act))
+		for len(actionOfWrite) < len(set.Writes) {
 			actionOfWrite = append(actionOfWrite, i)
 		}
 	}

@@ -77,17 +77,17 @@ func (d *deleteConfig) authorize(_ context.Context, _ *Acts, _ *Actor, check per
 }
 
 func (d *deleteConfig) plan(p *planner) Item {
-	now := p.config.MD5(d.key, "")
+	currentMD5 := p.config.MD5(d.key, "")
 	it := Item{Target: configTargetOf(d.key), Effect: Delete, Before: p.configState(d.key)}
 	switch {
-	case now == "":
+	case currentMD5 == "":
 		it.Effect, it.Warnings = None, []Warning{newWarning("missing")}
 		return it
 	case d.md5 == "":
-		d.md5 = now
-	case d.md5 != now:
+		d.md5 = currentMD5
+	case d.md5 != currentMD5:
 		it.Warnings = append(it.Warnings, newWarning("changed"))
-		d.md5 = now
+		d.md5 = currentMD5
 	}
 	it.Warnings = append(it.Warnings, p.usageWarnings(d.key)...)
 	return it
@@ -153,6 +153,7 @@ func (r *restoreConfig) loadContent(ctx context.Context, s *Acts) (content, key 
 	}
 	for i := range page.Items {
 		h := &page.Items[i]
+		// The row of a deletion or an update holds the content that it replaced.
 		if op := strings.TrimSpace(h.Op); h.MD5 != r.previous.MD5 || h.PublishType == "gray" || (op != "D" && op != "U") {
 			continue
 		}
@@ -181,21 +182,23 @@ func (r *restoreConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act
 // An empty expectedMD5 means that the config must not exist.
 func (a *Acts) replaceConfig(ctx context.Context, p config.Publish, expectedMD5 string) (Act, error) {
 	previous, err := a.config.Detail(ctx, p.Key)
+	mustExist := expectedMD5 != ""
 	switch {
 	case err != nil:
 		return nil, err
-	case expectedMD5 == "" && previous != nil, expectedMD5 != "" && (previous == nil || previous.MD5 != expectedMD5):
+	case !mustExist && previous != nil, mustExist && (previous == nil || previous.MD5 != expectedMD5):
 		return nil, errStale()
 	}
-	p.Absent, p.CASMD5, p.Present = expectedMD5 == "", expectedMD5, expectedMD5 != ""
+	p.Present, p.Absent = mustExist, !mustExist
+	p.CASMD5 = expectedMD5
 	if err := a.config.Publish(ctx, p); err != nil {
 		return nil, err
 	}
-	now := config.Digest(p.Content)
+	newMD5 := config.Digest(p.Content)
 	if previous == nil {
-		return &deleteConfig{p.Key, now}, nil
+		return &deleteConfig{p.Key, newMD5}, nil
 	}
-	return newRestoreConfig(previous, now), nil
+	return newRestoreConfig(previous, newMD5), nil
 }
 
 // copyConfig copies a config, including its metadata.

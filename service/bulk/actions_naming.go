@@ -114,6 +114,8 @@ func (u *updateInstance) plan(p *planner) Item {
 	}
 	u.before = instanceStateOf(d.Shown)
 	u.next = u.stateAfter(&d)
+	resetsNothing := u.change.Reset && d.Set == nil // the instance has no override
+	keepsState := !u.change.Reset && u.next == u.before
 	switch {
 	case u.change.Deregister:
 		it.Effect = Delete
@@ -121,7 +123,7 @@ func (u *updateInstance) plan(p *planner) Item {
 		if d.Shown.Ephemeral {
 			it.Warnings = append(it.Warnings, newWarning("comes_back"))
 		}
-	case !u.isUndo && ((u.change.Reset && d.Set == nil) || (!u.change.Reset && u.next == u.before && !u.outlastsDrain(p.naming))):
+	case !u.isUndo && (resetsNothing || (keepsState && !u.outlastsDrain(p.naming))):
 		it.Effect, it.Warnings = None, []Warning{newWarning("same")}
 	}
 	if p.actor.Viewer.Sees(u.key.Resource()) {
@@ -145,7 +147,9 @@ func (u *updateInstance) stateAfter(d *naming.Detail) instanceState {
 	out := u.before
 	o := &naming.Overlay{Enabled: u.change.Enabled, Weight: u.change.Weight}
 	if u.change.Reset || u.isUndo {
-		out, o = instanceStateOf(d.Sent), u.override
+		// Start from the values that the client registered, and apply the override that an undo restores.
+		out = instanceStateOf(d.Sent)
+		o = u.override
 		out.Healthy = u.before.Healthy
 	}
 	if o != nil && o.Enabled != nil {
@@ -164,9 +168,9 @@ func (u *updateInstance) checkUnchanged(n *naming.Service) (naming.Detail, error
 	if !ok {
 		return d, errStale()
 	}
-	now := instanceStateOf(d.Shown)
-	now.Healthy = u.before.Healthy
-	if now != u.before {
+	current := instanceStateOf(d.Shown)
+	current.Healthy = u.before.Healthy
+	if current != u.before {
 		return d, errStale()
 	}
 	return d, nil
@@ -227,7 +231,8 @@ func (a *Acts) countSubscribers(ctx context.Context, acts []Act) map[naming.Key]
 	counts := map[naming.Key]int{}
 	for _, act := range acts {
 		if e, ok := act.(*deleteService); ok {
-			keys, counts[e.key] = append(keys, e.key), a.naming.SubscriberCount(e.key)
+			keys = append(keys, e.key)
+			counts[e.key] = a.naming.SubscriberCount(e.key)
 		}
 	}
 	if a.Subscribers != nil {

@@ -84,7 +84,8 @@ func (r *Replacement) normalizeAndCheck(configs *config.Service) error {
 		if r.Query.Match != keypaths.MatchValue {
 			c.Hits = c.Occurrences
 		}
-		c.Namespace, c.Hits = service.NamespaceID(c.key().Tenant), slices.Compact(slices.Sorted(slices.Values(c.Hits)))
+		c.Namespace = service.NamespaceID(c.key().Tenant)
+		c.Hits = slices.Compact(slices.Sorted(slices.Values(c.Hits)))
 		if err := configs.CheckKey(c.key()); err != nil {
 			return err
 		}
@@ -123,17 +124,19 @@ func (s *Service) planReplacement(ctx context.Context, actor *bulk.Actor, r *Rep
 	if err := r.normalizeAndCheck(s.configs); err != nil {
 		return nil, err
 	}
-	p, copies, size, totalBytes := &Plan{}, map[string]int{}, map[string]int{}, 0
+	p := &Plan{}
+	versionsIn, bytesIn := map[string]int{}, map[string]int{} // by namespace
+	totalBytes := 0
 	for _, chosen := range r.Chosen {
 		c, err := s.planChange(ctx, actor, r, chosen)
 		if err != nil {
 			return nil, err
 		}
 		n := max(len(c.before), len(c.after))
-		copies[c.Namespace]++
-		size[c.Namespace] += n
+		versionsIn[c.Namespace]++
+		bytesIn[c.Namespace] += n
 		totalBytes += n
-		if copies[c.Namespace] > maxVersionsPerNamespace || size[c.Namespace] > maxBytesPerNamespace || totalBytes > maxTotalBytes {
+		if versionsIn[c.Namespace] > maxVersionsPerNamespace || bytesIn[c.Namespace] > maxBytesPerNamespace || totalBytes > maxTotalBytes {
 			return nil, service.Errorf(service.TooLarge, "a replacement is limited to %d configs and %d MiB per namespace, and to %d MiB in total; select fewer configs", maxVersionsPerNamespace, maxBytesPerNamespace>>20, maxTotalBytes>>20)
 		}
 		secrets := s.masker.Spans(c.before)
@@ -189,24 +192,27 @@ func (s *Service) isValid(k config.Key, typ, content string) bool {
 	return s.configs.CheckNamed(k, content) == nil && s.configs.Readable(k, typ, content)
 }
 
+// addLines fills in c.Lines, with secrets masked. If secret is set, it also masks the old and new values, and
+// the other occurrences of the search value.
 func (s *Service) addLines(c *Change, q keypaths.Query, secret bool) {
 	if len(c.edits) == 0 {
 		return
 	}
-	before, after := s.masker.Spans(c.before), s.masker.Spans(c.after)
+	hiddenBefore, hiddenAfter := s.masker.Spans(c.before), s.masker.Spans(c.after)
 	if secret {
 		var oldSpans, newSpans []span
 		for _, e := range c.edits {
 			oldSpans, newSpans = append(oldSpans, span{e.From, e.To}), append(newSpans, span{e.NewFrom, e.NewTo})
 		}
-		before = concatSorted(before, append(oldSpans, valueSpans(c.typ, c.DataID, c.before, q)...))
-		after = concatSorted(after, append(newSpans, valueSpans(c.typ, c.DataID, c.after, q)...))
+		hiddenBefore = concatSorted(hiddenBefore, append(oldSpans, valueSpans(c.typ, c.DataID, c.before, q)...))
+		hiddenAfter = concatSorted(hiddenAfter, append(newSpans, valueSpans(c.typ, c.DataID, c.after, q)...))
 	}
 	for _, e := range c.edits {
-		c.Lines = append(c.Lines, Line{lineAt(c.before, e.From), excerpt(c.before, e.From, e.To, before), excerpt(c.after, e.NewFrom, e.NewTo, after)})
+		c.Lines = append(c.Lines, Line{lineAt(c.before, e.From), excerpt(c.before, e.From, e.To, hiddenBefore), excerpt(c.after, e.NewFrom, e.NewTo, hiddenAfter)})
 	}
 }
 
+// addOutdatedRollouts fills in mainChange.Outdates. If p also changes a canary version, its new content counts.
 func (s *Service) addOutdatedRollouts(ctx context.Context, p *Plan, mainChange *Change) error {
 	k, format := mainChange.key(), ""
 	if stable := s.configs.Copy(k, ""); stable != nil {

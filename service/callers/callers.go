@@ -147,6 +147,9 @@ func (s *Service) collectAll(ctx context.Context, q callsRequest, viewer auth.Vi
 	collect(s.localCalls(q))
 	statuses = peers.Ask(ctx, s.peers, rpcCallers, q, collect)
 	slices.SortFunc(all, func(x, y Call) int { return compareCalls(&x, &y) })
+	// positions maps the identity of a call to its index in merged.Calls. A subscriber is identified by its IP
+	// address and port, and a denied lookup by its Caller. Each call is also stored under its Caller, so that a
+	// client's lookups are added to its subscription.
 	positions := map[Call]int{}
 	for i := range all {
 		c := &all[i]
@@ -158,12 +161,14 @@ func (s *Service) collectAll(ctx context.Context, q callsRequest, viewer auth.Vi
 		}
 		asCaller := Call{Client{Caller: c.Caller}, c.From, c.To}
 		key := asCaller
-		if c.Subscribed { // a connection has no port, and exists on only one node
+		if c.Subscribed {
 			key = Call{Client{IP: c.IP, Port: c.Port, Subscribed: true}, c.From, c.To}
 		}
-		if at, ok := positions[key]; ok && (!c.Subscribed || c.Port != 0) {
-			known := &merged.Calls[at]
-			known.Lookups, known.Last = known.Lookups+c.Lookups, max(known.Last, c.Last)
+		isConnection := c.Subscribed && c.Port == 0 // a connection exists on only one node, so it is never a repeat
+		if index, ok := positions[key]; ok && !isConnection {
+			known := &merged.Calls[index]
+			known.Lookups += c.Lookups
+			known.Last = max(known.Last, c.Last)
 			continue
 		}
 		positions[key], positions[asCaller] = len(merged.Calls), len(merged.Calls)
@@ -255,7 +260,8 @@ func (s *Service) Of(ctx context.Context, k naming.Key, r *usage.Report, viewer 
 }
 
 func (r *Row) add(c *Client) {
-	r.Known, r.Last = r.Known+1, max(r.Last, c.Last)
+	r.Known++
+	r.Last = max(r.Last, c.Last)
 	if c.Denied {
 		r.Denied++
 	}

@@ -111,7 +111,9 @@ func (p *Provider) responseError(status int, code, description string) error {
 // login sent no nonce.
 func (p *Provider) personFromLogin(ctx context.Context, idToken, accessToken, nonce string) (Person, error) {
 	id, err := p.verify(ctx, idToken, func(c claims) bool { return slices.Contains(c.list("aud"), p.o.ClientID) }, p.rejectToken)
-	if got := id.text("nonce"); err == nil && nonce != "" && got != nonce && (got != "" || !p.o.NoNonce) {
+	got := id.text("nonce")
+	isAllowedAbsence := got == "" && p.o.NoNonce
+	if err == nil && nonce != "" && got != nonce && !isAllowedAbsence {
 		err = p.rejectToken("nonce", "the ID token's nonce does not match this login attempt")
 	}
 	if service.Is(err, service.Unauthorized) {

@@ -87,11 +87,16 @@ func (p *Provider) personFromClaims(all sources) Person {
 		Subject: first.text("sub"), Issued: first.time("iat"), Expires: first.time("exp"), Login: all[0].name == fromIDToken,
 		GroupClaims: p.groupClaims(all), ClaimNames: map[string][]string{}, sources: all,
 	}
+	// For an Okta user, Subject is the user ID, and FormerSubject is the login name. An Okta access token has the
+	// login name in sub; see accessSubject.
 	oktaLogin := all.text("preferred_username")
 	if !who.Login && accessSubject(first) != who.Subject {
-		who.Subject, oktaLogin, who.isOktaAccessToken = accessSubject(first), who.Subject, true
+		oktaLogin = who.Subject
+		who.Subject = accessSubject(first)
+		who.isOktaAccessToken = true
 	}
-	if strings.HasPrefix(who.Subject, oktaUserPrefix) && !strings.HasPrefix(oktaLogin, oktaUserPrefix) && !strings.HasPrefix(oktaLogin, oktaClientPrefix) {
+	loginLooksLikeID := strings.HasPrefix(oktaLogin, oktaUserPrefix) || strings.HasPrefix(oktaLogin, oktaClientPrefix)
+	if strings.HasPrefix(who.Subject, oktaUserPrefix) && !loginLooksLikeID {
 		who.FormerSubject = oktaLogin
 	}
 	for _, s := range all {
@@ -99,7 +104,7 @@ func (p *Provider) personFromClaims(all sources) Person {
 	}
 	for _, path := range slices.Compact([]string{p.o.NameClaim, "preferred_username", "email", "sub"}) {
 		switch name := all.text(path); {
-		case name == "":
+		case name == "": // try the next claim
 		case all.isUnverifiedEmail(name):
 			who.Warnings = append(who.Warnings, fmt.Sprintf("claim %s is not used as the username because it is an unverified email address", path))
 		default:

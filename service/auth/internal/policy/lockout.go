@@ -79,6 +79,8 @@ func (s *Store) CanLock(name string) bool {
 // failuresOf combines an account's stored and pending failures. The caller holds s.mu.
 func (s *Store) failuresOf(name string, r Rules) failures {
 	f := read(s.failures, name)
+	// A stored lockout always applies. Otherwise, the pending total applies if a successful login has reset the
+	// count, or if it is higher.
 	if p := s.pending[name]; p != nil && f.current(r) < r.MaxFailures && (p.reset || p.total.current(r) > f.current(r)) {
 		f = p.total
 	}
@@ -115,13 +117,17 @@ func (s *Store) Attempt(name string, correct bool, login Login) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	count, p := s.failuresOf(name, r).Count, s.pending[name]
+	count := s.failuresOf(name, r).Count
+	p := s.pending[name]
 	switch {
-	case !correct && s.guesses.noteRepeat(name, login.Digest), count >= r.MaxFailures:
+	case !correct && s.guesses.noteRepeat(name, login.Digest): // a repeated wrong password counts only once
 		return false
-	case correct && count == 0:
+	case count >= r.MaxFailures: // locked
+		return false
+	case correct && count == 0: // there are no failures to reset
 		return true
-	case correct, p == nil, count == 0 && len(p.unstored) > 0: // in the last case, the pending failures have lapsed
+	case correct, p == nil, count == 0 && len(p.unstored) > 0:
+		// Start afresh: this login resets the count, nothing is pending, or the pending failures have lapsed.
 		p = &attempts{reset: correct}
 		s.pending[strings.Clone(name)] = p
 	}
@@ -131,14 +137,16 @@ func (s *Store) Attempt(name string, correct bool, login Login) bool {
 	} else {
 		f := failure{login, newClaim()}
 		s.guesses.add(name, f.Digest, f.claim)
-		p.total.Count, p.unstored = count, append(p.unstored, f)
+		p.total.Count = count
+		p.unstored = append(p.unstored, f)
 		s.count(name, &p.total, login)
 	}
 	s.wake.Notify()
 	return correct
 }
 
-// count adds a failed login to f, unless f may already include its password. The caller holds s.mu.
+// count adds a failed login to f, unless f may already include its password; see guessTable.isOnly. The caller
+// holds s.mu.
 func (s *Store) count(name string, f *failures, login Login) {
 	if f.Count == 0 || !s.guesses.isOnly(name, login.Digest) {
 		f.Count, f.Last = f.Count+1, login.Source
@@ -165,7 +173,7 @@ func (s *Store) dropPending(name string) {
 func (s *Store) Run(ctx context.Context, exchange Exchange, locked func(name string, by Source)) {
 	tick := time.NewTicker(sweepInterval)
 	defer tick.Stop()
-	for failing := false; s.failures != nil; {
+	for failing := false; s.failures != nil; { // s.failures is nil without record storage
 		var names []string
 		select {
 		case <-ctx.Done():
@@ -220,7 +228,7 @@ func (s *Store) store(ctx context.Context, name string, exchange Exchange) (lock
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		var sent attempts
-		if p != nil && s.pending[name] == p {
+		if p != nil && s.pending[name] == p { // a login or an unlock may have replaced or dropped p meanwhile
 			sent = attempts{p.total, p.unstored[:checked], p.reset}
 		}
 		lockedBy = s.apply(name, f, sent)
@@ -242,13 +250,13 @@ func (s *Store) store(ctx context.Context, name string, exchange Exchange) (lock
 func (s *Store) apply(name string, f *failures, a attempts) (lockedBy *Source) {
 	r := s.Rules()
 	count := f.current(r)
-	if count > 0 && count >= r.MaxFailures {
+	if count > 0 && count >= r.MaxFailures { // already locked
 		return nil
 	}
 	if count == 0 || a.reset {
 		*f = failures{}
 	}
-	if a.total.current(r) == 0 {
+	if a.total.current(r) == 0 { // this node has no failures that still count
 		return nil
 	}
 	for _, failed := range a.unstored {

@@ -11,7 +11,7 @@ import (
 
 // A wrong password counts once, however often and wherever it is repeated. Nodes remember its keyed
 // hash in memory only, and exchange these hashes before they store a failure. If several nodes have
-// received the password, the node with the earliest claim counts it.
+// received the password, the node that received it first counts it; see claim.
 //
 // Only a password that was verified and counted is remembered. A guess during a lockout is not, or
 // it could be verified later without being counted.
@@ -77,13 +77,14 @@ func (t guessTable) noteRepeat(name string, d Digest) bool {
 
 // add remembers a password with the earliest of its claims.
 func (t guessTable) add(name string, d Digest, c claim) {
-	list, added := t[name], guess{Digest: d, Claim: c, used: time.Now()}
+	list := t[name]
+	added := guess{Digest: d, Claim: c, used: time.Now()}
 	switch known := t.find(name, d); {
 	case known != nil:
 		if c.before(known.Claim) {
 			known.Claim = c
 		}
-	case len(list) == maxGuesses:
+	case len(list) == maxGuesses: // replace the first password in eviction order
 		*t.find(name, slices.MinFunc(list, evictionOrder).Digest) = added
 	case len(list) > 0 || len(t) < maxGuessedAccounts:
 		t[strings.Clone(name)] = append(list, added)
@@ -109,8 +110,9 @@ func (t guessTable) remove(name string, match func(guess) bool) {
 	}
 }
 
-// isOnly reports whether d is the only wrong password that is remembered for an account. An earlier
-// failure was then counted before a restart or by an unreachable node, possibly for the same password.
+// isOnly reports whether d is the only wrong password that is remembered for an account. If the account
+// nevertheless has an earlier failure, that failure was counted before a restart or by an unreachable node,
+// possibly for the same password.
 func (t guessTable) isOnly(name string, d Digest) bool {
 	return len(t[name]) == 1 && t[name][0].Digest == d
 }
@@ -138,7 +140,8 @@ func (s *Store) Merge(other Guesses) Guesses {
 // attempts, and how many of their failures can be stored; any others arrived during the exchange.
 func (s *Store) dropRepeats(ctx context.Context, name string, exchange Exchange) (p *attempts, checked int) {
 	s.mu.Lock()
-	p, own := s.pending[name], Guesses{name, slices.Clone(s.guesses[name])}
+	p = s.pending[name]
+	own := Guesses{name, slices.Clone(s.guesses[name])}
 	checked = len(valueOf(p).unstored)
 	s.mu.Unlock()
 	if checked == 0 {
