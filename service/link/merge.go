@@ -20,6 +20,7 @@ func (m *merger) merge(ctx context.Context, it *syncItem, mayDelete bool) (verdi
 		return verdictUnresolved, err
 	}
 	current = comparableHealth(current)
+	// An empty digest means that the side does not have the record.
 	digests := [2]string{m.digest(current[sourceSide]), m.digest(current[targetSide])}
 	if err := m.state.save(it, m.advanceAncestor(m.rebaseHealth(it.ancestor, current), digests)); err != nil {
 		return verdictUnresolved, err
@@ -36,7 +37,7 @@ func (m *merger) merge(ctx context.Context, it *syncItem, mayDelete bool) (verdi
 		return m.checkKeptUser(it, current), nil
 	case v != verdictWritten:
 		return v, nil
-	case m.state == nil:
+	case m.state == nil: // the link only compares
 		return verdictUnresolved, nil
 	case current[winner] == nil && it.stamps[winner] != "": // delete only if the listing and the read agree
 		return verdictUnresolved, nil
@@ -99,8 +100,9 @@ func (m *merger) advanceAncestor(a ancestor, digests [2]string) ancestor {
 	return a
 }
 
-// decide returns the verdict for a record that differs. If the verdict is verdictWritten, winner is
-// the side to copy from.
+// decide returns the verdict for a record that differs. If the verdict is verdictWritten, winner is the side
+// to copy from. A side has changed the record if its digest differs from it.Base. The digest of a missing
+// record is empty.
 func (m *merger) decide(it *syncItem, digests [2]string) (winner int, _ verdict) {
 	kind := it.key.Kind
 	// Servers discard the settings of an empty service automatically, so missing settings are not a
@@ -108,10 +110,13 @@ func (m *merger) decide(it *syncItem, digests [2]string) (winner int, _ verdict)
 	twoWay := m.rules.selection(kind).Direction == Both && m.sides[sourceSide].Put != nil && !kind.IsSetting()
 	switch {
 	case !twoWay && digests[sourceSide] == "" && (it.Base == "" || m.sides[sourceSide].Partial || kind.IsSetting()):
+		// Only the target has the record, and nothing shows that the source deleted it.
 		return targetSide, verdictKept
 	case digests[targetSide] == it.Base, kind.IsSetting() && digests[targetSide] == "":
+		// Only the source changed the record, or the target lacks the settings.
 		return sourceSide, verdictWritten
 	case twoWay && (digests[sourceSide] == it.Base || m.rules.Conflict == ToWins):
+		// Only the target changed the record, or the target wins the conflict.
 		return targetSide, verdictWritten
 	case kind.IsAccount(), m.rules.Conflict == ToWins: // never lock the target's users out
 		return targetSide, verdictKept
@@ -169,19 +174,21 @@ func (m *merger) buildChange(ctx context.Context, k transfer.Key, current [2]tra
 // write copies the winner's record to the other side. It saves the pending write in the state file
 // first, and advances the ancestor once the write is confirmed.
 func (m *merger) write(ctx context.Context, it *syncItem, current [2]transfer.Record, winner int) error {
-	dst, sent, old := m.sides[1-winner], m.digest(current[winner]), m.digest(current[1-winner])
+	dst := m.sides[1-winner]
+	sentDigest := m.digest(current[winner])
+	oldDigest := m.digest(current[1-winner])
 	c, err := m.buildChange(ctx, it.key, current, winner)
 	if err != nil {
 		return fmt.Errorf("failed to read config history from %s: %w", c.Origin, err)
 	}
-	if err := m.state.save(it, ancestor{Base: it.Base, SentTo: dst.Name, Sent: sent, deletionHold: it.deletionHold}); err != nil {
+	if err := m.state.save(it, ancestor{Base: it.Base, SentTo: dst.Name, Sent: sentDigest, deletionHold: it.deletionHold}); err != nil {
 		return err
 	}
 	if err := dst.Put(ctx, c); err != nil {
 		return fmt.Errorf("%s: %w", dst.Name, err)
 	}
 	m.increment(&m.status.Writes)
-	if old != it.Base && !it.key.Kind.IsSetting() {
+	if oldDigest != it.Base && !it.key.Kind.IsSetting() {
 		m.increment(&m.status.Conflicts)
 		m.log.Warn("conflict resolved by overwriting one server's record", "record", it.key.String(), "winner", c.Origin)
 	}
@@ -189,9 +196,9 @@ func (m *merger) write(ctx context.Context, it *syncItem, current [2]transfer.Re
 	if !dst.Pharos || it.key.Kind.IsNaming() {
 		// Read the record back, so that a stale read or a value that the server altered is not
 		// mistaken for a new change.
-		if r, err := dst.Get(ctx, it.key); err != nil || m.digest(r) != sent {
+		if r, err := dst.Get(ctx, it.key); err != nil || m.digest(r) != sentDigest {
 			return err
 		}
 	}
-	return m.state.save(it, ancestor{Base: sent})
+	return m.state.save(it, ancestor{Base: sentDigest})
 }

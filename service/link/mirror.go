@@ -103,14 +103,15 @@ func (m *mirrorer) takeInventory(ctx context.Context, side int) (*inventory, err
 	inv := &inventory{own: map[transfer.Key]Instance{}, mirrors: map[transfer.Key]Instance{}, unselectedMirrors: map[transfer.Key]Instance{}, unselectedOwn: map[transfer.Key]bool{}, unlisted: unlisted}
 	for _, in := range all {
 		in = m.restoreOrigin(side, in)
-		mirror, selected := in.Metadata[naming.MetaOrigin] == m.sides[1-side].Name, m.rules.selects(in.Key)
+		mirror := in.Metadata[naming.MetaOrigin] == m.sides[1-side].Name
+		selected := m.rules.selects(in.Key)
 		switch {
-		case in.Key.Kind != transfer.Ephemeral:
+		case in.Key.Kind != transfer.Ephemeral: // only ephemeral instances are mirrored
 		case mirror && selected && m.mirrorsTo(side):
 			inv.mirrors[in.Key] = in
 		case mirror:
 			inv.unselectedMirrors[in.Key] = in
-		case in.Metadata[naming.MetaOrigin] != "" || !in.Healthy:
+		case in.Metadata[naming.MetaOrigin] != "" || !in.Healthy: // skip mirrors from other origins, and unhealthy instances
 		case selected:
 			inv.own[in.Key] = in
 		default:
@@ -124,9 +125,12 @@ func (m *mirrorer) takeInventory(ctx context.Context, side int) (*inventory, err
 // mirrorOf returns the mirror of an instance. Long heartbeat timeouts keep the mirror registered if
 // this process dies.
 func (m *mirrorer) mirrorOf(in Instance, origin int) Instance {
-	meta, timeout := map[string]string{}, m.timeoutMillis()
+	meta := map[string]string{}
+	timeout := m.timeoutMillis()
 	maps.Copy(meta, in.Metadata)
-	meta[naming.MetaOrigin], meta[beatTimeoutKey], meta[deleteTimeoutKey] = m.sides[origin].Name, timeout, timeout
+	meta[naming.MetaOrigin] = m.sides[origin].Name
+	meta[beatTimeoutKey] = timeout
+	meta[deleteTimeoutKey] = timeout
 	in.Metadata = meta
 	return in
 }
@@ -142,8 +146,11 @@ func (m *mirrorer) planMirrors(side int, local, origin *inventory) (steps []*mir
 		}
 		origin = &inventory{}
 	}
+	// Every selected mirror counts as stale until its original is found below.
 	stale := maps.Clone(local.mirrors)
-	for k, in := range local.unselectedMirrors { // remove the mirrors that this link manages, and any whose original no longer exists
+	for k, in := range local.unselectedMirrors {
+		// An unselected mirror is stale if this link manages it, or if its original no longer exists.
+		// origin.unselectedOwn is nil if the other side did not respond.
 		if m.managed[side][k] || (m.mirrorsTo(side) && origin.unselectedOwn != nil && !origin.unselectedOwn[k]) {
 			stale[k] = in
 		}
@@ -159,8 +166,9 @@ func (m *mirrorer) planMirrors(side int, local, origin *inventory) (steps []*mir
 			continue
 		}
 		delete(stale, k)
-		want, has := m.mirrorOf(in, 1-side), local.mirrors[k]
-		if has.Healthy && has.Enabled && float32(has.Weight) == float32(want.Weight) && maps.Equal(has.Metadata, want.Metadata) { // r-nacos stores weights as float32
+		want, existing := m.mirrorOf(in, 1-side), local.mirrors[k]
+		sameWeight := float32(existing.Weight) == float32(want.Weight) // r-nacos stores weights as float32
+		if existing.Healthy && existing.Enabled && sameWeight && maps.Equal(existing.Metadata, want.Metadata) {
 			served[k.As(transfer.Service, "")] = true
 			same++
 			continue
@@ -175,7 +183,7 @@ func (m *mirrorer) planMirrors(side int, local, origin *inventory) (steps []*mir
 // wait for the grace period, because a restarted origin server lists no instances until its clients
 // reconnect.
 func (m *mirrorer) planRemovals(side int, stale map[transfer.Key]Instance, served map[transfer.Key]bool) (steps []*mirrorStep) {
-	orphans := map[transfer.Key]time.Time{}
+	staleSince := map[transfer.Key]time.Time{}
 	for k, in := range stale {
 		s := &mirrorStep{in: in, reason: "original instance no longer exists on " + m.sides[1-side].Name}
 		if !m.rules.selects(k) || !m.mirrorsTo(side) {
@@ -187,9 +195,10 @@ func (m *mirrorer) planRemovals(side int, stale map[transfer.Key]Instance, serve
 		} else if served[k.As(transfer.Service, "")] || time.Since(since) >= m.rules.Grace {
 			s.fix = m.sides[side].Registry.Deregister
 		}
-		orphans[k], steps = since, append(steps, s)
+		staleSince[k] = since
+		steps = append(steps, s)
 	}
-	m.staleSince[side] = orphans
+	m.staleSince[side] = staleSince
 	return steps
 }
 

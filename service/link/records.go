@@ -56,6 +56,8 @@ func newMerger(l *Link) *merger {
 	return &merger{Link: l, kinds: l.replicatedKinds(), ignoredFields: slices.Concat(l.sides[sourceSide].Lacks, l.sides[targetSide].Lacks), hints: map[string]string{}}
 }
 
+// replicates reports whether the link replicates k. If a side supports only beta releases, other canary
+// versions are excluded.
 func (m *merger) replicates(k transfer.Key) bool {
 	hidden := k.Kind == transfer.Gray && k.Part != persistence.BetaName && (m.sides[sourceSide].BetaOnly || m.sides[targetSide].BetaOnly)
 	return !hidden && slices.Contains(m.kinds, k.Kind) && m.rules.selects(k)
@@ -69,6 +71,8 @@ func (m *merger) runRound(ctx context.Context) roundResult {
 	}
 	out.minPause = min(3*time.Since(out.start), 10*time.Second) // listing is expensive, because Nacos includes config content
 	due := m.dueItems()
+	// The first pass postpones deletions, so that they can be counted. The second pass performs the allowed
+	// deletions, in the reverse order of kinds.
 	for _, kind := range m.kinds {
 		out.err = m.mergeAll(ctx, due[kind], false)
 		if out.err != nil {
@@ -85,10 +89,11 @@ func (m *merger) runRound(ctx context.Context) roundResult {
 			return out
 		}
 	}
-	out.namespaceCount, out.differences = m.namespaceCount-len(m.missingNamespaces), m.missingNamespaces
+	out.namespaceCount = m.namespaceCount - len(m.missingNamespaces)
+	out.differences = m.missingNamespaces
 	for k, it := range m.items {
 		switch it.verdict {
-		case verdictAbsent:
+		case verdictAbsent: // nothing to report
 		case verdictEqual:
 			out.equal[k.Kind]++
 		case verdictKept:
@@ -110,7 +115,9 @@ func (m *merger) refreshItems(ctx context.Context) (err error) {
 	}
 	known := map[string]bool{}
 	for k, it := range m.items {
-		known[k.Namespace], it.listed, it.stamps = true, false, [2]string{}
+		known[k.Namespace] = true
+		it.listed = false
+		it.stamps = [2]string{}
 	}
 	namespaceIDs, errs := m.namespaces(ctx, slices.Collect(maps.Keys(known)))
 	if err := cmp.Or(errs[:]...); err != nil {
@@ -133,6 +140,8 @@ func (m *merger) refreshItems(ctx context.Context) (err error) {
 			m.items[e.Key].listed, m.items[e.Key].stamps[side] = true, e.Stamp
 		}
 	}
+	// Drop the items that are not replicated. Also drop an item that has no saved state, if neither side
+	// lists it or it is an orphaned role.
 	maps.DeleteFunc(m.items, func(k transfer.Key, it *syncItem) bool {
 		return !m.replicates(k) || (it.ancestor == ancestor{} && (!it.listed || m.isOrphanedRole(k)))
 	})
@@ -159,19 +168,19 @@ func (m *merger) dueItems() map[transfer.Kind][]*syncItem {
 	const maxSampled, minSampleInterval = 20, 5 * time.Second
 	const attempts, backOff = 3, 30 * time.Second
 	due := map[transfer.Kind][]*syncItem{}
-	var rest []*syncItem
+	var unchanged []*syncItem
 	for k, it := range m.items {
 		if it.failures >= attempts && it.stamps == it.readStamps && time.Since(it.readAt) < backOff {
 			continue
 		}
-		if it.stamps != it.readStamps || it.verdict == verdictUnresolved || it.verdict >= verdictWritten {
+		if it.stamps != it.readStamps || it.verdict == verdictUnresolved || it.verdict == verdictWritten || it.verdict == verdictPendingDeletion {
 			due[k.Kind] = append(due[k.Kind], it)
 		} else if time.Since(it.readAt) > minSampleInterval {
-			rest = append(rest, it)
+			unchanged = append(unchanged, it)
 		}
 	}
-	slices.SortFunc(rest, func(a, b *syncItem) int { return a.readAt.Compare(b.readAt) })
-	for _, it := range rest[:min(len(rest), maxSampled)] {
+	slices.SortFunc(unchanged, func(a, b *syncItem) int { return a.readAt.Compare(b.readAt) })
+	for _, it := range unchanged[:min(len(unchanged), maxSampled)] {
 		due[it.key.Kind] = append(due[it.key.Kind], it)
 	}
 	return due

@@ -50,12 +50,14 @@ func (l *Link) recordResult(part int, out roundResult) bool {
 	old := l.results[part]
 	if out.err != nil {
 		l.results[part].err = out.err
+		// Log only the start of a failure, and only once for both parts.
 		return old.err == nil && l.results[1-part].err == nil
 	}
 	l.results[part] = out
 	if l.results[1-part].err != nil {
 		return false
 	}
+	// Log a recovery, the first round, and a change in the number of differences or providers.
 	return old.err != nil || old.start.IsZero() || len(old.differences) != len(out.differences) || !maps.Equal(old.providers, out.providers)
 }
 
@@ -77,7 +79,9 @@ func (l *Link) Status() Status {
 	if err := cmp.Or(records.err, instances.err); err != nil {
 		s.Error = err.Error()
 	}
-	s.Up, s.Providers, s.Equal = s.Error == "" && !s.Compared.IsZero(), instances.providers, map[transfer.Kind]int{}
+	s.Up = s.Error == "" && !s.Compared.IsZero()
+	s.Providers = instances.providers
+	s.Equal = map[transfer.Kind]int{}
 	s.Namespaces = records.namespaceCount
 	maps.Copy(s.Equal, records.equal)
 	maps.Copy(s.Equal, instances.equal)

@@ -27,7 +27,8 @@ func (s *Service) CountsHere() Counts {
 // of a change and have not yet resumed listening.
 func (s *Service) CountsOf(keys []config.Key) Counts {
 	cache, lags := s.configs.Cache(), s.configs.Lags()
-	n, lagging := Counts{map[config.Key]int{}, map[config.Key]int{}}, lags.Count()
+	n := Counts{map[config.Key]int{}, map[config.Key]int{}}
+	lagging := lags.Count()
 	for _, k := range keys {
 		if behind, ok := lagging[k]; ok {
 			n.All[k], n.Behind[k] = s.countWithOutdated(k, behind), behind
@@ -38,8 +39,9 @@ func (s *Service) CountsOf(keys []config.Key) Counts {
 	return n
 }
 
-// countWithOutdated counts the listeners of a config that had behind outdated listeners a moment ago.
-// A client that catches up meanwhile can be neither waiting nor away, so behind is the lower bound.
+// countWithOutdated counts the listeners of config k: the clients that wait for a change, plus the outdated
+// clients that have not resumed listening. A client that catches up during the count can be missed in both
+// groups, so the result is at least behind, the caller's count of outdated listeners.
 func (s *Service) countWithOutdated(k config.Key, behind int) int {
 	waiting := s.configs.Cache().WatchersOf(k)
 	return max(len(waiting)+s.configs.Lags().Away(k, waiting), behind)
@@ -83,20 +85,21 @@ const (
 	maxRecountedListeners = 2000
 )
 
-// recount calls set with the merged listeners of the configs that have outdated listeners, because the
-// sums in n can include a client that has just moved to another node twice. It does nothing on a single
-// server, or if a node is missing and might delay each further request.
+// recount corrects the sums in n, which can count a client twice if it has just moved to another node. For
+// each config with outdated listeners, up to the limits above, it calls set with the merged listeners of all
+// nodes. It does nothing on a single server, or if a node did not respond and might delay each further
+// request.
 func (s *Service) recount(ctx context.Context, n Counts, nodes []peers.Answer, set func(config.Key, []Line)) {
 	if len(nodes) == 1 || slices.ContainsFunc(nodes, func(a peers.Answer) bool { return !a.OK }) {
 		return
 	}
-	configs, listeners := maxRecountedConfigs, maxRecountedListeners
+	configsLeft, listenersLeft := maxRecountedConfigs, maxRecountedListeners
 	for k, behind := range n.Behind {
-		if behind == 0 || configs == 0 || n.All[k] > listeners {
+		if behind == 0 || configsLeft == 0 || n.All[k] > listenersLeft {
 			continue
 		}
-		configs--
-		listeners -= n.All[k]
+		configsLeft--
+		listenersLeft -= n.All[k]
 		lines, _ := s.Of(ctx, k)
 		set(k, lines)
 	}
@@ -127,7 +130,9 @@ func (s *Service) CountConnected(ctx context.Context, keys []config.Key) (map[co
 // countsFor returns this node's nonzero listener counts for keys, or for all configs of tenant if
 // keys is empty.
 func (s *Service) countsFor(tenant string, keys []config.Key) []configCounts {
-	n, disconnected, out := s.CountsOf(keys), s.configs.Lags().Disconnected(), []configCounts{}
+	n := s.CountsOf(keys)
+	disconnected := s.configs.Lags().Disconnected()
+	out := []configCounts{}
 	if len(keys) == 0 {
 		n = s.CountsHere()
 		for k := range n.All {

@@ -29,6 +29,8 @@ func (s *Service) listenedKeys() map[config.Key]int {
 // value of k in listenedKeys.
 func (s *Service) filteredLines(k config.Key, count int, filter clientFilter) []Line {
 	followers := s.configs.Cache().FollowersOf(k)
+	// The numbers differ if the config has outdated listeners, which followers may not include. Otherwise,
+	// skip the config if the filter rejects every client.
 	if len(followers) == count && !slices.ContainsFunc(followers, func(f config.Follower) bool { return f.Client() == nil || filter(f.Client()) }) {
 		return nil
 	}
@@ -55,10 +57,10 @@ func (s *Service) MissingHere() (out []Line) {
 	return append([]Line(nil), out...) // copy, so that the unfiltered slice can be freed
 }
 
-// withOptional marks the optional configs in lines. It also considers the related configs among keys
-// that the same clients listen to.
+// withOptional marks the optional configs in lines. That depends on the same clients' listeners of related
+// configs, so it temporarily appends the listeners of the related configs among keys.
 func (s *Service) withOptional(lines []Line, keys map[config.Key]int) []Line {
-	addresses := map[config.Key]map[string]bool{} // by family
+	addresses := map[config.Key]map[string]bool{} // IP addresses of the clients that miss a config, by familyOf
 	for i := range lines {
 		if l := &lines[i]; l.State == Missing && l.mayUseSpringCloud() {
 			family := familyOf(l.Key())
@@ -82,14 +84,16 @@ func (f *Filter) includesNamespace(k config.Key) bool {
 	return f.Namespace == nil || k.Tenant == *f.Namespace
 }
 
+// listLocal returns the first maxRows of this node's listeners that match f. The Trouble state also examines
+// other namespaces, to find the clients that request a config from the wrong namespace.
 func (s *Service) listLocal(f *Filter, viewer auth.Viewer, maxRows int) peers.Rows[Line] {
 	keys := s.listenedKeys()
 	maps.DeleteFunc(keys, func(k config.Key, _ int) bool {
 		return (!f.includesNamespace(k) && f.State != Trouble) || !viewer.Sees(config.Resource(k))
 	})
 	lines := s.candidates(f, keys)
-	if *f == (Filter{Namespace: f.Namespace}) {
-		clear(keys) // lines already has all of their listeners
+	if *f == (Filter{Namespace: f.Namespace}) { // f selects by namespace at most
+		clear(keys) // lines already has every listener of keys, so withOptional must add none
 	}
 	if !f.PerClient {
 		lines = s.withOptional(lines, keys)
@@ -110,15 +114,17 @@ func (s *Service) candidates(f *Filter, keys map[config.Key]int) (out []Line) {
 	hasText := memoize(func(c *config.Client) bool {
 		return atAddress(c) && (text.Match(c.App) || text.Match(c.Address) || text.Match(c.IP))
 	})
-	onlyFaults, outdated := f.State == Trouble || f.State == Missing || f.State == Behind, s.configs.Lags().Count()
-	listed := map[[3]string]bool{}
+	onlyFaults := f.State == Trouble || f.State == Missing || f.State == Behind
+	outdated := s.configs.Lags().Count()
+	listed := map[[3]string]bool{} // by namespace, IP address and application
 	for k, count := range keys {
 		switch {
-		case onlyFaults && outdated[k] == 0 && !s.mayBeMissing(k):
+		case onlyFaults && outdated[k] == 0 && !s.mayBeMissing(k): // no listener of k can be outdated or miss the config
 		case f.PerClient:
 			for _, l := range s.filteredLines(k, count, func(c *config.Client) bool { return hasText(c) && !listed[[3]string{k.Tenant, c.IP, c.App}] }) {
 				if id := [3]string{k.Tenant, l.IP, l.App}; !listed[id] {
-					listed[id], out = true, append(out, l)
+					listed[id] = true
+					out = append(out, l)
 				}
 			}
 		case text.Match(k.DataID) || text.Match(k.Group):

@@ -19,25 +19,27 @@ func withoutStalePolls(it *config.Item, lines []Line) []Line {
 		return lines
 	}
 	clientOf := func(l *Line) [4]string { return [4]string{l.IP, l.App, l.Agent, l.Tag} }
-	settled := time.Now().Add(-settleTime).UnixMilli()
-	currentOn := map[[4]string][]string{}
-	unsettled := map[[4]string]Line{} // the client's latest outdated poll
+	settledBefore := time.Now().Add(-settleTime).UnixMilli()
+	currentOn := map[[4]string][]string{}  // by client, the nodes on which it polls with the current content
+	latestOutdated := map[[4]string]Line{} // by client, its latest poll that became outdated within settleTime
 	for i := range lines {
 		l := &lines[i]
 		client := clientOf(l)
 		switch {
-		case !l.Polls():
+		case !l.Polls(): // only long polls move between nodes
 		case l.State != Behind && l.MD5 == it.MD5(l.Viewer()):
 			currentOn[client] = append(currentOn[client], l.Node)
-		case l.State == Behind && l.Since > max(settled, unsettled[client].Since):
-			unsettled[client] = *l
+		case l.State == Behind && l.Since > max(settledBefore, latestOutdated[client].Since):
+			latestOutdated[client] = *l
 		}
 	}
 	return slices.DeleteFunc(lines, func(l Line) bool {
 		if l.State != Behind || !l.Polls() {
 			return false
 		}
-		if latest, ok := unsettled[clientOf(&l)]; ok && latest.Node != l.Node {
+		// An outdated poll is stale if another node has a later outdated poll, or a current poll, of the
+		// client.
+		if latest, ok := latestOutdated[clientOf(&l)]; ok && latest.Node != l.Node {
 			return true
 		}
 		return slices.ContainsFunc(currentOn[clientOf(&l)], func(node string) bool { return node != l.Node })

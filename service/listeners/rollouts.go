@@ -154,7 +154,16 @@ func (s *Service) Rollout(ctx context.Context, k config.Key, viewer auth.Viewer)
 	lines, nodes := s.Of(ctx, k)
 	it := s.configs.Cache().Get(k)
 	all := holdings(it, lines)
-	rank := func(h *Holding) int { return slices.Index([]bool{h.Gets != h.Has, h.Has != "", true}, true) }
+	rank := func(h *Holding) int {
+		switch {
+		case h.Gets != h.Has:
+			return 0
+		case h.Has != "":
+			return 1
+		default:
+			return 2
+		}
+	}
 	slices.SortFunc(all, func(a, b Holding) int { return cmp.Or(cmp.Compare(rank(&a), rank(&b)), Compare(a.Line, b.Line)) })
 	running := rolloutsOf(k, it, all)
 	for i := range running {
@@ -186,7 +195,8 @@ func (s *Service) Rollouts(ctx context.Context, tenant *string, viewer auth.View
 	keys := slices.DeleteFunc(s.configs.Cache().Grayed(), func(k config.Key) bool {
 		return (tenant != nil && k.Tenant != *tenant) || !viewer.Sees(config.Resource(k))
 	})
-	configCount, keys = len(keys), keys[:min(len(keys), limit)]
+	configCount = len(keys)
+	keys = keys[:min(len(keys), limit)]
 	all = s.localRollouts(keys)
 	if len(all) == 0 {
 		return all, configCount, []peers.Answer{}
@@ -195,7 +205,8 @@ func (s *Service) Rollouts(ctx context.Context, tenant *string, viewer auth.View
 	known := map[[4]string]*Rollout{}
 	for i := range all {
 		r := &all[i]
-		known[id(r)], r.May = r, viewer.Rights(config.Resource(config.Key{Tenant: config.Namespace(r.Namespace), Group: r.Group, DataID: r.DataID}))
+		known[id(r)] = r
+		r.May = viewer.Rights(config.Resource(config.Key{Tenant: config.Namespace(r.Namespace), Group: r.Group, DataID: r.DataID}))
 	}
 	nodes = peers.Ask(ctx, s.peers, rpcRollouts, keys, func(more []Rollout) {
 		for i := range more {

@@ -89,7 +89,7 @@ func differences(a, b *configName) (out []string) {
 	switch {
 	case a.stem != b.stem && !differsByTypo(a.stem, b.stem) && !differsByTypo(a.DataID, b.DataID):
 		return nil
-	case a.DataID == b.DataID:
+	case a.DataID == b.DataID: // only the namespace or group can differ
 	case strings.EqualFold(a.DataID, b.DataID):
 		nameDifference = "case"
 	case a.stem == b.stem:
@@ -174,14 +174,17 @@ func (s *Service) Wants(l *Line, tenant string, viewer auth.Viewer) bool {
 // MissesHere returns this node's near misses for k: the listeners of missing configs whose names
 // are similar to k, except optional configs.
 func (s *Service) MissesHere(k config.Key, viewer auth.Viewer) (out []Row) {
-	target, similar, families := newConfigName(k), map[config.Key][]string{}, map[config.Key]bool{}
+	target := newConfigName(k)
+	similar := map[config.Key][]string{}
+	families := map[config.Key]bool{}
 	for other := range s.configs.Cache().Watching() {
 		differs := differences(new(newConfigName(other)), &target)
 		if differs == nil || !viewer.Sees(config.Resource(other)) {
 			continue
 		}
 		if slices.ContainsFunc(s.Here(other), func(l Line) bool { return l.State == Missing }) {
-			similar[other], families[familyOf(other)] = differs, true
+			similar[other] = differs
+			families[familyOf(other)] = true
 		}
 	}
 	if len(similar) == 0 {
@@ -237,7 +240,8 @@ func markOptional(lines []Line) {
 	if !slices.ContainsFunc(lines, func(l Line) bool { return l.State == Missing }) {
 		return
 	}
-	served, variants := map[clientConfig]bool{}, map[clientConfig]bool{}
+	served := map[clientConfig]bool{}   // configs that the client receives
+	variants := map[clientConfig]bool{} // shorter variants of the served configs
 	for i := range lines {
 		if l := &lines[i]; l.State != Missing {
 			served[l.withDataID(l.DataID)] = true
@@ -246,7 +250,8 @@ func markOptional(lines []Line) {
 			}
 		}
 	}
-	// A base name such as cart.yaml links the profiles: with cart-prod.yaml, cart-eu.yaml is optional.
+	// Treat a shorter variant as served if the client listens to it. For example, if a client receives
+	// cart-prod.yaml and listens to cart.yaml, the next loop then finds that cart-eu.yaml is optional.
 	for i := range lines {
 		name := lines[i].withDataID(lines[i].DataID)
 		served[name] = served[name] || variants[name]

@@ -113,8 +113,8 @@ func (m *Monitor) countListeners(n *activity, namespace string, viewer auth.View
 	connections, pollers := map[string]bool{}, map[uint64]bool{}
 	for _, l := range m.o.Config.Lags().All() {
 		switch {
-		case !visible(l.Key):
-		case l.Client.Transport == "": // a proxy shares its connections among clients
+		case !visible(l.Key): // not counted
+		case l.Client.Transport == "": // a long poll; its connection may be a proxy's, shared with other clients
 			pollers[overlap.ID(l.Client.IP, l.Client.App)] = true
 		default:
 			connections[l.Client.Address] = true
@@ -157,6 +157,8 @@ func (n *activity) omitUnscoped() {
 	}
 }
 
+// add adds the counts of one node. Merge returns how many of the node's HTTP clients or subscriptions were
+// already counted for another node, and that number is subtracted.
 func (a *clusterActivity) add(n *activity) {
 	a.Trends.add(&n.Trends)
 	a.DatabaseDown = append(a.DatabaseDown, n.DatabaseDown...)

@@ -23,7 +23,8 @@ const maxExamples = 3
 func clientFindings(p *fleet.Problems, affected map[service.Subject]affectedClients) (all []alarm.Finding) {
 	add := func(f alarm.Finding, since int64, c affectedClients) {
 		f.Since, f.Count = since, int64(c.count)
-		all, affected[f.Subject] = append(all, f), c
+		all = append(all, f)
+		affected[f.Subject] = c
 	}
 	for subject, x := range mergeByConfig(p.Outdated) {
 		// Outdated clients are reported here as well as by the alarm, because the alarm ignores
@@ -66,7 +67,8 @@ func mergeByConfig(all []fleet.ConfigProblem) map[service.Subject]fleet.ConfigPr
 func deniedNames(all []fleet.DeniedClient) (names []string, since int64) {
 	set := map[string]bool{}
 	for _, c := range all {
-		set[clientName(c.IP, c.App)], since = true, min(cmp.Or(since, c.Since), c.Since)
+		set[clientName(c.IP, c.App)] = true
+		since = min(cmp.Or(since, c.Since), c.Since) // since is 0 before the first client
 	}
 	return slices.Sorted(maps.Keys(set)), since
 }

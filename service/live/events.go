@@ -171,9 +171,13 @@ func (r *Reader) enqueue(ev Event) {
 	}
 	select {
 	case r.c <- ev:
-		r.missed = r.missed && ev.Tick != nil
+		if ev.Tick == nil {
+			r.missed = false
+		}
 	default:
-		r.missed = r.missed || ev.Tick == nil
+		if ev.Tick == nil {
+			r.missed = true
+		}
 	}
 }
 

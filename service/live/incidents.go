@@ -97,14 +97,16 @@ func problemRank(p *Problem) int {
 // groupIncidents groups problems into incidents, and sorts the incidents by their impact on
 // callers. It ignores pending approvals, and omits non-critical incidents beyond maxMinorIncidents.
 func groupIncidents(problems []Problem, affected map[service.Subject]affectedClients) (all []Incident, omitted int) {
-	groups, idOf := map[string][]Problem{}, incidentIDs(problems, affected)
+	groups := map[string][]Problem{}
+	idOf := incidentIDs(problems, affected)
 	for i := range problems {
 		if p := &problems[i]; p.Kind != alarm.DraftWaiting {
 			id := idOf(p)
 			groups[id] = append(groups[id], *p)
 		}
 	}
-	all, critical := make([]Incident, 0, len(groups)), 0
+	all := make([]Incident, 0, len(groups))
+	critical := 0
 	for id, group := range groups {
 		x := newIncident(id, group, affected)
 		all = append(all, x)
@@ -119,19 +121,22 @@ func groupIncidents(problems []Problem, affected map[service.Subject]affectedCli
 	return all[:shown], len(all) - shown
 }
 
-// incidentIDs returns a function that maps each problem to the ID of its incident.
+// incidentIDs returns a function that maps each problem to the ID of its incident. Cluster problems share one
+// incident with the problems of the nodes that are down. Configs that have the same outdated clients also
+// share one. Other problems are grouped by target.
 func incidentIDs(problems []Problem, affected map[service.Subject]affectedClients) func(*Problem) string {
-	degraded, lost := false, map[service.Subject]bool{}
+	degraded := false
+	downNodes := map[service.Subject]bool{}
 	for i := range problems {
 		p := &problems[i]
 		degraded = degraded || isClusterProblem(p)
 		if p.Kind == alarm.NodeDown {
-			lost[*p.Target] = true
+			downNodes[*p.Target] = true
 		}
 	}
 	return func(p *Problem) string {
 		switch {
-		case isClusterProblem(p), degraded && p.Target != nil && lost[*p.Target]:
+		case isClusterProblem(p), degraded && p.Target != nil && downNodes[*p.Target]:
 			return clusterProblemID
 		case p.Target == nil:
 			return p.ID
@@ -155,6 +160,7 @@ func newIncident(id string, group []Problem, affected map[service.Subject]affect
 	x := Incident{ID: id, Severity: group[0].Severity, Target: group[0].Target, Problems: group, rank: problemRank(&group[0])}
 	for i := range group {
 		p := &group[i]
+		// The incident began with the earliest problem of the worst kind. A start time of 0 is unknown.
 		if p.Kind == group[0].Kind && p.Since != 0 && (x.Since == 0 || p.Since < x.Since) {
 			x.Since = p.Since
 		}

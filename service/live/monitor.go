@@ -79,7 +79,7 @@ func New(o Options) *Monitor {
 // noteConfigChange updates the data that searches share.
 func (m *Monitor) noteConfigChange(k config.Key) {
 	m.configNames.noteChange(k)
-	if m.deletions.Load() != nil && m.o.Config.MD5(k, "") == "" {
+	if m.deletions.Load() != nil && m.o.Config.MD5(k, "") == "" { // k was deleted, so the cached list is incomplete
 		m.deletions.Store(nil)
 	}
 }
@@ -123,24 +123,35 @@ func (m *Monitor) sample(previous *counterSnapshot, now time.Time) map[string]fl
 	pushes, pushedBytes := m.o.Pushes.Ever(), float64(m.o.Pushes.Bytes())
 	if span := now.Sub(previous.at).Seconds(); !previous.at.IsZero() && span > 0 {
 		n := requests - previous.requests
-		v["http.rate"], v["http.errors"] = float64(n)/span, float64(failed-previous.failed)/span
+		v["http.rate"] = float64(n) / span
+		v["http.errors"] = float64(failed-previous.failed) / span
 		if n > 0 {
 			v["http.millis"] = float64(nano-previous.totalNanos) / float64(n) / 1e6
 		}
-		v["push.rate"], v["push.failures"] = float64(pushes.Total-previous.pushes.Total)/span, float64(pushes.Failed-previous.pushes.Failed)/span
+		v["push.rate"] = float64(pushes.Total-previous.pushes.Total) / span
+		v["push.failures"] = float64(pushes.Failed-previous.pushes.Failed) / span
 		v["push.bytes"] = (pushedBytes - previous.pushedBytes) / span
 		if acked := pushes.Acked - previous.pushes.Acked; acked > 0 {
 			v["push.millis"] = float64((pushes.Cost - previous.pushes.Cost).Microseconds()) / float64(acked) / 1e3
 		}
 	}
-	previous.at, previous.requests, previous.failed, previous.totalNanos, previous.pushes = now, requests, failed, nano, pushes
+	previous.at = now
+	previous.requests = requests
+	previous.failed = failed
+	previous.totalNanos = nano
+	previous.pushes = pushes
 	previous.pushedBytes = pushedBytes
 	if m.o.Naming != nil {
 		n := m.o.Naming.Counts()
-		v["services"], v["instances"], v["subscribers"], v["clients"] = float64(n.Services), float64(n.Instances), float64(n.Subscribers), float64(n.Clients)
+		v["services"] = float64(n.Services)
+		v["instances"] = float64(n.Instances)
+		v["subscribers"] = float64(n.Subscribers)
+		v["clients"] = float64(n.Clients)
 		sum := m.o.Naming.Sum(naming.Scope{})
-		v["instances.unhealthy"], v["instances.serving"] = float64(m.o.Naming.Unhealthy()), float64(sum.Serving)
-		v["instances.healthy"], v["clients.owned"] = float64(sum.Healthy), float64(n.Owned)
+		v["instances.unhealthy"] = float64(m.o.Naming.Unhealthy())
+		v["instances.serving"] = float64(sum.Serving)
+		v["instances.healthy"] = float64(sum.Healthy)
+		v["clients.owned"] = float64(n.Owned)
 	}
 	if m.o.Config != nil {
 		v["configs"], v["listeners"] = float64(load.Configs), float64(load.Listeners)

@@ -90,12 +90,13 @@ func problemsWithin(all []Problem, namespaceIDs []string) []Problem {
 	})
 }
 
-// mergeProblems merges the current findings with the firing alarms. Findings and alarms with the
-// same cause become one problem. The problem takes its kind and texts from the first of them,
-// findings before alarms, but an alarm whose condition differs from that kind replaces the texts. A
-// silenced problem has the level levelInfo.
+// mergeProblems merges the current findings with the firing alarms. Findings and alarms with the same cause
+// become one problem, whose kind and texts come from the first finding, or else from the first alarm. If an
+// alarm's condition differs from the problem's kind, the alarm's texts are used instead. A silenced problem
+// has the level levelInfo.
 func (m *Monitor) mergeProblems(ctx context.Context, language string, current []alarm.Finding, firing []alarm.View) []Problem {
-	views, silenced := make([]alarm.View, len(current)), func(*alarm.Cause) bool { return false }
+	views := make([]alarm.View, len(current))
+	silenced := func(*alarm.Cause) bool { return false }
 	for i := range current {
 		views[i] = current[i].Describe(language)
 	}
@@ -105,13 +106,15 @@ func (m *Monitor) mergeProblems(ctx context.Context, language string, current []
 		m.o.Alarms.NameNamespaces(ctx, views, language)
 	}
 	var all []Problem
-	index := map[alarm.Cause]int{}
+	index := map[alarm.Cause]int{} // positions in all
 	for i := range views {
 		v := &views[i]
+		// CaseOf names the alarm that fires if a silent condition persists, so that both share one cause.
 		cause := alarm.Cause{Condition: cmp.Or(alarm.Lookup(v.Condition).CaseOf, v.Condition), Subject: v.Subject}
 		at, seen := index[cause]
 		if !seen {
-			at, index[cause] = len(all), len(all)
+			at = len(all)
+			index[cause] = at
 			all = append(all, problemOf(v))
 		}
 		p := &all[at]
@@ -119,12 +122,13 @@ func (m *Monitor) mergeProblems(ctx context.Context, language string, current []
 		if v.State == alarm.Firing {
 			p.Params["condition"] = v.Condition
 		}
-		// A current finding of the same condition has newer counts than its alarm.
+		// Keep the texts of a finding that has the alarm's condition, because the finding has newer counts.
 		if !seen || (v.State == alarm.Firing && v.Condition != p.Kind) {
 			p.Params["title"], p.Params["summary"], p.Params["advice"] = v.Title, v.Summary, v.Advice
 		}
 		if silenced(&cause) {
-			p.Severity, p.Params["silenced"] = levelInfo, "true"
+			p.Severity = levelInfo
+			p.Params["silenced"] = "true"
 		}
 	}
 	return all

@@ -121,6 +121,7 @@ func (m *Monitor) Search(ctx context.Context, viewer auth.Viewer, q Query, limit
 // searchNamespacesAndUsers searches namespace names and IDs, and user names. It also records the
 // namespace names for the searches that follow, which fall back to IDs if the names cannot be read.
 func (m *Monitor) searchNamespacesAndUsers(ctx context.Context, f *hitCollector) error {
+	// In a query of several words, a word can match the name of the namespace of any hit.
 	if wanted := f.includesKind(hitNamespace); wanted || len(f.words) > 1 {
 		all, err := m.o.Namespaces.KnownNames(ctx, f.viewer.Knows)
 		if err != nil && wanted {
@@ -151,8 +152,8 @@ func (m *Monitor) searchConfigs(ctx context.Context, f *hitCollector) error {
 	if !f.includesKind(hitContent) {
 		return nil
 	}
-	seen := m.o.Config.Cache().Seen(f.viewer, f.Namespace, func(config.Found) bool { return true })
-	return m.o.Config.SearchCopies(ctx, seen, func(x config.Found, gray string, content []byte) { m.searchContent(f, x, gray, content) })
+	visible := m.o.Config.Cache().Seen(f.viewer, f.Namespace, func(config.Found) bool { return true })
+	return m.o.Config.SearchCopies(ctx, visible, func(x config.Found, gray string, content []byte) { m.searchContent(f, x, gray, content) })
 }
 
 // searchConfigName records a hit if the config exists, is visible, and its current names match.
@@ -193,17 +194,19 @@ func (m *Monitor) searchContent(f *hitCollector, x config.Found, gray string, co
 // disabled, users can search for a secret, but a search for the secret's key must not display the
 // secret.
 func redactSnippet(content string, line int, snippet string) string {
-	from, text := 0, ""
+	from, text := 0, "" // the offset and text of the requested line
 	for l := range strings.Lines(content) {
-		from, text = from+len(text), l
+		from += len(text)
+		text = l
 		line--
 		if line == 0 {
 			break
 		}
 	}
 	for _, s := range (mask.Viewer{}).Spans(content) {
-		if s[0] < from+len(text) && from < s[1] {
+		if s[0] < from+len(text) && from < s[1] { // the secret overlaps the line
 			before := []rune(strings.TrimLeft(content[from:max(from, s[0])], " \t"))
+			// Keep the end of the text before the secret, so that it fits in a snippet with the token.
 			return string(before[max(0, len(before)-maxSnippetLength+len(mask.Token)):]) + mask.Token
 		}
 	}
@@ -234,8 +237,9 @@ func findLine(content []byte, text string) (n int, line string, ok bool) {
 			line = strings.ToValidUTF8(strings.TrimSpace(string(l)), "\uFFFD")
 			if r := []rune(line); len(r) > maxSnippetLength {
 				lower := strings.ToLower(line) // preserves the rune count, but not always the byte count
-				at := max(0, len([]rune(lower[:max(0, strings.Index(lower, text))]))-maxSnippetLength/2)
-				line = string(r[at:min(len(r), at+maxSnippetLength)])
+				runesBeforeMatch := len([]rune(lower[:max(0, strings.Index(lower, text))]))
+				start := max(0, runesBeforeMatch-maxSnippetLength/2)
+				line = string(r[start:min(len(r), start+maxSnippetLength)])
 			}
 			return n, line, true
 		}

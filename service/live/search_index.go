@@ -39,7 +39,7 @@ const blockRecords = 4096
 
 type nameRecord struct {
 	key *config.Key
-	end int // offset in nameBlock.text
+	end int // offset in nameBlock.text at which the names of the config end
 }
 
 func (x *nameIndex) noteChange(k config.Key) {
@@ -58,6 +58,7 @@ func (x *nameIndex) snapshot(cache *config.Cache) (blocks []nameBlock, changed m
 	x.building.Lock()
 	defer x.building.Unlock()
 	x.mu.Lock()
+	// Start tracking changes before the build, so that none is missed.
 	if x.blocks == nil {
 		x.changed = map[config.Key]bool{}
 	}
@@ -69,7 +70,7 @@ func (x *nameIndex) snapshot(cache *config.Cache) (blocks []nameBlock, changed m
 	blocks = buildBlocks(cache)
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.changed != nil {
+	if x.changed != nil { // otherwise noteChange discarded the index during the build
 		x.blocks = blocks
 	}
 	return blocks, nil
@@ -105,6 +106,7 @@ func (b *nameBlock) each(part string, fn func(k *config.Key, names string)) {
 		if at < 0 {
 			return
 		}
+		// Advance i and start to the record that contains the match.
 		for at += start; b.records[i].end <= at; i++ {
 			start = b.records[i].end
 		}
@@ -172,6 +174,8 @@ func (s *configSearch) requiredWords(b *nameBlock) (words []string, longest stri
 	return words, longest
 }
 
+// scanExact examines the configs in b whose names contain all required words. It skips a config that has
+// changed, which search examines separately, or that cannot be among the best hits.
 func (s *configSearch) scanExact(b *nameBlock) {
 	words, longest := s.requiredWords(b)
 	ns := service.NamespaceID(b.tenant)
@@ -179,6 +183,7 @@ func (s *configSearch) scanExact(b *nameBlock) {
 		if slices.ContainsFunc(words, func(word string) bool { return word != longest && !strings.Contains(names, word) }) {
 			return
 		}
+		// Find the best rank that the config could get.
 		rank := rankSubstring
 		if slices.ContainsFunc(s.prefixes, func(prefix string) bool { return strings.Contains(names, prefix) }) {
 			rank = rankPrefix
@@ -189,6 +194,8 @@ func (s *configSearch) scanExact(b *nameBlock) {
 	})
 }
 
+// scanTypos examines the configs in b in which each required word occurs in a name, or with a typo in the
+// data ID.
 func (s *configSearch) scanTypos(b *nameBlock) {
 	words, longest := s.requiredWords(b)
 	examine := func(k *config.Key, names string) {
@@ -206,7 +213,7 @@ func (s *configSearch) scanTypos(b *nameBlock) {
 	left, right := longest[:len(longest)/2], longest[len(longest)/2+1:]
 	b.each(left, examine)
 	b.each(right, func(k *config.Key, names string) {
-		if !strings.Contains(names, left) {
+		if !strings.Contains(names, left) { // otherwise the config was examined above
 			examine(k, names)
 		}
 	})

@@ -16,7 +16,8 @@ type namingSearch struct {
 }
 
 func (m *Monitor) searchNaming(f *hitCollector) {
-	services, instances := f.includesKind(hitService), f.includesKind(hitInstance) && strings.ContainsAny(f.Text, "0123456789")
+	services := f.includesKind(hitService)
+	instances := f.includesKind(hitInstance) && strings.ContainsAny(f.Text, "0123456789") // an address search needs a digit
 	if !services && !instances {
 		return
 	}
@@ -49,10 +50,15 @@ func (n *namingSearch) matchService(k naming.Key) {
 }
 
 func (n *namingSearch) matchInstances(k naming.Key, b *naming.Brief) {
-	if anywhere, first := b.MayHave(n.Text); !anywhere || n.isOutranked(k.Namespace, k.Service, rankPrefix) || (!first && n.isOutranked(k.Namespace, k.Service, rankSubstring)) {
+	mayContain, mayStartWith := b.MayHave(n.Text)
+	if !mayContain || n.isOutranked(k.Namespace, k.Service, rankPrefix) {
 		return
 	}
+	// If a substring match cannot be among the best hits, only a match at the start of an address counts.
 	onlyAtStart := n.isOutranked(k.Namespace, k.Service, rankSubstring)
+	if onlyAtStart && !mayStartWith {
+		return
+	}
 	b.EachInstance(func(in *naming.Instance) {
 		var buf [64]byte
 		address := in.AppendAddress(buf[:0])

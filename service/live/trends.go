@@ -47,9 +47,12 @@ func (m *Monitor) clusterTrends(in naming.Scope, e *clusterActivity) Trends {
 
 // add adds one node's contribution to t.
 func (t *Trends) add(node *Trends) {
-	t.Clients, t.Listeners, t.Requests = addTrend(t.Clients, node.Clients), addTrend(t.Listeners, node.Listeners), addTrend(t.Requests, node.Requests)
+	t.Clients = addTrend(t.Clients, node.Clients)
+	t.Listeners = addTrend(t.Listeners, node.Listeners)
+	t.Requests = addTrend(t.Requests, node.Requests)
 }
 
+// addTrend adds values to sum point by point, and returns the result, which shares memory with its arguments.
 func addTrend(sum, values []*float64) []*float64 {
 	if sum == nil {
 		return values
@@ -68,23 +71,25 @@ func addTrend(sum, values []*float64) []*float64 {
 // samples if useMean is set, and otherwise the last sample. Steps count back from now, so nodes
 // agree even if their clocks differ.
 func (s *Series) trend(name string, useMean bool) []*float64 {
-	out, samples, now := make([]*float64, trendPoints), make([]float64, trendPoints), time.Now()
+	out := make([]*float64, trendPoints)
+	samples := make([]float64, trendPoints)
+	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	known := s.fine.present[name]
 	for i, v := range s.fine.values[name] {
-		at := trendPoints - 1 - int(now.Sub(time.UnixMilli(s.fine.times[i]))/trendStep)
-		if !known[i] || at < 0 || at >= trendPoints {
+		point := trendPoints - 1 - int(now.Sub(time.UnixMilli(s.fine.times[i]))/trendStep)
+		if !known[i] || point < 0 || point >= trendPoints {
 			continue
 		}
-		if out[at] == nil {
-			out[at] = new(float64)
+		if out[point] == nil {
+			out[point] = new(float64)
 		}
-		samples[at]++
+		samples[point]++
 		if useMean {
-			*out[at] += (v - *out[at]) / samples[at]
+			*out[point] += (v - *out[point]) / samples[point] // running mean
 		} else {
-			*out[at] = v
+			*out[point] = v
 		}
 	}
 	return out

@@ -37,10 +37,10 @@ type valueRange struct {
 	closed   bool // a delimiter marks the end, so the value cannot continue on the next line
 }
 
-// findInConnections returns the passwords of the connection strings in text. It also returns a copy
-// of text for the other scanners, with the same length but with the secret words that it has
-// handled misspelled. A parameter whose end is uncertain is left to those scanners. isValue means
-// that text is a single decoded value.
+// findInConnections returns the passwords of the connection strings in text. It also returns rest, a copy of
+// text for the other scanners. The copy has the same length, but the secret words that were handled here are
+// misspelled, so that those scanners skip them. A parameter whose end is uncertain is left to those scanners.
+// isValue means that text is a single decoded value.
 func (m *Masker) findInConnections(text string, isValue bool) (_ []span, rest string) {
 	c := connectionScanner{masker: m, text: text, isValue: isValue && !strings.Contains(text, "\n")}
 	start, end := 0, 0
@@ -84,8 +84,8 @@ func delimitedValues(line string) (values []valueRange) {
 		return nil
 	}
 	for _, at := range delimitedValue.FindAllStringSubmatchIndex(line, -1) {
-		i := 2 + slices.IndexFunc(at[2:], func(n int) bool { return n >= 0 })
-		values = append(values, valueRange{at[i], at[i+1], true})
+		i := 2 + slices.IndexFunc(at[2:], func(n int) bool { return n >= 0 }) // the group that matched
+		values = append(values, valueRange{from: at[i], to: at[i+1], closed: true})
 	}
 	return values
 }
@@ -106,7 +106,8 @@ func (c *connectionScanner) hide(from, to int) {
 	}
 }
 
-// excludeFromScan prevents the other scanners from finding secret words in a part of the line.
+// excludeFromScan prevents the other scanners from finding secret words in a part of the line. In
+// remainingText, it overwrites the last character of each such word with one "x" per byte.
 func (c *connectionScanner) excludeFromScan(from, to int) {
 	part := c.line[from:to]
 	for _, at := range slices.Concat(c.masker.keyword.FindAllStringIndex(part, -1), suffixWord.FindAllStringIndex(part, -1)) {
@@ -137,12 +138,14 @@ var (
 func (c *connectionScanner) scanURLs() {
 	urls := urlScheme.FindAllStringSubmatchIndex(c.line, -1)
 	for i, at := range urls {
-		from, v := at[1], c.valueAt(at[0])
+		from := at[1]
+		v := c.valueAt(at[0])
 		to := max(from, min(v.to, from+maxCredentialsLength))
 		if i+1 < len(urls) {
 			to = min(to, urls[i+1][0])
 		}
 		url := c.line[from:to]
+		// The text before a colon is a user name, unless a port follows the colon.
 		if user := urlUser.FindString(url); user != "" && !urlPort.MatchString(url[len(user):]) && c.hideUserinfo(from+len(user), to, v) {
 			c.excludeFromScan(from, from+len(user))
 			continue
@@ -174,6 +177,7 @@ func (c *connectionScanner) hideUserinfo(from, to int, v valueRange) bool {
 	if first < 0 {
 		return false
 	}
+	// The password ends at the last "@" before the URL ends or its query begins.
 	if end := strings.IndexAny(t[first:], " \t\r\n"); end >= 0 {
 		t = t[:first+end]
 	}
@@ -215,17 +219,19 @@ var (
 // scanAddresses hides the password in user:password@tcp(host)/db, user:password@host:port and
 // user/password@host:port.
 func (c *connectionScanner) scanAddresses() {
-	previous, from := -1, -1 // offsets of the previous address and its password
+	previous := -1 // offset of the previous address, or -1
+	from := -1     // offset of the current password, or -1 if there is none
 	for _, at := range address.FindAllStringSubmatchIndex(c.line, -1) {
 		start := max(c.valueAt(at[0]).from, previous, at[0]-maxCredentialsLength)
-		word := start + strings.LastIndexAny(c.line[start:at[0]], " \t\n") + 1
-		switch credentials := c.line[word:at[0]]; {
-		case word == previous && !strings.Contains(credentials, ","): // the previous match was part of the password
+		wordStart := start + strings.LastIndexAny(c.line[start:at[0]], " \t\n") + 1
+		switch credentials := c.line[wordStart:at[0]]; {
+		case wordStart == previous && !strings.Contains(credentials, ","):
+			// The previous match was part of the password, so the password still starts at from.
 		case notCredentials.MatchString(credentials):
 			from = -1
 		default:
-			from = passwordStart(c.line[:at[0]], word)
-			if from < 0 && at[2] >= 0 { // certainly a DSN, so its password has spaces
+			from = passwordStart(c.line[:at[0]], wordStart)
+			if from < 0 && at[2] >= 0 { // "@tcp(" or "@unix(" proves a DSN, so allow spaces in the password
 				from = passwordStart(c.line[:at[0]], start)
 			}
 		}
@@ -262,18 +268,20 @@ var (
 
 // scanParameters hides the values of secret parameters: ?password=x&, ;password=x; and so on.
 func (c *connectionScanner) scanParameters() {
-	firstSeparator, done := strings.IndexAny(c.line, "=:<"), 0
+	firstSeparator := strings.IndexAny(c.line, "=:<")
+	done := 0 // end of the last hidden parameter
 	for _, at := range parameter.FindAllStringSubmatchIndex(c.line, -1) {
-		name, from := at[2], at[1]
-		if name < done || !c.masker.isSecret("", c.line[name:at[3]]) {
+		nameStart := at[2]
+		from := at[1]
+		if nameStart < done || !c.masker.isSecret("", c.line[nameStart:at[3]]) {
 			continue
 		}
-		v := c.valueAt(name)
-		if (!v.closed && name < firstSeparator) || from > v.to { // the key of the line, not a parameter
+		v := c.valueAt(nameStart)
+		if (!v.closed && nameStart < firstSeparator) || from > v.to { // the key of the line, not a parameter
 			continue
 		}
-		if end := c.hideParameter(from, v, c.separatorAfter(name, v)); end >= 0 {
-			c.excludeFromScan(name, end)
+		if end := c.hideParameter(from, v, c.separatorAfter(nameStart, v)); end >= 0 {
+			c.excludeFromScan(nameStart, end)
 			done = end
 		} else if !v.closed {
 			return // the line scanner hides the rest of the line
@@ -294,6 +302,7 @@ func (c *connectionScanner) separatorAfter(name int, v valueRange) *regexp.Regex
 	case strings.HasSuffix(trimmed, ","):
 		return nextComma
 	case c.line[name] == '-', trimmed != before && strings.Contains(strings.TrimSuffix(trimmed, "="), "="):
+		// The name is a command-line flag, or follows another name=value pair and white space.
 		return nextWord
 	}
 	return nextKnownParam
@@ -303,8 +312,9 @@ func (c *connectionScanner) separatorAfter(name int, v valueRange) *regexp.Regex
 // -1 if the end is uncertain.
 func (c *connectionScanner) hideParameter(from int, v valueRange, next *regexp.Regexp) int {
 	t := c.line[from:v.to]
+	// Braces quote a value only among parameters that semicolons separate.
 	if at := quotedParam.FindStringSubmatchIndex(t); at != nil && (t[0] != '{' || next == nextSemicolon) {
-		i := 2 + slices.IndexFunc(at[2:], func(n int) bool { return n >= 0 })
+		i := 2 + slices.IndexFunc(at[2:], func(n int) bool { return n >= 0 }) // the group that matched
 		c.hide(from+at[i], from+at[i+1])
 		return from + at[i+1]
 	}

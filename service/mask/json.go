@@ -65,6 +65,7 @@ func (s *jsonScanner) next() bool {
 	case string:
 		if top := s.top(); top != nil && top.object && !top.expectsValue {
 			top.key, top.expectsValue = t, true
+			// The key itself can be a connection string with a password.
 			if !top.hidden && strings.Contains(t, "@") {
 				passwords, _ := s.masker.findInConnections(t, true)
 				s.hideParts(t, from, top.path, passwords)
@@ -120,9 +121,11 @@ func (s *jsonScanner) closeContainer() {
 		s.spans = append(s.spans, top.values...)
 	}
 	outer := s.top()
+	// The container becomes secret if a sibling, which may come later, names a secret.
 	if outer != nil && outer.object && !top.hidden && isValueKey(outer.key) {
 		outer.values = append(outer.values, span{top.from, s.at, top.path, `"`})
 	}
+	// This is the outermost secret container, so complete the span that openContainer left open.
 	if top.hidden && (outer == nil || !outer.hidden) {
 		for i := len(s.spans) - 1; i >= 0; i-- {
 			if s.spans[i].to < 0 {
@@ -133,7 +136,8 @@ func (s *jsonScanner) closeContainer() {
 	}
 }
 
-// handleScalar handles a value that is neither an object nor an array.
+// handleScalar handles a value that is neither an object nor an array, and starts at offset from. t is the
+// decoded string, or "" for a value of another type.
 func (s *jsonScanner) handleScalar(t string, from int) {
 	path, hidden := s.nextPath()
 	raw := s.text[from:s.at]
@@ -143,6 +147,8 @@ func (s *jsonScanner) handleScalar(t string, from int) {
 		defer func() { top.expectsValue = false }()
 	}
 	hidden = s.isFlagValue(t) || (hidden && !s.masker.isOption(path, raw))
+	// A string that embeds a config with secrets is hidden entirely. In any other string, only the passwords
+	// and credentials are hidden.
 	if !hidden && s.masker.mayHaveSecrets(t) {
 		passwords, rest := s.masker.findInConnections(t, true)
 		hidden = s.masker.containsSecrets(rest)
@@ -164,7 +170,8 @@ func (s *jsonScanner) handleScalar(t string, from int) {
 // isFlagValue reports whether t follows a secret flag in an array. Call it once for each scalar.
 func (s *jsonScanner) isFlagValue(t string) (secret bool) {
 	if top := s.top(); top != nil && !top.object {
-		secret, top.afterFlag = top.afterFlag && !strings.HasPrefix(t, "--"), s.masker.isSecretFlag(t)
+		secret = top.afterFlag && !strings.HasPrefix(t, "--")
+		top.afterFlag = s.masker.isSecretFlag(t)
 	}
 	return secret
 }
@@ -172,6 +179,8 @@ func (s *jsonScanner) isFlagValue(t string) (secret bool) {
 // hideParts hides parts of the decoded string t, whose opening quote is at from.
 func (s *jsonScanner) hideParts(t string, from int, path string, parts []span) {
 	decoded, raw := 0, from+1
+	// rawOffset converts an offset in t to an offset in s.text, where characters may be escaped. It only
+	// moves forward, so its arguments must not decrease.
 	rawOffset := func(offset int) int {
 		for decoded < offset {
 			r, size := utf8.DecodeRuneInString(t[decoded:])

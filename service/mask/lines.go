@@ -69,15 +69,18 @@ func (l *lineScanner) scanLine(i int) int {
 	if !hasSuffix && !strings.Contains(t, `\`) && !l.masker.keyword.MatchString(t) { // most lines need only this check
 		return i
 	}
+	// A section or an explicit YAML key with a secret name hides everything under it.
 	if l.masker.section.MatchString(t) {
 		return l.hide(i, n.to, l.sectionEnd(i), strings.Trim(strings.TrimSpace(t), "[]"))
 	}
 	if l.masker.explicitKey.MatchString(t) {
 		return l.hide(i, n.to, l.blockEnd(i, n.column-1, true), l.masker.keyword.FindString(t))
 	}
+	// An entry such as "name: DB_PASSWORD" makes the value entries next to it secret.
 	if at := l.masker.nameEntry.FindStringIndex(t); at != nil {
 		l.hideSiblingValues(i, at[1], l.path(i, l.masker.keyword.FindString(t)))
 	}
+	// Hide the earliest value whose key contains a keyword or has a secret suffix.
 	from, path := l.findSecretValue(t)
 	if hasSuffix {
 		if name, end := l.masker.findSuffix(suffixReference, t, ""); end >= 0 {
@@ -161,8 +164,11 @@ func (l *lineScanner) findSecretValue(t string) (from int, path string) {
 	if at := l.masker.key.FindStringIndex(t); at != nil {
 		from, path = at[1], nameAt(t, at[0])
 	}
-	if at := l.masker.directive.FindStringIndex(t); at != nil && (from < 0 || at[1] < from) && at[1] < len(t) && t[at[1]] != ':' && t[at[1]] != '=' {
-		from, path = at[1], nameAt(t, l.masker.keyword.FindStringIndex(t)[0])
+	if at := l.masker.directive.FindStringIndex(t); at != nil && (from < 0 || at[1] < from) {
+		// In a directive such as "password secret", only white space separates the name from the value.
+		if end := at[1]; end < len(t) && t[end] != ':' && t[end] != '=' {
+			from, path = end, nameAt(t, l.masker.keyword.FindStringIndex(t)[0])
+		}
 	}
 	if at := escapedKey.FindStringIndex(t); at != nil && (from < 0 || at[1] < from) {
 		if name := unescapeKey(t[:at[1]-1]); l.masker.keyword.MatchString(name) {
@@ -174,9 +180,9 @@ func (l *lineScanner) findSecretValue(t string) (from int, path string) {
 
 // nameAt returns the key name that contains offset i.
 func nameAt(t string, i int) string {
-	part := func(r rune) bool { return !strings.ContainsRune(" \t\"'`,;{}()<>=:?&|#!\\", r) }
-	from := strings.LastIndexFunc(t[:i], func(r rune) bool { return !part(r) }) + 1
-	to := strings.IndexFunc(t[i:], func(r rune) bool { return !part(r) })
+	isNameChar := func(r rune) bool { return !strings.ContainsRune(" \t\"'`,;{}()<>=:?&|#!\\", r) }
+	from := strings.LastIndexFunc(t[:i], func(r rune) bool { return !isNameChar(r) }) + 1
+	to := strings.IndexFunc(t[i:], func(r rune) bool { return !isNameChar(r) })
 	if to < 0 {
 		return t[from:]
 	}
@@ -235,11 +241,12 @@ func (l *lineScanner) blockEnd(i, column int, includeListItems bool) int {
 		if n.blank {
 			continue
 		}
-		at := n.column
-		if n.dashed {
-			at = n.column - len(strings.TrimLeft(l.text[n.from:n.from+n.column], " \t"))
+		indent := n.column
+		if n.dashed { // use the column of the first dash
+			indent = n.column - len(strings.TrimLeft(l.text[n.from:n.from+n.column], " \t"))
 		}
-		if at <= column && (!includeListItems || !n.dashed || at < column) {
+		isIncludedItem := includeListItems && n.dashed && indent == column
+		if indent <= column && !isIncludedItem {
 			if n.comment { // an unindented comment can be inside the block
 				continue
 			}
@@ -269,9 +276,9 @@ func (l *lineScanner) lastValueLine(i, from int) int {
 	last := i
 	switch {
 	case indent >= 0: // a commented-out value can only continue in comments
-		var in nestingTracker
-		in.read(v)
-		if in.quote != "" {
+		var nesting nestingTracker
+		nesting.read(v)
+		if nesting.quote != "" {
 			indent = 0 // an open quote can continue at any indentation
 		}
 		last = l.commentBlock(i, indent, bare)
@@ -291,16 +298,16 @@ var entryStart = regexp.MustCompile(`^[ \t]*["']?[\w.-]+["']?(?:[ \t]*[:=][ \t]|
 // line i, or the last line if they are never closed. An unquoted value inside brackets extends to
 // the next delimiter or key.
 func (l *lineScanner) closingLine(i, from int) int {
-	inner := l.depth+netBrackets(l.text[l.lines[i].from:from]) > 0
+	insideBrackets := l.depth+netBrackets(l.text[l.lines[i].from:from]) > 0
 	v := strings.TrimLeft(l.text[from:l.lines[i].to], " \t")
-	in := nestingTracker{brackets: v != "" && strings.IndexByte("{[!&", v[0]) >= 0}
+	nesting := nestingTracker{brackets: v != "" && strings.IndexByte("{[!&", v[0]) >= 0}
 	for j := i; j < len(l.lines); j++ {
 		t := l.text[max(from, l.lines[j].from):l.lines[j].to]
-		in.read(t)
+		nesting.read(t)
 		switch {
-		case in.quote != "" || in.depth > 0:
+		case nesting.quote != "" || nesting.depth > 0:
 			continue
-		case !inner:
+		case !insideBrackets:
 			return j
 		case strings.TrimSpace(l.text[from:l.lines[j].to]) == "": // the value begins in a later line
 			continue
@@ -319,7 +326,7 @@ type nestingTracker struct {
 }
 
 func (n *nestingTracker) read(t string) {
-	open := true // a quote at this position starts a string
+	quoteMayOpen := true // a quote at this position starts a string
 	for k := 0; k < len(t); k++ {
 		if n.quote != "" {
 			k += n.readQuoted(t[k:])
@@ -327,24 +334,24 @@ func (n *nestingTracker) read(t string) {
 		}
 		switch c := t[k]; c {
 		case '"', '\'', '`':
-			if open {
+			if quoteMayOpen {
 				n.quote = t[k : k+1]
 				if strings.HasPrefix(t[k:], strings.Repeat(n.quote, 3)) {
 					n.quote = t[k : k+3]
 					k += 2
 				}
 			}
-			open = false
+			quoteMayOpen = false
 		case '{', '[':
-			open = true
+			quoteMayOpen = true
 			if n.brackets {
 				n.depth++
 			}
 		case '}', ']':
 			n.depth = max(0, n.depth-1)
-			open = false
+			quoteMayOpen = false
 		default:
-			open = strings.IndexByte(" \t,:=!&|>(", c) >= 0
+			quoteMayOpen = strings.IndexByte(" \t,:=!&|>(", c) >= 0
 		}
 	}
 }

@@ -16,6 +16,7 @@ func (m *Masker) findInMarkup(text string) []span {
 	}
 	var spans []span
 	covered := 0 // elements before this offset are already hidden; skipping them avoids quadratic time
+	// First pass: elements with a secret name, except self-closing ones. Group 1 is the element's name.
 	for _, at := range m.startTag.FindAllStringSubmatchIndex(text, -1) {
 		name := text[at[2]:at[3]]
 		if at[0] >= covered && m.isSecret("", name) && text[at[1]-2] != '/' {
@@ -23,6 +24,8 @@ func (m *Masker) findInMarkup(text string) []span {
 			spans = append(spans, span{from: at[1], to: covered, path: name})
 		}
 	}
+	// Second pass: tags with a secret name as an attribute value. In both patterns, at[2:4] delimits the
+	// element's name and at[4:6] its attributes. Only suffixTag has at[6:8], which delimits the secret name.
 	tags := m.namingTag.FindAllStringSubmatchIndex(text, -1)
 	for _, at := range suffixTag.FindAllStringSubmatchIndex(text, -1) {
 		if m.hasSecretSuffix("", text[at[6]:at[7]]) {
@@ -35,12 +38,13 @@ func (m *Masker) findInMarkup(text string) []span {
 		if at[0] < covered {
 			continue
 		}
-		name, end := text[at[2]:at[3]], at[5]
+		name := text[at[2]:at[3]]
+		end := at[5] // end of the attributes
 		path := m.keyword.FindString(text[at[4]:at[5]])
-		if len(at) > 6 {
+		if len(at) > 6 { // a match of suffixTag
 			path = text[at[6]:at[7]]
 		}
-		if text[end-1] == '/' {
+		if text[end-1] == '/' { // a self-closing tag has no content
 			end--
 		} else {
 			covered = findEndTag(text, at[1], name)
@@ -68,6 +72,7 @@ func attributeValues(text string, from, to int, path string) (spans []span) {
 	t := text[from:to]
 	for _, at := range attribute.FindAllStringSubmatchIndex(t, -1) {
 		if !isNameKey(t[at[2]:at[3]]) {
+			// Group 2 is the value with its quotes, which stay visible.
 			spans = append(spans, span{from: from + at[4] + 1, to: from + at[5] - 1, path: path})
 		}
 	}

@@ -10,7 +10,8 @@ import (
 // splitLines splits text into lines and links each line to its parent and its section.
 func splitLines(text string) (lines []line) {
 	var open []int // the lines that can be parents, by increasing indentation
-	section, from := "", 0
+	section := ""
+	from := 0
 	for t := range strings.Lines(text) {
 		n := newLine(text, from, from+len(strings.TrimSuffix(t, "\n")))
 		from += len(t)
@@ -18,8 +19,9 @@ func splitLines(text string) (lines []line) {
 		if strings.HasPrefix(t, "[") && sectionHeader.MatchString(t) {
 			section, _, _ = strings.Cut(strings.TrimLeft(t, "["), "]")
 		}
-		depth := sort.Search(len(open), func(i int) bool { return lines[open[i]].column >= n.column })
-		n.parent, n.section = -1, section
+		depth := sort.Search(len(open), func(i int) bool { return lines[open[i]].column >= n.column }) // number of ancestors of n
+		n.parent = -1
+		n.section = section
 		if depth > 0 {
 			n.parent = open[depth-1]
 		}
@@ -89,7 +91,7 @@ func withPaths(text string, passwords []span) []span {
 		return nil
 	}
 	l := lineScanner{text: text, lines: splitLines(text)}
-	i, path := 0, ""
+	i, path := 0, "" // the current line and its path; the path is "" until it is computed
 	for k, s := range passwords {
 		for l.lines[i].to < s.from {
 			i, path = i+1, ""
@@ -135,6 +137,7 @@ func (l *lineScanner) commentBlock(i, column int, includeListItems bool) int {
 func valueEnd(t string, from int) int {
 	t = strings.TrimRight(t, " \t\r")
 	if values := delimitedValues(t); len(values) > 0 {
+		// The secret is inside a quoted string that ends the line, so keep the string's closing quote.
 		if v := values[len(values)-1]; v.from < from && from <= v.to && v.to == len(t)-1 {
 			t = t[:v.to]
 		}
@@ -142,6 +145,7 @@ func valueEnd(t string, from int) int {
 	if from >= len(t) {
 		return from
 	}
+	// Keep one final closing bracket for each bracket that is open before the value.
 	for open := netBrackets(t[:from]); open > 0 && len(t) > from && strings.IndexByte("}]", t[len(t)-1]) >= 0; open-- {
 		t = t[:max(from, len(strings.TrimRight(t[:len(t)-1], " \t")))]
 	}

@@ -144,7 +144,8 @@ func (t *Tombstones) evict(ctx context.Context) error {
 func (t *Tombstones) prepareReuse(ctx context.Context, id string, lastDeleted func(id string) time.Time) error {
 	t.o.Auth.Fresh(ctx, 0)
 	grants, _ := t.o.Auth.NamespaceGrants(id)
-	// An unused ID needs no sync, so creating it in an external database needs no quorum.
+	// Ignore a failed wait for other nodes' tombstones if the ID has no permissions and no history, so that
+	// creating an unused ID in an external database needs no quorum.
 	if err := t.waitCurrent(ctx); err != nil && (len(grants) > 0 || t.mayHaveHistory(ctx, id)) {
 		return storageError(err)
 	}
@@ -182,7 +183,8 @@ func (t *Tombstones) waitCurrent(ctx context.Context) error {
 // synthesizes one if no stored tombstone covers that deletion.
 func (t *Tombstones) find(id string, loggedAt time.Time) *tombstone {
 	ts := t.table.Get(id)
-	// A tombstone is written shortly before its deletion is logged.
+	// The stored tombstone covers the logged deletion if the ID was reused after it, or if the tombstone was
+	// written at most a minute before it. A tombstone is written shortly before its deletion is logged.
 	if loggedAt.IsZero() || (ts != nil && loggedAt.UnixMilli() <= max(ts.Start.Time, ts.Deleted+time.Minute.Milliseconds())) {
 		return ts
 	}

@@ -100,7 +100,8 @@ func (m *Memory) markDirty(client string, keys ...Key) {
 // Run writes changes to the checkpoint until ctx is canceled. Close writes the remaining changes.
 func (m *Memory) Run(ctx context.Context) error {
 	m.tracking.Store(true)
-	m.write(!m.resume())
+	rewrite := !m.resume()
+	m.write(rewrite)
 	idle := time.NewTicker(checkpointIdleInterval)
 	defer idle.Stop()
 	for {
@@ -144,7 +145,8 @@ func (m *Memory) Close() error {
 func (m *Memory) write(rewrite bool) {
 	m.writeMu.Lock()
 	defer m.writeMu.Unlock()
-	dirty, err := m.takeDirty(), errRewrite
+	dirty := m.takeDirty() // cleared for a rewrite too, which includes these changes
+	err := errRewrite
 	if !rewrite {
 		rewrite, err = m.file.Append(m.notesFor(dirty))
 	}
@@ -191,7 +193,9 @@ func (m *Memory) notesFor(keys map[publicationKey]struct{}) iter.Seq2[string, []
 // periodically saves concurrent changes to both the old file and the new file.
 func (m *Memory) allNotes() iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
-		more, count, buf := true, 0, make([]byte, 0, typicalNoteSize)
+		more := true // false once yield has requested a stop
+		count := 0
+		buf := make([]byte, 0, typicalNoteSize)
 		var clients []*client
 		m.s.eachEntry(func(e *entry) {
 			clients = e.appendPublishers(clients[:0])

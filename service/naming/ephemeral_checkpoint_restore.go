@@ -38,13 +38,16 @@ func (m *Memory) Recall() {
 		wg.Go(func() { r.run(file, uint64(i), uint64(len(all))) }) //nolint:gosec // an index is never negative
 	}
 	wg.Wait()
-	count, bad, shared := 0, 0, false
+	count, failures := 0, 0
+	fromCluster := false
 	for _, r := range all {
-		count, bad, shared = count+r.count, bad+r.failures, shared || r.fromCluster
+		count += r.count
+		failures += r.failures
+		fromCluster = fromCluster || r.fromCluster
 	}
-	if bad > 0 {
-		m.s.log.Warn("failed to restore some saved ephemeral instances", "file", m.path, "count", bad)
-	} else if !shared {
+	if failures > 0 {
+		m.s.log.Warn("failed to restore some saved ephemeral instances", "file", m.path, "count", failures)
+	} else if !fromCluster { // the file holds exactly the restored state, so Run can append to it
 		m.restored = file
 		m.tracking.Store(true)
 	}
@@ -89,6 +92,7 @@ func (r *restorer) selectService(names []byte) bool {
 	if len(names) > 0 && string(names) == r.names {
 		return true
 	}
+	// Prepend an empty client ID to form a record ID.
 	id := idPartSeparator + string(names)
 	_, p, ok := splitRecordID(id)
 	if ok {
@@ -119,7 +123,8 @@ func (r *restorer) restoreNote(client []byte) error {
 		if _, err := s.publishAt(c, slotKey{r.key, i}, &in, r.now, true); err != nil {
 			return err
 		}
-		r.count, r.fromCluster = r.count+1, r.fromCluster || x.rev != 0
+		r.count++
+		r.fromCluster = r.fromCluster || x.rev != 0 // only a cluster assigns revisions
 	}
 	c.lastActive.Store(r.now)
 	s.wheel.scheduleClient(c, r.now+idleClientTimeout.Milliseconds())
@@ -140,6 +145,7 @@ const maxRestoreBatch = 1000
 // contributes its checkpoint.
 func (m *Memory) Rejoin(completeFor time.Duration) (complete bool) {
 	defer func() { m.s.orphans.restoredAt.Store(lease.Now()) }()
+	// A node with an empty disk is joining a cluster that has lost its instances.
 	if !m.hasRunBefore && m.s.replicas != nil && m.s.hasPeerLostInstances() {
 		m.s.orphans.restoreFailed.Store(true)
 		return false
@@ -148,15 +154,18 @@ func (m *Memory) Rejoin(completeFor time.Duration) (complete bool) {
 		return true
 	}
 	file, ok := m.openPrevious()
+	// The time since the checkpoint was last written is this node's downtime.
 	if file != nil && completeFor > time.Since(file.At).Abs() {
-		// The source node started recently and received no changes until its peers noticed. In a
-		// rolling restart, removals from that period may exist only in the peers' checkpoints, so
-		// restore the tombstones.
+		// The peer that supplied the load started recently, and received no changes until the other nodes
+		// noticed. In a rolling restart, removals from that period may exist only in their checkpoints, so
+		// restore only the tombstones.
 		m.restoreRecords(file, true)
 		return true
 	}
+	// The checkpoint is missing, and the peer started recently. The instances count as lost only if a peer
+	// has lost its instances too.
 	if _, err := os.Stat(m.path); !ok && err != nil && completeFor > 0 {
-		ok = !m.s.hasPeerLostInstances() // This node has an empty disk, and is joining a cluster that is still young.
+		ok = !m.s.hasPeerLostInstances()
 	}
 	m.s.orphans.restoreFailed.Store(!ok)
 	if file == nil {
@@ -203,7 +212,8 @@ func (m *Memory) restoreRecords(file *notes.Reader, removalsOnly bool) (count in
 			if removalsOnly {
 				r.Heard = time.Time{} // so that a local expiry cannot remove an instance that peers have heard from
 			}
-			count, recs = count+1, append(recs, r)
+			count++
+			recs = append(recs, r)
 			if len(recs) == maxRestoreBatch {
 				replicas.Syncer.Take(recs)
 				recs = recs[:0]

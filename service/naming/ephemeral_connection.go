@@ -17,7 +17,8 @@ const MaxBatch = 10_000
 
 func (s *ephemeralService) ConnectSDK(id, ip, version string) {
 	c := s.lockClient([]byte(id))
-	c.open, c.slowSDK = true, strings.HasPrefix(version, "Nacos-Python-Client")
+	c.open = true
+	c.slowSDK = strings.HasPrefix(version, "Nacos-Python-Client")
 	s.setHomeNode(c, "")
 	s.index.markStale(c)
 	c.ip = strings.Clone(ip)
@@ -36,9 +37,12 @@ func (s *ephemeralService) replacePublished(id string, k Key, all []Registration
 	if len(all) > MaxBatch {
 		return false, service.Errorf(service.TooLarge, "a connection is limited to %d instances per service", MaxBatch)
 	}
-	user, ins := "", make([]Instance, 0, len(all))
+	user := ""
+	ins := make([]Instance, 0, len(all))
 	for i := range all {
-		all[i].Key, all[i].Ephemeral, user = k, true, all[i].By
+		all[i].Key = k
+		all[i].Ephemeral = true
+		user = all[i].By
 		in, err := s.buildInstance(&all[i])
 		if err != nil {
 			return false, err
@@ -64,7 +68,9 @@ func (s *ephemeralService) replacePublished(id string, k Key, all []Registration
 		return false, err
 	}
 	replaced := s.replaceBatch(c, k)
-	if len(before) == 0 && c.hasOnlyRestored(replaced) { // pushes would multiply the work of a reconnect storm
+	if len(before) == 0 && c.hasOnlyRestored(replaced) {
+		// The client has reconnected with the same instances, so the list is unchanged. Update only the
+		// checkpoint, because pushes would multiply the work of a reconnect storm.
 		s.checkpoint.markDirty(id, k)
 		for _, reg := range replaced { // otherwise a restart would restore the old connection's instances
 			s.checkpoint.markDirty(reg.client.id, k)

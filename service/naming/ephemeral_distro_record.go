@@ -24,19 +24,19 @@ func recordID(client string, p slotKey) string {
 // splitRecordID returns the client ID, service and slot in a Distro record ID. ok is false if id is
 // malformed.
 func splitRecordID(id string) (client string, p slotKey, ok bool) {
-	client, rest, ok1 := strings.Cut(id, idPartSeparator)
+	client, rest, hasNamespace := strings.Cut(id, idPartSeparator)
 	p.Namespace, rest, _ = strings.Cut(rest, idPartSeparator)
-	var ok2, batch bool
-	p.Group, rest, ok2 = strings.Cut(rest, idPartSeparator)
-	p.Service, rest, batch = strings.Cut(rest, idPartSeparator)
-	if batch {
+	var hasService, hasSlot bool
+	p.Group, rest, hasService = strings.Cut(rest, idPartSeparator)
+	p.Service, rest, hasSlot = strings.Cut(rest, idPartSeparator)
+	if hasSlot {
 		n, err := strconv.Atoi(rest)
 		if err != nil || n <= 0 || n >= MaxBatch || strconv.Itoa(n) != rest {
 			return client, p, false
 		}
 		p.slot = n
 	}
-	return client, p, ok1 && ok2
+	return client, p, hasNamespace && hasService
 }
 
 // recordVersion is the version of the record encoding. Add new fields at the end, because readers
@@ -57,7 +57,8 @@ var errMalformedRecord = errors.New("malformed instance record")
 // appendRecord appends the binary encoding that replication and the checkpoint use. client.mu must
 // be held.
 func (reg *registration) appendRecord(b []byte) []byte {
-	i, flags := reg.reported, byte(0)
+	i := reg.reported
+	flags := byte(0)
 	if reg.client.slowSDK {
 		flags = flagSlowSDK
 	}
@@ -107,7 +108,9 @@ func (p *recordParser) parse(b []byte) (i Instance, err error) {
 		return i, errMalformedRecord
 	}
 	flags := r.readByte()
-	i.Healthy, i.Enabled, i.Ephemeral = flags&flagHealthy != 0, flags&(flagEnabled|flagWasEnabled) != 0, true
+	i.Healthy = flags&flagHealthy != 0
+	i.Enabled = flags&(flagEnabled|flagWasEnabled) != 0
+	i.Ephemeral = true
 	p.slowSDK = flags&flagSlowSDK != 0
 	i.setDrained(flags&flagDrained != 0)
 	i.idKind = idKind(r.readByte())
@@ -115,6 +118,7 @@ func (p *recordParser) parse(b []byte) (i Instance, err error) {
 	if port := r.readBytes(2); port != nil {
 		i.Port = binary.BigEndian.Uint16(port)
 	}
+	// Use the constant for the default cluster, which saves an allocation.
 	i.Cluster = DefaultCluster
 	if name := r.readBytes(r.readUvarint()); string(name) != DefaultCluster {
 		i.Cluster = string(name)
@@ -122,15 +126,16 @@ func (p *recordParser) parse(b []byte) (i Instance, err error) {
 	if w := r.readBytes(8); w != nil {
 		i.Weight = math.Float64frombits(binary.BigEndian.Uint64(w))
 	}
-	id, raw := r.readString(), r.readBytes(r.readUvarint())
+	id := r.readString()
+	metadata := r.readBytes(r.readUvarint())
 	switch {
 	case r.failed, i.idKind > idSnowflake, math.IsNaN(i.Weight), math.IsInf(i.Weight, 0):
 		return i, errMalformedRecord
 	case i.idKind == idSnowflake:
 		i.id = new(id)
 	}
-	if p.last == nil || len(raw) == 0 || p.last.raw != string(raw) {
-		p.last, err = p.interner.parse(string(raw))
+	if p.last == nil || len(metadata) == 0 || p.last.raw != string(metadata) {
+		p.last, err = p.interner.parse(string(metadata))
 	}
 	i.Metadata = p.last
 	return i, err

@@ -102,11 +102,16 @@ func (r *Registry) mergeMessage(from string, live []distro.Record, removals func
 	return append(later, r.mergeAll(from, removals(), &changes)...)
 }
 
+// mergeAll merges recs, adds the resulting changes to changes, and returns the IDs of the records for which
+// the local version wins.
 func (r *Registry) mergeAll(from string, recs []distro.Record, changes *mergeNotifier) (later []string) {
-	now, parser := lease.Now(), recordParser{interner: r.interner}
+	now := lease.Now()
+	parser := recordParser{interner: r.interner}
 	for i := range recs {
 		rec := &recs[i]
 		name, p, ok := splitRecordID(rec.ID)
+		// The ID of an ephemeral HTTP client ends in "#true". Any other live record belongs to a connection,
+		// and must name the node that holds the connection.
 		if !ok || (!strings.HasSuffix(name, "#true") && rec.Home == "" && !rec.Gone) {
 			r.replicas.log.Warn("received an invalid instance record from another node", "node", from)
 			continue
@@ -126,18 +131,19 @@ func (r *Registry) mergeAll(from string, recs []distro.Record, changes *mergeNot
 	return later
 }
 
-// mergeNotifier combines the notifications of one message. It notifies once for a connection's instances
-// of a service, at the end. During the initial load, it notifies once for consecutive records of a
-// service: only the checkpoint needs every client's ID, and it is rewritten after the load.
+// mergeNotifier combines the notifications for one message. All instances that a connection has in a service
+// cause one notification, at the end of the message. During the initial load, consecutive records of one
+// service also cause one notification, which names only the last client. That is enough, because only the
+// checkpoint needs every client's ID, and it is rewritten after the load.
 type mergeNotifier struct {
 	r       *Registry
-	batches map[publicationKey]bool
-	loaded  publicationKey // the last change of the initial load
+	batches map[publicationKey]bool // changes by connections, whose notifications are pending
+	loaded  publicationKey          // the last change of the initial load, whose notification is pending
 }
 
 func (n *mergeNotifier) add(client string, p slotKey) {
 	switch change := (publicationKey{client, p.Key}); {
-	case n.r.replicas != nil && !n.r.replicas.Syncer.Ready():
+	case n.r.replicas != nil && !n.r.replicas.Syncer.Ready(): // the initial load
 		if n.loaded.key != p.Key {
 			n.notifyLoaded()
 		}

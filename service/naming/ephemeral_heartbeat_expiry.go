@@ -67,22 +67,25 @@ func (s *ephemeralService) checkExpiry(reg *registration, second int64, now time
 func (s *ephemeralService) expireIfOverdue(reg *registration, now time.Time) (changed bool) {
 	c, e := reg.client, reg.entry
 	ms := lease.At(now)
-	since, owned := s.ownedSince(c)
-	elapsed := s.leaseAge(max(s.leaseStart(reg.lastBeat.Load()), reg.confirmedAt()), since).Milliseconds()
+	ownedSince, owned := s.ownedSince(c)
+	// A heartbeat or a confirmation by a peer renews the lease.
+	elapsed := s.leaseAge(max(s.leaseStart(reg.lastBeat.Load()), reg.confirmedAt()), ownedSince).Milliseconds()
 	e.mu.Lock()
-	exempt, timeout, deletion := s.isExpiryDisabled(reg), reg.heartbeatTimeout(), reg.deleteTimeout()
+	exempt := s.isExpiryDisabled(reg)
+	unhealthyAfter := reg.heartbeatTimeout()
+	deleteAfter := reg.deleteTimeout()
 	switch {
 	case !owned: // Only the owner expires an instance. watchOwners resumes the checks after a takeover.
 	case exempt:
 		s.wheel.scheduleAt(reg, ms+exemptCheckMillis)
-	case elapsed > deletion && s.expire:
+	case elapsed > deleteAfter && s.expire:
 		e.mu.Unlock()
 		s.removeRegistration(c, reg, ms)
 		s.recordEvent(Expired, e.key, reg.reported, "")
 		s.replicateExpiry(reg)
 		s.wheel.scheduleClient(c, c.lastActive.Load()+idleClientTimeout.Milliseconds())
 		return true
-	case elapsed > timeout && reg.reported.Healthy:
+	case elapsed > unhealthyAfter && reg.reported.Healthy:
 		in := *reg.reported
 		in.Healthy = false
 		s.replaceInstance(reg, &in, ms)
@@ -92,7 +95,7 @@ func (s *ephemeralService) expireIfOverdue(reg *registration, now time.Time) (ch
 			s.detected(e.key, time.Duration(ms-reg.lastHeard())*time.Millisecond)
 		}
 		changed = true
-	case elapsed > deletion: // Options.Expire is off
+	case elapsed > deleteAfter: // Options.Expire is off
 		s.wheel.scheduleAt(reg, ms+exemptCheckMillis)
 	default:
 		s.wheel.scheduleFrom(reg, ms-elapsed)
@@ -146,6 +149,7 @@ func (s *ephemeralService) checkIdleClient(c *client, now time.Time) []Key {
 	since, owned := s.ownedSince(c)
 	idle := s.clock.Since(max(s.leaseStart(c.lastActive.Load()), since))
 	limit := max(s.clientExpired, mirrorTTL(c))
+	// A client without instances expires sooner, but a subscriber gets at least the cache TTL.
 	if len(c.regs) == 0 {
 		limit = min(limit, idleClientTimeout)
 		if len(c.subs) > 0 {

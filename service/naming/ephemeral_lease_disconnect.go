@@ -55,7 +55,8 @@ func (m *massDisconnect) observe(clock *lease.Clock, affected, total int) (began
 }
 
 func (s *ephemeralService) CountSilent(idle []time.Duration) {
-	d, count := &s.orphans.disconnects, 0
+	d := &s.orphans.disconnects
+	count := 0
 	for _, x := range idle {
 		if x >= silentAfter {
 			count++
@@ -74,7 +75,9 @@ func (s *ephemeralService) Lose(id string, openCount int) {
 	d.mu.Lock()
 	now := lease.Now()
 	d.closes = append(d.closes, now)
-	d.closes = d.closes[slices.IndexFunc(d.closes, func(at int64) bool { return at == now || s.clock.Since(at) < burstWindow }):]
+	// Drop the closes that are older than burstWindow. The close that was just added always remains.
+	firstRecent := slices.IndexFunc(d.closes, func(at int64) bool { return at == now || s.clock.Since(at) < burstWindow })
+	d.closes = d.closes[firstRecent:]
 	count := len(d.closes)
 	began := d.closed.observe(s.clock, count, openCount+count)
 	d.mu.Unlock()
@@ -86,16 +89,21 @@ func (s *ephemeralService) Lose(id string, openCount int) {
 	}
 }
 
-// classifyLoss finds out why the connection of c was lost, and applies that row of the lease table.
+// classifyLoss determines why the connection of c was lost, and then either removes c's instances or retains
+// them for a grace period. mayBeMass means that the node had enough connections for a mass disconnect. The
+// decision then waits until the current burst of closes has ended.
 func (s *ephemeralService) classifyLoss(c *client, closedAt int64, mayBeMass bool) {
-	d, since := &s.orphans.disconnects, s.clock.Since
+	d := &s.orphans.disconnects
+	since := s.clock.Since
 	d.mu.Lock()
 	silent, closed, lastClose := d.silent, d.closed, d.closes[len(d.closes)-1]
 	d.mu.Unlock()
-	switch active, wait := c.lastActive.Load(), min(burstGap-since(lastClose), burstWindow-since(closedAt)); {
-	case active <= silent.at && since(active) >= silentAfter:
+	lastActive := c.lastActive.Load()
+	wait := min(burstGap-since(lastClose), burstWindow-since(closedAt)) // time until the burst ends
+	switch {
+	case lastActive <= silent.at && since(lastActive) >= silentAfter: // c went silent with many other connections
 		s.awaitReconnect(c, silent.crowd)
-	case since(closed.at) <= burstTail:
+	case since(closed.at) <= burstTail: // c closed with many other connections
 		s.awaitReconnect(c, closed.crowd)
 	case mayBeMass && wait > 0:
 		time.AfterFunc(wait, func() { s.classifyLoss(c, closedAt, true) })

@@ -144,9 +144,10 @@ func (c *client) hasOnlyRestored(replaced []*registration) bool {
 	return slices.EqualFunc(own, replaced, func(a, b *registration) bool { return a.effective.Load().equal(b.effective.Load()) })
 }
 
-// isReplaced reports whether e.regs[i] belongs to a connection and has a successor. A successor
-// must be newer, or two nodes could each remove their own orphan in favor of the other's. e.mu must
-// be held.
+// isReplaced reports whether e.regs[i] belongs to a connection and has a successor: a newer registration at
+// its address whose client is not an orphan. Unless the client of e.regs[i] is an orphan, the successor must
+// also be a duplicate of it. A successor must be newer, or two nodes could each remove their own orphan in
+// favor of the other's. e.mu must be held.
 func (e *entry) isReplaced(i int) bool {
 	reg := e.regs[i]
 	return reg.client.connected && e.anyAtSameAddress(i, func(o *registration) bool {
@@ -170,6 +171,8 @@ func (x subjects) Of(id string) (subject string) {
 	return subject
 }
 
+// Successor returns the record of the highest-ranking ephemeral registration that has the service of record
+// id and the address in subject, excluding record id itself.
 func (x subjects) Successor(id, subject string) (distro.Record, bool) {
 	name, p, _ := splitRecordID(id)
 	digits, ip, _ := strings.Cut(subject, " ")
@@ -181,7 +184,9 @@ func (x subjects) Successor(id, subject string) (distro.Record, bool) {
 		var next *registration
 		e.mu.Lock()
 		for i, _ := slices.BinarySearchFunc(e.regs, ip, compare); i < len(e.regs) && compare(e.regs[i], ip) == 0; i++ {
-			if reg := e.regs[i]; reg.client.ephemeral && (reg.client.id != name || reg.slot != p.slot) && (next == nil || reg.rank > next.rank) {
+			reg := e.regs[i]
+			isOtherRecord := reg.client.id != name || reg.slot != p.slot
+			if reg.client.ephemeral && isOtherRecord && (next == nil || reg.rank > next.rank) {
 				next = reg
 			}
 		}

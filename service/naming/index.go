@@ -57,9 +57,10 @@ type namespaceIndex struct {
 }
 
 func (x *index) init(r *Registry) {
-	x.r, r.feed.r = r, r
+	x.r = r
+	r.feed.r = r
 	x.staleEntries, x.staleClients = newWorkQueue[*entry](), newWorkQueue[*client]()
-	x.staleClients.wake = x.staleEntries.wake
+	x.staleClients.wake = x.staleEntries.wake // either queue wakes run
 	x.namespaces = map[string]*namespaceIndex{}
 	x.subscribed, x.persistent, x.empty = map[*entry]struct{}{}, map[*entry]struct{}{}, map[*entry]struct{}{}
 	x.clientIndex = newClientIndex()
@@ -102,7 +103,7 @@ func (x *index) run(ctx context.Context) {
 			return
 		case <-time.After(min(max(indexDelayFactor*took, minIndexDelay), maxIndexDelay)):
 			began := time.Now()
-			x.lock().unlock()
+			x.lock().unlock() // lock brings the index up to date
 			took = time.Since(began)
 		}
 	}
@@ -228,7 +229,8 @@ func (x *index) indexEntry(e *entry) {
 	e.stale = false
 	current, gone := e.buildBrief(), e.removed
 	e.mu.Unlock()
-	previous, sp := cmp.Or(e.brief, &Brief{}), x.ensureNamespace(e.key.Namespace)
+	previous := cmp.Or(e.brief, &Brief{})
+	sp := x.ensureNamespace(e.key.Namespace)
 	x.sums.addTimes(previous, -1)
 	x.sums.addTimes(current, 1)
 	sp.sums.addTimes(previous, -1)
@@ -247,12 +249,14 @@ func (x *index) indexEntry(e *entry) {
 
 // replace sets the Brief of e and updates its position in the sorted sets.
 func (n *namespaceIndex) replace(e *entry, previous, current *Brief) {
-	sameLowest := previous.lowestAddress == current.lowestAddress || (previous.lowestAddress != nil && current.lowestAddress != nil && compareAddresses(previous.lowestAddress, current.lowestAddress) == 0)
-	if !sameLowest && previous.lowestAddress != nil {
+	oldLowest, newLowest := previous.lowestAddress, current.lowestAddress
+	sameLowest := oldLowest == newLowest || (oldLowest != nil && newLowest != nil && compareAddresses(oldLowest, newLowest) == 0)
+	// The set compares entries by e.brief, so remove e before its Brief changes, and add it afterward.
+	if !sameLowest && oldLowest != nil {
 		n.byLowestAddress.remove(addressKeyOf(previous))
 	}
 	e.brief = current
-	if !sameLowest && current.lowestAddress != nil {
+	if !sameLowest && newLowest != nil {
 		n.byLowestAddress.add(addressKeyOf(current))
 	}
 	n.byName.set(e, previous.Exists, current.Exists)

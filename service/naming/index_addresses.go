@@ -35,6 +35,7 @@ func (x *index) countVisibleClients(visible map[string]visibleNamespace) (n int,
 	if len(visible) < 2 {
 		return n, true
 	}
+	// The sum counts a client once per visible namespace that it uses, so subtract the repeats.
 	for _, namespaces := range x.multiNamespace {
 		times := 0
 		for _, namespace := range namespaces {
@@ -52,14 +53,14 @@ func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (
 	x := r.index.lock()
 	defer x.unlock()
 	visible := x.visibleNamespaces(in)
-	total, known := x.countVisibleClients(visible)
-	known = known && match == nil
-	if !known {
+	total, totalKnown := x.countVisibleClients(visible)
+	totalKnown = totalKnown && match == nil
+	if !totalKnown {
 		total = 0
 	}
 	var info ClientInfo // reused to avoid allocations
 	for c := range x.listed.all {
-		if known && len(ids) >= min(n, total) {
+		if totalKnown && len(ids) >= min(n, total) {
 			break
 		}
 		if match != nil {
@@ -71,7 +72,9 @@ func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (
 		if !x.isClientVisible(c, visible) {
 			continue
 		}
-		total += oneIf(!known)
+		if !totalKnown {
+			total++
+		}
 		if len(ids) < n {
 			ids = append(ids, c.id)
 		}
@@ -82,10 +85,10 @@ func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (
 // Roll is an address list query: it selects the clients on the first rows of a list grouped by IP
 // address.
 //
-// Most addresses are plain: their clients have no connection or subscription, and publish
-// fault-free instances in one namespace. A plain row sorts by the oldest published service of the
-// client with the lowest ID at its address, and then by address. Only the first few plain rows are
-// therefore loaded, and the rest are counted.
+// An address is plain if its clients have no connection or subscription, and publish only fault-free
+// instances in one namespace. Most addresses are plain. They sort by service name and then by address.
+// The service of an address is the oldest published service of its client with the lowest ID. The index
+// can produce this order, so only the first few plain addresses are loaded, and the rest are counted.
 type Roll struct {
 	Scope
 
@@ -108,14 +111,18 @@ func (r *Registry) Roll(q *Roll) (ids []string, more int) {
 			taken[namespace]++
 		}
 	}
+	// Count all remaining addresses in more, and collect the first plain addresses of each namespace. Then
+	// choose the first q.First of them across namespaces.
 	var first []plainRow
 	for namespace, v := range visible {
 		if remaining := v.addresses - taken[namespace]; v.seesAll && remaining > 0 {
-			first, more = append(first, x.firstPlain(v.namespaceIndex, min(q.First, remaining), chosen)...), more+remaining
+			first = append(first, x.firstPlain(v.namespaceIndex, min(q.First, remaining), chosen)...)
+			more += remaining
 		}
 	}
 	for _, p := range service.Window(first, 0, q.First, comparePlain) {
-		chosen[p.ip], more = struct{}{}, more-1
+		chosen[p.ip] = struct{}{}
+		more--
 	}
 	return x.clientsAt(chosen, q.Who), more
 }
@@ -136,7 +143,7 @@ func (x *index) clientsAt(addresses map[string]struct{}, who auth.Viewer) (ids [
 		}
 	}
 	for c := range x.interactive {
-		if _, asked := addresses[c.lockedIP()]; asked && c.connected && x.isClientVisible(c, visible) {
+		if _, requested := addresses[c.lockedIP()]; requested && c.connected && x.isClientVisible(c, visible) {
 			ids = append(ids, c.id)
 		}
 	}
@@ -224,6 +231,8 @@ func comparePlain(a, b plainRow) int {
 func (x *index) firstPlain(sp *namespaceIndex, n int, chosen map[string]struct{}) (out []plainRow) {
 	var regs []*registration
 	for e := range sp.byName.all {
+		// Stop at n rows, but only at a new service name: services of one name in several groups share a sort
+		// key.
 		if len(out) >= n && (n <= 0 || out[len(out)-1].service != e.key.Service) {
 			break
 		}

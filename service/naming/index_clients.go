@@ -99,25 +99,28 @@ func (x *index) namespacesOf(c *client, buf *[1]string) []string {
 		return x.multiNamespace[c]
 	}
 	buf[0] = st.namespace
-	return buf[:oneIf(st.listed)]
+	return buf[:oneIf(st.listed)] // empty if c is not listed
 }
 
 // indexClient recomputes the summary of c and updates the counts and lists.
 func (x *index) indexClient(c *client) {
-	var before, after [1]string
-	previous, current := x.namespacesOf(c, &before), after[:0]
+	var previousBuf, currentBuf [1]string // avoid allocations for a client with one namespace
+	previous := x.namespacesOf(c, &previousBuf)
+	current := currentBuf[:0]
 	c.mu.Lock()
 	c.stale = false
-	st, gone, interactive := clientSummary{instances: len(c.regs), owned: x.owns(c)}, c.removed, c.connected || len(c.subs) > 0
-	if !gone && (st.owned || len(c.subs) > 0) {
+	summary := clientSummary{instances: len(c.regs), owned: x.owns(c)}
+	gone := c.removed
+	interactive := c.connected || len(c.subs) > 0
+	if !gone && (summary.owned || len(c.subs) > 0) {
 		current = c.appendNamespaces(current)
 	}
 	c.mu.Unlock()
-	st.listed, st.multiNamespace = len(current) > 0, len(current) > 1
-	if st.listed {
-		st.namespace = current[0]
+	summary.listed, summary.multiNamespace = len(current) > 0, len(current) > 1
+	if summary.listed {
+		summary.namespace = current[0]
 	}
-	setMembership(x.interactive, c, st.listed && interactive)
+	setMembership(x.interactive, c, summary.listed && interactive)
 	if !slices.Equal(previous, current) {
 		x.unlistClient(c, previous)
 		x.listClient(c, current)
@@ -125,7 +128,7 @@ func (x *index) indexClient(c *client) {
 	x.adjustClientCounts(c, -1)
 	c.indexed = (summaryHandle{})
 	if !gone {
-		c.indexed = unique.Make(st)
+		c.indexed = unique.Make(summary)
 	}
 	x.adjustClientCounts(c, 1)
 }
@@ -155,7 +158,7 @@ func (x *index) listClient(c *client, namespaces []string) {
 	if len(namespaces) == 0 {
 		return
 	}
-	var other *client
+	var other *client // an HTTP client that is already listed at the same IP
 	if !c.connected {
 		other = x.firstClientAt(c.ip)
 		if len(namespaces) > 1 || (other != nil && !x.usesNamespace(other, namespaces[0])) {
@@ -165,6 +168,7 @@ func (x *index) listClient(c *client, namespaces []string) {
 	for _, namespace := range namespaces {
 		sp := x.ensureNamespace(namespace)
 		sp.clients++
+		// Count the IP if c is the first HTTP client there that uses the namespace.
 		sp.addresses += oneIf(!c.connected && (other == nil || !x.isNamespaceUsedAt(c.ip, namespace)))
 	}
 	x.listed.add(c)
@@ -180,14 +184,15 @@ func (x *index) unlistClient(c *client, namespaces []string) {
 	}
 	x.listed.remove(c)
 	delete(x.multiNamespace, c)
-	last := !c.connected && x.firstClientAt(c.ip) == nil
-	if last {
+	wasLastAtIP := !c.connected && x.firstClientAt(c.ip) == nil
+	if wasLastAtIP {
 		delete(x.mixedAddresses, c.ip)
 	}
 	for _, namespace := range namespaces {
 		sp := x.namespaces[namespace]
 		sp.clients--
-		sp.addresses -= oneIf(last || (!c.connected && !x.isNamespaceUsedAt(c.ip, namespace)))
+		// Stop counting the IP if c was the last HTTP client there that used the namespace.
+		sp.addresses -= oneIf(wasLastAtIP || (!c.connected && !x.isNamespaceUsedAt(c.ip, namespace)))
 		x.dropIfEmpty(namespace, sp)
 	}
 }
@@ -234,8 +239,9 @@ func (s *Service) ClientCounts(in Scope) (owned, subscribers int) {
 	x := s.index.lock()
 	defer x.unlock()
 	visible := x.visibleNamespaces(in)
-	// recount holds the clients that the namespace totals may get wrong. The value is true if the
-	// client uses a visible service of a partly visible namespace.
+	// The namespace totals count a client once per namespace, and include subscribers that another node owns.
+	// recount holds such clients, and the clients of partly visible namespaces, so that they are counted
+	// individually. The value is true if the client uses a visible service of a partly visible namespace.
 	recount := map[*client]bool{}
 	for c := range x.multiNamespace {
 		recount[c] = false
@@ -247,7 +253,8 @@ func (s *Service) ClientCounts(in Scope) (owned, subscribers int) {
 	}
 	for _, v := range visible {
 		if v.seesAll {
-			owned, subscribers = owned+v.clients, subscribers+v.sums.subscribers
+			owned += v.clients
+			subscribers += v.sums.subscribers
 		} else {
 			v.addPublishers(recount)
 		}
@@ -261,7 +268,8 @@ func (s *Service) ClientCounts(in Scope) (owned, subscribers int) {
 	for c, inScope := range recount {
 		for _, namespace := range x.namespacesOf(c, &buf) {
 			if visible[namespace].seesAll {
-				owned, inScope = owned-1, true
+				owned-- // undo its share of the namespace total
+				inScope = true
 			}
 		}
 		owned += oneIf(inScope && c.isIndexedAsOwned())

@@ -82,7 +82,8 @@ func (m *Metadata) All(yield func(Pair) bool) {
 func NewMetadata(pairs []Pair) *Metadata {
 	values, entries := make([]metadataEntry, len(pairs)), make([]*metadataEntry, len(pairs))
 	for i, p := range pairs {
-		values[i].Pair, entries[i] = p, &values[i]
+		values[i].Pair = p
+		entries[i] = &values[i]
 	}
 	return metadataFromEntries(entries)
 }
@@ -100,7 +101,7 @@ func metadataFromEntries(entries []*metadataEntry) *Metadata {
 			out = append(out, e)
 		}
 	}
-	if len(out) < len(entries) { // the limit on metadata does not count repeated names
+	if len(out) < len(entries) { // free the dropped entries, which the limit on metadata does not count
 		out = slices.Clone(out)
 	}
 	return &Metadata{entries: out}
@@ -167,13 +168,15 @@ func (m *Metadata) withOverlay(top *Metadata) *Metadata {
 func (m *Metadata) diffFrom(reported *Metadata) *Metadata {
 	return NewMetadata(slices.DeleteFunc(m.Pairs(), func(p Pair) bool {
 		v, present := reported.Get(p.Name)
+		// Drop p if it changes nothing: it equals the reported value, or it is a null that hides no value.
 		return present == !p.Null && v == p.Value
 	}))
 }
 
-// nullsFor returns the null entries that hide the client's values of the names in removed. m is the
-// client's metadata. A name that overlay hides stays hidden. A name that overlay lacks is hidden if
-// its value in removed is empty or equals the client's.
+// nullsFor returns the null entries that an overlay needs in order to hide the names in removed from m, the
+// client's metadata. A name gets a null only if m has a value for it and overlay has none. In addition,
+// either overlay must already hide the name, or its value in removed must be empty or equal the client's
+// value.
 func (m *Metadata) nullsFor(removed, overlay *Metadata) *Metadata {
 	var out []Pair
 	overrides := overlay.Pairs()
@@ -181,7 +184,7 @@ func (m *Metadata) nullsFor(removed, overlay *Metadata) *Metadata {
 		null := Pair{Name: p.Name, Null: true}
 		value, reported := m.Get(p.Name)
 		hide := p.Value == "" || p.Value == value || slices.Contains(overrides, null)
-		if _, over := overlay.Get(p.Name); reported && !over && hide {
+		if _, overridden := overlay.Get(p.Name); reported && !overridden && hide {
 			out = append(out, null)
 		}
 	}

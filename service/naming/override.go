@@ -59,8 +59,8 @@ func (s *overrideService) putOverlays(ctx context.Context, k Key, keys []overlay
 // must outlast it.
 //
 // An overlay outlives a restarting instance, and must stay editable because the new process inherits
-// it. The result is then the removed instance, or the defaults if that is unknown. The instance is
-// nil if the address has no overlay either.
+// it. If only the overlay exists, reported is therefore the removed instance, or an instance with default
+// values if this node never had it. If the address has neither an instance nor an overlay, reported is nil.
 func (s *overrideService) instanceAndOverlay(k Key, key overlayKey) (reported *Instance, o Overlay) {
 	e := s.entry(k)
 	if e == nil {
@@ -179,7 +179,10 @@ func (c *overlayChange) apply(reported *Instance, o *Overlay) {
 		}
 	}
 	if c.enabled != nil {
-		o.Enabled = nilIfEqual(c.enabled, reported.Enabled || (c.inRollout && !*c.enabled))
+		o.Enabled = nilIfEqual(c.enabled, reported.Enabled)
+		if c.inRollout && !*c.enabled {
+			o.Enabled = c.enabled
+		}
 	}
 	if c.hasMetadata {
 		o.Metadata = c.metadata.diffFrom(reported.Metadata)
@@ -239,8 +242,9 @@ func (s *overrideService) Batch(ctx context.Context, b *Batch) ([]*Instance, err
 	}
 	return found, s.putOverlays(ctx, b.Key, keys, func(reported *Instance, o *Overlay) {
 		if b.Remove {
-			meta := o.Metadata.without(meta).with(reported.Metadata.nullsFor(meta, o.Metadata))
-			o.Metadata = meta.diffFrom(reported.Metadata)
+			// Remove the keys from the overlay, and add nulls that hide the client's own values.
+			remaining := o.Metadata.without(meta).with(reported.Metadata.nullsFor(meta, o.Metadata))
+			o.Metadata = remaining.diffFrom(reported.Metadata)
 		} else {
 			o.Metadata = o.Metadata.with(meta).diffFrom(reported.Metadata)
 		}
@@ -257,7 +261,9 @@ func (s *overrideService) Steer(ctx context.Context, k Key, targets []At, change
 	op := persistence.PutOverlays{ServiceKey: rowKey(k)}
 	for i, a := range targets {
 		key := overlayKey{a.IP, a.Port, a.Cluster}
-		if reported, o := s.instanceAndOverlay(k, key); reported != nil && (o.expiredAt == 0 || !o.isEmpty()) && change(i, &o) {
+		reported, o := s.instanceAndOverlay(k, key)
+		onlyEmptyOverlay := o.expiredAt != 0 && o.isEmpty() // the instance is gone, and nothing is overridden
+		if reported != nil && !onlyEmptyOverlay && change(i, &o) {
 			op.Overlays = append(op.Overlays, o.row(key))
 		}
 	}

@@ -18,8 +18,12 @@ func (s *overrideService) applyOverlays(k Key, rows []persistence.Overlay) {
 		}
 		key := overlayKey{strings.Clone(row.IP), row.Port, strings.Clone(row.Cluster)}
 		o := &Overlay{Weight: row.Weight, Enabled: row.Enabled, Metadata: meta}
-		if old := e.overlay(key); old != nil && old.expiredAt != 0 { // a restore writes the override just before its instance
-			o.expiredAt, o.deregistered, o.lastReported = lease.Now(), old.deregistered, old.lastReported
+		if old := e.overlay(key); old != nil && old.expiredAt != 0 {
+			// The instance is gone. Restart the overlay's expiry, because a restore writes the override just
+			// before its instance.
+			o.expiredAt = lease.Now()
+			o.deregistered = old.deregistered
+			o.lastReported = old.lastReported
 			s.wheel.scheduleCleanup(k, o.expiredAt+overlayGraceWindow.Milliseconds())
 		}
 		if e.overlays == nil {
@@ -87,9 +91,9 @@ func (s *overrideService) pruneOverlays(rows *persistence.Naming) {
 	s.eachEntry(func(e *entry) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		for ok, o := range e.overlays {
-			if !kept[e.key][ok] {
-				gone[e.key] = append(gone[e.key], o.row(ok))
+		for key, o := range e.overlays {
+			if !kept[e.key][key] {
+				gone[e.key] = append(gone[e.key], o.row(key))
 			}
 		}
 	})
@@ -116,13 +120,14 @@ func (s *overrideService) dueOverlays(k Key, now int64) (rows []persistence.Over
 	if e == nil {
 		return nil
 	}
-	next, leads := int64(0), s.leads()
+	next := int64(0) // time of the next check, or 0 if none is needed
+	leads := s.leads()
 	e.mu.Lock()
 	for key, o := range e.overlays {
 		switch due, owned := o.isDue(now, s.cleanMetaAfter); {
 		case due && (owned || leads):
 			rows = append(rows, o.row(key))
-		case due: // this node may be the leader by then
+		case due: // only the leader deletes it; check again, because this node may become the leader
 			next = now + s.retryInterval.Milliseconds()
 		case o.expiredAt != 0 && next == 0: // not expired yet; check again when it is
 			next = o.expiredAt + s.cleanMetaAfter

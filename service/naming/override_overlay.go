@@ -87,12 +87,12 @@ func (e *entry) reviveOverlay(k overlayKey, now int64) {
 	if o == nil || o.expiredAt == 0 {
 		return
 	}
-	back := *o
-	_, back.obsolete = o.isDue(now, now)
-	if !back.obsolete {
-		back.expiredAt, back.deregistered, back.lastReported = 0, false, nil
+	updated := *o
+	_, updated.obsolete = o.isDue(now, now) // the limit does not affect the second result
+	if !updated.obsolete {
+		updated.expiredAt, updated.deregistered, updated.lastReported = 0, false, nil
 	}
-	e.overlays[k] = &back
+	e.overlays[k] = &updated
 }
 
 // expireOverlay schedules the deletion of an overlay whose instance is gone. last is that instance,

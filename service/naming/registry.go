@@ -40,7 +40,8 @@ func newRegistry() *Registry {
 	}
 	r.index.init(r)
 	r.journal.since = time.Now()
-	r.wheel.buckets, r.wheel.lastSweptSecond = map[int64]*bucket{}, lease.Now()/1000-1
+	r.wheel.buckets = map[int64]*bucket{}
+	r.wheel.lastSweptSecond = lease.Now()/1000 - 1
 	return r
 }
 
@@ -190,7 +191,9 @@ func (r *Registry) addRegistration(reg *registration, e *entry, now int64) {
 	if len(e.regs) == 0 { // the first instance decides the kind of an empty service
 		e.ephemeral = reg.reported.Ephemeral
 	}
-	e.lastChanged, reg.entry = now, e
+	e.lastChanged = now
+	reg.entry = e
+	// These instances need no heartbeats, so the service is not unattended; see Service.Unattended.
 	if reg.client.connected || !reg.client.ephemeral || isMirror(reg.reported) {
 		e.attended.Store(true)
 	}
@@ -221,8 +224,10 @@ func (r *Registry) replaceInstance(reg *registration, inst *Instance, now int64)
 	old := reg.reported
 	if moved := old.IP != inst.IP || old.Port != inst.Port; moved { // only a connection can change the address
 		reg.entry.removeRegistration(reg)
-		defer reg.entry.insert(reg)
+		defer reg.entry.insert(reg) // entry.regs is sorted by address, so insert reg after reg.reported has changed
 	}
+	// An instance is self-disabled if its client disabled it after it was enabled, and its metadata is
+	// unchanged. The mark persists while the instance stays disabled with that metadata.
 	inst.selfDisabled = !inst.enabledByClient() && (old.enabledByClient() || old.selfDisabled) && inst.Metadata.Equal(old.Metadata)
 	if inst.Drained() {
 		r.drains.scheduleExpiry(reg, !old.Drained())
@@ -241,6 +246,7 @@ func (r *Registry) replaceInstance(reg *registration, inst *Instance, now int64)
 // must not be.
 func (r *Registry) removeRegistration(c *client, reg *registration, now int64) {
 	e := reg.entry
+	// A removal before the timeout shows that the service is not unattended; see Service.Unattended.
 	if !e.attended.Load() && !reg.isOverdue(now) {
 		e.attended.Store(true)
 	}

@@ -190,16 +190,18 @@ func (c *client) add(reg *registration) {
 
 // removeRegistration removes reg, which must belong to c. c.mu must be held.
 func (c *client) removeRegistration(reg *registration) {
-	i := len(c.regs) - 1
+	i := len(c.regs) - 1 // the position to delete
 	if c.regIndex == nil {
 		i = slices.Index(c.regs, reg)
-	} else { // swap with the last element to avoid shifting
+	} else { // move the last element to reg's position, to avoid shifting
 		c.regIndex.Remove(maphash.Comparable(c.regIndex.seed, reg.slotKey()), reg)
 		last := c.regs[i]
-		c.regs[reg.index], last.index = last, reg.index
+		c.regs[reg.index] = last
+		last.index = reg.index
 		c.regIndex.unordered = true
 	}
-	c.regs, reg.index = compactRegs(slices.Delete(c.regs, i, i+1), &c.inlineReg), -1
+	c.regs = compactRegs(slices.Delete(c.regs, i, i+1), &c.inlineReg)
+	reg.index = -1 // marks reg as removed
 	if len(c.regs) == 0 {
 		c.regIndex = nil
 	}
@@ -209,7 +211,8 @@ func (c *client) removeRegistration(reg *registration) {
 // in the array inline, which saves a heap object.
 func compactRegs(regs []*registration, inline *[1]*registration) []*registration {
 	if len(regs) <= 1 {
-		clear(inline[copy(inline[:], regs):])
+		n := copy(inline[:], regs)
+		clear(inline[n:]) // if regs is empty, drop the old pointer
 		return inline[:len(regs)]
 	}
 	inline[0] = nil

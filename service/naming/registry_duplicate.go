@@ -28,11 +28,11 @@ func (r *Registry) updateRank(reg *registration) (changed bool) {
 		reg.rank = r.nextRank(reg)
 		return false
 	}
-	previous := e.isSuperseded(i)
+	wasSuperseded := e.isSuperseded(i)
 	reg.rank = r.nextRank(reg)
 	e.view.Store(nil)
 	e.markChanged()
-	return e.isSuperseded(i) != previous
+	return e.isSuperseded(i) != wasSuperseded
 }
 
 // isDuplicate reports whether o, which has reg's address, is the same ephemeral instance from
@@ -47,7 +47,10 @@ func (reg *registration) isDuplicate(o *registration) bool {
 // held.
 func (reg *registration) hasMissedBeats() bool { return !reg.client.connected && !reg.reported.Healthy }
 
-// isSuperseded reports whether another client's registration hides e.regs[i]. e.mu must be held.
+// isSuperseded reports whether another client's registration hides e.regs[i]. An orphan's registration is
+// hidden by any registration at its address whose client is not an orphan, and never hides such a
+// registration. Otherwise only duplicates hide each other: a registration that has missed heartbeats loses,
+// and then the higher rank and the higher client ID win. e.mu must be held.
 func (e *entry) isSuperseded(i int) bool {
 	reg := e.regs[i]
 	return e.anyAtSameAddress(i, func(o *registration) bool {

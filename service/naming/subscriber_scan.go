@@ -35,7 +35,8 @@ func (r *Registry) EachSubscriptionByPoller(fn func(to *Key, own []*Key, ip, app
 			}
 			poller := ""
 			if !c.connected {
-				lastClient[b.entry], poller = c, c.id
+				lastClient[b.entry] = c
+				poller = c.id
 			}
 			fn(&b.entry.key, own, c.ip, cmp.Or(app, b.options.Value().app), poller)
 		}
@@ -80,10 +81,10 @@ func (r *Registry) EachSubscriber(k Key, fn func(s Subscriber, own []Key)) {
 	}
 }
 
-// identity returns the published services that identify c as a caller, in the memory of buffer. It
-// returns none if there are more than maxOwnServices. Among several services, Dubbo interfaces are
-// replaced by their application, because each would repeat all dependencies of that application.
-// isVisible selects the services to consider; nil means all.
+// identity returns the published services that identify c as a caller, in the memory of buffer. It returns no
+// services if there are more than maxOwnServices. isVisible selects the services to consider; nil means all.
+// If c publishes several services, its Dubbo interfaces are left out, because each would repeat all
+// dependencies of their application. dubboApp is then the name of that application.
 func (c *client) identity(buffer []*Key, isVisible func(Key) bool) (own []*Key, dubboApp string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -95,7 +96,7 @@ func (c *client) identity(buffer []*Key, isVisible func(Key) bool) (own []*Key, 
 			continue
 		}
 		if app := dubboApplication(k, reg.reported); several && app != "" {
-			dubboApp = min(cmp.Or(dubboApp, app), app)
+			dubboApp = min(cmp.Or(dubboApp, app), app) // if the interfaces name several, use the alphabetically first
 		} else {
 			own = append(own, k)
 			if len(own) > maxOwnServices {

@@ -21,15 +21,19 @@ func (s *Service) CompleteEffects(viewer auth.Viewer, effects []service.Effect, 
 	}) {
 		k := keyOf(row)
 		before, after := s.View(k), s.ViewAfter(k, plan[row])
+		// An effect on an instance names that instance in Part.
 		first := slices.IndexFunc(effects, func(e service.Effect) bool { return keyOfSubject(e.Subject) == k && e.Part != "" })
 		if first < 0 {
-			first, effects = len(effects), append(effects, instanceEffects(viewer, before, after)...)
+			first = len(effects)
+			effects = append(effects, instanceEffects(viewer, before, after)...)
 		}
-		if first < len(effects) {
+		if first < len(effects) { // false if the writes change no instance
 			effects[first].Warnings = append(before.LossWarnings(after), effects[first].Warnings...)
 		}
 	}
-	for i := range effects { // includes the effects of service rollouts
+	// Remove the capacity warnings about services that the viewer may not see, from all effects,
+	// including those of service rollouts.
+	for i := range effects {
 		e := &effects[i]
 		e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool {
 			return (w.Key == instanceplan.LastServing || w.Key == instanceplan.CapacityLoss) && !viewer.Sees(keyOfSubject(e.Subject).Resource())

@@ -41,8 +41,8 @@ func AppendHead(b []byte, now time.Time) []byte {
 	return append(b, ',')
 }
 
-// response returns the rendered instance list for q. It caches the result unless the list depends
-// on the consumer's labels or the cache is full. Callers must not modify the result.
+// response returns the rendered instance list for q. It caches the result unless the list depends on the
+// consumer's labels or q.clusters is very long. Callers must not modify the result.
 func (v *View) response(q listQuery, consumer string, labels Labels) *Answer {
 	v = v.servedIn(q.clusters)
 	v.renderUsage.markUsed()
@@ -63,7 +63,7 @@ func (v *View) response(q listQuery, consumer string, labels Labels) *Answer {
 	s := v.selectInstances(q, consumer, labels)
 	a := v.render(q, s)
 	switch {
-	case v.Meta != nil && v.Meta.Selector.dependsOnConsumer():
+	case v.Meta != nil && v.Meta.Selector.dependsOnConsumer(): // the list differs by consumer, so it is not cached
 	case plain:
 		v.defaultResponse.Store(a)
 	case len(q.clusters) <= maxSubscriptionBytes:
@@ -85,10 +85,12 @@ func (v *View) response(q listQuery, consumer string, labels Labels) *Answer {
 // render encodes the selected instances as a response. v.mu must be held.
 func (v *View) render(q listQuery, s selection) *Answer {
 	full := !s.protected && len(s.picked) == len(v.Instances)
-	first := full && v.hostEnds == nil // hosts are rendered lazily
+	// The first complete list renders the instances directly into the response, which then also serves as
+	// v.hosts. Other unprotected lists copy from v.hosts.
+	isFirstFull := full && v.hostEnds == nil
 	size := 256 + len(v.Grouped) + len(q.clusters)
 	switch {
-	case first:
+	case isFirstFull:
 		size += v.estimateHostsSize()
 	case !s.protected:
 		if v.hostEnds == nil {
@@ -109,14 +111,14 @@ func (v *View) render(q listQuery, s selection) *Answer {
 	b = strconv.AppendInt(b, q.cacheMillis, 10)
 	b = append(b, `,"hosts":[`...)
 	start := len(b)
-	if first {
+	if isFirstFull {
 		b = v.appendHosts(b)
 	} else {
 		b = v.appendSelectedHosts(b, s)
 	}
 	end := len(b)
 	b = append(b, `],"checksum":"","allIPs":false,"reachProtectionThreshold":`...)
-	b = strconv.AppendBool(b, s.protected && (!q.push || q.stream))
+	b = strconv.AppendBool(b, s.protected && (!q.push || q.stream)) // always false in a UDP push
 	b = append(b, `,"valid":true}`...)
 	if full {
 		v.hosts = b[start:end:end] // shares memory with the response
@@ -132,7 +134,7 @@ func (v *View) appendNames(b []byte, q listQuery) []byte {
 	}
 	b = append(b, `"name":`...)
 	b = appendString(b, name)
-	if !q.push || q.stream {
+	if !q.push || q.stream { // a UDP push has no groupName
 		b = append(b, `,"groupName":`...)
 		b = appendString(b, v.Key.Group)
 	}
@@ -171,20 +173,21 @@ const typicalHostSize = 1536
 
 // estimateHostsSize estimates the size in bytes of the JSON of all instances. v.mu must be held.
 func (v *View) estimateHostsSize() int {
-	const one = 512
+	const defaultHostSize = 512 // assumed size of one instance
 	if v.prev != nil && len(v.prev.Instances) > 0 {
 		v.prev.mu.Lock()
 		defer v.prev.mu.Unlock()
-		return (len(v.prev.hosts)/len(v.prev.Instances)+1)*len(v.Instances) + one
+		return (len(v.prev.hosts)/len(v.prev.Instances)+1)*len(v.Instances) + defaultHostSize
 	}
 	if len(v.Instances) <= 2 { // sampling would double the work
-		return one * len(v.Instances)
+		return defaultHostSize * len(v.Instances)
 	}
 	const variation = 8 // addresses and IDs differ in length
 	// Use the smaller of two samples, because a cached list retains its unused capacity.
 	buf := make([]byte, 0, typicalHostSize)
 	first, last := v.Instances[0], v.Instances[len(v.Instances)-1]
-	return (min(len(first.appendJSON(buf, v.Grouped, true)), len(last.appendJSON(buf, v.Grouped, true)), 2*typicalHostSize) + variation) * len(v.Instances)
+	hostSize := min(len(first.appendJSON(buf, v.Grouped, true)), len(last.appendJSON(buf, v.Grouped, true)), 2*typicalHostSize)
+	return (hostSize + variation) * len(v.Instances)
 }
 
 // appendHosts appends the JSON of all instances and records their end offsets. It copies the JSON
@@ -199,17 +202,18 @@ func (v *View) appendHosts(b []byte) []byte {
 		old = prev.Instances
 	}
 	v.hostEnds = make([]int, len(v.Instances))
-	start, at := len(b), 0
+	start := len(b)
+	oldIndex := 0
 	for i, in := range v.Instances {
 		// Both lists are sorted by address. Skip the instances that were removed.
-		for at < len(old) && old[at] != in && isAddressAtOrBefore(old[at], in) {
-			at++
+		for oldIndex < len(old) && old[oldIndex] != in && isAddressAtOrBefore(old[oldIndex], in) {
+			oldIndex++
 		}
 		if i > 0 {
 			b = append(b, ',')
 		}
-		if at < len(old) && old[at] == in {
-			b = append(b, prev.hostJSON(at)...)
+		if oldIndex < len(old) && old[oldIndex] == in {
+			b = append(b, prev.hostJSON(oldIndex)...)
 		} else {
 			b = in.appendJSON(b, v.Grouped, in.Healthy)
 		}

@@ -104,7 +104,11 @@ func (v *View) Served() *View {
 // applied. It returns v itself if there is no split, or if the split sends traffic only to other
 // clusters.
 func (v *View) servedIn(clusters string) *View {
-	if v.served == nil || (len(v.servedClusters) > 0 && !slices.ContainsFunc(v.servedClusters, func(c string) bool { return inClusters(clusters, c) })) {
+	if v.served == nil {
+		return v
+	}
+	isRequested := func(c string) bool { return inClusters(clusters, c) }
+	if len(v.servedClusters) > 0 && !slices.ContainsFunc(v.servedClusters, isRequested) {
 		return v
 	}
 	return v.served
@@ -128,7 +132,7 @@ func (v *View) applySplit(s *Split, off []bool) {
 	v.served = &View{Key: v.Key, Grouped: v.Grouped, Exists: v.Exists, Ephemeral: v.Ephemeral, Meta: v.Meta}
 	for i, w := range s.weights(v.Instances, off) {
 		in := *v.Instances[i]
-		in.Weight, in.Enabled = max(w, 0), w >= 0
+		in.Weight, in.Enabled = max(w, 0), w >= 0 // w is negative for an excluded instance; see unlistedWeight
 		v.served.add(&in)
 		if in.Serving() && !slices.Contains(v.servedClusters, in.Cluster) {
 			v.servedClusters = append(v.servedClusters, in.Cluster)
@@ -192,9 +196,10 @@ const unlistedWeight = -1
 // it. off[i] is true if an operator has switched off instance i.
 func (s *Split) weights(all []*Instance, off []bool) []float64 {
 	weights, tier := make([]float64, len(all)), make([]int, len(all))
-	var healthy, present [numTiers]float64
+	var healthy, present [numTiers]float64 // each tier's total weight, of healthy instances and of all instances
 	for i, in := range all {
-		tier[i], weights[i] = s.tier(in, off[i]), 1
+		tier[i] = s.tier(in, off[i])
+		weights[i] = 1 // an instance without a weight needs one if its tier gets traffic
 		if in.Weight > 0 {
 			weights[i] = min(in.Weight, MaxWeight)
 		}
@@ -207,26 +212,26 @@ func (s *Split) weights(all []*Instance, off []bool) []float64 {
 	if shares == [numTiers]float64{} { // No eligible instance is healthy, but the protection threshold may list them as healthy.
 		sums, shares = present, s.shares(present)
 	}
-	both := shares[tierChosen] > 0 && shares[tierOthers] > 0
+	bothSides := shares[tierChosen] > 0 && shares[tierOthers] > 0
 	var clusters map[string]sideWeights
-	if both {
+	if bothSides {
 		clusters = mixedClusters(all, tier, weights)
 	}
 	for i, in := range all {
 		switch t, c := tier[i], clusters[in.Cluster]; {
-		case shares[t] > 0 && c != sideWeights{}:
+		case shares[t] > 0 && c != sideWeights{}: // divide the traffic within the instance's cluster
 			clusterShare := (c[tierChosen] + c[tierOthers]) / (sums[tierChosen] + sums[tierOthers])
 			weights[i] = shares[t] * clusterShare * min(weights[i]/c[t], 1)
-		case shares[t] > 0 && both:
+		case shares[t] > 0 && bothSides: // divide the side's share among its instances
 			weights[i] = shares[t] * min(weights[i]/sums[t], 1) // cap it, so that an unhealthy instance does not set the scale
-		case shares[t] > 0:
-		case in.Enabled && in.Weight <= 0 && shares[s.side(in)] > 0: // it is being drained
+		case shares[t] > 0: // one tier gets all traffic, so its weights stay as they are
+		case in.Enabled && in.Weight <= 0 && shares[s.side(in)] > 0: // keep listing a zero-weight instance whose side gets traffic
 			weights[i] = 0
 		default:
 			weights[i] = unlistedWeight
 		}
 	}
-	if both {
+	if bothSides {
 		scaleToIntegers(weights, func(i int) bool { return shares[tier[i]] > 0 })
 	}
 	return weights
@@ -258,23 +263,25 @@ func mixedClusters(all []*Instance, tier []int, weights []float64) map[string]si
 
 // scaleToIntegers scales weights to the smallest integers from 1 to MaxWeight that have the same
 // ratio. The Go SDK, gateways and SRV records drop fractions. Round-robin balancers such as
-// APISIX's serve heavy instances first, so large weights delay the first call to a canary.
-func scaleToIntegers(weights []float64, counts func(i int) bool) {
+// APISIX's serve heavy instances first, so large weights delay the first call to a canary. Only the
+// weights at the indexes that include selects are scaled.
+func scaleToIntegers(weights []float64, include func(i int) bool) {
 	var distinct []float64
 	for i, w := range weights {
-		if counts(i) {
+		if include(i) {
 			distinct = append(distinct, w)
 		}
 	}
 	slices.Sort(distinct)
 	distinct = slices.Compact(distinct)
-	factor, divisor := integerFactor(distinct), 0
+	factor := integerFactor(distinct)
+	divisor := 0
 	scale := func(w float64) int { return int(max(1, math.Round(w*factor))) }
 	for _, w := range distinct {
 		divisor = gcd(divisor, scale(w))
 	}
 	for i, w := range weights {
-		if counts(i) {
+		if include(i) {
 			weights[i] = float64(scale(w) / divisor)
 		}
 	}

@@ -107,13 +107,17 @@ func (s *Service) Loads(ctx context.Context) Loads {
 	out := Loads{Detail: []NodeLoad{s.localLoad()}}
 	out.Members = len(peers.Ask(ctx, s.o.Peers, rpcLoad, struct{}{}, func(n NodeLoad) { out.Detail = append(out.Detail, n) }))
 	slices.SortFunc(out.Detail, func(x, y NodeLoad) int { return cmp.Compare(x.Address, y.Address) })
-	out.Metrics, out.Min = len(out.Detail), out.Detail[0].sdkConnections()
+	out.Metrics = len(out.Detail)
+	out.Min = out.Detail[0].sdkConnections()
 	for i := range out.Detail {
 		n := out.Detail[i].sdkConnections()
-		out.Total, out.Min, out.Max = out.Total+n, min(out.Min, n), max(out.Max, n)
+		out.Total += n
+		out.Min = min(out.Min, n)
+		out.Max = max(out.Max, n)
 	}
 	out.Avg = out.Total / out.Metrics
-	out.Threshold, out.Completed = service.Double(float64(out.Avg)*overloadFactor), out.Metrics == out.Members
+	out.Threshold = service.Double(float64(out.Avg) * overloadFactor)
+	out.Completed = out.Metrics == out.Members
 	return out
 }
 

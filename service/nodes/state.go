@@ -143,7 +143,11 @@ func (s *Service) This() State {
 	}
 	load := s.Busy()
 	cpu, average := load.Numbers()
-	n.Address, n.State, n.Self, n.Version, n.Seen = s.o.Ops.Address(), s.o.Ops.State(), true, s.o.Version, time.Now().UnixMilli()
+	n.Address = s.o.Ops.Address()
+	n.State = s.o.Ops.State()
+	n.Self = true
+	n.Version = s.o.Version
+	n.Seen = time.Now().UnixMilli()
 	n.Load = &Load{
 		CPU: cpu, Average: average, Memory: ops.ProcessMemory(), Goroutines: runtime.NumGoroutine(), Uptime: int64(time.Since(s.o.Started).Seconds()),
 	}
@@ -152,7 +156,8 @@ func (s *Service) This() State {
 		n.Load.Connections = s.o.Connections() + load.Connections
 	}
 	if s.o.Config != nil {
-		n.Load.Configs, n.Load.Listeners = s.o.Config.Cache().Len(), s.o.Polls()
+		n.Load.Configs = s.o.Config.Cache().Len()
+		n.Load.Listeners = s.o.Polls()
 		if s.o.Streams != nil {
 			n.Load.Listeners += s.o.Streams()
 		}

@@ -41,7 +41,7 @@ type Link struct {
 
 	// out.mu guards the following fields and every delivery.
 	pending []*delivery       // in the order of sending
-	latest  map[any]*delivery // the last push of each subscription that is behind
+	latest  map[any]*delivery // by Message.Key, the last push of each subscription, until it is acknowledged
 	lastAck time.Time
 }
 
@@ -59,8 +59,8 @@ type delivery struct {
 	failed   time.Time // when it timed out or was rejected
 	rejected bool
 
-	behind   time.Time // since when the subscription has had no acknowledgment
-	failures int       // of the subscription since then
+	behind   time.Time // when the subscription got its first push after its last acknowledgment
+	failures int       // failed pushes of the subscription since that time
 	retried  bool      // the retry has been requested
 	next     *Content  // the newest state, which waits for this push
 }
@@ -111,7 +111,8 @@ func (l *Link) Request(c *Content, timeout time.Duration, done func(error)) {
 	l.write(d, c)
 }
 
-// holdBack reports whether m must wait for an acknowledgment, and then keeps it. out.mu must be held.
+// holdBack reports whether m must wait for the acknowledgment of its subscription's previous push. If so, it
+// stores m's content as the next push. out.mu must be held.
 func (l *Link) holdBack(m Message) bool {
 	d := l.latest[m.Key]
 	if d == nil || !d.failed.IsZero() {
@@ -130,6 +131,7 @@ func (l *Link) track(m Message) *delivery {
 	if previous != nil {
 		d.behind, d.failures = previous.behind, previous.failures
 	}
+	// A retry that carries no new change is a retransmission, which is not counted.
 	if previous == nil || !previous.retried || m.Change != nil {
 		l.out.hub.o.Stats.Sent(m.Empty)
 	}
@@ -148,7 +150,7 @@ func (l *Link) write(d *delivery, c *Content) {
 	switch err := write(); {
 	case err != nil:
 		l.complete(d.seq, ErrClosed)
-	case d.done == nil:
+	case d.done == nil: // a push, not a request
 		l.out.hub.o.Stats.Wrote(size)
 	}
 }
@@ -162,6 +164,7 @@ func (l *Link) Ack(seq int64, accepted bool) {
 	}
 }
 
+// complete records the outcome of the message with sequence number seq. err is nil for an acknowledgment.
 func (l *Link) complete(seq int64, err error) {
 	now := time.Now()
 	l.out.mu.Lock()
@@ -171,12 +174,13 @@ func (l *Link) complete(seq int64, err error) {
 		return
 	}
 	d := l.pending[i]
-	isNews := err == nil || d.failed.IsZero()
+	isNews := err == nil || d.failed.IsZero() // a second failure of the same message is not reported
 	l.lastAck = now
 	for _, earlier := range l.pending[:i] {
 		earlier.skipped = cmp.Or(earlier.skipped, now)
 	}
 	d.rejected = errors.Is(err, errRejected)
+	// A subscription's latest push stays pending after a rejection, so that Expire retries it.
 	if !d.rejected || l.latest[d.key] != d {
 		l.remove(i)
 	} else if isNews {
@@ -206,7 +210,7 @@ func (l *Link) report(d *delivery, err error, now time.Time) {
 func (l *Link) Expire(now time.Time) {
 	var failed []*delivery
 	var retries []Topic
-	var ahead int64
+	var ahead int64 // bytes that the client may still have to receive, up to the end of the current message
 	l.out.mu.Lock()
 	for _, d := range l.pending {
 		if d.skipped.IsZero() && !d.rejected {
@@ -216,7 +220,8 @@ func (l *Link) Expire(now time.Time) {
 			l.fail(d, deadline)
 			failed = append(failed, d)
 		} else if k, ok := d.key.(topicKey); ok && l.isRetryDue(d, now) {
-			d.retried, retries = true, append(retries, k.topic)
+			d.retried = true
+			retries = append(retries, k.topic)
 		}
 	}
 	l.prune(now)
@@ -229,7 +234,7 @@ func (l *Link) Expire(now time.Time) {
 	}
 }
 
-// lag returns how long the client has owed an acknowledgment of a list.
+// lag returns the longest time for which a subscription has been waiting for an acknowledgment.
 func (l *Link) lag(now time.Time) (longest time.Duration) {
 	l.out.mu.Lock()
 	defer l.out.mu.Unlock()
@@ -243,7 +248,10 @@ func (l *Link) lag(now time.Time) (longest time.Duration) {
 
 // The caller of each of the following methods must hold out.mu.
 
-// deadline returns when d times out, given the bytes that the client has to receive up to its end.
+// deadline returns when d times out. size is the number of bytes that the client has to receive up to the end
+// of d. If the client has acknowledged a later message, the timeout counts from that moment. Otherwise it
+// counts from the sending of d or from the client's last response, whichever is later, and is extended by the
+// transfer time.
 func (l *Link) deadline(d *delivery, size int64) time.Time {
 	if !d.skipped.IsZero() {
 		return d.skipped.Add(d.timeout)
@@ -252,17 +260,20 @@ func (l *Link) deadline(d *delivery, size int64) time.Time {
 	return d.sent.Add(max(0, l.lastAck.Sub(d.sent)) + transfer + d.timeout)
 }
 
-// isRetryDue doubles the time from one attempt to the next, which includes any wait for a timeout.
+// isRetryDue reports whether d is the failed latest push of its subscription, and must be retried now. After
+// steadyRetries failures, the interval between attempts doubles with each failure.
 func (l *Link) isRetryDue(d *delivery, now time.Time) bool {
 	const maxDoublings = 20
 	if d.failed.IsZero() || d.retried || l.latest[d.key] != d {
 		return false
 	}
-	waited := d.timeout
+	waited := d.timeout // the part of the interval that passed before d failed
 	if d.rejected {
 		waited = 0
 	}
-	return now.Sub(d.failed) >= min((waited+l.out.hub.o.Retry)<<min(max(d.failures-steadyRetries, 0), maxDoublings)-waited, maxRetryDelay)
+	doublings := min(max(d.failures-steadyRetries, 0), maxDoublings)
+	interval := (waited + l.out.hub.o.Retry) << doublings
+	return now.Sub(d.failed) >= min(interval-waited, maxRetryDelay)
 }
 
 func (l *Link) fail(d *delivery, at time.Time) {
@@ -271,6 +282,7 @@ func (l *Link) fail(d *delivery, at time.Time) {
 	l.sendNext(d)
 }
 
+// sendNext queues the content that was held back for d, if any.
 func (l *Link) sendNext(d *delivery) {
 	if d.next != nil && !l.out.closed && l.out.add(Message{d.key, d.next}) {
 		go l.out.drain()
@@ -280,8 +292,10 @@ func (l *Link) sendNext(d *delivery) {
 
 func (l *Link) remove(i int) {
 	d := l.pending[i]
-	copy(l.pending[1:], l.pending[:i]) // i is usually 0
-	l.pending[0], l.pending = nil, l.pending[1:]
+	// Shift the earlier elements instead of the later ones, because i is usually 0.
+	copy(l.pending[1:], l.pending[:i])
+	l.pending[0] = nil
+	l.pending = l.pending[1:]
 	if l.latest[d.key] == d {
 		delete(l.latest, d.key)
 	}
@@ -289,7 +303,8 @@ func (l *Link) remove(i int) {
 	l.sendNext(d)
 }
 
-// prune stops waiting for late acknowledgments. It does so early if there are many.
+// prune removes the messages that failed more than lateAckWindow ago. A failed message that is not the latest
+// push of a subscription is removed sooner if it was rejected, or if many messages are pending.
 func (l *Link) prune(now time.Time) {
 	crowded := len(l.pending) > maxQueuedMessages/2
 	l.pending = slices.DeleteFunc(l.pending, func(d *delivery) bool {

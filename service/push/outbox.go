@@ -33,7 +33,7 @@ func (o *outbox) enqueue(m Message, senders *Pacer) bool {
 		return false
 	case o.link != nil && len(o.link.pending) >= 2*maxQueuedMessages:
 		return false
-	case o.link != nil && o.link.holdBack(m):
+	case o.link != nil && o.link.holdBack(m): // the link queues m after the previous push has completed
 	case o.add(m):
 		senders.Go(o.drain)
 	}

@@ -48,6 +48,8 @@ func (p *Pacer) dispatch() {
 func (p *Pacer) takeAll() (sends []func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	sends, p.queue, p.busy = p.queue, nil, p.queue != nil
+	sends = p.queue
+	p.queue = nil
+	p.busy = sends != nil // dispatch exits if there are no sends
 	return sends
 }

@@ -84,8 +84,10 @@ func (h *Hub) lastChange(t Topic) *atomic.Int64 {
 	return &h.standby.changed[maphash.String(h.seed, t.Service)%uint64(len(h.standby.changed))]
 }
 
-// needsInitialPush returns false if a known SDK has merely polled another node about an unchanged topic.
-// After a change, the response is not enough: the Java SDK discards it if it recently received a push.
+// needsInitialPush reports whether a new subscription needs an initial push. In a cluster, a UDP client
+// subscribes again on each node that it polls. The push is omitted for such a client if it is known to
+// acknowledge pushes, and t has not changed recently. After a change, the response to the poll is not enough:
+// the Java SDK discards it if it recently received a push.
 func (h *Hub) needsInitialPush(t Topic, id string) bool {
 	if h.o.Owner == nil || h.outboxOf(id) != nil || time.Since(time.Unix(h.lastChange(t).Load(), 0)) < recentChange {
 		return true
@@ -94,8 +96,8 @@ func (h *Hub) needsInitialPush(t Topic, id string) bool {
 	return !ok || !c.Acknowledges()
 }
 
-// leaveToOwner starts to stand by for a fan-out to all subscribers. If it returns false, the caller must
-// send the datagrams.
+// leaveToOwner passes the datagrams of a fan-out to standBy, which sends only those that the owner of t does
+// not deliver. If leaveToOwner returns false, the caller must send the datagrams.
 func (h *Hub) leaveToOwner(ctx context.Context, t Topic, all []datagram) bool {
 	if h.o.Owner == nil || len(all) < minStandbyPushes || h.o.Owner(t) == nil {
 		return false
@@ -109,7 +111,7 @@ func (h *Hub) leaveToOwner(ctx context.Context, t Topic, all []datagram) bool {
 		h.standby.running.Go(func() { h.standBy(ctx, t, next) })
 	}
 	select {
-	case <-next: // superseded
+	case <-next: // discard an earlier fan-out that standBy has not received yet
 	default:
 	}
 	next <- all
@@ -149,14 +151,17 @@ func (h *Hub) standBy(ctx context.Context, t Topic, next <-chan []datagram) {
 	}
 }
 
+// sendUndelivered sends the waiting datagrams, except those whose subscriber has recently acknowledged the
+// same list to the owner of t.
 func (h *Hub) sendUndelivered(ctx context.Context, t Topic, waiting []datagram) {
 	began := time.Now()
 	delivered := h.queryOwner(ctx, t)
 	for _, d := range waiting {
-		owner := delivered[subscriptionID(d.id, d.clusters)]
-		if c, ok := h.peerConn(d.id).(pacedConn); ok && owner.Checksum == d.message.Checksum && owner.Age < maxOwnerPushAge {
-			// An older list from this node must not have arrived after the owner's list.
-			if _, sent, acked := c.LastPush(d.message.Key); sent.IsZero() || (!acked.IsZero() && began.Sub(acked) > owner.Age) {
+		ownerPush := delivered[subscriptionID(d.id, d.clusters)]
+		if c, ok := h.peerConn(d.id).(pacedConn); ok && ownerPush.Checksum == d.message.Checksum && ownerPush.Age < maxOwnerPushAge {
+			// Skip the datagram only if no older list from this node can have arrived after the owner's list:
+			// this node has sent none, or its last one was acknowledged before the owner's push.
+			if _, sent, acked := c.LastPush(d.message.Key); sent.IsZero() || (!acked.IsZero() && began.Sub(acked) > ownerPush.Age) {
 				continue
 			}
 		}

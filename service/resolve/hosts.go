@@ -42,14 +42,16 @@ func (r *Resolver) answerAddresses(q *Question, p *pool) Answer {
 // those have. Otherwise a host would receive all clients that prefer the other family.
 func (r *Resolver) flatten(q *Question, p *pool) (flat *pool, pendingErr error) {
 	flat = p.filter(func(e *endpoint) bool { return e.ip != nil && e.addressWeight > 0 })
-	at, kinds := map[netip.Addr]int{}, map[uint16]bool{}
+	positions := map[netip.Addr]int{} // position of each address in flat.endpoints
+	families := map[uint16]bool{}     // the record types of the IP instances
 	for i := range flat.endpoints {
 		e := &flat.endpoints[i]
-		at[e.addr()], kinds[e.recordType()] = i, true
+		positions[e.addr()] = i
+		families[e.recordType()] = true
 	}
 	for _, host := range p.endpoints {
 		for _, kind := range []uint16{dns.TypeA, dns.TypeAAAA} {
-			if host.ip != nil || host.addressWeight == 0 || (len(kinds) > 0 && !kinds[kind]) {
+			if host.ip != nil || host.addressWeight == 0 || (len(families) > 0 && !families[kind]) {
 				continue
 			}
 			found, err := r.resolveHost(q, host.IP, kind)
@@ -57,10 +59,11 @@ func (r *Resolver) flatten(q *Question, p *pool) (flat *pool, pendingErr error) 
 				pendingErr = err // continue, so that the other lookups start too
 			}
 			for _, a := range found {
-				if _, known := at[a]; !known {
-					at[a], flat.endpoints = len(flat.endpoints), append(flat.endpoints, endpoint{Instance: host.Instance, ip: a.AsSlice()})
+				if _, known := positions[a]; !known {
+					positions[a] = len(flat.endpoints)
+					flat.endpoints = append(flat.endpoints, endpoint{Instance: host.Instance, ip: a.AsSlice()})
 				}
-				flat.endpoints[at[a]].addressWeight += host.addressWeight / float64(len(found))
+				flat.endpoints[positions[a]].addressWeight += host.addressWeight / float64(len(found))
 			}
 		}
 	}
@@ -73,6 +76,7 @@ func (r *Resolver) resolveHost(q *Question, name string, kind uint16) (found []n
 	if q.hostLookup {
 		return nil, nil
 	}
+	// A lookup of a type that the client did not request is a trial, so that it does not count as a query.
 	a := r.Resolve(Question{Name: dns.CanonicalName(name), Type: kind, Client: q.Client, Trial: q.Trial || kind != q.Type, hostLookup: true})
 	if _, pending := errors.AsType[*PendingError](a.Err); pending {
 		return nil, a.Err

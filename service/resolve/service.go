@@ -34,14 +34,16 @@ func (d *Directory) parse(name string) (t target) {
 	if t.entry == nil {
 		t.entry = d.lookUp(name, qualified)
 	}
-	if t.entry == nil {
+	if t.entry == nil { // try again without the port and protocol labels
 		name = t.cutPort(name)
 		if t.proto {
 			t.entry = cmp.Or(d.lookUpInstance(name, qualified, &t), d.lookUp(name, qualified))
 		}
 	}
+	// Finally, read the first label as a cluster name.
 	if first, rest, ok := strings.Cut(name, "."); ok && t.entry == nil {
-		t.entry, t.cluster = d.lookUp(rest, qualified), first
+		t.entry = d.lookUp(rest, qualified)
+		t.cluster = first
 	}
 	if t.entry != nil {
 		t.key = t.entry.key
@@ -124,6 +126,7 @@ func (r *Resolver) targetPool(q *Question, t *target) (*pool, error) {
 	if t.address.IsValid() {
 		p = p.filter(func(e *endpoint) bool { return e.addr() == t.address })
 	}
+	// A numeric port selects instances. A named port is looked up in their metadata; see portOf.
 	if t.port != "" && strings.Trim(t.port, "0123456789") == "" {
 		p = p.filter(func(e *endpoint) bool { return strconv.Itoa(int(e.Port)) == t.port })
 	}
@@ -147,7 +150,7 @@ func (r *Resolver) answerService(q *Question, t target) Answer {
 		return Answer{Rcode: dns.RcodeNameError}
 	case q.Type == dns.TypeSRV && (!t.proto || t.port != ""):
 		return r.answerSRV(q, p, &t)
-	case t.proto:
+	case t.proto: // a name with a protocol label has only SRV records, and only if it also names a port
 		return Answer{}
 	case q.Type == dns.TypeTXT:
 		return Answer{Records: r.txtRecords(q, p)}
@@ -198,7 +201,9 @@ func byWeight(e *endpoint) float64 { return e.Weight }
 // answerSRV answers with SRV records and the addresses of their targets. If the client's zone has
 // instances, the instances outside it get priority 1.
 func (r *Resolver) answerSRV(q *Question, p *pool, t *target) (a Answer) {
-	candidates, scale, domain := r.orderEndpoints(nil, p, q.Client, byWeight), p.weightScale(), r.o.Directory.targetDomain(t.key)
+	candidates := r.orderEndpoints(nil, p, q.Client, byWeight)
+	scale := p.weightScale()
+	domain := r.o.Directory.targetDomain(t.key)
 	ports := map[string][]uint16{} // by target
 	for _, c := range candidates {
 		e := c.item
@@ -215,9 +220,10 @@ func (r *Resolver) answerSRV(q *Question, p *pool, t *target) (a Answer) {
 			}
 		}
 		if !slices.Contains(ports[srv.Target], srv.Port) {
-			a.Records, ports[srv.Target] = append(a.Records, srv), append(ports[srv.Target], srv.Port)
+			a.Records = append(a.Records, srv)
+			ports[srv.Target] = append(ports[srv.Target], srv.Port)
 		}
-		if len(a.Records) == q.Room {
+		if len(a.Records) == q.Room { // never true for a Room of 0, which means no limit
 			break
 		}
 	}

@@ -29,7 +29,7 @@ func (s *Service) Run(ctx context.Context) error {
 	loop := service.LeaderLoop{Name: "drafts", Leads: s.o.Leads, Elected: s.o.Elected, Every: pollInterval, Wake: s.wake, Log: s.o.Store.Log}
 	return loop.Run(ctx, func(ctx context.Context) error {
 		err := errors.Join(s.applyAll(ctx), s.expireAndReencrypt(ctx, reencrypt))
-		reencrypt = reencrypt && err != nil
+		reencrypt = reencrypt && err != nil // re-encrypt only until one round has succeeded
 		return err
 	})
 }
@@ -106,14 +106,17 @@ func (s *Service) buildChangeSet(ctx context.Context, d *Draft) (*config.Set, St
 		return nil, Failed, err
 	}
 	author := config.Author{User: d.Author, IP: d.Address, Note: d.Note, Draft: d.ID, Approver: d.Reviewer}
-	set, extra := s.o.Configs.NewSet("draft", config.Namespace(d.Namespace), author), draftExtra{ID: d.ID}
+	set := s.o.Configs.NewSet("draft", config.Namespace(d.Namespace), author)
+	extra := draftExtra{ID: d.ID}
 	for i := range body.Changes {
 		c, k := &body.Changes[i], d.configKey(body.Changes[i].Target)
-		base, baseErr := c.newBase(ctx, s.o.Configs, k)
+		changedBase, baseErr := c.newBase(ctx, s.o.Configs, k)
+		// In the state Approved, nothing has been written yet, so any difference makes the request outdated.
+		// In the state Applying, a difference may be the work of an earlier attempt.
 		switch current, err := readVersion(ctx, s.o.Configs, k, c.Gray); {
 		case err != nil || baseErr != nil:
 			return nil, Failed, cmp.Or(err, baseErr)
-		case base != nil && d.State == Approved: // after that, the request itself may have changed the main version
+		case changedBase != nil && d.State == Approved: // the main version under a new rollout has changed
 			return nil, Outdated, outdatedError(c.main())
 		case current.sameAs(c.Before):
 			if err := c.write(set.Plan(ctx), s.o.Configs, k, author); err != nil {
@@ -125,7 +128,8 @@ func (s *Service) buildChangeSet(ctx context.Context, d *Draft) (*config.Set, St
 			extra.Overtaken = append(extra.Overtaken, c.String()+": "+service.Text(&config.OvertakenError{}))
 		}
 	}
-	set.Lock, err = journalLockName(d), set.Add(draftKind, extra)
+	err = set.Add(draftKind, extra)
+	set.Lock = journalLockName(d)
 	set.Extras = append(set.Extras, body.Extras...)
 	return set, Outdated, err
 }

@@ -151,12 +151,15 @@ func versionAfter(op persistence.Op, v Version) Version {
 	case persistence.PublishGray:
 		return Version{Content: o.Content, MD5: o.MD5, Attributes: Attributes{App: o.AppName, Rule: o.Rule.String(), DataKey: o.EncryptedDataKey}}
 	case persistence.UpdateMetadata:
-		v.Attributes.Desc, v.Attributes.Tags = *cmp.Or(o.Desc, &v.Attributes.Desc), *cmp.Or(o.Tags, &v.Attributes.Tags)
+		v.Attributes.Desc = *cmp.Or(o.Desc, &v.Attributes.Desc)
+		v.Attributes.Tags = *cmp.Or(o.Tags, &v.Attributes.Tags)
 		return v
 	}
 	return Version{}
 }
 
+// publishedVersion returns the version that o produces. An attribute that o does not set keeps its previous
+// value if o.Keep is set and the config exists. Otherwise only the application and tags keep theirs.
 func publishedVersion(o *persistence.PublishConfig, before *Version) Version {
 	a := before.Attributes
 	if !o.Keep || !before.exists() {
@@ -182,7 +185,8 @@ func applyWrite(ctx context.Context, configs *config.Service, w *config.Write, e
 		if c.Before.exists() && c.Before.MD5 != w.Before && w.Before != config.ExpectAny {
 			return nil, &config.OvertakenError{}
 		}
-		c.After, c.held = c.Before, w.Gray == "" && configs.IsHeld(ctx, w.Key)
+		c.After = c.Before
+		c.held = w.Gray == "" && configs.IsHeld(ctx, w.Key)
 	}
 	c.After = versionAfter(w.Op, c.After)
 	return c, nil
@@ -222,7 +226,8 @@ func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
 	if c.isNoop() {
 		delete(r.changes, c.Target)
 		if len(r.changes) == 0 && c.isRolloutWrite() {
-			r.tenant, r.sameRollout = w.Key.Tenant, c
+			r.tenant = w.Key.Tenant
+			r.sameRollout = c
 		}
 		return nil
 	}
@@ -232,8 +237,9 @@ func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
 		if err != nil {
 			return err
 		}
-		if c.startsRollout() {
-			c.Stable, r.size = &stable, r.size+len(stable.Content)
+		if c.startsRollout() { // Stable is required, so it counts toward the size limit
+			c.Stable = &stable
+			r.size += len(stable.Content)
 		} else {
 			r.stableSize += len(stable.Content)
 			if r.stableSize <= maxStableBytes {
@@ -252,7 +258,8 @@ func (r *changeRecorder) add(tenant string, c *Change) error {
 	if r.size > maxBytes || len(r.changes) == maxChanges {
 		return tooLargeError()
 	}
-	r.tenant, r.changes[c.Target] = tenant, *c
+	r.tenant = tenant
+	r.changes[c.Target] = *c
 	return nil
 }
 

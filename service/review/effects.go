@@ -69,22 +69,28 @@ func (c *configChange) promotes(x *Change, action string) bool {
 // removes clients, each pair gets an effect.
 func (c *configChange) effects(action string) (all []service.Effect) {
 	for _, x := range c.changes {
-		name, part, main := c.classify(x, action)
+		effectAction, part, primary := c.classify(x, action)
 		moves := c.movesOf(x)
-		if name == "" { // a listener of the promoted rollout can also match another rollout, and then gets its content
+		if effectAction == "" {
+			// The change to the main version describes this promotion. Add only the listeners that get
+			// other content, because they also match another rollout.
 			for _, m := range moves {
 				all = append(all, c.effect("rollout-promote", x.Gray, m))
 			}
 			continue
 		}
 		retargets := x.Gray != "" && x.Before.Content == x.After.Content
-		if i := slices.Index(moves, main); i >= 0 || !retargets || len(moves) == 0 {
-			moves = append([]move{main}, slices.DeleteFunc(moves, func(m move) bool { return m == main })...)
+		// Put the primary move first, and add it if no listener makes it. The exception is a change to only
+		// a rollout's target that moves listeners in other ways: their moves describe it.
+		if slices.Contains(moves, primary) || !retargets || len(moves) == 0 {
+			moves = append([]move{primary}, slices.DeleteFunc(moves, func(m move) bool { return m == primary })...)
 		}
 		for i, m := range moves {
-			e := c.effect(name, cmp.Or(part, m.from, m.to), m)
+			e := c.effect(effectAction, cmp.Or(part, m.from, m.to), m)
 			if i == 0 {
-				e.Attributes, e.Traffic, e.Warnings = attributeChanges(x), c.traffic(action), c.warnings(x)
+				e.Attributes = attributeChanges(x)
+				e.Traffic = c.traffic(action)
+				e.Warnings = c.warnings(x)
 			}
 			all = append(all, e)
 		}
@@ -139,6 +145,9 @@ func (c *configChange) differs(m move) bool {
 // movesOf returns the moves that x causes and that change what listeners receive.
 func (c *configChange) movesOf(x *Change) (all []move) {
 	for m, listeners := range c.moves {
+		// A move is caused by the change to its destination version, or else by the change to its source
+		// version. The exception is a move from a changed rollout to the main version, which the rollout's
+		// change causes.
 		cause := c.changeOf(m.from)
 		if cause == nil || m.from == "" || (m.to != m.from && c.changeOf(m.to) != nil && m.to != "") {
 			cause = cmp.Or(c.changeOf(m.to), cause)

@@ -150,7 +150,8 @@ func (p *plannedWrites) byConfig() (all []*configChange) {
 			all = append(all, &configChange{key: id.key, before: map[string]Version{}, omitted: p.omitted[id.key]})
 		}
 		c := all[len(all)-1]
-		c.changes, c.before[id.rollout] = append(c.changes, p.changes[id]), p.changes[id].Before
+		c.changes = append(c.changes, p.changes[id])
+		c.before[id.rollout] = p.changes[id].Before
 	}
 	return all
 }
@@ -161,7 +162,7 @@ func (p *plannedWrites) byConfig() (all []*configChange) {
 func (s *Service) loadSubmitted(ctx context.Context, all []*configChange) (err error) {
 	for _, c := range all {
 		switch first := c.changes[0]; {
-		case first.Gray == "":
+		case first.Gray == "": // the main version changes, so byConfig has already set it
 		case first.Stable != nil:
 			c.before[""] = *first.Stable
 		default: // the request did not store the main version
@@ -224,7 +225,8 @@ func (s *Service) loadListeners(ctx context.Context, all []*configChange) {
 	var keys []config.Key
 	for _, c := range all {
 		if len(c.itemBefore.Grays())+len(c.itemAfter.Grays()) == 0 {
-			plain, keys = append(plain, c), append(keys, c.key)
+			plain = append(plain, c)
+			keys = append(keys, c.key)
 			continue
 		}
 		g.Go(func() error {
@@ -243,8 +245,10 @@ func (s *Service) loadListeners(ctx context.Context, all []*configChange) {
 }
 
 func (c *configChange) setListeners(lines []listeners.Line, incomplete bool) {
-	c.clients, c.moves = &service.AffectedClients{Total: len(lines), Incomplete: incomplete}, map[move]int{}
-	c.addresses, c.proxy = map[string][]string{}, possibleProxy(lines)
+	c.clients = &service.AffectedClients{Total: len(lines), Incomplete: incomplete}
+	c.moves = map[move]int{}
+	c.addresses = map[string][]string{}
+	c.proxy = possibleProxy(lines)
 	for i := range lines {
 		v := lines[i].Viewer()
 		m := c.moveOf(v)
@@ -274,7 +278,7 @@ func possibleProxy(lines []listeners.Line) string {
 
 func (c *configChange) setListenerCount(total int, incomplete bool) {
 	c.clients = &service.AffectedClients{Total: total, Incomplete: incomplete}
-	c.moves = map[move]int{{}: total}
+	c.moves = map[move]int{{}: total} // all listeners stay on the main version
 }
 
 // rolloutNameOf returns the rollout name of a canary version. It returns "" if c is nil or is the
@@ -316,7 +320,11 @@ func (a Actor) maskEffect(k config.Key, e *service.Effect, secrets []string) {
 		after.Shown = markChangedSecrets(before, after)
 	}
 	for i, secret := range secrets {
-		if token := []string{mask.Token, changedToken}[min(i, 1)]; secret != "" {
+		token := mask.Token
+		if i > 0 { // the new value
+			token = changedToken
+		}
+		if secret != "" {
 			before.Shown, after.Shown = hideValue(before.Shown, secret, token), hideValue(after.Shown, secret, token)
 		}
 	}
@@ -364,6 +372,8 @@ func (s *Service) rollbackWarnings(ctx context.Context, c *configChange) []servi
 	_, rows, _ := s.o.Configs.Releases(ctx, c.key, 1, recent)
 	rows = slices.DeleteFunc(rows, func(r config.Release) bool { return r.Gray != "" })
 	next := c.after("")
+	// rows[0] is the latest change. It must have replaced the content that c would publish with older
+	// content.
 	if len(rows) == 0 || rows[0].MD5 == "" || rows[0].Previous != next.digest() || !appearedFirst(rows, rows[0].MD5, rows[0].Previous) {
 		return nil
 	}
@@ -373,8 +383,9 @@ func (s *Service) rollbackWarnings(ctx context.Context, c *configChange) []servi
 	}}
 }
 
-// appearedFirst reports whether a config had the content with MD5 a before it first had b. The history
-// does not mark restores, so a change from b to a counts as one only then. rows are sorted newest first.
+// appearedFirst reports whether a config had the content with MD5 a before it first had the content with MD5
+// b. The history does not mark restores, so a change from b to a counts as a restore only if a appeared
+// first. rows are sorted newest first.
 func appearedFirst(rows []config.Release, a, b string) bool {
 	for _, row := range slices.Backward(rows) {
 		for _, md5 := range []string{row.Previous, row.MD5} {
