@@ -28,7 +28,8 @@ func Verify(dir string, applied uint64) (used bool, _ error) {
 	if err := discardPartialBootstrap(dir); err != nil {
 		return true, err
 	}
-	reached, path := readMark(dir), filepath.Join(dir, logFile)
+	reached := readMark(dir) // how far the log had come; zero if there is no valid mark file
+	path := filepath.Join(dir, logFile)
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && reached == (mark{}) { // the log was discarded on purpose
 		return false, nil
 	}
@@ -37,8 +38,9 @@ func Verify(dir string, applied uint64) (used bool, _ error) {
 		return true, err
 	}
 	found, err := verifyLogFile(dir, snapshot)
+	neverUsed := applied == 0 && snapshot == 0 && reached == (mark{}) && found == (mark{})
 	switch {
-	case applied == 0 && snapshot == 0 && reached == (mark{}) && found == (mark{}) && (err == nil || errors.Is(err, ErrDamaged)):
+	case neverUsed && (err == nil || errors.Is(err, ErrDamaged)): // even a damaged log has lost nothing
 		return false, os.RemoveAll(path)
 	case err != nil:
 		return true, err
@@ -50,7 +52,8 @@ func Verify(dir string, applied uint64) (used bool, _ error) {
 	return true, nil
 }
 
-// verifyLogFile reads the whole log, and returns its current term and last index.
+// verifyLogFile reads the whole log, and returns its current term and last index. snapshot is the
+// index of the newest snapshot, or 0. If it is greater than the log's last index, it is returned instead.
 func verifyLogFile(dir string, snapshot uint64) (found mark, err error) {
 	path := filepath.Join(dir, logFile)
 	if err := verifyBoltPages(path); err != nil {
@@ -67,14 +70,20 @@ func verifyLogFile(dir string, snapshot uint64) (found mark, err error) {
 	}
 	first, last, err := disk.bounds()
 	found.index = max(last, snapshot)
-	for i := min(max(first, 1), snapshot+1); i <= last && err == nil; i++ {
+	// Start at the first stored entry (first is 0 if the log is empty), but no later than the entry after
+	// the snapshot, so that a gap between the snapshot and the log is found.
+	start := min(max(first, 1), snapshot+1)
+	for i := start; i <= last && err == nil; i++ {
 		if i%scrubBatch == 0 {
 			releasePages(path)
 		}
 		if err = disk.getFull(i, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
 			continue
 		}
-		if err = nil; i > snapshot { // a received snapshot leaves a gap before it
+		// A snapshot received from the leader leaves a gap in the log, so the entries that it covers
+		// may be missing.
+		err = nil
+		if i > snapshot {
 			err = damaged(path, "entry %d is in neither the log nor a snapshot", i)
 		}
 	}

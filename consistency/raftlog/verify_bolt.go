@@ -39,7 +39,8 @@ func verifyBoltPages(path string) error {
 	if err != nil {
 		return err
 	}
-	b, size := boltFile{file: f, visited: map[uint64]bool{}}, uint64(info.Size()) //nolint:gosec // never negative
+	b := boltFile{file: f, visited: map[uint64]bool{}}
+	size := uint64(info.Size()) //nolint:gosec // never negative
 	valid := b.readMeta(size) && b.pageCount <= size/b.pageSize && b.isValidTree(b.root, nil, nil)
 	if valid || b.readErr != nil {
 		return b.readErr
@@ -47,6 +48,7 @@ func verifyBoltPages(path string) error {
 	return damaged(path, "it is empty, truncated or malformed")
 }
 
+// read returns size bytes at offset. It records a failure in b.readErr.
 func (b *boltFile) read(offset, size uint64) []byte {
 	buf := make([]byte, size)
 	if _, err := b.file.ReadAt(buf, int64(offset)); err != nil { //nolint:gosec // within the file
@@ -57,28 +59,37 @@ func (b *boltFile) read(offset, size uint64) []byte {
 
 // readMeta adopts the newer of the two meta pages, ignoring one that a crash has left incomplete.
 func (b *boltFile) readMeta(fileSize uint64) (found bool) {
-	var newest uint64
+	var newest uint64 // the highest transaction ID so far
+	// The meta pages are pages 0 and 1. The page size is not known yet, so try offset 0 and then every
+	// possible page size, which is a power of two from 1 KiB up.
 	for offset := uint64(0); offset <= boltMaxPageSize && offset+boltHeaderSize+boltMetaSize <= fileSize; offset = max(2*offset, 1<<10) {
 		page := b.read(offset, boltHeaderSize+boltMetaSize)
-		m, h := page[boltHeaderSize:], fnv.New64a()
+		// The fields by offset: 0 magic, 8 page size, 16 root page, 40 page count, 48 transaction ID,
+		// and 56 the checksum of the preceding bytes.
+		m := page[boltHeaderSize:]
+		h := fnv.New64a()
 		_, _ = h.Write(m[:56]) // never fails
 		pageSize, tx := boltUint32(m[8:]), binary.NativeEndian.Uint64(m[48:])
-		if boltUint32(m) != boltMagic || h.Sum64() != binary.NativeEndian.Uint64(m[56:]) || pageSize < 1<<10 || (offset != 0 && offset != pageSize) || tx < newest {
+		intact := boltUint32(m) == boltMagic && h.Sum64() == binary.NativeEndian.Uint64(m[56:])
+		isFirstOrSecondPage := offset == 0 || offset == pageSize
+		if !intact || pageSize < 1<<10 || !isFirstOrSecondPage || tx < newest {
 			continue
 		}
 		found, newest = true, tx
-		b.pageSize, b.root, b.pageCount = pageSize, binary.NativeEndian.Uint64(m[16:]), binary.NativeEndian.Uint64(m[40:])
+		b.pageSize = pageSize
+		b.root = binary.NativeEndian.Uint64(m[16:])
+		b.pageCount = binary.NativeEndian.Uint64(m[40:])
 	}
 	return found
 }
 
 // isValidTree checks the tree at a page, whose keys must be in [low, high). A nil bound is open.
 func (b *boltFile) isValidTree(id uint64, low, high []byte) bool {
-	if id < 2 || id >= b.pageCount {
+	if id < 2 || id >= b.pageCount { // pages 0 and 1 are the meta pages
 		return false
 	}
 	page := b.read(id*b.pageSize, b.pageSize)
-	overflow := boltUint32(page[12:])
+	overflow := boltUint32(page[12:]) // the number of following pages that continue this page
 	if binary.NativeEndian.Uint64(page) != id || id+overflow >= b.pageCount {
 		return false
 	}
@@ -94,9 +105,16 @@ func (b *boltFile) isValidTree(id uint64, low, high []byte) bool {
 	return b.isValidPage(page, low, high)
 }
 
+// isValidPage checks a branch or leaf page and everything under it. Its keys must be in [low, high).
+// The page header is followed by count elements of the same size. An element holds these fields, where
+// start is the offset of its key from the element:
+//
+//	branch: start, key size (4 bytes each), child page (8 bytes)
+//	leaf:   flags, start, key size, value size (4 bytes each)
 func (b *boltFile) isValidPage(page, low, high []byte) bool {
 	kind, count := binary.NativeEndian.Uint16(page[8:]), int(binary.NativeEndian.Uint16(page[10:]))
-	if (kind != boltLeafPage && (kind != boltBranchPage || count == 0)) || (count+1)*boltHeaderSize > len(page) {
+	validKind := kind == boltLeafPage || (kind == boltBranchPage && count > 0) // only a leaf may be empty
+	if !validKind || (count+1)*boltHeaderSize > len(page) {
 		return false
 	}
 	for i := count; i > 0; i-- { // each key is the upper bound of its predecessor
@@ -109,10 +127,14 @@ func (b *boltFile) isValidPage(page, low, high []byte) bool {
 			return false
 		}
 		key, value := element[start:start+keySize], element[start+keySize:start+keySize+valueSize]
-		switch {
-		case bytes.Compare(key, low) < 0, high != nil && bytes.Compare(key, high) >= 0,
-			kind == boltBranchPage && !b.isValidTree(binary.NativeEndian.Uint64(element[8:]), key, high),
-			kind == boltLeafPage && boltUint32(element)&boltBucketFlag != 0 && !b.isValidBucket(value):
+		if bytes.Compare(key, low) < 0 || (high != nil && bytes.Compare(key, high) >= 0) {
+			return false
+		}
+		if kind == boltBranchPage && !b.isValidTree(binary.NativeEndian.Uint64(element[8:]), key, high) {
+			return false
+		}
+		isBucket := kind == boltLeafPage && boltUint32(element)&boltBucketFlag != 0
+		if isBucket && !b.isValidBucket(value) {
 			return false
 		}
 		high = key
@@ -120,6 +142,8 @@ func (b *boltFile) isValidPage(page, low, high []byte) bool {
 	return true
 }
 
+// isValidBucket checks a bucket. Its header starts with the ID of its root page, or with 0 if that page
+// is stored inline, after the header.
 func (b *boltFile) isValidBucket(value []byte) bool {
 	if len(value) < boltHeaderSize {
 		return false

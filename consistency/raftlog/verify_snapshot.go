@@ -37,8 +37,8 @@ type snapshotStore struct {
 }
 
 // Create implements raft.SnapshotStore.
-func (s snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, at uint64, t raft.Transport) (raft.SnapshotSink, error) {
-	sink, err := s.FileSnapshotStore.Create(v, index, term, c, at, t)
+func (s snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, configIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
+	sink, err := s.FileSnapshotStore.Create(v, index, term, c, configIndex, t)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +112,8 @@ func verifySnapshots(dir string) (uint64, error) {
 	return all[0].index, err
 }
 
-// verifyMeta returns the checksum that the state must have.
+// verifyMeta checks the snapshot's metadata against its directory name, and against its checksum file if
+// there is one. It returns the checksum that the state file must have.
 func (s snapshotName) verifyMeta(dir string) ([]byte, error) {
 	path := filepath.Join(dir, metaFile)
 	b, err := os.ReadFile(path) //nolint:gosec // the path is inside the log directory
@@ -125,7 +126,9 @@ func (s snapshotName) verifyMeta(dir string) ([]byte, error) {
 		CRC         []byte
 	}
 	sum, _ := os.ReadFile(filepath.Join(dir, metaCheckFile)) //nolint:gosec // as above; releases up to 0.4.0 wrote no checksum
-	if json.Unmarshal(b, &meta) != nil || s != (snapshotName{meta.ID, meta.Term, meta.Index}) || (len(sum) == 4 && binary.BigEndian.Uint32(sum) != crc(b)) {
+	matchesDir := json.Unmarshal(b, &meta) == nil && s == (snapshotName{meta.ID, meta.Term, meta.Index})
+	hasChecksum := len(sum) == 4
+	if !matchesDir || (hasChecksum && binary.BigEndian.Uint32(sum) != crc(b)) {
 		return nil, damaged(path, "it does not match its checksum or its directory")
 	}
 	return meta.CRC, nil

@@ -24,6 +24,7 @@ func crc(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.Casta
 // checksumOf returns the checksum that an entry carries in its Extensions field. Releases up to 0.4.0
 // store and replicate that field, but do not set it.
 func checksumOf(l *raft.Log) []byte {
+	// The result is the CRC of four values: the CRC of the data, the index, the term and the type.
 	b := binary.BigEndian.AppendUint32(make([]byte, 0, 24), crc(l.Data))
 	b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, l.Index), l.Term)
 	return binary.BigEndian.AppendUint32(b[:0], crc(append(b, byte(l.Type))))
@@ -64,6 +65,8 @@ func (s *checkedStore) check(err error) error {
 	return err
 }
 
+// guard runs fn, which accesses bbolt, and converts a panic or memory fault to ErrDamaged. After a panic,
+// every call returns the same error without running fn.
 func (s *checkedStore) guard(fn func() error) (err error) {
 	if broken := s.broken.Load(); broken != nil {
 		return *broken
@@ -149,9 +152,11 @@ func (s *checkedStore) getFull(index uint64, l *raft.Log) error {
 	if err = s.blobs.load(l); err == nil {
 		return s.check(verifyEntry(s.blobs.path(l), l))
 	}
+	// The blob could not be loaded. A missing or short blob is damage only if its entry is still in the
+	// log, because DeleteRange may have removed both in the meantime.
 	var again raft.Log
 	incomplete := errors.Is(err, raft.ErrLogNotFound) || errors.Is(noEOF(err), io.ErrUnexpectedEOF)
-	if incomplete && s.GetLog(index, &again) == nil && again.Term == l.Term { // it was not deleted meanwhile
+	if incomplete && s.GetLog(index, &again) == nil && again.Term == l.Term {
 		return s.check(damaged(s.blobs.path(l), "it is missing or too short"))
 	}
 	return err
@@ -163,6 +168,7 @@ func (s *checkedStore) StoreLogs(logs []*raft.Log) error {
 	if err == nil {
 		err = s.guard(func() error { return s.BoltStore.StoreLogs(stored) })
 	}
+	// The mark records only entries of the current term.
 	if n := len(logs); err == nil && n > 0 && logs[n-1].Term == s.mark.term.Load() {
 		s.mark.write(mark{logs[n-1].Term, logs[n-1].Index})
 	}
@@ -190,7 +196,7 @@ func (s *checkedStore) Set(key, value []byte) error {
 func (s *checkedStore) SetUint64(key []byte, value uint64) error {
 	err := s.guard(func() error { return s.BoltStore.SetUint64(key, value) })
 	switch {
-	case string(key) != keyCurrentTerm:
+	case string(key) != keyCurrentTerm: // other keys need no special handling
 	case err == nil:
 		s.mark.setTerm(value)
 	case errors.Is(err, ErrDamaged): // The library would panic. A broken store grants no vote anyway.
@@ -207,9 +213,9 @@ func (s *checkedStore) Close() error {
 	return s.BoltStore.Close()
 }
 
-// DeleteRange implements raft.LogStore. A leader replaces an applied entry only if a quorum has lost
-// it. This node would then skip the replacement, so it stops instead. Compaction never deletes the
-// last entry.
+// DeleteRange implements raft.LogStore. Compaction never deletes the last entry, so a range that
+// includes the last entry means that the leader is replacing entries. A leader replaces an applied entry
+// only if a quorum has lost it. This node would never apply the replacement, so it stops instead.
 func (s *checkedStore) DeleteRange(first, last uint64) error {
 	end, err := s.LastIndex()
 	if err != nil {

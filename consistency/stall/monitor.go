@@ -97,7 +97,8 @@ func (m *Monitor) add(op *operation) (delay func(string)) {
 	if m.pending == nil {
 		m.pending = map[*operation]struct{}{}
 	}
-	op.began, m.pending[op] = m.now, struct{}{}
+	op.began = m.now
+	m.pending[op] = struct{}{}
 	return m.delay
 }
 
@@ -110,7 +111,8 @@ func (m *Monitor) remove(op *operation) {
 	}
 }
 
-// oldest returns the oldest timed operation, or one that begins now. The caller must hold m.mu.
+// oldest returns the oldest pending operation from Begin, ignoring those from Guard. If there is none, it
+// returns an operation of age 0. The caller must hold m.mu.
 func (m *Monitor) oldest() operation {
 	oldest := operation{began: m.now}
 	for op := range m.pending {
@@ -139,7 +141,8 @@ func (m *Monitor) Err() error {
 // IsFast probes the disk, and reports whether it is healthy. It waits for at most half a second.
 func (m *Monitor) IsFast() bool {
 	m.mu.Lock()
-	p, slow := m.startProbe(), m.err != nil || m.now-m.oldest().began > slowAge
+	p := m.startProbe()
+	slow := m.err != nil || m.now-m.oldest().began > slowAge
 	m.mu.Unlock()
 	return !slow && waitFor(p.done, fastProbe) && p.fast && p.err == nil
 }
@@ -200,6 +203,8 @@ func (m *Monitor) Run(ctx context.Context, log *slog.Logger) {
 	}
 }
 
+// tick advances the clock and updates the stall state. It cancels guarded work while an operation is
+// overdue, and starts a probe during a stall, at every probeInterval, and while guarded work is slow.
 func (m *Monitor) tick() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -207,21 +212,22 @@ func (m *Monitor) tick() {
 	op := m.oldest()
 	switch age := m.now - op.began; {
 	case age >= Limit:
-		m.overdue, m.err = age, fmt.Errorf("%w: a %s took more than %v", ErrStalled, op.name, Limit)
+		m.overdue = age
+		m.err = fmt.Errorf("%w: a %s took more than %v", ErrStalled, op.name, Limit)
 	case age < slowAge && m.probe.isDone() && m.probe.fast:
 		m.err = nil
 	}
-	due := m.err != nil || m.now%probeInterval == 0
+	probeDue := m.err != nil || m.now%probeInterval == 0
 	for op := range m.pending {
-		if op.cancel == nil {
+		if op.cancel == nil { // not from Guard
 			continue
 		}
-		due = due || m.now-op.began >= slowAge
+		probeDue = probeDue || m.now-op.began >= slowAge
 		if m.overdue > 0 {
 			op.cancel(ErrStalled)
 		}
 	}
-	if due {
+	if probeDue {
 		m.startProbe()
 	}
 }

@@ -53,7 +53,8 @@ func (q *Queue) add(size int, run func()) (done <-chan struct{}) {
 		return nil
 	}
 	j := job{run, size + jobBytes, make(chan struct{})}
-	q.jobs, q.bytes = append(q.jobs, j), q.bytes+j.bytes
+	q.jobs = append(q.jobs, j)
+	q.bytes += j.bytes
 	if len(q.jobs) == 1 {
 		go q.work(j) // exits when the queue is empty
 	}
@@ -65,7 +66,9 @@ func (q *Queue) work(j job) {
 		j.run()
 		q.mu.Lock()
 		close(j.done)
-		q.jobs[0], q.jobs, q.bytes = job{}, q.jobs[1:], q.bytes-j.bytes
+		q.jobs[0] = job{} // lets the job's data be collected
+		q.jobs = q.jobs[1:]
+		q.bytes -= j.bytes
 		more = len(q.jobs) > 0
 		if more {
 			j = q.jobs[0]
@@ -76,6 +79,7 @@ func (q *Queue) work(j job) {
 	}
 }
 
+// await reports whether done is closed within limit. It returns false immediately if the queue is behind.
 func (q *Queue) await(done <-chan struct{}, limit time.Duration) bool {
 	if q.IsBehind() {
 		return false
@@ -107,11 +111,11 @@ func (q *Queue) Flush() error {
 // Fetch returns the result of read, which runs in q. It returns false if q is behind, or if read
 // takes longer than limit.
 func Fetch[T any](q *Queue, limit time.Duration, read func() T) (result T, ok bool) {
-	var late T
-	if q.IsBehind() || !q.Do(limit, func() { late = read() }) {
+	var value T // separate from result, because read may finish after Fetch has returned
+	if q.IsBehind() || !q.Do(limit, func() { value = read() }) {
 		return result, false
 	}
-	return late, true
+	return value, true
 }
 
 // Writer writes to Out through a Queue. It is safe for concurrent use.
@@ -128,7 +132,8 @@ type Writer struct {
 // Write implements io.Writer. If a write fails after Write has returned, a later call returns the
 // error.
 func (w *Writer) Write(p []byte) (int, error) {
-	data, dropped := bytes.Clone(p), w.dropped.Swap(0)
+	data := bytes.Clone(p)
+	dropped := w.dropped.Swap(0) // writes dropped since the last queued write
 	done := w.add(len(data), func() {
 		if dropped > 0 && w.OnDrop != nil {
 			w.OnDrop(dropped)

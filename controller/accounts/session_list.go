@@ -77,7 +77,7 @@ func (h *sessionHandlers) clusterSessions(q *middleware.Request, user *string) (
 		out = append(out, l)
 	}
 	slices.SortFunc(out, func(x, y sessionLine) int {
-		if x.Current != y.Current {
+		if x.Current != y.Current { // the caller's session comes first
 			return map[bool]int{true: -1, false: 1}[x.Current]
 		}
 		return cmp.Or(cmp.Compare(x.User, y.User), cmp.Compare(y.Seen, x.Seen), cmp.Compare(x.ID, y.ID))
@@ -125,7 +125,7 @@ func (h *sessionHandlers) revoke(q *middleware.Request) (any, error) {
 	user, id := cmp.Or(f.Text("username"), q.User), f.Text("id")
 	others := f.Bool("others", false)
 	switch {
-	case (id == "") != others:
+	case (id == "" && !others) || (id != "" && others):
 		f.Fail(service.BadParam, "specify either id or others=true")
 	case user == "":
 		f.Fail(service.ParamMissing, "username is missing")

@@ -75,26 +75,26 @@ func browserDialect(q *middleware.Request, v any, err error) {
 // from the request.
 func consoleURL(q *middleware.Request, reported string) string {
 	r := q.HTTP()
-	at := requestOrigin(q)
+	derived := requestOrigin(q)
 	u, err := url.Parse(reported)
-	if err == nil && len(reported) <= maxBaseURLBytes && (u.Scheme == "http" || u.Scheme == "https") &&
-		(r.Header.Get("Sec-Fetch-Site") == "same-origin" || strings.EqualFold(u.Host, at.Host)) {
+	valid := err == nil && len(reported) <= maxBaseURLBytes && (u.Scheme == "http" || u.Scheme == "https")
+	if valid && (r.Header.Get("Sec-Fetch-Site") == "same-origin" || strings.EqualFold(u.Host, derived.Host)) {
 		return strings.TrimSuffix((&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String(), "/")
 	}
 	if requestURL, err := url.ParseRequestURI(r.RequestURI); err == nil { // on the console port, r.URL.Path has been rewritten
-		at.Path = strings.TrimSuffix(path.Dir(path.Clean(requestURL.Path)), ssoPath)
+		derived.Path = strings.TrimSuffix(path.Dir(path.Clean(requestURL.Path)), ssoPath)
 	}
-	return at.String()
+	return derived.String()
 }
 
 // requestOrigin returns the scheme and host to which the caller sent the request.
 func requestOrigin(q *middleware.Request) *url.URL {
 	forwarded, _, _ := strings.Cut(q.Header("X-Forwarded-Host"), ",")
-	at := &url.URL{Scheme: "http", Host: cmp.Or(strings.TrimSpace(forwarded), q.HTTP().Host)}
+	origin := &url.URL{Scheme: "http", Host: cmp.Or(strings.TrimSpace(forwarded), q.HTTP().Host)}
 	if q.IsHTTPS() {
-		at.Scheme = "https"
+		origin.Scheme = "https"
 	}
-	return at
+	return origin
 }
 
 // setSSOCookie sets a browser-session cookie, or deletes it if value is empty. Path is omitted so
@@ -110,17 +110,20 @@ func setSSOCookie(q *middleware.Request, name, value string, site http.SameSite)
 func (h *ssoHandlers) beginLogin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	base, page := consoleURL(q, f.Text("base")), f.Text("page")
-	// JSON escapes each of & < > as six bytes, which counts toward the cookie size.
-	if len(page)+5*strings.Count(page, "&") > maxReturnPageBytes || strings.ContainsFunc(page, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"<>\`, r) }) {
+	// page is the console page to return to. It is stored as JSON in the ticket cookie, and is dropped if
+	// it is too long or has a disallowed character. JSON escapes each & as six bytes.
+	encodedLen := len(page) + 5*strings.Count(page, "&")
+	isDisallowed := func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"<>\`, r) }
+	if encodedLen > maxReturnPageBytes || strings.ContainsFunc(page, isDisallowed) {
 		page = ""
 	}
-	at, ticket, err := h.Auth.BeginLogin(q.Context(), base+ssoPath+"/callback", page)
+	location, ticket, err := h.Auth.BeginLogin(q.Context(), base+ssoPath+"/callback", page)
 	if err != nil {
 		return nil, err
 	}
 	h.warnIfHostRewritten(q, f.Text("base"), base)
 	setSSOCookie(q, ticketCookie, ticket, http.SameSiteLaxMode) // Lax: the callback is a cross-site redirect
-	return redirect(at), nil
+	return redirect(location), nil
 }
 
 func (h *ssoHandlers) finishLogin(q *middleware.Request) (any, error) {
@@ -152,16 +155,16 @@ func (h *ssoHandlers) finishLogin(q *middleware.Request) (any, error) {
 func (h *ssoHandlers) logout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	setSSOCookie(q, idTokenCookie, "", http.SameSiteStrictMode)
-	at, err := h.Auth.LogoutAt(q.Context(), q.Cookie(idTokenCookie), consoleURL(q, f.Text("base")))
+	location, err := h.Auth.LogoutAt(q.Context(), q.Cookie(idTokenCookie), consoleURL(q, f.Text("base")))
 	switch {
 	case service.Is(err, service.Unavailable):
-		at = consoleRoot + "#/login?sso=sso_logout"
+		location = consoleRoot + "#/login?sso=sso_logout"
 	case err != nil:
 		return nil, err
-	case at == "":
-		at = consoleRoot
+	case location == "":
+		location = consoleRoot
 	}
-	return redirect(at), nil
+	return redirect(location), nil
 }
 
 // deviceView is the response that starts a device login.

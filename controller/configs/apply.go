@@ -36,8 +36,10 @@ func ApplyRoutes(d Deps, applier *config.Applier) []middleware.Route {
 // of that parameter.
 func (a *changeSetAPI) parseChangeSet(q *middleware.Request) (*config.ChangeSet, error) {
 	f := form.Of(q)
-	set, content := &config.ChangeSet{Tenant: form.Tenant(q), By: form.Signed(q), Unchecked: f.Flag("skipCheck", false)}, f.FullText("content")
-	var steps [config.MaxSteps + 1]*config.Step // an array limits how many steps are decoded
+	set := &config.ChangeSet{Tenant: form.Tenant(q), By: form.Signed(q), Unchecked: f.Flag("skipCheck", false)}
+	content := f.FullText("content")
+	// Decoding into an array limits how many steps are decoded. The extra element detects too many steps.
+	var steps [config.MaxSteps + 1]*config.Step
 	if len(content) > config.MaxChangeSetLen {
 		f.Fail(service.TooLarge, "a change set is limited to %d MiB; apply one group at a time", config.MaxChangeSetLen>>20)
 	} else if json.Unmarshal([]byte(content), &steps) != nil {

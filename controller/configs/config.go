@@ -155,9 +155,16 @@ func (a *configAPI) finishPublish(q *middleware.Request, f *form.Form, p config.
 			return nil, err
 		}
 	}
-	p.Tag, p.BetaIPs, p.CASMD5 = f.Text("tag"), q.Header("Betaips"), q.Header("Casmd5")
-	p.AppName, p.Type, p.EncryptedKey = f.TextOrNil("appName"), f.TextOrNil("type"), f.Text("encryptedDataKey")
-	p.Desc, p.Use, p.Effect, p.Schema = f.TextOrNil("desc"), f.TextOrNil("use"), f.TextOrNil("effect"), f.TextOrNil("schema")
+	p.Tag = f.Text("tag")
+	p.BetaIPs = q.Header("Betaips")
+	p.CASMD5 = q.Header("Casmd5")
+	p.AppName = f.TextOrNil("appName")
+	p.Type = f.TextOrNil("type")
+	p.EncryptedKey = f.Text("encryptedDataKey")
+	p.Desc = f.TextOrNil("desc")
+	p.Use = f.TextOrNil("use")
+	p.Effect = f.TextOrNil("effect")
+	p.Schema = f.TextOrNil("schema")
 	p.By.Message = f.Text("changeMessage")
 	gray := config.GrayName(p.Tag, p.BetaIPs)
 	q.Before = a.Config.MD5(p.Key, gray)
@@ -178,14 +185,11 @@ func (a *configAPI) remove(q *middleware.Request) (any, error) {
 	if err := a.Config.CheckKey(k); err != nil {
 		return nil, err
 	}
-	if rest, stored := strings.CutPrefix(tag, "tag_"); stored {
-		if err := config.CheckTag(rest); err != nil {
-			return nil, err
-		}
-	} else if err := config.CheckTag(tag); err != nil {
+	bareTag := strings.TrimPrefix(tag, "tag_") // as in Nacos, tag may be the stored name of a tag version
+	if err := config.CheckTag(bareTag); err != nil {
 		return nil, err
 	}
-	gray := config.GrayName(strings.TrimPrefix(tag, "tag_"), "")
+	gray := config.GrayName(bareTag, "")
 	q.Before = a.Config.MD5(k, gray)
 	if err := a.Config.Remove(q.Context(), k, tag, form.Author(q, "srcUser")); err != nil {
 		return nil, err

@@ -24,8 +24,10 @@ func (a *consoleWriteAPI) updateRollout(q *middleware.Request) (any, error) {
 	return a.publishGuarded(q, &f, k, "", &w.To, func(ctx context.Context) (*config.Published, error) { return a.Config.Widen(ctx, w) })
 }
 
-// publishGuarded checks a request, resolves the rollout's target in place, and calls publish with the
-// requested guard.
+// publishGuarded checks the request against the namespace's write policy, and calls publish under the
+// rollout guard that the request specifies. target points to the betaIps value that publish uses, which is
+// empty unless the beta version is written. It is replaced with its resolved form before publish runs.
+// tag is the tag of a tag version, or "".
 func (a *consoleWriteAPI) publishGuarded(q *middleware.Request, f *form.Form, k config.Key, tag string, target *string, publish rollout.Publisher) (_ any, err error) {
 	guard := form.Guard(f)
 	guard.Seconds, guard.By = f.Integer("seconds", 0), form.Signed(q)
@@ -42,6 +44,7 @@ func (a *consoleWriteAPI) publishGuarded(q *middleware.Request, f *form.Form, k 
 		return nil, err
 	}
 	q.Before = a.Config.MD5(k, config.GrayName(tag, *target))
+	// Publish accepts a nil a.guards, and then rejects a request that specifies a guard.
 	out, err := a.guards.Publish(q.Context(), k, *target, guard, q.Viewer(), publish)
 	return a.publishResult(q, k, out, err)
 }
@@ -60,9 +63,9 @@ func (a *consoleWriteAPI) getRollout(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	running, all, nodes := a.Listeners.Rollout(q.Context(), k, q.Viewer())
-	list := rolloutList{running, len(all) > maxListenersPerResponse, nodes}
-	return rolloutOne{list, a.guards.Status(q.Context(), k, q.Viewer()), all[:min(len(all), maxListenersPerResponse)]}, nil
+	running, clients, nodes := a.Listeners.Rollout(q.Context(), k, q.Viewer())
+	list := rolloutList{running, len(clients) > maxListenersPerResponse, nodes}
+	return rolloutOne{list, a.guards.Status(q.Context(), k, q.Viewer()), clients[:min(len(clients), maxListenersPerResponse)]}, nil
 }
 
 // rolloutList lists the active rollouts of several configs.
@@ -79,7 +82,7 @@ func (a *consoleWriteAPI) listRollouts(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all, configs, nodes := a.Listeners.Rollouts(q.Context(), tenant, q.Viewer(), maxConfigs)
+	all, configCount, nodes := a.Listeners.Rollouts(q.Context(), tenant, q.Viewer(), maxConfigs)
 	a.guards.SetStates(q.Context(), all)
-	return rolloutList{all, configs > maxConfigs, nodes}, nil
+	return rolloutList{all, configCount > maxConfigs, nodes}, nil
 }

@@ -32,22 +32,23 @@ const (
 // buildOperations returns one operation for each selected item. A request selects items either
 // explicitly or with the filters of the corresponding list.
 func (h *bulkHandlers) buildOperations(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
-	disabled := h.Naming == nil
-	var choose func(*middleware.Request, *form.Form, string) ([]bulk.Act, error)
+	disabled := h.Naming == nil // whether the action's module is disabled; config actions override this
+	var build func(*middleware.Request, *form.Form, string) ([]bulk.Act, error)
 	switch action {
 	case actDeleteConfigs, actCloneConfigs, actLabelConfigs:
-		disabled, choose = h.Config == nil, h.configOperations
+		disabled = h.Config == nil
+		build = h.configOperations
 	case actEnable, actDisable, actWeight, actReset, actDeregister:
-		choose = h.instanceOperations
+		build = h.instanceOperations
 	case actDeleteService:
-		choose = h.serviceOperations
+		build = h.serviceOperations
 	default:
 		return nil, service.Errorf(service.BadParam, "unknown bulk action")
 	}
 	if disabled {
 		return nil, service.Errorf(service.Unsupported, "this action is unavailable because its module is disabled by nacos.functionMode")
 	}
-	acts, err := choose(q, f, action)
+	acts, err := build(q, f, action)
 	switch {
 	case err != nil:
 		return nil, err
@@ -67,7 +68,7 @@ func tooManyItemsError() error {
 
 // parseSelection decodes the selection parameter. The boolean result is false if the request
 // selects by filter (query=true) instead.
-func parseSelection[T any](f *form.Form) (chosen []T, selected bool) {
+func parseSelection[T any](f *form.Form) (chosen []T, explicit bool) {
 	if f.Bool("query", false) {
 		return nil, false
 	}
@@ -95,14 +96,16 @@ type selectedConfig struct {
 
 func (h *bulkHandlers) configOperations(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
 	tenant := strings.Clone(form.Tenant(q)) // the plan outlives the request buffer
-	chosen, selected := parseSelection[selectedConfig](f)
-	if !selected {
+	chosen, explicit := parseSelection[selectedConfig](f)
+	if !explicit {
 		var err error
 		if chosen, err = h.findConfigs(q, f, tenant); err != nil {
 			return nil, err
 		}
 	}
-	target, overwrite, relabel := tenant, false, bulk.Relabel{}
+	target := tenant // only a clone can have another target namespace
+	var overwrite bool
+	var relabel bulk.Relabel
 	switch action {
 	case actCloneConfigs:
 		var err error
@@ -132,7 +135,7 @@ func (h *bulkHandlers) configOperations(q *middleware.Request, f *form.Form, act
 			acts = append(acts, bulk.RemoveConfig(from, c.MD5))
 		case action == actLabelConfigs:
 			acts = append(acts, bulk.LabelConfig(from, relabel, c.MD5))
-		case from == to:
+		case from == to: // only a clone reaches this case and the next
 			return nil, service.Errorf(service.BadParam, "a clone within the same namespace requires a different group or data ID")
 		default:
 			acts = append(acts, bulk.CopyConfig(from, to, overwrite))
@@ -181,8 +184,8 @@ func (h *bulkHandlers) findConfigs(q *middleware.Request, f *form.Form, tenant s
 
 func (h *bulkHandlers) instanceOperations(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
 	ns := strings.Clone(f.Namespace())
-	chosen, selected := parseSelection[bulk.Instance](f)
-	if !selected {
+	chosen, explicit := parseSelection[bulk.Instance](f)
+	if !explicit {
 		filter := f.InstanceFilter()
 		if f.Err != nil {
 			return nil, f.Err
@@ -224,13 +227,13 @@ func parseInstanceChange(f *form.Form, action string) (c bulk.InstanceChange) {
 		c.Enabled = &on
 	case actWeight:
 		w, err := strconv.ParseFloat(f.Text("value"), 64)
-		if err != nil || !(w >= 0 && w <= naming.MaxWeight) {
+		if err != nil || !(w >= 0 && w <= naming.MaxWeight) { // this form also rejects NaN
 			f.Fail(service.BadWeight, "value must be a weight between 0 and %.0f", naming.MaxWeight)
 		}
 		c.Weight = &w
 	case actReset:
 		c.Reset = true
-	default:
+	default: // actDeregister
 		c.Deregister = true
 	}
 	return c
@@ -252,8 +255,8 @@ type selectedService struct {
 
 func (h *bulkHandlers) serviceOperations(q *middleware.Request, f *form.Form, _ string) ([]bulk.Act, error) {
 	ns := strings.Clone(f.Namespace())
-	chosen, selected := parseSelection[selectedService](f)
-	if !selected {
+	chosen, explicit := parseSelection[selectedService](f)
+	if !explicit {
 		filter := f.ServiceFilter()
 		if f.Err != nil {
 			return nil, f.Err

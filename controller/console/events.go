@@ -48,12 +48,14 @@ func parseTopics(f *form.Form) []string {
 func topicName(t live.Topic) string {
 	var name strings.Builder
 	name.WriteString(t.Kind)
-	for i, part := range []string{t.Namespace, t.Group, t.Name} {
-		if part == "" && (i > 0 || (t.Kind != live.Configs && t.Kind != live.Config && t.Kind != live.Services && t.Kind != live.Service)) {
-			break
-		}
+	alwaysNamespaced := t.Kind == live.Configs || t.Kind == live.Config || t.Kind == live.Services || t.Kind == live.Service
+	namespace := t.Namespace
+	if namespace == "" && alwaysNamespaced {
+		namespace = service.PublicNamespace
+	}
+	for _, part := range []string{namespace, t.Group, t.Name} {
 		if part == "" {
-			part = service.PublicNamespace
+			break
 		}
 		name.WriteString("/" + url.PathEscape(part))
 	}
@@ -67,8 +69,8 @@ func matchesTopic(wanted []string, name string) bool {
 		return true
 	}
 	return slices.ContainsFunc(wanted, func(w string) bool {
-		prefix, all := strings.CutSuffix(w, "*")
-		return w == name || (all && strings.HasPrefix(name, prefix))
+		prefix, isPrefix := strings.CutSuffix(w, "*")
+		return w == name || (isPrefix && strings.HasPrefix(name, prefix))
 	})
 }
 
@@ -79,11 +81,16 @@ func visibleTopics(q *middleware.Request, topics []live.Topic, wanted []string) 
 	who := q.Viewer()
 	for _, t := range topics {
 		name := topicName(t)
-		switch {
-		case !matchesTopic(wanted, name),
-			t.Namespace != service.PublicNamespace && !who.Knows(t.Namespace),
-			t.Kind == live.Config && !q.Sees(config.Resource(config.Key{Tenant: t.Namespace, Group: t.Group, DataID: t.Name})),
-			t.Kind == live.Service && !q.Sees(naming.Key{Namespace: t.Namespace, Group: t.Group, Service: t.Name}.Resource()):
+		if !matchesTopic(wanted, name) {
+			continue
+		}
+		if t.Namespace != service.PublicNamespace && !who.Knows(t.Namespace) { // no permission in the namespace
+			continue
+		}
+		if t.Kind == live.Config && !q.Sees(config.Resource(config.Key{Tenant: t.Namespace, Group: t.Group, DataID: t.Name})) {
+			continue
+		}
+		if t.Kind == live.Service && !q.Sees(naming.Key{Namespace: t.Namespace, Group: t.Group, Service: t.Name}.Resource()) {
 			continue
 		}
 		out = append(out, name)
@@ -208,7 +215,7 @@ func (h *pageHandlers) isStillAuthorized(q *middleware.Request) bool { return q.
 func (h *pageHandlers) pollChanges(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, epoch, wait := parseTopics(&f), f.Text("epoch"), f.Integer("wait", 0)
-	seq := uint64(max(f.Millis("seq"), 0))
+	seq := uint64(max(f.Millis("seq"), 0)) // not a time; Millis reads any optional 64-bit integer
 	if f.Err != nil {
 		return nil, f.Err
 	}

@@ -52,9 +52,13 @@ func (h *historyHandlers) undo(q *middleware.Request) (any, error) {
 	}
 	u.By.Note = cmp.Or(u.By.Note, "undo")
 	u.May = func(r auth.Resource) error {
-		if err := q.May(r, auth.Write); err != nil || r.Fixed != "" || r.Kind == auth.Owner {
+		if err := q.May(r, auth.Write); err != nil {
 			return err
 		}
+		if r.Fixed != "" || r.Kind == auth.Owner { // the namespace's write policy does not apply
+			return nil
+		}
+		// A protected namespace must be confirmed. Only a config change can also require a note.
 		in := []string{config.Namespace(r.Namespace)}
 		if r.Kind != auth.Config {
 			return h.namespaces.Check(q.Context(), form.Consent(q), in, nil)

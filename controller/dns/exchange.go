@@ -49,7 +49,8 @@ func (e *exchange) needsRemote() bool { return e.pending != nil || e.forwardName
 // startExchange parses the message b and resolves it as far as possible without other servers. It
 // returns nil if the message gets no response. It does not retain b.
 func (s *Server) startExchange(b []byte, client netip.Addr, tcp bool) (x *exchange) {
-	if len(b) < headerSize || b[2]&0x80 != 0 { // replying to a response could cause a loop
+	const responseBit = 0x80 // the QR flag; replying to a response could cause a loop
+	if len(b) < headerSize || b[2]&responseBit != 0 {
 		s.Metrics.countRejected(reasonMalformed)
 		return nil
 	}
@@ -60,16 +61,18 @@ func (s *Server) startExchange(b []byte, client netip.Addr, tcp bool) (x *exchan
 	*x = exchange{client: client.Unmap().WithZone(""), tcp: tcp, start: time.Now(), maxSize: dns.MinMsgSize, scratch: x.scratch}
 	defer s.recoverPanic(x)
 	rcode := s.parseQuery(x, b)
+	addressProven := tcp || x.hasValidCookie // only an address that may be spoofed is rate limited
 	switch {
 	case !s.o.Allow.Contains(x.client):
 		x.opt = nil // keep the response no larger than the query
 		s.reject(x, dns.RcodeRefused, reasonNotAllowed)
 	case rcode != dns.RcodeSuccess:
 		s.reject(x, rcode, reasonMalformed)
-	case !tcp && !x.hasValidCookie && !s.o.Unlimited.Contains(x.client) && !s.limiter.allow(x.client, x.start):
+	case !addressProven && !s.o.Unlimited.Contains(x.client) && !s.limiter.allow(x.client, x.start):
 		// A real client retries over TCP. The victim of a spoofed address receives no more bytes
 		// than the query had.
-		x.response.Truncated, x.opt = true, nil
+		x.response.Truncated = true
+		x.opt = nil
 		s.reject(x, dns.RcodeSuccess, reasonRateLimited)
 	default:
 		s.resolve(x)
@@ -85,9 +88,12 @@ func (s *Server) recoverPanic(x *exchange) {
 	}
 }
 
+// fail empties the response and sets its code. The query then waits for no other server.
 func (e *exchange) fail(rcode int) {
 	m := &e.response
-	m.Rcode, m.Authoritative, m.Answer, m.Ns, m.Extra = rcode, false, nil, nil, nil
+	m.Rcode = rcode
+	m.Authoritative = false
+	m.Answer, m.Ns, m.Extra = nil, nil, nil
 	e.pending, e.forwardName = nil, ""
 }
 
@@ -99,10 +105,12 @@ func (s *Server) reject(x *exchange, rcode int, reason string) {
 // parseQuery parses b and initializes the response. It returns RcodeSuccess, or the code with which
 // to reject the query.
 func (s *Server) parseQuery(x *exchange, b []byte) int {
+	const question, answer, authority, additional = 0, 1, 2, 3 // the order of the counts in the header
 	count := func(section int) uint16 { return binary.BigEndian.Uint16(b[4+2*section:]) }
 	// Checking the section counts limits the parsing work. The two additional records allowed are
 	// OPT and a signature.
-	valid := len(b) <= maxQuerySize && count(0) == 1 && count(1) <= 1 && count(2) <= 1 && count(3) <= 2 &&
+	valid := len(b) <= maxQuerySize &&
+		count(question) == 1 && count(answer) <= 1 && count(authority) <= 1 && count(additional) <= 2 &&
 		hasValidQuestion(b) && x.query.Unpack(b) == nil
 	if !valid {
 		x.query = dns.Msg{}
@@ -131,9 +139,10 @@ func (s *Server) parseQuery(x *exchange, b []byte) int {
 // which would have no earlier name to refer to. The DNS library accepts both defects.
 func hasValidQuestion(b []byte) bool {
 	const typeAndClass, maxLabel = 4, 63
-	for at := headerSize; at < len(b) && b[at] <= maxLabel; at += 1 + int(b[at]) {
-		if b[at] == 0 {
-			return at+typeAndClass < len(b)
+	// Each label starts with its length, and length 0 ends the name. A pointer starts with a larger value.
+	for i := headerSize; i < len(b) && b[i] <= maxLabel; i += 1 + int(b[i]) {
+		if b[i] == 0 {
+			return i+typeAndClass < len(b)
 		}
 	}
 	return false
@@ -148,6 +157,8 @@ func (s *Server) readEDNS(x *exchange) int {
 	x.opt = &dns.OPT{Hdr: dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT, Class: upstream.Payload}}
 	x.opt.SetDo(opt.Do())
 	x.maxSize = min(max(int(opt.UDPSize()), dns.MinMsgSize), upstream.Payload)
+	// A query may have only one OPT record, whose name must be the root. parseQuery allows at most two
+	// additional records, so a second OPT record would be the first of them.
 	if first, ok := x.query.Extra[0].(*dns.OPT); (ok && first != opt) || opt.Hdr.Name != "." {
 		return dns.RcodeFormatError
 	}
@@ -160,7 +171,8 @@ func (s *Server) readEDNS(x *exchange) int {
 			if !ok {
 				return dns.RcodeFormatError
 			}
-			x.hasValidCookie, x.opt.Option = verified, []dns.EDNS0{&dns.EDNS0_COOKIE{Code: dns.EDNS0COOKIE, Cookie: next}}
+			x.hasValidCookie = verified
+			x.opt.Option = []dns.EDNS0{&dns.EDNS0_COOKIE{Code: dns.EDNS0COOKIE, Cookie: next}}
 			break
 		}
 	}
@@ -175,20 +187,22 @@ func (s *Server) resolve(x *exchange) {
 		Name: q.Name, Type: q.Qtype, Client: x.client, Room: x.maxSize/minRecordSize + 1, Scratch: x.scratch, Hosts: s.hosts,
 	})
 	m.Rcode, m.Answer, m.Ns, m.Extra = a.Rcode, a.Records, a.Authority, a.Additional
+	// a.Foreign is a name that only an upstream server can resolve: the query name, or a CNAME target.
 	local := a.Foreign == "" || len(a.Records) > 0
 	m.Authoritative = local && (a.Rcode == dns.RcodeSuccess || a.Rcode == dns.RcodeNameError)
 	m.RecursionAvailable = len(s.o.Forward.Rules) > 0 && s.o.ForwardAllow.Contains(x.client)
 	x.pending = nil
-	forwards := func(name string) bool { return m.RecursionAvailable && m.RecursionDesired && s.forwarder.Covers(name) }
+	mayForward := func(name string) bool { return m.RecursionAvailable && m.RecursionDesired && s.forwarder.Covers(name) }
 	switch p, pending := errors.AsType[*resolve.PendingError](a.Err); {
 	case pending:
 		x.pending = p.Done
 	case a.Err != nil:
 		x.addExtendedError(dns.ExtendedErrorCodeOther, a.Err.Error())
-	case a.Borrowed != "" && forwards(a.Borrowed):
+	case a.Borrowed != "" && mayForward(a.Borrowed):
+		// This reverse name resolves only because an instance has the address. Upstream records win.
 		x.forwardName, x.hasFallback = a.Borrowed, true
-	case a.Foreign == "":
-	case forwards(a.Foreign):
+	case a.Foreign == "": // the local response is complete
+	case mayForward(a.Foreign):
 		x.forwardName = a.Foreign
 	case !local:
 		m.Rcode = dns.RcodeRefused
@@ -235,10 +249,13 @@ func (s *Server) awaitRemote(ctx context.Context, x *exchange) {
 		if len(up.Answer) == 0 {
 			return
 		}
+		// The upstream records replace the local ones, except for the CNAME records.
 		m.Answer = slices.DeleteFunc(slices.Clone(m.Answer), func(rr dns.RR) bool { return rr.Header().Rrtype != dns.TypeCNAME })
 		m.Authoritative = len(m.Answer) > 0
 	}
-	m.Rcode, m.Answer, m.Ns, m.Extra = up.Rcode, slices.Concat(m.Answer, up.Answer), up.Ns, up.Extra
+	m.Rcode = up.Rcode
+	m.Answer = slices.Concat(m.Answer, up.Answer)
+	m.Ns, m.Extra = up.Ns, up.Extra
 }
 
 // finishExchange encodes the response, into buf if it fits, and records metrics. x must not be used

@@ -23,7 +23,7 @@ type recordView struct {
 func (h *handlers) newRecordView(e *zones.Entry) recordView {
 	v := recordView{ID: e.ID, Record: e.Record}
 	switch {
-	case e.Check == "":
+	case e.Check == "": // the record has no health check
 	case h.Resolver == nil:
 		v.Cause = "not checked: DNS is disabled on this node"
 	default:
@@ -58,7 +58,7 @@ func applyRecordParams(f *form.Form, r *zones.Record) {
 func (h *handlers) addRecord(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	for _, required := range []string{"name", "type", "value"} {
-		f.FullText(required)
+		f.FullText(required) // records an error in f if the parameter is missing
 	}
 	return h.putRecord(q, &f, "")
 }
@@ -68,9 +68,10 @@ func (h *handlers) updateRecord(q *middleware.Request) (any, error) {
 	return h.putRecord(q, &f, f.FullText("id"))
 }
 
+// putRecord updates the record with the given ID, or adds a record if id is empty.
 func (h *handlers) putRecord(q *middleware.Request, f *form.Form, id string) (any, error) {
 	ref := parseZoneRef(f)
-	applyRecordParams(f, &zones.Record{})
+	applyRecordParams(f, &zones.Record{}) // only validates the parameters, before anything is written
 	if f.Err != nil {
 		return nil, f.Err
 	}

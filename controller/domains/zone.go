@@ -100,7 +100,7 @@ func (h *handlers) create(q *middleware.Request) (any, error) {
 func (h *handlers) update(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref := parseZoneRef(&f)
-	applySettingsParams(&f, &zones.Settings{})
+	applySettingsParams(&f, &zones.Settings{}) // only validates the parameters, before anything is written
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -121,7 +121,7 @@ func (h *handlers) export(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.Gin.Header("Content-Disposition", `attachment; filename="`+z.Name+`zone"`)
+	q.Gin.Header("Content-Disposition", `attachment; filename="`+z.Name+`zone"`) // z.Name ends with a dot
 	return middleware.Raw{ContentType: middleware.TextPlain, Body: z.File(h.Scheme.NameServer())}, nil
 }
 

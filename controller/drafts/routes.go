@@ -62,16 +62,25 @@ func Routes(d Deps, routeTables [][]middleware.Route) []middleware.Route {
 	return rows
 }
 
+// proposeRoute returns the variant of r that stores its writes as a change request.
 func (h *handlers) proposeRoute(r middleware.Route) middleware.Route {
-	r.Path, r.Paths, r.Module, r.Do = r.Path+"/propose", nil, middleware.Config, h.propose(r.Action, r.Do)
+	r.Path, r.Paths = r.Path+"/propose", nil
+	r.Module = middleware.Config
+	r.Do = h.propose(r.Action, r.Do)
 	r.Access.Early = middleware.Local // a change request would outlast the initial setup
-	r.Unmasked, r.Proposes, r.Action = false, false, ""
+	r.Unmasked = false
+	r.Proposes = false
+	r.Action = ""
 	return r
 }
 
+// dryRunRoute returns the variant of r that previews its writes.
 func (h *handlers) dryRunRoute(r middleware.Route) middleware.Route {
-	r.Path, r.Paths, r.Do = r.Path+"/dry-run", nil, h.preview(r.Do)
-	r.Unmasked, r.Proposes, r.DryRun = false, false, true
+	r.Path, r.Paths = r.Path+"/dry-run", nil
+	r.Do = h.preview(r.Do)
+	r.Unmasked = false
+	r.Proposes = false
+	r.DryRun = true
 	r.Tag = nil // every node has the data for a preview
 	return r
 }

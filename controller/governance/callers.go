@@ -21,9 +21,11 @@ func (h *handlers) listCallers(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	list := h.callers.Of(q.Context(), k, r, q.Viewer())
-	rows := append([]*callers.Row{}, slices.DeleteFunc(list.Rows, func(row *callers.Row) bool {
-		return !search.Match(row.From.Name) && !slices.ContainsFunc(row.Clients, func(c callers.Client) bool { return search.Match(c.IP) || search.Match(c.App) })
-	})...)
+	clientMatches := func(c callers.Client) bool { return search.Match(c.IP) || search.Match(c.App) }
+	matching := slices.DeleteFunc(list.Rows, func(row *callers.Row) bool {
+		return !search.Match(row.From.Name) && !slices.ContainsFunc(row.Clients, clientMatches)
+	})
+	rows := append([]*callers.Row{}, matching...) // never nil, which would be encoded as null
 	from, to := dialect.Window(len(rows), pageNo, size)
 	return struct {
 		callers.List
@@ -45,7 +47,8 @@ func (h *handlers) countDenied(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	d := h.callers.Denied(q.Context(), ns, q.Viewer())
-	out, seen := deniedCounts{map[string]int{}, d.Lossy, d.Answered}, map[callers.Call]bool{}
+	out := deniedCounts{map[string]int{}, d.Lossy, d.Answered}
+	seen := map[callers.Call]bool{} // each pair of caller and service counts once
 	for i := range d.Calls {
 		if c := (callers.Call{From: d.Calls[i].From, To: d.Calls[i].To}); !seen[c] {
 			seen[c] = true
@@ -58,25 +61,31 @@ func (h *handlers) countDenied(q *middleware.Request) (any, error) {
 // markDenied marks each edge that includes a denied caller, by setting its Denied field to the
 // intention mode of the target service.
 func (h *handlers) markDenied(q *middleware.Request, view *topologyView, ns, groupBy string) {
+	// nodeID returns the ID of the node that represents n in the view.
 	nodeID := func(n live.GraphNode) string {
 		if groupBy == byGroup && n.Kind == live.ServiceNode {
 			n = live.GraphNode{Kind: live.GroupNode, Name: n.Group}
 		}
 		return n.ID()
 	}
-	named, drawnEdges := map[string]live.GraphNode{}, map[[2]string]bool{}
+	callersByName := map[string]live.GraphNode{}
+	drawnEdges := map[[2]string]bool{} // an edge is the IDs of its source and its target
 	for _, e := range view.Edges {
 		from := parseNodeID(e.From)
-		named[from.Name], drawnEdges[[2]string{e.From, e.To}] = from, true
+		callersByName[from.Name] = from
+		drawnEdges[[2]string{e.From, e.To}] = true
 	}
-	denied, calls := map[[2]string]naming.Key{}, h.callers.Denied(q.Context(), ns, q.Viewer()).Calls
+	denied := map[[2]string]naming.Key{} // the target service of each edge with a denied caller
+	calls := h.callers.Denied(q.Context(), ns, q.Viewer()).Calls
 	for i := range calls {
 		c := &calls[i]
 		from := callerNode(c.From, ns)
 		if groupBy == byClient {
 			from = live.GraphNode{Kind: live.ClientNode, Name: c.IP}
 		}
-		if n, ok := named[c.Alias()]; ok && drawnEdges[[2]string{n.ID(), nodeID(serviceNode(c.To))}] {
+		// Behind a proxy, only the application name (Alias) matches a call to its edge, so prefer an edge
+		// from a node with that name.
+		if n, ok := callersByName[c.Alias()]; ok && drawnEdges[[2]string{n.ID(), nodeID(serviceNode(c.To))}] {
 			from = n
 		}
 		denied[[2]string{nodeID(from), nodeID(serviceNode(c.To))}] = c.To

@@ -60,11 +60,13 @@ type cardView struct {
 }
 
 func newCardView(e *card.Entry, warnings map[naming.Key][]card.Call) cardView {
-	v, k := cardView{Entry: e}, naming.Key{Namespace: e.Namespace, Group: e.Group, Service: e.Service}
+	v := cardView{Entry: e}
+	k := naming.Key{Namespace: e.Namespace, Group: e.Group, Service: e.Service}
 	for _, c := range warnings[k] {
 		list := &v.UsesDeprecated
-		if c.To.Key() == k {
-			list, v.Callers = &v.StillCalledBy, v.Callers+1
+		if c.To.Key() == k { // this service is the deprecated target of the call
+			list = &v.StillCalledBy
+			v.Callers++
 		}
 		if len(*list) < maxWarnings {
 			*list = append(*list, c)
@@ -84,7 +86,8 @@ func (h *handlers) getCard(q *middleware.Request) (any, error) {
 
 func (h *handlers) saveCard(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref, change := parseCardRef(q, &f), card.Change{}
+	ref := parseCardRef(q, &f)
+	change := card.Change{}
 	for _, field := range card.Fields() {
 		if text := f.TextOrNil(field); text != nil {
 			change[field] = *text
@@ -139,7 +142,8 @@ func (h *handlers) listCards(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	warnings, rows := h.Cards.Warnings(q.Context(), f.Namespace(), q.Viewer()), []cardView{}
+	warnings := h.Cards.Warnings(q.Context(), f.Namespace(), q.Viewer())
+	rows := []cardView{}
 	from, to := dialect.Window(len(all), pageNo, size)
 	for _, e := range all[from:to] {
 		rows = append(rows, newCardView(e, warnings))

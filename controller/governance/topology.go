@@ -113,17 +113,17 @@ func (h *handlers) getTopology(q *middleware.Request) (any, error) {
 	if groupBy == byGroup {
 		g = g.Grouped()
 	}
-	var at live.GraphNode
+	var focusNode live.GraphNode // the zero value without a focus
 	if focus != "" {
-		at = parseNodeID(focus)
-		if !g.Has(at) {
+		focusNode = parseNodeID(focus)
+		if !g.Has(focusNode) {
 			return nil, service.Errorf(service.NotFound, "graph node %q not found", focus)
 		}
-		view.Impact = impactOf(g, at)
-		g = g.Around(at, depth)
+		view.Impact = impactOf(g, focusNode)
+		g = g.Around(focusNode, depth)
 	}
-	g = g.Bounded(maxGraphNodes, at)
-	h.fillView(&view, g, filter.Namespace, at)
+	g = g.Bounded(maxGraphNodes, focusNode)
+	h.fillView(&view, g, filter.Namespace, focusNode)
 	h.markDenied(q, &view, filter.Namespace, groupBy)
 	return view, nil
 }
@@ -238,7 +238,10 @@ func (h *handlers) fillView(view *topologyView, g *live.Graph, ns string, focus 
 			t.Instances, t.Healthy = len(v.Instances), v.Healthy()
 			st := h.Availability.Of(v)
 			health := st.HealthWith(int(st.Serving), t.Instances-v.Standby())
-			t.State, t.Serving, t.Usual, t.Expected = st.State, health.Serving, int(st.Usual), health.Expected
+			t.State = st.State
+			t.Serving = health.Serving
+			t.Usual = int(st.Usual)
+			t.Expected = health.Expected
 			t.Health = health.Level
 			if t.Health == sla.LevelIdle {
 				t.Health = healthEmpty

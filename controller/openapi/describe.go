@@ -74,17 +74,18 @@ func (d *descriptions) parseFile(files fs.FS, name string) error {
 }
 
 // parseLine parses one line of a description file, and returns the section that the next line
-// belongs to. A heading selects another section; other content is added to current.
+// belongs to. A heading selects another section; other content is added to current. "# " starts a subject,
+// "## " starts an operation, and "@" describes parameters. root is true for the lines of rootFile.
 func (d *descriptions) parseLine(current *section, line string, root bool) (*section, error) {
 	switch {
-	case strings.HasPrefix(line, "//"):
+	case strings.HasPrefix(line, "//"): // a comment
 	case strings.HasPrefix(line, "# "):
 		return d.subject(line[len("# "):], root)
 	case current == &d.common && !root && line != "":
 		return nil, fmt.Errorf("%q precedes the first subject", line)
 	case strings.HasPrefix(line, "## "):
 		subject := current
-		if subject.parent != nil && subject.parent != &d.common {
+		if subject.parent != nil && subject.parent != &d.common { // current is an operation
 			subject = subject.parent
 		}
 		op := &section{title: line[len("## "):], parent: subject}
@@ -94,7 +95,7 @@ func (d *descriptions) parseLine(current *section, line string, root bool) (*sec
 		return current, current.addParam(line[1:])
 	case endpointLine.MatchString(line):
 		return current, d.addEndpoints(current, strings.Fields(line))
-	case line != "" || !strings.HasSuffix(current.text, "\n\n"):
+	case line != "" || !strings.HasSuffix(current.text, "\n\n"): // skip repeated blank lines
 		current.text += line + "\n"
 	}
 	return current, nil
@@ -116,16 +117,18 @@ func (d *descriptions) addEndpoints(op *section, methodAndPaths []string) error 
 	for _, path := range methodAndPaths[1:] {
 		endpoint := methodAndPaths[0] + " " + path
 		switch {
-		case op.parent == nil || op.parent == &d.common:
+		case op.parent == nil || op.parent == &d.common: // op is the whole API or a subject
 			return fmt.Errorf("%s is outside an operation", endpoint)
 		case d.byEndpoint[endpoint] != nil:
 			return fmt.Errorf("%s is described twice", endpoint)
 		}
-		d.byEndpoint[endpoint], op.endpoints = op, append(op.endpoints, endpoint)
+		d.byEndpoint[endpoint] = op
+		op.endpoints = append(op.endpoints, endpoint)
 	}
 	return nil
 }
 
+// addParam parses a line of the form "name, +other: text". A plus sign marks a name for param.extra.
 func (s *section) addParam(line string) error {
 	names, text, _ := strings.Cut(line, ": ")
 	if text == "" {

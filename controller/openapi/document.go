@@ -88,7 +88,8 @@ func pathTemplate(path string) (_ string, variables []string) {
 	parts := strings.Split(path, "/")
 	for i, part := range parts {
 		if name, ok := strings.CutPrefix(part, ":"); ok {
-			parts[i], variables = "{"+name+"}", append(variables, name)
+			parts[i] = "{" + name + "}"
+			variables = append(variables, name)
 		}
 	}
 	return strings.Join(parts, "/"), variables
@@ -110,7 +111,8 @@ func operation(method string, r *middleware.Route, h *Handler, doc *section, var
 		"summary": doc.title, "description": strings.TrimSpace(doc.description() + "\n\n" + describeRoutePermissions(r)),
 	}
 	if h == nil {
-		h, op["x-undescribed"] = &Handler{Raw: map[string][]Schema{"*/*": nil}}, true
+		h = &Handler{Raw: map[string][]Schema{"*/*": nil}} // any response
+		op["x-undescribed"] = true
 	}
 	h = h.withExtra(doc)
 	var params []object
@@ -182,10 +184,15 @@ func (h *Handler) formContent(doc *section) object {
 	return content
 }
 
+// responseContent returns the schemas of a successful response, by media type. wrapped is true if the
+// route's dialect puts the handler's return values in an envelope.
 func (h *Handler) responseContent(wrapped bool) object {
-	byMedia, values, data := map[string][]Schema{}, h.Values, h.Data
+	byMedia := map[string][]Schema{}
+	values := h.Values // sent without an envelope
+	data := h.Data     // sent in an envelope
 	if wrapped {
-		values, data = nil, slices.Concat(values, data)
+		data = slices.Concat(values, data)
+		values = nil
 	}
 	if len(data) > 0 {
 		byMedia[mediaJSON] = []Schema{envelope(AnyOf(data...))}

@@ -40,16 +40,19 @@ type Handler struct {
 // handler of the path without that suffix: the result has the parameters of both, and the responses
 // of the wrapper.
 func (hs *Handlers) Of(method, path string) *Handler {
-	if h := cmp.Or(hs.Routes[method+" "+path], hs.Routes[method+" "+strings.TrimPrefix(path, dialect.ExtPath)]); h != nil || path == "" {
-		return h
+	direct := cmp.Or(hs.Routes[method+" "+path], hs.Routes[method+" "+strings.TrimPrefix(path, dialect.ExtPath)])
+	if direct != nil || path == "" { // an empty path ends the recursion
+		return direct
 	}
 	cut := strings.LastIndexByte(path, '/')
-	inner, outer := hs.Of(method, path[:cut]), hs.Routes["* "+path[cut:]]
+	inner := hs.Of(method, path[:cut])
+	outer := hs.Routes["* "+path[cut:]]
 	if inner == nil || outer == nil {
 		return nil
 	}
 	h := *inner
-	h.Params, h.Values, h.Data, h.Raw = map[string]Schema{}, outer.Values, outer.Data, outer.Raw
+	h.Values, h.Data, h.Raw = outer.Values, outer.Data, outer.Raw
+	h.Params = map[string]Schema{}
 	maps.Copy(h.Params, outer.Params)
 	maps.Copy(h.Params, inner.Params)
 	return &h

@@ -63,6 +63,7 @@ func (l *Lot) holdIdle(c *keptConn, srv *http.Server) {
 	err := l.poller.watch(s)
 	s.mu.Unlock()
 	if err != nil {
+		// The connection cannot be watched, so treat it as readable, which returns it to net/http.
 		s.handleEvent(false)
 	}
 }
@@ -80,15 +81,15 @@ func (l keptListener) Accept() (net.Conn, error) {
 	return c, err
 }
 
-// After a response, net/http reports StateIdle, sets the idle deadline, waits for the first bytes of
-// a request, and sets the header deadline. Only a read between these two deadlines is outside a
-// request.
+// The phases of a keptConn. After a response, net/http reports StateIdle, sets the idle deadline, waits
+// for the first bytes of a request, and sets the header deadline. keptConn follows these steps, because
+// only a read between the two deadlines is outside a request, and may be ended with a false EOF.
 const (
 	phaseServing   int32 = iota
 	phaseResponded       // StateIdle was reported
 	phaseWaiting         // the idle deadline was set
 	phaseLeaving         // Read has returned a false EOF
-	phaseAway            // net/http has let go, and has not read since
+	phaseAway            // the Lot took the connection, and net/http has not read from it since
 )
 
 // keptConn makes net/http let go of an idle connection: it reports EOF, and ignores the Close that
@@ -99,11 +100,11 @@ type keptConn struct {
 	phase atomic.Int32
 
 	// Only the goroutine that serves the connection writes the following fields.
-	bufferSize   int // size of net/http's read buffer
-	streak       int
-	idleSince    time.Time
-	idleDeadline time.Time
-	busyDeadline time.Time
+	bufferSize   int       // size of net/http's read buffer
+	streak       int       // consecutive responses within busyInterval of the previous one, up to busyStreak
+	idleSince    time.Time // when the last response ended
+	idleDeadline time.Time // the idle deadline that net/http set; zero if there is none
+	busyDeadline time.Time // how long a busy connection waits in net/http
 }
 
 func (c *keptConn) beginIdle() {
@@ -146,11 +147,13 @@ func (c *keptConn) Read(p []byte) (int, error) {
 	}
 }
 
-// readIdle waits briefly for the next request if c is busy. Otherwise, it reports EOF.
+// readIdle waits briefly for the next request if c is busy. If c is not busy or no request arrives, it
+// reports a false EOF, which hands c to the Lot.
 func (c *keptConn) readIdle(p []byte) (int, error) {
 	limit := c.idleSince.Add(busyInterval)
 	if c.streak == busyStreak && (c.idleDeadline.IsZero() || limit.Before(c.idleDeadline)) {
-		if c.busyDeadline.Sub(c.idleSince) < busyInterval/2 { // renewing it for every request costs more
+		// Reuse the deadline while half of the interval remains. A new one for every request costs more.
+		if c.busyDeadline.Sub(c.idleSince) < busyInterval/2 {
 			c.busyDeadline = limit
 		}
 		_ = c.Conn.SetReadDeadline(c.busyDeadline) // if the connection is closed, Read fails too

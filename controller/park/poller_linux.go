@@ -19,8 +19,8 @@ type poller struct {
 
 	mu      sync.Mutex // guards the following fields
 	spots   map[int32]*Spot
-	gen     int32
-	started bool // run has been started, which happens on the first connection
+	gen     int32 // the latest generation number; see pollState
+	started bool  // run has been started, which happens on the first connection
 	closed  bool
 }
 
@@ -78,7 +78,7 @@ func (p *poller) dispatch(events []syscall.EpollEvent) {
 	for _, e := range events {
 		p.mu.Lock()
 		s := p.spots[e.Fd]
-		if s != nil && s.gen != e.Pad {
+		if s != nil && s.gen != e.Pad { // Pad holds the generation; this event is for an earlier use of the descriptor
 			s = nil
 		}
 		p.mu.Unlock()
@@ -99,11 +99,11 @@ func (p *poller) watch(s *Spot) error {
 	if err != nil {
 		return nil //nolint:nilerr // the timeout will end the wait
 	}
-	err2 := raw.Control(func(fd uintptr) {
+	controlErr := raw.Control(func(fd uintptr) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.gen++
-		if p.gen == 0 {
+		if p.gen == 0 { // after a wraparound; 0 means never watched
 			p.gen++
 		}
 		s.pollState = pollState{int32(fd), p.gen} //nolint:gosec // file descriptors fit in an int32
@@ -116,11 +116,12 @@ func (p *poller) watch(s *Spot) error {
 		if s.guestless {
 			events = idleEvents
 		}
+		// A socket that was watched before is still in the epoll set; see unwatch.
 		if err = p.control(syscall.EPOLL_CTL_MOD, &s.pollState, events); errors.Is(err, syscall.ENOENT) {
 			err = p.control(syscall.EPOLL_CTL_ADD, &s.pollState, events)
 		}
 	})
-	return errors.Join(err, err2)
+	return errors.Join(err, controlErr)
 }
 
 // watchIdle rearms a previously parked s to report incoming data as well as a disconnect.

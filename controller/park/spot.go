@@ -69,7 +69,9 @@ func (l *Lot) Reserve(w http.ResponseWriter, r *http.Request, s *Spot, g Guest) 
 	if !ok || !canPark(r) {
 		return ErrUnable
 	}
-	s.lot, s.guest, s.keepAlive = l, g, w.Header().Get("Keep-Alive")
+	s.lot = l
+	s.guest = g
+	s.keepAlive = w.Header().Get("Keep-Alive")
 	s.isHTTP10 = r.ProtoMinor == 0
 	srv, _ := r.Context().Value(http.ServerContextKey).(*http.Server)
 	if err := l.addSpot(s, srv); err != nil {
@@ -114,9 +116,9 @@ func (s *Spot) Wait(timeout time.Duration) {
 	}
 	s.state = stateParked
 	s.timer = time.AfterFunc(timeout, s.expire)
-	gone := s.lot.poller.watch(s) != nil
+	watchFailed := s.lot.poller.watch(s) != nil
 	s.mu.Unlock()
-	if gone {
+	if watchFailed { // treat it as a disconnect
 		s.handleEvent(true)
 	}
 }
@@ -184,7 +186,8 @@ func (s *Spot) handleEvent(hangup bool) {
 func (s *Spot) writeResponse(b []byte) []byte {
 	s.mu.Lock()
 	cause := s.cause
-	s.cause, s.lastResponse = nil, s.closeAfter
+	s.cause = nil
+	s.lastResponse = s.closeAfter
 	s.mu.Unlock()
 	if s.isHTTP10 {
 		b = append(b, "HTTP/1.0"...)
@@ -231,7 +234,9 @@ func (s *Spot) afterResponse() {
 		s.closeConn()
 		return
 	}
-	timerReusable := s.timer != nil && (s.timer.Stop() || s.expired) // otherwise the callback is pending and the timer cannot be reused
+	// The timer can time the idle period only if it is stopped before it fires, or if its callback has
+	// already run. A pending callback would close the idle connection.
+	timerReusable := s.timer != nil && (s.timer.Stop() || s.expired)
 	s.state = stateIdle
 	if timerReusable && len(s.buffered) == 0 && s.lot.poller.watchIdle(s) == nil {
 		s.timer.Reset(s.lot.o.Idle)

@@ -152,19 +152,19 @@ func newServiceWithInstances(v *naming.View) serviceWithInstances {
 // The route's own permission check uses groupName, which a search ignores. findServices therefore
 // checks each service, unless the caller may read the whole namespace and sets no pattern.
 func (h *serviceHandlers) findServices(q *middleware.Request, f *form.Form, nonEmptyParam string, limit int) (first []naming.Key, total int) {
-	namespace, only := f.Namespace(), f.Flag(nonEmptyParam, false)
+	namespace, onlyNonEmpty := f.Namespace(), f.Flag(nonEmptyParam, false)
 	group, name := f.Pattern("groupNameParam"), f.Pattern("serviceNameParam")
 	if f.Err != nil {
 		return nil, 0
 	}
-	_, whole := q.Viewer().SeesIn(namespace, auth.Naming)
-	unfiltered := whole && f.Optional("groupNameParam", "")+f.Optional("serviceNameParam", "") == ""
+	_, seesWholeNamespace := q.Viewer().SeesIn(namespace, auth.Naming)
+	unfiltered := seesWholeNamespace && f.Optional("groupNameParam", "") == "" && f.Optional("serviceNameParam", "") == ""
 	var all []*naming.Brief
 	h.Naming.EachGrouped(namespace, func(b *naming.Brief) bool {
-		if !only || b.Len() > 0 {
+		if !onlyNonEmpty || b.Len() > 0 {
 			all = append(all, b)
 		}
-		return !unfiltered || len(all) < limit
+		return !unfiltered || len(all) < limit // a filtered search never stops early, as it counts all matches
 	})
 	for _, b := range all { // match outside the lock, because the caller supplies the patterns
 		if k := b.Key(); unfiltered || (name.MatchString(k.Service) && group.MatchString(k.Group) && q.Sees(k.Resource())) {
@@ -177,7 +177,7 @@ func (h *serviceHandlers) findServices(q *middleware.Request, f *form.Form, nonE
 	if unfiltered { // the iteration stopped early, so use the totals
 		sums := h.Naming.Sum(naming.Scope{Namespace: namespace})
 		total = sums.Services
-		if only {
+		if onlyNonEmpty {
 			total -= sums.Empty
 		}
 	}

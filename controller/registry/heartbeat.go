@@ -28,9 +28,9 @@ func newBeatHandlers(d Deps, v1 bool, key func(*form.Form) naming.Key) *beatHand
 // beat handles a heartbeat.
 func (h *beatHandlers) beat(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	known := h.fingerprint(q, &f)
-	if known.Sum != 0 {
-		if reply, ok := h.Naming.BeatAgain(&known); ok {
+	fast := h.fingerprint(q, &f)
+	if fast.Sum != 0 { // try the fast path for a repeat of the instance's previous heartbeat
+		if reply, ok := h.Naming.BeatAgain(&fast); ok {
 			return q.Reply(middleware.Raw{ContentType: middleware.JSON, Body: reply}), nil
 		}
 	}
@@ -54,8 +54,10 @@ func (h *beatHandlers) beat(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if b.IP == known.IP && b.Port == known.Port {
-		b.Sum = known.Sum
+	// Pass on the hash for the next heartbeat's fast path. That path identifies the instance by the
+	// parameters, so they must have the same address as the instance details.
+	if b.IP == fast.IP && b.Port == fast.Port {
+		b.Sum = fast.Sum
 	}
 	reply, err := h.Naming.Beat(q.Context(), &b)
 	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Body: reply}), err

@@ -19,10 +19,12 @@ var gzipHeader = []middleware.Field{
 	{Name: "Vary", Value: []string{"Accept-Encoding, User-Agent"}},
 }
 
-// listResponse returns the v1 response with a list. All readers share its body, also if it is compressed.
+// listResponse returns the v1 response with an instance list. head is the request's own prefix. All
+// clients share the rest, list.Body, which is compressed at most once.
 func (h *instanceHandlers) listResponse(q *middleware.Request, head []byte, list *naming.Answer) *middleware.Raw {
 	if h.Gzip && len(list.Body) >= minCompressedList && decodesGzip(q) {
-		// Unlike in gRPC, the fields around the hosts are the same for all readers, so they are included.
+		// EncodedHosts caches the compressed text. gRPC compresses only the hosts, but here the fields
+		// around them are also the same for all clients, so the whole body is compressed.
 		if body, ok := list.EncodedHosts(func([]byte) any { return deflate.Compress(list.Body) }).(*deflate.Text); ok {
 			parts := body.Gzip([][]byte{head, list.Body})
 			return q.Reply(middleware.Raw{ContentType: middleware.JSON, Header: gzipHeader, Head: parts[0], Body: parts[1], Tail: parts[2]})

@@ -52,10 +52,12 @@ func (h *instanceHandlers) patchV2(q *middleware.Request) (any, error) {
 	meta := f.Declared("metadata", "String")
 	cluster := f.Optional("cluster", naming.DefaultCluster)
 	port := f.Declared("port", "Integer")
-	f.Declared("weight", "Double")
+	f.Declared("weight", "Double") // these two calls only check that the parameters are present
 	f.Declared("enabled", "Boolean")
-	w, e := f.Decimal("weight", 1), f.Flag("enabled", true)
-	p.Key, p.Cluster, p.Weight, p.Enabled = f.GroupedServiceKey(), cluster, &w, &e
+	weight, enabled := f.Decimal("weight", 1), f.Flag("enabled", true)
+	p.Key = f.GroupedServiceKey()
+	p.Cluster = cluster
+	p.Weight, p.Enabled = &weight, &enabled
 	if f.Err == nil {
 		p.Port = f.ParsePort(port)
 	}
@@ -63,7 +65,7 @@ func (h *instanceHandlers) patchV2(q *middleware.Request) (any, error) {
 		p.Metadata = &meta
 	}
 	if f.Err == nil {
-		f.Err = naming.CheckWeight(w)
+		f.Err = naming.CheckWeight(weight)
 	}
 	if f.Err != nil {
 		return nil, f.Err
@@ -113,8 +115,8 @@ const (
 
 func (h *instanceHandlers) listV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	port, only := f.Integer("port", 0), f.Flag("healthyOnly", false)
-	l := naming.List{Key: f.BoundServiceKey(), Clusters: f.Optional("clusterName", ""), HealthyOnly: only, Consumer: f.Optional("ip", "")}
+	port, healthyOnly := f.Integer("port", 0), f.Flag("healthyOnly", false)
+	l := naming.List{Key: f.BoundServiceKey(), Clusters: f.Optional("clusterName", ""), HealthyOnly: healthyOnly, Consumer: f.Optional("ip", "")}
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -122,9 +124,10 @@ func (h *instanceHandlers) listV2(q *middleware.Request) (any, error) {
 	if err := h.Naming.Known(l.Key); err != nil {
 		return nil, err
 	}
-	at, result := h.Naming.ListTime(), h.Naming.List(l)
+	listTime := h.Naming.ListTime()
+	result := h.Naming.List(l)
 	head := append(q.Scratch(), envelopeHead...)
-	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: naming.AppendHead(head, at), Body: result.Body, Tail: []byte(envelopeTail)}), nil
+	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: naming.AppendHead(head, listTime), Body: result.Body, Tail: []byte(envelopeTail)}), nil
 }
 
 func (h *instanceHandlers) statusesV2(q *middleware.Request) (any, error) {
@@ -150,7 +153,7 @@ func (h *instanceHandlers) batchMetadataV2(q *middleware.Request) (any, error) {
 func (h *instanceHandlers) forceHealthV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	healthy := f.Flag("healthy", false)
-	f.Field("healthy", "Boolean")
+	f.Field("healthy", "Boolean") // only checks that the parameter is present
 	k, ip := f.ServiceKeyV2(), f.Field("ip", "String")
 	p := f.Field("port", "Integer")
 	cluster := f.Optional("clusterName", naming.DefaultCluster)

@@ -100,7 +100,8 @@ func (h *serviceHandlers) service(q *middleware.Request) (any, error) {
 }
 
 // pageBounds returns the slice bounds of a page, following the Nacos pagination rules for service
-// names.
+// names. A page number under 1 selects the first page, a page past the end is empty, and a negative size
+// is an error.
 func pageBounds(total, pageNo, size int) (from, to int, err error) {
 	start := max(int64(pageNo)-1, 0) * int64(size)
 	if size < 0 {
@@ -118,6 +119,7 @@ func pageBounds(total, pageNo, size int) (from, to int, err error) {
 
 // namesPage returns one page of the service names in a group, and their total number.
 func (h *serviceHandlers) namesPage(q *middleware.Request, namespace, group string, pageNo, size int) (int, []string, error) {
+	// Fetch the names only up to the end of the page, which is computed as if the list had no end.
 	_, end, _ := pageBounds(math.MaxInt32, pageNo, size) // the second call reports any error
 	names, total := h.Naming.FirstNames(namespace, group, end, h.Intentions.Hidden(namespace, group, q.Caller()))
 	from, to, err := pageBounds(len(names), pageNo, size)

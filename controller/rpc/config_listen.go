@@ -87,7 +87,8 @@ func listenResponse(changed []*listenContext) Raw {
 }
 
 // handleListen adds or removes config listeners, and returns the configs whose client copy is
-// stale.
+// stale. It also updates the record of outdated clients: Told marks a listener as outdated, and Caught
+// marks it as up to date.
 func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (any, error) {
 	if len(r.Contexts) > maxListenersPerRequest {
 		return nil, &RefusalError{Code: codeOverLimit, Msg: "too many configs in one request", Fields: listenResponse(nil)}
@@ -142,7 +143,11 @@ func (s *Configs) recordFetch(conn *Conn, id *configID, v *config.Text) {
 	if v != nil {
 		md5 = v.MD5
 	}
-	if client == nil || !client.setFetched(unique.Make(rawConfigName{derefText(id.DataID), derefText(id.Group), string(id.Tenant)}), md5) {
+	if client == nil {
+		return
+	}
+	name := unique.Make(rawConfigName{derefText(id.DataID), derefText(id.Group), string(id.Tenant)})
+	if listens := client.setFetched(name, md5); !listens {
 		return
 	}
 	k, lags := id.key(), s.config.Lags()

@@ -24,7 +24,7 @@ const (
 	maxAckedNotifications = 3               // notifications per change, including the first, for a client that acknowledges but does not fetch
 )
 
-// notifier paces the notifications of a part of the configs.
+// notifier paces the notifications of the configs whose data IDs hash to it.
 type notifier struct {
 	pace.Rounds[configName]
 
@@ -35,7 +35,8 @@ type notifier struct {
 type notifiers [32]notifier
 
 func (l *configListener) notifier() *notifier {
-	all, h := l.owner.notifiers, fnv.New32a()
+	all := l.owner.notifiers
+	h := fnv.New32a()
 	_, _ = h.Write([]byte(l.name.Value().dataID))
 	return &all[h.Sum32()%uint32(len(all))]
 }
@@ -161,7 +162,8 @@ func (c *configClient) addListener(x *listenContext, user unique.Handle[string])
 // its config. The caller must hold c.mu. A listen request has already been authorized, but the
 // check is repeated here because Reauthorize may have run since.
 func (c *configClient) updatePermission(w *configListener, user unique.Handle[string]) {
-	w.user, w.denied = user, !c.conn.server.o.Guard.MayFollow(user.Value(), config.Resource(w.name.Value().key()))
+	w.user = user
+	w.denied = !c.conn.server.o.Guard.MayFollow(user.Value(), config.Resource(w.name.Value().key()))
 }
 
 // reauthorize rechecks the permission of every listener, and returns the listeners that regained
@@ -249,7 +251,8 @@ func (l *configListener) Turn(done func()) bool {
 	client.mu.Lock()
 	defer client.mu.Unlock()
 	l.turnGeneration++
-	l.attempts, l.reported = 0, false
+	l.attempts = 0
+	l.reported = false
 	if l.retryTimer != nil {
 		l.retryTimer.Stop()
 	}
@@ -292,6 +295,7 @@ func (c *configClient) sendQueued() {
 		w.done = nil
 		c.mu.Unlock()
 		c.conn.notifications.Add(1)
+		// The callback can run again for a late acknowledgment, but the flight must end only once.
 		var once sync.Once
 		c.conn.link.Request(c.conn.server.o.Hub.Content("ConfigChangeNotifyRequest", changeNotification(w.name.Value())), notifyTimeout, func(err error) {
 			once.Do(func() { c.endFlight(w, generation, done) })
@@ -300,7 +304,9 @@ func (c *configClient) sendQueued() {
 	}
 }
 
-// endFlight lets w have its next notification. done may be nil.
+// endFlight records that w's notification was acknowledged or has failed, and calls done unless it is nil.
+// generation is the turn that sent the notification. If Turn was called again in the meantime, it queued
+// nothing, so endFlight requests another turn.
 func (c *configClient) endFlight(w *configListener, generation uint32, done func()) {
 	c.mu.Lock()
 	w.inFlight = false
@@ -332,7 +338,9 @@ func (c *configClient) handleNotifyResult(w *configListener, generation uint32, 
 	}
 	switch {
 	case err == nil && !strings.HasPrefix(c.conn.Version, "Nacos-Go-Client") && !w.deferred.Load():
+		// The acknowledgment can be trusted.
 	case err == nil && w.attempts >= maxAckedNotifications:
+		// The client has been reminded often enough.
 	case w.attempts >= maxNotifyAttempts:
 		go c.conn.Close() // Close calls back into c, which is locked
 	default:
@@ -342,7 +350,11 @@ func (c *configClient) handleNotifyResult(w *configListener, generation uint32, 
 			}
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			if !w.removed && !w.denied && !w.inFlight && w.turnGeneration == generation && (err != nil || c.cache.Get(w.waiter.Key()).MD5(c.conn.viewer) != *w.clientMD5.Load()) {
+			if w.removed || w.denied || w.inFlight || w.turnGeneration != generation {
+				return
+			}
+			// Repeat a failed notification. Repeat an acknowledged one only if the client is still stale.
+			if err != nil || c.cache.Get(w.waiter.Key()).MD5(c.conn.viewer) != *w.clientMD5.Load() {
 				c.enqueue(w)
 			}
 		})

@@ -104,7 +104,8 @@ func (s *Server) isTooEarly(module Text) bool {
 	case moduleAI:
 		return s.isTooEarly(moduleNaming) || s.isTooEarly(moduleConfig)
 	case moduleConfig:
-		return s.o.Off != middleware.Config && s.o.Place != nil && s.o.Ready != nil && s.o.Ready() != nil
+		inCluster := s.o.Place != nil
+		return s.o.Off != middleware.Config && inCluster && s.o.Ready != nil && s.o.Ready() != nil
 	default:
 		return false
 	}

@@ -66,10 +66,12 @@ func (l Locks) handleOperation(ctx context.Context, c *Call, r *lockRequest) (_ 
 	if r.Lock.Lease == nil && (r.Operation == lockAcquire || r.Operation == lockRenew) {
 		return nil, newThrownError(codeInternal, "Param 'lockInstance.expiredTime' is missing")
 	}
-	q, out := r.toServiceRequest(c.Conn, c.User), lock.Outcome{Done: true}
+	q := r.toServiceRequest(c.Conn, c.User)
+	out := lock.Outcome{Done: true} // for the operations that return no outcome
 	switch r.Operation {
 	case lockAcquire:
-		if out, err = l.Service.Acquire(ctx, q); c.Conn.isClosed() { // Closed may already have run
+		out, err = l.Service.Acquire(ctx, q)
+		if c.Conn.isClosed() { // Closed may have run before Acquire queued the wait
 			l.Service.CancelWait(q)
 		}
 	case lockRenew:
@@ -83,15 +85,17 @@ func (l Locks) handleOperation(ctx context.Context, c *Call, r *lockRequest) (_ 
 	default:
 		err = errInvalidBody
 	}
+	// SDKs retry after an Unavailable error. That is safe for a renewal, and for any operation that is
+	// known not to have taken effect.
 	if service.Is(err, service.Unavailable) && (r.Operation == lockRenew || !errors.Is(err, lock.ErrUnknown)) {
-		return nil, err // SDKs retry this error, which is safe here
+		return nil, err
 	}
 	return r.response(out), toRefusal(err, lockResponse{})
 }
 
 func (r *lockRequest) response(out lock.Outcome) lockResponse {
 	a := lockResponse{Result: out.Done}
-	if r.Lock.Owner != "" || r.Lock.Wait != nil {
+	if r.Lock.Owner != "" || r.Lock.Wait != nil { // the request is from a 3.3 SDK
 		a.Detail = &lockDetail{Success: out.Done, Holds: out.Holds, Position: out.Place - 1, Token: out.Token}
 		if !out.Done && r.Operation != lockAcquire {
 			a.Detail.Error = "the lock has expired or is held by another owner"

@@ -193,10 +193,12 @@ func (n *Naming) handleServiceList(_ context.Context, c *Call, r *listRequest) (
 	if k.Group == "" {
 		return serviceListResponse{Names: []string{}}, nil
 	}
-	size, page := min(max(int(r.PageSize), 0), math.MaxInt32), min(max(int(r.PageNo), 1), math.MaxInt32)
+	size := min(max(int(r.PageSize), 0), math.MaxInt32)
+	page := min(max(int(r.PageNo), 1), math.MaxInt32)
 	end := int(min(int64(page)*int64(size), math.MaxInt32))
-	first, total := n.naming.FirstNames(k.Namespace, k.Group, end, c.Conn.server.o.Intentions.Hidden(k.Namespace, k.Group, c.caller()))
-	return serviceListResponse{total, first[min(int64(page-1)*int64(size), int64(len(first))):]}, nil
+	names, total := n.naming.FirstNames(k.Namespace, k.Group, end, c.Conn.server.o.Intentions.Hidden(k.Namespace, k.Group, c.caller()))
+	start := min(int64(page-1)*int64(size), int64(len(names)))
+	return serviceListResponse{total, names[start:]}, nil
 }
 
 // app returns the application name that the client reports, or "unknown".
@@ -229,10 +231,8 @@ func (n *Naming) handleSubscribe(_ context.Context, c *Call, r *subscribeRequest
 	if err != nil {
 		return nil, err
 	}
-	clusters, clustersOmitted := "", r.Clusters == nil
-	if !clustersOmitted {
-		clusters = string(*r.Clusters)
-	}
+	clusters := derefText(r.Clusters)
+	clustersOmitted := r.Clusters == nil
 	if r.Subscribe {
 		if err = c.checkIntentions(k); err != nil {
 			return nil, err
@@ -250,6 +250,7 @@ func (n *Naming) handleSubscribe(_ context.Context, c *Call, r *subscribeRequest
 	if err := n.naming.Known(k); err != nil && r.Subscribe {
 		return nil, err
 	}
+	// Intentions do not block an unsubscribe, but its response must not reveal the instances.
 	if !bool(r.Subscribe) && c.Conn.server.o.Intentions.Hides(k, c.caller()) {
 		return Done{Message: "success", Fields: c.Conn.adaptList(n.emptyServiceInfo(&r.serviceName, clusters))}, nil
 	}

@@ -204,12 +204,15 @@ func (s *Server) checkModuleReady(t *Type) error {
 	}
 }
 
-// writeAudit records config writes and denied requests in the audit log. It ignores other requests.
+// writeAudit records denied requests, and config writes within the rate limit, in the audit log. It
+// ignores other requests.
 func (s *Server) writeAudit(c *Call, err error) {
 	a := c.Type.Access
-	r, ok := errors.AsType[*RefusalError](err)
-	denied := ok && r.Code == codeForbidden
-	if !denied && (c.rate.exceeded || a.Action != middleware.Write || c.Type.Module != middleware.Config) {
+	r, isRefusal := errors.AsType[*RefusalError](err)
+	denied := isRefusal && r.Code == codeForbidden
+	isConfigWrite := a.Action == middleware.Write && c.Type.Module == middleware.Config
+	audited := denied || (isConfigWrite && !c.rate.exceeded)
+	if !audited {
 		return
 	}
 	c.stream.Detach()
@@ -225,7 +228,7 @@ func (s *Server) writeAudit(c *Call, err error) {
 		if name := c.Header("username"); c.User == "" && name != "" && !auth.IsNamed(name) {
 			rec.Params["username"] = truncateLabel(name) // the name is unverified, so it must not become rec.User
 		}
-	case ok:
+	case isRefusal:
 		rec.Outcome, rec.Error = audit.Failed, r.Msg
 	case err != nil:
 		rec.Outcome, rec.Error = audit.Failed, "error "+strconv.Itoa(httpStatus(err))
@@ -246,8 +249,9 @@ func unregisteredError(c *Call) error {
 	if c.Type.Name != "HealthCheckRequest" {
 		return errUnregistered
 	}
-	now, first := lease.Now(), &c.transport.firstEarlyCheck
-	first.CompareAndSwap(0, now)
+	now := lease.Now()
+	first := &c.transport.firstEarlyCheck
+	first.CompareAndSwap(0, now) // only the first health check sets it
 	if now-first.Load() > resetTimeout.Milliseconds() || strings.HasPrefix(c.stream.UserAgent(), "grpc-python-asyncio") {
 		return newThrownError(codeInternal, "Connection is unregistered.")
 	}

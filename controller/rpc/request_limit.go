@@ -31,7 +31,8 @@ func (r *rateCheck) apply(l *fleet.Limiter, c *Call, denial error) error {
 		if l.Limited() && denial == nil {
 			state.Key = c.stateKey()
 		}
-		r.counted, r.exceeded = true, !l.AllowState(r.arrived, c.User, c.Conn.Remote, c.Conn.ClientIP, state)
+		r.counted = true
+		r.exceeded = !l.AllowState(r.arrived, c.User, c.Conn.Remote, c.Conn.ClientIP, state)
 	}
 	if denial != nil || !r.exceeded {
 		return denial
@@ -59,7 +60,7 @@ func (c *Call) stateKey() string {
 		detail = strconv.Itoa(int(c.Conn.notifications.Load()))
 	case *listenRequest:
 		detail = fmt.Sprint(c.Conn.notifications.Load(), r.checksum())
-	case *fuzzyRequest:
+	case *fuzzyRequest: // the resource is enough to identify it
 	default:
 		return ""
 	}

@@ -60,14 +60,16 @@ func (c *Call) listResponse(list *naming.Answer) rawParts {
 	return c.Conn.listFields(datedList{list, c.Conn.server.o.Naming.ListTime()})
 }
 
-// listFields returns the serviceInfo field. The hosts are a part of their own.
+// listFields returns the serviceInfo field. The hosts are a separate part, so that compress can replace
+// them with their shared compressed form.
 func (c *Conn) listFields(l datedList) rawParts {
-	start := cap(l.Body) - cap(l.Hosts)
+	start := cap(l.Body) - cap(l.Hosts) // Hosts is a subslice of Body, so this is its position
 	head := naming.AppendHead(append(make([]byte, 0, 48), listField...), l.at)
 	return rawParts{head, l.Body[:start], l.Hosts, c.adaptList(l.Body[start+len(l.Hosts):])}
 }
 
-// adaptList returns the end of an instance list as the client's version of Nacos spells it.
+// adaptList returns the end of an encoded instance list with the spelling of the allIPs field that the
+// client expects. Nacos 3 changed it to allIps.
 func (c *Conn) adaptList(end []byte) Raw {
 	const v2, v3 = `"allIPs":`, `"allIps":`
 	if c.v3 {

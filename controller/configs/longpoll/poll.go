@@ -59,19 +59,20 @@ func (h *handler) listen(q *middleware.Request) (any, error) {
 	if entries, err = filterReadable(q, entries); err != nil {
 		return nil, err
 	}
-	cache, aliases := h.Config.Cache(), newTenantAliases(entries)
+	cache := h.Config.Cache()
+	aliases := newTenantAliases(entries)
 	v := config.Viewer{IP: form.ClientIP(q), Tag: q.Header("Vipserver-Tag")}
 	c := newClient(q, v)
-	timeout, long := q.HTTP().Header["Long-Pulling-Timeout"]
-	waits := long && !strings.EqualFold(q.Header("Long-Pulling-Timeout-No-Hangup"), "true")
-	w := h.Config.Switches()
+	timeout, isLongPoll := q.HTTP().Header["Long-Pulling-Timeout"]
+	waits := isLongPoll && !strings.EqualFold(q.Header("Long-Pulling-Timeout-No-Hangup"), "true")
+	switches := h.Config.Switches()
 	changed := staleKeys(cache, v, entries)
 	if waits { // a client that does not wait is starting up, not outdated, and polls again immediately
 		h.trackLag(c, entries, changed)
 	}
-	if fixed := waits && w.Fixed; !fixed {
+	if waitsUntilTimeout := waits && switches.Fixed; !waitsUntilTimeout {
 		switch {
-		case !long:
+		case !isLongPoll:
 			return shortPoll(q, aliases, changed), nil
 		case len(changed) > 0:
 			return q.Reply(changedResponse(changedBody(aliases, changed...))), nil
@@ -84,16 +85,16 @@ func (h *handler) listen(q *middleware.Request) (any, error) {
 		return nil, service.Errorf(service.BadParam, "%s", (&form.ConversionError{Value: timeout[0], Kind: "long"}).Cause())
 	}
 	ms = min(max(ms, 0), int64(time.Hour/time.Millisecond))
-	own := cloneClient(c)
-	p := &poll{cache: cache, viewer: config.Viewer{IP: own.IP, Tag: own.Tag}, listenerCount: &h.listenerCount, client: own, aliases: aliases}
+	client := cloneClient(c)
+	p := &poll{cache: cache, viewer: config.Viewer{IP: client.IP, Tag: client.Tag}, listenerCount: &h.listenerCount, client: client, aliases: aliases}
 	p.caller, p.authGeneration = caller, authGeneration
-	return h.wait(q, p, entries, w.Wait(time.Duration(ms)*time.Millisecond), w.Fixed)
+	return h.wait(q, p, entries, switches.Wait(time.Duration(ms)*time.Millisecond), switches.Fixed)
 }
 
 // filterReadable returns the configs that the caller may read, or an error if it may read none. One
 // denied config must not block notifications for the others.
 func filterReadable(q *middleware.Request, entries []listenEntry) ([]listenEntry, error) {
-	if !q.Asked() {
+	if !q.Asked() { // permissions are not checked for this request
 		return entries, nil
 	}
 	checkRead := form.Permit(q, auth.Read)
@@ -259,7 +260,7 @@ func (p *poll) Answer(b []byte, cause any) (head, body []byte) {
 		body = p.changedBody(*c)
 	case []config.Key:
 		body = p.changedBody(c...)
-	default:
+	default: // no change woke the poll; fixedEntries is empty except in fixed polling mode
 		body = p.changedBody(staleKeys(p.cache, p.viewer, p.fixedEntries)...)
 	}
 	b = append(b, "Content-Type: application/json;charset=UTF-8\r\n"...)
@@ -345,6 +346,7 @@ func (h *handler) wait(q *middleware.Request, p *poll, entries []listenEntry, ti
 	case !errors.Is(err, park.ErrUnable):
 		return nil, service.Wrap(service.Unavailable, err, "this node has too many config listeners; try another node")
 	}
+	// The connection cannot be parked, so wait in this goroutine.
 	p.wake = make(chan []config.Key, 1)
 	defer p.Gone()
 	if changed := p.subscribe(entries, fixed); len(changed) > 0 {

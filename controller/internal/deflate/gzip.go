@@ -38,29 +38,37 @@ func Compress(text []byte) *Text {
 }
 
 // Gzip returns the concatenation of parts as a single gzip member (RFC 1952), because SDKs may not read
-// a second one. Only the part that is the slice passed to Compress is compressed.
+// a second one. Only the part that is the slice passed to Compress is compressed. The member is returned
+// as consecutive pieces, so that the shared blocks are not copied.
 func (d *Text) Gzip(parts [][]byte) [][]byte {
 	const (
 		header      = "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff"
 		finalBlock  = "\x01\x00\x00\xff\xff" // stored and empty
 		typicalRest = 448                    // bytes around the shared text
 	)
-	out, b := make([][]byte, 0, 3), append(make([]byte, 0, typicalRest), header...)
+	out := make([][]byte, 0, 3)
+	b := append(make([]byte, 0, typicalRest), header...) // the piece that is being built
 	var checksum, size uint32
 	for _, part := range parts {
 		size += uint32(len(part)) //nolint:gosec // gzip stores the size modulo 4 GiB
 		if len(part) == len(d.text) && &part[0] == &d.text[0] {
-			out, b, checksum = append(out, b, d.blocks), b[len(b):], multiply(checksum, d.shift)^d.checksum
+			out = append(out, b, d.blocks)
+			b = b[len(b):] // the next piece uses the rest of the buffer
+			checksum = multiply(checksum, d.shift) ^ d.checksum
 			continue
 		}
 		checksum = crc32.Update(checksum, crc32.IEEETable, part)
 		for stored := range slices.Chunk(part, math.MaxUint16) {
 			n := uint16(len(stored)) //nolint:gosec // limited by Chunk
+			// An uncompressed block: a header byte of 0, the length, its complement, and the data.
 			b = binary.LittleEndian.AppendUint16(binary.LittleEndian.AppendUint16(append(b, 0), n), ^n)
 			b = append(b, stored...)
 		}
 	}
-	return append(out, binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(append(b, finalBlock...), checksum), size))
+	b = append(b, finalBlock...)
+	b = binary.LittleEndian.AppendUint32(b, checksum)
+	b = binary.LittleEndian.AppendUint32(b, size)
+	return append(out, b)
 }
 
 // A CRC is a polynomial over GF(2) whose highest bit is the constant term. For text a followed by text b:
@@ -70,6 +78,7 @@ func (d *Text) Gzip(parts [][]byte) [][]byte {
 func shiftFactor(size int) uint32 {
 	const one = uint32(1 << 31)
 	factor := one
+	// Exponentiation by squaring, starting with x^8.
 	for square := one >> 8; size > 0; size, square = size>>1, multiply(square, square) {
 		if size&1 != 0 {
 			factor = multiply(factor, square)
@@ -81,8 +90,8 @@ func shiftFactor(size int) uint32 {
 // multiply returns a times b, modulo the CRC-32 polynomial.
 func multiply(a, b uint32) (product uint32) {
 	for ; a != 0; a <<= 1 {
-		product ^= b * (a >> 31)
-		b = b>>1 ^ crc32.IEEE*(b&1)
+		product ^= b * (a >> 31)    // add b if a has this term
+		b = b>>1 ^ crc32.IEEE*(b&1) // multiply b by x, and reduce it
 	}
 	return product
 }

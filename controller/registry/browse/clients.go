@@ -129,7 +129,8 @@ func (h *handlers) listClients(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	who, rows := q.Viewer(), h.Peers.Need(pageNo, size)
+	who := q.Viewer()
+	rows := h.Peers.Need(pageNo, size) // the number of rows to request from each node
 	responses := []clientRows{h.localClients(&filter, who, rows)}
 	peerStatus := peers.Ask(q.Context(), h.Peers, queryClients, clientsQuery{who.User, filter, rows}, func(r clientRows) { responses = append(responses, r) })
 	return dialect.Gather(mergeClients(responses), rows, pageNo, size, compareClients, peerStatus), nil
@@ -145,7 +146,9 @@ type clientRows struct {
 
 // mergeClients returns one row per client. An HTTP client subscribes on every node that it polls.
 func mergeClients(responses []clientRows) (all peers.Rows[clientLine]) {
-	pollers, subscribed, repeats := map[string]bool{}, map[string][]placeOf{}, 0
+	pollers := map[string]bool{}
+	subscribed := map[string][]placeOf{}
+	repeats := 0 // how often a poller was reported again by another node
 	for _, r := range responses {
 		all.Add(r.Rows)
 		for _, id := range r.Pollers {
@@ -165,10 +168,14 @@ func mergeClients(responses []clientRows) (all peers.Rows[clientLine]) {
 			rows = append(rows, x)
 		}
 		row := &rows[len(rows)-1]
-		row.Seen, row.Subscribes = max(row.Seen, x.Seen), max(row.Subscribes, x.Subscribes, len(subscribed[x.ID]))
+		row.Seen = max(row.Seen, x.Seen)
+		row.Subscribes = max(row.Subscribes, x.Subscribes, len(subscribed[x.ID]))
 		row.App, row.Agent = cmp.Or(row.App, x.App), cmp.Or(row.Agent, x.Agent)
 	}
-	return peers.Rows[clientLine]{Total: all.Total - max(repeats, len(all.Rows)-len(rows)), Rows: rows}
+	// repeats also covers clients beyond the returned rows, but older releases report no pollers. The
+	// number of duplicate rows that were dropped above is a lower bound that includes those releases.
+	duplicates := max(repeats, len(all.Rows)-len(rows))
+	return peers.Rows[clientLine]{Total: all.Total - duplicates, Rows: rows}
 }
 
 // mergeSubscriptions returns the sorted subscriptions that one client has on two nodes, one per service.
@@ -245,24 +252,27 @@ func (h *handlers) getClient(q *middleware.Request) (any, error) {
 		x := &details[1+i]
 		d.Seen = max(d.Seen, x.Seen)
 		d.App, d.Agent = cmp.Or(d.App, x.App), cmp.Or(d.Agent, x.Agent)
-		d.Subscribed, d.Listens = mergeSubscriptions(d.Subscribed, x.Subscribed), append(d.Listens, x.Listens...)
+		d.Subscribed = mergeSubscriptions(d.Subscribed, x.Subscribed)
+		d.Listens = append(d.Listens, x.Listens...)
 	}
 	if d.ID == "" {
 		return nil, nodes.ErrNoClient()
 	}
 	d.Listens = dedupeListens(d.Listens)
-	d.Subscribes, d.Nodes, d.Own = len(d.Subscribed), peerStatus, false
+	d.Subscribes = len(d.Subscribed)
+	d.Nodes = peerStatus
+	d.Own = false // applies only to the report of a single node
 	return d, nil
 }
 
 // dedupeListens keeps one row per config. If nodes disagree, it keeps the row in which the listener
 // is outdated.
 func dedupeListens(rows []listeners.Listened) []listeners.Listened {
-	config := func(x, y listeners.Listened) int {
+	compareConfigs := func(x, y listeners.Listened) int {
 		return cmp.Or(cmp.Compare(x.DataID, y.DataID), cmp.Compare(x.Group, y.Group), cmp.Compare(x.Namespace, y.Namespace))
 	}
-	slices.SortFunc(rows, func(x, y listeners.Listened) int { return cmp.Or(config(x, y), cmp.Compare(x.State, y.State)) }) // "behind" sorts first
-	return slices.CompactFunc(rows, func(x, y listeners.Listened) bool { return config(x, y) == 0 })
+	slices.SortFunc(rows, func(x, y listeners.Listened) int { return cmp.Or(compareConfigs(x, y), cmp.Compare(x.State, y.State)) }) // "behind" sorts first
+	return slices.CompactFunc(rows, func(x, y listeners.Listened) bool { return compareConfigs(x, y) == 0 })
 }
 
 func reportPriority(d *clientDetail) int {

@@ -54,19 +54,20 @@ type fieldInfo struct {
 }
 
 func newTypeInfo(t reflect.Type, depth int) *typeInfo {
-	kind, defaults := t.Kind(), reflect.PointerTo(t).Implements(reflect.TypeFor[Defaulter]())
+	kind := t.Kind()
+	hasDefaults := reflect.PointerTo(t).Implements(reflect.TypeFor[Defaulter]())
 	switch {
-	case depth > maxDepth:
-	case !defaults && reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()):
+	case depth > maxDepth: // too deep for the fast path
+	case !hasDefaults && reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()):
 		return &typeInfo{kind: reflect.Interface}
 	case kind == reflect.Pointer, kind == reflect.Slice, kind == reflect.Map && t.Key() == reflect.TypeFor[string]():
 		return &typeInfo{kind: kind, elem: newTypeInfo(t.Elem(), depth+1)}
 	case kind == reflect.Struct:
 		if fields, ok := structFields(t, depth); ok {
-			return &typeInfo{kind: kind, fields: fields, hasDefaults: defaults}
+			return &typeInfo{kind: kind, fields: fields, hasDefaults: hasDefaults}
 		}
 	}
-	return &typeInfo{}
+	return &typeInfo{} // the kind Invalid, which makes read fall back
 }
 
 // structFields returns the fields of struct type t. ok is false if the fast path cannot decode t,
@@ -102,7 +103,7 @@ func (s *scanner) read(info *typeInfo, v reflect.Value) bool {
 		d, _ := reflect.TypeAssert[Defaulter](v.Addr())
 		d.SetDefaults()
 	}
-	if s.peek() == 'n' {
+	if s.peek() == 'n' { // null leaves v as it is
 		return info.kind != reflect.Invalid && s.scanValue(0) != nil
 	}
 	switch info.kind {
@@ -126,14 +127,14 @@ func (s *scanner) read(info *typeInfo, v reflect.Value) bool {
 }
 
 func (s *scanner) readStruct(fields []fieldInfo, v reflect.Value) bool {
-	var seen uint64
+	var seen uint64 // bit i is set once fields[i] has been read
 	return s.scanList('{', '}', func() bool {
 		name, ok := s.scanKey()
 		i := findField(fields, name)
 		switch {
 		case !ok:
 			return false
-		case i < 0:
+		case i < 0: // skip an unknown field
 			return s.scanValue(0) != nil
 		case seen&(1<<i) != 0: // duplicate key; encoding/json merges the values
 			return false

@@ -67,7 +67,8 @@ func (p *Payload) parseMetadata(b []byte) error {
 		if all == "" {
 			all = string(b)
 		}
-		return all[cap(b)-cap(v):][:len(v)]
+		offset := cap(b) - cap(v) // v is a subslice of b, so the capacities differ by its position
+		return all[offset:][:len(v)]
 	}
 	return eachField(b, func(num int, v []byte) (err error) {
 		switch num {
@@ -86,7 +87,7 @@ func (p *Payload) parseHeader(b []byte, substring func([]byte) string) error {
 	var key, value string
 	err := eachField(b, func(num int, v []byte) error {
 		switch {
-		case num != mapEntryKeyField && num != mapEntryValueField:
+		case num != mapEntryKeyField && num != mapEntryValueField: // ignore an unknown field
 		case !utf8.Valid(v):
 			return errMalformed
 		case num == mapEntryKeyField:

@@ -70,9 +70,11 @@ func (s *scanner) scanKey() (name []byte, ok bool) {
 
 // scanValue consumes any value and returns its raw bytes, or nil on failure.
 func (s *scanner) scanValue(depth int) []byte {
-	first, from, ok := s.peek(), s.rest, false
+	first := s.peek()
+	from := s.rest // starts at the value, because peek has skipped white space
+	ok := false
 	switch {
-	case depth > maxDepth:
+	case depth > maxDepth: // too deep for the fast path
 	case first == '"':
 		return s.scanString()
 	case first == '[':
@@ -117,9 +119,11 @@ func (s *scanner) scanLiteral() []byte {
 			digits = digits && c >= '0' && c <= '9'
 			continue
 		}
-		w := s.advance(i)
-		if (digits && i > 0 && (i == 1 || w[0] != '0')) || string(w) == "true" || string(w) == "false" || string(w) == "null" || json.Valid(w) {
-			return w
+		word := s.advance(i)
+		// Recognize the common literals without the cost of json.Valid. JSON forbids leading zeros.
+		isInteger := digits && i > 0 && (i == 1 || word[0] != '0')
+		if isInteger || string(word) == "true" || string(word) == "false" || string(word) == "null" || json.Valid(word) {
+			return word
 		}
 		break
 	}

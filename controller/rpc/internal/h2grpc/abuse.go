@@ -15,8 +15,8 @@ const (
 	overheadPerMessage = 4   // frames granted for each message that is sent
 	bytesPerOverhead   = 256 // sending this many bytes grants another frame
 
-	// Each call earns in advance the frames that cancel it. Calls that time out are then no flood,
-	// however many there are.
+	// Each call is credited in advance with the frames that are needed to cancel it, so that calls that
+	// time out never count as a flood.
 	overheadPerCall   = 3
 	maxOverheadCredit = 5000
 	// minDiscardedData is the size from which a DATA frame for a reset stream is not overhead. A
@@ -58,7 +58,10 @@ type abuseGuard struct {
 // charge records an overhead frame, and returns an error if the budget is exhausted.
 func (g *abuseGuard) charge(now time.Time) error {
 	if elapsed := now.Sub(g.refilled); elapsed >= time.Second {
-		g.spent = max(min(g.spent, 0), g.spent-overheadPerSecond*int(min(elapsed, time.Minute)/time.Second))
+		refill := overheadPerSecond * int(min(elapsed, time.Minute)/time.Second)
+		if g.spent > 0 { // time pays off spent frames, but earns no credit
+			g.spent = max(0, g.spent-refill)
+		}
 		g.refilled = now
 	}
 	g.spent++

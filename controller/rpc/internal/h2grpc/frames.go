@@ -55,7 +55,9 @@ func (c *Conn) handleMalformed(header http2.FrameHeader, err error) error {
 	switch {
 	case !ok:
 		return err
-	case !c.started, header.Type == http2.FrameHeaders && e.Cause == nil: // the decoder has missed this block
+	case !c.started, header.Type == http2.FrameHeaders && e.Cause == nil:
+		// Either the first frame is malformed, or the HPACK decoder has missed a header block and is out
+		// of step with the client.
 		return http2.ConnectionError(e.Code)
 	case header.Type == http2.FrameHeaders && c.streams[e.StreamID] == nil:
 		if err := c.claimStreamID(e.StreamID); err != nil {
@@ -123,7 +125,7 @@ func (c *Conn) handleData(f *http2.DataFrame) (*Stream, error) {
 	if f.StreamEnded() {
 		return c.endRequest(s)
 	}
-	if s.refundWindow(int(f.Length)) || len(c.input.messages) > 0 {
+	if mustAdmit := s.refundWindow(int(f.Length)); mustAdmit || len(c.input.messages) > 0 {
 		return s, nil
 	}
 	return nil, nil
@@ -135,9 +137,11 @@ func (s *Stream) refundWindow(n int) (mustAdmit bool) {
 	s.unrefunded += n
 	switch {
 	case s.wide && s.unrefunded < receiveWindow/4, s.unrefunded < smallMessage/2:
-	case !s.wide && s.kind != unary:
+		// The batch is too small for a window update.
+	case !s.wide && s.kind != unary: // only a unary request is held back until it has memory
 		s.widenWindow()
 	case !s.wide && s.isOpen() && s.prefixLen == prefixSize && binary.BigEndian.Uint32(s.prefix[1:]) > smallMessage:
+		// The prefix announces a large request. If it already has a claim, the grant widens the window.
 		return s.requestClaim == nil
 	default:
 		s.conn.out.refund(s.id, &s.unrefunded)
@@ -152,7 +156,7 @@ func (s *Stream) widenWindow() {
 	s.conn.out.refund(s.id, &s.unrefunded)
 }
 
-// endRequest handles the end of the client's side of a stream.
+// endRequest handles the end of the client's side of a stream. It returns s if s must now be served.
 func (c *Conn) endRequest(s *Stream) (ready *Stream, err error) {
 	s.requestEnded = true
 	switch {
@@ -170,18 +174,20 @@ func (c *Conn) endRequest(s *Stream) (ready *Stream, err error) {
 	switch {
 	case s.kind == bidirectional:
 		return s, c.abuse.charge(c.lastRead)
-	case s.status != nil:
+	case s.status != nil: // the call has already failed
 		return nil, c.abuse.charge(c.lastRead)
 	}
+	// The request of a unary call is complete.
 	if s.admitted {
-		s.requestClaim.Watch(false)
+		s.requestClaim.Watch(false) // the transfer is over, so it can no longer stall
 	} else { // the client has not waited for its window, so Stream.content waits instead
 		s.requestClaim.Release()
 	}
 	if c.responseBytes >= congestedBytes {
 		s.estimate = max(smallMessage, c.Memory.lastResponse)
 	}
-	s.running, c.inline = true, s
+	s.running = true
+	c.inline = s
 	return s, nil
 }
 
@@ -204,7 +210,7 @@ func (c *Conn) handleSettings(f *http2.SettingsFrame) error {
 			window = int64(setting.Val)
 		case http2.SettingHeaderTableSize:
 			c.out.shrinkTable = true
-		default:
+		default: // the other settings are ignored
 		}
 	}
 	for _, s := range c.streams {

@@ -56,7 +56,7 @@ func (h *requestHeaders) parse(fields []hpack.HeaderField) bool {
 			return false
 		case "grpc-accept-encoding":
 			h.acceptsGzip = h.acceptsGzip || listsGzip(f.Value)
-		case ":authority":
+		case ":authority": // ignored
 		default:
 			h.metadata = append(h.metadata, f)
 			h.size += int(f.Size())
@@ -106,7 +106,7 @@ func (c *Conn) handleHeaders(f *http2.MetaHeadersFrame) (ready *Stream, err erro
 	}
 	s := c.openStream(f.StreamID)
 	s.contentLength = h.contentLength
-	if h.path != c.config.StreamMethod || !h.isGRPC() {
+	if h.path != c.config.StreamMethod || !h.isGRPC() { // a bidirectional stream times each message instead
 		s.startReceiving()
 	}
 	if failure := s.configure(&h); failure != nil {
@@ -129,7 +129,8 @@ const slotTimeout = 3 * time.Second
 // c.mu in the meantime.
 func (c *Conn) awaitSlot() bool {
 	limit := c.config.MaxStreams
-	if c.activeCalls >= limit && len(c.streams) < limit && !c.slotsStuck {
+	blockedByCanceledCalls := c.activeCalls >= limit && len(c.streams) < limit
+	if blockedByCanceledCalls && !c.slotsStuck {
 		timer := time.AfterFunc(slotTimeout, func() {
 			c.mu.Lock()
 			defer c.mu.Unlock()
@@ -177,7 +178,8 @@ func (s *Stream) configure(h *requestHeaders) *status {
 			return &status{http.StatusOK, codes.DeadlineExceeded, "the deadline has passed"}
 		}
 		c.startDeadlineTimer() // for the previous stream
-		s.deadline, c.untimed = c.lastRead.Add(timeout), s
+		s.deadline = c.lastRead.Add(timeout)
+		c.untimed = s
 	}
 	s.charge(h.size)
 	c.abuse.earn(overheadPerCall)
@@ -192,7 +194,7 @@ func parseTimeout(value string) (time.Duration, bool) {
 	const maxDigits = 8
 	digits := value[:len(value)-1]
 	n, err := strconv.ParseUint(digits, 10, 32)
-	i := strings.IndexByte("numSMH", value[len(digits)])
+	i := strings.IndexByte("numSMH", value[len(digits)]) // the unit letters, in the order of the array below
 	if err != nil || i < 0 || len(digits) > maxDigits {
 		return 0, false
 	}

@@ -17,14 +17,15 @@ type lastHeaders struct {
 	fields []hpack.HeaderField
 }
 
-// readPayload reads the rest of a frame.
+// readPayload reads the payload of the frame whose header has just been read. If the payload repeats the
+// last header block, it reuses the fields that were decoded from that block.
 func (l *lastHeaders) readPayload(in *input, header http2.FrameHeader) (http2.Frame, error) {
 	if header.Type != http2.FrameHeaders {
 		return in.framer.ReadFrameForHeader(header)
 	}
 	block := indexedBlock(header, in.unread)
 	if len(block) > 0 && string(block) == l.block {
-		in.framer.ReadMetaHeaders = nil
+		in.framer.ReadMetaHeaders = nil // makes the framer skip the decoding
 		frame, err := in.framer.ReadFrameForHeader(header)
 		in.framer.ReadMetaHeaders = in.conn.decoder
 		raw, _ := frame.(*http2.HeadersFrame)
@@ -46,9 +47,14 @@ func indexedBlock(header http2.FrameHeader, unread []byte) []byte {
 	if header.Flags.Has(http2.FlagHeadersPriority) {
 		start = priorityBytes
 	}
-	if header.Flags&(http2.FlagHeadersEndHeaders|http2.FlagHeadersPadded) != http2.FlagHeadersEndHeaders ||
-		end < start || end > min(len(unread), start+maxRepeatedFields) ||
-		slices.ContainsFunc(unread[start:end], func(b byte) bool { return b < 0x80 || b == 0xff }) {
+	if !header.Flags.Has(http2.FlagHeadersEndHeaders) || header.Flags.Has(http2.FlagHeadersPadded) {
+		return nil
+	}
+	if end < start || end > len(unread) || end-start > maxRepeatedFields {
+		return nil
+	}
+	// An indexed field has its high bit set. After 0xff, the index continues in the next byte.
+	if slices.ContainsFunc(unread[start:end], func(b byte) bool { return b < 0x80 || b == 0xff }) {
 		return nil
 	}
 	return unread[start:end]

@@ -39,12 +39,12 @@ type Meter struct {
 	hold                *conn.Hold
 	requests, responses *conn.Account
 
-	evicted      bool
-	charged      int // the size of hold
-	retained     int // bytes that the Handler stores
-	frameBytes   int // bytes held for a frame that has not arrived completely
-	messageBytes int // bytes in input.messages
-	lastResponse int // the size of the last response that was charged without a reservation
+	evicted      bool // the backlog rejected the last charge, so the connection must close
+	charged      int  // the size of hold
+	retained     int  // bytes that the Handler stores
+	frameBytes   int  // bytes held for a frame that has not arrived completely
+	messageBytes int  // bytes in input.messages
+	lastResponse int  // the size of the last response that was charged without a reservation
 }
 
 // Trusted reports whether Trust has been called.
@@ -59,7 +59,8 @@ func (m *Meter) Trust() {
 	defer m.conn.mu.Unlock()
 	m.trusted.Store(true)
 	m.hold.Release()
-	m.hold, m.requests, m.responses, m.charged = nil, nil, nil, 0
+	m.hold, m.requests, m.responses = nil, nil, nil // reopened in the trusted share on next use
+	m.charged = 0
 	m.update()
 }
 
@@ -88,16 +89,19 @@ func (m *Meter) update() {
 	case m.Trusted():
 		n -= trustedAllowance
 	default:
-		n += m.frameBytes + c.responseBytes + c.out.len() + max(0, c.activeCalls-freeCalls)*callBytes - anonymousAllowance
+		n += m.frameBytes + c.responseBytes + c.out.len()
+		n += max(0, c.activeCalls-freeCalls) * callBytes
+		n -= anonymousAllowance
 	}
-	n = max(0, n+backlogStep-1) / backlogStep * backlogStep
+	n = max(0, n+backlogStep-1) / backlogStep * backlogStep // round up to a whole step
 	if n == m.charged {
 		return
 	}
 	if m.hold == nil {
 		m.hold = m.share().Backlog.Open(m.evictor(errBacklog))
 	}
-	m.charged, m.evicted = n, !m.hold.Set(int64(n))
+	m.evicted = !m.hold.Set(int64(n))
+	m.charged = n
 }
 
 func (m *Meter) requestAccount() *conn.Account {
@@ -137,7 +141,7 @@ func (s *Stream) Reserve(n int) error {
 	if n > smallMessage {
 		s.sized = true
 	} else {
-		n = s.estimate
+		n = s.estimate // 0 unless the client is behind with reading
 	}
 	if n <= s.responseRoom {
 		return nil
@@ -162,7 +166,7 @@ func (s *Stream) admit() {
 	size, _ := s.checkPrefix()
 	c.mu.Unlock()
 	s.identify(start)
-	if start.compressed {
+	if start.compressed { // the decompressed size is not known yet
 		size += c.config.MaxMessage
 	}
 	c.mu.Lock()
@@ -194,8 +198,9 @@ func (s *Stream) resume() {
 	if s.closed || s.requestEnded {
 		return
 	}
-	s.charge(-cap(s.partial) - cap(s.request.data))
-	s.admitted, s.receiving = true, time.Now()
+	s.charge(-cap(s.partial) - cap(s.request.data)) // the reservation covers these bytes
+	s.admitted = true
+	s.receiving = time.Now() // restarts the request timeout
 	s.requestClaim.Watch(true)
 	s.widenWindow()
 }
@@ -244,13 +249,15 @@ func (s *Stream) startReceiving() {
 func (c *Conn) expireRequests() {
 	c.mu.Lock()
 	defer c.flushAndUnlock()
-	next, unfinished := c.config.RequestTimeout, false
+	next := c.config.RequestTimeout // the time until the next stream expires
+	unfinished := false
 	for _, s := range c.streams {
-		if s.requestEnded || (s.kind == bidirectional && s.prefixLen == 0) {
+		if s.requestEnded || (s.kind == bidirectional && s.prefixLen == 0) { // no message is in progress
 			continue
 		}
 		if left := c.config.RequestTimeout - time.Since(s.receiving); left > 0 {
-			next, unfinished = min(next, left), true
+			next = min(next, left)
+			unfinished = true
 		} else {
 			c.resetStream(s.id, http2.ErrCodeCancel)
 		}

@@ -29,11 +29,13 @@ func (s *Stream) assemble(data []byte) *status {
 		if s.request.data != nil {
 			return internalStatus("a unary call cannot have more than one request message")
 		}
+		// A message that starts in this frame needs a timeout only if it does not also end here.
 		if s.kind == bidirectional && s.prefixLen == 0 && !startsWithMessage(data) {
 			s.startReceiving()
 		}
 		n := copy(s.prefix[s.prefixLen:], data)
-		data, s.prefixLen = data[n:], s.prefixLen+n
+		s.prefixLen += n
+		data = data[n:]
 		if s.prefixLen < prefixSize {
 			return nil
 		}
@@ -43,16 +45,17 @@ func (s *Stream) assemble(data []byte) *status {
 		}
 		n = min(len(data), size-len(s.partial))
 		s.grow(n, size)
-		data, s.partial = data[n:], append(s.partial, data[:n]...)
+		s.partial = append(s.partial, data[:n]...)
+		data = data[n:]
 		if len(s.partial) < size {
 			return nil
 		}
-		complete := message{s.partial, s.prefix[0] == 1}
+		complete := message{data: s.partial, compressed: s.prefix[0] == 1}
 		s.partial, s.prefixLen = nil, 0
 		if s.kind == unary {
 			s.request = complete
 		} else {
-			s.charge(-size)
+			s.charge(-size) // the charge moves from the stream to the reader's input
 			s.conn.Memory.messageBytes += size
 			s.conn.input.messages = append(s.conn.input.messages, complete)
 		}
@@ -87,7 +90,7 @@ func (s *Stream) grow(n, size int) {
 		return
 	}
 	capacity := min(size, 2*needed)
-	if needed <= smallMessage { // the request may have to wait at this size
+	if needed <= smallMessage { // a large request may have to wait for memory when it reaches this size
 		capacity = min(capacity, smallMessage)
 	}
 	if !s.admitted {

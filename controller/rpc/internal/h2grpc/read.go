@@ -47,7 +47,9 @@ func (in *input) Read(b []byte) (int, error) {
 		return 0, errHeaderBlock
 	}
 	if len(in.unread) == 0 {
-		in.conn.prepareToWait(readBufferSize + maxFrameSize + min(headerExpansion*in.consumed, maxHeaderBlock))
+		// While it waits, the reader holds its buffer, one frame, and any headers decoded so far.
+		decodedHeaders := min(headerExpansion*in.consumed, maxHeaderBlock)
+		in.conn.prepareToWait(readBufferSize + maxFrameSize + decodedHeaders)
 		n, err := in.conn.socket.Read(in.buf)
 		if n == 0 {
 			return 0, err
@@ -65,7 +67,9 @@ type readBuffer Conn
 
 func (b *readBuffer) Acquire() []byte {
 	in, _ := inputs.Get().(*input)
-	in.conn, in.framer.ReadMetaHeaders, b.input = (*Conn)(b), b.decoder, in
+	in.conn = (*Conn)(b)
+	in.framer.ReadMetaHeaders = b.decoder
+	b.input = in
 	return in.buf
 }
 
@@ -93,13 +97,15 @@ func (c *Conn) readLoop() {
 		case err != nil:
 			c.fail(err)
 			return
-		case ready == nil:
+		case ready == nil: // the frame needs no further work
 		case ready.kind == bidirectional:
 			c.serveMessages(ready)
-		case !ready.requestEnded: // only the reader writes this field
+		case !ready.requestEnded: // a large request needs memory; no lock, as only the reader writes this field
 			ready.admit()
-		case !c.serveUnary(ready):
-			return
+		default:
+			if isReader := c.serveUnary(ready); !isReader {
+				return
+			}
 		}
 	}
 }
@@ -178,7 +184,7 @@ func (c *Conn) fail(err error) {
 func (c *Conn) serveUnary(s *Stream) (isReader bool) {
 	var response [][]byte
 	request, claim, failure := s.content(s.request)
-	if s.request.compressed && len(request) <= smallMessage {
+	if s.request.compressed && len(request) <= smallMessage { // no claim covers a small decompressed copy
 		c.mu.Lock()
 		s.charge(len(request))
 		c.mu.Unlock()
@@ -196,7 +202,7 @@ func (c *Conn) serveUnary(s *Stream) (isReader bool) {
 
 	c.mu.Lock()
 	s.finishCall(response, failure)
-	if c.inline != s {
+	if c.inline != s { // the call was detached, so another goroutine is the reader
 		c.flushAndUnlock()
 		return false
 	}

@@ -222,7 +222,8 @@ func (s *Stream) enqueueMessage(parts [][]byte) {
 	const gzipMagic = 0x1f
 	prefix := make([]byte, prefixSize)
 	if s.acceptsGzip && len(parts) > 0 && len(parts[0]) > 0 && parts[0][0] == gzipMagic {
-		prefix[0], s.sendsGzip = 1, true
+		prefix[0] = 1 // the compression flag
+		s.sendsGzip = true
 	}
 	binary.BigEndian.PutUint32(prefix[1:], uint32(totalLen(parts))) //nolint:gosec // messages are far smaller than 4 GiB
 	if s.queue == nil {
@@ -275,7 +276,8 @@ func (s *Stream) close() {
 	s.queue, s.queued, s.partial = nil, 0, nil
 	stopTimer(&s.stallTimer)
 	stopTimer(&s.deadlineTimer)
-	if s.cancel != nil && (s.deadline.IsZero() || time.Now().Before(s.deadline)) { // otherwise the context reports its deadline
+	// After its deadline, the context must end by itself, so that it reports DeadlineExceeded.
+	if s.cancel != nil && (s.deadline.IsZero() || time.Now().Before(s.deadline)) {
 		s.cancel()
 	}
 	if !s.running {
@@ -296,7 +298,8 @@ func (c *Conn) removeStream(id uint32) {
 	const burst = 32
 	delete(c.streams, id)
 	if c.peakStreams > burst && len(c.streams) <= 1 && !c.closed {
-		c.streams, c.peakStreams = maps.Collect(maps.All(c.streams)), 0
+		c.streams = maps.Collect(maps.All(c.streams))
+		c.peakStreams = 0
 	}
 }
 

@@ -45,7 +45,8 @@ func (c *Conn) flushAndUnlock() {
 	if n == len(*b) {
 		releaseOutput(b)
 		c.mu.Lock()
-		b, n = c.nextOutputAndUnlock(), 0
+		b = c.nextOutputAndUnlock()
+		n = 0
 		if b == nil {
 			return
 		}
@@ -53,22 +54,25 @@ func (c *Conn) flushAndUnlock() {
 	go c.writeLoop(b, n)
 }
 
-// nextOutputAndUnlock returns the next frames to write, and unlocks c.mu. The caller is the writer
-// until the result is nil. The socket of a closed connection is closed at that point.
+// nextOutputAndUnlock returns the next frames to write, and unlocks c.mu. If the result is not nil, the
+// caller is the connection's only writer, and must call again after the write. When a closed connection has
+// no output left, nextOutputAndUnlock closes its socket.
 func (c *Conn) nextOutputAndUnlock() *[]byte {
 	c.frameStreams()
 	c.Memory.update()
 	b, closed, lingering := c.out.data, c.closed, c.lingering
-	c.out.data, c.writing = nil, b != nil
+	c.out.data = nil
+	c.writing = b != nil
 	c.mu.Unlock()
-	switch {
-	case b != nil || !closed:
-	case lingering:
+	if b != nil || !closed {
+		return b
+	}
+	if lingering { // the reader closes the socket after it has discarded the input
 		c.socket.CloseWrite()
-	default:
+	} else {
 		c.closeSocket()
 	}
-	return b
+	return nil
 }
 
 // writeLoop writes b from the given offset, and then all further output until there is none.
@@ -125,8 +129,8 @@ func (s *Stream) writeNext() bool {
 		s.writeData(n)
 	}
 	switch {
-	case s.queued > 0:
-	case s.status == nil:
+	case s.queued > 0: // the rest waits for the stream's next turn
+	case s.status == nil: // the stream stays open, but has nothing to send
 		s.unschedule()
 	default:
 		s.writeTrailers()
@@ -152,9 +156,11 @@ func (s *Stream) writeData(n int) {
 	for n > 0 {
 		part := s.queue[0]
 		if len(part) > n {
-			part, s.queue[0] = part[:n], part[n:]
+			s.queue[0] = part[n:]
+			part = part[:n]
 		} else {
-			s.queue[0], s.queue = nil, s.queue[1:]
+			s.queue[0] = nil
+			s.queue = s.queue[1:]
 		}
 		*c.out.data = append(*c.out.data, part...)
 		n -= len(part)

@@ -54,7 +54,8 @@ func (a *Admission) Await() {
 func (a *Admission) Accepted(now time.Time) (inStorm bool) {
 	oldest := &a.recent[a.next]
 	inStorm = now.Sub(*oldest) < stormWindow
-	*oldest, a.next = now, (a.next+1)%stormSize
+	*oldest = now
+	a.next = (a.next + 1) % stormSize
 	return inStorm
 }
 
@@ -71,6 +72,7 @@ func (a *Admission) await(measure func() time.Duration) {
 	start := time.Now()
 	pause := max(interval-start.Sub(a.batchStart), 0)
 	time.Sleep(pause) //nolint:forbidigo // rate limiting, not polling
+	// Keep yielding while the server is busy. The backoff counts toward the limit of this wait.
 	for total := a.backoff; total < maxAcceptDelay; {
 		waited := measure()
 		if waited <= maxSchedulerDelay {
@@ -79,6 +81,7 @@ func (a *Admission) await(measure func() time.Duration) {
 		total += waited
 	}
 	a.batchStart = time.Now()
+	// Shrink the next interval by a sixteenth, or grow it by half if the wait took longer than the pause.
 	a.backoff = interval - interval/16
 	if late := a.batchStart.Sub(start) - pause; late > maxSchedulerDelay { // includes waiting for other processes
 		a.backoff = min(interval+interval/2, maxAcceptDelay/2)

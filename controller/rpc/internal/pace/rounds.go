@@ -74,8 +74,8 @@ func (rs *Rounds[K]) Add(key K, seat *Seat) {
 		rs.startRound(key, r)
 	}
 	switch {
-	case seat.queued:
-	case seat.lastRound == r.id && r.notified > smallRoundSize:
+	case seat.queued: // the pending turn covers this change
+	case seat.lastRound == r.id && r.notified > smallRoundSize: // it has had its turn in a large round
 		r.nextQueue = append(r.nextQueue, seat)
 	default:
 		r.queue = append(r.queue, seat)
@@ -150,7 +150,7 @@ func (rs *Rounds[K]) checkRound(key K, r *round) {
 		} else if r.inFlight.count >= r.limit {
 			r.limit = min(r.limit+r.limit/4, maxInFlight)
 		}
-		if r.completed < minInFlight/2 {
+		if r.completed < minInFlight/2 { // stop waiting for slow clients, whose done calls go to the old counter
 			r.inFlight = rs.newInFlight(r)
 		}
 		r.completed = 0

@@ -40,7 +40,7 @@ func (m *metadata) UnmarshalJSON(b []byte) error {
 func measureStrings(b []byte) (size int, ok bool) {
 	for i := 1; i < len(b); i++ {
 		switch b[i] {
-		case ':', ',', ' ', '}':
+		case ':', ',', ' ', '}': // punctuation between the strings
 		case '"':
 			start := i + 1
 			for i++; i < len(b) && b[i] != '"'; i++ {
@@ -67,6 +67,7 @@ func (m *metadata) decode() map[string]message.Text {
 
 // exceeds reports whether the names and values have more than limit characters in total.
 func (m *metadata) exceeds(limit int) bool {
+	// A string has no more characters than encoded bytes, so short metadata needs no decoding.
 	if m.verbatim != "" && m.stringBytes <= limit {
 		return false
 	}
@@ -79,6 +80,7 @@ func (m *metadata) exceeds(limit int) bool {
 
 // has reports whether m has an entry with the given name, which consists of letters and dots.
 func (m *metadata) has(name string) bool {
+	// Avoid decoding if name cannot occur. Only a \u escape can spell a letter or a dot differently.
 	if m.verbatim != "" && !strings.Contains(m.verbatim, name) && !strings.Contains(m.verbatim, `\u`) {
 		return false
 	}
