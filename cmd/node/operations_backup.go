@@ -31,15 +31,18 @@ func (n *Node) buildRecovery() {
 	if n.cluster.peer != nil {
 		otherNodes = n.cluster.allNodes
 	}
+	interval := (n.env.settings.Backup.Interval + time.Second - 1).Truncate(time.Second) // rounded up to whole seconds
 	n.operations.backups = backup.New(backup.Options{
 		Embedded: n.store.embeddedDB, Rows: n.store.mainDB, Keys: n.store.keys,
 		Current: n.cluster.awaitCurrent, Store: store, Peers: otherNodes,
 		Temp:     filepath.Join(n.env.settings.Data.Dir, tempDir),
-		Interval: (n.env.settings.Backup.Interval + time.Second - 1).Truncate(time.Second), Keep: n.env.settings.Backup.Keep,
+		Interval: interval, Keep: n.env.settings.Backup.Keep,
+		// Every ready node runs the schedule for a backup directory. For any other store, only the leader does.
 		Schedules: func() bool { return n.cluster.check(notReady) == nil && (local || n.cluster.isLeader()) },
 		Node:      n.cluster.ops.Address(), Version: n.env.version, Log: n.env.log, Identity: n.store.databaseIDs,
 	})
-	n.env.loops, n.env.closers = append(n.env.loops, n.operations.backups.Run), append(n.env.closers, n.operations.backups.Close)
+	n.env.loops = append(n.env.loops, n.operations.backups.Run)
+	n.env.closers = append(n.env.closers, n.operations.backups.Close)
 	registerBackupMetrics(n.env.metrics, n.operations.backups.Schedule)
 	n.operations.timeMachine = timemachine.New(timemachine.Options{
 		Backups: n.operations.backups, Config: n.config.service, Records: &n.store.records,

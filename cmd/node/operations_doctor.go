@@ -172,7 +172,8 @@ func (lc *localChecker) checkAlarmConditions(ctx context.Context) (found doctor.
 	return found
 }
 
-// checkDatabase reports the hosts' errors if no host accepts writes.
+// checkDatabase reports the hosts' errors if no host accepts writes. If the primary is reachable, only the
+// primary is checked.
 func (lc *localChecker) checkDatabase(ctx context.Context, found *doctor.Findings) {
 	hosts := lc.storage.mainDB.Health(ctx)
 	for i, s := range hosts {
@@ -208,11 +209,13 @@ func (lc *localChecker) checkAll(ctx context.Context) doctor.Findings {
 	lc.storage.checkNacosDifferences(ctx, lc.self, &found)
 	if err := lc.cluster.explainer(notReady | noConfigs)(); err != nil {
 		found.Add("not_ready", lc.self, "error", err.Error())
-	} else if lc.auth.hasAccessCondition(alarm.SetupNeeded) && lc.env.settings.Auth.Management() != settings.AuthOff &&
-		(!lc.auth.service.Settled() || (lc.auth.service.SetupState().NeedsCode && lc.env.settings.Auth.SystemType != "oidc")) {
-		// Report the missing administrator only if creating one would make the management APIs
-		// require a login, or if no one can use them.
-		found.Add("no_admin", "")
+	} else if lc.auth.hasAccessCondition(alarm.SetupNeeded) && lc.env.settings.Auth.Management() != settings.AuthOff {
+		// Report the missing administrator only if the management APIs stay open until one is created,
+		// or if no one can use them.
+		open := !lc.auth.service.Settled()
+		if open || (lc.auth.service.SetupState().NeedsCode && lc.env.settings.Auth.SystemType != "oidc") {
+			found.Add("no_admin", "")
+		}
 	}
 	if lc.auth.service.HasShippedPassword() {
 		found.Add("default_password", "")
@@ -233,7 +236,8 @@ func (lc *localChecker) checkAll(ctx context.Context) doctor.Findings {
 	return found
 }
 
-// checkIgnoredSettings reports the stock keys of Nacos separately, so that they cannot hide a mistake.
+// checkIgnoredSettings reports the settings that Pharos ignores. Stock keys, which only Nacos needs, get a
+// separate, optional finding, so that they cannot hide a mistake among the other keys.
 func (lc *localChecker) checkIgnoredSettings(found *doctor.Findings) {
 	if lc.env.loaded == nil {
 		return
@@ -271,7 +275,8 @@ func (lc *localChecker) checkStorage(ctx context.Context, found *doctor.Findings
 	if b := lc.deps.backups.Schedule(); b.Error == "" && b.Foreign > 0 {
 		found.Add("backups_foreign", lc.self, "target", b.Target, "count", strconv.Itoa(b.Foreign))
 	}
-	if b := &lc.env.settings.Backup; b.Interval > 0 && isWithinDir(lc.env.settings.Data.Dir, cmp.Or(b.Target, lc.env.settings.Data.Dir)) {
+	dataDir := lc.env.settings.Data.Dir // also contains the default backup target
+	if b := &lc.env.settings.Backup; b.Interval > 0 && isWithinDir(dataDir, cmp.Or(b.Target, dataDir)) {
 		found.Add("backups_beside_data", "")
 	}
 	if lc.storage.mainDB != lc.storage.embeddedDB {

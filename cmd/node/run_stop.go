@@ -14,7 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-// shutdown stops a running node. Its HTTP requests end first, so that they are served by a complete node.
+// shutdown stops a running node. It winds down the HTTP ports before it stops the other parts, which the
+// remaining requests still need.
 type shutdown struct {
 	node      *Node
 	ports     []*httpstop.Port
@@ -48,7 +49,7 @@ func (s *shutdown) run(requested, running context.Context) {
 }
 
 // delay keeps serving HTTP until a proxy uses the other nodes again. It drains the node meanwhile, so
-// that a supervisor that loses patience kills neither the leader nor gRPC connections.
+// that the node has given up its leadership and its gRPC connections if a supervisor kills it during the delay.
 func (s *shutdown) delay(ctx context.Context, d *stopdelay.Delay) {
 	e := s.node.env
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -63,7 +64,8 @@ func (s *shutdown) delay(ctx context.Context, d *stopdelay.Delay) {
 	e.log.Info("delaying the stop, because a proxy may still be skipping the other nodes after their restart",
 		"limit", stopdelay.Limit.String(), "hint", "send the signal again to stop now")
 	began := time.Now()
-	_, _ = s.node.operations.diagnosisDeps.Drain.Start(ctx, "", true) // A forced drain of this node cannot fail.
+	const thisNode, force = "", true
+	_, _ = s.node.operations.diagnosisDeps.Drain.Start(ctx, thisNode, force) // A forced drain of this node cannot fail.
 	cause := d.Wait(ctx)
 	e.log.Info("the delay has ended", "cause", cause, "took", time.Since(began).Round(time.Millisecond).String())
 }
@@ -80,14 +82,15 @@ func maxStopTime(set *settings.Settings) time.Duration {
 	return stopdelay.Limit + set.Limits.Drain + cleanupTime
 }
 
-// announceStop dates the lock file to the time by which this process will have exited.
+// announceStop sets the lock file's modification time to the time by which this process will have exited.
+// That future time tells awaitPredecessor in the next process to wait for the lock.
 func announceStop(set *settings.Settings) {
 	exit := time.Now().Add(maxStopTime(set))
-	_ = os.Chtimes(filepath.Join(set.Data.Dir, lockFileName), exit, exit) // A successor then fails instead of waiting.
+	_ = os.Chtimes(filepath.Join(set.Data.Dir, lockFileName), exit, exit) // If this fails, the next process fails instead of waiting.
 }
 
-// awaitPredecessor waits until a server that is stopping has released the data directory. A restart
-// script may allow only for the time of an immediate stop.
+// awaitPredecessor waits until a server that has called announceStop has released the data directory. A
+// restart script that does not expect a delayed stop may start the new server before the old one has exited.
 func awaitPredecessor(e *env) {
 	dir := e.settings.Data.Dir
 	info, err := os.Stat(filepath.Join(dir, lockFileName))

@@ -36,7 +36,8 @@ func (s *startup) checkDataDir() bool {
 	if f, err := os.Open(lock); err == nil { //nolint:gosec // the operator configures the directory
 		defer func() { _ = f.Close() }() // releases the lock
 		if errors.Is(lockFile(f), errLocked) {
-			return !s.addAs("data_in_use", errDataDirInUse(dir, f), "dir", dir, "holder", describeLockHolder(f))
+			s.addAs("data_in_use", errDataDirInUse(dir, f), "dir", dir, "holder", describeLockHolder(f))
+			return false
 		}
 	}
 	return !s.add(checkNoPendingRestore(dir))
@@ -67,7 +68,9 @@ func checkNotMember(dataDir string) error {
 func (s *startup) checkDatabaseNotDropped(ctx context.Context) {
 	set := s.env.settings
 	cache, err := os.Stat(filepath.Join(set.Data.Dir, readCacheFile))
-	if set.Storage.External() || set.Storage.Embedded || err != nil || cache.Size() == 0 {
+	usedExternal := err == nil && cache.Size() > 0 // only an external database has a read cache
+	storageChosen := set.Storage.External() || set.Storage.Embedded
+	if storageChosen || !usedExternal {
 		return
 	}
 	db, release, err := rehearseEmbedded(set, nil)
@@ -103,7 +106,9 @@ func (s *startup) checkLogFiles() {
 		s.add(fmt.Errorf("failed to open the audit log: %w", err))
 	}
 	dir := filepath.Dir(accessLogPath(set))
-	if created := !exists(dir) && (isWithinDir(dir, set.Data.Dir) || isWithinDir(dir, auditDir)); set.Log.Access && !created {
+	// The server creates a missing directory on its way to the data directory or the audit log's directory.
+	willBeCreated := !exists(dir) && (isWithinDir(dir, set.Data.Dir) || isWithinDir(dir, auditDir))
+	if set.Log.Access && !willBeCreated {
 		checkLog(accessLogPath(set))
 	}
 }
@@ -155,8 +160,10 @@ type embeddedOpener = func(settings.Settings, *slog.Logger) (*persistence.DB, fu
 // rehearseEmbedded is like OpenEmbedded, but neither locks nor changes the data directory.
 func rehearseEmbedded(set settings.Settings, _ *slog.Logger) (*persistence.DB, func() error, error) {
 	path := filepath.Join(set.Data.Dir, databaseFile)
-	if _, err := os.Stat(path); (err != nil && !exists(path+persistence.ChecksumSuffix)) || restoresFromCopy(&set) {
-		path = "" // checkDataDir reports a directory that cannot be read
+	_, statErr := os.Stat(path) // checkDataDir reports a directory that cannot be read
+	isNew := statErr != nil && !exists(path+persistence.ChecksumSuffix)
+	if isNew || restoresFromCopy(&set) {
+		path = "" // rehearse with an empty database
 	} else if err := checkOpenFile(path); err != nil {
 		return nil, nil, err
 	}
@@ -170,7 +177,7 @@ func rehearseEmbedded(set settings.Settings, _ *slog.Logger) (*persistence.DB, f
 		err = empty
 	}
 	if errors.Is(err, persistence.ErrDamaged) && canRebuild(&set) {
-		db, err = persistence.RehearseFile("", o)
+		db, err = persistence.RehearseFile("", o) // the server would start empty, and rebuild the database from the Raft log
 	}
 	if err != nil {
 		return nil, nil, withRestoreAdvice(&set, err)
@@ -242,5 +249,8 @@ func (s *startup) rehearseAdmin(ctx context.Context) {
 	}
 	s.env.closers = append(s.env.closers, service.Close)
 	s.auth = &authPart{env: quiet, service: service}
-	s.createsAdmin = !s.add(s.auth.bootstrapAdmin(ctx)) && s.auth.setupCode == "" && !service.HasAdmin()
+	failed := s.add(s.auth.bootstrapAdmin(ctx))
+	// bootstrapAdmin issues a setup code unless it finds or creates an administrator. The rehearsal discards
+	// writes, so HasAdmin is true only for an administrator who already existed.
+	s.createsAdmin = !failed && s.auth.setupCode == "" && !service.HasAdmin()
 }

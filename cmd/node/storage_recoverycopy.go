@@ -32,7 +32,8 @@ const (
 )
 
 // recoveryCopier maintains the recovery copy, a replica of the embedded database in the external
-// database. Only the leader writes the copy, or follows it if another server is its holder.
+// database. Only the leader writes the copy. If another server sharing the database is the copy's holder (its
+// writer), the leader can instead follow the copy, by applying it to the embedded database.
 type recoveryCopier struct {
 	env     *env
 	cluster *clusterPart
@@ -40,8 +41,8 @@ type recoveryCopier struct {
 	recoveryCopy *persistence.Copy
 	leading      bool                  // this node is the leader and has caught up
 	lastErr      atomic.Pointer[error] // why the last attempt failed; nil after a success
-	unheld       atomic.Bool           // this server is independent, and the holder has stopped
-	following    bool                  // the role that was last logged
+	unheld       atomic.Bool           // the copy has another server's data, and no holder is running
+	following    bool                  // whether the last attempt followed the copy; used to log only a change
 }
 
 // newRecoveryCopier returns a copier and registers its loops. If a standalone server has a new data
@@ -116,10 +117,12 @@ func (c *recoveryCopier) copyWhileLeader(ctx context.Context) error {
 	defer c.lastErr.Store(nil)
 	defer c.unheld.Store(false)
 	err := c.cluster.awaitCurrent(ctx)
-	for c.leading = err == nil; c.leading && ctx.Err() == nil; {
+	c.leading = err == nil
+	for c.leading && ctx.Err() == nil {
 		start := time.Now()
 		c.copyChanges(ctx)
-		pause := max(copyInterval, min(time.Since(start), copyRetryDelay)) // limits CPU use for a large database
+		// Pause for as long as the attempt took, within limits, to restrict CPU use for a large database.
+		pause := max(copyInterval, min(time.Since(start), copyRetryDelay))
 		if c.lastErr.Load() != nil {
 			pause = copyRetryDelay
 		}
@@ -169,7 +172,8 @@ func (c *recoveryCopier) copyChanges(ctx context.Context) {
 	}
 }
 
-// TakeOver implements backups.CopyHolder. c is nil with embedded storage.
+// TakeOver implements backups.CopyHolder. It returns the directory in which the replaced copy was saved, or ""
+// if none was saved. c is nil with embedded storage.
 func (c *recoveryCopier) TakeOver(ctx context.Context) (kept string, _ error) {
 	if c == nil {
 		return "", service.Errorf(service.BadParam, "this server uses no external database, so it has no recovery copy")

@@ -37,12 +37,15 @@ func (p *storagePart) watchDamage(ctx context.Context, raft *raftlog.Node) error
 			timer.Reset(min(max(scrubPauseFactor*time.Since(start), minScrubPause), maxScrubPause))
 		}
 		switch {
-		case err == nil || ctx.Err() != nil || errors.Is(err, raftlog.ErrDamaged): // Raft stops the node
+		case err == nil || ctx.Err() != nil || errors.Is(err, raftlog.ErrDamaged):
+			// There is nothing to do. If the Raft log is damaged, Raft itself stops the node.
 		case !errors.Is(err, persistence.ErrDamaged):
 			p.env.log.Warn("failed to verify stored data; will retry", "error", err)
 		case raft != nil && (!errors.Is(err, persistence.ErrWrongDigest) || *p.lastRepair.Load() != err.Error()):
+			// A cluster node rebuilds its database after a restart. The exception is a wrong digest that
+			// already caused the last repair, because that repair did not help.
 			return err
-		case p.damage.Swap(&err) == nil:
+		case p.damage.Swap(&err) == nil: // record the damage, and log it only the first time
 			p.env.log.Error("found damaged data; requests that need it will fail", "error", withRestoreAdvice(&p.env.settings, err),
 				"hint", "before you stop the server, try \"pharos backup save\"")
 		}

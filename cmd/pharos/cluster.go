@@ -73,8 +73,10 @@ func listMembers(ctx context.Context, c *cli.Call) ([]member, error) {
 	if !l.Settings.Cluster.Standalone {
 		return nil, err
 	}
-	server := ""
-	if hasServerFlags || (c.Getenv("PHAROS_SERVER") == "" && (hasNodeAuth || l.Settings.Server.Port != settings.Default().Server.Port)) {
+	// Query the local server if the flags describe it, or if the settings do and PHAROS_SERVER names no other.
+	server := "" // leaves the choice to the flags, the environment and the profiles
+	hasLocalSettings := hasNodeAuth || l.Settings.Server.Port != settings.Default().Server.Port
+	if hasServerFlags || (c.Getenv("PHAROS_SERVER") == "" && hasLocalSettings) {
 		server = localURL(&l.Settings)
 	}
 	members, serverErr := queryServer(ctx, c, server)
@@ -90,7 +92,8 @@ func queryNodes(ctx context.Context, o *node.Operator) (members []member, err er
 		n := &found[i]
 		m := member{ID: n.ID, Address: n.Addr, State: n.State, Role: n.Role, Version: n.Version, Problem: problemUnreachable}
 		if n.Err == nil {
-			m.Term, m.Applied, m.Problem = &n.Term, &n.Applied, n.Waits
+			m.Term, m.Applied = &n.Term, &n.Applied
+			m.Problem = n.Waits
 		}
 		members = append(members, m)
 	}
@@ -108,7 +111,9 @@ func queryServer(ctx context.Context, c *cli.Call, server string) (members []mem
 		case n.Error != "":
 			m.Problem = problemUnreachable
 		case n.Raft != nil:
-			m.Role, m.Term, m.Applied, m.Problem = n.Raft.Role, &n.Raft.Term, &n.Raft.Applied, n.Raft.Failure
+			m.Role = n.Raft.Role
+			m.Term, m.Applied = &n.Raft.Term, &n.Raft.Applied
+			m.Problem = n.Raft.Failure
 		case found.Mode == "standalone":
 			m.Role = found.Mode
 		}

@@ -50,8 +50,8 @@ type gcTuner struct {
 	lastGC  time.Time
 }
 
-// A heap of up to cheapGCBytes gets half the garbage while collections are rareGCInterval apart.
-// They then need little CPU time, and a rising load restores the full amount after one collection.
+// GOGC is halved for a live heap of up to cheapGCBytes while collections are at least rareGCInterval apart.
+// Such collections need little CPU time. If the load rises, the next collection restores the full GOGC.
 const (
 	cheapGCBytes   = 32 << 20
 	rareGCInterval = 2 * time.Second
@@ -87,7 +87,9 @@ func gcPercent(live uint64) int {
 	if live == 0 {
 		return maxGCPercent
 	}
-	return int(max(min(min(max(live, minGarbageBytes), maxGarbageBytes)*100/live, maxGCPercent), minGCPercent))
+	garbage := min(max(live, minGarbageBytes), maxGarbageBytes)
+	percent := garbage * 100 / live
+	return int(max(min(percent, maxGCPercent), minGCPercent))
 }
 
 const (
@@ -111,8 +113,8 @@ func releaseAfterBursts(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		held := readMetric("/memory/classes/heap/objects:bytes") + readMetric("/memory/classes/heap/free:bytes")
-		if b.burstEnded(readMetric("/gc/heap/allocs:bytes"), readMetric("/gc/heap/live:bytes"), held) {
+		retained := readMetric("/memory/classes/heap/objects:bytes") + readMetric("/memory/classes/heap/free:bytes")
+		if b.burstEnded(readMetric("/gc/heap/allocs:bytes"), readMetric("/gc/heap/live:bytes"), retained) {
 			debug.FreeOSMemory()
 		}
 	}
@@ -129,9 +131,11 @@ type burstDetector struct{ atLastCheck, atLastBurstEnd uint64 }
 // minReleaseBytes is retained.
 func (d *burstDetector) burstEnded(allocated, live, retained uint64) bool {
 	garbageBudget := max(minGarbageBytes, live*minGCPercent/100)
-	quiet := (allocated-d.atLastCheck)*uint64(forcedGCInterval/burstCheckInterval) < garbageBudget
+	perForcedGC := (allocated - d.atLastCheck) * uint64(forcedGCInterval/burstCheckInterval) // bytes, at the current rate
+	quiet := perForcedGC < garbageBudget
+	hadBurst := allocated-d.atLastBurstEnd >= garbageBudget
 	d.atLastCheck = allocated
-	if !quiet || allocated-d.atLastBurstEnd < garbageBudget || retained < minReleaseBytes {
+	if !quiet || !hadBurst || retained < minReleaseBytes {
 		return false
 	}
 	d.atLastBurstEnd = allocated

@@ -121,20 +121,24 @@ func listAll[T any](ctx context.Context, a *apiClient, path string, p url.Values
 	const size, attempts = 500, 3
 	var all []T
 	p.Set("pageSize", strconv.Itoa(size))
-	for no, total, failed := 1, 0, 0; failed < attempts; no++ {
-		p.Set("pageNo", strconv.Itoa(no))
+	var total, failed int
+	for pageNo := 1; failed < attempts; pageNo++ {
+		p.Set("pageNo", strconv.Itoa(pageNo))
 		got, err := get[page[T]](ctx, a, path, p)
 		if err != nil || got.TotalCount == nil {
 			return nil, cmp.Or(err, fmt.Errorf("response from %s is not a list", path))
 		}
-		if no == 1 {
-			all, total = nil, *got.TotalCount
+		if pageNo == 1 {
+			all = nil
+			total = *got.TotalCount
 		}
 		all = append(all, got.PageItems...)
 		if total == *got.TotalCount && len(all) >= total {
 			return all, nil
-		} else if total != *got.TotalCount || len(got.PageItems) == 0 {
-			no, failed = 0, failed+1
+		}
+		if total != *got.TotalCount || len(got.PageItems) == 0 {
+			failed++
+			pageNo = 0 // the next iteration starts over at page 1
 		}
 	}
 	return nil, fmt.Errorf("list from %s is incomplete or kept changing while it was being read", path)

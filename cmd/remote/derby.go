@@ -30,7 +30,9 @@ func readCSV(name string, columns int) ([][]string, error) {
 	// quoted CRs with 0xff, which never occurs in UTF-8.
 	quoted := false
 	for i, c := range b {
-		quoted = quoted != (c == '"')
+		if c == '"' {
+			quoted = !quoted
+		}
 		if quoted && c == '\r' {
 			b[i] = 0xff
 		}
@@ -100,13 +102,22 @@ func (e *export) readTable(dir, table string, columns []string) error {
 	return err
 }
 
+// addRow adds a row of the named table to the export.
 func (e *export) addRow(table string, r tableRow) error {
-	k, v := r.key(), transfer.Record{"content": r["content"], "encryptedDataKey": r["encrypted_data_key"]}
+	// k and v start as the key and the record of a config. The other kinds of rows extend or replace them.
+	k := r.key()
+	v := transfer.Record{"content": r["content"], "encryptedDataKey": r["encrypted_data_key"]}
 	switch table {
 	case "tenant_info":
-		k, v = k.As(transfer.Namespace, ""), transfer.Record{"namespaceName": r["tenant_name"], "namespaceDesc": r["tenant_desc"]}
+		k = k.As(transfer.Namespace, "")
+		v = transfer.Record{"namespaceName": r["tenant_name"], "namespaceDesc": r["tenant_desc"]}
 	case "config_info":
-		v["type"], v["appName"], v["desc"], v["use"], v["effect"], v["schema"] = r["type"], r["app_name"], r["c_desc"], r["c_use"], r["effect"], r["c_schema"]
+		v["type"] = r["type"]
+		v["appName"] = r["app_name"]
+		v["desc"] = r["c_desc"]
+		v["use"] = r["c_use"]
+		v["effect"] = r["effect"]
+		v["schema"] = r["c_schema"]
 		if r["md5"] != "" && !strings.EqualFold(r["md5"], v.MD5()) {
 			return errors.New("content does not match its MD5; export the table again, or if the row was edited with SQL, clear its md5 field in the file")
 		} else if twin := e.records[k]; twin != nil && twin.MD5() != v.MD5() {
@@ -126,13 +137,17 @@ func (e *export) addRow(table string, r tableRow) error {
 		})
 		return errors.Join(errID, err)
 	case "config_info_gray":
-		k, v["rule"] = k.As(transfer.Gray, r["gray_name"]), r["gray_rule"]
+		k = k.As(transfer.Gray, r["gray_name"])
+		v["rule"] = r["gray_rule"]
 	case "config_info_beta":
-		k, v["rule"] = k.As(transfer.Gray, persistence.BetaName), persistence.BetaRule(r["beta_ips"]).String()
+		k = k.As(transfer.Gray, persistence.BetaName)
+		v["rule"] = persistence.BetaRule(r["beta_ips"]).String()
 	case "config_info_tag":
-		k, v["rule"] = k.As(transfer.Gray, persistence.TagPrefix+r["tag_id"]), persistence.TagRule(r["tag_id"]).String()
-	default:
-		a, kind := account{r["username"], r["password"], r["role"], r["resource"], r["action"]}, transfer.Kind(strings.TrimSuffix(table, "s"))
+		k = k.As(transfer.Gray, persistence.TagPrefix+r["tag_id"])
+		v["rule"] = persistence.TagRule(r["tag_id"]).String()
+	default: // users, roles or permissions
+		a := account{r["username"], r["password"], r["role"], r["resource"], r["action"]}
+		kind := transfer.Kind(strings.TrimSuffix(table, "s")) // the kind is the singular of the table name
 		k, v = a.key(kind), a.record(kind)
 	}
 	e.records[k] = v

@@ -25,7 +25,10 @@ func detect(ctx context.Context, a *apiClient, side *link.Side) error {
 		Function string `json:"function_mode"`
 	}
 	n := &nacosClient{apiClient: a, registry: &registryClient{apiClient: a}}
-	side.Source, side.Put, side.Registry, a.v3 = n, n.Put, n.registry, true
+	// Assume a Nacos server with the v3 API until a probe shows otherwise.
+	side.Source, side.Put = n, n.Put
+	side.Registry = n.registry
+	a.v3 = true
 	s, err := get[state](ctx, a, "/v3/admin/core/state", nil)
 	if isNoEndpoint(err) {
 		a.v3 = false
@@ -38,28 +41,35 @@ func detect(ctx context.Context, a *apiClient, side *link.Side) error {
 	}
 	switch s.Function {
 	case "config":
-		side.Kinds, side.Registry = slices.DeleteFunc(side.Kinds, transfer.Kind.IsNaming), nil
+		side.Kinds = slices.DeleteFunc(side.Kinds, transfer.Kind.IsNaming)
+		side.Registry = nil
 	case "naming":
 		side.Kinds = slices.DeleteFunc(side.Kinds, transfer.Kind.IsConfig)
 	}
 	p := &pharosClient{apiClient: a, registry: n.registry}
-	if _, err := p.Namespaces(ctx); !isNoEndpoint(err) {
-		side.Source, side.Put, side.Product, side.Pharos, a.isPharos = p, p.Put, "Pharos", true, true
+	if _, err := p.Namespaces(ctx); !isNoEndpoint(err) { // only Pharos has the transfer endpoints
+		side.Source, side.Put = p, p.Put
+		side.Product = "Pharos"
+		side.Pharos = true
+		a.isPharos = true
 		side.Identity = p.identity
 		side.Limits = []string{"DNS zones, policies and other Pharos-only data (use a backup to copy them, or --records for catalog entries, intentions and objectives)"}
-		if _, old := p.fetchListing(ctx, "records", &p.cachedRecords); !isNoEndpoint(old) { // older releases have no such records to migrate
+		if _, recordsErr := p.fetchListing(ctx, "records", &p.cachedRecords); !isNoEndpoint(recordsErr) { // older releases have no such records to migrate
 			side.Kinds = append(side.Kinds, transfer.Governing)
 		}
 		return err
 	}
-	side.Product, side.BetaOnly, n.atLeastV25 = "Nacos "+s.Version, true, a.v3 || strings.HasPrefix(s.Version, "2.5")
+	side.Product = "Nacos " + s.Version
+	side.BetaOnly = true
+	n.atLeastV25 = a.v3 || strings.HasPrefix(s.Version, "2.5")
 	side.Limits = []string{"config rollouts (Nacos gray releases) other than beta releases" + useDatabaseHint, "configs in namespaces that were never created and that --namespace does not list" + useDatabaseHint}
 	if strings.HasPrefix(s.Version, "3.") {
 		side.Limits = append(side.Limits, uncountedAILimit)
 	}
 	side.NoTOML = slices.ContainsFunc([]string{"1.", "2.0.", "2.1.", "2.2."}, func(old string) bool { return strings.HasPrefix(s.Version, old) })
 	if side.Registry != nil {
-		side.Count, side.Limits = n.registry.countInstances, append(side.Limits, undeclaredNamespacesLimit)
+		side.Count = n.registry.countInstances
+		side.Limits = append(side.Limits, undeclaredNamespacesLimit)
 	}
 	if a.v3 {
 		side.Lacks = []string{"use", "effect", "schema"}
@@ -69,7 +79,8 @@ func detect(ctx context.Context, a *apiClient, side *link.Side) error {
 	if errors.Is(err, link.ErrDown) {
 		return err
 	}
-	if err != nil || (len(users) > 0 && !slices.ContainsFunc(users, func(u account) bool { return strings.HasPrefix(u.Password, "$2") })) {
+	hasBcryptHash := func(u account) bool { return strings.HasPrefix(u.Password, "$2") }
+	if err != nil || (len(users) > 0 && !slices.ContainsFunc(users, hasBcryptHash)) {
 		side.Kinds = slices.DeleteFunc(side.Kinds, transfer.Kind.IsAccount)
 		side.Limits = append(side.Limits, "users, roles and permissions: the server does not return password hashes to this user"+useDatabaseHint)
 	}
@@ -83,7 +94,8 @@ func detectRNacos(ctx context.Context, a *apiClient, side *link.Side) error {
 		return err
 	}
 	a.isRNacos = true
-	side.Product, side.Beat = "r-nacos", 3*time.Second // r-nacos ignores per-instance timeouts
+	side.Product = "r-nacos"
+	side.Beat = 3 * time.Second // r-nacos ignores per-instance timeouts
 	side.Kinds = []transfer.Kind{transfer.Namespace, transfer.Config}
 	side.Lacks = []string{"namespaceDesc", "type", "appName", "desc", "config_tags", "use", "effect", "schema"}
 	side.Limits = []string{"config history, types and descriptions; users; service settings; and persistent instances: the r-nacos API does not fully expose them", undeclaredNamespacesLimit}

@@ -56,6 +56,7 @@ func (n *nacosClient) listConfigs(ctx context.Context, namespaces []string) (all
 	return all, nil
 }
 
+// fetchConfigRow returns the config or beta release that k identifies, or nil if it does not exist.
 func (n *nacosClient) fetchConfigRow(ctx context.Context, k transfer.Key) (r *configRow, err error) {
 	switch {
 	case n.isRNacos:
@@ -96,13 +97,19 @@ func (n *nacosClient) getConfig(ctx context.Context, k transfer.Key) (transfer.R
 		out["rule"] = cmp.Or(r.GrayRule, persistence.BetaRule(r.BetaIps).String())
 		return out, nil
 	}
-	out["type"], out["appName"], out["desc"], out["config_tags"] = r.Type, r.AppName, r.Desc, r.ConfigTags
-	out["use"], out["effect"], out["schema"] = r.Use, r.Effect, r.Schema
+	out["type"] = r.Type
+	out["appName"] = r.AppName
+	out["desc"] = r.Desc
+	out["config_tags"] = r.ConfigTags
+	out["use"] = r.Use
+	out["effect"] = r.Effect
+	out["schema"] = r.Schema
 	return out, nil
 }
 
 var errUnsupportedRollout = errors.New("only beta and tag rollouts can be written to Nacos")
 
+// publish writes a config, or a beta or tag rollout of a config.
 func (n *nacosClient) publish(ctx context.Context, c transfer.Change) error {
 	if c.Record["encryptedDataKey"] != "" && !n.atLeastV25 {
 		return errors.New("the API of this Nacos version may drop the data key of an encrypted config; publish this config with an SDK instead")
@@ -112,6 +119,7 @@ func (n *nacosClient) publish(ctx context.Context, c transfer.Change) error {
 	p.Set("configTags", c.Record["config_tags"])
 	switch rule, _ := persistence.ParseGrayRule(c.Record["rule"]); {
 	case c.Key.Kind == transfer.Config:
+		// Only the v3 API erases hidden fields, and a new config (Expect is empty) has none to restore.
 		if err := n.replaceConfig(ctx, c, p); err != nil || !n.v3 || c.Expect == "" {
 			return err
 		}
@@ -128,10 +136,11 @@ func (n *nacosClient) publish(ctx context.Context, c transfer.Change) error {
 	return n.write(ctx, http.MethodPost, n.byVersion(configsV1, configsV3), p, h)
 }
 
+// remove deletes a config, or a beta or tag rollout of a config.
 func (n *nacosClient) remove(ctx context.Context, k transfer.Key) error {
 	p, path := n.params(k), n.byVersion(configsV1, configsV3)
 	switch tag, tagged := strings.CutPrefix(k.Part, persistence.TagPrefix); {
-	case k.Kind == transfer.Config:
+	case k.Kind == transfer.Config: // needs no further parameter
 	case k.Part == persistence.BetaName:
 		path = n.byVersion(path, path+"/beta")
 		p.Set("beta", "true")

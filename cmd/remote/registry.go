@@ -86,7 +86,7 @@ func (r *registryClient) fetchCatalog(ctx context.Context, namespace string) (_ 
 	var rows []row
 	p := url.Values{"namespaceId": {service.NamespaceID(namespace)}, "withInstances": {"true"}}
 	switch {
-	case namespace == service.NamespaceID(""): // "public" is distinct from "" only for configs
+	case namespace == service.NamespaceID(""): // "public" is distinct from "" only for configs, so it has no services of its own
 	case r.isRNacos:
 		return r.fetchCatalogRNacos(ctx, namespace, p)
 	case r.v3:
@@ -117,34 +117,35 @@ func (r *registryClient) fetchCatalog(ctx context.Context, namespace string) (_ 
 // call.
 func (r *registryClient) resolveEphemeral(ctx context.Context, namespace string, all catalog) error {
 	stored, _ := r.ephemeralByNamespace.Load(namespace)
-	old, _ := stored.(map[transfer.Key]bool)
-	now := map[transfer.Key]bool{}
+	previous, _ := stored.(map[transfer.Key]bool)
+	current := map[transfer.Key]bool{}
 	for k, hosts := range all {
 		all[k] = nil
 		for _, h := range hosts {
-			at := h.key(k).As("", h.key(k).Part)
-			if ephemeral, ok := old[at]; ok {
-				now[at] = ephemeral
-			} else if err := r.fetchEphemeral(ctx, at, now); err != nil {
+			hostKey := h.key(k).As("", h.key(k).Part) // has no kind, because h.Ephemeral is not known yet
+			if ephemeral, ok := previous[hostKey]; ok {
+				current[hostKey] = ephemeral
+			} else if err := r.fetchEphemeral(ctx, hostKey, current); err != nil {
 				return err
 			}
-			if ephemeral, ok := now[at]; ok {
+			if ephemeral, ok := current[hostKey]; ok {
 				h.Ephemeral = ephemeral
 				all[k] = append(all[k], h)
 			}
 		}
 	}
-	r.ephemeralByNamespace.Store(namespace, now)
+	r.ephemeralByNamespace.Store(namespace, current)
 	return nil
 }
 
-func (r *registryClient) fetchEphemeral(ctx context.Context, at transfer.Key, ephemeral map[transfer.Key]bool) error {
-	if _, known := ephemeral[at]; known {
+// fetchEphemeral adds all hosts in the cluster of hostKey to ephemeral, unless hostKey is already there.
+func (r *registryClient) fetchEphemeral(ctx context.Context, hostKey transfer.Key, ephemeral map[transfer.Key]bool) error {
+	if _, known := ephemeral[hostKey]; known {
 		return nil
 	}
-	hosts, err := r.listHosts(ctx, at)
+	hosts, err := r.listHosts(ctx, hostKey)
 	for _, h := range hosts {
-		ephemeral[at.As("", h.key(at).Part)] = h.Ephemeral
+		ephemeral[hostKey.As("", h.key(hostKey).Part)] = h.Ephemeral
 	}
 	return err
 }

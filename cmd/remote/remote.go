@@ -63,8 +63,12 @@ func Open(ctx context.Context, e Endpoint) (*link.Side, error) {
 	if err != nil {
 		return nil, err
 	}
-	side.Source, side.Product = databaseBackedSource{db.Source, side.Source}, side.Product+" backed by "+db.Product
-	side.Kinds, side.BetaOnly, side.Pharos = slices.Concat(side.Kinds, db.Kinds), false, false
+	side.Source = databaseBackedSource{db.Source, side.Source}
+	side.Product += " backed by " + db.Product
+	side.Kinds = slices.Concat(side.Kinds, db.Kinds)
+	side.BetaOnly = false
+	side.Pharos = false
+	// Report only the limits that neither the database nor the server makes up for.
 	side.Limits = slices.DeleteFunc(side.Limits, func(s string) bool { return strings.HasSuffix(s, useDatabaseHint) || s == uncountedAILimit })
 	side.Limits = append(side.Limits, slices.DeleteFunc(db.Limits, func(s string) bool { return s == noServicesLimit })...)
 	return side, nil
@@ -164,7 +168,9 @@ func openServer(ctx context.Context, e Endpoint) (*link.Side, error) {
 // connect returns a client that uses the login endpoint that the server supports.
 func connect(ctx context.Context, e Endpoint) (*client.Client, error) {
 	t := http.DefaultTransport.(*http.Transport).Clone()
-	t.MaxIdleConnsPerHost, t.ResponseHeaderTimeout, t.DialContext = 16, e.Timeout, (&net.Dialer{Timeout: e.Timeout / 2}).DialContext
+	t.MaxIdleConnsPerHost = 16
+	t.ResponseHeaderTimeout = e.Timeout
+	t.DialContext = (&net.Dialer{Timeout: e.Timeout / 2}).DialContext
 	if e.CA != "" {
 		roots := x509.NewCertPool()
 		if pem, err := os.ReadFile(e.CA); !roots.AppendCertsFromPEM(pem) {

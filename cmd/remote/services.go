@@ -142,6 +142,8 @@ func (r *registryClient) persistentRecord(ctx context.Context, k transfer.Key, h
 	return out, nil
 }
 
+// putPersistent registers a persistent instance. If the instance already exists (c.Expect is not empty), it
+// also updates the instance, and sets its health status if the record has one.
 func (r *registryClient) putPersistent(ctx context.Context, c transfer.Change) error {
 	if err := r.writeInstance(ctx, http.MethodPost, c.Key, c.Record); err != nil || c.Expect == "" {
 		return err
@@ -156,13 +158,13 @@ func (r *registryClient) putPersistent(ctx context.Context, c transfer.Change) e
 
 // put writes a persistent instance or, on Pharos, service or cluster settings.
 func (r *registryClient) put(ctx context.Context, c transfer.Change) error {
-	switch {
-	case c.Key.Kind.IsSetting():
-	case c.Record == nil:
-		return r.writeInstance(ctx, http.MethodDelete, c.Key, nil)
-	default:
+	if !c.Key.Kind.IsSetting() {
+		if c.Record == nil {
+			return r.writeInstance(ctx, http.MethodDelete, c.Key, nil)
+		}
 		return r.putPersistent(ctx, c)
 	}
+	// Create the service before updating its settings. A conflict means that it already exists.
 	if err := r.write(ctx, http.MethodPost, serviceV3, r.params(c.Key), nil); err != nil && !errors.Is(err, client.ErrConflict) {
 		return err
 	}

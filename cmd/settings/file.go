@@ -105,7 +105,7 @@ func newFile(path string, props []property) *propertiesFile {
 // lookup returns a key's unexpanded value. It prefers the first spelling with a non-empty value,
 // and returns an empty value only if the key accepts one.
 func (f *propertiesFile) lookup(k settingDef) (entry, bool) {
-	var blank *entry
+	var blank *entry // the first spelling with an empty value
 	for _, s := range k.spellings() {
 		p, found := f.lookupSpelling(s, k)
 		if !found {
@@ -159,17 +159,17 @@ func (f *propertiesFile) lookupSpelling(spelling string, k settingDef) (property
 func (f *propertiesFile) unknownKeys(keys []settingDef, rules rules) (unknown, stock []string) {
 	for _, p := range f.props {
 		base, _, _ := strings.Cut(p.key, "[")
-		_, direct := findKey(p.key, keys)
-		k, indexed := findKey(base, keys)
-		if indexed {
-			_, indexed = k.value.(field[[]string])
+		_, isSetting := findKey(p.key, keys)
+		k, isListElement := findKey(base, keys) // such as name[0]
+		if isListElement {
+			_, isListElement = k.value.(field[[]string])
 		}
 		where := p.source()
 		if p.file == f.path {
 			where = "line " + strconv.Itoa(p.line)
 		}
 		switch name := oneLine(p.key) + " (" + where + ")"; {
-		case direct, indexed, isLoaderProperty(p.key) && rules != releasedRules:
+		case isSetting, isListElement, isLoaderProperty(p.key) && rules != releasedRules: // the key is recognized
 		case isStockProperty(p.key, p.value):
 			stock = append(stock, name)
 		default:

@@ -137,6 +137,7 @@ func (c *nacosChecker) checkPeerFinder() {
 
 // listUnusedDatabases reports the URLs beyond db.num. As in Nacos, a failover does not consider them.
 func (c *nacosChecker) listUnusedDatabases() {
+	// With embedded storage, Sources is empty and the loop does not run.
 	for i := len(c.Settings.Storage.Sources); i > 0 && i < maxDataSources; i++ {
 		name := "db.url." + strconv.Itoa(i)
 		// The settings files of Nacos images have a second URL, whose host is an optional variable.
@@ -147,7 +148,8 @@ func (c *nacosChecker) listUnusedDatabases() {
 }
 
 // checkDatabase keeps a server from starting on empty embedded storage if its settings may point to
-// a database. The exception is a standalone Nacos without a platform, which ignores db.url too.
+// a database. The exception is a standalone Nacos without a platform, which ignores db.url too. If the
+// settings select the storage explicitly, checkDatabase only lists the unused URLs.
 func (c *nacosChecker) checkDatabase() {
 	r := c.reader
 	if c.Settings.Storage.External() || c.Settings.Storage.Embedded {
@@ -155,8 +157,11 @@ func (c *nacosChecker) checkDatabase() {
 		return
 	}
 	const useEmbedded = ", or set EMBEDDED_STORAGE=embedded (embeddedStorage) to use embedded storage"
-	switch url := r.rawValue("db.url.0"); {
-	case strings.HasPrefix(url.value, "jdbc:") && (c.isNacosCluster(url.source) || r.isNacos33() || strings.HasPrefix(url.source, "environment PGSQL_")):
+	url := r.rawValue("db.url.0")
+	nacosMayUseURL := strings.HasPrefix(url.value, "jdbc:") &&
+		(c.isNacosCluster(url.source) || r.isNacos33() || strings.HasPrefix(url.source, "environment PGSQL_"))
+	switch {
+	case nacosMayUseURL:
 		c.addWarning(url.source+" specifies a database, but Pharos would use embedded storage because no external platform is set",
 			"set SPRING_DATASOURCE_PLATFORM="+platformOf(url.value)+" ("+platformKey+") to use that database"+useEmbedded)
 	case url.value != "":

@@ -13,9 +13,10 @@ func (l *Loaded) applyNacosDefaults(r *sourceReader) {
 	l.applyAuthDefaults(r)
 }
 
-// versionHint returns 3 or 2 if the settings have a name that only Nacos 3 reads, or only Nacos 1
-// and 2. Flags, PHAROS_ variables and nacos.console.port are not evidence, because new Pharos
-// servers use them too. The database completes the decision; see [Loaded.ResolveNacosVersion].
+// versionHint returns 3 if the settings have a name that only Nacos 3 reads, 2 if they have a name that only
+// Nacos 1 and 2 read, and 0 if the version is ambiguous. Flags, PHAROS_ variables and nacos.console.port are not
+// evidence, because new Pharos servers use them too. The database completes the decision; see
+// [Loaded.ResolveNacosVersion].
 func (r *sourceReader) versionHint() int {
 	isSet := func(name string) bool { return r.property(name).value != "" }
 	switch {
@@ -34,6 +35,7 @@ func (r *sourceReader) versionHint() int {
 	}
 }
 
+// isNacos33 reports whether a variable or a property has a name that Nacos 3.3 introduced.
 func (r *sourceReader) isNacos33() bool {
 	prefixes := []string{pluginAuth + "type", pluginAuth + "nacos.", pluginAuth + "ldap.", pluginDatabase + "db.", normalizeName(pluginPlatform)}
 	for name := range r.env {
@@ -44,8 +46,8 @@ func (r *sourceReader) isNacos33() bool {
 	return r.hasProperty(prefixes...)
 }
 
-// applyMode lets the JVM option nacos.standalone override MODE=cluster, which is the default of the
-// image and sets no option itself.
+// applyMode lets the JVM option nacos.standalone=true override MODE=cluster. That mode is the default of the
+// Nacos image, which passes no JVM option for it.
 func (l *Loaded) applyMode(r *sourceReader) {
 	c := &l.Settings.Cluster
 	if _, isOption := r.options.lookup(propertyKey("nacos.standalone")); isOption && c.Said == Yes && l.source("pharos.mode") == "environment MODE" {
@@ -54,7 +56,7 @@ func (l *Loaded) applyMode(r *sourceReader) {
 }
 
 // applyDatabase selects the configured database if no platform is set and Nacos would run as a
-// cluster, which uses its database by default.
+// cluster, which uses its database by default. It first splits a db.url.0 that lists several URLs.
 func (l *Loaded) applyDatabase(r *sourceReader) {
 	s := &l.Settings.Storage
 	if urls := strings.Split(s.Sources[0].URL, ",jdbc:"); len(urls) > 1 { // db.url is a list
@@ -67,7 +69,8 @@ func (l *Loaded) applyDatabase(r *sourceReader) {
 		return
 	}
 	if url := r.rawValue("db.url.0"); strings.HasPrefix(url.value, "jdbc:") && l.isNacosCluster(url.source) {
-		s.Platform, l.sources[platformKey] = platformOf(url.value), "default of a Nacos cluster"
+		s.Platform = platformOf(url.value)
+		l.sources[platformKey] = "default of a Nacos cluster"
 	}
 }
 
@@ -85,7 +88,11 @@ func (r *sourceReader) rawValue(name string) entry {
 // isNacosCluster reports whether Nacos would run as a cluster. urlSource is the source of the
 // database URL: the variables of the image imply the image's default mode, which is cluster.
 func (l *Loaded) isNacosCluster(urlSource string) bool {
-	return !l.Settings.Cluster.Standalone || (hasAnyPrefix(urlSource, "environment MYSQL_", "environment PGSQL_") && !l.isExplicitlyStandalone())
+	if !l.Settings.Cluster.Standalone {
+		return true
+	}
+	usesImageVariables := hasAnyPrefix(urlSource, "environment MYSQL_", "environment PGSQL_")
+	return usesImageVariables && !l.isExplicitlyStandalone()
 }
 
 func (l *Loaded) isExplicitlyStandalone() bool {
@@ -93,8 +100,9 @@ func (l *Loaded) isExplicitlyStandalone() bool {
 	return c.Standalone && (c.Mode == ModeStandalone || c.Said == Yes)
 }
 
-// applyAuthDefaults requires the logins that Nacos 3 requires by default. If the version is
-// ambiguous, it only warns. pharos.auth.mode=off is the operator's choice, and turns off both.
+// applyAuthDefaults requires the logins that Nacos requires by default: for the admin API and the console in
+// Nacos 3, and also for clients in Nacos 3.3. It does nothing if the operator has set pharos.auth.mode=off.
+// If the version is ambiguous, warnOfAmbiguousVersion warns instead.
 func (l *Loaded) applyAuthDefaults(r *sourceReader) {
 	a := &l.Settings.Auth
 	if a.Mode == string(AuthOff) {
@@ -125,16 +133,19 @@ func (l *Loaded) requireLogin(c *Choice, name, source string) {
 }
 
 // ResolveNacosVersion completes Origin.Nacos and its defaults once the external database is open.
-// detected means that it is a Nacos 3 database, and recorded that it was taken over as one. A server
-// that has run without that record keeps its authentication, and gets a warning.
+// detected means that the database is a Nacos 3 database. recorded means that Pharos has a record of taking it
+// over as a Nacos 3 database. A server that has run without that record keeps its authentication settings, and
+// gets a warning if Nacos 3 would require a login where this server does not.
 func (l *Loaded) ResolveNacosVersion(detected, recorded bool) {
 	if !detected && !recorded {
 		return
 	}
 	l.Warnings = slices.DeleteFunc(l.Warnings, func(s Sign) bool { return s.Cure == setManagementSwitches })
 	a := &l.Settings.Auth
-	// In any other mode, these APIs already require a login once an administrator exists.
-	losesLogin := a.Mode == "" && ((a.Admin == Unsaid && a.AdminAPI() == AuthOff) || (a.Console == Unsaid && a.ConsoleAPI() == AuthOff))
+	// Only AuthOff matters: in any other mode, these APIs require a login once an administrator exists.
+	adminOpenByDefault := a.Admin == Unsaid && a.AdminAPI() == AuthOff
+	consoleOpenByDefault := a.Console == Unsaid && a.ConsoleAPI() == AuthOff
+	losesLogin := a.Mode == "" && (adminOpenByDefault || consoleOpenByDefault)
 	kept := Sign{
 		"the database is from Nacos 3, which requires a login for the console and the admin API, but this server keeps its earlier default and requires none",
 		setManagementSwitches,

@@ -20,7 +20,7 @@ func (e environ) options(keys []settingDef) *propertiesFile {
 		dotted := strings.ReplaceAll(name, "_", ".")
 		if strings.Contains(name, ".") {
 			all = append(all, property{key: name, value: e[name], file: "environment " + name})
-		} else if dotted != name && name == strings.ToLower(name) {
+		} else if dotted != name && name == strings.ToLower(name) { // such as server_port
 			if _, isKey := findKey(dotted, keys); isKey {
 				all = append(all, property{key: dotted, value: e[name], file: "environment " + name})
 			}
@@ -29,7 +29,8 @@ func (e environ) options(keys []settingDef) *propertiesFile {
 	for _, name := range []string{"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JAVA_OPT", "CUSTOM_NACOS_MEMORY", "_JAVA_OPTIONS", "JAVA_OPT_EXT"} {
 		for word := range strings.FieldsSeq(e[name]) {
 			option, value, _ := strings.Cut(strings.Trim(word, `"'`), "=")
-			p := property{key: option[min(2, len(option)):], value: strings.Trim(value, `"'`), file: "environment " + name}
+			key := option[min(2, len(option)):] // without the leading "-D" or "--"
+			p := property{key: key, value: strings.Trim(value, `"'`), file: "environment " + name}
 			if strings.HasPrefix(option, "-D") {
 				all = append(all, p)
 			} else if strings.HasPrefix(option, "--") {
@@ -60,7 +61,7 @@ func flattenJSON(all []property, name string, tree any) []property {
 		for i, element := range v {
 			all = flattenJSON(all, name+"["+strconv.Itoa(i)+"]", element)
 		}
-	case nil:
+	case nil: // a JSON null sets no property
 	default:
 		all = append(all, property{key: name, value: fmt.Sprint(v), file: "environment SPRING_APPLICATION_JSON"})
 	}
@@ -101,5 +102,6 @@ func (e environ) lookupImageFile(k settingDef) (entry, bool) {
 	case e.hasMySQL(primary):
 		return e.mysqlVariable(k.name, primary, "useSSL=false")
 	}
-	return variable(map[string]string{"db.url.0": "PGSQL_URL", "db.user.0": "PGSQL_USERNAME", "db.password.0": "PGSQL_PASSWORD"}[k.name])
+	pgsqlVariables := map[string]string{"db.url.0": "PGSQL_URL", "db.user.0": "PGSQL_USERNAME", "db.password.0": "PGSQL_PASSWORD"}
+	return variable(pgsqlVariables[k.name]) // any other key yields an empty name, which is not found
 }

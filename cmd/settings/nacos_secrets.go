@@ -29,19 +29,26 @@ func (a *Auth) publicSecrets() []string { return splitNames(a.PublicSecrets) }
 
 // ignorePublicSecrets clears a token secret or a server identity that is publicly known, is a
 // placeholder or is unusable, so that the server neither trusts it nor derives a key from it. Under
-// releasedRules it clears only the values that stopped the earlier releases.
+// releasedRules it clears only the values with which the earlier releases refused to start.
 func (l *Loaded) ignorePublicSecrets(rules rules) {
 	a := &l.Settings.Auth
 	var names []string
 	if secret := a.TokenSecret; secret != "" {
 		_, err := auth.NewSigner(secret, a.TokenExpire)
-		if err != nil || auth.CheckSecret(secret) != nil || (rules != releasedRules && isPublicTokenSecret(secret)) {
-			a.TokenSecret, names = "", append(names, tokenSecretKey)
+		rejected := err != nil || auth.CheckSecret(secret) != nil
+		if rejected || (rules != releasedRules && isPublicTokenSecret(secret)) {
+			a.TokenSecret = ""
+			names = append(names, tokenSecretKey)
 		}
 	}
 	if key, value := a.IdentityKey, a.IdentityValue; key+value != "" {
-		if auth.CheckIdentity(key, value) != nil || (rules != releasedRules && (isExample(value) || auth.CheckClusterSecret(value) != nil)) {
-			a.IdentityKey, a.IdentityValue, names = "", "", append(names, identityKey)
+		rejected := auth.CheckIdentity(key, value) != nil
+		if !rejected && rules != releasedRules {
+			rejected = isExample(value) || auth.CheckClusterSecret(value) != nil
+		}
+		if rejected {
+			a.IdentityKey, a.IdentityValue = "", ""
+			names = append(names, identityKey)
 		}
 	}
 	a.PublicSecrets = strings.Join(names, ", ")
@@ -61,9 +68,13 @@ const examplePattern = `(?i)^(secretkey(0123456789){3}\d*$|thisismycustomsecretk
 
 // isExample reports whether text is a published value, a placeholder, or one repeated character.
 func isExample(text string) bool {
+	if text == "" {
+		return false
+	}
 	digest := sha256.Sum256([]byte(text))
-	return text != "" && (strings.Trim(text, text[:1]+"=") == "" || regexp.MustCompile(examplePattern).MatchString(text) ||
-		slices.Contains(publishedSecrets(), hex.EncodeToString(digest[:8])))
+	isRepeated := strings.Trim(text, text[:1]+"=") == "" // apart from Base64 padding
+	return isRepeated || regexp.MustCompile(examplePattern).MatchString(text) ||
+		slices.Contains(publishedSecrets(), hex.EncodeToString(digest[:8]))
 }
 
 // publishedSecrets returns the first 8 bytes of the SHA-256 digest of each token secret and identity

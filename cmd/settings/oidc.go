@@ -55,7 +55,9 @@ func (o *OIDC) keys() []settingDef {
 	}
 	for i := range all {
 		k := &all[i]
-		k.name, k.aliases, k.oidcOnly = oidcPrefix+k.name, []string{"nacos.plugin.auth.oidc." + k.name}, true // the alias is the Nacos 3.3 name
+		k.aliases = []string{"nacos.plugin.auth.oidc." + k.name} // the Nacos 3.3 name
+		k.name = oidcPrefix + k.name
+		k.oidcOnly = true
 	}
 	return append(all, settingDef{name: "pharos.auth.oidc.ca", doc: "PEM file of CA certificates to trust for the OpenID Connect provider, in addition to the system CAs.", value: text(&o.CAFile)})
 }

@@ -32,7 +32,7 @@ func (o *Origin) keys() []settingDef {
 }
 
 // LoadWithDatabase is like [Load], but also recognizes an upgraded server whose data directory is
-// new, such as a container without a volume. It then calls wasUsed, which reports whether a release
+// new, such as a container without a volume. For that, it calls wasUsed, which reports whether a release
 // before 0.5.0 has run on the external database in the given settings.
 //
 // This is the only place that separates an upgrade from a takeover. It reads the inputs twice: as
@@ -47,7 +47,8 @@ func LoadWithDatabase(args, environment []string, wasUsed func(*Settings) bool) 
 	in := &inputs{flags: f, env: newEnviron(environment), files: fileCache{}}
 	in.cleared = in.env.clearIneffective()
 	asReleased, releasedErr := in.load(releasedRules)
-	if asReleased == nil || !isUpgrade(&asReleased.Settings, func(s *Settings) bool { return releasedErr == nil && wasUsed(s) }) {
+	wasUsedIfValid := func(s *Settings) bool { return releasedErr == nil && wasUsed(s) }
+	if asReleased == nil || !isUpgrade(&asReleased.Settings, wasUsedIfValid) {
 		return in.load(nacosRules)
 	}
 	asReleased.Settings.Origin.Upgrade = true
@@ -68,6 +69,8 @@ func LoadWithDatabase(args, environment []string, wasUsed func(*Settings) bool) 
 	return asReleased, nil
 }
 
+// isUpgrade reports whether a release before 0.5.0 ran this server. pharos.takeover decides if it is set.
+// Otherwise an existing data directory decides, and for a new directory the external database does.
 func isUpgrade(s *Settings, wasUsed func(*Settings) bool) bool {
 	switch {
 	case s.Origin.Takeover != Unsaid:
@@ -82,12 +85,14 @@ func isUpgrade(s *Settings, wasUsed func(*Settings) bool) bool {
 // warnOfDifferences reports the settings that would change if this server read them as Nacos does.
 // A difference in storage or authentication is a warning, and any other is listed as ignored.
 func (l *Loaded) warnOfDifferences(asNacos *Loaded) {
+	// secrets names the publicly known secrets that this server trusts, and that the Nacos rules would ignore.
 	secrets := asNacos.Settings.Auth.publicSecrets()
 	secrets = slices.DeleteFunc(secrets, func(name string) bool { return slices.Contains(l.Settings.Auth.publicSecrets(), name) })
 	var critical []string
 	for _, name := range l.differingKeys(asNacos) {
 		switch {
 		case slices.ContainsFunc(secrets, func(secret string) bool { return strings.HasPrefix(name, secret) }):
+			// The last loop reports these secrets.
 		case isCritical(name, l, asNacos):
 			critical = append(critical, name+" ("+asNacos.source(name)+")")
 		default:

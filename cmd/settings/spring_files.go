@@ -42,6 +42,7 @@ func (r *sourceReader) openSpringFiles() error {
 	if err != nil {
 		return err
 	}
+	// The first run determines the active profiles, and the second run also reads their files.
 	var profiles []string
 	var s *springLoader
 	for range 2 {
@@ -83,28 +84,29 @@ func (r *sourceReader) findMainFile() (string, error) {
 	return "", err
 }
 
-// loadAll reads the default locations and then the configured ones. In each group, the files of
-// profiles override all other files.
+// loadAll reads the default locations and then the configured locations. main is the result of findMainFile.
 func (s *springLoader) loadAll(main string) error {
 	r := s.reader
 	conf := r.confDir()
 	initd := filepath.Join(conf, "..", "init.d")
-	all := springExtensions()
-	own := location{filepath.Join(conf, "application"), all}
-	if main != "" && !slices.Contains(all, strings.TrimPrefix(filepath.Base(main), "application")) {
-		own = fileLocation(main)
+	extensions := springExtensions()
+	mainLocation := location{filepath.Join(conf, "application"), extensions}
+	hasStandardName := slices.Contains(extensions, strings.TrimPrefix(filepath.Base(main), "application"))
+	if main != "" && !hasStandardName {
+		mainLocation = fileLocation(main)
 	}
-	custom := location{filepath.Join(conf, "custom"), all}
-	group := []location{{filepath.Join(initd, "application"), all}, {filepath.Join(initd, "custom"), all}, custom, own}
-	if r.rules == nacosImageRules {
-		group[2], group[3] = own, custom
+	custom := location{filepath.Join(conf, "custom"), extensions}
+	group := []location{{filepath.Join(initd, "application"), extensions}, {filepath.Join(initd, "custom"), extensions}, custom, mainLocation}
+	if r.rules == nacosImageRules { // the custom file overrides the main file
+		group[2], group[3] = mainLocation, custom
 	}
 	if r.config != "" { // the operator has replaced the locations and names of Nacos
 		return s.loadGroup(group)
 	}
+	// With an empty file, propertyIn reads only the JVM options and the environment.
 	names := splitNames(r.propertyIn(&propertiesFile{}, "spring.config.name").value)
-	for _, name := range names {
-		l := location{filepath.Join(conf, name), all}
+	for _, name := range names { // each name moves to the end of the group, which has the highest precedence
+		l := location{filepath.Join(conf, name), extensions}
 		group = append(slices.DeleteFunc(group, func(other location) bool { return other.base == l.base }), l)
 	}
 	if len(names) == 0 {
@@ -122,6 +124,8 @@ func fileLocation(path string) location {
 	return location{strings.TrimSuffix(path, extension), []string{extension}}
 }
 
+// loadGroup reads the existing files at the locations in group, which are ordered from lowest to highest
+// precedence. It reads the files without a profile first, so that the files of profiles override them all.
 func (s *springLoader) loadGroup(group []location) error {
 	for _, profile := range slices.Concat([]string{""}, s.profiles) {
 		for _, l := range group {
@@ -146,8 +150,10 @@ func (s *springLoader) loadGroup(group []location) error {
 // loadFile adds the active documents of a file, each followed by the files that it imports.
 func (s *springLoader) loadFile(path, extension string) error {
 	absolute, err := filepath.Abs(path)
-	if st, statErr := os.Stat(path); err != nil || slices.Contains(s.files, absolute) || (statErr == nil && st.IsDir()) {
-		return err // Docker creates a directory if the source of a mount is missing
+	st, statErr := os.Stat(path)
+	isDir := statErr == nil && st.IsDir() // Docker creates a directory if the source of a mount is missing
+	if err != nil || slices.Contains(s.files, absolute) || isDir {
+		return err
 	}
 	s.files = append(s.files, absolute)
 	if len(s.files) > maxSettingsFiles {
@@ -243,7 +249,8 @@ func (s *springLoader) resolve(reference, dir string) (kind, path string) {
 		if filepath.IsAbs(path) {
 			return kind, filepath.Clean(path)
 		}
-		if fixed, _, _ := strings.Cut(path, "*"); !pathExists(filepath.Join(dir, fixed)) && pathExists(filepath.Join(conf, "..", fixed)) {
+		fixed, _, _ := strings.Cut(path, "*") // the part before any wildcard
+		if !pathExists(filepath.Join(dir, fixed)) && pathExists(filepath.Join(conf, "..", fixed)) {
 			return kind, filepath.Join(conf, "..", path) // Nacos runs in its home directory
 		}
 		return kind, filepath.Join(dir, path)

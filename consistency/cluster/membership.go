@@ -343,7 +343,9 @@ func (m *Membership) pollSource(ctx context.Context) {
 // it is half written, and a missing address would count as a removal by an operator.
 func (m *Membership) reloadSource(ctx context.Context, immediate bool) error {
 	m.mu.Lock()
-	s, before, seen := m.source, m.listedAddrs, m.lastLoaded
+	s := m.source
+	before := m.listedAddrs
+	lastLoaded := m.lastLoaded
 	m.mu.Unlock()
 	list, err := s.Load(ctx)
 	if err != nil {
@@ -355,12 +357,13 @@ func (m *Membership) reloadSource(ctx context.Context, immediate bool) error {
 			return err
 		}
 	}
-	if !slices.Equal(list, before) && (immediate || !s.Decides() || slices.Equal(list, seen)) {
+	if !slices.Equal(list, before) && (immediate || !s.Decides() || slices.Equal(list, lastLoaded)) {
 		m.update(func() { m.applyList(before, list, s.Decides()) })
 		m.triggerPings()
 	}
 	m.mu.Lock()
-	m.lastLoaded = list // last, so that no member is delisted before its successor is added
+	// Set this after the update, so that Lists does not drop an address before its successor is a member.
+	m.lastLoaded = list
 	m.mu.Unlock()
 	return nil
 }
@@ -377,7 +380,7 @@ func (m *Membership) applyList(oldList, newList []string, authoritative bool) {
 	}
 	for _, a := range newList {
 		if !slices.Contains(oldList, a) && m.roster[a].Left {
-			m.roster.set(a, false, "")
+			m.roster.set(a, false, "") // readmit
 		}
 	}
 	keep := slices.Clone(newList)
@@ -386,7 +389,7 @@ func (m *Membership) applyList(oldList, newList []string, authoritative bool) {
 			continue
 		}
 		if authoritative {
-			m.roster.set(a, true, "")
+			m.roster.set(a, true, "") // remove
 		} else if x := m.members[a]; x != nil && x.State != Down {
 			keep = append(keep, a)
 		}

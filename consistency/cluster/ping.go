@@ -79,7 +79,9 @@ func (m *Membership) mergePingRoster(s pingStatus) {
 	m.mu.Lock()
 	clone := maps.Clone(m.roster)
 	changed := clone.merge(s.Roster)
-	if x := m.members[s.Addr]; x != nil && x.State == Starting && x.Fails == 0 && s.State == Up && !m.pinging[s.Addr] {
+	x := m.members[s.Addr]
+	becameReady := x != nil && x.State == Starting && x.Fails == 0 && s.State == Up
+	if becameReady && !m.pinging[s.Addr] {
 		m.triggerPings()
 	}
 	m.mu.Unlock()
@@ -144,7 +146,7 @@ func (m *Membership) pingMember(ctx context.Context, x Member) {
 	delete(m.pinging, x.Addr)
 	m.mu.Unlock()
 	switch {
-	case ctx.Err() != nil:
+	case ctx.Err() != nil: // This node is stopping, so the result says nothing about the member.
 	case err != nil:
 		m.handlePingFailure(x.Addr, err)
 	default:
@@ -158,17 +160,18 @@ func (m *Membership) handlePingFailure(addr string, err error) {
 	m.mu.Lock()
 	x := m.members[addr]
 	refused, unauthenticated := errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, peer.ErrUnauthenticated)
-	same := x == nil || (x.State == Down && x.Refused == refused && x.Unauthenticated == unauthenticated)
-	if x != nil && same {
+	alreadyDown := x != nil && x.State == Down && x.Refused == refused && x.Unauthenticated == unauthenticated
+	if alreadyDown {
 		x.Fails++ // The state is unchanged, so no new view is needed.
 	}
+	// A member that has never responded (Refresh is zero) gets a single warning, after usualFails more pings.
 	const usualFails = 15 // pings that a member may miss while the nodes start one after another
-	overdue := x != nil && same && x.Refresh.IsZero() && x.Fails == m.opt.FailLimit+usualFails
+	overdue := alreadyDown && x.Refresh.IsZero() && x.Fails == m.opt.FailLimit+usualFails
 	m.mu.Unlock()
 	if overdue {
 		m.opt.Logger.Warn("node is unreachable", "addr", addr, "state", Down.String(), "error", err)
 	}
-	if same {
+	if x == nil || alreadyDown {
 		return
 	}
 	pingAgain := false // After an error other than a timeout, a second ping quickly shows whether the process is gone.
@@ -231,8 +234,11 @@ func (m *Membership) handlePingResponse(addr string, s pingStatus) {
 		if x.State != s.State {
 			m.opt.Logger.Info("node is reachable", "addr", addr, "id", s.ID, "state", s.State.String())
 		}
-		x.State, x.Fails, x.ID, x.Meta, x.Refresh = s.State, 0, s.ID, s.Meta, time.Now()
-		x.Stopped, x.Refused, x.Unauthenticated = s.State == Down, false, false
+		x.State, x.ID, x.Meta = s.State, s.ID, s.Meta
+		x.Fails = 0
+		x.Refresh = time.Now()
+		x.Stopped = s.State == Down // A node reports itself as down only when it shuts down.
+		x.Refused, x.Unauthenticated = false, false
 		m.retireOldAddress(x)
 	})
 }
@@ -256,7 +262,11 @@ func (m *Membership) findDuplicateID(x *Member, id string) string {
 func (m *Membership) retireOldAddress(x *Member) {
 	for a, e := range m.roster {
 		old := m.members[a]
-		if a != x.Addr && !e.Left && old != nil && old.State == Down && (old.ID == x.ID || e.ID == x.ID) {
+		if a == x.Addr || e.Left || old == nil {
+			continue
+		}
+		sameNode := old.ID == x.ID || e.ID == x.ID
+		if sameNode && old.State == Down {
 			m.roster.set(a, true, x.ID)
 		}
 	}
@@ -287,7 +297,8 @@ func (m *Membership) handleJoin(_ context.Context, r joinRequest) (joinResponse,
 	if duplicate {
 		return joinResponse{}, errDuplicateID
 	}
-	if e.Left && !r.Explicit && (e.ID == "" || e.ID == r.ID) {
+	removed := e.Left && (e.ID == "" || e.ID == r.ID) // A removal without an ID applies to any node at the address.
+	if removed && !r.Explicit {
 		return joinResponse{}, ErrRemoved
 	}
 	if !member && (!known || e.Left) {
@@ -371,7 +382,7 @@ func (m *Membership) requestJoin(ctx context.Context, addr string) error {
 		}
 		for _, x := range a.Members { // Add the members that only the responder's source lists.
 			if _, known := m.roster[x]; !known && x != m.opt.Self && m.members[x] == nil {
-				m.roster.merge(roster{x: {Stamp: 1}})
+				m.roster.merge(roster{x: {Stamp: 1}}) // Any real join or removal supersedes this stamp.
 			}
 		}
 	})

@@ -25,8 +25,12 @@ func (m *Membership) checkRoute(ctx context.Context, addr string, round int) {
 		x = *known
 	}
 	before := m.opt.Peer.Via(x.PeerAddr())
-	periodic := round%pingsPerReroute == 0
-	due := x.Fails == 2 || (x.Fails == 1 && (x.Refused || before != "")) || (periodic && (x.Fails > 2 || before != ""))
+	relayed := before != ""
+	// Search after the second missed ping, and also after the first if it was refused or went through a relay.
+	justFailed := x.Fails == 2 || (x.Fails == 1 && (x.Refused || relayed))
+	// Repeat the search while the member stays unreachable or relayed.
+	repeat := round%pingsPerReroute == 0 && (x.Fails > 2 || relayed)
+	due := justFailed || repeat
 	if !due || m.rerouting[addr] {
 		m.mu.Unlock()
 		return
@@ -39,13 +43,16 @@ func (m *Membership) checkRoute(ctx context.Context, addr string, round int) {
 		m.mu.Unlock()
 	}()
 
-	var relays []string
+	var relays []string // the other members that respond over a direct connection
 	for _, r := range m.View().Peers() {
 		if r.Addr != addr && r.Fails == 0 && m.opt.Peer.Via(r.PeerAddr()) == "" {
 			relays = append(relays, r.PeerAddr())
 		}
 	}
-	if (len(relays) == 0 && before == "") || m.opt.Peer.Reroute(ctx, x.PeerAddr(), relays, m.opt.PingTimeout) != nil {
+	if len(relays) == 0 && !relayed { // There is no other route to try.
+		return
+	}
+	if m.opt.Peer.Reroute(ctx, x.PeerAddr(), relays, m.opt.PingTimeout) != nil {
 		return
 	}
 	switch via := m.opt.Peer.Via(x.PeerAddr()); via {

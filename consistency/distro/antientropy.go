@@ -26,10 +26,11 @@ func (s *Syncer) runAntiEntropy(ctx context.Context) {
 		if v := s.opt.Members.View(); len(v.Peers()) < len(v.Members)-1 {
 			degraded = now
 		}
-		if now.Sub(degraded) < tombstoneTTL { // Extend the tombstones for the member that was down.
-			now = now.Add(-max(tombstoneExtraTTL, s.opt.Hold))
+		sweepTime := now
+		if now.Sub(degraded) < tombstoneTTL { // An earlier sweep time retains the tombstones for the member that was down.
+			sweepTime = now.Add(-max(tombstoneExtraTTL, s.opt.Hold))
 		}
-		s.tombstones.sweep(now)
+		s.tombstones.sweep(sweepTime)
 		s.rotateRecent()
 		s.expirePasses()
 		s.expireUnreachable()
@@ -83,13 +84,15 @@ func (s *Syncer) verifyPeer(ctx context.Context, l *link) {
 	}
 	mismatched := bucketRange(0, numBuckets)
 	for attempt := 1; ; attempt++ {
-		v, roundStart := s.opt.Members.View(), s.clock.Next(0)
+		v := s.opt.Members.View()
+		roundStart := s.clock.Next(0) // a new revision, which is later than any that this node has seen
 		if !s.exchangeDigest(ctx, l, v, roundStart, mismatched) || mismatched.count() == 0 {
 			return
 		}
 		// A change in flight makes its bucket differ briefly. With many records, sending another
 		// digest is cheaper than listing those buckets.
-		if attempt == maxDigestAttempts || mismatched.count()*s.records.size()/numBuckets <= recordsPerMessage {
+		recordsToList := mismatched.count() * s.records.size() / numBuckets // an estimate
+		if attempt == maxDigestAttempts || recordsToList <= recordsPerMessage {
 			s.counters.mismatches.Add(uint64(mismatched.count())) //nolint:gosec // never negative
 			s.repairBuckets(ctx, l, v, roundStart, mismatched)
 			return
@@ -133,7 +136,9 @@ func (s *Syncer) call(ctx context.Context, l *link, kind string, body []byte) ([
 // whole buckets, because the peer concludes that this node lacks any unlisted record.
 func (s *Syncer) repairBuckets(ctx context.Context, l *link, v *cluster.View, roundStart uint64, mismatched *bucketSet) {
 	var buckets bucketSet
-	step, remaining := s.bucketsPerMessage(true), mismatched.count()
+	const withLive = true
+	step := s.bucketsPerMessage(withLive)
+	remaining := mismatched.count()
 	for b := range mismatched.all() {
 		buckets.add(b)
 		remaining--
@@ -152,7 +157,7 @@ const maxBucketsPerMessage = 64
 // bucketsPerMessage returns the number of buckets that hold about recordsPerMessage items. It counts
 // the tombstones and, if withLive is set, the live records.
 func (s *Syncer) bucketsPerMessage(withLive bool) int {
-	count := s.tombstones.len() + 1
+	count := s.tombstones.len() + 1 // never 0, because it is a divisor
 	if withLive {
 		count += s.records.size()
 	}
@@ -239,7 +244,7 @@ func (s *Syncer) handleOffers(ctx context.Context, l *link, offers []recordHeade
 		switch {
 		case superseded, have && rec.Later(m.Version):
 			l.enqueue(m.id) // The peer is behind.
-		case have && rec.Rev == m.Rev:
+		case have && rec.Rev == m.Rev: // The nodes already agree.
 		case m.home == s.opt.Members.Self():
 			// The record belongs to a connection that closed without the peer noticing, or to this
 			// node's previous run. Shortly after a restart, its client may still be reconnecting.

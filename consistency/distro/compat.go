@@ -22,9 +22,10 @@ type deferredRemovals struct {
 	since map[string]time.Time
 }
 
-// completeTombstone gives a tombstone without a subject that of the local record. It returns false
-// if the tombstone must be ignored for now, because this node may have missed the successor.
-// Anti-entropy repeats the tombstone.
+// completeTombstone fills in the missing subject of the tombstone r from the local record, and reports
+// whether to apply the tombstone now. If this node may have missed the record's successor, the tombstone is
+// deferred until the successor has arrived or successorWindow has passed. The caller ignores a deferred
+// tombstone, and anti-entropy sends it again.
 func (s *Syncer) completeTombstone(sender string, r *Record) bool {
 	if s.subjects == nil || r.Subject != "" {
 		return true
@@ -34,20 +35,21 @@ func (s *Syncer) completeTombstone(sender string, r *Record) bool {
 		return true
 	}
 	_, replaced := s.subjects.Successor(r.ID, r.Subject)
-	behind, d := s.loading.Load() || s.subjects.MayBeStale(), &s.deferred
+	behind := s.loading.Load() || s.subjects.MayBeStale()
+	d := &s.deferred
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	first, seen := d.since[r.ID]
+	firstArrival, deferred := d.since[r.ID]
 	switch {
 	case !behind:
-		d.since = nil
+		d.since = nil // No tombstone needs to wait any longer.
 		return true
-	case replaced, seen && time.Since(first) >= successorWindow:
+	case replaced, deferred && time.Since(firstArrival) >= successorWindow:
 		delete(d.since, r.ID)
 		return true
 	case d.since == nil:
 		d.since = map[string]time.Time{r.ID: time.Now()}
-	case !seen:
+	case !deferred:
 		d.since[r.ID] = time.Now()
 	}
 	return false

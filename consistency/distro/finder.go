@@ -62,8 +62,11 @@ func ownedBy(v *cluster.View, addr string) ownerFilter {
 
 // ownedAmong is like ownedBy, for a sorted, nonempty list of live members.
 func ownedAmong(alive []string, addr string) ownerFilter {
-	home, place, n := homeKey(addr), ownerKey(slices.Index(alive, addr)+1), uint32(len(alive)) //nolint:gosec // a member count
-	return ownerFilter{func(h ownerKey) bool { return h == home || h.reduce(n) == place }, n}
+	home := homeKey(addr)
+	// position is the reduced key of the tags that addr owns. If addr is not alive, it is 0, which no key matches.
+	position := ownerKey(slices.Index(alive, addr) + 1)
+	ringSize := uint32(len(alive)) //nolint:gosec // a member count
+	return ownerFilter{func(k ownerKey) bool { return k == home || k.reduce(ringSize) == position }, ringSize}
 }
 
 // unreachable selects the records whose home node has left the cluster, has shut down, or is down
@@ -71,11 +74,13 @@ func ownedAmong(alive []string, addr string) ownerFilter {
 func (s *Syncer) unreachable(v *cluster.View) ownerFilter {
 	retained := []ownerKey{homeKey(v.Self)}
 	for i := range v.Members {
-		if m := &v.Members[i]; m.State != cluster.Down || (!m.Stopped && min(s.since(m.Refresh), s.since(s.startedAt)) < s.opt.Hold) {
+		m := &v.Members[i]
+		withinHold := m.State == cluster.Down && !m.Stopped && min(s.since(m.Refresh), s.since(s.startedAt)) < s.opt.Hold
+		if m.State != cluster.Down || withinHold {
 			retained = append(retained, homeKey(m.Addr))
 		}
 	}
-	return ownerFilter{match: func(h ownerKey) bool { return h < 0 && !slices.Contains(retained, h) }}
+	return ownerFilter{match: func(k ownerKey) bool { return k < 0 && !slices.Contains(retained, k) }} // Only home keys are negative.
 }
 
 // storeScanner is the recordFinder for a Store without an Index. Each call scans all records.

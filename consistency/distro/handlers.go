@@ -92,21 +92,26 @@ func (s *Syncer) handleList(ctx context.Context, b []byte) ([]byte, error) {
 // predates roundStart, the owner's clock when the round began; and it is bound to the owner or was
 // renewed recently.
 func (s *Syncer) planRepair(v *cluster.View, owner string, roundStart uint64, buckets *bucketSet, ownerRecords map[string]recordHeader) (plan repairPlan) {
-	now, remote := time.Now(), ownedBy(v, owner)
+	now := time.Now()
+	owned := ownedBy(v, owner)
 	s.records.each(anyOwner(), buckets, func(e Entry) (confirmed bool) {
-		m, ok := ownerRecords[e.ID]
+		m, listed := ownerRecords[e.ID]
 		delete(ownerRecords, e.ID)
 		switch {
-		case ok && m.Rev == e.Rev:
+		case listed && m.Rev == e.Rev:
 			return true
-		case ok && m.Later(e.Version):
+		case listed && m.Later(e.Version):
 			plan.needed = append(plan.needed, e.ID)
-		case ok, e.Rev < roundStart && remote.match(ownerKeyOf(e)) && (e.Home == owner || now.Sub(e.lastRenewed()) < offerWindow+s.opt.Hold):
+		case listed: // The replica is newer than the owner's record.
+			plan.offers = append(plan.offers, recordHeader{id: e.ID, home: e.Home, Version: e.Version})
+		case e.Rev >= roundStart || !owned.match(ownerKeyOf(e)):
+			// The replica is too new to be listed, or has another owner.
+		case e.Home == owner || now.Sub(e.lastRenewed()) < offerWindow+s.opt.Hold:
 			plan.offers = append(plan.offers, recordHeader{id: e.ID, home: e.Home, Version: e.Version})
 		}
 		return false
 	})
-	for id, m := range ownerRecords {
+	for id, m := range ownerRecords { // This node has no replica of the remaining records.
 		if gone, superseded := s.tombstones.superseding(id, m.Version); superseded {
 			plan.tombstones = append(plan.tombstones, gone)
 		} else {
@@ -133,6 +138,6 @@ func (s *Syncer) handleFetch(_ context.Context, b []byte) ([]byte, error) {
 	}
 	w := newWriter(len(recs.b) + 16)
 	w.uvarint(done)
-	w.b = append(w.b, recs.b[1:]...)
+	w.b = append(w.b, recs.b[1:]...) // without the version byte of recs
 	return w.b, nil
 }

@@ -99,7 +99,10 @@ func (i *Index[T]) checksums(of ownerFilter) *checksums {
 func (i *Index[T]) confirm(of ownerFilter, in *bucketSet, at time.Time) {
 	ms := lease.At(at)
 	for b := range in.all() {
-		i.buckets[b].eachGroup(of, func(g *ownerGroup) { g.confirmedAt, g.confirmations = max(g.confirmedAt, ms), g.confirmations+1 })
+		i.buckets[b].eachGroup(of, func(g *ownerGroup) {
+			g.confirmedAt = max(g.confirmedAt, ms)
+			g.confirmations++
+		})
 	}
 }
 

@@ -29,6 +29,7 @@ type ownerGroup struct {
 	size          uint32
 }
 
+// cell is the slot for one record in a bucket.
 type cell[T any] struct {
 	record       T
 	group        atomic.Pointer[ownerGroup] // nil if the cell is free; atomic so that Seen can find the lock
@@ -73,15 +74,19 @@ func (p *indexBucket[T]) allocCell() *cell[T] {
 // retains its confirmation time. The caller must hold p.mu.
 func (p *indexBucket[T]) assign(c *cell[T], owner ownerKey, term uint64) {
 	key := owner.reduce(p.ringSize)
-	at := slices.IndexFunc(p.groups, func(g *ownerGroup) bool { return g.key == key })
-	if at < 0 {
-		at, p.groups = len(p.groups), append(p.groups, &ownerGroup{mu: &p.mu, key: key})
+	i := slices.IndexFunc(p.groups, func(g *ownerGroup) bool { return g.key == key })
+	if i < 0 {
+		i = len(p.groups)
+		p.groups = append(p.groups, &ownerGroup{mu: &p.mu, key: key})
 	}
-	g := p.groups[at]
+	g := p.groups[i]
 	g.size++
 	g.checksum += term
 	p.replaceGroup(c, g)
-	c.checksumTerm, c.tagKey, c.joinedAfter = term, uint32(max(owner, 0)), g.confirmations //nolint:gosec // a 31-bit hash
+	c.checksumTerm = term
+	c.joinedAfter = g.confirmations
+	// A record with a home node has a negative key, so its tagKey is 0.
+	c.tagKey = uint32(max(owner, 0)) //nolint:gosec // a 31-bit hash
 }
 
 // replaceGroup subtracts c from its group, if it has one, and links c to next, which may be nil.

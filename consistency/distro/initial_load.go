@@ -30,12 +30,13 @@ const (
 // running, so that changes made during the load are not missed.
 func (s *Syncer) WarmUp(ctx context.Context) error {
 	start := time.Now()
-	for starting := 0; ; {
+	answeredRounds := 0 // rounds in which no peer was unresponsive
+	for {
 		peers, unresponsive, completeFor, ok := s.loadFromAnyPeer(ctx)
 		if unresponsive == 0 {
-			starting++
+			answeredRounds++
 		}
-		if ok || peers == 0 || starting >= warmUpRounds || time.Since(start) >= warmUpTimeout {
+		if ok || peers == 0 || answeredRounds >= warmUpRounds || time.Since(start) >= warmUpTimeout {
 			s.markReady(completeFor)
 			return nil
 		}
@@ -124,7 +125,8 @@ func (s *Syncer) loadDump(ctx context.Context, m cluster.Member, scope uint64) (
 			return nil, false, err
 		}
 		next := r.uvarint()
-		recs, spare = r.records(spare), recs
+		recs, spare = spare, recs // The previous page may still be merging, so decode into the other buffer.
+		recs = r.records(recs)
 		if r.err != nil || next <= from {
 			return nil, false, fmt.Errorf("%s: %w", m.Addr, errMalformedMessage)
 		}
@@ -143,7 +145,7 @@ func (s *Syncer) mergePages(m cluster.Member, fetch func() (recs []Record, more 
 		if err != nil {
 			return n, err
 		}
-		s.loading.Store(!s.Ready())
+		s.loading.Store(!s.Ready()) // A Pull on a ready node is not an initial load.
 		merging.Wait()
 		merging.Go(func() { s.mergeRecords(m.Addr, recs) })
 		n += len(recs)
@@ -219,7 +221,7 @@ func (s *Syncer) handleDump(_ context.Context, b []byte) ([]byte, error) {
 	}
 	r := newReader(b)
 	from := r.uvarint()
-	withLive := !r.more() || r.uvarint() != dumpRemovals
+	withLive := !r.more() || r.uvarint() != dumpRemovals // A request without a scope means dumpAll.
 	if r.err != nil || from >= numBuckets {
 		return nil, badRequestError(errMalformedMessage)
 	}
@@ -244,7 +246,8 @@ func (s *Syncer) dumpBucket(w *messageWriter, bucket int, removed []string, with
 	slices.Sort(removed)
 	if withLive {
 		s.records.eachRecord(bucket, func(rec Record) {
-			if _, both := slices.BinarySearch(removed, rec.ID); !both { // An ID can have both a record and a tombstone.
+			// An ID can have both a record and a tombstone. The loop below writes whichever is current.
+			if _, hasTombstone := slices.BinarySearch(removed, rec.ID); !hasTombstone {
 				s.writeRecord(w, rec)
 			}
 		})

@@ -87,10 +87,12 @@ func (l *link) beginBatch() (ids map[string]struct{}, waiting chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	ids, waiting = l.dirtyIDs, l.attemptDone
-	l.dirtyIDs, l.attemptDone = make(map[string]struct{}, min(len(ids), recordsPerMessage)), nil
-	l.inFlight, l.batchStart = len(ids), time.Now()
+	l.dirtyIDs = make(map[string]struct{}, min(len(ids), recordsPerMessage))
+	l.attemptDone = nil
+	l.inFlight = len(ids)
+	l.batchStart = time.Now()
 	select {
-	case <-l.skipDelay:
+	case <-l.skipDelay: // This batch satisfies any earlier sendNow.
 	default:
 	}
 	return ids, waiting
@@ -99,7 +101,8 @@ func (l *link) beginBatch() (ids map[string]struct{}, waiting chan struct{}) {
 func (l *link) finishBatch(sent bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.inFlight, l.failing = 0, !sent
+	l.inFlight = 0
+	l.failing = !sent
 	switch {
 	case len(l.dirtyIDs) == 0:
 		l.oldestChange = time.Time{}
@@ -134,9 +137,11 @@ func (l *link) run() {
 		if err != nil {
 			l.syncer.counters.errors.Add(1)
 			l.syncer.opt.Logger.Debug("failed to replicate instance changes; will retry", "to", l.member, "error", err)
-			wait, retry = retry, min(2*retry, maxRetryDelay)
+			wait = retry
+			retry = min(2*retry, maxRetryDelay)
 		} else {
-			wait, retry = l.syncer.opt.Batch, minRetryDelay
+			wait = l.syncer.opt.Batch
+			retry = minRetryDelay
 		}
 		l.finishBatch(err == nil)
 		if waiting != nil {
@@ -164,7 +169,8 @@ func (l *link) send(ids map[string]struct{}) error {
 			if err := l.sendChunk(w, ids, chunk); err != nil {
 				return err
 			}
-			w.b, chunk = w.b[:1], chunk[:0]
+			w.b = w.b[:1] // Retain the version byte.
+			chunk = chunk[:0]
 		}
 		l.syncer.writeRecord(w, r)
 		chunk = append(chunk, id)

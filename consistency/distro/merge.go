@@ -19,8 +19,9 @@ type Subjects interface {
 // SetSubjects makes each tombstone travel with the record that replaces it. Call it before Run.
 func (s *Syncer) SetSubjects(subjects Subjects) { s.subjects = subjects }
 
-// writeRecord encodes r, and returns the number of records written. All messages use it, so none
-// can remove a subject that its sender still has.
+// writeRecord encodes r, and returns the number of records written. If r is a tombstone whose subject has a
+// successor, it writes the successor first. All messages use writeRecord, so a message cannot make its
+// receiver drop a subject that the sender still has.
 func (s *Syncer) writeRecord(w *messageWriter, r Record) (count uint64) {
 	if r.Subject != "" && s.subjects != nil {
 		if next, ok := s.subjects.Successor(r.ID, r.Subject); ok {
@@ -52,9 +53,12 @@ func (s *Syncer) mergeRecords(sender string, recs []Record) []Record {
 	now := time.Now()
 	live, rejected := s.admitRecords(recs)
 	retained := s.mergeMessage(sender, live, func() (removals []Record) {
-		for _, r := range live { // A removal that ran during the merge found nothing to remove.
+		// A concurrent removal may have run before its record was stored, and found nothing to remove. Apply
+		// its tombstone again.
+		for _, r := range live {
 			if gone, superseded := s.tombstones.superseding(r.ID, r.Version); superseded {
-				removals, rejected = append(removals, gone), append(rejected, gone)
+				removals = append(removals, gone)
+				rejected = append(rejected, gone)
 			}
 		}
 		for _, r := range recs {
@@ -71,8 +75,8 @@ func (s *Syncer) mergeRecords(sender string, recs []Record) []Record {
 	return rejected
 }
 
-// admitRecords returns the live records that may be stored, and the tombstones that supersede
-// others. To save a copy, live aliases recs until a record is left out.
+// admitRecords returns the live records in recs that may be stored, and the local tombstones that supersede
+// records in recs. To save a copy, live aliases recs until a record is left out.
 func (s *Syncer) admitRecords(recs []Record) (live, rejected []Record) {
 	self := s.opt.Members.Self()
 	for i := range recs {
@@ -84,7 +88,7 @@ func (s *Syncer) admitRecords(recs []Record) (live, rejected []Record) {
 		switch gone, superseded := s.tombstones.admit(r.ID, r.Version); {
 		case superseded:
 			rejected = append(rejected, gone)
-		case len(live) == i:
+		case len(live) == i: // No record has been left out. Clip makes a later append copy the slice.
 			live = slices.Clip(recs[:i+1])
 		default:
 			live = append(live, *r)

@@ -33,7 +33,9 @@ func (r *recentChanges) ids() []string {
 func (s *Syncer) rotateRecent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.recent = recentChanges{[2]map[string]struct{}{nil, s.recent.generations[0]}, max(s.recent.dumpIntervalsLeft-1, 0)}
+	s.recent.generations[1] = s.recent.generations[0]
+	s.recent.generations[0] = nil
+	s.recent.dumpIntervalsLeft = max(s.recent.dumpIntervalsLeft-1, 0)
 }
 
 // noteDump starts recording recent changes, because a member is doing its initial load.

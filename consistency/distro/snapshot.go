@@ -89,7 +89,8 @@ func (s *Syncer) expirePasses() {
 
 // loadSnapshot loads the live records of m, and returns how many it received.
 func (s *Syncer) loadSnapshot(ctx context.Context, m cluster.Member) (int, error) {
-	id, page := s.clock.Next(0), uint64(0)
+	id := s.clock.Next(0) // A new revision serves as the unique ID of the pass.
+	page := uint64(0)
 	decode, spare := s.snapshots.NewDecoder(), s.snapshots.NewDecoder()
 	return s.mergePages(m, func() ([]Record, bool, error) {
 		r, err := s.fetchPage(ctx, m, rpcSnapshot, id, page)
@@ -100,7 +101,8 @@ func (s *Syncer) loadSnapshot(ctx context.Context, m cluster.Member) (int, error
 		if r.err != nil || (next != 0 && next != page+1) {
 			return nil, false, fmt.Errorf("%s: %w", m.Addr, errMalformedMessage)
 		}
-		page, decode, spare = next, spare, decode
+		page = next
+		decode, spare = spare, decode // The previous page may still be merging, so use the other decoder.
 		recs, err := decode(r.b)
 		return recs, next != 0, err
 	})

@@ -127,12 +127,16 @@ func slowTime(timestamp int64) int64 { return timestamp - timestamp/16 }
 // nodes. If that clock is set back, Now advances more slowly until the system clock has caught up.
 func (c *Clock) Now() time.Time {
 	now := time.Now()
-	wall, steady := now.UnixMilli(), slowTime(lease.At(now))
-	return now.Add(time.Duration(max(steady+c.raiseLead(wall-steady)-wall, 0)) * time.Millisecond)
+	// The result is slowTime plus the lead. The lead never shrinks, so the result does not follow a clock that
+	// is set back. Because slowTime is slower than a system clock, that clock eventually catches up.
+	wall := now.UnixMilli()
+	slow := slowTime(lease.At(now))
+	fastest := slow + c.raiseLead(wall-slow)
+	return now.Add(time.Duration(max(fastest-wall, 0)) * time.Millisecond)
 }
 
-// raiseLead raises the lead to the given value, and returns the new lead. It ignores rounding
-// errors, which would otherwise accumulate between nodes.
+// raiseLead raises the lead to the given value, and returns the new lead. It ignores an increase of
+// up to 2 ms, because rounding errors would otherwise accumulate between nodes.
 func (c *Clock) raiseLead(to int64) int64 {
 	for {
 		if lead := c.lead.Load(); to <= lead+2 {
@@ -147,11 +151,11 @@ func (c *Clock) raiseLead(to int64) int64 {
 // the first heartbeat after a timeout. prev is the record's current revision, or 0 for a new
 // record.
 func (c *Clock) Next(prev uint64) uint64 {
-	const low = quietBits + nodeBits
+	const timeShift = quietBits + nodeBits
 	for {
 		last := c.last.Load()
-		tick := max(uint64(c.Now().UnixMicro()), last>>low+1, prev>>low+1)
-		next := tick<<low | c.node<<quietBits
+		micros := max(uint64(c.Now().UnixMicro()), last>>timeShift+1, prev>>timeShift+1)
+		next := micros<<timeShift | c.node<<quietBits
 		if c.last.CompareAndSwap(last, next) {
 			return next
 		}
@@ -161,8 +165,10 @@ func (c *Clock) Next(prev uint64) uint64 {
 // At returns a backdated revision for a write that the publisher made at writtenAt, but that this
 // node learned of later. A deregistration since then still supersedes the write.
 func (c *Clock) At(prev uint64, writtenAt time.Time) uint64 {
-	const low = quietBits + nodeBits
-	return max(uint64(max(c.Now().Add(-time.Since(writtenAt)).UnixMicro(), 0)), prev>>low+1)<<low | c.node<<quietBits
+	const timeShift = quietBits + nodeBits
+	written := c.Now().Add(-time.Since(writtenAt)) // writtenAt, on this clock
+	micros := max(uint64(max(written.UnixMicro(), 0)), prev>>timeShift+1)
+	return micros<<timeShift | c.node<<quietBits
 }
 
 // Quiet returns the revision for a change caused by missed heartbeats, such as marking an instance
@@ -182,7 +188,8 @@ func (c *Clock) Last() uint64 { return c.last.Load() }
 // See advances the clock to a revision that another node issued.
 func (c *Clock) See(rev uint64) {
 	if rev > c.last.Load() {
-		c.raiseLead(int64(rev>>(quietBits+nodeBits))/1000 - slowTime(lease.Now()))
+		issuedMillis := int64(rev>>(quietBits+nodeBits)) / 1000
+		c.raiseLead(issuedMillis - slowTime(lease.Now()))
 	}
 	for {
 		last := c.last.Load()

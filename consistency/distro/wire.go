@@ -40,6 +40,8 @@ func (w *messageWriter) str(s string) {
 	w.b = append(w.b, s...)
 }
 
+// record writes the ID, the home, the version, the data length plus one, and the data. A tombstone has its
+// subject in place of the home, and 0 in place of the length.
 func (w *messageWriter) record(r Record) {
 	if r.Gone { // Versions up to 0.4.0 ignore the home of a tombstone.
 		r.Home = r.Subject
@@ -127,7 +129,9 @@ func (r *messageReader) more() bool { return r.err == nil && len(r.b) > 0 }
 func (r *messageReader) record() Record {
 	out := Record{ID: r.str(), Home: r.str(), Version: r.version()}
 	if n := r.uvarint(); n == 0 {
-		out.Gone, out.Subject, out.Home = true, out.Home, ""
+		out.Gone = true
+		out.Subject = out.Home // A tombstone carries its subject in the home field.
+		out.Home = ""
 	} else {
 		out.Data = r.bytes(n - 1)
 	}

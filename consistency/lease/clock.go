@@ -44,6 +44,7 @@ func UnixMilli(timestamp int64) int64 {
 		return 0
 	}
 	now := time.Now()
+	// Round(0) strips the monotonic reading, so step is how far the system clock has been set since the epoch.
 	step := now.Round(0).Sub(epoch) - now.Sub(epoch)
 	return timestamp + step.Round(time.Second).Milliseconds()
 }
@@ -101,7 +102,9 @@ func (c *Clock) tick(now int64) {
 		c.backlogUntil.Store(now + backlogMillis)
 	}
 	if all := c.recorded(); gap > countedMillis {
-		c.pauses.Store(new(append(all[max(len(all)+1-maxPauses, 0):], pause{now - gap + countedMillis, now})))
+		kept := all[max(len(all)+1-maxPauses, 0):] // drop the oldest pause if the list is full
+		lastTick := now - gap
+		c.pauses.Store(new(append(kept, pause{from: lastTick + countedMillis, to: now})))
 	}
 	c.lastTick.Store(now)
 }
@@ -127,13 +130,14 @@ func (c *Clock) Since(timestamp int64) time.Duration {
 	if c == nil {
 		return time.Duration(end-timestamp) * time.Millisecond
 	}
-	end -= max(c.gap(end)-countedMillis, 0)
+	end -= max(c.gap(end)-countedMillis, 0) // exclude a pause that no tick has recorded yet
 	listened := end - timestamp
 	for _, p := range slices.Backward(c.recorded()) {
 		if p.to <= timestamp {
 			break
 		}
-		listened -= max(min(p.to, end)-max(p.from, timestamp), 0)
+		overlap := min(p.to, end) - max(p.from, timestamp)
+		listened -= max(overlap, 0)
 	}
 	return time.Duration(max(listened, 0)) * time.Millisecond
 }

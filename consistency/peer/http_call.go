@@ -28,7 +28,9 @@ var errNeedsStream = errors.New("the request cannot be forwarded as a call")
 // sendAsCall sends r once as a call. It does not consume r.Body.
 func (f *forwarder) sendAsCall(r *http.Request, v *Forwarded) (*http.Response, error) {
 	ctx := r.Context()
-	if v.deadline == "" || r.ContentLength >= largeBodyBytes || (hasBody(r) && (r.GetBody == nil || r.ContentLength <= 0)) {
+	// A call needs a deadline. Its body must be small, have a known length, and be readable through GetBody.
+	canCopyBody := !hasBody(r) || (r.GetBody != nil && r.ContentLength > 0)
+	if v.deadline == "" || r.ContentLength >= largeBodyBytes || !canCopyBody {
 		return nil, errNeedsStream
 	}
 	c, _, err := f.n.getConn(ctx, r.URL.Host, laneForward)

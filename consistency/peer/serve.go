@@ -85,7 +85,8 @@ func (n *Node) serveConn(nc net.Conn) {
 }
 
 func (n *Node) checkPurpose(purpose string) *Error {
-	if purpose != purposeCalls && n.streams[purpose] == nil && (purpose != streamRelay || n.mayRelay == nil) {
+	supported := purpose == purposeCalls || n.streams[purpose] != nil || (purpose == streamRelay && n.mayRelay != nil)
+	if !supported {
 		return Errorf(NoHandler, "peer does not support stream %q", purpose)
 	}
 	return nil

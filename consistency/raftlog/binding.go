@@ -8,9 +8,10 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// The check at admission is not enough: a node that is still empty can be a server of two clusters,
-// and would mix their logs. A node therefore states its cluster before it uses a Raft connection, and
-// an empty node binds itself to the first cluster that does so.
+// A leader checks that a node has no foreign data before it adds the node (see sharesHistory). That is not
+// enough: two clusters can both add a node that is still empty, and the node would mix their logs. A node
+// therefore sends its cluster ID before it uses a Raft connection, and an empty node binds itself to the
+// first cluster whose ID it receives.
 
 const (
 	rpcBind = "raft.bind"
@@ -39,6 +40,9 @@ func (n *Node) bind(addr string, timeout time.Duration) error {
 	return err
 }
 
+// handleBind fails unless this node accepts Raft messages from the given cluster. A node with a log accepts
+// its own cluster, or any cluster if its data has no cluster ID. An empty node accepts the cluster that it is
+// bound to.
 func (n *Node) handleBind(ctx context.Context, clusterID string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
@@ -46,12 +50,16 @@ func (n *Node) handleBind(ctx context.Context, clusterID string) (bool, error) {
 		return false, peer.Errorf(peer.Busy, "Raft is not running")
 	}
 	if n.raft.LastIndex() > 0 {
-		if own, err := n.clusterID(ctx); err != nil || own == "" || own == clusterID {
-			return err == nil, err
+		own, err := n.clusterID(ctx)
+		if err != nil {
+			return false, err
+		}
+		if own == "" || own == clusterID {
+			return true, nil
 		}
 	} else if accepted, moved := n.binding.request(clusterID, n.HasLeader()); accepted {
 		if moved {
-			n.inbound.disconnect()
+			n.inbound.disconnect() // Close the previous cluster's connections.
 		}
 		return true, nil
 	}

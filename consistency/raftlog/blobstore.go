@@ -38,7 +38,8 @@ func openBlobStore(o Options, logs raft.LogStore) (blobStore, error) {
 	return f, f.each(func(index, term uint64, path string) error {
 		var l raft.Log
 		err := logs.GetLog(index, &l)
-		if (err == nil && l.Term == term) || (err != nil && !errors.Is(err, raft.ErrLogNotFound)) {
+		isOrphan := errors.Is(err, raft.ErrLogNotFound) || (err == nil && l.Term != term)
+		if !isOrphan {
 			return err
 		}
 		return os.Remove(path)
@@ -69,7 +70,8 @@ func (b blobStore) store(logs []*raft.Log) ([]*raft.Log, error) {
 			continue
 		}
 		if !wrote {
-			out, wrote = append([]*raft.Log(nil), logs...), true
+			out = append([]*raft.Log(nil), logs...) // Copy the slice before its first change.
+			wrote = true
 		}
 		if err := b.write(b.path(l), l.Data); err != nil {
 			return nil, fmt.Errorf("log entry %d: %w", l.Index, err)

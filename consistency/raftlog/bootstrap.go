@@ -55,7 +55,9 @@ func (g *bootstrapGrant) tryGrant(candidate string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := time.Now()
-	if (g.candidateID != "" && g.candidateID != candidate && now.Before(g.expiresAt)) || (g.reservedFor != candidate && now.Before(g.reservedUntil)) {
+	grantedToOther := g.candidateID != "" && g.candidateID != candidate && now.Before(g.expiresAt)
+	reservedForOther := g.reservedFor != candidate && now.Before(g.reservedUntil)
+	if grantedToOther || reservedForOther {
 		return false
 	}
 	g.candidateID, g.expiresAt = candidate, now.Add(grantTTL)
@@ -107,6 +109,7 @@ func (n *Node) handleBootstrap(ctx context.Context, r bootstrapRequest) (bootstr
 	if r.Owner != "" {
 		n.grant.reserve(r.Owner)
 	}
+	// A node that has Raft state or is joining grants nothing. A node with its own data grants only itself.
 	if r.Candidate != "" && !has && (!a.OwnData || r.Candidate == n.ID()) && !a.Joining {
 		a.Granted = n.reachesCandidate(ctx, r) && n.grant.tryGrant(r.Candidate)
 	}
@@ -142,7 +145,7 @@ func (n *Node) bootstrapOrJoin(ctx context.Context, s *store) error {
 	if n.opt.Joining || n.opt.Learner {
 		return n.checkCanJoin(nil)
 	}
-	var quorumSince time.Time // when a quorum began responding; zero without a quorum
+	var quorumSince time.Time // when a quorum began responding; zero without a quorum, or if a responder has Raft state
 	var poll bootstrapRequest
 	if n.opt.OwnData && !n.opt.Follows {
 		poll.Owner = n.ID()
@@ -153,8 +156,9 @@ func (n *Node) bootstrapOrJoin(ctx context.Context, s *store) error {
 			return n.checkCanJoin(&responses[i])
 		}
 		memberCount := n.memberCount()
+		hasQuorum := len(responses) > memberCount/2
 		switch {
-		case len(responses) <= memberCount/2, slices.ContainsFunc(responses, func(a bootstrapResponse) bool { return a.HasState }):
+		case !hasQuorum, slices.ContainsFunc(responses, func(a bootstrapResponse) bool { return a.HasState }):
 			quorumSince = time.Time{}
 		case quorumSince.IsZero():
 			quorumSince = time.Now()
@@ -190,8 +194,12 @@ func (n *Node) shouldJoin(ctx context.Context, a bootstrapResponse) bool {
 	if l == nil || n.opt.OwnData || n.opt.Arbiter == nil {
 		return a.HasState
 	}
-	// A responder without entries does not know its cluster's epoch yet.
-	return l.Last > 0 && (isVoter(l.Servers, n.ID()) || l.Epoch == "" || (l.HasLeader && n.leadsQuorum(ctx, a.Addr))) && !n.isFenced(ctx, l.Epoch)
+	if l.Last == 0 { // A responder without entries does not know its cluster's epoch yet.
+		return false
+	}
+	// Join a cluster that has this node as a voter, cannot be rebuilt (it has no epoch), or has a working leader.
+	joinable := isVoter(l.Servers, n.ID()) || l.Epoch == "" || (l.HasLeader && n.leadsQuorum(ctx, a.Addr))
+	return joinable && !n.isFenced(ctx, l.Epoch)
 }
 
 // leadsQuorum reports whether a quorum confirms the node at addr as its leader. A survivor still
@@ -220,12 +228,12 @@ func (n *Node) checkCanJoin(member *bootstrapResponse) error {
 // reports whether it did. It returns ErrForeignData if both this node and another node have their
 // own data.
 func (n *Node) tryBootstrap(ctx context.Context, s *store, responses []bootstrapResponse, memberCount int) (bool, error) {
-	first, err := chooseCandidate(responses)
+	candidateID, err := chooseCandidate(responses)
 	switch {
 	case err != nil && n.opt.OwnData:
 		sleep.For(ctx, bootstrapGracePeriod) // Give the other nodes time to detect the conflict too.
 		return false, err
-	case err != nil || first != n.ID():
+	case err != nil || candidateID != n.ID():
 		return false, nil //nolint:nilerr // only the nodes that have data report the conflict
 	default:
 		return n.bootstrap(ctx, s, memberCount)

@@ -31,7 +31,8 @@ const (
 
 // Arbiter is the authority outside Raft that decides which cluster is the current one.
 type Arbiter interface {
-	// Epoch returns the epoch of this node's cluster, or "" if it cannot be rebuilt. It must not block.
+	// Epoch returns the epoch of this node's cluster, which distinguishes the cluster from a rebuilt successor.
+	// It returns "" if the cluster cannot be rebuilt. It must not block.
 	Epoch() string
 	// IsFenced reports whether the cluster with that epoch is known to have ended.
 	IsFenced(ctx context.Context, epoch string) bool
@@ -72,7 +73,9 @@ func (n *Node) logStatus(ctx context.Context) *logStatus {
 	}
 	ctx, cancel := context.WithTimeout(ctx, bootstrapCallTimeout/2) // The caller must still learn that this node has state.
 	defer cancel()
-	last, f := n.raft.LastIndex(), n.raft.GetConfiguration() // The state has its ID before the log has an index.
+	// Read the index before the cluster ID, because the state gets its ID before the log gets an index.
+	last := n.raft.LastIndex()
+	f := n.raft.GetConfiguration()
 	id, err := n.clusterID(ctx)
 	if err != nil || f.Error() != nil {
 		return &logStatus{}
@@ -96,8 +99,8 @@ func compareLogs(a, b *logStatus) int {
 	return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.Last, b.Last))
 }
 
-// Diagnose queries all members to determine why this node has no leader. An unreachable voter is
-// never taken for a lost one.
+// Diagnose queries all members to determine why this node has no leader. It never assumes that an
+// unreachable voter has lost its data. A survivor is a member that still has this cluster's log.
 func (n *Node) Diagnose(ctx context.Context) Diagnosis {
 	if n.HasLeader() {
 		return Inconclusive
@@ -107,9 +110,11 @@ func (n *Node) Diagnose(ctx context.Context) Diagnosis {
 		return Inconclusive
 	}
 	responses := n.pollMembers(ctx, bootstrapRequest{})
-	if own.Last > 0 && slices.ContainsFunc(responses, func(a bootstrapResponse) bool {
-		return a.Log != nil && a.Log.HasLeader && a.Log.ClusterID != "" && a.Log.ClusterID != own.ClusterID && !isVoter(a.Log.Servers, n.ID())
-	}) {
+	inOtherCluster := func(a bootstrapResponse) bool { // one that has a leader, and in which this node has no vote
+		l := a.Log
+		return l != nil && l.HasLeader && l.ClusterID != "" && l.ClusterID != own.ClusterID && !isVoter(l.Servers, n.ID())
+	}
+	if own.Last > 0 && slices.ContainsFunc(responses, inOtherCluster) {
 		return Foreign
 	}
 	survivors, ok := survivorsOf(responses, own.ClusterID)
@@ -134,15 +139,15 @@ func (n *Node) Diagnose(ctx context.Context) Diagnosis {
 	return QuorumLost
 }
 
-// survivorsOf returns the responders that have a log. ok is false if any responder has a leader, or
-// data that a recovery of the given cluster would not release.
+// survivorsOf returns the responders that have log entries. ok is false if any responder has a leader, or has
+// data or Raft state that is not known to belong to the given cluster and to allow a rebuild.
 func survivorsOf(responses []bootstrapResponse, clusterID string) (survivors []bootstrapResponse, ok bool) {
 	for _, a := range responses {
 		switch l := a.Log; {
-		case !a.HasState && !a.OwnData:
+		case !a.HasState && !a.OwnData: // The responder is empty.
 		case l == nil || !l.Started || l.HasLeader:
 			return nil, false
-		case l.Last == 0:
+		case l.Last == 0: // The responder is still waiting for its first entry.
 		case l.Epoch == "" || l.ClusterID != clusterID:
 			return nil, false
 		default:
@@ -158,7 +163,8 @@ func (n *Node) canBootstrap(responses []bootstrapResponse) bool {
 	return len(grantors) > n.memberCount()/2 && slices.ContainsFunc(grantors, func(a bootstrapResponse) bool { return !a.Follows })
 }
 
-// hasUnreachableVoter reports whether neither a voter nor a successor of that voter responds.
+// hasUnreachableVoter reports whether any voter in servers is missing from responses, and has no successor
+// there either.
 func (n *Node) hasUnreachableVoter(servers []raft.Server, responses []bootstrapResponse) bool {
 	return slices.ContainsFunc(servers, func(s raft.Server) bool {
 		isSuccessor := n.matchSuccessor(s, servers)
@@ -170,14 +176,19 @@ func (n *Node) hasUnreachableVoter(servers []raft.Server, responses []bootstrapR
 // isElectable reports whether the responders could elect a survivor. A quorum of responding voters is
 // not enough: a voter that has missed the candidate's promotion denies it the vote.
 func isElectable(candidate bootstrapResponse, responses []bootstrapResponse) bool {
-	servers, margin := candidate.Log.Servers, 0
+	servers := candidate.Log.Servers
+	margin := 0 // the voters that would vote for the candidate, minus those that would not
 	for _, s := range servers {
 		grantsVote := func(a bootstrapResponse) bool {
+			if a.ID != string(s.ID) {
+				return false
+			}
 			l := a.Log
-			return a.ID == string(s.ID) && (l == nil || l.Last == 0 || (isVoter(l.Servers, candidate.ID) && compareLogs(l, candidate.Log) <= 0))
+			isEmpty := l == nil || l.Last == 0
+			return isEmpty || (isVoter(l.Servers, candidate.ID) && compareLogs(l, candidate.Log) <= 0)
 		}
 		switch {
-		case s.Suffrage != raft.Voter:
+		case s.Suffrage != raft.Voter: // A non-voter counts for neither side.
 		case slices.ContainsFunc(responses, grantsVote):
 			margin++
 		default:
@@ -187,8 +198,9 @@ func isElectable(candidate bootstrapResponse, responses []bootstrapResponse) boo
 	return margin > 0 && isVoter(servers, candidate.ID)
 }
 
-// matchSuccessor returns a test for a node that has the name of server s. An address in a member
-// list is a name too, but an address from DNS can pass to an unrelated pod.
+// matchSuccessor returns a function that reports whether a responder has taken the place of server s. It
+// compares addresses if s has no distinct name, or if a source other than DNS lists the address of s.
+// Otherwise it compares node names (see [cluster.NameOf]), because an address can pass to an unrelated pod.
 func (n *Node) matchSuccessor(s raft.Server, all []raft.Server) func(bootstrapResponse) bool {
 	name := distinctName(n.opt.Members.View(), s, all)
 	if addr, err := peer.MemberOf(string(s.Address)); name == "" || (err == nil && !n.usesDNS() && n.opt.Members.Lists(addr)) {

@@ -24,13 +24,14 @@ type electionHistory struct {
 	times []time.Time // oldest first
 }
 
-// observe records an election if the term has changed. It returns how often to double the timeouts,
+// observe records an election if the term has changed. It returns how many times to double the timeouts,
 // and a channel that signals when that number may decrease.
 func (h *electionHistory) observe(term uint64) (steps int, expired <-chan time.Time) {
 	if term != h.term {
-		h.term, h.times = term, append(h.times, time.Now())
+		h.term = term
+		h.times = append(h.times, time.Now())
 	}
-	recent := h.times[max(0, len(h.times)-electionsPerStep*maxBackoffSteps):]
+	recent := h.times[max(0, len(h.times)-electionsPerStep*maxBackoffSteps):] // This limits steps to maxBackoffSteps.
 	h.times = slices.DeleteFunc(recent, func(t time.Time) bool { return time.Since(t) >= electionWindow })
 	steps = len(h.times) / electionsPerStep
 	if steps > 0 {
@@ -50,12 +51,13 @@ func (n *Node) adaptTimeouts(ctx context.Context) {
 	base := n.opt.raftConfig()
 	history := electionHistory{term: n.raft.CurrentTerm()}
 	for {
-		changed, leader := n.opt.Members.View().Changed(), n.leaderChanged()
+		viewChanged, leaderChanged := n.opt.Members.View().Changed(), n.leaderChanged()
 		steps, expired := history.observe(n.raft.CurrentTerm())
 		heartbeat, election := base.HeartbeatTimeout<<steps, base.ElectionTimeout<<steps
 		switch {
 		case n.isLeaderDown():
-			heartbeat, election, history.times = base.LeaderLeaseTimeout, base.ElectionTimeout, nil
+			heartbeat, election = base.LeaderLeaseTimeout, base.ElectionTimeout
+			history.times = nil // Reset the backoff, because the leader is down rather than slow.
 		case n.isLeader():
 			heartbeat = base.HeartbeatTimeout
 		}
@@ -66,8 +68,8 @@ func (n *Node) adaptTimeouts(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-changed:
-		case <-leader:
+		case <-viewChanged:
+		case <-leaderChanged:
 		case <-expired:
 		}
 	}

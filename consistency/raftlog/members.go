@@ -83,16 +83,16 @@ func (n *Node) planConfigChange(
 	id, addr := raft.ServerID(m.ID), raft.ServerAddress(m.PeerAddr())
 	s, known := byID[id]
 	learner := m.Meta.Extra[LearnerKey] != ""
-	vote := func(moved bool) func(uint64) error {
+	addVoter := func(moved bool) func(uint64) error { // moved is only logged
 		return func(index uint64) error {
 			n.opt.Logger.Info("adding node as Raft voter", "id", m.ID, "addr", string(addr), "moved", moved)
 			return n.raft.AddVoter(id, addr, index, configChangeTimeout).Error()
 		}
 	}
 	switch {
-	case m.Refresh.IsZero() || m.State > cluster.Up:
+	case m.Refresh.IsZero() || m.State > cluster.Up: // The member is not responding.
 		return nil
-	case known && s.Address == addr && (s.Suffrage == raft.Voter || learner):
+	case known && s.Address == addr && (s.Suffrage == raft.Voter || learner): // Nothing needs to change.
 		return nil
 	case byAddr[addr].ID != "" && byAddr[addr].ID != id: // The previous ID at this address must be removed first.
 		return nil
@@ -100,12 +100,13 @@ func (n *Node) planConfigChange(
 		if !n.hasCaughtUp(ctx, addr) {
 			return nil
 		}
-		return vote(false)
-	case known && s.Suffrage == raft.Voter:
-		return vote(true)
+		return addVoter(false)
+	case known && s.Suffrage == raft.Voter: // Update the address of a voter that has moved.
+		return addVoter(true)
 	case !known && !n.canAdd(ctx, v, m, addr):
 		return nil
 	}
+	// Add a new member, or update the address of a non-voter.
 	return func(index uint64) error {
 		n.opt.Logger.Info("adding node to Raft group as non-voter", "id", m.ID, "addr", string(addr))
 		return n.raft.AddNonvoter(id, addr, index, configChangeTimeout).Error()
@@ -133,15 +134,15 @@ const dismissTimeout = 2 * time.Minute
 // dismissAbandoned removes delisted addresses that the Raft group does not use, such as the former
 // address of a pod. It also removes members that joined dynamically, are not in the Raft group, and
 // have been down for dismissTimeout. Members from the configured list are retained.
-func (n *Node) dismissAbandoned(v *cluster.View, inLog map[raft.ServerID]raft.Server, byAddr map[raft.ServerAddress]raft.Server) {
-	absent := map[string]time.Time{}
+func (n *Node) dismissAbandoned(v *cluster.View, byID map[raft.ServerID]raft.Server, byAddr map[raft.ServerAddress]raft.Server) {
+	absent := map[string]time.Time{} // the next n.downSince
 	for _, m := range v.Members {
-		since, ok := n.downSince[m.Addr]
+		since, wasDown := n.downSince[m.Addr]
 		switch {
 		case n.isDelisted(m) && byAddr[raft.ServerAddress(m.PeerAddr())].ID == "":
 			n.opt.Members.Retire(m.Addr)
-		case inLog[raft.ServerID(m.ID)].ID != "" || m.State != cluster.Down:
-		case !ok:
+		case byID[raft.ServerID(m.ID)].ID != "" || m.State != cluster.Down: // The member is in the Raft group, or is not down.
+		case !wasDown:
 			absent[m.Addr] = time.Now()
 		case time.Since(since) < dismissTimeout:
 			absent[m.Addr] = since

@@ -13,7 +13,8 @@ import (
 )
 
 // A node that returns with an empty disk has a new ID, and may have a new address. It replaces the
-// server that had its name, which would otherwise count toward the quorum size forever.
+// server that had its name, which would otherwise count toward the quorum size forever. The name, such as a
+// pod's, is part of the node ID; see [cluster.NewID].
 
 const retireRetryDelay = 500 * time.Millisecond
 
@@ -26,14 +27,16 @@ func (n *Node) isDelisted(m cluster.Member) bool {
 	return m.State == cluster.Down && isDiscovered && !n.opt.Members.Lists(m.Addr)
 }
 
-// distinctName returns the name of server s. It returns "" if s has no name, or if the servers and
-// members all have the same name, as machines with a default host name do.
+// distinctName returns the name of server s. It returns "" if s has no name, or if names identify nothing:
+// another server has the same name, and no server or member has a different name. That is the case on
+// machines with a default host name.
 func distinctName(v *cluster.View, s raft.Server, all []raft.Server) string {
 	name := cluster.NameOf(string(s.ID))
 	differs := func(id string) bool { return cluster.NameOf(id) != "" && cluster.NameOf(id) != name }
-	if slices.ContainsFunc(all, func(x raft.Server) bool { return differs(string(x.ID)) }) ||
-		slices.ContainsFunc(v.Members, func(m cluster.Member) bool { return differs(m.ID) }) ||
-		!slices.ContainsFunc(all, func(x raft.Server) bool { return x.ID != s.ID && cluster.NameOf(string(x.ID)) == name }) {
+	namesVary := slices.ContainsFunc(all, func(x raft.Server) bool { return differs(string(x.ID)) }) ||
+		slices.ContainsFunc(v.Members, func(m cluster.Member) bool { return differs(m.ID) })
+	sharesName := func(x raft.Server) bool { return x.ID != s.ID && cluster.NameOf(string(x.ID)) == name }
+	if namesVary || !slices.ContainsFunc(all, sharesName) {
 		return name
 	}
 	return ""
@@ -48,11 +51,14 @@ func isVoter(servers []raft.Server, id string) bool {
 // isReplaced reports whether server s has stopped responding and another node has its name.
 func (n *Node) isReplaced(v *cluster.View, s raft.Server, all []raft.Server) bool {
 	name := distinctName(v, s, all)
-	if m, ok := v.ByID(string(s.ID)); name == "" || (ok && m.State <= cluster.Up) || string(s.ID) == n.ID() {
+	member, known := v.ByID(string(s.ID))
+	isReachable := known && member.State <= cluster.Up
+	if name == "" || isReachable || string(s.ID) == n.ID() {
 		return false
 	}
 	return slices.ContainsFunc(v.Members, func(m cluster.Member) bool {
-		// Without DNS, two established members with one name run on one machine.
+		// Without DNS, the successor must be new to the Raft group. Two servers of the group that share a name
+		// just run on the same machine.
 		isNew := !slices.ContainsFunc(all, func(x raft.Server) bool { return string(x.ID) == m.ID })
 		return isResponding(m) && cluster.NameOf(m.ID) == name && (isNew || n.usesDNS())
 	})

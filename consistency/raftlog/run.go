@@ -31,7 +31,8 @@ func (n *Node) registerHandlers() {
 func (n *Node) Run(ctx context.Context) error {
 	done := make(chan error, 1)
 	go func() { done <- n.run(ctx) }()
-	for <-n.stopped; ; {
+	<-n.stopped
+	for { // Wait for the shutdown, unless it can never finish.
 		select {
 		case err := <-done:
 			return err

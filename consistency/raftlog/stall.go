@@ -20,8 +20,8 @@ import (
 const (
 	rpcDisk = "raft.disk"
 
-	// blindLimit replaces stall.Limit for peers that are too old to probe their disks. They may be
-	// just as slow as this node.
+	// blindLimit is how long the leader's disk must be overdue before the leader assumes that a peer without
+	// rpcDisk, which runs an earlier release, has a healthy disk. Such a peer may be just as slow as the leader.
 	blindLimit = 11 * time.Second
 	// maxStalledConns limits the inbound connections during a stall. The leader opens a new one
 	// after each timeout, while the handler of the previous one still waits for the disk.
@@ -36,7 +36,7 @@ var (
 // stallState describes a stall from its detection until the node has caught up.
 type stallState struct {
 	err    error
-	faster []string
+	faster []string // the addresses of the members whose disks are healthy
 }
 
 // Stall returns an error if this node's disk is stalled, or if the node has not caught up since.
@@ -48,8 +48,8 @@ func (n *Node) Stall() (faster []string, err error) {
 	return nil, nil
 }
 
-// handleDisk probes the disk. Being idle proves nothing: followers receive no entries while the
-// leader is stalled.
+// handleDisk reports whether this node's disk is healthy. It has to probe the disk, because a follower
+// receives no entries to write while the leader is stalled.
 func (n *Node) handleDisk(context.Context, struct{}) (bool, error) {
 	return n.opt.Disk.IsFast() && n.Failure() == nil, nil
 }
@@ -73,18 +73,20 @@ func (n *Node) watchDisk(ctx context.Context) {
 	}
 }
 
+// isCurrent reports whether this node has caught up with the leader.
 func (n *Node) isCurrent(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
 	return n.Read(ctx) == nil
 }
 
+// findFasterMembers returns the addresses of the members whose disks are healthy.
 func (n *Node) findFasterMembers(ctx context.Context) (faster []string) {
 	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
-	blind := !n.isLeader() || n.opt.Disk.Overdue() >= blindLimit
+	trustOldPeers := !n.isLeader() || n.opt.Disk.Overdue() >= blindLimit
 	for _, a := range cluster.Ask[struct{}, bool](ctx, n.opt.Members, n.opt.Peer, rpcDisk, struct{}{}) {
-		if a.Value || (blind && errors.Is(a.Err, peer.ErrNoHandler)) {
+		if a.Value || (trustOldPeers && errors.Is(a.Err, peer.ErrNoHandler)) {
 			faster = append(faster, a.Address)
 		}
 	}

@@ -120,9 +120,9 @@ func discardPartialBootstrap(dir string) error {
 
 // PeekLog reports what [HasLog] would report, but deletes nothing.
 func PeekLog(dir string) bool {
-	_, log := os.Stat(filepath.Join(dir, logFile))
-	_, partial := os.Stat(filepath.Join(dir, bootstrapMarker))
-	return log == nil && partial != nil
+	_, logErr := os.Stat(filepath.Join(dir, logFile))
+	_, markerErr := os.Stat(filepath.Join(dir, bootstrapMarker))
+	return logErr == nil && markerErr != nil
 }
 
 // HasLog reports whether dir contains a Raft log file, in which case the node may have been part of
@@ -190,7 +190,10 @@ func (n *Node) isStateCurrent(s *store, bootstrapped bool) (bool, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for k, index := range h.Applied {
-		if n.appliedByKind[k] < index || (!bootstrapped && n.appliedIndex == 0) { // the first snapshot has data, but no index
+		// A cluster's first snapshot has data, but its applied index is 0. A node that has applied nothing must
+		// therefore restore the snapshot, unless it has just created the snapshot from its own state.
+		mayLackFirstSnapshot := !bootstrapped && n.appliedIndex == 0
+		if n.appliedByKind[k] < index || mayLackFirstSnapshot {
 			return false, nil
 		}
 	}

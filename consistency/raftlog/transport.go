@@ -313,6 +313,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 		return nil, errResigned
 	}
 	if p.isRedundant(args) {
+		// Send nothing. Wait until the leader appends an entry or the next idle message is due.
 		p.n.appends.await(args.PrevLogEntry, idleAppendInterval-time.Since(p.last.Start()), p.n.stopped)
 		return p.last, nil
 	}
@@ -327,13 +328,14 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 			return f, err
 		}
 		last := message.Entries[len(message.Entries)-1]
-		message.PrevLogEntry, message.PrevLogTerm, resp = last.Index, last.Term, new(raft.AppendEntriesResponse)
+		message.PrevLogEntry, message.PrevLogTerm = last.Index, last.Term
+		resp = new(raft.AppendEntriesResponse)
 	}
 }
 
 // isRedundant reports whether args only repeats a recent message. The library sends its commit index
-// after every CommitTimeout, in addition to the heartbeats. A longer timeout would also delay retries,
-// and the followers that are catching up.
+// after every CommitTimeout, in addition to the heartbeats. Raising CommitTimeout would reduce these messages
+// too, but would also delay retries and the followers that are catching up.
 func (p *pipeline) isRedundant(args *raft.AppendEntriesRequest) bool {
 	if len(args.Entries) > 0 || p.last == nil || time.Since(p.last.Start()) >= idleAppendInterval {
 		return false

@@ -56,13 +56,13 @@ type Startup struct {
 	Generated   string    // the generated key, or "" if there is none
 	GeneratedAt time.Time // when the generated key was stored
 	LastStart   time.Time // zero if unknown
-	Converts    bool      // the directory has never been a cluster node's, and the server is one
+	Converts    bool      // the server starts as a cluster node, on a directory that no cluster node has used
 }
 
 // Keys is the part of a History that the nodes exchange.
 type Keys struct {
 	Current string                     `json:"current,omitempty"` // the digest of the signing key, unless it is generated
-	Retired map[string]auth.RetiredKey `json:"retired,omitempty"` // by digest
+	Retired map[string]auth.RetiredKey `json:"retired,omitempty"` // by digest; a zero value marks a key that is no longer accepted
 }
 
 // record is the content of the file.
@@ -116,14 +116,15 @@ func Load(file string, s *Startup) *History {
 	return h
 }
 
-// startUnrecorded handles a directory without a usable history. An earlier release left the generated
-// key in place when a secret displaced it, so only a conversion suggests that the key was in use.
-// Even then, a token proves that only if it was issued since the last start.
+// startUnrecorded handles a directory without a usable history. A generated key may exist without being in
+// use, because an earlier release left it in place when a secret displaced it. The key therefore gets a grace
+// period only if the server is being converted to a cluster node. Even then, the key may not have been in use
+// before the last start, so only the tokens that were issued since then are accepted.
 func (h *History) startUnrecorded(s *Startup, isMissing bool) {
 	switch {
-	case s.Generated == "":
+	case s.Generated == "": // there is no key to retire
 	case isMissing && s.Converts && s.Source == Derived && !s.LastStart.IsZero():
-		var from time.Time
+		var from time.Time // stays zero if all of the key's tokens date from the last run
 		if s.GeneratedAt.Before(s.LastStart) {
 			from = s.LastStart
 		}
@@ -133,9 +134,10 @@ func (h *History) startUnrecorded(s *Startup, isMissing bool) {
 	}
 }
 
+// leaveGenerated handles a server that signed with the generated key until this startup.
 func (h *History) leaveGenerated(s *Startup) {
 	switch {
-	case s.Generated == "":
+	case s.Generated == "": // there is no key to retire
 	case s.Source == Derived:
 		h.retire(s, time.Time{})
 	default:
@@ -143,6 +145,8 @@ func (h *History) leaveGenerated(s *Startup) {
 	}
 }
 
+// keepSecret handles a server that signed with a secret before this startup too. If the secret or its source
+// has changed, all grace periods end.
 func (h *History) keepSecret(s *Startup, last *record) {
 	maps.Copy(h.record.Retired, last.Retired)
 	if last.Source == s.Source && last.Current == digest(s.Secret) {
@@ -157,6 +161,8 @@ func (h *History) keepSecret(s *Startup, last *record) {
 	}
 }
 
+// retire starts the grace period of the generated key. Unless from is zero, tokens that were issued before
+// from are rejected.
 func (h *History) retire(s *Startup, from time.Time) {
 	h.change = Retired
 	if !from.IsZero() {
@@ -165,6 +171,8 @@ func (h *History) retire(s *Startup, from time.Time) {
 	h.record.Retired[digest(s.Generated)] = auth.RetiredKey{Secret: s.Generated, From: from, Until: time.Now().Add(s.Lifetime).Round(0)}
 }
 
+// displace records the generated key without a grace period. It reports no change if the new secret equals
+// that key, because the tokens then stay valid.
 func (h *History) displace(s *Startup, change Change) {
 	if s.Secret != s.Generated {
 		h.change = change

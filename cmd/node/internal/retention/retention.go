@@ -32,14 +32,17 @@ type state struct {
 
 // advance accounts for elapsed running time, at the end of which the wall clock shows wall.
 func (s *state) advance(elapsed time.Duration, wall time.Time) {
-	s.Time, s.Lagging = s.Time.Add(elapsed), s.Lagging+elapsed
+	s.Time = s.Time.Add(elapsed)
+	s.Lagging += elapsed
 	lag := wall.Sub(s.Time)
-	if s.Lag == 0 || lag-s.Lag > probation { // a large jump must not inherit the probation of a short downtime
+	// The probation starts with the first lag. It starts again if the lag grows by more than a whole probation,
+	// so that a large jump is not credited with the running time since an earlier, short downtime.
+	if s.Lag == 0 || lag-s.Lag > probation {
 		s.Lagging = 0
 	}
 	s.Lag = lag
 	if lag <= tolerance || s.Lagging >= probation {
-		*s = state{Time: wall}
+		*s = state{Time: wall} // follow the wall clock again
 	}
 }
 

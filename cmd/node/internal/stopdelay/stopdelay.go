@@ -105,20 +105,23 @@ func (d *Delay) Wait(ctx context.Context) (cause string) {
 	}
 }
 
-// decide returns the verdict for a node that has been ready for readyFor. A peer that is older than that
-// either has never been down, or started together with this node, which a proxy then skips too.
+// decide returns the verdict for a node that has been ready for readyFor. The delay is needed if a peer has
+// been listening for less than skipTime, unless another peer rules the delay out.
+//
+// A peer rules it out if it has been listening for repeatedSkipTime, or for at least readyFor. In the second
+// case, the peer either has never been down, or started together with this node, which a proxy then skips too.
 func decide(readyFor time.Duration, peers []cluster.Answer[status]) verdict {
 	v := alone
 	for _, p := range peers {
 		switch {
 		case errors.Is(p.Err, peer.ErrNoHandler): // Release 0.7.0 reports no status, and is usually the older node.
 			return peerInUse
-		case p.Err != nil || p.Value.Stopping:
+		case p.Err != nil || p.Value.Stopping: // A proxy cannot rely on this peer, so it does not count.
 		case p.Value.Listening >= min(readyFor, repeatedSkipTime):
 			return peerInUse
 		case p.Value.Listening < skipTime:
 			v = needed
-		case v == alone:
+		case v == alone: // The peer is past skipTime, but may be skipped again, so it does not override needed.
 			v = peerInUse
 		}
 	}
