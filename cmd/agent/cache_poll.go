@@ -32,7 +32,7 @@ func (c *serviceCache) run(ctx context.Context) {
 		}
 	})
 	// Urgent fetches (the name list, and services that a query is waiting for) have their own
-	// semaphore, so they never queue behind background polls.
+	// semaphore, so they never queue behind background polls. The map key is fetchJob.urgent.
 	semaphores := map[bool]chan struct{}{true: make(chan struct{}, maxConcurrentFetches), false: make(chan struct{}, maxConcurrentFetches)}
 	polls := newFailureLogger(c.log, "fetch services")
 	tick := time.NewTicker(min(c.settings.Refresh, staleWaitTimeout) / 4)
@@ -68,13 +68,14 @@ type fetchJob struct {
 func (c *serviceCache) dueFetches() (jobs []fetchJob, failure error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now, interval := time.Now(), idleRefreshInterval
+	now := time.Now()
+	interval := idleRefreshInterval
 	failure = c.nameList.err
 	if failure != nil {
-		interval = c.settings.Refresh
+		interval = c.settings.Refresh // retry the name list at the rate of queried services
 	}
 	if c.nameList.tryStart(now, interval) {
-		jobs = append(jobs, fetchJob{true, c.fetchNames})
+		jobs = append(jobs, fetchJob{urgent: true, fetch: c.fetchNames})
 	}
 	preloadAll := slices.Contains(c.settings.Preload, "*")
 	for k, e := range c.services {
@@ -83,17 +84,18 @@ func (c *serviceCache) dueFetches() (jobs []fetchJob, failure error) {
 			interval = c.settings.Refresh
 		case e.view != nil || e.err != nil || preloadAll || slices.Contains(c.settings.Preload, k.Service):
 			interval = max(idleRefreshInterval, c.settings.Refresh)
-		default:
+		default: // never fetched, not recently queried and not preloaded
 			continue
 		}
 		if e.view != nil && e.done != nil && now.Sub(e.waitingSince) >= staleWaitTimeout {
-			e.release(errFetchTimeout)
+			e.release(errFetchTimeout) // with an error recorded, View returns the stale instances
 		}
 		if failure == nil {
 			failure = e.err
 		}
 		if e.tryStart(now, interval) {
-			jobs = append(jobs, fetchJob{e.done != nil, func(ctx context.Context) { c.fetchInstances(ctx, k, e) }})
+			queryWaiting := e.done != nil
+			jobs = append(jobs, fetchJob{urgent: queryWaiting, fetch: func(ctx context.Context) { c.fetchInstances(ctx, k, e) }})
 		}
 	}
 	return jobs, failure
@@ -123,7 +125,10 @@ func (p *pollState) release(err error) {
 func (c *serviceCache) finishFetch(p *pollState, err error) {
 	p.running, p.lastFetch = false, time.Now()
 	p.release(err)
-	if e, rejected := errors.AsType[*client.Error](err); err != nil && (!rejected || e.Status >= http.StatusInternalServerError) {
+	if err == nil {
+		return
+	}
+	if e, responded := errors.AsType[*client.Error](err); !responded || e.Status >= http.StatusInternalServerError {
 		c.lastOutage = p.lastFetch
 	}
 }
@@ -169,9 +174,9 @@ func (c *serviceCache) fetchInstances(ctx context.Context, k naming.Key, e *cach
 	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// A restarted Nacos server lists no instances until providers register again, so ignore empty
-	// lists shortly after an outage.
 	c.finishFetch(&e.pollState, err)
+	// A restarted Nacos server lists no instances until providers register again, so an empty list
+	// does not replace cached instances shortly after an outage.
 	if err == nil && (len(hosts) > 0 || e.view == nil || time.Since(c.lastOutage) > outageGracePeriod) {
 		c.setInstances(k, e, hosts)
 	}

@@ -29,9 +29,9 @@ type fileSyncer struct {
 	log         *slog.Logger
 	files       []*syncedFile
 	reloads     []*reload
-	rounds      chan map[client.ConfigKey][]byte
-	finished    chan func() // state updates from finished writes and reloads
-	runningJobs int         // number of running writes and reloads
+	rounds      chan map[client.ConfigKey][]byte // the content of all configs, for the next sync round
+	finished    chan func()                      // state updates from finished writes and reloads
+	runningJobs int                              // number of running writes and reloads
 }
 
 // syncedFile is the sync state of one config file.
@@ -49,8 +49,11 @@ type reload struct {
 	files   []*syncedFile
 	// markerPath names a marker file that exists until the command succeeds. The file is created
 	// before the config file is replaced, so a crash in between does not lose the reload.
-	markerPath                      string
-	hasMarker, due, running, failed bool
+	markerPath string
+	hasMarker  bool // the marker file exists
+	due        bool // the command must run, because a file was replaced or a failed run is being retried
+	running    bool
+	failed     bool // the last run failed, or the marker existed at startup; the next round retries the command
 }
 
 func newFileSyncer(f *File, log *slog.Logger) *fileSyncer {
@@ -65,7 +68,8 @@ func newFileSyncer(f *File, log *slog.Logger) *fileSyncer {
 		mark := filepath.Join(f.StateDir, "reload-"+md5Hex(fmt.Appendf(nil, "%q", file.Reload)))
 		if byMarker[mark] == nil {
 			_, err := os.Stat(mark)
-			byMarker[mark] = &reload{command: file.Reload, markerPath: mark, hasMarker: err == nil, failed: err == nil}
+			unfinished := err == nil // a previous agent process left the marker
+			byMarker[mark] = &reload{command: file.Reload, markerPath: mark, hasMarker: unfinished, failed: unfinished}
 			s.reloads = append(s.reloads, byMarker[mark])
 		}
 		file.reload = byMarker[mark]
@@ -92,12 +96,12 @@ func (s *fileSyncer) run(ctx context.Context) {
 	for stop, rounds := ctx.Done(), s.rounds; rounds != nil || s.runningJobs > 0; {
 		select {
 		case <-stop:
-			stop, rounds = nil, nil
+			stop, rounds = nil, nil // disable both cases; the loop ends when the running jobs have finished
 		case contents := <-rounds:
 			s.beginRound(contents)
 		case update := <-s.finished:
 			update()
-		case <-retryTimer:
+		case <-retryTimer: // check the postponed reloads again
 		}
 		s.writeAll(uncanceled)
 		retryTimer = nil
@@ -113,7 +117,8 @@ func (s *fileSyncer) beginRound(contents map[client.ConfigKey][]byte) {
 		f.pendingContent = contents[s.file.key(f.Config)]
 	}
 	for _, r := range s.reloads {
-		r.due, r.failed = r.due || r.failed, false
+		r.due = r.due || r.failed
+		r.failed = false
 	}
 }
 
@@ -141,7 +146,8 @@ func (s *fileSyncer) writeAll(ctx context.Context) {
 			return
 		}
 		f := s.files[i]
-		for s.startWrite(ctx, f); !f.writeStarted.IsZero() && orderedWindow.Err() == nil; {
+		s.startWrite(ctx, f)
+		for !f.writeStarted.IsZero() && orderedWindow.Err() == nil {
 			select {
 			case update := <-s.finished:
 				update()
@@ -153,7 +159,8 @@ func (s *fileSyncer) writeAll(ctx context.Context) {
 
 func (s *fileSyncer) startWrite(ctx context.Context, f *syncedFile) {
 	content := f.pendingContent
-	f.pendingContent, f.writeStarted = nil, time.Now()
+	f.pendingContent = nil
+	f.writeStarted = time.Now()
 	s.start(func() func() {
 		replaced, err := s.write(ctx, f, content)
 		if err != nil {
@@ -172,27 +179,30 @@ func (s *fileSyncer) startWrite(ctx context.Context, f *syncedFile) {
 
 // reloadAll starts the due reloads, and reports whether any reload is postponed because one of its
 // files is still being written. It removes the markers of reloads that have succeeded.
-func (s *fileSyncer) reloadAll(ctx context.Context) (waits bool) {
+func (s *fileSyncer) reloadAll(ctx context.Context) (postponed bool) {
+	// An idle file has a zero writeStarted, which is never within the window.
+	hasRecentWrite := func(f *syncedFile) bool { return time.Since(f.writeStarted) < reloadBatchWindow }
 	for _, r := range s.reloads {
-		writes := slices.ContainsFunc(r.files, func(f *syncedFile) bool { return !f.writeStarted.IsZero() })
+		writing := slices.ContainsFunc(r.files, func(f *syncedFile) bool { return !f.writeStarted.IsZero() })
 		switch {
-		case r.running:
-		case r.due && slices.ContainsFunc(r.files, func(f *syncedFile) bool { return time.Since(f.writeStarted) < reloadBatchWindow }):
-			waits = true
+		case r.running: // run calls reloadAll again when the command exits
+		case r.due && slices.ContainsFunc(r.files, hasRecentWrite):
+			postponed = true
 		case r.due:
 			s.startReload(ctx, r)
-		case r.hasMarker && !r.failed && !writes: // a running write may have recreated the marker
+		case r.hasMarker && !r.failed && !writing: // a running write may have recreated the marker
 			r.hasMarker = false
 			if err := os.Remove(r.markerPath); err != nil && !errors.Is(err, os.ErrNotExist) {
 				s.log.Warn("failed to remove reload marker; the reload command will run again at next startup", "error", err)
 			}
 		}
 	}
-	return waits
+	return postponed
 }
 
 func (s *fileSyncer) startReload(ctx context.Context, r *reload) {
-	r.due, r.failed, r.running = false, false, true
+	r.due, r.failed = false, false
+	r.running = true
 	s.start(func() func() {
 		err := s.execute(ctx, r.command)
 		if err != nil {
@@ -200,7 +210,10 @@ func (s *fileSyncer) startReload(ctx context.Context, r *reload) {
 		} else {
 			s.log.Info("reload command succeeded", "command", r.command[0])
 		}
-		return func() { r.running, r.failed = false, err != nil }
+		return func() {
+			r.running = false
+			r.failed = err != nil
+		}
 	})
 }
 

@@ -52,8 +52,10 @@ func (r *registrar) run(ctx context.Context) {
 	calls := newFailureLogger(r.log, "register instance")
 	for r.instance.IP == "" {
 		var err error
-		if r.instance.IP, err = r.servers.ownIP(ctx); !calls.record(ctx, err) && !sleep.For(ctx, retryDelay) {
-			return
+		r.instance.IP, err = r.servers.ownIP(ctx)
+		succeeded := calls.record(ctx, err)
+		if !succeeded && !sleep.For(ctx, retryDelay) {
+			return // ctx was canceled during the wait
 		}
 	}
 	var checks sync.WaitGroup
@@ -76,12 +78,14 @@ func (r *registrar) run(ctx context.Context) {
 		}
 		due = time.After(next)
 	}
+	// Passing healthy=false deregisters the instance.
 	if _, err := r.syncRegistration(uncanceled, false); err != nil {
 		r.log.Warn("failed to deregister instance; the servers will remove it when its heartbeat times out", "error", err)
 	}
 }
 
-// runChecks runs the health check periodically until ctx is canceled.
+// runChecks runs the health check periodically until ctx is canceled. It stores the first result and
+// each later change in r.healthy, and signals r.changed.
 func (r *registrar) runChecks(ctx context.Context) {
 	for failures, first := 0, true; ; first = false {
 		err := r.check.run(ctx, health.Address(r.instance.IP, r.instance.Port), r.dir)
@@ -89,8 +93,10 @@ func (r *registrar) runChecks(ctx context.Context) {
 		if err == nil {
 			failures = 0
 		}
-		previous := r.healthy.Load()
-		if healthy := err == nil || (previous && failures < r.check.Failures); ctx.Err() == nil && (healthy != previous || first) {
+		wasHealthy := r.healthy.Load()
+		// A healthy instance stays healthy until Check.Failures consecutive checks have failed.
+		healthy := err == nil || (wasHealthy && failures < r.check.Failures)
+		if ctx.Err() == nil && (healthy != wasHealthy || first) {
 			r.healthy.Store(healthy)
 			if !healthy {
 				r.log.Warn("health check failed", "reason", err)
@@ -118,6 +124,7 @@ func (r *registrar) syncRegistration(ctx context.Context, healthy bool) (next ti
 			if next, err = sdk.Beat(ctx, r.key, r.instance); !errors.Is(err, client.ErrNotFound) {
 				return err
 			}
+			// The server does not know the instance, so register it again.
 		}
 		r.state = stateUnknown
 		if !healthy {
@@ -131,5 +138,6 @@ func (r *registrar) syncRegistration(ctx context.Context, healthy bool) (next ti
 		}
 		return err
 	})
-	return min(max(next, retryDelay/2), defaultInterval), err // the interval is unknown until the first heartbeat
+	// next is the heartbeat interval that the server returned, or zero if no heartbeat was sent.
+	return min(max(next, retryDelay/2), defaultInterval), err
 }

@@ -27,7 +27,8 @@ func (p *fileParser) validate() {
 	f := p.file
 	f.Namespace = cmp.Or(f.Namespace, naming.DefaultNamespace)
 	p.checkNamespace(fieldNode(p.root, "namespace"), f.Namespace)
-	f.PasswordFile, f.CAFile = p.resolvePath(fieldNode(p.root, "passwordFile"), f.PasswordFile), p.resolvePath(fieldNode(p.root, "caFile"), f.CAFile)
+	f.PasswordFile = p.resolvePath(fieldNode(p.root, "passwordFile"), f.PasswordFile)
+	f.CAFile = p.resolvePath(fieldNode(p.root, "caFile"), f.CAFile)
 	f.StateDir = p.resolvePath(fieldNode(p.root, "stateDir"), cmp.Or(f.StateDir, "agent-state"))
 	p.checkIP(fieldNode(p.root, "ip"), f.IP)
 	p.validateServers()
@@ -37,7 +38,9 @@ func (p *fileParser) validate() {
 	for i := range f.Configs {
 		p.validateConfig(itemNode(p.root, "configs", i), i)
 	}
-	if f.DNS == nil && fieldNode(p.root, "dns") != p.root { // an empty "dns:" section
+	// An empty "dns:" or "kubernetes:" section decodes to nil, so also look for its key. fieldNode returns
+	// p.root if the key is absent.
+	if f.DNS == nil && fieldNode(p.root, "dns") != p.root {
 		f.DNS = &DNS{}
 	}
 	if n := fieldNode(p.root, "kubernetes"); n != p.root || f.Kubernetes != nil {
@@ -47,7 +50,7 @@ func (p *fileParser) validate() {
 	switch {
 	case f.DNS != nil:
 		p.validateDNS(fieldNode(p.root, "dns"), f.DNS)
-	case f.Kubernetes != nil:
+	case f.Kubernetes != nil: // the agent has work to do, even without services or configs
 	case len(f.Services)+len(f.Configs) == 0:
 		p.reportMissing(p.root, "nothing to do; add a services, configs, dns or kubernetes section")
 	case len(f.Configs) == 0 && !slices.ContainsFunc(f.Services, func(s Service) bool { return !s.invalidIP }):
@@ -159,7 +162,9 @@ func (p *fileParser) validateServers() {
 
 func (p *fileParser) validateService(n *yaml.Node, i int) {
 	f, s := p.file, &p.file.Services[i]
-	s.Group, s.Cluster, s.Weight = cmp.Or(s.Group, naming.DefaultGroup), cmp.Or(s.Cluster, naming.DefaultCluster), cmp.Or(s.Weight, new(1.0))
+	s.Group = cmp.Or(s.Group, naming.DefaultGroup)
+	s.Cluster = cmp.Or(s.Cluster, naming.DefaultCluster)
+	s.Weight = cmp.Or(s.Weight, new(1.0))
 	p.checkIP(fieldNode(n, "ip"), s.IP)
 	s.IP = cmp.Or(s.IP, f.IP)
 	s.invalidIP = s.IP != "" && !isAddress(s.IP)
@@ -173,6 +178,7 @@ func (p *fileParser) validateService(n *yaml.Node, i int) {
 	if naming.CheckWeight(*s.Weight) != nil {
 		p.errorf(fieldNode(n, "weight"), "weight must be between 0 and %g", naming.MaxWeight)
 	}
+	// In the form GROUP@@NAME, only NAME is checked.
 	if _, name, grouped := strings.Cut(s.Name, "@@"); (!grouped && legal.ServiceName(s.Name) != nil) || legal.ServiceName(name) != nil {
 		p.warnf(fieldNode(n, "name"), "invalid service name %q: a name is limited to 512 characters and must not contain spaces or Chinese characters", s.Name)
 	}
@@ -182,9 +188,14 @@ func (p *fileParser) validateService(n *yaml.Node, i int) {
 }
 
 func (p *fileParser) validateCheck(n *yaml.Node, c *Check) {
-	c.Interval, c.Timeout, c.Failures = cmp.Or(c.Interval, time.Second), cmp.Or(c.Timeout, 2*time.Second), cmp.Or(c.Failures, 2)
+	c.Interval = cmp.Or(c.Interval, time.Second)
+	c.Timeout = cmp.Or(c.Timeout, 2*time.Second)
+	c.Failures = cmp.Or(c.Failures, 2)
 	c.PIDFile = p.resolvePath(fieldNode(n, "pidFile"), c.PIDFile)
-	if min(len(c.TCP), 1)+min(len(c.Ping), 1)+min(len(c.HTTP), 1)+min(len(c.Command), 1)+min(len(c.Process), 1)+min(len(c.PIDFile), 1) > 1 {
+	// Each term is 1 if its field is set, and 0 otherwise.
+	kinds := min(len(c.TCP), 1) + min(len(c.Ping), 1) + min(len(c.HTTP), 1) +
+		min(len(c.Command), 1) + min(len(c.Process), 1) + min(len(c.PIDFile), 1)
+	if kinds > 1 {
 		p.errorf(n, "check must specify only one of tcp, ping, http, command, process and pidFile")
 	}
 	if c.Interval < minInterval || c.Timeout < minInterval || c.Failures < 1 {
@@ -210,7 +221,8 @@ func (p *fileParser) validateCheck(n *yaml.Node, c *Check) {
 
 func (p *fileParser) validateConfig(n *yaml.Node, i int) {
 	c := &p.file.Configs[i]
-	c.Group, c.Path = cmp.Or(c.Group, naming.DefaultGroup), p.resolvePath(fieldNode(n, "path"), c.Path)
+	c.Group = cmp.Or(c.Group, naming.DefaultGroup)
+	c.Path = p.resolvePath(fieldNode(n, "path"), c.Path)
 	if c.DataID == "" || c.Path == "" {
 		p.reportMissing(n, "config requires a dataId and a path")
 	} else if slices.ContainsFunc(p.file.Configs[:i], func(o Config) bool { return o.Path == c.Path }) {
@@ -229,7 +241,9 @@ func (p *fileParser) validateConfig(n *yaml.Node, i int) {
 }
 
 func (p *fileParser) validateDNS(n *yaml.Node, d *DNS) {
-	d.Listen, d.Refresh, d.TTL = cmp.Or(d.Listen, "127.0.0.1:8600"), cmp.Or(d.Refresh, time.Second), cmp.Or(d.TTL, new(5))
+	d.Listen = cmp.Or(d.Listen, "127.0.0.1:8600")
+	d.Refresh = cmp.Or(d.Refresh, time.Second)
+	d.TTL = cmp.Or(d.TTL, new(5))
 	if len(d.Groups) == 0 {
 		d.Groups = []string{naming.DefaultGroup}
 	}

@@ -28,7 +28,9 @@ const openBracePlaceholder, closeBracePlaceholder = "\ue000", "\ue001"
 func (p *fileParser) parseDocument(ctx context.Context, text string) (*yaml.Node, error) {
 	top, err := textfile.Document(ctx, p.path, text)
 	if err != nil && plainVariablePattern.MatchString(text) {
-		if top, err = textfile.Document(ctx, p.path, plainVariablePattern.ReplaceAllString(text, "$$"+openBracePlaceholder+"${1}"+closeBracePlaceholder)); err == nil {
+		// In the replacement template, "$$" is a literal "$" and "${1}" is the text between the braces.
+		masked := plainVariablePattern.ReplaceAllString(text, "$$"+openBracePlaceholder+"${1}"+closeBracePlaceholder)
+		if top, err = textfile.Document(ctx, p.path, masked); err == nil {
 			restoreBraces(top)
 		}
 	}
@@ -57,7 +59,7 @@ func (p *fileParser) expand(n *yaml.Node, key string) *yaml.Node {
 			continue
 		case n.Kind == yaml.SequenceNode:
 			child = p.expand(child, key)
-		case i%2 == 0: // keys are not expanded
+		case i%2 == 0: // a mapping's Content alternates keys and values, and keys are not expanded
 		case key == "metadata" || n.Content[i-1].Value == "<<": // keep the parent's key for metadata entries and YAML merges
 			child = p.expand(child, key)
 		default:
@@ -80,10 +82,12 @@ func (p *fileParser) substitute(n *yaml.Node, key string) {
 	}
 	before := len(p.warnings)
 	n.Value = variablePattern.ReplaceAllStringFunc(n.Value, func(written string) string { return p.expandVariable(n, written) })
-	n.Tag, n.Style, p.unexpanded[n] = "!!str", yaml.DoubleQuotedStyle, len(p.warnings) > before
+	p.unexpanded[n] = len(p.warnings) > before // expandVariable adds a warning for each failure
+	n.Tag, n.Style = "!!str", yaml.DoubleQuotedStyle
 	switch key {
 	case "port", "weight", "failures", "ttl", "answers":
 		if numberPattern.MatchString(n.Value) {
+			// Without a tag and quotes, ShortTag infers !!int or !!float from the value.
 			n.Tag, n.Style = "", 0
 			n.Tag = n.ShortTag()
 		}

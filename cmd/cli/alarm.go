@@ -81,10 +81,11 @@ func listAlarms(ctx context.Context, c *Call) error {
 	})
 }
 
-// printCauses prints each possible cause of the firing alarms once, to standard error.
+// printCauses prints each possible cause of the firing alarms once, to standard error, with the names
+// of all alarm subjects that share the cause.
 func printCauses(c *Call, alarms []alarm.View) {
-	var firsts []*alarm.View
-	names := map[string][]string{}
+	var firsts []*alarm.View       // the first alarm of each distinct cause
+	names := map[string][]string{} // subject names, by the key of their cause
 	keyOf := func(x *alarm.PossibleCause) string {
 		parts := []string{x.ID, x.UndoCommand} // an import can have one undo per service
 		for i := range x.Others {
@@ -94,11 +95,15 @@ func printCauses(c *Call, alarms []alarm.View) {
 	}
 	for i := range alarms {
 		a := &alarms[i]
-		if x := a.PossibleCause; x != nil && a.State == alarm.Firing && !slices.Contains(names[keyOf(x)], a.Subject.Name) {
-			names[keyOf(x)] = append(names[keyOf(x)], a.Subject.Name)
-			if len(names[keyOf(x)]) == 1 {
-				firsts = append(firsts, a)
-			}
+		if a.PossibleCause == nil || a.State != alarm.Firing {
+			continue
+		}
+		key := keyOf(a.PossibleCause)
+		if len(names[key]) == 0 {
+			firsts = append(firsts, a)
+		}
+		if !slices.Contains(names[key], a.Subject.Name) {
+			names[key] = append(names[key], a.Subject.Name)
 		}
 	}
 	for _, a := range firsts {
@@ -132,7 +137,9 @@ func describeCause(c *Call, title string, x *alarm.PossibleCause, advice string)
 
 func addSilence(ctx context.Context, c *Call) error {
 	name, condition := c.Arg(0), Flag[string](c, "condition")
-	if name == "" && (condition == "" || len(c.Args) > 0) { // an unset script variable must not widen the silence
+	// An empty NAME argument is rejected even with --condition, because it may come from an unset script
+	// variable, and would silence more alarms than intended.
+	if name == "" && (condition == "" || len(c.Args) > 0) {
 		return Usagef("specify NAME or --condition; use the name '*' to silence all alarms")
 	}
 	namespace, scope := "", "all namespaces"
@@ -154,7 +161,8 @@ func addSilence(ctx context.Context, c *Call) error {
 	if namespace != "" {
 		firing, _ := findAlarms(ctx, c, false) // best effort; only used for the warning
 		if slices.ContainsFunc(firing, func(a alarm.View) bool {
-			return !a.Silenced && a.Subject.Namespace == "" && (name == "" || name == a.Subject.Name) && (condition == "" || condition == a.Condition)
+			matches := (name == "" || name == a.Subject.Name) && (condition == "" || condition == a.Condition)
+			return matches && !a.Silenced && a.Subject.Namespace == ""
 		}) {
 			c.Notef("Warning: a matching alarm has no namespace, so it is not silenced; add --all-namespaces.")
 		}

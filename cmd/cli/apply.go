@@ -97,9 +97,10 @@ const (
 // keepRule returns the keepReason of the config GROUP/NAME.
 type keepRule func(name string) keepReason
 
-// keepUnmanaged preserves ignored configs, and those that applications publish by themselves. A tree
-// manages the latter only in the groups where it has such a config too. Other files do not count,
-// because Dubbo's routing rules share a group with its metadata.
+// keepUnmanaged returns a rule that preserves ignored configs and self-published configs, which
+// applications publish by themselves. A self-published config is not preserved if want has a
+// self-published config in the same group, because the tree then manages these configs. Other files
+// in the group do not count, because Dubbo's routing rules share a group with its metadata.
 func keepUnmanaged(source *treeSource, want fileTree) keepRule {
 	classify := func(name string) (group string, selfPublished bool) {
 		group, dataID, _ := strings.Cut(name, "/")
@@ -150,6 +151,8 @@ type planStep struct {
 // config without a file is deleted only with --prune, and only if keep does not preserve it.
 func newPlan(ctx context.Context, c *Call, want fileTree, keep keepRule) (*applyPlan, error) {
 	prune := Flag[bool](c, "prune")
+	// differs reports whether an existing config must be updated or deleted. fetchConfigs first calls it
+	// without the content, to select the configs to download.
 	differs := func(x *client.Config) bool {
 		if content, ok := want[pathOf(x.ConfigKey)]; ok {
 			return md5Hex(content) != x.MD5 && content != x.Content // masked copies can be equal although the stored MD5 differs
@@ -165,20 +168,22 @@ func newPlan(ctx context.Context, c *Call, want fileTree, keep keepRule) (*apply
 		s := planStep{Path: name, change: client.Change{Content: want[name]}}
 		s.change.Group, s.change.DataID, _ = strings.Cut(name, "/")
 		current := cmp.Or(have[name], &client.Config{MD5: client.Absent})
+		hasFile := want[name] != ""
 		switch {
 		case have[name] == nil:
 			s.Action, s.change.Type = "create", inferType(name)
-		case differs(current) && want[name] == "":
+		case differs(current) && !hasFile:
 			s.Action, s.change.Remove = "delete", true
 		case differs(current):
 			s.Action = "update"
-		case want[name] == "":
+		case !hasFile:
 			p.countKept(name, keep(name))
 		default:
 			p.Unchanged++
 		}
 		if s.Action != "" {
-			s.Diff, s.change.Expect = unifiedDiff(name, current.Content, want[name]), current.MD5
+			s.Diff = unifiedDiff(name, current.Content, want[name])
+			s.change.Expect = current.MD5
 			p.Steps = append(p.Steps, s)
 		}
 	}
@@ -251,7 +256,9 @@ func planTree(ctx context.Context, c *Call) (*applyPlan, error) {
 	return checkedPlan(ctx, c, source, want, keepUnmanaged(source, want))
 }
 
-// warnOfHold warns if the namespace has held configs, because a plan counts them as unchanged.
+// warnOfHold warns if the namespace has held configs, which the server still serves although they have
+// vanished from its database. A plan counts held configs as unchanged. The server attaches the warning
+// to config lists, so warnOfHold requests a list of one row.
 func warnOfHold(ctx context.Context, c *Call) {
 	params := url.Values{"namespaceId": {c.Namespace}, "groupName": {c.Group}, "dataId": {""}, "search": {"blur"}, "pageNo": {"1"}, "pageSize": {"1"}}
 	_, warnings, _ := client.DoWithWarnings[any](ctx, c.Client, http.MethodGet, "/v3/console/cs/config/list", params) // the plan reports any failure
@@ -276,7 +283,9 @@ func checkedPlan(ctx context.Context, c *Call, source *treeSource, want fileTree
 		}
 	}
 	if err = source.faults.Err(); err != nil && len(valid) > 0 {
-		if e, ok := errors.AsType[*client.Error](c.Client.Check(ctx, c.Namespace, valid, skipsValidation(c))); ok && (e.Key == invalidContentKey || e.Key == "invalid") {
+		// The plan has already failed. Have the server validate the other files, so that one run reports all errors.
+		checkErr := c.Client.Check(ctx, c.Namespace, valid, skipsValidation(c))
+		if e, ok := errors.AsType[*client.Error](checkErr); ok && (e.Key == invalidContentKey || e.Key == "invalid") {
 			err = errors.Join(err, withSkipHint(e))
 		}
 	}

@@ -87,11 +87,13 @@ func needsNamespaceCheck(command string) bool {
 // extractGroup splits a first argument of the form GROUP/NAME into c.Group and the name, if that
 // argument identifies a config.
 func extractGroup(c *Call, command string) error {
-	prefix := ""
+	prefix := "" // the text that precedes GROUP/NAME in the argument
 	switch command {
 	case "config list", "config get", "config set", "config edit", "config diff", "config compare", "config watch", "config history", "config restore",
 		"config listeners", "config repair", "rule get", "rule set", "rule edit", "rule diff", "rule delete", "rule watch", "change-request submit", "explain config", "backup show":
+		// The argument of these commands always names a config.
 	default:
+		// The argument of a rollout command names a config only if it starts with configPrefix.
 		prefix = configPrefix
 		if !isRolloutCommand(command) {
 			return nil
@@ -105,7 +107,8 @@ func extractGroup(c *Call, command string) error {
 		arg += "*"
 	}
 	group, name, err := splitName(c, arg)
-	c.Group, c.Args[0] = group, prefix+name
+	c.Group = group
+	c.Args[0] = prefix + name
 	return err
 }
 
@@ -132,8 +135,9 @@ var leadingDays = regexp.MustCompile(`^([-+]?)(\d*\.?\d+)d(\d.*)?$`)
 // such as 2d or 1d12h.
 func parseDuration(s string) (time.Duration, error) {
 	if m := leadingDays.FindStringSubmatch(s); m != nil {
-		n, _ := strconv.ParseFloat(m[2], 64) // on overflow, ParseDuration fails below
-		s = m[1] + formatFloat(n*24) + "h" + m[3]
+		sign, days, rest := m[1], m[2], m[3]
+		n, _ := strconv.ParseFloat(days, 64) // on overflow, ParseDuration fails below
+		s = sign + formatFloat(n*24) + "h" + rest
 	}
 	d, err := time.ParseDuration(s)
 	if err != nil {

@@ -72,9 +72,12 @@ func configKey(c *Call, name string) client.ConfigKey {
 	return client.ConfigKey{Namespace: c.Namespace, Group: cmp.Or(c.Group, defaultGroup), DataID: name}
 }
 
+// findConfigs lists the configs that match the NAME argument. A NAME without a wildcard matches as a
+// substring, except with -o json or -o yaml, where it must match the whole name.
 func findConfigs(ctx context.Context, c *Call) ([]client.Config, error) {
 	k := client.ConfigKey{Namespace: c.Namespace, Group: c.Group, DataID: c.Arg(0)}
-	containing, format := k, Flag[string](c, "o")
+	format := Flag[string](c, "o")
+	containing := k // the query that matches NAME as a substring
 	if k.DataID != "" && !strings.Contains(k.DataID, "*") {
 		containing.DataID = "*" + k.DataID + "*"
 	}
@@ -142,7 +145,8 @@ func openConfig(ctx context.Context, c *Call) (*document, error) {
 	next := client.Config{ConfigKey: configKey(c, c.Args[0])}
 	current, err := c.Client.Config(ctx, next.ConfigKey)
 	if errors.Is(err, client.ErrNotFound) {
-		current, next.Type = &client.Config{MD5: client.Absent}, inferType(next.DataID)
+		current = &client.Config{MD5: client.Absent}
+		next.Type = inferType(next.DataID)
 	} else if err != nil {
 		return nil, err
 	}
@@ -179,6 +183,7 @@ func setConfig(ctx context.Context, c *Call) error {
 	if err = cmp.Or(err, checkContent(text)); err != nil {
 		return err
 	}
+	// An unknown namespace causes only a warning, unless --md5 requires the config to exist.
 	namespaceErr := checkNamespaceInUse(ctx, c, c.Namespace)
 	if namespaceErr != nil && (!errors.Is(namespaceErr, client.ErrNotFound) || md5 != "") {
 		return namespaceErr
@@ -311,7 +316,9 @@ func removeConfigs(ctx context.Context, c *Call, changes []client.Change, write 
 
 func exportConfigs(ctx context.Context, c *Call) error {
 	to := c.Args[0]
-	switch all, isDir := c.isOn(allNamespacesFlagName), to != "-" && !strings.EqualFold(path.Ext(to), ".zip"); {
+	all := c.isOn(allNamespacesFlagName)
+	isDir := to != "-" && !strings.EqualFold(path.Ext(to), ".zip")
+	switch {
 	case all && isDir:
 		return c.reportSuccess(exportAllNamespaces(ctx, c, to), "configs exported to %q", to)
 	case all:

@@ -35,9 +35,12 @@ func repairConfig(ctx context.Context, c *Call) error {
 	})
 }
 
-// suggestRepair says what the Java clients need after a return to earlier content: a restart if they have
-// lost keys, and otherwise perhaps "config repair", which it checks for the first configs only. p is the
-// preview of the write, or nil. It does nothing if the write failed, and returns its err.
+// suggestRepair prints advice about Java clients after a write that returns configs to earlier content.
+// p is the preview of the write, or nil, and err is its result, which suggestRepair returns unchanged.
+//
+// If the write removed keys that Java clients retain, the advice is to restart the clients. Otherwise, it
+// suggests "config repair" for each updated or rolled-back config that has Java listeners. That lookup is
+// limited to maxConfigs configs.
 func suggestRepair(ctx context.Context, c *Call, p *service.Preview, err error) error {
 	const maxConfigs, timeout = 10, 5 * time.Second
 	if err != nil || p == nil {
@@ -51,7 +54,8 @@ func suggestRepair(ctx context.Context, c *Call, p *service.Preview, err error) 
 		if noteRestarts(c, e) {
 			continue
 		}
-		if e.Kind != configKind || (e.Action != "update" && e.Action != "rollout-abort") || len(checked) == maxConfigs || slices.Contains(checked, e.Subject) {
+		replacesContent := e.Kind == configKind && (e.Action == "update" || e.Action == "rollout-abort")
+		if !replacesContent || len(checked) == maxConfigs || slices.Contains(checked, e.Subject) {
 			continue
 		}
 		checked = append(checked, e.Subject)

@@ -73,7 +73,9 @@ func resolveProfile(c *Call, saved *profile, named bool) profile {
 		return cmp.Or(c.Getenv("PHAROS_"+strings.ToUpper(name)), def)
 	}
 	p := *cmp.Or(saved, &profile{Server: defaultServer})
-	known, nodes := p.nodes(), serverURLs(setting("server", p.Server), p.nodes(), setting("ca", "") != "")
+	known := p.nodes()
+	secure := setting("ca", "") != ""
+	nodes := serverURLs(setting("server", p.Server), known, secure)
 	if slices.ContainsFunc(nodes, func(node string) bool { return !slices.Contains(known, node) }) {
 		p = profile{}
 	}
@@ -81,10 +83,14 @@ func resolveProfile(c *Call, saved *profile, named bool) profile {
 	if user := setting("user", p.User); user != p.User {
 		p.User, p.Token = user, ""
 	}
-	if password := c.Getenv("PHAROS_PASSWORD"); !named && ((c.Getenv("PHAROS_USER") != "" && password != "") || auth.IsNamed(password)) { // prefer these credentials, because a saved token expires sooner
+	// Prefer a login or a named token from the environment, because a saved token expires sooner.
+	password := c.Getenv("PHAROS_PASSWORD")
+	hasEnvLogin := c.Getenv("PHAROS_USER") != "" && password != ""
+	if !named && (hasEnvLogin || auth.IsNamed(password)) {
 		p.Token = ""
 	}
-	p.Namespace, p.CA = setting("namespace", p.Namespace), setting("ca", p.CA)
+	p.Namespace = setting("namespace", p.Namespace)
+	p.CA = setting("ca", p.CA)
 	return p
 }
 
@@ -100,7 +106,8 @@ func serverURLs(list string, known []string, secure bool) (nodes []string) {
 			continue
 		}
 		node := knownURL(address, known, secure || strings.HasPrefix(nodes[0], "https://"))
-		if first, err := url.Parse(nodes[0]); err == nil && node != address && !strings.Contains(address, "/") && !slices.Contains(known, node) {
+		isHostPort := node != address && !strings.Contains(address, "/") // expanded by knownURL, and without a path
+		if first, err := url.Parse(nodes[0]); err == nil && isHostPort && !slices.Contains(known, node) {
 			node = first.Scheme + "://" + address + first.Path
 		}
 		if !slices.Contains(nodes, node) {
@@ -161,6 +168,7 @@ func createClient(c *Call, p profile, password string) (err error) {
 		transport.DialContext = (&net.Dialer{Timeout: failoverDialTimeout}).DialContext
 	}
 	o := client.Options{Server: nodes[0], Fallbacks: strings.Join(nodes[1:], ","), Token: p.Token, ErrorKeys: true, HTTP: &http.Client{Transport: transport, Timeout: Flag[time.Duration](c, "timeout")}}
+	// After longTimeoutFlag, --timeout limits the time without progress instead of the whole request.
 	if c.flags.Lookup("timeout").Usage == stallUsage && o.HTTP.Timeout > 0 {
 		o.HTTP = &http.Client{Transport: egress.LimitStalls(transport, o.HTTP.Timeout)}
 	}

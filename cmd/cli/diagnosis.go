@@ -65,7 +65,8 @@ func runDoctor(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	ops, responded := c.Client.Operations(), false
+	ops := c.Client.Operations()
+	responded := false // the server accepted the login and returned its report
 	r := doctor.FromOutside(ctx, ops.HTTP(), server, func(ctx context.Context) (doctor.Report, error) {
 		d, err := ops.Doctor(ctx)
 		responded = err == nil
@@ -215,9 +216,11 @@ func drainNode(ctx context.Context, c *Call) error {
 		}
 		return c.Print(st, func() error { return c.Printf("%s accepts clients again.\n", node) })
 	}
-	end, reported := time.After(Flag[time.Duration](c, "wait")), 0
+	deadline := time.After(Flag[time.Duration](c, "wait"))
+	reported := 0 // the connection count that was printed last
 	st, err := ops.Drain(ctx, node, Flag[bool](c, "force"))
-	for err = c.reportSuccess(err, "drain of node %q started", node); err == nil && !st.Done; st, err = ops.DrainStatus(ctx, node) {
+	err = c.reportSuccess(err, "drain of node %q started", node)
+	for err == nil && !st.Done {
 		if !st.Draining {
 			return Exitf(ExitConflict, "%s is no longer draining: the drain was canceled, or the node restarted", node)
 		}
@@ -228,10 +231,11 @@ func drainNode(ctx context.Context, c *Call) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-end:
+		case <-deadline:
 			return drainTimeoutError(st)
 		case <-time.After(time.Second / 2):
 		}
+		st, err = ops.DrainStatus(ctx, node)
 	}
 	if err != nil {
 		return err

@@ -113,7 +113,7 @@ func isNoEndpoint(e *client.Error) bool { return e.Status == http.StatusNotFound
 // it. Both are empty if there is no such flag.
 func overrideFlag(e *client.Error) (name, hint string) {
 	switch {
-	case e == nil:
+	case e == nil: // the error is not a server response
 	case e.Key == "unconfirmed":
 		return "confirm", "add --confirm with the namespace ID"
 	case e.Key == "plan_unsafe", e.Key == "split_needed", e.Key == "rolled_back_gets_traffic":
@@ -152,7 +152,11 @@ func unusedLoginProfile(c *Call) string {
 	}
 	name := cmp.Or(Flag[string](c, "profile"), all.Current)
 	p := all.Profiles[name]
-	if p == nil || p.Token == "" || !slices.ContainsFunc(strings.Split(c.Server, ","), func(node string) bool { return !slices.Contains(p.nodes(), node) }) {
+	if p == nil || p.Token == "" {
+		return ""
+	}
+	isUnlisted := func(node string) bool { return !slices.Contains(p.nodes(), node) }
+	if !slices.ContainsFunc(strings.Split(c.Server, ","), isUnlisted) {
 		return ""
 	}
 	return name
@@ -166,7 +170,7 @@ func withCommandHint(ctx context.Context, c *Call, err error) error {
 	}
 	has := func(name string) bool { return c.flags.Lookup(name) != nil }
 	switch name, _ := overrideFlag(e); {
-	case name != "" && !has(name):
+	case name != "" && !has(name): // stop withHint from suggesting a flag that this command lacks
 		return hintedError{err}
 	case needsApproval(e) && has("propose"):
 		return hintedError{fmt.Errorf("%w (add --propose)", err)}
@@ -177,6 +181,8 @@ func withCommandHint(ctx context.Context, c *Call, err error) error {
 	case needsApproval(e), !errors.Is(e, client.ErrDenied), c.Client == nil:
 		return err
 	}
+	// The remaining hints explain a denied request. state.Needed means that the server has no administrator
+	// yet. That does not explain the denial if users can log in through an identity provider.
 	state, _ := c.Client.Users().Setup(ctx) // on failure, the original error is reported
 	state.Needed = state.Needed && !state.Provider()
 	switch {
@@ -203,7 +209,7 @@ func withHint(err error) error {
 	untrusted, _ := errors.AsType[*tls.CertificateVerificationError](err)
 	_, hinted := errors.AsType[hintedError](err)
 	switch _, hint := overrideFlag(e); {
-	case hinted:
+	case hinted: // withCommandHint has already handled the error
 	case untrusted != nil:
 		return Exitf(ExitFailure, "%w (use --ca to trust the certificate)", err)
 	case hint != "":

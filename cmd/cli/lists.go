@@ -65,7 +65,7 @@ func findInAllNamespaces[T any](ctx context.Context, c *Call, find func(context.
 	if err != nil {
 		return nil, err
 	}
-	created := len(namespaces)
+	createdCount := len(namespaces) // the namespaces after these were never created
 	namespaces = appendUnknownNamespaces(ctx, c, namespaces)
 	var all []namespacedRow[T]
 	deniedCount := 0
@@ -73,17 +73,19 @@ func findInAllNamespaces[T any](ctx context.Context, c *Call, find func(context.
 		in := *c
 		in.Namespace = cmp.Or(n.ID, publicNamespace)
 		rows, err := find(ctx, &in)
-		if errors.Is(err, client.ErrDenied) {
-			deniedCount++
-		} else if err != nil && i >= created && ctx.Err() == nil { // clients choose these IDs, so one must not break the list
-			c.Notef("Warning: cannot list namespace %q: %v", n.ID, err)
-			continue
-		}
-		if err != nil && (!errors.Is(err, client.ErrDenied) || deniedCount == len(namespaces)) {
-			return nil, err
-		}
-		if err == nil {
+		switch {
+		case err == nil:
 			all = append(all, mapSlice(rows, func(row T) namespacedRow[T] { return namespacedRow[T]{in.Namespace, row} })...)
+		case errors.Is(err, client.ErrDenied): // skip the namespace, unless all namespaces are denied
+			deniedCount++
+			if deniedCount == len(namespaces) {
+				return nil, err
+			}
+		case i >= createdCount && ctx.Err() == nil:
+			// Clients choose the IDs of uncreated namespaces, so an unusable ID must not break the list.
+			c.Notef("Warning: cannot list namespace %q: %v", n.ID, err)
+		default:
+			return nil, err
 		}
 	}
 	return all, nil
@@ -135,8 +137,10 @@ func serviceAccess(ctx context.Context, c *Call) error {
 	return probeAccess(ctx, c, "/v3/console/ext/services", "/v3/admin/ns/service/list")
 }
 
-// probeAccess returns nil if the filtered list shows the user any item of the namespace. Otherwise
-// it returns the error of the guarded list, which names a missing permission.
+// probeAccess checks whether the user can read anything in the namespace, using two list endpoints.
+// The filtered endpoint omits the items that the user cannot read. If its list is empty, probeAccess
+// returns the result of the guarded endpoint, which denies a user without access and names the missing
+// permission.
 func probeAccess(ctx context.Context, c *Call, filtered, guarded string) error {
 	params := url.Values{"namespaceId": {cmp.Or(c.Namespace, publicNamespace)}, "pageNo": {"1"}, "pageSize": {"1"}}
 	page, err := client.Do[struct{ TotalCount int }](ctx, c.Client, http.MethodGet, filtered, params)

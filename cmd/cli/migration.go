@@ -76,8 +76,12 @@ func migrate(ctx context.Context, c *Call) error {
 			Database: jdbc.Source{URL: text("from-db"), User: text("db-user"), Password: c.Getenv("PHAROS_DB_PASSWORD")},
 		},
 	}
-	s.Namespaces, s.Conflict, s.Accounts, s.History = service.Items(c.Namespace), text("conflict"), true, true
-	s.Mirror, s.Interval, s.Grace = Flag[bool](c, "follow"), Flag[time.Duration](c, "interval"), Flag[time.Duration](c, "grace")
+	s.Namespaces = service.Items(c.Namespace)
+	s.Conflict = text("conflict")
+	s.Accounts, s.History = true, true
+	s.Mirror = Flag[bool](c, "follow")
+	s.Interval = Flag[time.Duration](c, "interval")
+	s.Grace = Flag[time.Duration](c, "grace")
 	chosen := link.Selection{Direction: link.Forward, Match: []string{cmp.Or(c.Group, "*") + "/*"}}
 	if s.Mirror {
 		chosen.Direction = link.Both
@@ -115,7 +119,9 @@ func replicate(ctx context.Context, c *Call) error {
 	if err := s.decode(ctx, fileName(name), text); err != nil {
 		return cmp.Or(context.Cause(ctx), Usagef("%w\nsee docs/reference/migration-file.md for the file format", err))
 	}
-	s.Mirror, s.From.Password, s.To.Password = true, c.Getenv("PHAROS_FROM_PASSWORD"), c.Getenv("PHAROS_TO_PASSWORD")
+	s.Mirror = true
+	s.From.Password = c.Getenv("PHAROS_FROM_PASSWORD")
+	s.To.Password = c.Getenv("PHAROS_TO_PASSWORD")
 	for _, e := range []remote.Endpoint{s.From, s.To} {
 		if e.User != "" && e.Password == "" {
 			return Usagef("%s has a user but no password; set PHAROS_FROM_PASSWORD and PHAROS_TO_PASSWORD", e.Name)

@@ -60,7 +60,7 @@ func runMirror(ctx context.Context, c *Call) error {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	b := &gitBranch{tipTree: newTreeSource(""), dir: dir, remote: c.Args[0], ref: "refs/heads/" + Flag[string](c, "branch"), namespace: cmp.Or(c.Namespace, publicNamespace)}
-	if _, statErr := os.Stat(b.remote); statErr == nil {
+	if _, statErr := os.Stat(b.remote); statErr == nil { // a local path must be absolute, because Git runs in dir
 		b.remote, err = filepath.Abs(b.remote)
 	}
 	if _, failed := b.git(ctx, "init", "--quiet", "--template="); cmp.Or(err, failed) != nil {
@@ -84,7 +84,8 @@ func runMirror(ctx context.Context, c *Call) error {
 // the likely cause is a wrong argument and the error is returned.
 func (m *gitMirror) follow(ctx context.Context) error {
 	var cursor client.Cursor
-	topic, failure := "configs/"+url.PathEscape(m.branch.namespace), ""
+	topic := "configs/" + url.PathEscape(m.branch.namespace)
+	failure := "" // the error that was printed last, so that it is not repeated
 	for tick, first := time.Tick(pollInterval), true; ; first = false {
 		var err error
 		if cursor, err = m.c.Client.Await(ctx, topic, cursor, min(longPollTimeout, Flag[time.Duration](m.c, "timeout")/2)); err == nil {
@@ -226,15 +227,21 @@ func (m *gitMirror) readServer(ctx context.Context) (pending []client.TimelineEn
 //
 // Every later round fails too, until the configs are back or --accept-loss names the branch's tip.
 func (m *gitMirror) checkDataLoss(pending []client.TimelineEntry) error {
-	const few, shortestCommit = 2, 7
+	const (
+		few            = 2 // the loss of this many files is not suspicious by itself
+		shortestCommit = 7 // minimum length of the commit ID in --accept-loss
+	)
 	b, last := m.branch, latestByPath(pending)
 	lost := slices.DeleteFunc(sortedKeys(b.base, fileTree{}), func(name string) bool {
 		return m.configs[name].Content != "" || b.files[name] == "" || last[name] != nil
 	})
-	known := b.committedStore != "" && b.serverStore != ""
-	suspect := (known && b.committedStore != b.serverStore) || (len(lost) == len(b.base) && (!known || len(lost) > few))
-	accepted := Flag[string](m.c, "accept-loss")
-	if b.lastMirrorCommit == "" || len(lost) == 0 || !suspect || (len(accepted) >= shortestCommit && strings.HasPrefix(b.tip, accepted)) {
+	storesKnown := b.committedStore != "" && b.serverStore != ""
+	storeChanged := storesKnown && b.committedStore != b.serverStore
+	allLost := len(lost) == len(b.base)
+	suspect := storeChanged || (allLost && (!storesKnown || len(lost) > few))
+	acceptedCommit := Flag[string](m.c, "accept-loss")
+	accepted := len(acceptedCommit) >= shortestCommit && strings.HasPrefix(b.tip, acceptedCommit)
+	if b.lastMirrorCommit == "" || len(lost) == 0 || !suspect || accepted {
 		return nil
 	}
 	return fmt.Errorf("mirroring stopped because the server seems to have lost data: %d of the branch's files, such as %s, have no config; "+
@@ -262,6 +269,7 @@ func (m *gitMirror) readConfigs(ctx context.Context) error {
 			_, reason := m.branch.tipTree.skipReason(name)
 			m.noteOnce(name, "Skipped "+name+": "+reason+".")
 		case row != nil && known.MD5 != "" && row.MD5 == known.MD5 && known.Content == m.branch.files[name]:
+			// The cached config matches both the server's digest and the branch's file.
 			now[name] = known
 		default:
 			if now[name], err = m.timeline.Current(ctx, group, dataID); err != nil {
@@ -310,9 +318,12 @@ func latestByPath(pending []client.TimelineEntry) map[string]*client.TimelineEnt
 // reconcile commits the differences that no pending history entry explains: rejected pushes, and
 // changes whose history has expired.
 func (m *gitMirror) reconcile(ctx context.Context, pending []client.TimelineEntry) error {
-	b, last, files := m.branch, latestByPath(pending), fileTree{}
+	b, last := m.branch, latestByPath(pending)
+	files := fileTree{} // the changes to commit; an empty content deletes the file
 	for _, name := range sortedKeys(m.configs, b.files) {
 		want := m.configs[name].Content
+		// commitPending commits the changes to a config that has pending history entries. If a push was
+		// rejected, the file is first reverted to its content at the mirror's last commit.
 		if last[name] != nil {
 			if m.rejection == "" {
 				continue
@@ -324,7 +335,9 @@ func (m *gitMirror) reconcile(ctx context.Context, pending []client.TimelineEntr
 		}
 	}
 	hasCurrentTrailer := b.lastMirrorCommit != "" && (b.serverStore == "" || b.serverStore == b.committedStore)
-	if len(files) == 0 && (hasCurrentTrailer || len(pending) > 0) { // otherwise make an empty commit, to record the mirror's trailer
+	// Without changes, an empty commit is needed only to record the mirror's trailer. A pending entry's
+	// commit also records it.
+	if len(files) == 0 && (hasCurrentTrailer || len(pending) > 0) {
 		return nil
 	}
 	message := "Sync with namespace " + b.namespace

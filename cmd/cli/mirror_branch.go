@@ -90,10 +90,14 @@ func (b *gitBranch) fetch(ctx context.Context) error {
 	if err != nil || tip == b.tip {
 		return err
 	}
-	b.tip, b.head, b.lastMirrorCommit, b.files, b.base, b.committed = "", "", "", nil, nil, map[string]bool{}
-	b.tipTree, b.ignored = newTreeSource(""), nil
+	// Forget the previous state. b.tip is set last, so that the next fetch repeats a failed read.
+	b.tip, b.head, b.lastMirrorCommit = "", "", ""
+	b.files, b.base = nil, nil
+	b.committed = map[string]bool{}
+	b.tipTree = newTreeSource("")
+	b.ignored = nil
 	b.committedStore = ""
-	if tip == "" {
+	if tip == "" { // the branch does not exist
 		return nil
 	}
 	if _, err = b.git(ctx, "fetch", "--quiet", "--no-tags", "--", b.remote, "+"+b.ref+":"+mirrorRef); err != nil {
@@ -124,18 +128,22 @@ func (b *gitBranch) read(ctx context.Context, tip string) error {
 	before.forMirror = true
 	if b.lastMirrorCommit != "" {
 		err := before.readGit(ctx, b.dir, b.lastMirrorCommit)
+		// Tolerate file errors in the older commit, because the tip no longer has them.
 		if _, fixedLater := errors.AsType[textfile.Faults](err); err != nil && !fixedLater {
 			return err
 		}
 		b.base = before.files
 		maps.DeleteFunc(b.base, func(name, _ string) bool { return !b.includes(name) })
 	}
+	// List only the ignored files that were added or modified since the mirror's last commit.
 	b.ignored = slices.DeleteFunc(sortedKeys(b.tipTree.unread, fileTree{}), func(name string) bool { return b.tipTree.unread[name] == before.unread[name] })
 	return nil
 }
 
 // readLog reads the mirror's state from its commit trailers. It uses only the last line of each
 // message, because the mirror always writes that line itself, so a user's note cannot forge it.
+// The trailer's format is "Pharos-Mirror: NAMESPACE [store=ID] [ID...]". The log is newest first, so the
+// first commit ID and the first store ID that are found take precedence.
 func (b *gitBranch) readLog(ctx context.Context, tip string) error {
 	log, err := b.git(ctx, "log", "-z", "--topo-order", "--fixed-strings", "--committer="+mirrorCommitter, "--format=%H%n%B", tip, "--")
 	for entry := range strings.SplitSeq(log, "\x00") {
@@ -151,6 +159,7 @@ func (b *gitBranch) readLog(ctx context.Context, tip string) error {
 		for _, id := range trailer[2:] {
 			b.committed[id] = true
 		}
+		// The store ID is the third field. min keeps the index in range for a trailer with two fields.
 		if store, ok := strings.CutPrefix(trailer[min(2, len(trailer)-1)], storeIDPrefix); ok {
 			b.committedStore = cmp.Or(b.committedStore, store)
 		}
@@ -158,7 +167,8 @@ func (b *gitBranch) readLog(ctx context.Context, tip string) error {
 	return err
 }
 
-// commit queues a commit that writes files. An empty content deletes the file.
+// commit queues a commit that writes files. An empty content deletes the file. id holds the trailer's
+// remaining fields, such as history entry IDs, and may be empty.
 func (b *gitBranch) commit(ctx context.Context, author string, at time.Time, message, id string, files fileTree) error {
 	first := b.script.Len() == 0
 	if b.serverStore != "" {
@@ -202,7 +212,7 @@ func (b *gitBranch) push(ctx context.Context) error {
 	}
 	_, err := b.git(ctx, "push", "--quiet", "--", b.remote, b.head+":"+b.ref)
 	if err != nil {
-		if tip, unknown := b.remoteTip(ctx); unknown == nil && tip != b.tip {
+		if tip, tipErr := b.remoteTip(ctx); tipErr == nil && tip != b.tip {
 			return Exitf(ExitConflict, "push rejected because the branch received new commits during the sync")
 		}
 	}

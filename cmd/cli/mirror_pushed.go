@@ -36,7 +36,10 @@ func (m *gitMirror) publishPushed(ctx context.Context, pending []client.Timeline
 	var faults textfile.Faults
 	last := latestByPath(pending)
 	for _, name := range sortedKeys(m.configs, b.base) {
-		now, want, base := m.configs[name], b.files[name], b.base[name]
+		// Compare three versions of the config.
+		now := m.configs[name] // on the server
+		want := b.files[name]  // at the branch's tip
+		base := b.base[name]   // at the mirror's last commit
 		publishedByMirror := last[name] != nil && noteNamesCommit(last[name].Note, commits)
 		if publishedByMirror { // published by an earlier round that then failed to push
 			base = now.Content
@@ -44,7 +47,8 @@ func (m *gitMirror) publishPushed(ctx context.Context, pending []client.Timeline
 		if want == base || want == now.Content || md5Hex(want) == now.MD5 {
 			continue
 		}
-		faults = append(faults, fileErrors(name, m.checkPublishable(name, now.Content != base || (last[name] != nil && !publishedByMirror)))...)
+		changedOnServer := now.Content != base || (last[name] != nil && !publishedByMirror)
+		faults = append(faults, fileErrors(name, m.checkPublishable(name, changedOnServer))...)
 		c := client.Change{Expect: cmp.Or(now.MD5, client.Absent), Content: want, Type: inferType(name), Remove: want == ""}
 		c.Group, c.DataID, _ = strings.Cut(name, "/")
 		changes = append(changes, c)
@@ -72,7 +76,8 @@ func noteNamesCommit(note, commits string) bool {
 	return slices.ContainsFunc(strings.Fields(commits), func(id string) bool { return strings.Contains(note, fmt.Sprintf("%s%.12s ", gitNotePrefix, id)) })
 }
 
-// checkPublishable returns the reason that a pushed file cannot be published, or nil.
+// checkPublishable returns the reason that a pushed file cannot be published, or nil. conflict says
+// whether the config has also changed on the server since the mirror's last commit.
 func (m *gitMirror) checkPublishable(name string, conflict bool) error {
 	switch content, exists := m.branch.files[name]; {
 	case !Flag[bool](m.c, "two-way"):

@@ -14,6 +14,7 @@ func parse(args []string, p Process, extra []*Command) (*Command, *Call, error) 
 	}
 	t := newCommandTree(p, extra)
 	m := t.locate(args, true)
+	// A command group accepts no arguments, except that "GROUP help WORDS" means "GROUP WORDS --help".
 	for m.isGroup() && len(m.words) > 0 {
 		if m.words[0] != "help" {
 			return nil, nil, m.unknownCommandError(m.words[0])
@@ -55,6 +56,8 @@ func (t commandTree) locate(args []string, finished bool) (best *commandMatch) {
 			best, longest = m, len(name)
 		}
 	}
+	// A former name wins if it is longer than the best current name. If both have the same length,
+	// selectsFormerName decides.
 	for _, b := range t {
 		name := strings.Fields(b.def.Former)
 		if len(name) == 0 || len(name) < longest {
@@ -88,15 +91,19 @@ func (b *binding) matchArgs(name, args []string) *commandMatch {
 		}
 	}
 	b.bindFlags()
-	m, found := &commandMatch{binding: b}, 0
+	m := &commandMatch{binding: b}
+	found := 0 // how many words of name have been matched
 	for len(args) > 0 && args[0] != "--" && !m.unknownFlag {
 		switch arg := args[0]; {
 		case len(arg) > 1 && arg[0] == '-':
 			args = m.readFlag(args)
 		case found == len(name):
-			m.words, m.rest, args = append(m.words, arg), append(m.rest, arg), args[1:]
+			m.words = append(m.words, arg)
+			m.rest = append(m.rest, arg)
+			args = args[1:]
 		case matchesWord(name[:found+1], arg):
-			found, args = found+1, args[1:]
+			found++
+			args = args[1:]
 		default:
 			return nil
 		}
@@ -112,7 +119,8 @@ func (b *binding) matchArgs(name, args []string) *commandMatch {
 // have one or two dashes. A shorthand therefore cannot be joined to its value, or -note would be
 // read as -n with the value "ote". The exceptions are -ojson, -oyaml and -oname.
 func (m *commandMatch) readFlag(args []string) []string {
-	arg, args := strings.TrimPrefix(args[0][1:], "-"), args[1:]
+	arg := strings.TrimPrefix(args[0][1:], "-") // without its dashes
+	args = args[1:]
 	if arg == "ojson" || arg == "oyaml" || arg == "oname" { // kubectl-style forms that are unambiguous
 		arg = "o=" + arg[1:]
 	}
@@ -120,13 +128,14 @@ func (m *commandMatch) readFlag(args []string) []string {
 	f := m.lookup(name)
 	m.unknownFlag = f == nil
 	if m.unknownFlag {
+		// Pass the flag on for cobra to report, with two dashes if its name is longer than one character.
 		m.rest = append(m.rest, "--"[:min(max(len(name), 1), 2)]+arg)
 		return args
 	}
 	m.flagCount++
 	m.help = m.help || f.Name == "help"
 	m.rest = append(m.rest, "--"+f.Name+arg[len(name):])
-	if hasValue || f.NoOptDefVal != "" {
+	if hasValue || f.NoOptDefVal != "" { // NoOptDefVal marks a flag that needs no value, such as a boolean
 		return args
 	}
 	m.missingValue = len(args) == 0

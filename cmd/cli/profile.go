@@ -122,7 +122,9 @@ func login(ctx context.Context, c *Call, all *profileFile, name string) (string,
 		noteNamespaceIDs(ctx, c, p, name)
 		warnOfProfileNamespace(ctx, c, p)
 	}
-	all.Current, all.Profiles[name] = name, &p
+	// After an error, profileUpdater saves nothing and discards the confirmation.
+	all.Current = name
+	all.Profiles[name] = &p
 	if p.Token == "" {
 		return fmt.Sprintf("profile %q saved without a login", name), err
 	}
@@ -139,15 +141,18 @@ func loginTarget(c *Call, old *profile, name string) (profile, error) {
 		return p, nil
 	}
 	saved := func(node string) bool { return slices.Contains(old.nodes(), node) }
+	unsaved := func(node string) bool { return !saved(node) }
+	sameCluster := slices.ContainsFunc(p.nodes(), saved)
 	switch {
-	case !slices.ContainsFunc(p.nodes(), saved) && !named:
+	case !sameCluster && !named:
 		return p, Usagef("the current profile %q belongs to %s; to log in to another server, specify a profile name: pharos login PROFILE", name, old.Server)
-	case !slices.ContainsFunc(p.nodes(), saved):
+	case !sameCluster:
 		return p, nil
-	case !named && !slices.ContainsFunc(p.nodes(), func(node string) bool { return !saved(node) }):
+	case !named && !slices.ContainsFunc(p.nodes(), unsaved):
 		p.Server = old.Server // nodes are removed only if the profile is named explicitly
 		return p, nil
 	}
+	// resolveProfile ignores a saved profile that lacks a selected node, so repeat it with the new node list.
 	extended := *old
 	extended.Server = p.Server
 	return resolveProfile(c, &extended, named), nil
@@ -207,7 +212,8 @@ func useProfile(ctx context.Context, c *Call, all *profileFile, name string) (st
 	if p == nil {
 		return "", profileNotFound(name)
 	}
-	all.Current, p.Namespace = name, cmp.Or(c.Namespace, p.Namespace)
+	all.Current = name
+	p.Namespace = cmp.Or(c.Namespace, p.Namespace)
 	if c.flagGiven("namespace") { // otherwise, switching profiles contacts no server
 		warnOfProfileNamespace(ctx, c, *p)
 	}

@@ -36,7 +36,7 @@ func faultsOf(err error) textfile.Faults {
 // directly into base would merge maps, making it impossible to remove a key.
 func overlay[T any](base T, from sourceFile) (T, textfile.Faults) {
 	var decoded T
-	var named map[string]any
+	var named map[string]any // shows which keys the file sets
 	if err := from.checkSingleDocument(); err != nil {
 		return base, faultsOf(err)
 	}
@@ -69,9 +69,12 @@ type structResource[T any] struct {
 // concurrent changes.
 func (r structResource[T]) open(ctx context.Context) (*document, error) {
 	current, err := r.read(ctx)
-	d, old := &document{value: current, suffix: ".yaml"}, &current
+	d := &document{value: current, suffix: ".yaml"}
+	old := &current
 	if errors.Is(err, client.ErrNotFound) {
-		d.missing, current, old = err, r.defaults, nil
+		d.missing = err
+		current = r.defaults
+		old = nil
 	} else if err != nil {
 		return nil, err
 	}
@@ -190,22 +193,25 @@ func (k resourceKind) parseItems(ctx context.Context, c *Call, from sourceFile) 
 		return nil, from.errorAt("expected a list of items with name and spec, in the format that \"pharos " + k.name + " export\" prints")
 	}
 	var items []exportItem[yaml.Node]
-	faults, lines := faultsOf(textfile.Decode(from.file, from.docs[0], &items)), map[[2]string]int{}
+	faults := faultsOf(textfile.Decode(from.file, from.docs[0], &items))
+	lines := map[[2]string]int{} // the line of each item in changes, by name and group
 	for i := range withProgress(c, "Checked", items) {
 		it := &items[i]
 		at := textfile.Fault{File: from.file, Line: from.docs[0].Content[i].Line, Cause: k.name + " " + it.Name}
 		p, err := k.parseItem(ctx, c, it, at)
-		switch found, key := faultsOf(err), [2]string{it.Name, cmp.Or(it.Group, c.Group)}; {
-		case found != nil:
-			faults = append(faults, found...)
+		key := [2]string{it.Name, cmp.Or(it.Group, c.Group)}
+		switch itemFaults := faultsOf(err); {
+		case itemFaults != nil:
+			faults = append(faults, itemFaults...)
 		case err != nil:
 			return nil, errors.Join(faults.Err(), fmt.Errorf("%s: %w", at.Error(), err))
-		case p.next == p.stored():
+		case p.next == p.stored(): // the item changes nothing
 		case lines[key] > 0:
 			at.Cause = fmt.Sprintf("%s is already defined on line %d", at.Cause, lines[key])
 			faults = append(faults, at)
 		default:
-			changes, lines[key] = append(changes, p), at.Line
+			changes = append(changes, p)
+			lines[key] = at.Line
 		}
 	}
 	return changes, faults.Err()

@@ -37,7 +37,7 @@ func checkAutomaticFlags(c *Call) error {
 		return Usagef("--over must be between 1s and 24h, such as 5m")
 	case over && Flag[string](c, "guard") == "none":
 		return Usagef("--over requires a guard; remove --guard none")
-	case !c.isOn("wait"):
+	case !c.isOn("wait"): // the remaining cases validate --wait
 	case c.isOn("propose"), c.isOn("dry-run"):
 		return Usagef(`--wait cannot be combined with --propose or --dry-run; after the change is applied, run "pharos rollout status %s --wait"`, sameTarget(c))
 	case c.isOn("content"):
@@ -48,16 +48,21 @@ func checkAutomaticFlags(c *Call) error {
 	return nil
 }
 
+// isAdvancing reports whether the config has an automatic rollout that is not paused. x.Name is empty
+// if the config has no rollout.
 func isAdvancing(x *client.ConfigRollout) bool {
 	return x.Name != "" && (x.Progress.State == "running" || x.Progress.State == "waiting")
 }
 
 // describeProgress returns the stage of an automatic rollout and what delays it, or "" if none is under way.
 func describeProgress(x *client.ConfigRollout) string {
-	p, clients := &x.Progress, "the canaries"
-	if !isAdvancing(x) && (x.Name == "" || p.State != "paused") {
+	p := &x.Progress
+	paused := x.Name != "" && p.State == "paused"
+	if !isAdvancing(x) && !paused {
 		return ""
-	} else if p.Share > 0 {
+	}
+	clients := "the canaries"
+	if p.Share > 0 {
 		clients = formatFloat(p.Share) + "% of clients"
 	}
 	stage, _ := slices.BinarySearch(p.Stages, p.Share)
@@ -111,9 +116,11 @@ func (w *rolloutWaiter) run(ctx context.Context, c *Call) error {
 	return cmp.Or(printConfigRollout(c, x), err)
 }
 
-// awaitEnd returns the status in which the rollout has ended, has paused, or has been replaced.
+// awaitEnd polls until the rollout has ended, has paused or has been replaced, and returns that status.
 func (w *rolloutWaiter) awaitEnd(ctx context.Context, c *Call) (client.ConfigRollout, error) {
-	for lastRunning, lastOurs := time.Now(), time.Now(); ; {
+	lastRunning := time.Now() // when this rollout was last seen running
+	lastOurs := time.Now()    // when a poll last showed this rollout, or failed and so showed no other
+	for {
 		x, err := w.read(ctx)
 		if err == nil && x.Evidence.Reason == "unobserved" { // the status may be outdated
 			err = Exitf(ExitUnavailable, "%s", x.Evidence.Message)
@@ -121,15 +128,19 @@ func (w *rolloutWaiter) awaitEnd(ctx context.Context, c *Call) (client.ConfigRol
 		if err != nil || x.Progress.MD5 == w.md5 {
 			lastOurs = time.Now()
 		}
-		switch state := x.Progress.State; {
+		state := x.Progress.State
+		paused := state == "paused" && x.Name != ""
+		// The rollout has ended only when its content, which x.MD5 identifies, is no longer the canary version.
+		ended := (state == "promoted" || state == "rolledBack") && x.MD5 != w.md5
+		switch {
 		case ctx.Err() != nil, err != nil && !isRetryable(err):
 			return x, cmp.Or(context.Cause(ctx), err)
 		case err != nil:
 			w.note(c, fmt.Sprintf("pharos: %v; retrying", err))
-		case time.Since(lastOurs) >= takeoverWait:
+		case time.Since(lastOurs) >= takeoverWait: // the rollout was replaced
 			return x, nil
-		case x.Progress.MD5 != w.md5:
-		case state == "paused" && x.Name != "", (state == "promoted" || state == "rolledBack") && x.MD5 != w.md5:
+		case x.Progress.MD5 != w.md5: // the responding node may lag, so poll again
+		case paused, ended:
 			return x, nil
 		case isAdvancing(&x):
 			w.note(c, describeProgress(&x))
@@ -157,12 +168,12 @@ func (w *rolloutWaiter) awaitRecovery(ctx context.Context, c *Call, x *client.Co
 		next, err := w.read(ctx)
 		if err != nil {
 			continue
-		} else if next.Name != "" || next.Progress.MD5 != w.md5 {
+		} else if next.Name != "" || next.Progress.MD5 != w.md5 { // the status no longer describes this rollback
 			return
 		}
 		*x = next
 		switch {
-		case x.Recovery.Addresses != "":
+		case x.Recovery.Addresses != "": // some canaries are still failing, so poll again
 		case hasStatusWarning(x, "rollback_incomplete"):
 			c.Notef("No canary is failing now, but the rollback is incomplete until the Java clients restart.")
 			return

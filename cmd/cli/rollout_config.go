@@ -18,6 +18,8 @@ const (
 	partialNote = "The results are incomplete because the list was truncated or a node is unreachable."
 )
 
+// readRollout returns a config's main version and its rollout status. x.Name is empty if the config has
+// no rollout.
 func readRollout(ctx context.Context, c *Call, name string) (base *client.Config, x client.ConfigRollout, err error) {
 	k := configKey(c, name)
 	if base, err = c.Client.Config(ctx, k); err == nil {
@@ -58,8 +60,8 @@ func showConfigRolloutStatus(ctx context.Context, c *Call, name string) error {
 	switch {
 	case err != nil:
 		return err
-	case !c.isOn("wait"):
-	case x.Progress.State != "":
+	case !c.isOn("wait"): // only print the status
+	case x.Progress.State != "": // the rollout is, or was, automatic
 		return waitForRollout(ctx, c, name, cmp.Or(x.MD5, x.Progress.MD5))
 	case x.State == "back":
 		err = Exitf(ExitConflict, "the guard rolled back %s", c.Args[0])
@@ -105,6 +107,7 @@ func printConfigRollout(c *Call, x client.ConfigRollout) error {
 // runConfigRolloutStep previews or applies a write that sends the content identified by md5 to the
 // clients that targets selects. now is the status before the write.
 func runConfigRolloutStep(ctx context.Context, c *Call, now *client.ConfigRollout, md5 string, targets []string, write writeFunc) (err error) {
+	// With a client count or --over, the server picks the clients.
 	byCount := c.flagGiven("over") || slices.ContainsFunc(targets, isCount)
 	switch dryRun := c.isOn("dry-run"); {
 	case dryRun && byCount:
@@ -181,6 +184,7 @@ func canaryTargets(c *Call, current []string) ([]string, error) {
 		more = append(more, fmt.Sprint(countTerm, n))
 	}
 	more = slices.DeleteFunc(mapSlice(more, strings.TrimSpace), func(item string) bool { return item == "" })
+	// A step needs no new target if it has --over, or if it changes the guard of a running rollout.
 	if len(more) == 0 && !c.flagGiven("over") && (len(current) == 0 || !changesGuard(c)) {
 		return nil, Usagef("select the clients of the new version with --clients 1, --share 10 or --to label:K=V,zone:Z,net:CIDR,IP, or let the server select them with --over 5m")
 	} else if slices.ContainsFunc(more, isCount) {
@@ -188,9 +192,11 @@ func canaryTargets(c *Call, current []string) ([]string, error) {
 	}
 	to := slices.Clone(current)
 	for _, item := range more {
-		to = append(slices.DeleteFunc(to, func(has string) bool {
-			return has == item || (strings.HasPrefix(has, shareTerm) && strings.HasPrefix(item, shareTerm))
-		}), item)
+		to = slices.DeleteFunc(to, func(old string) bool {
+			bothShares := strings.HasPrefix(old, shareTerm) && strings.HasPrefix(item, shareTerm)
+			return old == item || bothShares
+		})
+		to = append(to, item)
 	}
 	return to, nil
 }
@@ -212,7 +218,7 @@ func startConfigRollout(ctx context.Context, c *Call, name string) error {
 		return fmt.Errorf("%w; publish a first version with \"pharos config set\"", err)
 	case err != nil:
 		return err
-	case now.Name != "" && c.isOn("wait"): // ExitConflict would mean a rollback
+	case now.Name != "" && c.isOn("wait"): // avoid ExitConflict, which with --wait means "rolled back"
 		return fmt.Errorf("%s already has a rollout; wait for its end, or run \"pharos rollout rollback\"", c.Args[0])
 	case now.Name != "":
 		return Exitf(ExitConflict, "%s already has a rollout; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout rollback\"", c.Args[0])
@@ -269,6 +275,8 @@ func updateConfigRollout(ctx context.Context, c *Call, name string) error {
 	}
 	now, err := runningRollout(ctx, c, name)
 	to, usageErr := canaryTargets(c, now.To)
+	// A usage error normally takes precedence. A guard flag needs no new target, however, so the usage error
+	// may then only be a consequence of err, which can leave now.To empty.
 	if changesGuard(c) && err != nil {
 		return err
 	}

@@ -39,6 +39,8 @@ func guardedRollouts(c *Call) client.Rollouts {
 // checkConfigGuard keeps a script from continuing a rollout that its guard has rolled back, and from
 // relying on a guard that the server would ignore.
 func checkConfigGuard(c *Call, x *client.ConfigRollout) error {
+	// x.State is empty if the server is too old to guard config rollouts. If the guard has stopped a rollout,
+	// Stopped.At is set, and the state is "held" if the guard paused the rollout instead of rolling it back.
 	switch verb := c.command.verb(); {
 	case x.State == "" && c.flagGiven("over"):
 		return errNoAutomaticRollouts
@@ -57,8 +59,11 @@ func hasFailed(x *client.ConfigRollout) bool {
 
 // needsForce reports whether a step without --force would send a guarded version that has failed to more clients.
 func needsForce(c *Call, x *client.ConfigRollout, targets []string) bool {
-	return x.Guard.Action != "" && hasFailed(x) && !c.isOn("force") &&
-		(c.command.verb() == "promote" || c.flagGiven("over") || slices.ContainsFunc(targets, func(term string) bool { return widens(x, term) }))
+	if x.Guard.Action == "" || !hasFailed(x) || c.isOn("force") {
+		return false
+	}
+	return c.command.verb() == "promote" || c.flagGiven("over") ||
+		slices.ContainsFunc(targets, func(term string) bool { return widens(x, term) })
 }
 
 // widens reports whether a target term may select a client that the rollout does not select yet.
@@ -69,11 +74,15 @@ func widens(x *client.ConfigRollout, term string) bool {
 		return n
 	}
 	if !isCount(term) {
-		return !slices.ContainsFunc(x.To, func(has string) bool {
-			return has == term || (strings.HasPrefix(has, shareTerm) && strings.HasPrefix(term, shareTerm) && number(term) <= number(has))
-		})
+		coversTerm := func(current string) bool {
+			bothShares := strings.HasPrefix(current, shareTerm) && strings.HasPrefix(term, shareTerm)
+			return current == term || (bothShares && number(term) <= number(current))
+		}
+		return !slices.ContainsFunc(x.To, coversTerm)
 	}
-	selected := map[string]bool{} // a count would replace a canary that no longer listens
+	// Compare a count with the canaries that still listen, because the server would replace the other
+	// canaries with new clients.
+	selected := map[string]bool{}
 	for _, l := range x.Clients {
 		if l.Gets == defaultRollout {
 			selected[l.IP] = true
@@ -103,7 +112,7 @@ func describeConfigGuard(c *Call, x *client.ConfigRollout) (lines []string) {
 	case g.Action != "":
 		lines = append(lines, "Guard: "+guardName(g.Action))
 	}
-	isStatus, canaries := c.command.verb() == "status", "New version"
+	isStatus := c.command.verb() == "status"
 	if line := describeProgress(x); line != "" {
 		lines = append(lines, line)
 	} else if p := x.Progress.State; isStatus && x.State == "none" && (p == "promoted" || p == "rolledBack") {
@@ -112,13 +121,18 @@ func describeConfigGuard(c *Call, x *client.ConfigRollout) (lines []string) {
 	if h := &x.Evidence; isStatus && h.Verdict != "" { // a version that was just written has no verdict yet
 		lines = append(lines, strings.TrimSuffix("Health: "+h.Verdict+", because "+h.Message, ", because "))
 	}
+	canaryTitle := "New version"
 	if r := x.Recovery; r.Addresses != "" {
 		repair := map[string]string{"sent": " (a repair was sent)", "impossible": " (a repair is not possible)"}[r.Repair]
-		lines, canaries = append(lines, "Not recovered: "+r.Addresses+repair), "Former canaries"
+		lines = append(lines, "Not recovered: "+r.Addresses+repair)
+		canaryTitle = "Former canaries"
 	}
-	return slices.Concat(lines, describeHealth(x, canaries, true), describeHealth(x, "Current version", false))
+	return slices.Concat(lines, describeHealth(x, canaryTitle, true), describeHealth(x, "Current version", false))
 }
 
+// describeHealth returns a line that counts instances by state, followed by lines for their faults. canary
+// selects the canary instances or the others, whose faults are listed only if the instance has failed.
+// It returns nil if there are no such instances, or if the config has neither a rollout nor faults to list.
 func describeHealth(x *client.ConfigRollout, title string, canary bool) []string {
 	const maxDetails = 10
 	counts := map[string]int{}
@@ -165,6 +179,7 @@ func describeStopReason(reason string) string {
 	return reason
 }
 
+// givesAdvice reports whether the command should suggest the next step of a rollout.
 func givesAdvice(c *Call) bool {
 	return (c.command.verb() == "start" || c.command.verb() == "status" || c.isOn("wait")) && Flag[string](c, "o") == ""
 }
@@ -195,7 +210,7 @@ func noteNextConfigStep(c *Call, x *client.ConfigRollout) {
 	switch {
 	case x.Recovery.Addresses != "" && (givesAdvice(c) || c.isOn("wait")):
 		c.Notef(`Restart the instances at %s if they do not recover. If they were removed, end the alarm; preview that with "pharos rollout end %s --dry-run".`, x.Recovery.Addresses, sameTarget(c))
-	case !givesAdvice(c):
+	case !givesAdvice(c): // print nothing
 	case x.Progress.State == "paused" && x.Progress.Reason == "outdated":
 		noteHowToUpdate(c, fmt.Sprint(" --over ", time.Duration(x.Progress.Seconds)*time.Second))
 	case hasStatusWarning(x, "rollout_lacks_change") && !hasFailed(x):
@@ -208,7 +223,8 @@ func noteNextConfigStep(c *Call, x *client.ConfigRollout) {
 	case isAdvancing(x) && !hasFailed(x):
 		c.Notef(`The server advances this rollout. To follow it, run "pharos rollout status %s --wait".`, sameTarget(c))
 	default:
-		noteNextStep(c, x.State, x.Name != "" && x.Guard.Action == "")
+		unguarded := x.Name != "" && x.Guard.Action == ""
+		noteNextStep(c, x.State, unguarded)
 	}
 }
 

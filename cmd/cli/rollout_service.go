@@ -30,8 +30,9 @@ func showServiceRolloutStatus(ctx context.Context, c *Call, name string) error {
 // printServiceRollout prints the status of a rollout, followed by the preview p of a dry run if p
 // is not nil.
 func printServiceRollout(c *Call, name string, x client.ServiceRollout, p *service.Preview) error {
-	s, lines := x.Split, []string{c.Args[0] + " has no rollout"}
-	if s.Instances != "" {
+	s := x.Split
+	lines := []string{c.Args[0] + " has no rollout"}
+	if s.Instances != "" { // the service has a rollout
 		state := stateName(x.State)
 		if s.Rise.Target > 0 {
 			state += " to " + formatFloat(s.Rise.Target) + "%"
@@ -78,8 +79,11 @@ func startServiceRollout(ctx context.Context, c *Call, name string) error {
 	if err != nil {
 		return err
 	}
-	// Rerunning a script must not send traffic back to the old version.
-	if current.State != "none" && current.State != "back" && (current.State != "all" || current.Split.Instances == to) {
+	// A new rollout can follow a rollback, or the promotion (state "all") of other instances. It cannot select
+	// the promoted instances again, because rerunning a script must not send traffic back to the old version.
+	promotedOthers := current.State == "all" && current.Split.Instances != to
+	canStart := current.State == "none" || current.State == "back" || promotedOthers
+	if !canStart {
 		return Exitf(ExitConflict, "%s already sends %s%% of calls to %s; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout rollback\"", c.Args[0], formatFloat(current.Split.Share), current.Split.Instances)
 	}
 	return setShare(ctx, c, name, current, Flag[float64](c, "share"))
@@ -108,7 +112,7 @@ func changeShare(ctx context.Context, c *Call, name string, share float64) error
 		return err
 	case current.Split.Instances == "":
 		return noRolloutError(c)
-	case Flag[bool](c, "force"):
+	case Flag[bool](c, "force"): // skip the remaining checks
 	case current.Split.Stopped.Reason != "":
 		return Exitf(ExitConflict, "the guard stopped the rollout of %s (%s); fix the cause, then add --force to continue", c.Args[0], describeStopReason(current.Split.Stopped.Reason))
 	case current.State == "back":
@@ -118,7 +122,8 @@ func changeShare(ctx context.Context, c *Call, name string, share float64) error
 }
 
 func setShare(ctx context.Context, c *Call, name string, current client.ServiceRollout, share float64) error {
-	k, change := rolloutServiceKey(c, name), client.SplitChange{
+	k := rolloutServiceKey(c, name)
+	change := client.SplitChange{
 		Instances: flagOrZero[string](c, "to"), Guard: flagOrZero[string](c, "guard"), Share: share,
 		Seconds: overSeconds(c), Force: Flag[bool](c, "force"), Revision: current.Revision,
 		Health: healthCheckFlags(c),

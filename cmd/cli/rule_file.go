@@ -31,6 +31,8 @@ func previewRule(from sourceFile, preview func(json.RawMessage) (client.Rule, er
 	if from.json == nil {
 		value = literalValue(from.file, from.docs[0], &faults)
 	}
+	// Unless the file already has errors, request a preview. Repeat the request whenever a reported problem
+	// turns an ambiguousBool into a boolean. Only the problems of the last preview are returned.
 	for again := len(faults) == 0; again; {
 		content, err := json.Marshal(value)
 		if err != nil {
@@ -39,13 +41,18 @@ func previewRule(from sourceFile, preview func(json.RawMessage) (client.Rule, er
 		if r, err = preview(content); err != nil {
 			return r, err
 		}
-		again, faults = false, nil
+		again = false
+		faults = nil
 		for _, p := range r.Problems {
-			path, cause := strings.Split(p.Path, "/")[1:], p.Path+": "+p.Message
+			path := strings.Split(p.Path, "/")[1:]
+			cause := p.Path + ": " + p.Message
 			if p.Path == "" {
 				cause = "the rule " + p.Message
 			}
-			again, faults = convertToBool(value, path) || again, append(faults, from.errorAt(cause, path...))
+			if convertToBool(value, path) {
+				again = true
+			}
+			faults = append(faults, from.errorAt(cause, path...))
 		}
 	}
 	return r, faults.Err()

@@ -51,9 +51,11 @@ func findServiceRows(ctx context.Context, c *Call) ([]serviceRow, error) {
 	if err != nil {
 		return checkEmptyList[serviceRow](ctx, c, nil, err)
 	}
-	rows, index := make([]serviceRow, len(registered)), map[[2]string]int{}
+	rows := make([]serviceRow, len(registered))
+	index := map[[2]string]int{} // position in rows, by group and name
 	for i, s := range registered {
-		rows[i].Service, index[[2]string{s.Group, s.Name}] = s, i
+		rows[i].Service = s
+		index[[2]string{s.Group, s.Name}] = i
 	}
 	health, err := c.Client.ServicesHealth(ctx, serviceKey(c))
 	if err != nil { // a Nacos server has no such endpoint
@@ -62,10 +64,12 @@ func findServiceRows(ctx context.Context, c *Call) ([]serviceRow, error) {
 	for _, h := range health {
 		i, found := index[[2]string{h.Group, h.Name}]
 		if !found {
-			i, rows = len(rows), append(rows, serviceRow{Service: client.Service{Name: h.Name, Group: h.Group}})
+			i = len(rows)
+			rows = append(rows, serviceRow{Service: client.Service{Name: h.Name, Group: h.Group}})
 		}
 		if status := map[string]string{"ok": "up", "warn": "degraded", "bad": "down", "idle": "empty"}[h.Level]; status != "" {
-			rows[i].Serving, rows[i].Expected, rows[i].Status = &h.Serving, &h.Expected, status
+			rows[i].Serving, rows[i].Expected = &h.Serving, &h.Expected
+			rows[i].Status = status
 		}
 	}
 	return checkEmptyList(ctx, c, rows, nil)

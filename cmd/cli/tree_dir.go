@@ -48,7 +48,7 @@ func (s *treeSource) readIgnoreFile(files fs.FS) {
 		return
 	}
 	switch info, err := fs.Stat(files, stray.IgnoreFile); {
-	case s.recordError(stray.IgnoreFile, err):
+	case s.recordError(stray.IgnoreFile, err): // Stat failed, and the error is recorded
 	case !info.Mode().IsRegular() || info.Size() > maxInputBytes:
 		s.addError(stray.IgnoreFile, "not a regular file, or too large")
 	default:
@@ -67,7 +67,8 @@ func (s *treeSource) addDir(ctx context.Context, files fs.FS, dir string) error 
 	if s.recordError(cmp.Or(dir, "."), err) {
 		return nil
 	}
-	depth, known := strings.Count(dir, "/"), len(s.faults)
+	depth := strings.Count(dir, "/") // 0 for the root, 1 for a group's directory
+	faultsBefore := len(s.faults)
 	if depth == 1 && !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != ".git" && !stray.System(e.Name()) }) {
 		s.missing[dir] = "the directory is empty"
 	}
@@ -75,7 +76,7 @@ func (s *treeSource) addDir(ctx context.Context, files fs.FS, dir string) error 
 		if err := s.addEntry(ctx, files, dir+e.Name()); err != nil {
 			return err
 		}
-		if depth > 1 && len(s.faults) > known { // report a too deeply nested directory only once
+		if depth > 1 && len(s.faults) > faultsBefore { // report a too deeply nested directory only once
 			break
 		}
 	}
@@ -97,7 +98,7 @@ func (s *treeSource) addEntry(ctx context.Context, files fs.FS, name string) err
 	case s.skip(name), s.rejectIfTooDeep(name):
 		return nil
 	case err != nil:
-		if _, notLink := fs.ReadLink(files, name); notLink == nil {
+		if _, linkErr := fs.ReadLink(files, name); linkErr == nil {
 			err = errors.New("the symbolic link is broken or points outside the directory; replace it with a copy, or add it to " + stray.IgnoreFile)
 		}
 		s.recordError(name, err)
@@ -117,7 +118,7 @@ func (s *treeSource) addEntry(ctx context.Context, files fs.FS, name string) err
 }
 
 // findMissing uses Git to find the submodules and files that are not checked out in a group's
-// directory, or in the root if group is "".
+// directory, or in the root if group is "". top is the root's path, and a nonempty group ends with a slash.
 func (s *treeSource) findMissing(ctx context.Context, top, group string) {
 	dir := filepath.Join(top, group)
 	repository := findGitDir(dir)
@@ -125,14 +126,20 @@ func (s *treeSource) findMissing(ctx context.Context, top, group string) {
 		return
 	}
 	listing, err := git(ctx, dir, "", "-c", "core.fsmonitor=false", "ls-files", "-z", "-t", "--stage")
-	if _, sparseErr := os.Stat(filepath.Join(repository, "info", "sparse-checkout")); err != nil && (sparseErr == nil || errors.Is(sparseErr, syscall.ENOTDIR)) { // in a linked worktree, .git is a file
+	_, sparseErr := os.Stat(filepath.Join(repository, "info", "sparse-checkout"))
+	// In a linked worktree, .git is a file, so Stat cannot tell whether the checkout is sparse.
+	mayBeSparse := sparseErr == nil || errors.Is(sparseErr, syscall.ENOTDIR)
+	if err != nil && mayBeSparse {
 		s.missing[group] = "the checkout may be sparse, and Git cannot list it (" + err.Error() + ")"
 	}
 	for entry := range strings.SplitSeq(listing, "\x00") {
 		meta, name, _ := strings.Cut(entry, "\t") // meta holds the status, mode and other fields
 		name = group + name
+		// Git lists a submodule with the mode 160000, and a file outside a sparse checkout with the status S.
+		// addDir has already put the empty group directories in s.missing.
 		switch submodule := strings.Contains(meta, " 160000 "); {
 		case submodule && pathExists(top, name+"/.git") && s.missing[name+"/"] == "":
+			// The submodule is checked out. If it is a group's directory, search it too.
 			if group == "" && !s.skip(name+"/") {
 				s.findMissing(ctx, top, name+"/")
 			}
@@ -144,6 +151,8 @@ func (s *treeSource) findMissing(ctx context.Context, top, group string) {
 	}
 }
 
+// markSparse records a file that the sparse checkout excludes. If the file's group directory is absent,
+// it records the whole directory instead.
 func (s *treeSource) markSparse(top, name string) {
 	if name == stray.IgnoreFile {
 		s.addError(name, "the file is excluded from the sparse checkout; check it out, or use --git")

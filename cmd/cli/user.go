@@ -72,12 +72,14 @@ func loadUserDocument(ctx context.Context, c *Call) (*document, error) {
 // the earlier ones.
 func replaceRoles(ctx context.Context, c *Call, old, next []string) error {
 	had := func(role string) bool { return slices.Contains(old, role) }
+	unchanged := func(role string) bool { return had(role) == slices.Contains(next, role) }
 	roles := slices.Compact(slices.Sorted(slices.Values(slices.Concat(old, next))))
 	// The administrator role comes last, because a caller who gives it up can change no other role.
 	roles = append(slices.DeleteFunc(roles, func(role string) bool { return role == auth.AdminRole }), auth.AdminRole)
-	roles = slices.DeleteFunc(roles, func(role string) bool { return had(role) == slices.Contains(next, role) })
+	roles = slices.DeleteFunc(roles, unchanged)
 	for i, role := range roles {
-		err := c.Client.Users().SetRole(ctx, c.Args[0], role, !had(role))
+		assign := !had(role)
+		err := c.Client.Users().SetRole(ctx, c.Args[0], role, assign)
 		if err == nil {
 			continue
 		}
@@ -88,7 +90,7 @@ func replaceRoles(ctx context.Context, c *Call, old, next []string) error {
 		}
 		return fmt.Errorf("role %s: %w", role, err)
 	}
-	if slices.ContainsFunc(roles, had) {
+	if slices.ContainsFunc(roles, had) { // a role was removed
 		warnOfMissingApprovers(ctx, c)
 	}
 	return nil

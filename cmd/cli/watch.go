@@ -24,7 +24,8 @@ const (
 func watchCommand(kind string, itemCmd, listCmd *Command) *Command {
 	cmd := &Command{Name: strings.Fields(itemCmd.Name)[0] + " watch", Args: itemCmd.Args, Summary: "Watch the output of \"" + itemCmd.Name + "\""}
 	if listCmd != nil {
-		cmd.Args, cmd.Summary = "["+itemCmd.Args+"]", cmd.Summary+" or \""+listCmd.Name+"\""
+		cmd.Args = "[" + itemCmd.Args + "]"
+		cmd.Summary += " or \"" + listCmd.Name + "\""
 	}
 	cmd.Flags = combineFlags(itemCmd.Flags, func(f *flag.FlagSet) {
 		f.Uint("count", 0, "exit after this `number` of updates, including the initial state")
@@ -59,16 +60,17 @@ type watcher struct {
 func (w *watcher) run(ctx context.Context) error {
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	for lost := false; ; {
+	for retrying := false; ; {
 		err := w.poll(ctx)
+		// Retry only if the server has become unavailable after the first state was printed.
 		if err != nil && (w.printedCount == 0 || ctx.Err() != nil || ExitCode(err) != ExitUnavailable) {
 			return err
 		}
-		if err != nil && !lost {
+		if err != nil && !retrying {
 			w.c.Notef("pharos: %v; retrying", err)
 		}
-		lost = err != nil
-		if w.printedCount == Flag[uint](w.c, "count") {
+		retrying = err != nil
+		if w.printedCount == Flag[uint](w.c, "count") { // printedCount is at least 1, so --count 0 means no limit
 			return nil
 		}
 		select {

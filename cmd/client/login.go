@@ -45,6 +45,7 @@ func (c *Client) ensureToken(ctx context.Context, renew bool) (string, error) {
 		if !p.abandoned {
 			return p.token, p.err
 		}
+		// The initiator was canceled, so its error does not apply to this call. Try again.
 	}
 }
 
@@ -81,12 +82,15 @@ func (c *Client) runLogin(ctx context.Context, p *pendingLogin) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e, ok := errors.AsType[*Error](err); ok && e.Status < http.StatusInternalServerError {
+		// Cache a rejection for Options.LoginPause. Server errors and network errors are not cached.
 		c.lastLogin, c.loginErr = time.Now(), err
 	} else if err == nil {
 		c.lastLogin, c.loginErr = time.Now(), nil
 		c.token, c.expires = token, time.Now().Add(ttl)
 	}
-	c.pending, p.token, p.err, p.abandoned = nil, token, err, err != nil && ctx.Err() != nil
+	c.pending = nil
+	p.token, p.err = token, err
+	p.abandoned = err != nil && ctx.Err() != nil
 	close(p.done)
 }
 

@@ -119,7 +119,8 @@ type configStatus struct {
 			PathError string `json:"pathError,omitempty"`
 		} `json:"instances"`
 	} `json:"health,omitzero"`
-	// Evidence has the fields of the response's health that the released type of Health lacks.
+	// Evidence holds the verdict from the response's "health" object. Its fields are not in Health,
+	// because that would change a released type.
 	Evidence rolloutVerdict `json:"evidence,omitzero"`
 	// Progress describes the current or last rollout, if it is automatic.
 	Progress struct {
@@ -193,14 +194,14 @@ type listenerReport struct {
 	Nodes            []struct{ OK bool }
 }
 
-// UnmarshalJSON implements json.Unmarshaler.
+// UnmarshalJSON implements json.Unmarshaler. It decodes the "health" object a second time, into r.Evidence.
 func (r *listenerReport) UnmarshalJSON(data []byte) error {
 	type plain listenerReport
 	return cmp.Or(json.Unmarshal(data, (*plain)(r)), json.Unmarshal(data, &struct{ Health *rolloutVerdict }{&r.Evidence}))
 }
 
 func (r *listenerReport) isPartial() bool {
-	return r.Truncated || slices.Contains(r.Nodes, struct{ OK bool }{})
+	return r.Truncated || slices.Contains(r.Nodes, struct{ OK bool }{OK: false})
 }
 
 func (r *listenerReport) betaRollouts() []ConfigRollout {
@@ -285,8 +286,11 @@ func (r Rollouts) Configs(ctx context.Context, namespace string) (list []ConfigR
 // rollout.
 func (r Rollouts) Config(ctx context.Context, k ConfigKey) (ConfigRollout, error) {
 	g, err := Do[listenerReport](ctx, r.c, http.MethodGet, extPath+"/config/rollout", k.params())
-	x := append(g.betaRollouts(), ConfigRollout{ConfigKey: k, To: []string{}, Total: len(g.Clients)})[0]
-	x.Clients, x.Partial, x.configStatus = g.Clients, g.isPartial(), g.configStatus
+	noRollout := ConfigRollout{ConfigKey: k, To: []string{}, Total: len(g.Clients)}
+	x := append(g.betaRollouts(), noRollout)[0] // the config's rollout if it has one, and otherwise noRollout
+	x.Clients = g.Clients
+	x.Partial = g.isPartial()
+	x.configStatus = g.configStatus
 	return x, err
 }
 

@@ -29,8 +29,9 @@ const (
 	maxKeyExchanges = 5
 )
 
-// loadKeyHistory returns the history of the token key as this startup changes it. It writes nothing,
-// and must run before the data directory is locked, because the lock file dates the last start.
+// loadKeyHistory returns the history of the token key, updated with the key that this startup uses. It
+// writes nothing. It must run before the data directory is locked, because it uses the lock file's
+// modification time as the time of the last startup.
 func loadKeyHistory(set *settings.Settings, method peerAuthMethod) (*keyhistory.History, error) {
 	dir := set.Data.Dir
 	keyFile := filepath.Join(dir, secretsDir, tokenKeyFile)
@@ -43,6 +44,7 @@ func loadKeyHistory(set *settings.Settings, method peerAuthMethod) (*keyhistory.
 	if set.Auth.TokenSecret != "" {
 		s.Source = keyhistory.Configured
 	}
+	// tokenSecret calls the function only if the key is neither configured nor derived.
 	secret, err := tokenSecret(set, method, func(string) (string, error) {
 		s.Source = keyhistory.Generated
 		return "", nil
@@ -104,6 +106,7 @@ func acceptRetiredKeys(p *clusterPart, signer *auth.Signer) (incomplete func() b
 	peer.Handle(p.peer, rpcRetiredKeys, x.handle)
 	p.env.clusterLoops = append(p.env.clusterLoops, x.run)
 	p.env.warmUpHooks = append(p.env.warmUpHooks, x.awaitSync)
+	// A node that started without applied Raft entries is also incomplete until it has its peers' retired keys.
 	return func() bool { return !p.hasStoredData() || (!p.resumed && !history.IsSynced()) }
 }
 
@@ -154,7 +157,8 @@ func (x *keyExchange) awaitSync(ctx context.Context) error {
 	return nil
 }
 
-// run exchanges and saves the keys until ctx is canceled.
+// run exchanges and saves the keys until ctx is canceled. attempts counts only the exchanges after this
+// node has caught up with the Raft log.
 func (x *keyExchange) run(ctx context.Context) error {
 	defer x.cluster.env.saveKeyHistory()
 	var done sync.Map // the addresses of the peers that have this node's keys
@@ -162,7 +166,8 @@ func (x *keyExchange) run(ctx context.Context) error {
 		if x.changed.Swap(false) {
 			done.Clear()
 		}
-		caughtUp, view := x.cluster.caughtUp.Load(), x.cluster.members.View()
+		caughtUp := x.cluster.caughtUp.Load()
+		view := x.cluster.members.View()
 		peers := slices.DeleteFunc(slices.Clone(view.Members), func(m cluster.Member) bool { return m.Addr == view.Self })
 		if caughtUp {
 			attempts++
@@ -171,7 +176,11 @@ func (x *keyExchange) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return nil
 		}
-		isComplete := (!failed && len(peers) > 0) || (caughtUp && (!failedReachable || attempts >= maxKeyExchanges))
+		// The exchange is complete when all peers have responded. A node that has caught up does not wait for
+		// unreachable peers, and waits for reachable peers for at most maxKeyExchanges attempts.
+		allResponded := !failed && len(peers) > 0
+		doneWaiting := !failedReachable || attempts >= maxKeyExchanges
+		isComplete := allResponded || (caughtUp && doneWaiting)
 		if isComplete && !x.history.IsSynced() {
 			x.history.MarkSynced()
 			close(x.synced)

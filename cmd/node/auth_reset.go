@@ -54,7 +54,8 @@ func ResetPassword(ctx context.Context, set *settings.Settings, log *slog.Logger
 		return ResetResult{}, err
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	users, err := auth.New(ctx, auth.Options{Store: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler), Upgraded: true}) // an exact role row works on every server
+	// With Upgraded, a role applies only to the exact user name. A role row with that name works on every server.
+	users, err := auth.New(ctx, auth.Options{Store: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler), Upgraded: true})
 	if err != nil {
 		return ResetResult{}, err
 	}
@@ -83,6 +84,7 @@ func ResetPassword(ctx context.Context, set *settings.Settings, log *slog.Logger
 	if err := users.ResetPassword(ctx, reset); err != nil {
 		return ResetResult{}, err
 	}
+	// The rest of the reset needs a running node; see pendingReset.Applied.
 	rest := pendingReset{PasswordReset: auth.PasswordReset{User: reset.User, Hash: reset.Hash}, Applied: true}
 	return newResetResult(reset, false), errors.Join(auditReset(auditLog, reset.User, nil), storePendingReset(set.Data.Dir, rest))
 }
@@ -91,7 +93,7 @@ func ResetPassword(ctx context.Context, set *settings.Settings, log *slog.Logger
 func openUserStore(ctx context.Context, set *settings.Settings, log *slog.Logger) (db *persistence.DB, release func() error, err error) {
 	dir := set.Data.Dir
 	switch {
-	case set.Storage.External():
+	case set.Storage.External(): // opened below
 	case exists(filepath.Join(dir, readCacheFile)): // the embedded users are unused, so a reset would have no effect
 		return nil, nil, fmt.Errorf("data directory %s belongs to a server with an external database; pass that server's settings, "+
 			"or delete %s if the server no longer uses the external database", dir, readCacheFile)

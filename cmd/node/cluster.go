@@ -88,7 +88,8 @@ type clusterPart struct {
 func newCluster(e *env, s *storagePart) *clusterPart {
 	p := &clusterPart{env: e, embeddedDB: s.embeddedDB, mainDB: s.mainDB, dbExisted: s.dbExisted}
 	p.states = []nodeState{p.drainedState()}
-	p.hasInstances = func() bool { return p.starting.Load() == nil } // the parts that know replace these two
+	// These two functions are defaults. Distro and the consistency checker replace them when they are built.
+	p.hasInstances = func() bool { return p.starting.Load() == nil }
 	p.checkDiverged = func() error { return nil }
 	return p
 }
@@ -156,7 +157,8 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 	if p.recovery, err = newClusterRecovery(ctx, p, recoveryCopy); err != nil {
 		return err
 	}
-	return p.openRaft(ctx, len(join) > 0 || p.rejoining.Load())
+	joining := len(join) > 0 || p.rejoining.Load()
+	return p.openRaft(ctx, joining)
 }
 
 // reloadOnSnapshot runs the reload hooks whenever a snapshot replaces the database, and retries
@@ -205,8 +207,8 @@ func (p *clusterPart) memberMeta() cluster.Meta {
 	return m
 }
 
-// isLeader reports whether this node runs leader-only tasks. No node of a server does while that
-// server follows the recovery copy.
+// isLeader reports whether this node runs leader-only tasks. It is false on all nodes while this server
+// or cluster only follows the recovery copy, instead of holding it.
 func (p *clusterPart) isLeader() bool {
 	return (p.raft == nil || p.raft.Leads()) && !p.embeddedDB.Follows()
 }

@@ -16,12 +16,12 @@ import (
 const (
 	// rpcAwaitLog returns once the peer serves the Raft log up to the index in the request.
 	rpcAwaitLog = "node.await-log"
-	// rpcNotice returns once the peer's writes wait for the caller.
+	// rpcNotice returns once the peer sees the caller as reachable, so that the peer's writes wait for the caller.
 	rpcNotice = "node.notice"
 
 	// enterTimeout limits each step in which a starting node enters the barrier.
 	enterTimeout = 2 * time.Second
-	// currentLag is the duration of a read barrier below which a node counts as keeping up with the log.
+	// currentLag is a limit for a read barrier: a node that takes less time is keeping up with the Raft log.
 	currentLag = writebarrier.Limit / 5
 )
 
@@ -57,6 +57,8 @@ func announce(ctx context.Context, p *clusterPart) {
 	cluster.Ask[struct{}, struct{}](ctx, p.members, p.peer, rpcNotice, struct{}{})
 }
 
+// handleNotice implements rpcNotice. It triggers a round of pings, and waits until the caller's state is
+// Starting or Up.
 func handleNotice(ctx context.Context, members *cluster.Membership) error {
 	caller, _ := peer.From(ctx)
 	ctx, cancel := context.WithTimeout(ctx, enterTimeout)
@@ -69,8 +71,9 @@ func handleNotice(ctx context.Context, members *cluster.Membership) error {
 	return err
 }
 
-// keepUp applies the entries that were committed during this node's startup, when no write waited for it.
-// It gives up after enterTimeout, because the node has caught up before.
+// keepUp waits for the Raft entries that were committed during this node's startup, when writes did not
+// yet wait for this node. It repeats the read barrier until one takes less than currentLag. It can give up
+// after an error or after enterTimeout, because the node has already caught up once.
 func keepUp(ctx context.Context, p *clusterPart) {
 	ctx, cancel := context.WithTimeout(ctx, enterTimeout)
 	defer cancel()

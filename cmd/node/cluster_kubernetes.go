@@ -67,7 +67,7 @@ const rpcQuorum = "node.quorum"
 type quorumStatus struct {
 	HasLeader bool `json:"hasLeader"`
 	Voters    int  `json:"voters"`
-	IsNew     bool `json:"isNew,omitempty"` // started empty and has not caught up, so it is no survivor
+	IsNew     bool `json:"isNew,omitempty"` // started empty and has not caught up, so its disk is not from the old cluster
 }
 
 func (p *clusterPart) handleQuorum(context.Context, struct{}) (quorumStatus, error) {
@@ -88,15 +88,19 @@ func (p *clusterPart) checkMissingPods(ctx context.Context) {
 	existing, memberCount := p.members.Existing(ctx)
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	missing := existing <= memberCount/2 || existing < p.voterCount() // the member list forgets deleted pods
+	// Also compare with the Raft voters, because the member list forgets deleted pods.
+	missing := existing <= memberCount/2 || existing < p.voterCount()
 	for _, a := range cluster.Ask[struct{}, quorumStatus](ctx, p.members, p.peer, rpcQuorum, struct{}{}) {
-		if a.Value.HasLeader { // a rolling update must wait until this node votes
+		if a.Value.HasLeader { // a quorum exists, so a rolling update must wait until this node is a voter
 			missing = false
 			break
 		}
-		missing = missing || existing < a.Value.Voters // a new disk has no vote, and a recovery needs every pod
+		// A node with a new disk has no vote and knows no voters, so use the peer's voter count too. A single
+		// missing voter counts, because a recovery needs every pod.
+		missing = missing || existing < a.Value.Voters
 	}
-	if !p.awaitingPods.Swap(missing) && missing {
+	wasMissing := p.awaitingPods.Swap(missing)
+	if missing && !wasMissing {
 		p.env.log.Info("passing readiness probes without a quorum, so that the remaining pods are created", "exist", existing, "members", memberCount)
 	}
 }

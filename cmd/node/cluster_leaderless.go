@@ -10,10 +10,12 @@ import (
 )
 
 const (
+	// proofInterval is the time between two comparisons of this node's data with the recovery copy.
 	proofInterval = 500 * time.Millisecond
 	// proofLifetime is how long a comparison with the recovery copy is valid if the next one hangs.
 	proofLifetime = 5 * time.Second
-	// rebuildGracePeriod bridges the restart of the survivors, and the startup of the new cluster.
+	// rebuildGracePeriod is how long the rebuilding flag stays set after its last renewal. It covers the
+	// restart of the survivors (the nodes that still have their Raft log) and the startup of the new cluster.
 	rebuildGracePeriod = 30 * time.Second
 )
 
@@ -68,6 +70,8 @@ func (s *leaderlessStart) run(ctx context.Context) error {
 	return nil
 }
 
+// matchesCopy reports whether this node has all content of its cluster's recovery copy. It returns false
+// unless the node started without a leader, still has none, and has stored data.
 func (s *leaderlessStart) matchesCopy(ctx context.Context) bool {
 	p := s.cluster
 	if !p.startedLeaderless.Load() || p.raft.HasLeader() || !p.hasStoredData() {
@@ -86,9 +90,10 @@ func (s *leaderlessStart) knowsPolicies() bool {
 	return s.current.isSet() && !s.cluster.raft.HasLeader()
 }
 
-// awaitsRebuild reports whether this node is empty, and most nodes respond, but too few of them have
-// a log to elect a leader. A mere election must not count, or a rolling update would delete the next
-// voter too early.
+// awaitsRebuild reports whether this node is waiting for the cluster to be rebuilt from the recovery copy.
+// That is so if this node has no Raft log but can serve discovery, most nodes respond, and too few of them
+// have a log to elect a leader. An ordinary election must not count: this node would pass its readiness
+// probe, and a rolling update would delete the next voter too early.
 func (s *leaderlessStart) awaitsRebuild(ctx context.Context) bool {
 	p := s.cluster
 	if p.voterCount() > 0 || p.check(noDiscovery) != nil {
@@ -96,7 +101,9 @@ func (s *leaderlessStart) awaitsRebuild(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	responding, survivors, voters := 1, 0, 0
+	responding := 1 // includes this node
+	survivors := 0  // peers that still have the old cluster's log
+	voters := 0     // the largest voter count that a survivor reports
 	for _, a := range cluster.Ask[struct{}, quorumStatus](ctx, p.members, p.peer, rpcQuorum, struct{}{}) {
 		if a.Value.HasLeader {
 			return false
@@ -105,9 +112,13 @@ func (s *leaderlessStart) awaitsRebuild(ctx context.Context) bool {
 			responding++
 		}
 		if a.Value.Voters > 0 && !a.Value.IsNew {
-			survivors, voters = survivors+1, max(voters, a.Value.Voters)
+			survivors++
+			voters = max(voters, a.Value.Voters)
 		}
 	}
 	existing, _ := p.members.Existing(ctx)
-	return responding > existing/2 && survivors <= voters/2 && (survivors > 0 || s.rebuilding.isSet())
+	mostRespond := responding > existing/2
+	quorumLost := survivors <= voters/2
+	// The survivors restart without their data during a rebuild, so a rebuild in progress needs no survivor.
+	return mostRespond && quorumLost && (survivors > 0 || s.rebuilding.isSet())
 }

@@ -44,8 +44,13 @@ func (p *clusterPart) hasStoredData() bool {
 		return true
 	case !p.startedLeaderless.Load() || p.raft.HasLeader(): // the leader's snapshot may be far behind its log
 		return false
-	default: // in the last case, the cluster has never had a durable write
-		return p.converts || p.recovery.borrowed.Load() || p.raft.Applied() > 0 || (p.dbExisted && p.raft.Stats().Last > 0)
+	default: // this node started without a leader, and still has none
+		if p.converts || p.recovery.borrowed.Load() || p.raft.Applied() > 0 {
+			return true
+		}
+		// The node has a database from an earlier run and a Raft log, but has applied no entry. Its cluster
+		// has never had a durable write, so no data is missing.
+		return p.dbExisted && p.raft.Stats().Last > 0
 	}
 }
 
@@ -86,7 +91,8 @@ func (p *clusterPart) checkStale() error {
 	if err := p.raft.AppendError(); err != nil {
 		return fmt.Errorf("this node cannot append to its Raft log: %w", err)
 	}
-	if p.mainDB != p.embeddedDB && !slices.ContainsFunc(p.mainDB.Health(context.Background()), func(s persistence.SourceState) bool { return s.Master && s.Down == nil }) {
+	isLivePrimary := func(s persistence.SourceState) bool { return s.Master && s.Down == nil }
+	if p.mainDB != p.embeddedDB && !slices.ContainsFunc(p.mainDB.Health(context.Background()), isLivePrimary) {
 		return errNoDatabase
 	}
 	return nil
@@ -154,8 +160,9 @@ func (p *clusterPart) withUnreachablePeers(err error) error {
 	return fmt.Errorf("%w; unreachable peers: %s (check that they are running, and that this peer port is open)", err, strings.Join(unreachable, ", "))
 }
 
-// updateMemberState makes this node an owner of Distro records while it serves discovery without a
-// quorum, and gives the records up while it serves none. It must not run concurrently with leave.
+// updateMemberState sets this node's member state, which determines whether it owns Distro records. The
+// state is Up if the node serves discovery, and has either completed its startup or started without a
+// leader. Otherwise it is Starting. updateMemberState must not run concurrently with leave.
 func (p *clusterPart) updateMemberState() {
 	self, _ := p.members.View().Member(p.members.Self()) // read first, because Node.becomeReady also sets the state
 	want := cluster.Starting
@@ -189,7 +196,8 @@ func (p *clusterPart) catchUp(ctx context.Context, since time.Time) bool {
 	err := p.raft.Read(ctx)
 	if err != nil && ctx.Err() == nil {
 		level := warnIf(time.Since(since) > usualWait || p.recovery.foreign.Load() || p.rejoining.Load())
-		p.env.log.Log(ctx, level, "waiting for a reachable Raft leader", "error", cmp.Or(errorIf(p.recovery.foreign.Load(), errForeignData), p.withRejoinAdvice(p.withUnreachablePeers(err))))
+		cause := cmp.Or(errorIf(p.recovery.foreign.Load(), errForeignData), p.withRejoinAdvice(p.withUnreachablePeers(err)))
+		p.env.log.Log(ctx, level, "waiting for a reachable Raft leader", "error", cause)
 	}
 	return err == nil
 }

@@ -17,9 +17,10 @@ import (
 
 // A cluster on an external database that has lost most of its disks is rebuilt in three steps:
 //
-//  1. The survivors find that a successor responds for each missing voter, and stop their heartbeat.
-//  2. If no other node sends one either, the newest survivor updates the recovery copy and raises
-//     the epoch.
+//  1. The survivors, which still have their disks, find that a replacement node responds for each
+//     missing voter. They stop sending the heartbeat that marks the recovery copy as in use.
+//  2. If no other node sends a heartbeat either, the newest survivor updates the recovery copy and
+//     raises its epoch. This fences the old cluster.
 //  3. Each node of the old cluster finds that it is fenced, sets its data aside, and restarts. The
 //     empty nodes then bootstrap from the copy, as they do after the loss of all disks.
 
@@ -98,7 +99,8 @@ func (r *clusterRecovery) seed(ctx context.Context) error {
 	return nil
 }
 
-// borrow implements raftlog.Options.Waiting. A node keeps what it has during a database outage.
+// borrow implements raftlog.Options.Waiting. It loads the recovery copy into a node that has no Raft log
+// and found no leader at startup. During a database outage, the node keeps the data that it has loaded.
 func (r *clusterRecovery) borrow(ctx context.Context) {
 	if !r.cluster.startedLeaderless.Load() { // an ordinary startup ends sooner
 		return
@@ -141,7 +143,8 @@ func (r *clusterRecovery) heartbeat(ctx context.Context) error {
 // must restart without its data.
 func (r *clusterRecovery) run(ctx context.Context) error {
 	var last raftlog.Diagnosis
-	var checked time.Time
+	var checked time.Time // when the steps after the diagnosis last ran
+	// count is the number of consecutive diagnoses that were equal to last.
 	for count := 0; sleep.For(ctx, recoveryInterval); {
 		d := r.cluster.raft.Diagnose(ctx)
 		count++
@@ -195,14 +198,20 @@ func (r *clusterRecovery) hasEnded(ctx context.Context, d raftlog.Diagnosis) boo
 				"affected", embeddedOnlyData)
 		}
 	}
-	return (d == raftlog.Orphaned && r.arbiter.Exists(ctx)) || errors.Is(r.arbiter.Check(ctx), persistence.ErrReplaced)
+	if d == raftlog.Orphaned && r.arbiter.Exists(ctx) {
+		return true // no member has a log to send to this node, but it can start again from the copy
+	}
+	return errors.Is(r.arbiter.Check(ctx), persistence.ErrReplaced) // the cluster is fenced
 }
 
-// flush saves the changes that no leader may be left to copy. The disk may not outlive the process,
-// and empty nodes that cannot reach this node rebuild the cluster from the copy alone.
+// flush writes this node's latest changes to the recovery copy, because there may be no leader to do so.
+// The disk may not outlive the process, and empty nodes that cannot reach this node rebuild the cluster
+// from the copy alone.
 func (r *clusterRecovery) flush(ctx context.Context) {
 	applied := r.cluster.raft.Applied()
-	if r.arbiter == nil || applied == r.flushed || r.foreign.Load() { // at index 0, the bootstrap may be using the arbiter
+	// r.flushed starts at 0, so this also skips a node that has applied nothing. The bootstrap of such a node
+	// may be using the arbiter.
+	if r.arbiter == nil || applied == r.flushed || r.foreign.Load() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, finalCopyTimeout)

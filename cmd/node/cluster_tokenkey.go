@@ -25,7 +25,8 @@ const (
 // because the recovery copy and backups would publish it.
 //
 // The leader's key is the cluster's key. A node without a key first asks the other nodes, so the
-// leader generates a key only if no reachable node has one. Among standbys, the lowest address does.
+// leader generates a key only if no reachable node has one. Standby nodes have no leader, so the node
+// with the lowest address generates the key.
 type sharedTokenKey struct {
 	cluster *clusterPart
 	signer  *auth.Signer
@@ -82,9 +83,11 @@ func (k *sharedTokenKey) run(ctx context.Context) error {
 	}
 }
 
-// sync adopts the key of the leader, which is "" if unknown. It reports whether nothing remains to
-// be done until the leader changes.
+// sync adopts the leader's key. If that is not possible and this node has no key, it adopts the key of
+// any peer, or else generates a key if it is allowed to. leader is the leader's address, or "" if unknown.
+// sync reports whether nothing remains to be done until the leader changes.
 func (k *sharedTokenKey) sync(ctx context.Context, leader string) (done bool, err error) {
+	// decides means that this node need not wait for a leader's key, and may generate a key itself.
 	decides := k.cluster.raft.Leads()
 	if leader != "" && !decides {
 		secret, err := k.fetch(ctx, leader)
@@ -97,7 +100,7 @@ func (k *sharedTokenKey) sync(ctx context.Context, leader string) (done bool, er
 		return decides || leader == "", nil
 	}
 	for _, m := range k.cluster.members.View().Peers() {
-		if secret, _ := k.fetch(ctx, m.PeerAddr()); secret != "" { // another node may respond
+		if secret, _ := k.fetch(ctx, m.PeerAddr()); secret != "" { // after an error, try the next peer
 			return decides, k.adopt(secret)
 		}
 	}

@@ -44,12 +44,14 @@ func Rehearse(ctx context.Context, l *settings.Loaded, o RehearsalOptions) Rehea
 	p.startup.check(ctx)
 	p.inspectMembers(ctx)
 	p.inspectMachine()
-	down := p.inspectHosts(ctx)
+	allHostsDown := p.inspectHosts(ctx)
 	for _, problem := range p.startup.problems {
 		switch {
 		case problem.check != "":
 			p.findings.Add(problem.check, "", problem.params...)
-		case !down || !errors.Is(problem.err, persistence.ErrUnavailable):
+		case allHostsDown && errors.Is(problem.err, persistence.ErrUnavailable):
+			// inspectHosts has already reported the outage.
+		default:
 			p.findings.Add("settings_invalid", "", "error", problem.err.Error())
 		}
 	}
@@ -99,7 +101,7 @@ func (p *preflight) inspectMachine() {
 }
 
 // inspectHosts adds a finding for each host of the external database that rejects a login, even if
-// the server could start without it. It reports whether all hosts do.
+// the server could start without it. It reports whether all hosts are down.
 func (p *preflight) inspectHosts(ctx context.Context) (allDown bool) {
 	set := p.startup.env.settings
 	if !set.Storage.External() {
@@ -107,11 +109,12 @@ func (p *preflight) inspectHosts(ctx context.Context) (allDown bool) {
 	}
 	o, _ := External(set) // the startup checks report both errors
 	states, _ := persistence.PingExternal(ctx, o.Sources)
-	states, hosts := slices.DeleteFunc(states, func(s persistence.SourceState) bool { return s.Down == nil }), len(states)
-	for _, s := range states {
+	hosts := len(states)
+	down := slices.DeleteFunc(states, func(s persistence.SourceState) bool { return s.Down == nil })
+	for _, s := range down {
 		p.findings.Add("database_down", "", "host", s.Host, "error", s.Down.Error())
 	}
-	return hosts > 0 && len(states) == hosts
+	return hosts > 0 && len(down) == hosts
 }
 
 // inspectMembers loads the member list once. The server does so after it has opened its ports, and

@@ -80,6 +80,7 @@ func (r Restore) checkTarget() error {
 	if r.KeepMySQL && !r.Settings.Storage.External() {
 		return errors.New("--keep-database requires an external database; pass the settings of a server that uses MySQL or PostgreSQL")
 	}
+	// Existing files are accepted only if they are left over from an interrupted restore.
 	for _, name := range []string{databaseFile, raftDir} {
 		if exists(filepath.Join(dir, name)) && checkNoPendingRestore(dir) == nil {
 			return fmt.Errorf("data directory %s already contains data; move the data elsewhere or choose a new directory with --data", dir)
@@ -117,15 +118,17 @@ func (r Restore) loadExternal(ctx context.Context, a *backup.Archive) error {
 	}
 	marker := filepath.Join(r.Settings.Data.Dir, restoreMarker)
 	pendingChecksum, _ := os.ReadFile(marker) //nolint:gosec // the operator configures the directory
-	empty := false
-	err = a.Image.Load(ctx, to, string(pendingChecksum) == a.Manifest.SHA256, func() error {
-		empty = true
+	// The marker shows whether an interrupted restore used the same backup.
+	resumed := string(pendingChecksum) == a.Manifest.SHA256
+	wasEmpty := false // Load calls the function only if the database is empty
+	err = a.Image.Load(ctx, to, resumed, func() error {
+		wasEmpty = true
 		return backup.WriteFile(marker, func(f *os.File) error {
 			_, err := f.WriteString(a.Manifest.SHA256)
 			return err
 		})
 	})
-	if errors.Is(err, persistence.ErrExists) && !empty {
+	if errors.Is(err, persistence.ErrExists) && !wasEmpty {
 		err = errors.New("the database already contains data; use an empty database, or add --keep-database to restore only the data directory")
 	}
 	return errors.Join(err, to.Close())

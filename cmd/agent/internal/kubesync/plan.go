@@ -53,8 +53,8 @@ type problem struct{ service, reason string }
 type plan struct {
 	origin   string
 	targets  map[string]target // by service name
-	unlisted []string
-	empty    []string // Kubernetes namespaces without a selected Service, which may not exist
+	unlisted []string          // Kubernetes namespaces whose objects have not been listed yet
+	empty    []string          // Kubernetes namespaces without a selected Service, which may not exist
 	problems map[problem]bool
 }
 
@@ -107,15 +107,22 @@ func (p *plan) addService(service *object, endpointSlices []*object, pods map[st
 	}
 }
 
+// addSlice adds the endpoints of one EndpointSlice to t.
 func (p *plan) addSlice(t target, service, slice *object, pods map[string]*object) {
-	number, encoded := selectPort(service, slice), map[labels]string{}
+	number := selectPort(service, slice)
+	lacksPort := number == 0
+	encoded := map[labels]string{} // caches the instance metadata for each set of pod labels
 	for _, e := range slice.Endpoints {
 		ip, ready := e.address()
 		at := netip.AddrPortFrom(ip, number)
-		if !ip.IsValid() || (!ready && (number == 0 || t.instances[at].ready)) {
+		if !ip.IsValid() {
 			continue
 		}
-		if number == 0 {
+		// An unready endpoint needs a port, and must not replace a ready endpoint at the same address.
+		if !ready && (lacksPort || t.instances[at].ready) {
+			continue
+		}
+		if lacksPort {
 			p.problems[problem{service.key(), "some endpoints lack the selected port; set the annotation pharos.port to the name or number of a Service port"}] = true
 			t.portless[ip] = true
 			continue
@@ -167,6 +174,7 @@ func (p *plan) buildMetadata(service, slice *object, podLabels labels) string {
 		naming.MetaOrigin: p.origin, metaSource: service.key(),
 		"preserved.heart.beat.timeout": lease, "preserved.ip.delete.timeout": lease,
 	}
+	// Reserve room for the keys that registry.register adds.
 	room := maxMetadataLength - len(metaPod) - maxUIDLength - len(naming.MetaSyncCurrent+"false")
 	for key, value := range metadata {
 		room -= len(key) + len(value)
@@ -180,13 +188,15 @@ func (p *plan) buildMetadata(service, slice *object, podLabels labels) string {
 		}
 	}
 	size := func(key string) int { return len(key) + len(optional[key]) }
-	for _, key := range slices.SortedFunc(maps.Keys(optional), func(a, b string) int { return cmp.Or(size(a)-size(b), cmp.Compare(a, b)) }) {
+	shortestFirst := func(a, b string) int { return cmp.Or(size(a)-size(b), cmp.Compare(a, b)) }
+	for _, key := range slices.SortedFunc(maps.Keys(optional), shortestFirst) {
 		switch {
 		case strings.HasPrefix(key, "pharos.") || strings.HasPrefix(key, "preserved."): // these keys control the registry
 		case size(key) > room:
 			p.problems[problem{service.key(), "the longest labels are omitted, because metadata is limited to 1024 characters"}] = true
 		default:
-			metadata[key], room = optional[key], room-size(key)
+			metadata[key] = optional[key]
+			room -= size(key)
 		}
 	}
 	return encode(metadata)

@@ -87,6 +87,9 @@ func (w *watcher) isCurrent() bool {
 	return at != nil && time.Since(*at) < maxCacheAge
 }
 
+// run keeps the cache up to date until ctx is canceled. It lists the objects, watches them for
+// relistInterval or until a watch fails, and then starts over. After an error, it waits for a delay
+// that doubles each time, and that a successful watch resets.
 func (w *watcher) run(ctx context.Context, report func(context.Context, error) bool) {
 	for delay := retryDelay; ctx.Err() == nil; delay = min(2*delay, maxRelistDelay) {
 		err := w.list(ctx)
@@ -97,6 +100,7 @@ func (w *watcher) run(ctx context.Context, report func(context.Context, error) b
 				delay = retryDelay
 			}
 		}
+		// errRelist is not reported as a failure, but it also delays the next list.
 		if errors.Is(err, errRelist) || !report(ctx, err) {
 			sleep.For(ctx, delay)
 		}
@@ -130,7 +134,7 @@ func (w *watcher) list(ctx context.Context) error {
 			return errors.New("the response is not a Kubernetes list; check kubernetes.server and any proxy")
 		}
 		for _, o := range page.Items {
-			o.Metadata.ResourceVersion = ""
+			o.Metadata.ResourceVersion = "" // cached objects have no version; see handleEvent
 			all[o.key()] = &o
 		}
 		query.Set("continue", page.Metadata.Continue)
@@ -148,7 +152,8 @@ func (w *watcher) list(ctx context.Context) error {
 func (w *watcher) watch(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, watchTimeout)
 	defer cancel()
-	started, query := time.Now(), url.Values{
+	started := time.Now()
+	query := url.Values{
 		"labelSelector": {w.selector}, "watch": {"true"}, "allowWatchBookmarks": {"true"},
 		"resourceVersion": {w.version}, "timeoutSeconds": {strconv.Itoa(int(watchPeriod.Seconds()))},
 	}
@@ -181,8 +186,9 @@ func (w *watcher) handleEvent(line []byte) error {
 		return fmt.Errorf("invalid watch event: %w", err)
 	}
 	o := &event.Object.object
-	// Without its version, an object changes only if a field that the sync uses changes.
-	w.version, o.Metadata.ResourceVersion = o.Metadata.ResourceVersion, ""
+	w.version = o.Metadata.ResourceVersion
+	// Clear the version, so that the comparison below detects only changes to fields that the sync uses.
+	o.Metadata.ResourceVersion = ""
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {

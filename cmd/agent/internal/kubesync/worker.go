@@ -36,16 +36,18 @@ type worker struct {
 	// written holds the registrations of this process. The registry's list cannot replace it,
 	// because that list includes operators' overrides and may lack the latest writes.
 	written    map[netip.AddrPort]registration
-	emptySince time.Time // when the service was found to have only outdated instances
+	emptySince time.Time // when removalDelay first found no ready instance; zero while there is one
 	lastWrite  time.Time // time of the latest registration
 	vacant     map[netip.AddrPort]vacancy
 }
 
+// registration is the state in which an instance was last registered.
 type registration struct {
 	spec
 
-	current        bool // see naming.MetaSyncCurrent
-	added, renewAt time.Time
+	current bool      // see naming.MetaSyncCurrent
+	added   time.Time // for a ready instance, when this worker first recorded it as ready
+	renewAt time.Time
 }
 
 func newWorker(r *registry, sources []source, service string, t *target) *worker {
@@ -74,15 +76,19 @@ func (w *worker) run(ctx context.Context, report func(context.Context, error) bo
 	for backoff := retryDelay; ctx.Err() == nil; {
 		t := w.target.Load()
 		next, err := w.reconcile(ctx, t)
+		// A nonzero delay from reconcile takes precedence over the delays chosen here.
 		switch {
-		case !report(ctx, err):
-			next, backoff = cmp.Or(next, backoff), min(2*backoff, checkInterval)
-		case len(w.vacant) > 0:
-			next, backoff = cmp.Or(next, retryDelay), retryDelay
+		case !report(ctx, err): // reconcile failed
+			next = cmp.Or(next, backoff)
+			backoff = min(2*backoff, checkInterval)
+		case len(w.vacant) > 0: // an address is waiting to become reusable
+			next = cmp.Or(next, retryDelay)
+			backoff = retryDelay
 		case !t.selected && len(w.written) == 0:
 			return
 		default:
-			next, backoff = cmp.Or(next, jitter(checkInterval)), retryDelay
+			next = cmp.Or(next, jitter(checkInterval))
+			backoff = retryDelay
 		}
 		select {
 		case <-ctx.Done():
@@ -108,7 +114,8 @@ func (w *worker) reconcile(ctx context.Context, t *target) (time.Duration, error
 	var rejected error
 	for at, s := range wanted {
 		in, listed := own[at]
-		err := w.ensure(ctx, at, s, listed && in.Healthy == s.ready, current)
+		listedAsWanted := listed && in.Healthy == s.ready
+		err := w.ensure(ctx, at, s, listedAsWanted, current)
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusBadRequest {
 			rejected = err // a retry will not help, so this must not block the other instances
 		} else if err != nil {
@@ -153,15 +160,18 @@ func (w *worker) isCurrent(wanted map[netip.AddrPort]spec) bool {
 	return true
 }
 
-// wantedInstances returns the target's instances and those that it retains, except at addresses
-// that another client has registered. It also forgets the registrations at those addresses.
+// wantedInstances returns the instances that should be registered: the target's instances that
+// w.admits accepts, and the existing instances whose wanted state is unknown (see target.retains).
+// It omits the foreign addresses, which another client has registered, and removes them from w.written.
 func (w *worker) wantedInstances(t *target, own map[netip.AddrPort]instance, foreign map[netip.AddrPort]bool) map[netip.AddrPort]spec {
 	wanted := map[netip.AddrPort]spec{}
 	for at, in := range own {
 		if !t.retains(at, cmp.Or(w.written[at].namespace, in.namespace())) {
 			continue
 		}
-		if _, ok := w.written[at]; !ok { // the renewal waits for the first list, so that a restart changes no metadata
+		if _, ok := w.written[at]; !ok {
+			// Adopt an instance that this worker has not registered. Its renewal is postponed to leave
+			// time for the first Kubernetes list, so that a restart of the agent changes no metadata.
 			w.written[at] = registration{spec: in.spec(), added: time.Now(), renewAt: time.Now().Add(checkInterval)}
 		}
 		wanted[at] = w.written[at].spec
@@ -180,10 +190,12 @@ func (w *worker) wantedInstances(t *target, own map[netip.AddrPort]instance, for
 
 // ensure registers an instance if it is missing, has changed or is due for renewal. While the plan
 // is current, it also renews one instance per checkInterval, or the servers would raise an alarm.
+// listed says whether the registry lists the instance with the wanted health status.
 func (w *worker) ensure(ctx context.Context, at netip.AddrPort, s spec, listed, current bool) error {
 	old := w.written[at]
-	confirm := current && (!old.current || time.Since(w.lastWrite) >= checkInterval)
-	if listed && old.spec == s && time.Now().Before(old.renewAt) && !confirm {
+	mustConfirmCurrent := current && (!old.current || time.Since(w.lastWrite) >= checkInterval)
+	upToDate := listed && old.spec == s && time.Now().Before(old.renewAt)
+	if upToDate && !mustConfirmCurrent {
 		return nil
 	}
 	if err := w.registry.register(ctx, w.service, at, s, current); err != nil {
@@ -198,8 +210,9 @@ func (w *worker) ensure(ctx context.Context, at netip.AddrPort, s spec, listed, 
 	return nil
 }
 
-// removalDelay returns the time until a ready instance has been registered for handoverDelay. If
-// none is registered, it returns the time until that has been the case for handoverDelay.
+// removalDelay returns how long the removal of outdated instances must still wait; zero or less
+// means no wait. The wait ends handoverDelay after the oldest wanted, ready instance was registered.
+// If there is no such instance, the wait ends handoverDelay after w.emptySince.
 func (w *worker) removalDelay(wanted map[netip.AddrPort]spec) time.Duration {
 	var oldest time.Time
 	for at, r := range w.written {
