@@ -31,11 +31,13 @@ func (s *Service) describeContent(actor Actor, c *configChange, e *service.Effec
 	// A warning can quote the content, which is safe only if the content has no masked secrets.
 	quotable := after == *e.After
 	oldType := cmp.Or(c.before[""].Attributes.Type, e.Type)
-	if !c.isEncrypted() && (before != after || oldType != e.Type) {
+	contentChanged := before != after
+	if !c.isEncrypted() && (contentChanged || oldType != e.Type) {
 		e.Warnings = append(e.Warnings, s.syntaxWarnings(c.key, e.Type, after, quotable)...)
 		format := keypaths.Format(e.Type, c.key.DataID)
 		e.Warnings = append(e.Warnings, byteOrderMarkWarnings(format, after)...)
-		if e.Before != nil && before != after && format == cmp.Or(keypaths.Format(oldType, c.key.DataID), format) {
+		// Values are compared only if the old content has the same format, or an unknown format.
+		if e.Before != nil && contentChanged && format == cmp.Or(keypaths.Format(oldType, c.key.DataID), format) {
 			e.Values = actor.Secrets.ChangedValues(c.key, format, before, after)
 			concealValues(e.Values, secrets)
 		}
@@ -55,7 +57,8 @@ func (s *Service) deletionWarnings(c *configChange) []service.Warning {
 	a := c.before[""].Attributes
 	typ, isGuess := s.o.Configs.RestoredType(c.key)
 	a.Type = strings.ToLower(cmp.Or(a.Type, typ))
-	if !isGuess || a == (Attributes{Type: typ, App: a.App, DataKey: a.DataKey}) {
+	restored := Attributes{Type: typ, App: a.App, DataKey: a.DataKey} // if the history does not record attributes
+	if !isGuess || a == restored {
 		return nil
 	}
 	return []service.Warning{{

@@ -53,29 +53,35 @@ func (s *Service) addProposedGuards(ctx context.Context, actor Actor, p *service
 	}
 }
 
-// mergeGuardEffects adds each effect that describes the guard of a rollout to the rollout's own effect.
-// It returns the other effects.
+// mergeGuardEffects adds each effect that describes the guard of a rollout to the rollout's own effect in p,
+// and removes the rollout's warnings that the guard's effect supersedes. It returns the effects that have no
+// counterpart in p.
 func mergeGuardEffects(p *service.Preview, effects []service.Effect) []service.Effect {
 	return slices.DeleteFunc(effects, func(guard service.Effect) bool {
 		i := slices.IndexFunc(p.Effects, func(e service.Effect) bool { return e.Subject == guard.Subject && e.Part == guard.Part })
-		if i >= 0 {
-			e := &p.Effects[i]
-			// A new path, or a new attempt, supersedes what the running guard has observed.
-			if slices.ContainsFunc(guard.Attributes, func(a service.AttributeChange) bool { return a.Name == "healthPath" || a.Name == "healthPathResponds" }) {
-				e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "health_path_failing" })
-			}
-			if slices.ContainsFunc(guard.Warnings, func(w service.Warning) bool { return w.Key == "rollout_outdated" }) { // has the same cause
-				e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "rollout_lacks_change" })
-			}
-			if slices.ContainsFunc(guard.Warnings, func(w service.Warning) bool { return w.Key == "rollout_unobservable" }) { // names the cause of both
-				e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "rollout_no_clients" || w.Key == "rollout_untried" })
-			}
-			if slices.ContainsFunc(guard.Attributes, func(a service.AttributeChange) bool { return a.Name == "stages" }) { // its canaries will try it
-				e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "rollout_untried" })
-			}
-			e.Attributes, e.Warnings = append(e.Attributes, guard.Attributes...), append(e.Warnings, guard.Warnings...)
+		if i < 0 {
+			return false
 		}
-		return i >= 0
+		e := &p.Effects[i]
+		// A new path, or a new attempt, supersedes what the running guard has observed.
+		if slices.ContainsFunc(guard.Attributes, func(a service.AttributeChange) bool { return a.Name == "healthPath" || a.Name == "healthPathResponds" }) {
+			e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "health_path_failing" })
+		}
+		// These two warnings report the same problem.
+		if slices.ContainsFunc(guard.Warnings, func(w service.Warning) bool { return w.Key == "rollout_outdated" }) {
+			e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "rollout_lacks_change" })
+		}
+		// The guard's warning explains why the rollout has no clients and is untried.
+		if slices.ContainsFunc(guard.Warnings, func(w service.Warning) bool { return w.Key == "rollout_unobservable" }) {
+			e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "rollout_no_clients" || w.Key == "rollout_untried" })
+		}
+		// A rollout with stages is automatic, so its canaries will try the new version.
+		if slices.ContainsFunc(guard.Attributes, func(a service.AttributeChange) bool { return a.Name == "stages" }) {
+			e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool { return w.Key == "rollout_untried" })
+		}
+		e.Attributes = append(e.Attributes, guard.Attributes...)
+		e.Warnings = append(e.Warnings, guard.Warnings...)
+		return true
 	})
 }
 

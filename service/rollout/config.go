@@ -51,6 +51,7 @@ type Configs struct {
 type configGuard struct {
 	guardSettings
 
+	// Times are in Unix milliseconds.
 	Author  *string `json:"author"`        // who set the health path; nil if login is disabled
 	ID      string  `json:"id"`            // identifies the last guardChange
 	MD5     string  `json:"md5,omitempty"` // of the rollout; empty until the leader has seen it
@@ -62,13 +63,13 @@ type configGuard struct {
 	Auto    autoRollout `json:"auto,omitzero"`
 
 	Stopped   *configStop `json:"stopped,omitempty"`
-	Withdrawn bool        `json:"withdrawn,omitempty"` // the rollout has ended; Stopped is then not nil
+	Withdrawn bool        `json:"withdrawn,omitempty"` // the rollout has ended, even by a promotion; Stopped is then not nil
 	Ended     int64       `json:"ended,omitempty"`     // when the rollout ended
 	Repair    string      `json:"repair,omitempty"`    // repairSent or repairImpossible, after the only attempt
 
 	Leftover leftover.Report `json:"leftover,omitzero"` // what the rollback cannot undo
 
-	FailedService naming.Key `json:"failedService,omitzero"` // only its viewers may read Stopped.PathError
+	FailedService naming.Key `json:"failedService,omitzero"` // only users who may see this service may read Stopped.PathError
 }
 
 // wasRolledBack reports whether the guard itself decided to roll back.
@@ -78,6 +79,8 @@ func (g *configGuard) isPaused() bool {
 	return !g.Withdrawn && !g.wasRolledBack() && (g.Stopped != nil || g.Auto.Paused.Reason != "")
 }
 
+// configStop records when and why a guard paused or rolled back a config rollout. It is empty if the rollout
+// ended in another way, or if the stop is no longer reported.
 type configStop struct {
 	Stop
 
@@ -98,7 +101,7 @@ type guardChange struct {
 	Author   *string       `json:"author"`
 	Auto     autoRollout   `json:"auto,omitzero"`
 
-	// A derived change has only the following fields.
+	// A change from Configs.deriveChange has only the following fields.
 	Remove []config.Key `json:"remove,omitempty"` // the configs whose guards are removed
 	Manual []config.Key `json:"manual,omitempty"` // the configs whose rollouts stop advancing by themselves
 }
@@ -165,7 +168,8 @@ func (c *Configs) Publish(ctx context.Context, k config.Key, target string, r Gu
 		}
 		return publish(ctx)
 	}
-	previous, active := c.guards.Read(guardKey(k)).Value, cmp.Or(c.activeGuard(k), &configGuard{})
+	previous := c.guards.Read(guardKey(k)).Value // may belong to a rollout that has ended
+	active := cmp.Or(c.activeGuard(k), &configGuard{})
 	x := &guardChange{ID: rand.Text(), Config: k, Target: target, Settings: r.applyTo(active.guardSettings), Author: r.pathAuthor(active, author.User)}
 	if (previous == nil || previous.Withdrawn) && x.Settings == (guardSettings{}) {
 		return publish(ctx)
@@ -192,7 +196,7 @@ func (c *Configs) Publish(ctx context.Context, k config.Key, target string, r Gu
 		return nil, err
 	}
 	out, err := publish(ctx)
-	if err != nil && !config.Transient(err) {
+	if err != nil && !config.Transient(err) { // the publish has failed for good, so restore the previous guard
 		err = errors.Join(err, c.store(ctx, k, previous))
 	}
 	return out, err
@@ -267,17 +271,17 @@ func (c *Configs) PreviewProposed(ctx context.Context, extra config.Extra, viewe
 	e.Warnings = o.startWarnings(ctx, &x)
 	o.describeStages(e, &x, viewer)
 	tried := slices.DeleteFunc(slices.Clone(o.members), func(m member) bool { return !viewer.Allows(m.Service.Resource(), auth.Write) })
-	switch permitted := c.mayProbe(&x, o.members); {
-	case permitted && len(tried) > 0:
+	switch viewerMayProbe := c.mayProbe(&x, o.members); {
+	case viewerMayProbe && len(tried) > 0:
 		c.s.describePath(e, tried, x.Settings)
-	case !permitted && mayApprove && !c.mayProbe(&proposed, o.members):
+	case !viewerMayProbe && mayApprove && !c.mayProbe(&proposed, o.members): // the author lacks the permission too
 		e.Warnings = append(e.Warnings, untriedPathWarning())
 	}
 	return e
 }
 
-// prepare returns the guard that x sets, with the current members of the rollout. Both results are nil
-// if x removes the guard.
+// prepare returns the guard that x sets, and an observation of the rollout's current members. Both results
+// are nil if x removes the guard. It can change x.Author and x.Auto.Surveyed.
 func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *observation, error) {
 	if x.Settings.Action == "" {
 		return nil, nil, nil
@@ -289,25 +293,33 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 	newPath := active == nil || active.endpoint() != x.Settings.endpoint()
 	readers := o.habitualReaders(ctx)
 	wasPaused := active != nil && active.isPaused()
-	suspects := map[place]bool{} // the rollout may already be the cause of their faults
+	// A suspect is a member that is already a canary, so the rollout may be the cause of its fault. If the guard
+	// has stopped the rollout, there are no suspects: a user who continues it accepts the current faults.
+	suspects := map[place]bool{}
 	for i := range o.members {
 		m := &o.members[i]
-		m.Crashed, m.Selected, m.evidence = false, 0, evidence{}
+		m.Crashed = false
+		m.Selected = 0
+		m.evidence = evidence{}
 		suspects[m.place] = m.Canary && (active == nil || active.Stopped == nil)
-		m.Accepted = m.Accepted || (m.Canary && !suspects[m.place] && m.state() == healthFailed)
+		if m.Canary && !suspects[m.place] && m.state() == healthFailed {
+			m.Accepted = true
+		}
 		if newPath {
 			m.PathError, m.Unchecked, m.WarmUp = "", false, 0
 		}
 	}
+	// Observe again for the new target. Members that have left are dropped, except for the suspects of a
+	// rollout that was not paused.
 	o.selects = c.trial(x.Config, x.Target)
 	o.members = slices.DeleteFunc(o.members, func(m member) bool { return m.Left != 0 && (wasPaused || !suspects[m.place]) })
 	o.since = time.Now().UnixMilli()
 	o.run(ctx)
 	if approver := config.ApproverOf(ctx); approver != "" && !c.mayProbe(x, o.members) {
-		x.Author = &approver
+		x.Author = &approver // the author lacks permission for the health path, so use the approver's
 	}
-	author := writableBy(c.o.Auth.Viewer(x.Author))
-	o.probeMembers(ctx, x.Settings, author)
+	mayWrite := writableBy(c.o.Auth.Viewer(x.Author))
+	o.probeMembers(ctx, x.Settings, mayWrite)
 	o.update()
 	if newPath {
 		o.members.excusePath()
@@ -316,13 +328,13 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 	x.Auto.Surveyed = x.Auto.Seconds > 0 && !slices.ContainsFunc(o.nodes, func(n peers.Answer) bool { return !n.OK })
 	g := &configGuard{guardSettings: x.Settings, Author: x.Author, ID: x.ID, Since: o.since, Members: o.members, Readers: readers, Auto: x.Auto}
 	if x.Auto.Seconds > 0 {
-		o.probeOmitted(ctx, x.Settings, author)
+		o.probeOmitted(ctx, x.Settings, mayWrite)
 		g.Auto.Paused = o.initialPause(x.Target) // not in x, because an approval checks again
 	}
 	return g, o, nil
 }
 
-// arm applies x. It is idempotent.
+// arm stores the guard that x sets, or removes the guard if x has no action. It is idempotent.
 func (c *Configs) arm(ctx context.Context, x *guardChange) error {
 	if g := c.guards.Read(guardKey(x.Config)).Value; g != nil && g.ID == x.ID {
 		return nil

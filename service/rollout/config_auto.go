@@ -49,7 +49,9 @@ func newAutoRollout(seconds int, target string) autoRollout {
 	if seconds < 100 { // five stages would be too short
 		steps = 2
 	}
-	a := autoRollout{Rise: Rise{fullShare, fullShare / steps, max(float64(seconds)/(steps+1), evidenceTime/1000)}, Seconds: seconds, Clients: target}
+	// One stage with only the first canaries precedes the steps.
+	stageSeconds := max(float64(seconds)/(steps+1), evidenceTime/1000)
+	a := autoRollout{Rise: Rise{Target: fullShare, Step: fullShare / steps, Every: stageSeconds}, Seconds: seconds, Clients: target}
 	for _, term := range targetTerms(target) {
 		if text, ok := strings.CutPrefix(term, shareTerm); ok {
 			share, _ := strconv.ParseFloat(text, 64) // the publish rejects an invalid percentage
@@ -91,36 +93,43 @@ func (o *observation) silentNodes() (addresses []string) {
 
 // obstacle returns what keeps an automatic rollout from advancing, if anything.
 func (o *observation) obstacle(a *autoRollout) cause {
-	var addresses []string
 	if silent := o.silentNodes(); !a.Surveyed && len(silent) > 0 && len(o.members.failedCanaries()) == 0 {
-		return because(reasonSilentNode, silent...) // they may have the only listeners of a service
+		return because(reasonSilentNode, silent...) // these nodes may have the only listeners of a service
 	}
+	var uncovered []string // one address for each service that has no canary
 	for _, ms := range o.uncovered() {
-		addresses = append(addresses, ms[0].IP)
+		uncovered = append(uncovered, ms[0].IP)
 	}
-	v, unobservable := o.verdict(), o.unobservableCause(true)
+	v := o.verdict()
+	unobservable := o.unobservableCause(true)
+	// Most reasons of a verdict take precedence over a service without a canary.
+	verdictWins := v.Reason != "" && v.Reason != reasonTooEarly && v.Reason != reasonNoCanary
 	switch {
-	case len(addresses) == 0, v.Reason != "" && v.Reason != reasonTooEarly && v.Reason != reasonNoCanary:
+	case len(uncovered) == 0, verdictWins:
 		return v.cause
 	case unobservable.Reason != "":
 		return unobservable
 	case v.Reason == reasonNoCanary:
 		return v.cause
 	}
-	return because(reasonUncovered, addresses...)
+	return because(reasonUncovered, uncovered...)
 }
 
 // stageClock measures the current stage. It is not stored, so a new leader repeats the stage.
 type stageClock struct {
-	last                    time.Time
-	healthy, stalled, stuck time.Duration
+	last    time.Time     // of the previous tick
+	healthy time.Duration // the time that counts toward the length of the stage
+	stalled time.Duration // the total time with any obstacle
+	stuck   time.Duration // the uninterrupted time with an obstacle that needs an operator
 }
 
-// tick adds the time since the previous tick, and reports whether the rollout must pause.
+// tick adds the time since the previous tick, and reports whether the rollout must pause. length is the
+// length of a stage.
 func (s *stageClock) tick(obstacle cause, length time.Duration) bool {
 	now := time.Now()
 	elapsed := now.Sub(cmp.Or(s.last, now))
-	s.last, s.stuck = now, s.stuck+elapsed
+	s.last = now
+	s.stuck += elapsed
 	if !obstacle.needsOperator() {
 		s.stuck = 0
 	}
@@ -140,8 +149,10 @@ func (s *stageClock) tick(obstacle cause, length time.Duration) bool {
 
 // planStep updates the schedule of g from an observation. It reports whether a step must be performed.
 func (o *observation) planStep(ctx context.Context, g *configGuard, w *configWatch) bool {
-	a, obstacle, length := &g.Auto, o.obstacle(&g.Auto), time.Duration(g.Auto.Every*float64(time.Second))
-	if g.Target == a.Clients {
+	a := &g.Auto
+	obstacle := o.obstacle(a)
+	length := time.Duration(a.Every * float64(time.Second))
+	if g.Target == a.Clients { // the planned step is done
 		a.From = ""
 	}
 	if g.MD5 != a.MD5 || g.Target != cmp.Or(a.From, a.Clients) {
@@ -154,7 +165,8 @@ func (o *observation) planStep(ctx context.Context, g *configGuard, w *configWat
 	case mustPause:
 		a.Paused = obstacle
 	case err != nil, obstacle.Reason == reasonFailing, obstacle.needsOperator():
-	case a.From != "":
+		// Wait, and do not perform even a step that is already planned.
+	case a.From != "": // a planned step has not been performed yet
 		w.stage = stageClock{}
 		return true
 	case obstacle.Reason == reasonUncovered, obstacle.Reason == reasonNoCanary:
@@ -162,15 +174,18 @@ func (o *observation) planStep(ctx context.Context, g *configGuard, w *configWat
 			o.probeOmitted(ctx, g.guardSettings, writableBy(o.o.Auth.Viewer(g.Author)))
 			return o.addCanaries(a)
 		} else if len(o.pickCanaries()) > 0 {
-			w.lastSlow = time.Time{} // first probe the candidates
+			w.lastSlow = time.Time{} // force a slow pass, which probes the candidates
 		}
 	case obstacle.Reason != "", w.stage.healthy < length:
+		// The stage is not complete.
 	case o.quick:
-		w.lastSlow = time.Time{} // first look for new services, and probe every instance
-	case a.Share >= fullShare:
+		w.lastSlow = time.Time{} // force a slow pass, which looks for new services and probes every instance
+	case a.Share >= fullShare: // the last stage is complete, so the step is the promotion
 		return true
 	default:
-		a.Share, w.stage = a.next(a.Share), stageClock{}
+		a.Share = a.next(a.Share)
+		w.stage = stageClock{}
+		// The new percentage replaces the old one. At 100%, it replaces all terms.
 		terms := slices.DeleteFunc(targetTerms(a.Clients), func(term string) bool { return a.Share >= fullShare || strings.HasPrefix(term, shareTerm) })
 		return a.retarget(g.Members, append(terms, shareTerm+formatShare(a.Share)))
 	}
@@ -195,8 +210,8 @@ func (o *observation) addCanaries(a *autoRollout) bool {
 	return a.retarget(o.members, append(clientTerms(a.Clients), picked...))
 }
 
-// retarget plans a new target list, and reports whether it did. A long list has no room for a percentage,
-// so it stays unchanged until the last stage.
+// retarget plans a new target list, and reports whether it did. It does not if the list is unchanged or
+// invalid. A list that is too long to add a percentage to therefore stays unchanged until the last stage.
 func (a *autoRollout) retarget(ms members, terms []string) bool {
 	target := strings.Join(targetTerms(strings.Join(terms, ",")), ",")
 	if target == a.Clients || config.CheckBetaIPs(target) != nil {

@@ -35,14 +35,15 @@ const (
 
 // configWatch holds what the leader remembers of a guard without storing it.
 type configWatch struct {
-	id                  string
-	failure             streak
-	stage               stageClock
-	added               addedKeys
-	base                string // the MD5 of a main version whose changes the rollout includes
-	lastSlow, lastCheck time.Time
-	lastFailing         time.Time // of a former canary
-	due                 bool      // a step or a repair must follow this check
+	id          string // the configGuard.ID that this state belongs to
+	failure     streak
+	stage       stageClock
+	added       addedKeys
+	base        string    // the MD5 of a main version whose changes the rollout includes
+	lastSlow    time.Time // see isSlowPass; the zero value forces a slow pass
+	lastCheck   time.Time
+	lastFailing time.Time // when a former canary last failed after the end of the rollout
+	due         bool      // a step or a repair must follow this check
 }
 
 // Run checks the guards while this node is the leader. It returns when ctx is canceled.
@@ -59,6 +60,7 @@ func (c *Configs) Run(ctx context.Context) error {
 				continue
 			}
 			w := before[key]
+			// Start over if a user has changed the guard, or if this node has not checked it for a while.
 			if w == nil || w.id != r.Value.ID || time.Since(w.lastCheck) > unhealthyWindow {
 				w = &configWatch{id: r.Value.ID}
 			}
@@ -120,10 +122,13 @@ func (c *Configs) check(ctx context.Context, key doctable.Key, r doctable.Record
 		}
 	} else {
 		err = c.performStep(ctx, k, &g, w.base)
-		if _, overtaken := errors.AsType[*config.OvertakenError](err); err == nil || config.Transient(err) || overtaken { // the next check sees what has changed
+		_, overtaken := errors.AsType[*config.OvertakenError](err)
+		if err == nil || config.Transient(err) || overtaken { // the next check sees what has changed
 			return err
 		}
-		g.Auto.Share, g.Auto.Paused = newAutoRollout(g.Auto.Seconds, g.Target).Share, because(reasonRejected) // the planned stage was not reached
+		// The step was rejected. Return to the percentage in the actual target list, and pause.
+		g.Auto.Share = newAutoRollout(g.Auto.Seconds, g.Target).Share
+		g.Auto.Paused = because(reasonRejected)
 		g.Auto.Paused.Message += ": " + service.Text(err)
 	}
 	_, err = c.guards.Put(ctx, key, r.Revision, "", &g)
@@ -141,11 +146,14 @@ func (c *Configs) advance(ctx context.Context, k config.Key, g configGuard, w *c
 	case g.wasRolledBack():
 		return c.withdraw(ctx, k, &g)
 	case i < 0 && g.MD5 == "" && wallclock.Age(g.Since) < publishGrace:
+		// A guard is stored before its rollout is published, so wait for the rollout.
 	case i < 0:
 		return &g, c.recordEnd(ctx, k, &g, w)
 	default:
-		if g.MD5 != "" && g.MD5 != grays[i].MD5 {
-			g.Since, g.Stopped, w.failure = time.Now().UnixMilli(), nil, streak{}
+		if g.MD5 != "" && g.MD5 != grays[i].MD5 { // the content has changed, so earlier failures do not count
+			g.Since = time.Now().UnixMilli()
+			g.Stopped = nil
+			w.failure = streak{}
 		}
 		g.MD5, g.Target = grays[i].MD5, strings.Join(grays[i].IPs, ",")
 		o := c.observe(ctx, k, &g, w)
@@ -166,7 +174,7 @@ func (c *Configs) recordEnd(ctx context.Context, k config.Key, g *configGuard, w
 	}
 	main, err := c.o.Configs.Detail(ctx, k)
 	g.markWithdrawn()
-	if g.MD5 == "" || (main != nil && main.MD5 == g.MD5) {
+	if g.MD5 == "" || (main != nil && main.MD5 == g.MD5) { // the leader never saw the rollout, or it was promoted
 		g.Members, g.Stopped = nil, &configStop{}
 	} else {
 		g.Leftover = c.findLeftover(ctx, k, g, &w.added)
@@ -175,7 +183,7 @@ func (c *Configs) recordEnd(ctx context.Context, k config.Key, g *configGuard, w
 	return err
 }
 
-// followEnded returns the next state of a guard whose rollout has ended.
+// followEnded returns the next state of a guard whose rollout has ended, or nil to delete the guard.
 func (c *Configs) followEnded(ctx context.Context, k config.Key, g *configGuard, w *configWatch) *configGuard {
 	main := c.o.Configs.Copy(k, "")
 	switch {
@@ -187,11 +195,12 @@ func (c *Configs) followEnded(ctx context.Context, k config.Key, g *configGuard,
 		}
 	case len(g.Members) > 0:
 		w.due = c.followRecovery(ctx, k, g, w)
-	case g.hasLeftover() && main.Modified <= g.Ended && wallclock.Age(g.Ended) <= planTTL: // also after a user's rollback
+	case g.hasLeftover() && main.Modified <= g.Ended && wallclock.Age(g.Ended) <= planTTL:
+		// Continue to report the leftover keys, also after a user's rollback, which does not set Stopped.At.
 	case main.Modified > g.Stopped.At, wallclock.Age(g.Stopped.At) > planTTL: // no longer worth reporting
 		g.Leftover = leftover.Report{}
 		g.Stopped, g.Readers = new(configStop), nil
-		if g.HealthPath == "" && g.Auto.Seconds == 0 {
+		if g.HealthPath == "" && g.Auto.Seconds == 0 { // there is no path to suggest, and no outcome to show
 			return nil
 		}
 	}
@@ -202,7 +211,8 @@ func (c *Configs) followEnded(ctx context.Context, k config.Key, g *configGuard,
 func (c *Configs) observe(ctx context.Context, k config.Key, g *configGuard, w *configWatch) *observation {
 	o := c.resume(k, g)
 	o.quick = !isSlowPass(&w.lastSlow)
-	c.s.probe(ctx, o.run(ctx).members, g.guardSettings, writableBy(c.o.Auth.Viewer(g.Author)), !o.quick)
+	o.run(ctx)
+	c.s.probe(ctx, o.members, g.guardSettings, writableBy(c.o.Auth.Viewer(g.Author)), !o.quick)
 	o.update()
 	o.recordEvidence(g.HealthPath != "")
 	o.members = o.members.pruned(o.automatic)
@@ -212,7 +222,9 @@ func (c *Configs) observe(ctx context.Context, k config.Key, g *configGuard, w *
 
 // stopIfFailing stops the rollout if its canaries keep failing.
 func (o *observation) stopIfFailing(g *configGuard, w *configWatch) {
-	if k := o.key; w.failure.observe(o.verdict().Verdict == verdictFailing && o.blames()) && g.Stopped == nil {
+	k := o.key
+	mustStop := w.failure.observe(o.verdict().Verdict == verdictFailing && o.blames())
+	if mustStop && g.Stopped == nil {
 		others := slices.DeleteFunc(slices.Clone(g.Members), func(m member) bool { return m.Canary })
 		share := math.Round(fullShare * float64(len(g.Members)-len(others)) / float64(len(g.Members)))
 		g.Stopped = &configStop{Stop: Stop{g.Action, share, HeldUnhealthy}, At: time.Now().UnixMilli(), Addresses: formatNames(g.Members.failedCanaries())}

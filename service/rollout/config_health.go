@@ -48,6 +48,7 @@ type cause struct {
 	Message   string `json:"message,omitempty"`
 }
 
+// because returns the cause with the given reason, and its standard message.
 func because(reason string, addresses ...string) cause {
 	at := formatNames(addresses)
 	return cause{reason, at, map[string]string{
@@ -92,7 +93,10 @@ func (o *observation) verdict() verdict {
 	} else if o.stale {
 		return verdict{verdictUnknown, because(reasonUnobserved)}
 	}
-	doubts, sides := o.unregisteredReaders(), o.members.byService()
+	// doubts holds addresses by the reason why they are no evidence of health. The empty reason collects the
+	// canaries that are healthy.
+	doubts := o.unregisteredReaders()
+	sides := o.members.byService()
 	for i := range o.members {
 		m := &o.members[i]
 		if !o.isOnTrial(m) && !m.Crashed && !o.isMissed(m) {
@@ -104,6 +108,7 @@ func (o *observation) verdict() verdict {
 			doubts[reason] = append(doubts[reason], m.IP)
 		}
 	}
+	// Report the first doubt in this order of precedence.
 	for _, reason := range []string{
 		reasonCrashed, reasonSilentNode, reasonPath, reasonEarlierFault, reasonLeft, reasonLapsed, reasonUnregistered, reasonStarting, reasonNotReceived, reasonTooEarly,
 	} {
@@ -112,7 +117,7 @@ func (o *observation) verdict() verdict {
 		}
 	}
 	switch unmatched := o.unmatchedListeners(true); {
-	case len(doubts[""]) > 0:
+	case len(doubts[""]) > 0: // a canary is healthy, and none is in doubt
 		return verdict{Verdict: healthGood}
 	case len(unmatched) > 0:
 		return verdict{verdictUnknown, because(reasonNoInstance, unmatched...)}
@@ -156,24 +161,31 @@ func (o *observation) doubtAbout(m *member) string {
 // unregisteredReaders returns the addresses of the selected clients that have read the config, but
 // neither listen nor have registered, by reason. An application that cannot start looks like this.
 func (o *observation) unregisteredReaders() map[string][]string {
-	all, now, left := map[string][]string{}, time.Now().UnixMilli(), map[string]int64{}
+	all := map[string][]string{}
+	now := time.Now().UnixMilli()
+	lastExit := map[string]int64{} // by IP address
 	for at, exits := range o.exits {
-		left[at.IP] = max(left[at.IP], exits[len(exits)-1].At)
+		lastExit[at.IP] = max(lastExit[at.IP], exits[len(exits)-1].At)
 	}
-	var reads int64
+	var reads int64 // by the clients without a connection
 	for _, c := range o.unmatched {
+		if !c.canary || c.listeners > 0 {
+			continue
+		}
 		age := now - c.LastRead
-		if !c.canary || c.listeners > 0 || age > startupLimit || left[c.IP]+reactionTime > c.LastRead || slices.Contains(o.habitual, c.IP) {
+		readBeforeExit := c.LastRead < lastExit[c.IP]+reactionTime // the read may come from an instance that left
+		if age > startupLimit || readBeforeExit || slices.Contains(o.habitual, c.IP) {
 			continue
 		}
 		if c.Connected || (c.App != "" && age < warmUpLimit) { // an SDK, unlike curl, sends an application name
 			all[reasonStarting] = append(all[reasonStarting], c.IP)
 		}
 		if !c.Connected {
-			all[reasonUnregistered], reads = append(all[reasonUnregistered], c.IP), reads+c.Reads
+			all[reasonUnregistered] = append(all[reasonUnregistered], c.IP)
+			reads += c.Reads
 		}
 	}
-	if reads < 2 {
+	if reads < 2 { // only repeated reads count
 		delete(all, reasonUnregistered)
 	}
 	return all
@@ -224,7 +236,11 @@ func (o *observation) uncovered() map[naming.Key]members {
 func (o *observation) blames() bool {
 	sides := o.members.byService()
 	return o.members.blamesCanary() || (o.automatic && slices.ContainsFunc(o.members, func(m member) bool {
-		isGone := m.Fault != faultStartup && m.Fault != faultCrashLoop && (m.Left != 0 || !o.hasContent(&m))
-		return m.Canary && m.state() == healthFailed && (m.Crashed || !isGone) && !sides[m.Service].othersFail()
+		failsToRun := m.Fault == faultStartup || m.Fault == faultCrashLoop
+		isGone := !failsToRun && (m.Left != 0 || !o.hasContent(&m))
+		if isGone && !m.Crashed {
+			return false
+		}
+		return m.Canary && m.state() == healthFailed && !sides[m.Service].othersFail()
 	}))
 }

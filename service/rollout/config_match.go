@@ -23,7 +23,7 @@ type candidate struct {
 
 // match adds the instances of new clients to the members.
 func (o *observation) match() {
-	var fresh []*client
+	var fresh []*client // the clients that may have instances that are not members yet
 	for _, c := range o.clients {
 		if c.canary && c.unselected { // nothing tells which of the instances at this address are canaries
 			o.members = slices.DeleteFunc(o.members, func(m member) bool { return m.IP == c.IP && m.App == c.App })
@@ -58,16 +58,22 @@ func (o *observation) updateKnown(c *client) bool {
 		if c.listeners > 0 {
 			m.Polls, m.Listens = c.polls, true
 		}
-		// The labels of a former listener are unknown.
-		if m.Canary != c.canary && (c.listeners > 0 || (c.canary && m.Left == 0)) {
-			m.Canary, m.Selected = c.canary, time.Now().UnixMilli()
+		// A rollout can select by label, and the labels of a client that no longer listens are unknown. Such a
+		// client can therefore become a canary while it is registered, but cannot stop being one.
+		sideIsKnown := c.listeners > 0 || (c.canary && m.Left == 0)
+		if m.Canary != c.canary && sideIsKnown {
+			m.Canary = c.canary
+			m.Selected = time.Now().UnixMilli()
 		}
 	}
 	return registered >= max(1, c.listeners)
 }
 
+// add makes an instance of c a member, unless its address and port already belong to a member. If there is no
+// room, it adds the instance to o.omitted.
 func (o *observation) add(c *client, at place) {
-	sameSide, hasCanary := 0, c.canary
+	sameSide := 0         // the number of members on the side of c: the canaries, or the others
+	hasCanary := c.canary // whether the instance's service has a canary
 	for i := range o.members {
 		m := &o.members[i]
 		if m.IP == at.IP && m.Port == at.Port {
@@ -79,7 +85,8 @@ func (o *observation) add(c *client, at place) {
 		}
 	}
 	m := member{place: at, Canary: c.canary, App: c.App, Polls: c.polls || !c.Connected, Listens: c.listeners > 0}
-	// Half of the room is reserved for the instances that canaries are compared with.
+	// The instances of services without a canary may fill only half of the room. The rest is reserved for the
+	// instances that canaries are compared with.
 	if sameSide >= maxSideMembers || (!hasCanary && sameSide >= maxSideMembers/2) {
 		o.omitted = append(o.omitted, m)
 		return
@@ -94,7 +101,7 @@ func (o *observation) add(c *client, at place) {
 func (o *observation) candidatesOf(clients []*client) map[string][]candidate {
 	all, services := map[string][]candidate{}, map[naming.Key]bool{}
 	for _, c := range clients {
-		all[c.IP] = []candidate{}
+		all[c.IP] = []candidate{} // a non-nil entry marks an address to search for
 	}
 	if len(all) == 0 {
 		return nil
@@ -117,7 +124,9 @@ func (o *observation) candidatesOf(clients []*client) map[string][]candidate {
 			}
 		}
 	}
-	for at, exits := range o.exits { // an instance that left earlier may have been pruned
+	// Add the instances that have left. A continued observation accepts only recent exits, because it may
+	// already have pruned an instance that left earlier.
+	for at, exits := range o.exits {
 		if all[at.IP] != nil && (!o.tracking || time.Now().UnixMilli()-exits[len(exits)-1].At < deploymentWindow/2) {
 			all[at.IP] = append(all[at.IP], candidate{place: at})
 		}
@@ -141,14 +150,15 @@ func (c *client) choose(k config.Key, all []candidate) []place {
 		return places
 	}
 	isLocal := func(x candidate) bool { return x.Service.Namespace == service.NamespaceID(k.Tenant) }
-	anywhere, names := !slices.ContainsFunc(all, isLocal), []string{c.App}
+	anyNamespace := !slices.ContainsFunc(all, isLocal) // other namespaces count only if the config's has no candidate
+	names := []string{c.App}
 	// Spring names an application's own configs NAME, NAME.yml and NAME-PROFILE.yml.
 	for name := k.DataID; name != ""; name = name[:max(0, strings.LastIndexAny(name, ".-"))] {
 		names = append(names, name)
 	}
 	for _, name := range names {
 		named := filter(func(x candidate) bool {
-			return name != "" && (x.Service.Service == name || x.app == name) && (anywhere || isLocal(x))
+			return name != "" && (x.Service.Service == name || x.app == name) && (anyNamespace || isLocal(x))
 		})
 		if len(named) > 0 {
 			return named

@@ -31,10 +31,11 @@ type client struct {
 	Reads     int64  `json:"reads"`
 	Connected bool   `json:"connected"` // the address has a gRPC connection
 
-	listeners     int
-	canary, polls bool
-	fetched       bool // one of its listeners has the version that it is served
-	unselected    bool // one of its listeners gets the current version
+	listeners  int
+	canary     bool // the rollout selects one of its listeners or, if it has none, its address
+	polls      bool // it listens over HTTP
+	fetched    bool // one of its listeners has the version that it is served
+	unselected bool // one of its listeners gets the main version
 }
 
 type readerQuery struct {
@@ -71,8 +72,8 @@ type observation struct {
 	listed    []listeners.Line         // the listeners, if the caller has already listed them
 
 	members   members
-	clients   []*client // canaries first; at one address, listeners come before clients that only read
-	unmatched []*client
+	clients   []*client      // canaries first; at one address, listeners come before clients that only read
+	unmatched []*client      // the clients that cannot be matched to an instance
 	nodes     []peers.Answer // which nodes have listed their listeners
 	exits     map[place][]exit
 	byName    map[[2]string]*client // by address and application
@@ -131,6 +132,7 @@ func (o *observation) run(ctx context.Context) *observation {
 	return o
 }
 
+// findClients sets o.clients and o.byName from the config's listeners and recent readers on all nodes.
 func (o *observation) findClients(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
@@ -156,23 +158,28 @@ func (o *observation) findClients(ctx context.Context) {
 		c := find(lines[i].IP, lines[i].App)
 		c.listeners++
 		selected := o.selects(lines[i].Viewer())
-		c.Connected, c.polls, c.fetched = true, lines[i].Polls(), c.fetched || lines[i].State != listeners.Behind
-		c.canary, c.unselected = c.canary || selected, c.unselected || !selected
+		c.Connected = true
+		c.polls = lines[i].Polls()
+		c.fetched = c.fetched || lines[i].State != listeners.Behind
+		c.canary = c.canary || selected
+		c.unselected = c.unselected || !selected
 	}
 	for _, r := range readers {
 		c := find(r.IP, r.App)
 		c.Reads += r.Reads
-		c.LastRead, c.Connected = max(c.LastRead, r.LastRead), c.Connected || r.Connected
+		c.LastRead = max(c.LastRead, r.LastRead)
+		c.Connected = c.Connected || r.Connected
 		if c.listeners == 0 {
 			c.canary = o.selects(config.Viewer{IP: c.IP})
 		}
 	}
-	rank := map[bool]int{false: 1}
+	rank := map[bool]int{false: 1} // canaries have rank 0, so they come first
 	o.clients = slices.SortedFunc(maps.Values(all), func(a, b *client) int {
 		return cmp.Or(rank[a.canary]-rank[b.canary], service.CompareAddresses(a.IP, b.IP), b.listeners-a.listeners, cmp.Compare(a.App, b.App))
 	})
 }
 
+// update sets the state of each member from the registry and from o.exits.
 func (o *observation) update() {
 	incomplete := o.s.o.Naming.Incomplete()
 	o.members.update(o.s.o.Naming.View, o.exits, o.changed, incomplete)
@@ -188,21 +195,30 @@ func (o *observation) update() {
 // followRestart observes the replacement of a member that has left. An application that cannot start
 // with a config never registers; it only reads the config, and then closes its connection.
 func (o *observation) followRestart(m *member) {
-	latest, byLabel := &client{}, m.Canary && !o.selects(config.Viewer{IP: m.IP})
+	// Find the client that is most likely the replacement: the latest reader with m's application name that has
+	// m's address, or else has no instance and is on m's side of the rollout. If m was selected by a label, the
+	// side of a client that does not listen is unknown, so such a client qualifies too.
+	latest := &client{}
+	selectedByLabel := m.Canary && !o.selects(config.Viewer{IP: m.IP})
 	for _, c := range o.clients {
-		if c.App == m.App && c.LastRead > latest.LastRead &&
-			(c.IP == m.IP || ((c.canary == m.Canary || (byLabel && c.listeners == 0)) && slices.Contains(o.unmatched, c))) {
+		if c.App != m.App || c.LastRead <= latest.LastRead {
+			continue
+		}
+		sameSide := c.canary == m.Canary || (selectedByLabel && c.listeners == 0)
+		if c.IP == m.IP || (sameSide && slices.Contains(o.unmatched, c)) {
 			latest = c
 		}
 	}
+	// The first pass after the departure sets the baseline. Only a later read shows a restart.
 	m.LastRead = cmp.Or(m.LastRead, max(latest.LastRead, m.Left))
 	if latest.LastRead <= m.LastRead {
 		return
 	}
 	m.Restarted = cmp.Or(m.Restarted, latest.LastRead)
-	if (!latest.Connected && !m.Polls) || time.Now().UnixMilli()-m.Restarted > startupLimit {
+	closedConnection := !latest.Connected && !m.Polls
+	if closedConnection || time.Now().UnixMilli()-m.Restarted > startupLimit {
 		m.Fault = faultStartup
-	} else if m.Fault == faultLost {
+	} else if m.Fault == faultLost { // the replacement is still starting
 		m.Fault = ""
 	}
 }

@@ -47,10 +47,16 @@ func (g *configGuard) unrecovered() (addresses []string) {
 
 // markWithdrawn records the end of the rollout. The members remain until they have recovered.
 func (g *configGuard) markWithdrawn() {
-	g.Withdrawn, g.Ended, g.Members = true, time.Now().UnixMilli(), slices.Clone(g.Members)
+	g.Withdrawn = true
+	g.Ended = time.Now().UnixMilli()
+	g.Members = slices.Clone(g.Members)
 	g.Stopped = cmp.Or(g.Stopped, &configStop{}) // release 0.6.0 requires it
+	// Forget the crashes and the evidence, so that the replacement of a canary counts as a recovery.
 	for i := range g.Members {
-		g.Members[i].Crashed, g.Members[i].Selected, g.Members[i].evidence = false, 0, evidence{} // a replacement now counts as a recovery
+		m := &g.Members[i]
+		m.Crashed = false
+		m.Selected = 0
+		m.evidence = evidence{}
 	}
 }
 
@@ -61,10 +67,12 @@ func (c *Configs) followRecovery(ctx context.Context, k config.Key, g *configGua
 		w.lastFailing = time.Now()
 	}
 	if time.Since(w.lastFailing) >= settleTime || wallclock.Age(g.Ended) > planTTL {
-		g.Members = nil
+		g.Members = nil // the canaries have recovered, or the guard gives up waiting for them
 	}
-	if g.Repair != "" || wallclock.Age(g.Ended) < settleTime ||
-		!slices.ContainsFunc(g.Members, func(m member) bool { return m.Canary && m.Left == 0 && m.hasFailed() }) {
+	if g.Repair != "" || wallclock.Age(g.Ended) < settleTime {
+		return false
+	}
+	if !slices.ContainsFunc(g.Members, func(m member) bool { return m.Canary && m.Left == 0 && m.hasFailed() }) {
 		return false
 	}
 	g.Repair = repairSent
@@ -104,7 +112,7 @@ func (c *Configs) planRepair(ctx context.Context, k config.Key, ips []string, ma
 		return q, cmp.Or[error](err, service.Errorf(service.NotFound, "config not found"))
 	}
 	q = repairRequest{Config: k, MD5: config.Digest(row.Content)}
-	if err := c.repairHere(ctx, q); err != nil {
+	if err := c.repairHere(ctx, q); err != nil { // q has no addresses yet, so this only checks that a repair is possible
 		return q, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)

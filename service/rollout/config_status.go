@@ -119,7 +119,9 @@ func (c *Configs) Status(ctx context.Context, k config.Key, viewer auth.Viewer) 
 		return nil
 	}
 	fresh := c.catchUp(ctx, k)
-	o, g, last := c.current(ctx, k, ""), c.activeGuard(k), cmp.Or(c.guards.Read(guardKey(k)).Value, &configGuard{})
+	o := c.current(ctx, k, "")
+	g := c.activeGuard(k)
+	last := cmp.Or(c.guards.Read(guardKey(k)).Value, &configGuard{}) // unlike g, also the guard of an ended rollout
 	o.stale = g != nil && !fresh
 	s := &ConfigStatus{State: "none", Health: healthReport{Instances: []instanceHealth{}, Truncated: len(o.omitted) > 0}}
 	s.Progress, s.Suggested = o.progressOf(last, viewer), o.suggest(last, viewer)
@@ -134,7 +136,8 @@ func (c *Configs) Status(ctx context.Context, k config.Key, viewer auth.Viewer) 
 		s.Warnings = nonNilWarnings(c.outdatedWarning(ctx, k, persistence.BetaName))
 	}
 	if failing := last.unrecovered(); len(failing) > 0 {
-		o, s.Recovery = c.resume(k, last).run(ctx), &recovery{formatNames(failing), last.Repair}
+		o = c.resume(k, last).run(ctx) // report the former canaries as canaries
+		s.Recovery = &recovery{formatNames(failing), last.Repair}
 	}
 	if g != nil {
 		s.Guard = &guardStatus{g.guardSettings, g.stopFor(viewer)}
@@ -191,7 +194,8 @@ func (c *Configs) SetStates(ctx context.Context, all []listeners.Rollout) {
 		if g := c.activeGuard(keyOf(r)); g != nil && r.Name == persistence.BetaName {
 			r.State, r.Guard = stateOf(g, g.Members), g.Action
 		} else {
-			r.State, unguarded = stateOf(nil, nil), append(unguarded, r)
+			r.State = stateOf(nil, nil) // steady, unless the observation below finds a failure
+			unguarded = append(unguarded, r)
 		}
 	}
 	slices.SortFunc(unguarded, func(a, b *listeners.Rollout) int { return cmp.Compare(b.Modified, a.Modified) })

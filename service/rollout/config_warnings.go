@@ -25,15 +25,18 @@ func (c *Configs) Warnings(ctx context.Context, k config.Key, name string, viewe
 	if g := c.activeGuard(k); g != nil {
 		path = c.s.ignoredPathWarning(o.members, g.guardSettings, viewer)
 	}
-	isAbsent := !slices.ContainsFunc(o.clients, func(x *client) bool { return x.canary && x.listeners > 0 })
+	noCanaryListens := !slices.ContainsFunc(o.clients, func(x *client) bool { return x.canary && x.listeners > 0 })
+	// o.tracking means that the rollout has a guard. Without a guard, only two doubts cause a warning, and only
+	// if the clients have instances: a client that does not register, and the lack of a listening canary.
 	switch v := o.verdict(); {
 	case v.Verdict != verdictUnknown, v.Reason == reasonPath && path != nil:
+		// The health is not in doubt, or the path warning already explains the doubt.
 	case o.tracking && v.Reason != reasonNoCanary, v.Reason == reasonUnregistered && len(o.members) > 0:
 		doubt = &service.Warning{
 			Key: "health_unknown", Params: map[string]string{"reason": v.Reason, "addresses": v.Addresses},
 			Message: "nothing shows that the new version works: " + v.Message,
 		}
-	case o.tracking, isAbsent && len(o.members) > 0:
+	case o.tracking, noCanaryListens && len(o.members) > 0:
 		doubt = &service.Warning{Key: "canary_absent", Message: "no running client has the new version, so nothing shows that it works; check whether its clients have failed"}
 	}
 	return nonNilWarnings(o.members.failureWarning(), c.outdatedWarning(ctx, k, name), path, doubt, o.uncoveredWarning(viewer))
@@ -92,7 +95,8 @@ func (o *observation) startWarnings(ctx context.Context, x *guardChange) (all []
 			Message: "the rollout will be paused and pick no canary, because the guard cannot observe the clients at " + pause.Addresses,
 		})
 	}
-	if addresses := o.unmatchedListeners(x.Auto.Seconds == 0); len(addresses) > 0 {
+	selectedOnly := x.Auto.Seconds == 0 // an automatic rollout eventually selects every listener
+	if addresses := o.unmatchedListeners(selectedOnly); len(addresses) > 0 {
 		all = append(all, service.Warning{
 			Key: "rollout_unguarded", Params: map[string]string{"count": strconv.Itoa(len(addresses)), "addresses": formatNames(addresses)},
 			Message: "the clients at " + formatNames(addresses) + " are unguarded, because they cannot be matched to registered instances; " + addressRemedy,

@@ -130,7 +130,7 @@ func (s *Service) findServices(t *DrainTarget) (keys []naming.Key, skipped *serv
 	switch {
 	case len(keys) > maxDrainServices:
 		err = service.Errorf(service.TooLarge, "a drain is limited to %d services; select one namespace or port", maxDrainServices)
-	case len(keys) > 0:
+	case len(keys) > 0: // there is something to drain
 	case skipped != nil:
 		err = service.Errorf(service.BadParam, "%s", skipped.Message)
 	default:
@@ -256,13 +256,14 @@ func (d *addressDrain) advance(ctx context.Context) (delay time.Duration, done b
 		action = drainTrack
 	case stageConfirming:
 		action = drainCount
-	default:
+	default: // the other stages only hold the drain
 	}
 	d.status = d.send(ctx, action)
 	switch {
 	case d.status.Listed > 0:
 		d.stage = stageDisabling
 	case d.stage == stageSettling, d.status.SilentNodes > 0:
+		// Stay in the stage: the grace period is running, or the counts are incomplete.
 	case d.stage == stageDisabling:
 		d.stage = stageDisabled
 	case d.status.Pending > 0:
@@ -288,9 +289,12 @@ func (d *addressDrain) addServices(keys []naming.Key) (added bool) {
 		}
 		x := &serviceDrain{}
 		if d.r.Force {
-			x.phase, x.change, d.stage = phaseForced, d.pendingChange(k, false), stageDisabling
+			x.phase = phaseForced
+			x.change = d.pendingChange(k, false)
+			d.stage = stageDisabling
 		}
-		d.services[k], added = x, true
+		d.services[k] = x
+		added = true
 	}
 	return added
 }

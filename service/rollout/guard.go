@@ -53,7 +53,9 @@ func (x *Split) guard() guardSettings { return guardSettings{x.Guard, x.HealthPa
 // the service under the rollout, and decidedAt is the result of lastDecisionTime.
 func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, author *string, ms members, decidedAt int64, probeAll bool) members {
 	exits := s.queryExits(ctx, exitQuery{Service: v.Key, Since: decidedAt})
-	selected, isFirst, index := selectorMatcher(x.Instances), len(ms) == 0, map[place]int{}
+	selected := selectorMatcher(x.Instances)
+	isFirst := len(ms) == 0  // this is the first observation
+	index := map[place]int{} // positions in ms
 	for i := range ms {
 		index[ms[i].place] = i
 	}
@@ -67,7 +69,8 @@ func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, au
 			m.Joined = time.Now().UnixMilli()
 			m.WarmUp = m.Joined
 		}
-		index[m.place], ms = len(ms), append(ms, m)
+		index[m.place] = len(ms)
+		ms = append(ms, m)
 	}
 	if len(ms) > 0 && !slices.ContainsFunc(ms, func(m member) bool { return m.Canary }) {
 		ms = append(ms, absentCanary(v.Key, x, exits, index))
@@ -80,9 +83,10 @@ func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, au
 	return ms.pruned(false)
 }
 
-// absentCanary stands for a canary that this node has not seen. It is assumed to be the unknown
-// instance that left last.
+// absentCanary returns a member that stands for a canary that this node has not seen. The canary is assumed
+// to be the instance that left last, among the instances that are not in known.
 func absentCanary(k naming.Key, x *Split, exits map[place][]exit, known map[place]int) member {
+	// Until an exit is found, last is a placeholder with port 0 and the selector as its address.
 	last := exit{place: place{Service: k, IP: x.Instances}, At: time.Now().UnixMilli()}
 	for at, all := range exits {
 		if _, ok := known[at]; !ok && (last.Port == 0 || all[len(all)-1].At > last.At) {
@@ -156,12 +160,17 @@ func isSlowPass(last *time.Time) bool {
 }
 
 // stopReason returns why the guard must act, or "". It ignores the alarms of a shared outage.
-func (w *splitWatch) stopReason(k naming.Key, now *sides, alarms []Alarm) string {
-	if now.isSharedOutage() || now.canary.Healthy+now.others.Healthy == 0 {
+func (w *splitWatch) stopReason(k naming.Key, current *sides, alarms []Alarm) string {
+	if current.isSharedOutage() || current.canary.Healthy+current.others.Healthy == 0 {
 		w.lastShared = time.Now().UnixMilli()
 	}
 	for _, a := range alarms {
-		if a.Key == k && a.Condition != "service_down" && a.Fired > w.lastShared && (a.Fired > w.decided || wallclock.IsFuture(w.decided)) {
+		if a.Key != k || a.Condition == "service_down" || a.Fired <= w.lastShared {
+			continue
+		}
+		// Only an alarm that fired after the user's last decision counts. If the decision time is in the
+		// future, the order is unknown, and the alarm counts too.
+		if a.Fired > w.decided || wallclock.IsFuture(w.decided) {
 			return a.Condition
 		}
 	}
@@ -176,24 +185,29 @@ func (w *splitWatch) stopReason(k naming.Key, now *sides, alarms []Alarm) string
 func (m *splitMonitor) nextSplit(ctx context.Context, k naming.Key, d doctable.Record[Split], w *splitWatch, alarms func() []Alarm) (*Split, *audit.Act) {
 	x, since := d.Value, w.decided
 	w.members = m.observeSplit(ctx, m.o.Naming.View(k), x, &d.Author, w.members, since, isSlowPass(&w.lastSlow))
-	now := cmp.Or(w.members.byService()[k], new(sides))
+	current := cmp.Or(w.members.byService()[k], new(sides))
 	incomplete := m.o.Naming.Incomplete()
 	if incomplete {
 		alarms = func() []Alarm { return nil }
 	}
 	if x.isGuarded() {
-		if reason := w.stopReason(k, now, alarms()); reason != "" {
+		if reason := w.stopReason(k, current, alarms()); reason != "" {
 			return x.withStop(x.Guard, reason), &audit.Act{Job: "split guard", Note: reason, ID: fmt.Sprint("split guard ", k, since), Protective: true}
 		}
 	}
-	unhealthy := incomplete || now.canary.isFailing() || now.canary.Healthy+now.canary.Unguarded == 0
+	unhealthy := incomplete || current.canary.isFailing() || current.canary.Healthy+current.canary.Unguarded == 0
 	// A gradual increase pauses while the canary is unhealthy. Otherwise the canary would, on
 	// recovering, get a percentage that it has never handled.
-	if x.Rise == nil || unhealthy || (wallclock.Age(d.Modified)+splitCheckInterval/2).Seconds() < x.Rise.Every {
+	if x.Rise == nil || unhealthy {
+		return nil, nil
+	}
+	// Half an interval is added so that the step happens in the pass that is closest to its due time.
+	if (wallclock.Age(d.Modified) + splitCheckInterval/2).Seconds() < x.Rise.Every {
 		return nil, nil
 	}
 	next := *x
-	next.Stepped, next.Decided = d.Revision+1, since
+	next.Stepped = d.Revision + 1 // marks the new revision as an automatic step; see lastDecisionTime
+	next.Decided = since
 	next.Share = x.Rise.next(x.Share)
 	if next.Share == x.Rise.Target {
 		next.Rise = nil

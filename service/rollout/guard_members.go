@@ -91,6 +91,7 @@ type departure struct {
 	Restarted int64 `json:"restarted,omitempty"` // when its replacement first read the config
 }
 
+// state returns the member's health state. A fault that is excused or unproven does not count as a failure.
 func (m *member) state() string {
 	switch {
 	case m.Unknown, m.Fault != "" && m.Fault == m.Excused:
@@ -110,13 +111,19 @@ func (m *member) state() string {
 }
 
 // hasFailed reports whether the member counts against its version. That includes a member that is
-// restarting after a crash, although the guard waits for it.
+// restarting after a crash, although the guard waits for it, and a member whose fault a user has accepted.
 func (m *member) hasFailed() bool {
-	return m.state() == healthFailed || (!m.Unknown && ((m.Accepted && m.Fault != "") || (m.state() == healthStarting && m.Restarted != 0 && !m.Graceful)))
+	if m.Unknown {
+		return false
+	}
+	state := m.state()
+	hasAcceptedFault := m.Accepted && m.Fault != ""
+	restartsAfterCrash := state == healthStarting && m.Restarted != 0 && !m.Graceful
+	return state == healthFailed || hasAcceptedFault || restartsAfterCrash
 }
 
 // doubtFault reevaluates a fault while the registry may lack instances. Only a response to the health
-// path, or a refused connection, still proves a failure.
+// path, or a refused connection, still proves a failure. before is the member's departure before this update.
 func (m *member) doubtFault(before departure) {
 	if m.Left != 0 && !m.Graceful {
 		m.departure = before // keep probing it
@@ -138,31 +145,34 @@ func (m *member) setRegistered(in *naming.Instance, exits []exit, now int64) {
 			losses++
 		}
 	}
-	if m.Graceful {
+	if m.Graceful { // it deregistered and is back, so it was redeployed
 		m.WarmUp = cmp.Or(m.WarmUp, now) // repeated restarts do not extend the limit
 	}
-	m.departure, m.Idle, m.Fault = departure{}, !in.Enabled || in.Weight <= 0, ""
+	m.departure = departure{}
+	m.Idle = !in.Enabled || in.Weight <= 0
+	m.Fault = ""
 	switch {
-	case m.Idle:
+	case m.Idle: // an instance that gets no traffic has no fault
 	case !in.Healthy:
 		m.Fault = faultUnhealthy
 	case losses >= crashLoopCount, m.Lapses >= maxLapses:
 		m.Fault = faultCrashLoop
-	case !m.failsPath():
+	case !m.failsPath(): // it has recovered, so a later fault counts
 		m.Excused, m.Accepted = "", false
-	case now-m.WarmUp > warmUpLimit:
+	case now-m.WarmUp > warmUpLimit: // also true if WarmUp is 0
 		m.Fault = faultPath
 	}
 }
 
 // setGone updates a member that is not registered. exits lists its departures, oldest first.
 func (m *member) setGone(exits []exit, now int64) {
+	// Use the latest exit, unless it is too long before m.Left to be the same departure.
 	if n := len(exits); n > 0 && exits[n-1].At >= m.Left-deploymentWindow {
 		m.Left, m.Graceful = cmp.Or(m.Left, exits[n-1].At), exits[n-1].Graceful
 	}
 	m.Left = cmp.Or(m.Left, now)
 	switch {
-	case m.Restarted != 0:
+	case m.Restarted != 0: // observation.followRestart maintains the fault
 	case m.Graceful || m.Replaced || m.Idle:
 		m.Fault = ""
 	default:
@@ -196,19 +206,25 @@ func (ms members) update(view func(naming.Key) *naming.View, exits map[place][]e
 	}
 	for i := range ms {
 		m := &ms[i]
-		if crashed := m.Canary && m.Fault != "" && (m.Crashed || m.Left < changedAt+reactionTime); m.Left != 0 && !m.Replaced && !crashed && ms.replaces(m) {
-			m.Replaced, m.Restarted, m.Fault, m.Unknown = true, 0, "", false
+		// A replacement does not clear the fault of a canary that the change may have crashed.
+		crashed := m.Canary && m.Fault != "" && (m.Crashed || m.Left < changedAt+reactionTime)
+		if m.Left != 0 && !m.Replaced && !crashed && ms.replaces(m) {
+			m.Replaced = true
+			m.Restarted = 0
+			m.Fault = ""
+			m.Unknown = false
 		}
 	}
 }
 
-// replaces reports whether enough instances have joined to replace gone and those that left just
-// before it.
+// replaces reports whether enough instances have joined to replace gone and the other instances of its
+// service that left just before it.
 func (ms members) replaces(gone *member) bool {
-	balance, from := 0, gone.Left-deploymentWindow
+	balance := 0 // arrivals minus departures
+	from := gone.Left - deploymentWindow
 	for i := range ms {
 		switch m := &ms[i]; {
-		case m.Service != gone.Service:
+		case m.Service != gone.Service: // other services do not count
 		case m.Left == 0 && m.Joined >= from:
 			balance++
 		case m.Left >= from && m.Left <= gone.Left:
@@ -234,17 +250,23 @@ func (ms members) excusePath() {
 	ms.excuse(func(m *member) bool { return m.Fault == faultPath && (!m.Canary || !works) })
 }
 
-// pruned drops the members that left some time ago. It retains them while no canary of their service
-// is healthy, because they then explain why. With strict, it also retains the canaries that left before
-// they had proven healthy.
+// pruned drops the members that left more than deploymentWindow ago. It retains them while the canaries of
+// their service are failing. It also retains a canary while it is restarting or no canary of its service is
+// healthy, because its departure then explains the state of the rollout. With strict, it also retains the
+// listening canaries that left unreplaced before they had proven healthy.
 func (ms members) pruned(strict bool) members {
-	sides, before := ms.byService(), time.Now().UnixMilli()-deploymentWindow
+	sides := ms.byService()
+	cutoff := time.Now().UnixMilli() - deploymentWindow
 	return slices.DeleteFunc(ms, func(m member) bool {
 		if strict && m.Canary && m.Listens && !m.Proven && !m.Replaced {
 			return false
 		}
 		canary := sides[m.Service].canary
-		return m.Left != 0 && m.Left < before && !canary.isFailing() && (!m.Canary || (canary.Healthy > 0 && m.Restarted == 0))
+		leftLongAgo := m.Left != 0 && m.Left < cutoff
+		if !leftLongAgo || canary.isFailing() {
+			return false
+		}
+		return !m.Canary || (canary.Healthy > 0 && m.Restarted == 0)
 	})
 }
 
@@ -255,7 +277,7 @@ type tally struct {
 	Pending   int `json:"pending"` // starting or stopped
 	Unguarded int `json:"unguarded"`
 
-	gone int
+	gone int // the members that are starting, or have left without a replacement
 }
 
 func (t *tally) add(state string) {
@@ -278,6 +300,8 @@ type sides struct{ canary, others tally }
 // isSharedOutage reports whether the other instances fail together with the canaries.
 func (s *sides) isSharedOutage() bool { return s.canary.isFailing() && s.othersFail() }
 
+// othersFail reports whether the instances other than the canaries are failing: some have failed and no more
+// are healthy than have failed, or some are gone and none is healthy.
 func (s *sides) othersFail() bool {
 	o := s.others
 	return (o.Failed > 0 && o.Failed >= o.Healthy) || (o.Healthy == 0 && o.gone > 0)

@@ -68,6 +68,8 @@ type guardSettings struct {
 	HealthPort int    `json:"healthPort,omitempty"` // 0 means the port of each instance
 }
 
+// applyTo returns g with the changes of r. An automatic rollout rolls back by default. Removing the action
+// clears the previous path and port, and removing the path clears the previous port.
 func (r GuardRequest) applyTo(g guardSettings) guardSettings {
 	if r.Seconds != 0 {
 		g.Action = cmp.Or(g.Action, stopRollBack)
@@ -91,7 +93,7 @@ func (g guardSettings) validate() error {
 		return service.Errorf(service.BadParam, "guard must be none, hold or back")
 	case g.HealthPort < 0 || g.HealthPort > math.MaxUint16:
 		return service.Errorf(service.BadParam, "the health port must be between 1 and %d", math.MaxUint16)
-	case g.HealthPath == "" && g.HealthPort == 0:
+	case g.HealthPath == "" && g.HealthPort == 0: // the health path is optional
 	case err != nil || g.HealthPath[0] != '/' || len(g.HealthPath) > maxHealthPathBytes || strings.ContainsAny(g.HealthPath, " #"):
 		return service.Errorf(service.BadParam, "the health path must be a URL path of at most %d bytes, such as /actuator/health", maxHealthPathBytes)
 	case g.Action == "":
@@ -117,9 +119,9 @@ func (g guardSettings) endpoint() string {
 	return ":" + strconv.Itoa(g.HealthPort) + g.HealthPath
 }
 
-// probe requests the health path of the registered canaries. It includes the other instances if
-// everyone is set or a canary fails. Like a health check, the request requires that the author may write
-// the service. The results take effect with the next update.
+// probe requests the health path of the registered canaries. It includes the other instances if the
+// everyone argument is true or a canary fails. Like a health check, the request requires that the author may
+// write the service. The results take effect with the next call of members.update.
 func (s *Service) probe(ctx context.Context, ms members, g guardSettings, mayWrite func(naming.Key) bool, everyone bool) {
 	if g.HealthPath == "" || s.o.Probe == nil {
 		return
@@ -133,6 +135,7 @@ func (s *Service) probe(ctx context.Context, ms members, g guardSettings, mayWri
 	for i := range ms {
 		switch m := &ms[i]; {
 		case m.Left != 0, !m.Canary && !everyone, ctx.Err() != nil:
+			// Skip the member, which retains its previous result.
 		case !mayWrite(m.Service):
 			m.Unchecked, m.PathError = true, "the author of the guard lacks write permission on the service"
 		case m.ForeignPort:
@@ -203,7 +206,7 @@ func (s *Service) describePath(e *service.Effect, ms members, g guardSettings) {
 			total++
 			if m.PathError == "" {
 				passed++
-			} else if !m.Listens || !m.hasFailed() { // otherwise the config is at fault, and not the path
+			} else if !m.Listens || !m.hasFailed() { // if a listener has failed, the config is at fault, and not the path
 				failed = append(failed, m.IP)
 				if example == nil || m.hasUnusablePath() {
 					example = m

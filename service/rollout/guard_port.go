@@ -40,7 +40,9 @@ func notFoundRemedy(in *naming.Instance, probedPort int, g guardSettings) string
 	if in != nil {
 		base, port = actuatorOf(in)
 	}
+	// Every path contains the base "/", so that base counts as used only if the path omits the default base.
 	usesBase := strings.Contains(g.HealthPath, base) && (base != "/" || !strings.Contains(g.HealthPath, defaultActuatorBase))
+	// The health path that the metadata suggests. The action is set only because validate requires one.
 	registered := guardSettings{Action: stopPause, HealthPath: base + "health"}
 	if base == defaultActuatorBase || usesBase || registered.validate() != nil {
 		return text + "check the path, and include the application's context path or management base path, as in /shop/actuator/health"
@@ -67,7 +69,7 @@ func (ms members) instances(view func(naming.Key) *naming.View) map[place]*namin
 }
 
 // setPorts decides on which port each member is probed. That is never a port that another namespace has
-// registered, unless author may write that service too. Finding those ports scans the registry, so the
+// registered, unless mayWrite accepts that service too. Finding those ports scans the registry, so the
 // check is repeated for an unchanged port only if recheck is set.
 func (s *Service) setPorts(ms members, g guardSettings, mayWrite func(naming.Key) bool, recheck bool) {
 	registered, pending := ms.instances(s.o.Naming.View), map[string][]*member{}
@@ -92,6 +94,8 @@ func (s *Service) setPorts(ms members, g guardSettings, mayWrite func(naming.Key
 	}
 }
 
+// markForeignPorts sets ForeignPort on each member whose health port belongs to an instance in another
+// namespace, unless mayWrite accepts that instance's service.
 func (s *Service) markForeignPorts(byIP map[string][]*member, mayWrite func(naming.Key) bool) {
 	services := map[naming.Key]bool{}
 	s.o.Naming.EachAddress(func(ip string, k *naming.Key) {
@@ -115,11 +119,20 @@ func writableBy(author auth.Viewer) func(naming.Key) bool {
 	return func(k naming.Key) bool { return author.Allows(k.Resource(), auth.Write) }
 }
 
-// splitPermissions is like writableBy for the author of the rollout of own, which itself requires write
-// permission. author is nil if unknown, and empty if login is disabled.
+// splitPermissions is like writableBy for the author of a service rollout. own is the rollout's service. It is
+// always writable, because starting the rollout required write permission on it. author is nil if unknown, and
+// empty if login is disabled.
 func (s *Service) splitPermissions(own naming.Key, author *string) func(naming.Key) bool {
 	return func(k naming.Key) bool {
-		return k == own || (author != nil && (*author == "" || (s.o.Auth != nil && writableBy(s.o.Auth.Viewer(author))(k))))
+		switch {
+		case k == own:
+			return true
+		case author == nil:
+			return false
+		case *author == "":
+			return true
+		}
+		return s.o.Auth != nil && writableBy(s.o.Auth.Viewer(author))(k)
 	}
 }
 

@@ -75,6 +75,7 @@ type Plan struct {
 
 func (p Plan) isRunning() bool { return p.State != Done && p.State != Undone }
 
+// hasTarget reports whether the plan ramps up an instance (if up is true), or drains one (if up is false).
 func (p Plan) hasTarget(up bool) bool {
 	return slices.ContainsFunc(p.Targets, func(t Target) bool { return t.Up == up })
 }
@@ -136,7 +137,7 @@ func (t *Target) overrideAfterStep(step, steps int) Setting {
 		return t.Before
 	case step > steps, step == steps && t.Up:
 		return t.After
-	case step == steps:
+	case step == steps: // a drained instance has weight 0, but is disabled only in the extra step
 		return Setting{new(0.0), t.Before.Enabled}
 	case t.Up:
 		return Setting{&weight, t.After.Enabled}
@@ -167,21 +168,31 @@ func drainingInstances(plans []Plan) map[naming.At]bool {
 // pauseReason returns the reason why the next step is unsafe, or "" if the step is safe or p.Force
 // is set. The plans argument lists all plans of the service, including p.
 func (p Plan) pauseReason(v *naming.View, plans []Plan) string {
-	own, draining, named := p.activeTargets(), drainingInstances(plans), selectorMatcher(p.Instances)
-	var healthy, unhealthy, serving bool
+	own := p.activeTargets()
+	draining := drainingInstances(plans)
+	selected := selectorMatcher(p.Instances)
+	rampsUp, drains := p.hasTarget(true), p.hasTarget(false)
+	var healthyRises, unhealthyRises bool // whether a healthy, or an unhealthy, instance is being ramped up
+	var otherServes bool                  // whether an instance that no plan drains is serving
 	for _, in := range v.Instances {
-		t := own[addressOf(in)]
-		rises := t != nil && t.Up && (p.Step == 0 || (in.Enabled && in.Weight > 0))
-		// A target may have restarted at another address.
-		rises = rises || (t == nil && p.Step > 0 && p.hasTarget(true) && named(in) && in.Serving() && !draining[addressOf(in)])
-		healthy, unhealthy = healthy || (rises && in.Healthy), unhealthy || (rises && !in.Healthy)
-		serving = serving || (in.Serving() && !draining[addressOf(in)])
+		keepsServing := in.Serving() && !draining[addressOf(in)]
+		var rises bool
+		if t := own[addressOf(in)]; t != nil {
+			// After the first step, a target counts only if it can get traffic.
+			rises = t.Up && (p.Step == 0 || (in.Enabled && in.Weight > 0))
+		} else {
+			// A target may have restarted at another address.
+			rises = p.Step > 0 && rampsUp && selected(in) && keepsServing
+		}
+		healthyRises = healthyRises || (rises && in.Healthy)
+		unhealthyRises = unhealthyRises || (rises && !in.Healthy)
+		otherServes = otherServes || keepsServing
 	}
 	switch {
-	case p.Force:
-	case unhealthy, !healthy && p.hasTarget(true) && p.hasTarget(false):
+	case p.Force: // never pause
+	case unhealthyRises, !healthyRises && rampsUp && drains:
 		return HeldUnhealthy
-	case !healthy && !serving && p.hasTarget(false):
+	case !healthyRises && !otherServes && drains:
 		return HeldLast
 	}
 	return ""

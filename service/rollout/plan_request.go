@@ -74,8 +74,10 @@ func (r *Request) selectInstances(v *naming.View) (map[naming.At]bool, error) {
 	for _, term := range service.Items(r.Instances) {
 		found := false
 		for _, in := range v.Instances {
-			at, match := addressOf(in), matchesTerm(strings.TrimSpace(term), in)
-			selected[at], found = selected[at] || match, found || match
+			at := addressOf(in)
+			match := matchesTerm(strings.TrimSpace(term), in)
+			selected[at] = selected[at] || match
+			found = found || match
 		}
 		if !found {
 			return nil, service.Errorf(service.BadParam, "no instance of %s matches %q; select instances by ip:port, cluster=NAME or a metadata KEY=VALUE", v.Grouped, term)
@@ -88,10 +90,12 @@ func (r *Request) selectInstances(v *naming.View) (map[naming.At]bool, error) {
 func (r *Request) buildTargets(n *naming.Service, v *naming.View) (all []Target, err error) {
 	selected, err := r.selectInstances(v)
 	for i, in := range v.Instances {
-		named, first := selected[addressOf(in)]
-		delete(selected, addressOf(in)) // two connections may register the same address
-		up := named && (r.Kind == Ramp || r.Kind == Swap)
-		down := in.Enabled && r.Kind != Ramp && named == (r.Kind == Drain)
+		// Two connections may register the same address. Deleting the entry makes only the first one count.
+		isSelected, first := selected[addressOf(in)]
+		delete(selected, addressOf(in))
+		up := isSelected && (r.Kind == Ramp || r.Kind == Swap)
+		// A drain reduces the selected instances. A swap or a zone change reduces all the others.
+		down := in.Enabled && r.Kind != Ramp && isSelected == (r.Kind == Drain)
 		// Skip mirrored instances. They follow their originals, which are controlled by plans in
 		// their own data center.
 		if _, mirror := in.Metadata.Get(naming.MetaOrigin); mirror || !first || (!up && !down) {
@@ -104,6 +108,8 @@ func (r *Request) buildTargets(n *naming.Service, v *naming.View) (all []Target,
 	return all, err
 }
 
+// newTarget returns the Target that ramps an instance up, or drains it if up is false. listed reports whether
+// the instance is enabled in the list that callers receive.
 func (r *Request) newTarget(d naming.Detail, up, listed bool) Target {
 	in := d.Shown
 	t := Target{IP: in.IP, Port: in.Port, Cluster: in.Cluster, Up: up}
@@ -120,6 +126,8 @@ func (r *Request) newTarget(d naming.Detail, up, listed bool) Target {
 		t.After = Setting{t.Before.Weight, new(false)}
 		return t
 	}
+	// The final weight is the first that is positive: the requested, the current or the registered weight, or 1.
+	// After the plan, an override remains only for the values that differ from the registration.
 	t.To = cmp.Or(r.Weight, max(in.Weight, 0), d.Sent.Weight, 1)
 	if t.To != d.Sent.Weight {
 		t.After.Weight = new(t.To)

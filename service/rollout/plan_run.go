@@ -64,6 +64,7 @@ func (s *Service) runDuePlans(ctx context.Context) (busy bool) {
 		busy = busy || running
 		switch {
 		case !s.o.Naming.Ready() || s.o.Naming.Known(k) != nil:
+			// Wait, because this node may not know all instances of the service yet.
 		case s.needsAdvance(k, *d.Value):
 			g.Go(func() error { return s.advancePlans(ctx, k) })
 		case !running && wallclock.Now(s.o.Retention).Sub(time.UnixMilli(d.Modified)) > planTTL:
@@ -95,7 +96,8 @@ func (p Plan) latestDue() int64 {
 	return unixMilliAfter(seconds)
 }
 
-// waitsTooLong reports whether the plan's current wait was scheduled by a clock that was ahead.
+// waitsTooLong reports whether the plan's current wait was scheduled by a clock that was ahead. It computes
+// when the wait began, which is in the future in that case.
 func (p Plan) waitsTooLong() bool {
 	return p.isRunning() && wallclock.IsFuture(time.Now().UnixMilli()+p.Due-p.latestDue())
 }
@@ -118,11 +120,12 @@ func (s *Service) advancePlans(ctx context.Context, k naming.Key) error {
 			s.scheduleRewind(k, p)
 		case p.waitsTooLong():
 			p.Due = p.latestDue()
-		case !p.isDue():
+		case !p.isDue(): // nothing to do yet
 		case p.State == Confirming:
 			s.checkAcks(ctx, k, p, delivery)
 		case p.State == Undoing:
-			p.State, err = Undone, s.applyStep(ctx, k, p, 0, p.UndoneBy)
+			err = s.applyStep(ctx, k, p, 0, p.UndoneBy)
+			p.State = Undone
 		default:
 			err = s.stepOrPause(ctx, k, p, plans, d.Revision+1)
 		}
@@ -163,7 +166,9 @@ func (p *Plan) recordStep(revision int64) {
 	case p.Step < p.Steps:
 		p.Due = unixMilliAfter(float64(p.Seconds) / float64(p.Steps-1))
 	case p.Step == p.Steps && p.hasTarget(false):
-		p.State, p.Shifted, p.Due = Confirming, revision, unixMilliAfter(float64(p.Timeout))
+		p.State = Confirming
+		p.Shifted = revision
+		p.Due = unixMilliAfter(float64(p.Timeout))
 	default:
 		p.State, p.Due = Done, 0
 	}

@@ -25,10 +25,11 @@ func (p *Plan) prepareSplitUpdate(current *Split) error {
 		}
 		p.Found = current
 	}
+	// p.Keeps gets only the terms that are new, so that an undo removes no others.
 	switch {
-	case p.Kind == Ramp && x.Plan != 0:
+	case p.Kind == Ramp && x.Plan != 0: // the ramped instances join the winning side of an earlier swap
 		p.Keeps = subtractSelector(p.Instances, x.Instances)
-	case slices.ContainsFunc(p.Targets, func(t Target) bool { return t.Up && t.After.Enabled != nil }):
+	case slices.ContainsFunc(p.Targets, func(t Target) bool { return t.Up && t.After.Enabled != nil }): // the plan enables an instance
 		p.Keeps = subtractSelector(p.Instances, x.Enables)
 	}
 	return nil
@@ -38,20 +39,21 @@ func (p *Plan) prepareSplitUpdate(current *Split) error {
 func (p Plan) applyToSplit(x Split, step int) Split {
 	swaps := p.Kind == Swap && (!x.hasCanary() || x.Plan != 0) // never replace a rollout that an operator started
 	switch {
-	case step == 0 && swaps && x.Plan != 0 && x.Plan != p.ID: // another swap created this split
+	case step == 0 && swaps && x.Plan != 0 && x.Plan != p.ID:
+		// Another swap created this split, so the undo leaves it alone.
 	case step == 0 && swaps:
 		return *cmp.Or(p.Found, &Split{})
-	case step == 0:
+	case step == 0: // remove the terms that step 1 added
 		x.Enables = subtractSelector(x.Enables, p.Keeps)
 		if x.Plan != 0 {
 			x.Instances = subtractSelector(x.Instances, p.Keeps)
 		}
-	case swaps && (step > p.Steps || (step == p.Steps && !p.hasTarget(false))):
+	case swaps && (step > p.Steps || (step == p.Steps && !p.hasTarget(false))): // the last step of a swap
 		return Split{Instances: joinSelectors(p.Instances), Share: fullShare, Plan: p.ID, Baseline: p.Baseline}
-	case step > 1:
+	case step > 1: // the split stays as it is; the remaining cases apply to step 1
 	case swaps: // drop an earlier swap's percentages, so that this swap's weights take effect
 		return Split{Enables: joinSelectors(x.Enables, x.Instances, p.Keeps)}
-	case x.Plan != 0:
+	case x.Plan != 0: // an earlier swap created the split
 		x.Instances = joinSelectors(x.Instances, p.Keeps)
 	default:
 		x.Enables = joinSelectors(x.Enables, p.Keeps)

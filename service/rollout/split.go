@@ -58,7 +58,7 @@ type Rise struct {
 	Every  float64 `json:"every"` // seconds between steps
 }
 
-// next returns the percentage that follows share.
+// next returns the percentage that follows share. A result within half a step of Target becomes Target.
 func (r *Rise) next(share float64) float64 {
 	share = max(math.Round((share+r.Step)*100)/100, minShare)
 	if share > r.Target-r.Step/2 {
@@ -105,6 +105,7 @@ func (x *Split) compile() *naming.Split {
 		out := selectorMatcher(x.Out)
 		c.Others = func(in *naming.Instance) bool { return !out(in) }
 	}
+	// A later release joins the winning side. If c.Others is nil, the stable side already includes it.
 	if later := x.laterReleaseMatcher(); x.Share == fullShare && x.hasCanary() {
 		c.Chosen = matchEither(c.Chosen, later)
 	} else if c.Others != nil {
@@ -113,9 +114,12 @@ func (x *Split) compile() *naming.Split {
 	return c
 }
 
+// withStop returns a copy of x that is paused or rolled back, as act says. reason is empty if a user stops it.
 func (x *Split) withStop(act, reason string) *Split {
 	next := *x
-	next.Rise, next.Stepped, next.Decided, next.Stopped = nil, 0, 0, &Stop{act, x.Share, reason}
+	next.Rise = nil
+	next.Stepped, next.Decided = 0, 0
+	next.Stopped = &Stop{Act: act, From: x.Share, Reason: reason}
 	if act == stopRollBack {
 		next.Share = 0
 	}
@@ -153,12 +157,13 @@ func (r *SplitRequest) applyTo(old *Split, v *naming.View, incomplete bool) (*Sp
 	case r.Seconds > 0 && *r.Share > next.Share:
 		increase := *r.Share - next.Share
 		steps := max(1, min(float64(r.Seconds), maxSteps, math.Floor(increase/minShare)))
-		next.Rise = &Rise{*r.Share, max(increase/steps, minShare), float64(r.Seconds) / steps}
+		next.Rise = &Rise{Target: *r.Share, Step: max(increase/steps, minShare), Every: float64(r.Seconds) / steps}
 	default:
 		next.Share = *r.Share
 	}
 	// Repeating a promotion or a rollback must not turn a later release into an old version.
-	if repeated := old.isFinished() && next.isFinished() && next.Instances == old.Instances && next.Share <= old.Share; !repeated || old.Baseline == "" {
+	repeated := old.isFinished() && next.isFinished() && next.Instances == old.Instances && next.Share <= old.Share
+	if !repeated || old.Baseline == "" {
 		next.Baseline = next.baselineWith(v, incomplete)
 	}
 	return &next, next.validate()
@@ -173,7 +178,7 @@ func (r *SplitRequest) setSelectors(x *Split, v *naming.View, laterSelector stri
 		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelectorBytes)
 	}
 	instances, others = joinSelectors(instances), joinSelectors(others)
-	if !r.Force {
+	if !r.Force { // each term that the request adds must match an instance
 		fresh := Request{Instances: subtractSelector(instances+","+others, x.Instances+","+x.Others)}
 		if _, err := fresh.selectInstances(v); err != nil {
 			return err
@@ -181,10 +186,10 @@ func (r *SplitRequest) setSelectors(x *Split, v *naming.View, laterSelector stri
 	}
 	if instances != x.Instances {
 		switch former := subtractSelector(x.Instances, instances); {
-		case r.Others != nil:
+		case r.Others != nil: // the request sets the stable side itself
 		case x.Share == fullShare: // the promoted version becomes the stable side, and older versions stay excluded
 			others = subtractSelector(joinSelectors(former, laterSelector), instances)
-		case x.Share == 0:
+		case x.Share == 0: // the previous canary was rolled back, and stays excluded
 			x.Out = subtractSelector(joinSelectors(x.Out, former), instances)
 			if others != "" {
 				others = subtractSelector(joinSelectors(others, laterSelector), instances)
@@ -313,6 +318,8 @@ func (s *Service) EndSplitSafely(ctx context.Context, ref SplitRef) error {
 	return s.endSplit(ctx, ref, false, true)
 }
 
+// endSplit removes a split. force skips the check that an instance still serves, and safe adds the check for
+// rolled-back instances.
 func (s *Service) endSplit(ctx context.Context, ref SplitRef, force, safe bool) error {
 	_, err := s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (_ *Split, err error) {
 		switch {

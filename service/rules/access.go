@@ -48,14 +48,15 @@ func (s *Service) PrepareAccess(ctx context.Context, k config.Key, old, next Acc
 	var before, after []any
 	c := Change{Ref: Ref{Key: k}, Value: r.Value, Expect: r.MD5}
 	switch rule := members(r.Value); {
-	case rule == nil:
+	case rule == nil: // Sentinel's rules are a list, whereas a Dubbo rule is an object
 		before = items(r.Value)
 		after, err = updateAuthorityRules(before, k, old, next)
 		c.Value = after
 	case memberString(rule, "enabled") == "false" && len(next.Callers) > 0:
 		err = service.Errorf(service.BadParam, "rule %s is disabled; enable or delete it first", k.DataID)
 	default:
-		before, after = items(rule["conditions"]), updateBlockConditions(rule, r.kind.target(k.DataID), old, next)
+		before = items(rule["conditions"])
+		after = updateBlockConditions(rule, r.kind.target(k.DataID), old, next)
 		rule["conditions"] = after
 		if len(after) == 0 && len(before) > 0 { // delete the config, because Dubbo ignores an empty list
 			return func(ctx context.Context, author config.Author) error { return s.Remove(ctx, c.Ref, c.Expect, author) }, nil
@@ -78,7 +79,7 @@ func (s *Service) PrepareAccess(ctx context.Context, k config.Key, old, next Acc
 func (s *Service) prepareCommit(ctx context.Context, c Change, optional bool) (Commit, error) {
 	dropZeroWeights(c.Value)
 	switch d, err := s.Preview(ctx, c); {
-	case err == nil && len(d.Problems) == 0:
+	case err == nil && len(d.Problems) == 0: // the rule is valid
 	case optional:
 		return nil, ctx.Err()
 	default: // the cause may quote a secret
@@ -98,7 +99,8 @@ func (a Access) covers(resource string) bool {
 // for newAccess. A resource can have only one rule, so the function fails rather than replace a
 // rule that oldAccess did not generate.
 func updateAuthorityRules(authorityRules []any, k config.Key, oldAccess, newAccess Access) ([]any, error) {
-	strategy, callers := 1.0, strings.Join(newAccess.Callers, ",")
+	callers := strings.Join(newAccess.Callers, ",")
+	strategy := 1.0 // Sentinel uses 1 for a deny list, and 0 for an allow list
 	if newAccess.Allow {
 		strategy = 0
 	}
@@ -108,10 +110,11 @@ func updateAuthorityRules(authorityRules []any, k config.Key, oldAccess, newAcce
 	for _, resource := range newAccess.Resources {
 		rule := record{"resource": resource, "strategy": strategy, "limitApp": callers}
 		switch i := slices.IndexFunc(authorityRules, func(r any) bool { return memberString(r, "resource") == resource }); {
-		case callers == "":
+		case callers == "": // an empty list generates no rule
 		case i < 0:
 			authorityRules = append(authorityRules, rule)
 		case memberString(authorityRules[i], "limitApp") == callers && numberOr(authorityRules[i], "strategy", 0) == strategy:
+			// The existing rule is already correct.
 		case oldAccess.covers(resource):
 			authorityRules[i] = rule
 		default:
@@ -136,7 +139,8 @@ func updateBlockConditions(rule record, target string, oldAccess, newAccess Acce
 // if none is needed. An application also applies its rule to its own outgoing calls, so the target
 // itself is never denied.
 func (a Access) blockCondition(rule record, target string) any {
-	callers, operator := slices.DeleteFunc(slices.Clone(a.Callers), func(name string) bool { return name == target }), "="
+	callers := slices.DeleteFunc(slices.Clone(a.Callers), func(name string) bool { return name == target })
+	operator := "=" // the condition matches the consumers to deny
 	if a.Allow && len(a.Callers) > 0 {
 		operator = "!="
 		if scope, _ := scopeOf(target); scope == "application" {
@@ -160,7 +164,8 @@ func (s *Service) LimitingCallers(ctx context.Context, summaries []Summary) ([]S
 	kinds, limiting := map[config.Key]*Kind{}, map[config.Key]bool{}
 	for i := range summaries {
 		if r := &summaries[i]; slices.Contains([]string{"sentinel-authority", "sentinel-flow", "dubbo-condition"}, r.Kind) {
-			found, kinds[*r.found.Key] = append(found, r.found), r.kind
+			found = append(found, r.found)
+			kinds[*r.found.Key] = r.kind
 		}
 	}
 	err := s.configs.EachText(ctx, found, func(x config.Found, content []byte) {

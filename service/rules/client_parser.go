@@ -53,8 +53,14 @@ func (p parser) misreadsInteger(f Field, v any) bool {
 		return false
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
+	if p == 0 { // no client reads the value
+		return false
+	}
+	if f.isCast || err != nil { // a cast rejects any string, and every parser needs plain digits
+		return true
+	}
 	isYAML := p == dubboParser || p == springBinder // YAML reads 010 as 8
-	return p != 0 && (f.isCast || err != nil || (isYAML && s != strconv.FormatInt(n, 10)))
+	return isYAML && s != strconv.FormatInt(n, 10)
 }
 
 // ignoredFields returns the fields of f that have no effect in the object v, because their When
@@ -75,8 +81,10 @@ func (f Field) isConvertible(v any) bool {
 		n, isNumber := parseNumber(v)
 		_, err := strconv.ParseInt(scalarString(v), 10, 64)
 		_, isText := v.(string)
+		hasIntegerSyntax := !isText || err == nil // a string must hold plain digits
 		isLong := f.Range != nil && f.Range[1] > math.MaxInt32
-		return isNumber && (!isText || err == nil) && (isLong || math.Abs(n) <= math.MaxInt32)
+		fitsType := isLong || math.Abs(n) <= math.MaxInt32
+		return isNumber && hasIntegerSyntax && fitsType
 	}
 	return f.Type.accepts(v) && !slices.ContainsFunc(f.Fields, func(c Field) bool { return !c.isConvertible(member(v, c.Name)) })
 }
@@ -175,7 +183,8 @@ func (p validator) quoteStrings(field Field, n *yaml.Node) {
 	case n.Kind == yaml.MappingNode:
 		p.quoteMembers(field, n)
 	case field.Type != Text && field.Type != Code, !p.parser.isNonString(n):
-	case !field.isCast && javaKeepsSpelling.MatchString(n.Value):
+		// The field is not a string, or the client already reads the scalar as one.
+	case !field.isCast && javaKeepsSpelling.MatchString(n.Value): // the client converts it to the same string
 		if scalarString(scalarOf(n)) != n.Value { // to the client, JSON's 5.0 is the string "5.0"
 			n.Tag = "!!str"
 		}
@@ -223,6 +232,7 @@ func dropDuplicateKeys(n *yaml.Node) (conflicts []string) {
 	return conflicts
 }
 
+// quoteMembers calls quoteStrings for the values of the mapping n.
 func (p validator) quoteMembers(f Field, n *yaml.Node) {
 	fields := f.activeFields(valueOf(n))
 	for i := 0; i < len(n.Content); i += 2 {

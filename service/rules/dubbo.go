@@ -11,7 +11,6 @@ import (
 // dubboKind returns a kind of Dubbo rule. A new rule also gets the fields in initialFields. The
 // lists in these rules are required, because Dubbo 3.3 may keep its previous rule when it receives
 // an empty list.
-
 func dubboKind(id, suffix, target string, root Field, initialFields record) *Kind {
 	k := &Kind{ID: "dubbo-" + id, Product: "Dubbo", Group: "dubbo", Suffixes: []string{suffix}, Target: target, Format: formatYAML, Root: root.readBy(dubboParser)}
 	if root.Type == Object {

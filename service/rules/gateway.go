@@ -32,8 +32,12 @@ func gatewayKinds() []*Kind {
 // accepts any factory name, because applications can add their own.
 func factoryField(name, example string, needsArgs bool) Field {
 	short := text(name).required().withExample(example).withCheck(func(at validator, v any) {
-		called, _, hasArgs := strings.Cut(scalarString(v), "=")
-		if !strings.HasPrefix(called, "${") && (called == "" || javaNonString.MatchString(called) || strings.ContainsAny(called, " /:,") || (needsArgs && !hasArgs)) {
+		factory, _, hasArgs := strings.Cut(scalarString(v), "=")
+		if strings.HasPrefix(factory, "${") { // Spring resolves the placeholder at run time
+			return
+		}
+		isName := factory != "" && !javaNonString.MatchString(factory) && !strings.ContainsAny(factory, " /:,")
+		if !isName || (needsArgs && !hasArgs) {
 			at.addProblem("syntax", "must look like", example)
 		}
 	})
@@ -47,7 +51,7 @@ func checkURI(at validator, v any) {
 		return
 	}
 	// Java does not accept a name with an underscore as a host, and parses host:port as having the
-	// scheme "host".
+	// scheme "host". The last test below detects that case, in which only digits follow the scheme.
 	u, err := url.Parse(scalarString(v))
 	if err != nil || u.Scheme == "" || strings.Contains(u.Host, "_") || u.Host+u.Path+strings.Trim(u.Opaque, "0123456789") == "" {
 		at.addProblem("uri", "must have a scheme and a host name without underscores, such as", "lb://orders", "http://10.0.0.1:8080")

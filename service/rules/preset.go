@@ -63,7 +63,8 @@ func upsertAuthorityRule(rules, in any) ([]any, record) {
 
 func allowCallers(rules, in any) (any, error) {
 	out, r := upsertAuthorityRule(rules, in)
-	r["strategy"], r["limitApp"] = 0.0, memberString(in, "callers")
+	r["strategy"] = 0.0 // Sentinel uses 0 for an allow list, and 1 for a deny list
+	r["limitApp"] = memberString(in, "callers")
 	return out, nil
 }
 
@@ -88,11 +89,16 @@ func blockCaller(rules, in any) (any, error) {
 	return out, nil
 }
 
+// limitCaller sets the threshold of the Sentinel flow rule for one resource and caller, and adds the rule if
+// it does not exist. The rule limits the QPS (grade 1) of the resource itself (strategy 0).
 func limitCaller(rules, in any) (any, error) {
 	out, r := upsert(rules, func(r any) bool {
 		return memberString(r, "resource") == memberString(in, "resource") && memberString(r, "limitApp") == memberString(in, "caller") && numberOr(r, "grade", 1) == 1 && numberOr(r, "strategy", 0) == 0
 	})
-	r["resource"], r["limitApp"], r["grade"], r["count"] = memberString(in, "resource"), memberString(in, "caller"), 1.0, numberOr(in, "qps", 0)
+	r["resource"] = memberString(in, "resource")
+	r["limitApp"] = memberString(in, "caller")
+	r["grade"] = 1.0
+	r["count"] = numberOr(in, "qps", 0)
 	return out, nil
 }
 
@@ -117,13 +123,17 @@ const weightPerPercent = 100
 // shiftTraffic divides calls between a stable and a canary version. It names both versions
 // explicitly, because in Dubbo a provider without the parameter does not match env!=gray either.
 func shiftTraffic(rules, in any) (any, error) {
-	rule, prefix, percent := members(rules), memberString(in, "parameter")+"=", numberOr(in, "percent", 0)
+	rule := members(rules)
+	prefix := memberString(in, "parameter") + "="
+	percent := numberOr(in, "percent", 0)
 	conditions := items(rule["conditions"])
 	for i, c := range conditions {
 		if s, ok := c.(string); ok {
 			conditions[i] = weightedCondition(s)
 		}
 	}
+	// Find the result of an earlier shift: a condition for all calls, with two destinations or one that has
+	// the full weight, all selected by the same parameter.
 	conditions, c := upsert(conditions, func(c any) bool {
 		to := items(member(c, "to"))
 		shifted := len(to) == 2 || (len(to) == 1 && numberOr(to[0], "weight", 0) == 100*weightPerPercent)

@@ -7,7 +7,6 @@ import (
 
 // sentinelKind returns a kind of Sentinel rule. The schemas follow isValidRule in each rule manager
 // of Sentinel 1.8, which drops an invalid rule and reports it only in its own log.
-
 func sentinelKind(id string, root Field, suffixes ...string) *Kind {
 	return &Kind{ID: "sentinel-" + id, Product: "Sentinel", Group: "SENTINEL_GROUP", Suffixes: suffixes, Target: "application", Format: formatJSON, Root: root.readBy(sentinelParser)}
 }

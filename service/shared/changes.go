@@ -78,6 +78,7 @@ func (b *changeBuffer) add(c *changeReport) {
 	}
 	for i, k := range c.Configs {
 		w := c.write(i)
+		// If either change was not a publish of the main version, the merged write has no ID; see Writes.
 		if earlier, ok := b.writes[k]; ok && (earlier.ID == 0 || w.ID == 0) {
 			w = cmp.Or(w, earlier)
 			w.ID = 0
@@ -85,7 +86,7 @@ func (b *changeBuffer) add(c *changeReport) {
 		b.writes[k] = w
 	}
 	for _, k := range c.Found {
-		if !b.keys[k] {
+		if !b.keys[k] { // add the key, unless it is already marked as written
 			b.keys[k] = false
 		}
 	}
@@ -112,11 +113,14 @@ func (b *changeBuffer) drain() changeReport {
 			c.Found = append(c.Found, k)
 		}
 	}
-	b.keys, b.writes, b.usersChanged, b.overflowed, b.tables, b.scan = nil, nil, false, false, nil, 0
+	b.keys, b.writes = nil, nil
+	b.usersChanged, b.overflowed = false, false
+	b.tables = nil
+	b.scan = 0
 	return c
 }
 
-// scope returns where the receiver of c must look.
+// scope returns the data that the node that receives c must read from the database.
 func (c *changeReport) scope() persistence.SyncScope {
 	s := persistence.SyncScope{Reported: true, Keys: c.Found, All: c.All, Tables: c.Users, WrittenTables: c.Tables}
 	s.Written = make(map[config.Key]persistence.PublishedRow, len(c.Configs))

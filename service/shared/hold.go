@@ -25,7 +25,8 @@ func (f *Follower) handleExchange(ctx context.Context, request json.RawMessage) 
 	return response, err
 }
 
-// exchange shares holds and decisions with every reachable peer.
+// exchange shares holds and decisions with every reachable peer. In a hold, a node continues to serve data
+// that has vanished from the database. If scan is true, each peer first looks for changes.
 func (f *Follower) exchange(ctx context.Context, scan bool) {
 	if f.o.Peer == nil {
 		return
@@ -58,18 +59,21 @@ func (f *Follower) Join(ctx context.Context) error {
 	return nil
 }
 
-// shareHolds exchanges with the peers until ctx is canceled: promptly after a hold has changed, and
-// otherwise once per scan interval.
+// shareHolds calls exchange until ctx is canceled: promptly if the size of this node's hold has changed or a
+// peer has a different hold, and otherwise once per scan interval. It waits while the hold is shrinking.
 func (f *Follower) shareHolds(ctx context.Context) {
 	tick := time.NewTicker(f.o.Poll)
 	defer tick.Stop()
-	for last, size := time.Now(), 0; ; {
+	lastPeriodic := time.Now()
+	size := 0 // the number of held configs and tables
+	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
-		m, isDue := f.o.DB.Missing(), time.Since(last) >= f.o.Scan
+		m := f.o.DB.Missing()
+		isDue := time.Since(lastPeriodic) >= f.o.Scan
 		previous := size
 		size = len(m.Configs) + len(m.Tables)
 		if 0 < size && size < previous {
@@ -78,7 +82,7 @@ func (f *Follower) shareHolds(ctx context.Context) {
 		if differ := f.holdsDiffer.Swap(false); size != previous || differ || isDue {
 			f.exchange(ctx, differ && isDue)
 			if isDue {
-				last = time.Now()
+				lastPeriodic = time.Now()
 			}
 		}
 	}

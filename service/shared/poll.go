@@ -38,7 +38,7 @@ func (f *Follower) poll(ctx context.Context) {
 	}
 }
 
-// pollHistory passes the new history rows to the database. The cursor advances only if that succeeds.
+// pollHistory passes the new history rows to [persistence.DB.Sync]. The cursor advances only if that succeeds.
 func (f *Follower) pollHistory(ctx context.Context, now time.Time) (err error) {
 	var next historytail.Cursor
 	var batch historytail.Batch
@@ -49,11 +49,14 @@ func (f *Follower) pollHistory(ctx context.Context, now time.Time) (err error) {
 		}
 	}
 	scope := persistence.SyncScope{Modified: f.cursor == nil, All: batch.More}
-	if f.cursor == nil || batch.More { // a comparison replaces the skipped rows
+	// On the first poll, or if the batch is full, skip to the end of the history. The scope
+	// makes Sync compare the configs instead of reading the skipped rows.
+	if f.cursor == nil || batch.More {
 		if next, err = historytail.End(ctx, f.o.DB); err != nil {
 			return err
 		}
-		ctx, batch = persistence.OnPrimary(ctx), historytail.Batch{Rewound: true}
+		ctx = persistence.OnPrimary(ctx)
+		batch = historytail.Batch{Rewound: true}
 	}
 	last := persistence.Change{NID: next.Row, Modified: time.UnixMilli(next.RowTime)}
 	scope.History = &persistence.HistoryTail{Rows: batch.Rows, Last: last, Unread: next.Unread(), Rewound: batch.Rewound}
@@ -62,6 +65,7 @@ func (f *Follower) pollHistory(ctx context.Context, now time.Time) (err error) {
 		return err
 	}
 	f.cursor = &next
+	// After a restore, a failed Sync or a jump of the cursor, the rows are not attributed to other servers.
 	if !f.restored.Swap(false) && !batch.Rewound {
 		f.recordUnclaimed(batch.Rows, now)
 	}
@@ -85,6 +89,7 @@ func (f *Follower) scan(ctx context.Context) {
 				f.report(&changeReport{Scan: f.o.DB.ScanChecksum()})
 			}
 		case <-f.peerScanned:
+			// Postpone this node's scan until just after the peer's next one, so that only the peer scans.
 			margin := f.o.Scan / 25
 			due.Reset(f.o.Scan + margin + rand.N(margin+1)) //nolint:gosec // only jitter
 			if f.peerScan.Load() != f.o.DB.ScanChecksum() {

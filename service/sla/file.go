@@ -65,7 +65,8 @@ func (s *Service) load() {
 	delete(file.All, clockKey)
 	for _, b := range file.All {
 		if n, ok := parseFileEntry(b); ok {
-			if n.Record.isDown() && n.Record.Attendance == unattended { // instances that the restart loses have not expired
+			// The instances that are lost in a restart must not be treated as expired.
+			if n.Record.isDown() && n.Record.Attendance == unattended {
 				n.Record.Attendance = attended
 			}
 			s.records[n.Key] = new(n.Record)
@@ -73,7 +74,9 @@ func (s *Service) load() {
 		}
 	}
 	savedClock.skipTo(max(savedClock.Now, s.clock.Now))
-	s.clock, s.graceEnd, s.needsResync = savedClock, savedClock.Now+reconnectGracePeriod, true
+	s.clock = savedClock
+	s.graceEnd = savedClock.Now + reconnectGracePeriod
+	s.needsResync = true
 }
 
 // save writes the changed records. It holds no lock during I/O.
@@ -100,21 +103,24 @@ func (s *Service) fileEntries(includeUnchanged bool) iter.Seq2[string, []byte] {
 	if includeUnchanged {
 		records = maps.Clone(s.records)
 	}
-	saved := s.clock.Now
-	first, _ := json.Marshal(s.clock) // cannot fail; the clock contains only numbers
+	savedNow := s.clock.Now
+	firstClock, _ := json.Marshal(s.clock) // cannot fail; the clock contains only numbers
 	return func(yield func(string, []byte) bool) {
 		var b []byte
-		more := yield(clockKey, first)
+		more := yield(clockKey, firstClock)
 		for k, r := range records {
-			var later []byte
+			var laterClock []byte // nil unless the clock has advanced
 			s.mu.RLock()
 			b = (&fileEntry{k, *r}).append(b[:0])
-			if s.clock.Now != saved {
-				saved = s.clock.Now
-				later, _ = json.Marshal(s.clock)
+			if s.clock.Now != savedNow {
+				savedNow = s.clock.Now
+				laterClock, _ = json.Marshal(s.clock)
 			}
 			s.mu.RUnlock()
-			more = more && (later == nil || yield(clockKey, later)) && yield(fileKey(k), b)
+			if more && laterClock != nil {
+				more = yield(clockKey, laterClock)
+			}
+			more = more && yield(fileKey(k), b)
 		}
 	}
 }

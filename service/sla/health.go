@@ -57,10 +57,13 @@ func (s *Service) RanBetween(k naming.Key, from, to int64) bool {
 	if r == nil {
 		return false
 	}
+	// The end of an outage is a new start, unless the outage began in the period and the service is flapping.
 	interrupts := func(o Outage) bool {
-		return o.End >= from && o.End < to && (o.Start < from || !r.isFlapping(toUint32(to/1000)))
+		endsInPeriod := o.End >= from && o.End < to
+		return endsInPeriod && (o.Start < from || !r.isFlapping(toUint32(to/1000)))
 	}
-	wasRegistered := func(in instance) bool { // sample times are rounded down
+	// Sample times are rounded down to seconds, so the comparisons use the end of that second.
+	wasRegistered := func(in instance) bool {
 		return toMillis(in.First+1) <= from && (in.leftAt() == 0 || toMillis(in.leftAt()+1) > from)
 	}
 	return slices.ContainsFunc(r.Instances, wasRegistered) && (r.Trouble == nil || !slices.ContainsFunc(r.Trouble.Outages, interrupts))

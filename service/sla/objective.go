@@ -43,14 +43,16 @@ func (r *record) isShrunk(o Objective, now Seconds) bool {
 // remaining instances registered recently, and at least minAgeGap seconds later than it did.
 func (r *record) hasLostInstance(now Seconds) bool {
 	const minAgeGap, recentWindow = 60, 2 * peakWindow
-	oldest := now
+	oldest := now // when the oldest remaining instance registered
 	for i := range r.Instances {
 		if in := &r.Instances[i]; in.leftAt() == 0 {
 			oldest = min(oldest, in.First)
 		}
 	}
 	return r.Serving < r.Wanted || slices.ContainsFunc(r.Instances, func(in instance) bool {
-		return in.leftAt() != 0 && in.leftAt()+peakWindow > now && (in.First+minAgeGap > oldest || oldest+recentWindow < now)
+		leftRecently := in.leftAt() != 0 && in.leftAt()+peakWindow > now
+		replaced := oldest+recentWindow >= now && oldest >= in.First+minAgeGap
+		return leftRecently && !replaced
 	})
 }
 

@@ -88,22 +88,23 @@ func (r *record) accrue(c *clock) *Tally {
 // update applies the service's current instances, which must be sorted by address. It returns the
 // scratch buffer for reuse in the next call.
 func (r *record) update(c *clock, current []*naming.Instance, scratch []instance) []instance {
-	today, before := r.accrue(c), r.Serving
+	today := r.accrue(c)
+	wasServing := r.Serving
 	scratch = r.mergeInstances(c, current, scratch[:0])
 	if len(scratch) > cap(r.Instances) {
 		r.Instances = nil // reallocate without excess capacity
 	}
 	r.Instances = append(r.Instances[:0], scratch...)
-	if r.Serving < before {
+	if r.Serving < wasServing {
 		t := r.ensureFailures()
-		t.Peaks = slices.DeleteFunc(t.Peaks, func(p peak) bool { return p.Serving <= before || p.Until <= c.Now })
-		t.Peaks = append(t.Peaks, peak{before, c.Now + peakWindow})
+		t.Peaks = slices.DeleteFunc(t.Peaks, func(p peak) bool { return p.Serving <= wasServing || p.Until <= c.Now })
+		t.Peaks = append(t.Peaks, peak{wasServing, c.Now + peakWindow})
 	}
 	switch {
 	case r.Serving > 0:
 		r.Ended = false
 		r.endOutage(c)
-	case before > 0:
+	case wasServing > 0: // an outage begins; the block above has allocated r.Trouble
 		today.Outages++
 		r.Trouble.DownSince = c.Now
 		if r.Trouble.Recent.add(c.Now) { // a crash loop may use a new address each time
@@ -121,11 +122,13 @@ func (r *record) mergeInstances(c *clock, current []*naming.Instance, dst []inst
 	r.Present, r.Wanted, r.Serving = 0, 0, 0
 	for len(known)+len(current) > 0 {
 		if len(current) == 0 || (len(known) > 0 && known[0].compare(current[0].IP, current[0].Port) < 0) {
+			// The first known address is not registered.
 			if in := &known[0]; in.leftAt() == 0 {
 				r.setHealth(c, in, false)
 				in.Past.Left = c.Now
 			}
-			dst, known = append(dst, known[0]), known[1:]
+			dst = append(dst, known[0])
+			known = known[1:]
 			continue
 		}
 		in := instance{IP: current[0].IP, Port: current[0].Port, First: c.Now}
@@ -135,7 +138,8 @@ func (r *record) mergeInstances(c *clock, current []*naming.Instance, dst []inst
 		}
 		n, healthy := r.countAddress(current)
 		r.setHealth(c, &in, healthy)
-		dst, current = append(dst, in), current[n:]
+		dst = append(dst, in)
+		current = current[n:]
 	}
 	return dst
 }
@@ -157,7 +161,9 @@ func (in *instance) resume(c *clock, previous *instance) {
 func (r *record) countAddress(current []*naming.Instance) (n int, healthy bool) {
 	var isWanted, isServing bool
 	for ; n < len(current) && current[n].Port == current[0].Port && current[n].IP == current[0].IP; n++ {
-		healthy, isWanted, isServing = healthy || current[n].Healthy, isWanted || isEnabledWithWeight(current[n]), isServing || current[n].Serving()
+		healthy = healthy || current[n].Healthy
+		isWanted = isWanted || isEnabledWithWeight(current[n])
+		isServing = isServing || current[n].Serving()
 	}
 	r.Present++
 	if isWanted {

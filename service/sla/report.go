@@ -54,21 +54,23 @@ func (s *Service) summarize(k naming.Key, x snapshot, days int) Summary {
 	sum.State = cmp.Or(sum.State, Unknown)
 	sum.Health = sum.HealthOf(s.o.Naming.Brief(k))
 	today := toUint32(time.Now().Unix()) / day
-	var ago [MaxDays]Tally
+	var byDaysAgo [MaxDays]Tally // index 0 is today
 	for _, r := range x.Days {
 		for date := max(r.First, today+1-MaxDays); date <= min(r.Last, today); date++ {
-			ago[today-date].merge(r.Tally)
+			byDaysAgo[today-date].merge(r.Tally)
 		}
 	}
-	for _, t := range ago[:o.Days] {
+	for _, t := range byDaysAgo[:o.Days] {
 		sum.add(t)
 	}
-	for i, t := range slices.Backward(ago[:days]) {
+	for i, t := range slices.Backward(byDaysAgo[:days]) {
 		sum.Days = append(sum.Days, Day{time.UnixMilli(toMillis(today*day)).UTC().AddDate(0, 0, -i).Format(time.DateOnly), t})
 	}
-	allowed := 1 - o.Target/100
-	sum.Availability, sum.Budget = availability(sum.Observed, sum.Down), round(allowed*float64(o.Days)*float64(day))
-	sum.BudgetLeft, sum.BurnRate = round(100-100*float64(sum.Down)/sum.Budget), round(float64(x.LastHour)/float64(hour)/allowed)
+	allowed := 1 - o.Target/100 // the fraction of the time that the service may be down
+	sum.Availability = availability(sum.Observed, sum.Down)
+	sum.Budget = round(allowed * float64(o.Days) * float64(day))
+	sum.BudgetLeft = round(100 - 100*float64(sum.Down)/sum.Budget)
+	sum.BurnRate = round(float64(x.LastHour) / float64(hour) / allowed)
 	return sum
 }
 
@@ -113,6 +115,7 @@ type Counts struct {
 func (c *Counts) add(s *Summary) int {
 	counters := [...]*int{&c.Down, &c.Degraded, &c.Burning, &c.Overspent, &c.Fine}
 	degraded := s.State == Shrunk || s.State == Flapping || s.Health.Level == LevelWarn
+	// The conditions are in the same order as the counters. The first that is true selects the category.
 	i := slices.Index([]bool{s.State == Down, degraded, s.BurnRate > 1, s.BudgetLeft < 0, s.State == Up}, true)
 	if i < 0 || s.State == Gone {
 		return len(counters)

@@ -14,8 +14,11 @@ func (s *Service) rewind(to Seconds) {
 	if n := len(gaps); n > 0 {
 		gaps[n-1][1] = min(gaps[n-1][1], to)
 	}
-	s.graceEnd = to + max(s.graceEnd, s.clock.Now) - s.clock.Now
-	s.clock.Now, s.clock.Gaps, s.lastSweep, s.lastSave = to, gaps, to, to
+	remainingGrace := max(s.graceEnd, s.clock.Now) - s.clock.Now
+	s.graceEnd = to + remainingGrace
+	s.clock.Now = to
+	s.clock.Gaps = gaps
+	s.lastSweep, s.lastSave = to, to
 }
 
 // rewind caps the times that describe the record's current state.
@@ -45,6 +48,7 @@ func (c *calendar) earlierTally(date uint32) *Tally {
 		*c = slices.Insert(*c, i, dayRange{First: date, Last: date})
 		return &(*c)[i].Tally
 	}
+	// The date lies within r. Split r into the days before the date, the date itself, and the days after it.
 	(*c)[i].First, (*c)[i].Last = date, date
 	if r.Last > date {
 		*c = slices.Insert(*c, i+1, dayRange{r.Tally, date + 1, r.Last})

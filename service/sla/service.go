@@ -140,6 +140,7 @@ func (s *Service) Run(ctx context.Context) error {
 // sample.
 func (s *Service) advanceClock(now Seconds) bool {
 	minority := !s.o.Majority()
+	// The node was suspended, has just rejoined the quorum, or is not ready.
 	wasUnavailable := now-s.clock.Now > maxPause || (s.inMinority && !minority) || !s.o.Naming.Ready()
 	s.inMinority = minority
 	if wasUnavailable && len(s.records) > 0 {
@@ -161,7 +162,8 @@ func (s *Service) sample(feed *naming.Feed) {
 	if wall+maxPause < s.clock.Now {
 		s.rewind(wall)
 	}
-	before, timings := s.clock.Now, s.o.Timings.drain()
+	before := s.clock.Now
+	timings := s.o.Timings.drain()
 	now := max(wall, before) // waits out a small step backward
 	if !s.advanceClock(now) {
 		return
@@ -171,7 +173,7 @@ func (s *Service) sample(feed *naming.Feed) {
 	if s.needsResync {
 		s.needsResync = false
 		for k, r := range s.records {
-			if r.Booked < now {
+			if r.Booked < now { // the feed did not update it, so treat the service as having no instances
 				scratch = s.update(k, nil, scratch)
 			}
 		}
@@ -199,7 +201,7 @@ func (s *Service) sample(feed *naming.Feed) {
 func (s *Service) update(k naming.Key, current []*naming.Instance, scratch []instance) []instance {
 	r := s.records[k]
 	switch {
-	case r != nil:
+	case r != nil: // the service already has a record
 	case !slices.ContainsFunc(current, (*naming.Instance).Serving):
 		return scratch
 	case len(s.records) >= maxServices:
@@ -210,10 +212,10 @@ func (s *Service) update(k naming.Key, current []*naming.Instance, scratch []ins
 		s.records[k] = r
 	}
 	s.updateAttendance(k, r, current)
-	down, departed := r.isDown(), r.departedCount()
+	wasDown, departedBefore := r.isDown(), r.departedCount()
 	scratch = r.update(&s.clock, current, scratch)
-	s.departedTotal += r.departedCount() - departed
-	if r.isDown() && !down && s.o.Exempt(k) {
+	s.departedTotal += r.departedCount() - departedBefore
+	if r.isDown() && !wasDown && s.o.Exempt(k) {
 		r.retire(&s.clock)
 	}
 	s.unsaved[k] = r
@@ -237,7 +239,7 @@ func (r *record) stopMeasuring(c *clock) {
 
 // recordDeletion queues a deleted service for the next sample.
 func (s *Service) recordDeletion(k naming.Key) {
-	var until time.Time
+	var until time.Time // without instances, there are no deregistrations to wait for
 	if len(s.o.Naming.View(k).Instances) > 0 {
 		until = time.Now().Add(replicationGrace)
 	}
@@ -266,6 +268,8 @@ func (s *Service) sweepTroubled() {
 	now := s.clock.Now
 	s.lastSweep = now
 	for k, r := range s.troubled {
+		// A service that is down is out of use if it is exempt, or if it has been down for abandonTimeout
+		// and has neither instances nor a saved objective.
 		if r.isDown() && (s.o.Exempt(k) || (r.Present == 0 && now-r.Trouble.DownSince >= abandonTimeout && !s.Objective(k).Saved)) {
 			r.stopMeasuring(&s.clock)
 			s.unsaved[k] = r

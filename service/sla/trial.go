@@ -10,7 +10,8 @@ import (
 
 // A trial is a service without a subscriber or an objective, whose instances all registered over
 // HTTP and expired without any heartbeat, as after a first curl command. Its end is not an outage.
-// Heartbeats and subscriptions are not replicated, so all nodes must confirm a trial.
+// Heartbeats and subscriptions are not replicated, so all nodes must confirm a trial. An instance is attended
+// if its client has kept it alive or deregistered it.
 
 // rpcAttended is the peer RPC that selects the services whose instances were attended.
 const rpcAttended = "sla.attended"
@@ -31,7 +32,7 @@ func (s *Service) updateAttendance(k naming.Key, r *record, current []*naming.In
 	if r.Attendance == attended {
 		return
 	}
-	if still, _ := s.o.Naming.Unattended(k); !still {
+	if isUnattended, _ := s.o.Naming.Unattended(k); !isUnattended {
 		r.Attendance = attended
 	}
 }
@@ -46,13 +47,15 @@ func (s *Service) looksLikeTrial(k naming.Key, r *record) bool {
 	return expired
 }
 
+// selectAttended handles rpcAttended. It filters keys, in place, to the services that this node rules out as
+// trials, according to its registry or its record.
 func (s *Service) selectAttended(keys []naming.Key) []naming.Key {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return slices.DeleteFunc(keys, func(k naming.Key) bool {
 		r := s.records[k]
-		still, _ := s.o.Naming.Unattended(k)
-		return still && (r == nil || r.Ended || r.Attendance != attended)
+		isUnattended, _ := s.o.Naming.Unattended(k)
+		return isUnattended && (r == nil || r.Ended || r.Attendance != attended)
 	})
 }
 
@@ -69,16 +72,16 @@ func (s *Service) trialCandidates() (keys []naming.Key) {
 }
 
 // endTrials stops measuring the services that turn out to be trials. If a node does not respond,
-// none is a trial, because that node may have received the heartbeats.
+// no service counts as a trial, because that node may have received the heartbeats.
 func (s *Service) endTrials(ctx context.Context) {
 	keys := s.trialCandidates()
 	if len(keys) == 0 {
 		return
 	}
-	elsewhere := map[naming.Key]bool{}
+	attendedElsewhere := map[naming.Key]bool{}
 	nodes := peers.Ask(ctx, s.o.Peers, rpcAttended, keys, func(found []naming.Key) {
 		for _, k := range found {
-			elsewhere[k] = true
+			attendedElsewhere[k] = true
 		}
 	})
 	var subscribers map[naming.Key]int
@@ -91,7 +94,7 @@ func (s *Service) endTrials(ctx context.Context) {
 	for _, k := range keys {
 		r := s.troubled[k] // only this goroutine changes the map
 		switch {
-		case elsewhere[k] || !allResponded(nodes):
+		case attendedElsewhere[k] || !allResponded(nodes):
 			r.Attendance = attended
 		case subscribers[k] > 0 || s.Objective(k).Saved:
 			r.Attendance = neglected

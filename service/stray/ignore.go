@@ -93,7 +93,7 @@ func newRule(line string) (r rule) {
 	}
 	for part := range strings.SplitSeq(strings.TrimPrefix(line, "/"), "/") {
 		r.segments = append(r.segments, segment{service.NewPattern(part), part == "**"})
-		r.matchesStrayName = strayReason(part, r.onlyDirs) != ""
+		r.matchesStrayName = strayReason(part, r.onlyDirs) != "" // the last segment decides
 	}
 	return r
 }
@@ -104,18 +104,22 @@ func (r rule) matches(parts []string, dir bool) bool {
 	if r.onlyDirs && !dir {
 		return false
 	}
-	s, lastStar, from := 0, -1, 0
+	s := 0         // the next segment to match
+	lastStar := -1 // the index of the last "**" segment so far, or -1
+	starEnd := 0   // the index of the first part that this "**" does not consume
 	for p := 0; p < len(parts); {
 		switch {
 		case s < len(r.segments) && r.segments[s].doubleStar:
-			s, lastStar, from = s+1, s, p
+			lastStar = s
+			starEnd = p
+			s++
 		case s < len(r.segments) && r.segments[s].pattern.Match(parts[p]):
 			s, p = s+1, p+1
 		case lastStar < 0:
 			return false
-		default:
-			from++
-			s, p = lastStar+1, from
+		default: // let the last "**" consume one more part, and try again
+			starEnd++
+			s, p = lastStar+1, starEnd
 		}
 	}
 	return s == len(r.segments)

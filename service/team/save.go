@@ -148,7 +148,7 @@ func (s *Service) planNamespaces(ctx context.Context, c *Change) (p writePlan, _
 			return nil, err
 		case strings.ContainsFunc(id, isInvalidIDRune) && (!exists || id != strings.TrimSpace(id)):
 			return nil, service.Errorf(service.BadParam, "invalid namespace ID %q; use only letters, digits, underscores and hyphens", id)
-		case exists:
+		case exists: // nothing to create
 		case slices.Contains(c.NewNamespaces, id):
 			p = append(p, func() error { return s.Namespaces.Create(ctx, id, id, nil) })
 		default:
@@ -195,17 +195,22 @@ func (s *Service) planMembers(ctx context.Context, c *Change) (leave, join write
 func (s *Service) planPermissions(ctx context.Context, c *Change) (revoke, grant writePlan) {
 	stored := s.Auth.Permissions(c.Name, false)
 	for _, want := range c.Rights {
-		have, old := Rights{Namespace: want.Namespace}, []auth.Grant(nil)
+		have := Rights{Namespace: want.Namespace}
+		var old []auth.Grant // the stored permissions that make up have
 		for _, g := range stored {
 			if r, ok := parseGrant(g); ok && r.Namespace == want.Namespace {
-				have, old = have.union(r), append(old, g)
+				have = have.union(r)
+				old = append(old, g)
 			}
 		}
 		if have == want {
 			continue
 		}
-		if intersection := (Rights{want.Namespace, min(have.Config, want.Config), min(have.Naming, want.Naming), have.Owner && want.Owner}); intersection != have {
-			revoke, old = append(revoke, s.planReplace(ctx, old, intersection.grants(c.Name))...), intersection.grants(c.Name)
+		// The access levels sort from weakest to strongest, so min returns the weaker level.
+		intersection := Rights{want.Namespace, min(have.Config, want.Config), min(have.Naming, want.Naming), have.Owner && want.Owner}
+		if intersection != have {
+			revoke = append(revoke, s.planReplace(ctx, old, intersection.grants(c.Name))...)
+			old = intersection.grants(c.Name)
 		}
 		grant = append(grant, s.planReplace(ctx, old, want.grants(c.Name))...)
 	}

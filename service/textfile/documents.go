@@ -199,7 +199,7 @@ func findErrorLine(text string, newReader func(string) io.Reader) int {
 		_, err := decodeYAML(newReader("\n" + text[:end])) // the parser ignores the position of a block on the first line
 		return fmt.Sprint(err)
 	}
-	var ends []int
+	var ends []int // the offset after each line
 	for i := range len(text) {
 		if text[i] == '\n' || (text[i] == '\r' && !strings.HasPrefix(text[i:], "\r\n")) || i == len(text)-1 {
 			ends = append(ends, i+1)
@@ -213,9 +213,10 @@ func findErrorLine(text string, newReader func(string) io.Reader) int {
 // of a block lacks a space, parsing fails only at the second entry. Of those two lines, the line
 // whose indentation is rarer in the text is wrong.
 func misindentedLine(text string, failedLine int) int {
+	// An entry is a line that is neither blank nor a comment. key is the offset of its text after any list dashes.
 	type entry struct{ line, indent, key int }
-	var entries []entry // up to the line that failed
-	count := map[int]int{}
+	var entries []entry    // up to the line that failed
+	count := map[int]int{} // the number of entries with each indentation
 	for i, line := range strings.Split(text, "\n") {
 		if rest := strings.TrimLeft(line, " "); strings.TrimSpace(rest) != "" && rest[0] != '#' {
 			e := entry{i + 1, len(line) - len(rest), len(line) - len(strings.TrimLeft(rest, "- "))}
@@ -225,13 +226,16 @@ func misindentedLine(text string, failedLine int) int {
 			}
 		}
 	}
+	// The only candidate is the closest earlier entry that is indented less than the failed entry.
 	for _, e := range slices.Backward(entries) {
 		last := entries[len(entries)-1]
 		if e.indent >= last.indent {
 			continue
 		}
+		// In a tie, an odd indentation counts as the rarer one.
 		rarer := count[e.indent] < count[last.indent] || (count[e.indent] == count[last.indent] && e.indent%2 == 1)
-		if rarer && (e.indent == last.indent-1 || e.key == last.indent-1) {
+		lacksOneSpace := e.indent == last.indent-1 || e.key == last.indent-1
+		if rarer && lacksOneSpace {
 			return e.line
 		}
 		break

@@ -39,8 +39,8 @@ func (o onset) time() int64 { return cmp.Or(o.since, time.Now().UnixMilli()) }
 type suspect struct {
 	op       *operation
 	event    *Event // the event of op that is related to the problem
-	relation string
-	remedy   bool // the event restored capacity or took back a change
+	relation string // how the event is related to the problem; see suspectsOf
+	remedy   bool   // the event restored capacity or took back a change
 }
 
 type cachedSuspects struct {
@@ -62,6 +62,8 @@ func (s *Service) Causes(uses *usage.Service) alarm.CauseFinder {
 	return (&causeFinder{s: s, usage: uses, cache: map[onset]cachedSuspects{}}).find
 }
 
+// find returns the most likely cause of each problem, or nil for a problem that has none. It considers only the
+// events that the viewer may see and, unless r is nil, that are in the scope of that receiver.
 func (f *causeFinder) find(ctx context.Context, problems []alarm.Finding, viewer auth.Viewer, r *alarm.Receiver) []*alarm.PossibleCause {
 	onsets := make([]onset, len(problems))
 	for i := range problems {
@@ -101,10 +103,11 @@ func (f *causeFinder) find(ctx context.Context, problems []alarm.Finding, viewer
 	return causes
 }
 
-// justUndone returns the newest suspect that was taken back during a problem, within recoveryTime, and
-// after all other suspects.
+// justUndone returns the newest suspect that has just been undone. The last change to the suspect's subject
+// must be within recoveryTime, and must precede neither the problem nor any suspect. suspects is sorted newest
+// first, and lastChange is the result of recentChangeTimes.
 func justUndone(suspects []suspect, o onset, isUndone func(suspect) bool, lastChange func(Subject) int64) (suspect, bool) {
-	repaired := map[Subject]bool{} // before the problem began
+	repaired := map[Subject]bool{} // the subjects for which a remedy preceded the problem
 	for _, x := range suspects {
 		subject := x.event.Subject
 		repaired[subject] = repaired[subject] || x.remedy
@@ -118,12 +121,15 @@ func justUndone(suspects []suspect, o onset, isUndone func(suspect) bool, lastCh
 // alternatives returns the suspects to list after the first: the newest other operations that are
 // still in effect.
 func (f *causeFinder) alternatives(suspects []suspect, isUndone func(suspect) bool) (others []suspect) {
-	listed, superseded := map[*operation]bool{suspects[0].op: true}, map[Subject]bool{}
+	listed := map[*operation]bool{suspects[0].op: true}
+	superseded := map[Subject]bool{} // the subjects whose older changes are no longer in effect
 	for _, x := range suspects {
 		subject := x.event.Subject
-		ended := subject.Kind == kindConfig && subject.Part != "" && f.s.o.Config.MD5(subject.configKey(), subject.Part) == ""
-		if len(others) < maxOtherCauses && !listed[x.op] && !superseded[subject] && !ended && !x.remedy && !isUndone(x) {
-			others, listed[x.op] = append(others, x), true
+		rolloutEnded := subject.Kind == kindConfig && subject.Part != "" && f.s.o.Config.MD5(subject.configKey(), subject.Part) == ""
+		isCandidate := !listed[x.op] && !superseded[subject] && !rolloutEnded && !x.remedy
+		if len(others) < maxOtherCauses && isCandidate && !isUndone(x) {
+			others = append(others, x)
+			listed[x.op] = true
 		}
 		if x.remedy || subject.Kind != kindConfig { // only the changes to a config can be undone separately
 			superseded[subject] = true
@@ -162,8 +168,8 @@ func (f *causeFinder) store(found map[onset][]suspect) {
 	}
 }
 
-// describe converts x, one of all suspects of a problem, to a cause. If part of its operation is
-// hidden from the reader, the cause consists of the related event alone.
+// describe converts the suspect x to a cause. The all argument lists every suspect of the problem. If part of
+// x's operation is hidden from the reader, the cause consists of the related event alone.
 func (f *causeFinder) describe(x suspect, all []suspect, undone bool, hidden func(*Event) bool) *alarm.PossibleCause {
 	op, subject := x.op, x.event.Subject
 	if slices.ContainsFunc(op.events, hidden) {

@@ -70,7 +70,8 @@ func (f *causeFinder) providersOf(ctx context.Context, onsets []onset) map[servi
 
 // suspectsOf selects the changes that precede an onset and are related to its subject.
 func (s *Service) suspectsOf(o onset, p *usage.Providers, changes []recentChange) (related []suspect) {
-	since, createdBeforeStart := o.time(), map[Subject]bool{}
+	since := o.time()
+	createdBeforeStart := map[Subject]bool{}
 	for _, x := range changes {
 		target := affectedBy(x.event)
 		switch {
@@ -85,11 +86,13 @@ func (s *Service) suspectsOf(o onset, p *usage.Providers, changes []recentChange
 		default:
 			x.relation = "dependency"
 		}
-		// The changes before such a creation belong to a predecessor that was deleted.
+		// A creation that precedes the start of the service is not a suspect. Neither are the older changes to
+		// the same subject, which belong to a predecessor that was deleted.
 		if createdBeforeStart[x.event.Subject] || s.isCreatedBeforeStart(x.event, o) {
 			createdBeforeStart[x.event.Subject] = true
 			continue
 		}
+		// A remedy at about the time of the onset may be a reaction to the problem, so it is skipped.
 		mayFollowOnset := x.event.At >= since-timeRounding // outages are sampled once per second
 		if (mayFollowOnset && x.isRemedy()) || !x.affects(o.subject, p.Addresses) {
 			continue
@@ -132,8 +135,9 @@ func isCreation(e *Event) bool {
 	return e.Action == actionCreate && ((x.Kind == kindConfig && x.Part == "") || x.Kind == kindService || x.Kind == kindInstance)
 }
 
-// isCreatedBeforeStart reports whether e is a creation that the service of an onset has served with
-// since it started. If this node does not know when the service started, it assumes so.
+// isCreatedBeforeStart reports whether e is a creation that happened before the service of an onset last
+// started, so that the service has already run with its result. If this node does not know when the service
+// started, every creation counts.
 func (s *Service) isCreatedBeforeStart(e *Event, o onset) bool {
 	return isCreation(e) && o.subject.Kind == kindService &&
 		(s.o.SLA == nil || !s.o.SLA.RanBetween(usage.Party(o.subject).Key(), e.At-timeRounding, o.time()))
@@ -185,7 +189,8 @@ func (s *Service) changesBetween(ctx context.Context, from, to int64) (changes [
 			return false
 		}
 		e := eventOf(new(config.ReleaseOf(h)), strings.TrimSpace(h.Op))
-		e.Undoable, rows = config.Revertible(h), append(rows, e)
+		e.Undoable = config.Revertible(h)
+		rows = append(rows, e)
 		return true
 	})
 	if err != nil {

@@ -43,6 +43,7 @@ func (s *Service) isRemedy(ctx context.Context, x suspect, earlier []suspect) bo
 	if action, _ := describeAction(e); action == "rollout-abort" || action == "rollout-pause" || x.op.purpose() == "undo" {
 		return true
 	}
+	// Otherwise, only a config change that returns to the content before the previous change is a remedy.
 	i := slices.IndexFunc(earlier, func(y suspect) bool { return y.event.Subject == e.Subject })
 	if e.Subject.Kind != kindConfig || i < 0 || earlier[i].event.Action == actionCreate || earlier[i].op.purpose() == "undo" {
 		return false
@@ -72,6 +73,7 @@ func (s *Service) isUndone(ctx context.Context, x suspect) bool {
 	if e.Subject.Kind == kindConfig {
 		return s.isConfigUndone(ctx, x)
 	}
+	// Find the latest event on the same subject that is newer than e.
 	last := s.latestEvents(func(o *Event) bool {
 		return o.Subject == e.Subject && o.Drain == e.Drain && o.Action != actionCall && newestFirst(o, e) < 0
 	})[e.Subject]
@@ -82,21 +84,27 @@ func (s *Service) isUndone(ctx context.Context, x suspect) bool {
 	return action == "rollout-abort" || (bytes.Equal(last.After, e.Before) && !bytes.Equal(e.Before, e.After))
 }
 
+// isConfigUndone is isUndone for a change to a config or to one of its rollouts.
 func (s *Service) isConfigUndone(ctx context.Context, x suspect) bool {
 	e, k := x.event, x.event.Subject.configKey()
-	now := cmp.Or(s.o.Config.MD5(k, e.Subject.Part), config.ExpectAbsent)
+	current := cmp.Or(s.o.Config.MD5(k, e.Subject.Part), config.ExpectAbsent)
 	switch {
-	case now == config.ExpectAbsent && e.Subject.Part != "" && e.Action != actionDelete: // rolled back, unless it was promoted
+	case current == config.ExpectAbsent && e.Subject.Part != "" && e.Action != actionDelete:
+		// The rollout that e published has ended. It was rolled back, unless the main version has its content.
 		return s.publishedDigest(ctx, e) != s.o.Config.MD5(k, "")
-	case now == replacedDigest(e) && cmp.Or(s.publishedDigest(ctx, e), now) != now:
+	case current == replacedDigest(e) && cmp.Or(s.publishedDigest(ctx, e), current) != current:
+		// The replaced content is back, and e is known to have published different content.
 		return true
 	}
-	// An undo that preserves later changes does not restore the digest.
+	// An undo that preserves later changes does not restore the digest, so look for the undo's change set. It
+	// no longer counts if the config has returned to the content that the undo replaced.
 	stillReverted := func(m config.Made) bool {
-		return m.Group == k.Group && m.DataID == k.DataID && m.Gray == e.Subject.Part && (now == m.After || now != m.Before)
+		sameConfig := m.Group == k.Group && m.DataID == k.DataID && m.Gray == e.Subject.Part
+		return sameConfig && (current == m.After || current != m.Before)
 	}
 	return len(s.log.find(func(set *Event) bool {
-		return (slices.Contains(set.Undoes, e.ID) || slices.Contains(set.Undoes, cmp.Or(x.op.changeSet, e).ID)) && slices.ContainsFunc(set.Configs, stillReverted)
+		undoesEvent := slices.Contains(set.Undoes, e.ID) || slices.Contains(set.Undoes, cmp.Or(x.op.changeSet, e).ID)
+		return undoesEvent && slices.ContainsFunc(set.Configs, stillReverted)
 	})) > 0
 }
 

@@ -86,7 +86,9 @@ func parseID(id string) (run string, n uint64) {
 
 // bucketOf returns the name of the eviction bucket of e, which is normally its namespace.
 func bucketOf(e *Event) string {
-	switch { // any user can generate many logins, calls and drains, so these get their own buckets
+	// Any user can generate many logins, calls and drains, so these get their own buckets. The line break in
+	// the bucket names sets them apart from namespace IDs.
+	switch {
 	case e.Subject.Kind == kindLogin:
 		return "\n"
 	case e.Action == actionCall, e.Drain:
@@ -114,11 +116,13 @@ func (l *eventLog) add(e *Event) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if old := l.latest[mergeKeyOf(e)]; old != nil && e.Action != actionCall && e.Subject.Kind != kindChangeSet {
-		e.Before, e.Action, e.Undoable = old.Before, actionOf(old.Before, e.After), e.Undoable && old.Undoable
+		e.Before = old.Before
+		e.Action = actionOf(old.Before, e.After)
+		e.Undoable = e.Undoable && old.Undoable
 	}
 	if e.ID == "" {
 		e.ID = l.nextID()
-	} else {
+	} else { // the event comes from a Raft log entry
 		e.Seq = l.nextID()
 	}
 	return l.insert(e)
@@ -144,8 +148,10 @@ func (l *eventLog) insert(e *Event) bool {
 		l.buckets[bucketOf(e)] = b
 	}
 	b.events = slices.Insert(b.events, b.search(e), e)
-	b.size, l.size, l.unsaved[e.ID] = b.size+e.size, l.size+e.size, e
-	for l.size > l.limit {
+	b.size += e.size
+	l.size += e.size
+	l.unsaved[e.ID] = e
+	for l.size > l.limit { // evict the oldest event of the largest bucket
 		for _, other := range l.buckets {
 			if other.size > b.size {
 				b = other
@@ -156,6 +162,7 @@ func (l *eventLog) insert(e *Event) bool {
 	return true
 }
 
+// search returns the index of e in b.events, or the index at which to insert it.
 func (b *bucket) search(e *Event) int {
 	i, _ := slices.BinarySearchFunc(b.events, e, func(x, e *Event) int { return newestFirst(e, x) })
 	return i
@@ -164,11 +171,14 @@ func (b *bucket) search(e *Event) int {
 func (l *eventLog) remove(e *Event) {
 	b := l.buckets[bucketOf(e)]
 	if i := b.search(e); i == 0 {
-		b.events[0], b.events = nil, b.events[1:]
+		b.events[0] = nil // release the event, because the array outlives the reslicing
+		b.events = b.events[1:]
 	} else {
 		b.events = slices.Delete(b.events, i, i+1)
 	}
-	b.size, l.size, l.unsaved[e.ID] = b.size-e.size, l.size-e.size, nil
+	b.size -= e.size
+	l.size -= e.size
+	l.unsaved[e.ID] = nil
 	delete(l.latest, mergeKeyOf(e))
 	if len(b.events) == 0 {
 		delete(l.buckets, bucketOf(e))

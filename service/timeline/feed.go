@@ -67,14 +67,16 @@ func (f *feed) Version(ctx context.Context) string {
 	if f.hasHistoryChanged(ctx) {
 		f.advances.Add(1)
 	}
-	var count, times int64
+	// The number of reportable events and the sum of their times serve as a checksum. find only iterates here.
+	var count, timeSum int64
 	f.s.log.find(func(e *Event) bool {
 		if changeKind(e) != "" {
-			count, times = count+1, times+e.At
+			count++
+			timeSum += e.At
 		}
 		return false
 	})
-	return fmt.Sprintf("%d/%d/%d", f.advances.Load(), count, times)
+	return fmt.Sprintf("%d/%d/%d", f.advances.Load(), count, timeSum)
 }
 
 // hasHistoryChanged reports whether the config history has changed since the last successful call.
@@ -134,6 +136,7 @@ func (f *feed) readEvents(p *feedPosition) []*Event {
 	for _, e := range events {
 		p.Seen[e.ID] = e.At
 	}
+	// Keep p.Seen small: replace its expired and excess entries by advancing p.Time past them.
 	if excess := len(p.Seen) - feedMaxSeen; excess > 0 {
 		oldest = max(oldest, slices.Sorted(maps.Values(p.Seen))[excess-1])
 	}
@@ -166,7 +169,7 @@ func (f *feed) readRows(ctx context.Context, p *feedPosition) (events []*Event, 
 		return nil, false, err
 	}
 	slices.SortFunc(rows, func(a, b config.HistoryRow) int {
-		if !f.history.Shared() { // only here, IDs are more reliable than clocks
+		if !f.history.Shared() { // unless the database is shared, IDs are more reliable than clocks
 			return cmp.Compare(a.NID, b.NID)
 		}
 		return cmp.Or(a.Modified.Compare(b.Modified), cmp.Compare(a.NID, b.NID))

@@ -52,7 +52,7 @@ func changeKind(e *Event) string {
 // isSubscribed reports whether a receiver subscribes to an event.
 func (f *feed) isSubscribed(r *alarm.Receiver, e *Event) bool {
 	if e.Subject.Kind == "draft" { // only the decisions of users, not the progress of applying the request
-		if action, _ := describeAction(e); action == e.Action {
+		if action, _ := describeAction(e); action == e.Action { // only a decision has an action name of its own
 			return false
 		}
 	}
@@ -84,15 +84,18 @@ type operationKey struct {
 	at                   int64
 }
 
+// operationKeyOf returns the key of e's operation. set is the change set that wrote e, or nil.
 func operationKeyOf(e, set *Event) operationKey {
 	k := operationKey{kind: changeKind(e), namespace: e.Subject.Namespace}
 	if e.Release == "" || set != nil {
 		e = cmp.Or(set, e)
 		k.act = cmp.Or(e.Act, e.ID)
 	} else {
+		// A config history row outside a change set is an operation of its own, unless it is a deletion.
 		k.act = e.ID
 		if e.Action == actionDelete {
-			k.act, k.user, k.address, k.note, k.at = "", e.User, e.Address, e.Note, e.At
+			k.act = ""
+			k.user, k.address, k.note, k.at = e.User, e.Address, e.Note, e.At
 		}
 	}
 	return k
@@ -102,10 +105,10 @@ func operationKeyOf(e, set *Event) operationKey {
 func (f *feed) changesOf(ctx context.Context, r *alarm.Receiver, events, rows []*Event) []alarm.Change {
 	var changes []alarm.Change
 	var operations []*operation
-	suspects := f.s.possiblyUnchanged(rows)
+	maybeUnchanged := f.s.possiblyUnchanged(rows)
 	for _, op := range f.s.operationsOf(ctx, events, rows, func(e *Event) bool { return f.isSubscribed(r, e) }) {
 		if op.action == "" {
-			op.events = slices.DeleteFunc(op.events, func(e *Event) bool { return suspects[e] && f.s.changedNothing(ctx, e) })
+			op.events = slices.DeleteFunc(op.events, func(e *Event) bool { return maybeUnchanged[e] && f.s.changedNothing(ctx, e) })
 		}
 		if len(op.events) > 0 {
 			changes = append(changes, op.change())
@@ -125,7 +128,8 @@ func (f *feed) changesOf(ctx context.Context, r *alarm.Receiver, events, rows []
 // possiblyUnchanged returns the rows whose digest equals that of the next version, so that the
 // content of other rows need not be read. The rows must be the newest of the history, oldest first.
 func (s *Service) possiblyUnchanged(rows []*Event) map[*Event]bool {
-	next, same := map[Subject]string{}, map[*Event]bool{}
+	next := map[Subject]string{} // the digest that the following row of each subject replaced
+	same := map[*Event]bool{}
 	for _, e := range slices.Backward(rows) {
 		before := replacedDigest(e)
 		same[e] = before == cmp.Or(next[e.Subject], s.o.Config.MD5(e.Subject.configKey(), e.Subject.Part))
@@ -143,12 +147,15 @@ func (s *Service) changedNothing(ctx context.Context, e *Event) bool {
 // operationsOf groups the events and config history rows that satisfy include. Both lists must be
 // sorted oldest first.
 func (s *Service) operationsOf(ctx context.Context, events, rows []*Event, include func(*Event) bool) []*operation {
-	sets, byKey, published := setsOfRows(events, rows), map[operationKey]*operation{}, map[config.Key]*operation{}
+	sets := setsOfRows(events, rows)
+	byKey := map[operationKey]*operation{}
+	published := map[config.Key]*operation{} // the latest operation that published each config's main version
 	var operations []*operation
 	for _, e := range slices.Concat(rows, events) {
 		if e.Subject.Kind == kindChangeSet || e.Promoted || !include(e) { // the publish represents a promotion
 			continue
 		}
+		// In the config history, a promotion is a publish followed by the removal of the rollout. Merge the two.
 		if op := published[e.Subject.configKey()]; op != nil && s.removalOf(ctx, op, e).IsPromotion() {
 			op.action = "rollout-promote"
 			delete(published, e.Subject.configKey())
@@ -228,13 +235,14 @@ func (op *operation) change() alarm.Change {
 	c.Action, c.Percent = describeAction(first)
 	listed := map[Subject]bool{}
 	for _, e := range op.events {
-		if stable := (Subject{Subject: e.Subject.Subject}); listed[e.Subject] || (e.Subject.Kind == kindConfig && listed[stable]) {
+		stable := Subject{Subject: e.Subject.Subject} // the subject without its Part
+		if listed[e.Subject] || (e.Subject.Kind == kindConfig && listed[stable]) {
 			continue // a config and its rollouts count once
 		}
 		listed[e.Subject] = true
 		c.Subjects = append(c.Subjects, alarm.ChangeSubject{Subject: e.Subject.Subject, Part: e.Subject.Part})
 		if action, _ := describeAction(e); action != c.Action {
-			c.Action = actionUpdate
+			c.Action = actionUpdate // the events have different actions
 		}
 	}
 	c.Count = len(c.Subjects)
@@ -244,7 +252,8 @@ func (op *operation) change() alarm.Change {
 	if op.changeSet != nil && slices.Contains([]string{"import", "clone", "apply", "replace", "copy", "restore", "promote", "undo"}, op.changeSet.Subject.Name) {
 		c.Action = op.changeSet.Subject.Name
 	}
-	c.Action, c.Link = cmp.Or(op.action, c.Action), op.consoleLink()
+	c.Action = cmp.Or(op.action, c.Action)
+	c.Link = op.consoleLink()
 	return c
 }
 

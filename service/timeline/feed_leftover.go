@@ -33,7 +33,7 @@ func (f *feed) findLeftover(ctx context.Context, op *operation, c *alarm.Change)
 		reverts := isRollback || verb == "undo" || verb == "restore"
 		mayRevert := e.Subject.Part == "" && (verb == "publish" || verb == actionUpdate)
 		switch {
-		case ctx.Err() != nil:
+		case ctx.Err() != nil: // out of time, so skip the remaining events
 		case e.Release != "" && (reverts || mayRevert):
 			removed, lines := f.leftoverOf(ctx, e, !reverts)
 			names = append(names, removed...)
@@ -49,7 +49,7 @@ func (f *feed) findLeftover(ctx context.Context, op *operation, c *alarm.Change)
 
 // leftoverOf returns the keys that a row of config history removed, and the Java clients that had them.
 // It returns neither if one of the lists is empty. The history records the restore of one config as a
-// publish, so with isPublish, the row must return to earlier content.
+// publish, so if isPublish is true, the row counts only if it returns the config to earlier content.
 func (f *feed) leftoverOf(ctx context.Context, e *Event, isPublish bool) ([]string, []listeners.Line) {
 	configs, k := f.s.o.Config, e.Subject.configKey()
 	nid, _ := strconv.ParseInt(e.Release, 10, 64) // an invalid ID finds no row
@@ -61,6 +61,7 @@ func (f *feed) leftoverOf(ctx context.Context, e *Event, isPublish bool) ([]stri
 	if err != nil {
 		return nil, nil
 	}
+	// The clients of a rollout have the main version, r.Stable, before the rollout starts and after it is deleted.
 	before, after := cmp.Or(r.Replaced, r.Stable), &r.Content
 	if e.Action == actionDelete {
 		after = r.Stable
@@ -94,13 +95,14 @@ func (f *feed) returnsToEarlierContent(ctx context.Context, k config.Key, r *con
 // reachOf returns a function that reports whether the change in e and its history row reached a client.
 func (f *feed) reachOf(e *Event, row *config.HistoryRow) func(config.Viewer) bool {
 	configs, k := f.s.o.Config, e.Subject.configKey()
-	if e.Action != actionDelete {
+	if e.Action != actionDelete { // the clients that are served this version
 		item := configs.Cache().Get(k)
 		return func(v config.Viewer) bool {
 			served := item.View(v)
 			return served != nil && served.Gray == e.Subject.Part
 		}
 	}
+	// The rollout is gone, so evaluate the rule in its history row.
 	var info struct {
 		Rule string `json:"gray_rule"`
 	}

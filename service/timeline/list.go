@@ -103,6 +103,7 @@ func (s *Service) List(ctx context.Context, q *Query, viewer auth.Viewer) (Page,
 		return Page{}, err
 	}
 	p := Page{Items: []*Event{}, Nodes: s.fetchFromPeers(ctx)}
+	// Select the events that are older than the cursor.
 	logEvents := s.log.find(func(e *Event) bool { return newestFirst(&Event{At: from.at, ID: from.id}, e) < 0 && q.matches(e) })
 	logEvents = slices.DeleteFunc(logEvents, func(e *Event) bool { return e.Unlisted || !s.canView(viewer, e) || q.probesRole(e, viewer) })
 	slices.SortFunc(logEvents, newestFirst)
@@ -110,17 +111,22 @@ func (s *Service) List(ctx context.Context, q *Query, viewer auth.Viewer) (Page,
 	if err != nil {
 		p.Lacks = service.Text(err)
 	}
+	// Merge the two lists, newest first, and advance the cursor past each event that is added to the page.
 	for len(p.Items) < q.Limit {
 		if len(logEvents) > 0 && logEvents[0].At >= h.nextTime() {
-			p.Items, from.at, from.id, logEvents = append(p.Items, s.listEntry(logEvents[0], viewer)), logEvents[0].At, logEvents[0].ID, logEvents[1:]
+			e := logEvents[0]
+			p.Items = append(p.Items, s.listEntry(e, viewer))
+			from.at, from.id = e.At, e.ID
+			logEvents = logEvents[1:]
 		} else if len(h.events) > 0 {
 			from.nid, _ = strconv.ParseInt(h.events[0].Release, 10, 64)
-			p.Items, h.events = append(p.Items, h.events[0]), h.events[1:]
+			p.Items = append(p.Items, h.events[0])
+			h.events = h.events[1:]
 		} else {
 			break
 		}
 	}
-	if len(h.events) == 0 && h.resumeBefore != 0 {
+	if len(h.events) == 0 && h.resumeBefore != 0 { // also skip the scanned rows that did not match
 		from.nid = h.resumeBefore
 	}
 	if len(logEvents)+len(h.events) > 0 || h.resumeBefore != 0 {

@@ -42,8 +42,17 @@ func (s *Service) originOf(act *audit.Act) *origin {
 
 // attribute fills in who caused an event, where and when.
 func (o *origin) attribute(e *Event) {
-	e.At, e.Node, e.Act, e.TimedStep, e.Protective = o.At, o.Node, o.Act, o.Timed, o.Protective
-	e.User, e.Address, e.Job, e.Call, e.Note = cmp.Or(e.User, o.User), o.Address, o.Job, o.Call, o.Note
+	e.At = o.At
+	e.Node = o.Node
+	e.Act = o.Act
+	e.TimedStep = o.Timed
+	e.Protective = o.Protective
+	e.User = cmp.Or(e.User, o.User)
+	e.Address = o.Address
+	e.Job = o.Job
+	e.Call = o.Call
+	e.Note = o.Note
+	// Copy the names, because the event outlives the request.
 	x := &e.Subject
 	*x = newSubject(x.Kind, strings.Clone(x.Namespace), strings.Clone(x.Group), strings.Clone(x.Name), strings.Clone(x.Part))
 }
@@ -56,6 +65,8 @@ func (s *Service) entryHooks(op persistence.Op, annotation []byte) (h persistenc
 		return h
 	}
 	var events []*Event
+	// observe reads the state before the write. The function that it returns reads the state afterward, and
+	// sets events.
 	observe := func(ctx context.Context) func(context.Context, persistence.Result) {
 		after := s.prepareWrite(ctx, op, &from)
 		return func(ctx context.Context, r persistence.Result) {
@@ -68,7 +79,8 @@ func (s *Service) entryHooks(op persistence.Op, annotation []byte) (h persistenc
 	// the database is read inside the transaction, before and after the entry's write. A subject in
 	// memory is read before and after the entry's observers run.
 	if readsDatabase(op) {
-		h.Write, observe = observe, nil
+		h.Write = observe
+		observe = nil // h.Notify then only records the events
 	}
 	h.Notify = func(ctx context.Context) func(context.Context, persistence.Result) {
 		after := func(context.Context, persistence.Result) {}

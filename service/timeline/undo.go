@@ -48,7 +48,10 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 		return nil, err
 	}
 	preview := service.DryRunOf(ctx)
-	if config.IsDryRun(ctx) && preview == nil && len(others) > 0 && (len(others)+len(configs) > 1 || others[0].Subject.Kind != kindIntentions) {
+	// A dry run without a preview plans a change request. Apart from config changes, that request can undo only
+	// a single change to intentions, because they generate configs.
+	onlyIntentions := len(configs) == 0 && len(others) == 1 && others[0].Subject.Kind == kindIntentions
+	if config.IsDryRun(ctx) && preview == nil && len(others) > 0 && !onlyIntentions {
 		return nil, service.Errorf(service.BadParam, "only config changes require approval; undo the change to %s separately", others[0].Subject)
 	}
 	if err := s.checkUndo(ctx, u, others); err != nil {
@@ -59,7 +62,9 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 		return out, s.previewReverts(ctx, u, others, out.Done > 0)
 	}
 	for i := 0; i < len(others) && err == nil; i++ {
-		if revertErr := s.revert(ctx, u, others[i]); revertErr == nil || (len(configs) > 0 && s.isCreationUndone(others[i], others)) {
+		revertErr := s.revert(ctx, u, others[i])
+		// A failure does not count if reverting the configs has already removed the event's service.
+		if revertErr == nil || (len(configs) > 0 && s.isCreationUndone(others[i], others)) {
 			out.Done++
 		} else {
 			out.Skipped = append(out.Skipped, others[i].Subject.String()+": "+service.Text(revertErr))

@@ -55,20 +55,22 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 	return set.Apply(context.WithValue(ctx, undoneIDsKey{}, ids))
 }
 
-// withoutEndedRollouts drops the steps of each rollout that changes, sorted newest first, cover from
-// its start to its removal. Undoing them leaves no rollout, so nothing has to be merged into it.
+// withoutEndedRollouts drops all steps of a rollout if changes includes every one of them, from the rollout's
+// start to its removal. Undoing them would leave no rollout, so nothing has to be merged into it. changes must
+// be sorted newest first.
 func withoutEndedRollouts(changes []configChange) (rest []configChange) {
-	steps, dropped := map[Subject][]int{}, map[int]bool{}
+	steps := map[Subject][]int{} // for each rollout, the indexes of an unbroken chain of steps back from its removal
+	dropped := map[int]bool{}
 	for i, c := range changes {
 		later := steps[c.subject]
 		switch {
-		case c.made.Gray != "" && c.made.After == config.ExpectAbsent:
+		case c.made.Gray != "" && c.made.After == config.ExpectAbsent: // a removal begins a chain
 			steps[c.subject] = []int{i}
-		case later == nil || changes[later[len(later)-1]].made.Before != c.made.After:
+		case later == nil || changes[later[len(later)-1]].made.Before != c.made.After: // no chain, or a step is missing
 			delete(steps, c.subject)
-		case c.made.Before != config.ExpectAbsent:
+		case c.made.Before != config.ExpectAbsent: // an update extends the chain
 			steps[c.subject] = append(later, i)
-		default:
+		default: // the start of the rollout completes the chain
 			for _, step := range append(later, i) {
 				dropped[step] = true
 			}
@@ -84,7 +86,7 @@ func withoutEndedRollouts(changes []configChange) (rest []configChange) {
 }
 
 // withRollbacksLast moves the removal of each rollout, and its earlier steps, to the end of changes.
-// A returning rollout merges the changes to the main version, so those must be undone first.
+// Restoring a removed rollout merges the main version's changes into it, so those changes must be undone first.
 func withRollbacksLast(changes []configChange) []configChange {
 	var first, last []configChange
 	removed := map[Subject]bool{}
@@ -119,7 +121,8 @@ func (s *Service) configChanges(ctx context.Context, u *Undoing, events []*Event
 				}
 			}
 			m.KeepDesc, m.KeepTags = editedSince(edits, newSubject(kindConfigMetadata, x.Namespace, x.Group, x.Name, ""), e.At)
-			changes, nids = append(changes, configChange{x, m}), append(nids, m.NID)
+			changes = append(changes, configChange{x, m})
+			nids = append(nids, m.NID)
 		}
 	}
 	compare, err := s.o.Config.HistoryOrder(ctx, nids)
@@ -133,10 +136,11 @@ func (s *Service) configChanges(ctx context.Context, u *Undoing, events []*Event
 // editedSince reports, separately for the description and the tags of config x, whether the value
 // has changed since the Unix millisecond time at. The edits must be sorted newest first.
 func editedSince(edits []*Event, x Subject, at int64) (desc, tags bool) {
-	var first, last *Event
+	var first, last *Event // the oldest and the newest edit since at
 	for _, e := range edits {
 		if e.Subject == x && e.At >= at {
-			first, last = e, cmp.Or(last, e)
+			first = e
+			last = cmp.Or(last, e)
 		}
 	}
 	if first == nil {

@@ -57,7 +57,7 @@ func (s *Service) RestoreChosen(ctx context.Context, r *Request, chosen []Key) (
 // filterChosen returns the chosen entries, plus the namespace and its policy if they must be
 // recreated. It fails if a chosen key is not among the entries.
 func filterChosen(entries []Entry, chosen []Key) ([]Entry, error) {
-	known := map[Key]bool{}
+	known := map[Key]bool{} // initially holds the chosen keys; a value becomes true when an entry has the key
 	for _, k := range chosen {
 		known[k] = false
 	}
@@ -152,10 +152,12 @@ func (s *Service) resumeLegacyPlan(ctx context.Context, body []byte) (*config.Se
 func (s *Service) buildChangeSet(ctx context.Context, p *restorePlan, author config.Author) (set *config.Set, conflicts []string, _ error) {
 	set = s.o.Config.NewSet("restore", p.Tenant, author)
 	set.Lock = config.WholeNamespace
-	rest, descriptions := restorePlan{Tenant: p.Tenant}, []string{}
+	rest := restorePlan{Tenant: p.Tenant} // the non-config steps, which the finisher applies
+	descriptions := []string{}
 	for _, st := range p.Steps {
 		if st.Key.Kind != kindConfig && st.Key.Kind != kindGray {
-			rest.Steps, descriptions = append(rest.Steps, st), append(descriptions, st.String())
+			rest.Steps = append(rest.Steps, st)
+			descriptions = append(descriptions, st.String())
 			if err := s.previewStep(ctx, p.Tenant, &st); err != nil {
 				return nil, nil, err
 			}
@@ -191,6 +193,7 @@ func (st *step) precedesConfigs() bool {
 	return st.Key.Kind == kindNamespace || st.Key.Kind == kindPolicy
 }
 
+// canRunWith reports whether two steps have the same kind, and are either both writes or both deletions.
 func (st *step) canRunWith(other *step) bool {
 	return st.Key.Kind == other.Key.Kind && (st.To == "") == (other.To == "")
 }
@@ -209,7 +212,7 @@ func (s *Service) finisher(beforeConfigs bool) func(context.Context, []byte, *co
 			return nil
 		}
 		now, err := s.readState(ctx, s.o.Embedded, s.o.Rows, p.Tenant)
-		skipped := make([]string, len(p.Steps))
+		skipped := make([]string, len(p.Steps)) // the reason why each step was skipped, or ""
 		for next := 0; err == nil && next < len(p.Steps); {
 			g, ctx := errgroup.WithContext(ctx)
 			g.SetLimit(maxParallelWrites)
@@ -226,7 +229,8 @@ func (s *Service) finisher(beforeConfigs bool) func(context.Context, []byte, *co
 			err = s.clearAppliedSkips(ctx, &p, skipped)
 		}
 		skipped = slices.DeleteFunc(skipped, func(reason string) bool { return reason == "" })
-		out.Done, out.Skipped = out.Done+len(p.Steps)-len(skipped), append(out.Skipped, skipped...)
+		out.Done += len(p.Steps) - len(skipped)
+		out.Skipped = append(out.Skipped, skipped...)
 		return service.Stored(err)
 	}
 }

@@ -34,7 +34,7 @@ func (st state) rewind(ctx context.Context, scope persistence.Scope, t time.Time
 			delete(st, k)
 		case !coverage.isFirstChange(h), !config.Revertible(h):
 			st[k] = item{unknown: true}
-		case operation(h) == "I":
+		case operation(h) == "I": // the config was created after t
 			delete(st, k)
 		default:
 			if st[k], err = itemBefore(ctx, scope.DB, h); err != nil {
@@ -103,13 +103,16 @@ func checkClock(ctx context.Context, scope persistence.Scope) error {
 // really the first change after that time. It is not if earlier rows may have been pruned.
 func (cov *historyCoverage) isFirstChange(h *persistence.History) bool {
 	k := configKey(h.ConfigKey)
+	// The history is anchored if it still has a row from the target time or earlier.
 	last, anchored := cov.lastChange[k]
 	switch {
 	case anchored && !cov.byTime && last.NID > h.NID, time.Until(h.Modified) > time.Minute: // a wrong clock dated one of the rows
 		return false
-	case !anchored && cov.targetTime.Before(cov.horizon):
+	case !anchored && cov.targetTime.Before(cov.horizon): // rows after the target time may have expired
 		return false
-	case operation(h) == "I": // a migration from another server is not a creation
+	case operation(h) == "I":
+		// A creation is the first change unless an earlier row shows that the config already existed. A
+		// migration from another server is not a creation.
 		return !h.Arrived() && (!anchored || operation(last) == "D")
 	case anchored: // pruning removes the oldest rows first, so none is missing
 		return true
@@ -119,5 +122,6 @@ func (cov *historyCoverage) isFirstChange(h *persistence.History) bool {
 	// The creation row is missing. If it is too recent to have expired, it was pruned, possibly
 	// along with later rows.
 	c, ok := cov.presentState[k].row.(*persistence.ConfigInfo)
-	return !ok || c.ID != h.ID || !c.Created.After(cov.horizon)
+	creationWasPruned := ok && c.ID == h.ID && c.Created.After(cov.horizon)
+	return !creationWasPruned
 }

@@ -14,6 +14,8 @@ type packedEdges struct {
 }
 
 const (
+	// packedFields is the number of varints in a row: the indexes of the target and the caller in Parts,
+	// Seen.Clients, and the four numbers that Seen.encode writes.
 	packedFields = 7
 	targetFields = 5 // the leading fields of an edge key that precede the caller
 )
@@ -35,16 +37,17 @@ func pack(edges []edgeRecord) (p packedEdges) {
 		i, known := indexes[part]
 		if !known {
 			i = int64(len(p.Parts))
-			indexes[part], p.Parts = i, append(p.Parts, part)
+			indexes[part] = i
+			p.Parts = append(p.Parts, part)
 		}
 		return i
 	}
 	for _, e := range edges {
-		at := 0
+		callerStart := 0
 		for range targetFields {
-			at += strings.IndexByte(e.Key[at:], '\n') + 1
+			callerStart += strings.IndexByte(e.Key[callerStart:], '\n') + 1
 		}
-		for _, n := range [...]int64{indexOf(e.Key[:at]), indexOf(e.Key[at:]), int64(e.Clients)} {
+		for _, n := range [...]int64{indexOf(e.Key[:callerStart]), indexOf(e.Key[callerStart:]), int64(e.Clients)} {
 			p.Rows = binary.AppendVarint(p.Rows, n)
 		}
 		p.Rows = e.encode(p.Rows)
@@ -57,12 +60,14 @@ func (p *packedEdges) all(yield func(edgeRecord) bool) {
 	for b := p.Rows; len(b) > 0; {
 		var f [packedFields]int64
 		var ok bool
-		if b, ok = readVarints(b, f[:]); !ok || min(f[0], f[1]) < 0 || max(f[0], f[1]) >= int64(len(p.Parts)) {
+		b, ok = readVarints(b, f[:])
+		target, caller, clients := f[0], f[1], f[2]
+		if !ok || min(target, caller) < 0 || max(target, caller) >= int64(len(p.Parts)) {
 			return
 		}
 		s := seenOf([4]int64(f[3:]))
-		s.Clients = int32(f[2] & math.MaxInt32)
-		if !yield(edgeRecord{s, p.Parts[f[0]] + p.Parts[f[1]]}) {
+		s.Clients = int32(clients & math.MaxInt32)
+		if !yield(edgeRecord{s, p.Parts[target] + p.Parts[caller]}) {
 			return
 		}
 	}

@@ -61,6 +61,7 @@ func gather[Q, T any](ctx context.Context, nodes *peers.Nodes, rpc string, items
 	return all
 }
 
+// localAddresses returns, for each service, the current and recent instance addresses that this node knows.
 func (s *Service) localAddresses(services []naming.Key) [][]string {
 	all := make([][]string, len(services))
 	if s.o.Naming == nil {
@@ -80,8 +81,11 @@ func (s *Service) localAddresses(services []naming.Key) [][]string {
 	return all
 }
 
+// localTargets returns, for each element of providers, the configs and services that its instances use
+// according to this node's table.
 func (s *Service) localTargets(providers []Providers) [][]Party {
-	byCaller, targets := map[Party][]int{}, make([]map[Party]bool, len(providers))
+	byCaller := map[Party][]int{} // the indexes of the providers that each caller may stand for
+	targets := make([]map[Party]bool, len(providers))
 	for i, p := range providers {
 		targets[i] = map[Party]bool{}
 		callers := append(dubboOwners(s.o.Naming, p.Service), OfService(p.Service), Party{Kind: KindApplication, Name: p.Service.Service})
@@ -132,7 +136,8 @@ func (s *Service) usesBy(callers map[Party][]int) (all []use) {
 
 // mayBelongTo reports whether an instance of k may be the caller of u. An application name or an
 // address can be shared, so it is not accepted for another namespace, or if the application or the
-// config is named after another service.
+// config is named after another service. As an exception, an application with the name of k is accepted for
+// a config in the default namespace.
 func (s *Service) mayBelongTo(u *use, k naming.Key) bool {
 	switch {
 	case u.from.Kind == KindService, u.app == k.Service && u.to.Namespace == naming.DefaultNamespace:
@@ -145,7 +150,8 @@ func (s *Service) mayBelongTo(u *use, k naming.Key) bool {
 	exists := func(name string) bool {
 		return s.o.Naming.View(naming.Key{Namespace: k.Namespace, Group: k.Group, Service: name}).Exists
 	}
-	// Spring names an application's own configs NAME, NAME.yml and NAME-PROFILE.yml.
+	// Only the address links the caller to k. Spring names an application's own configs NAME, NAME.yml and
+	// NAME-PROFILE.yml, so remove one suffix at a time, and check whether another service has that name.
 	for name := u.to.Name; name != "" && name != k.Service; name = name[:max(0, strings.LastIndexAny(name, ".-"))] {
 		if exists(name) {
 			return false

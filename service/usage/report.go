@@ -50,12 +50,16 @@ type Report struct {
 // Report returns the usage in a namespace during the given number of past days.
 func (s *Service) Report(ctx context.Context, namespace string, days int, viewer auth.Viewer) *Report {
 	r := &Report{Edges: []Edge{}, namespace: namespace, viewer: viewer, naming: s.o.Naming}
-	merged, pollers := map[[2]Party]*Edge{}, map[*Edge]overlap.IDs{}
+	merged := map[[2]Party]*Edge{}     // by caller and target
+	pollers := map[*Edge]overlap.IDs{} // the HTTP subscribers that each edge has counted so far
 	merge := func(a edgesResponse) {
-		r.Since, r.Lossy = max(r.Since, a.Since), r.Lossy || a.Lost
-		position := 0
+		r.Since = max(r.Since, a.Since)
+		r.Lossy = r.Lossy || a.Lost
+		position := 0 // of the next edge in a
 		add := func(n edgeRecord) {
-			if e, ids := r.merge(merged, n), a.Pollers[position]; e != nil && ids != nil {
+			e := r.merge(merged, n)
+			// An HTTP subscriber is counted by every node that it polls, so subtract the repeats.
+			if ids := a.Pollers[position]; e != nil && ids != nil {
 				known := pollers[e]
 				e.Clients -= int32(known.Merge(ids)) //nolint:gosec // at most overlap.MaxIDs
 				pollers[e] = known
@@ -69,7 +73,7 @@ func (s *Service) Report(ctx context.Context, namespace string, days int, viewer
 			add(n)
 		}
 	}
-	q := edgesRequest{namespace, days, true}
+	q := edgesRequest{Namespace: namespace, Days: days, Packed: true}
 	merge(s.localEdges(q))
 	r.Answered = peers.Ask(ctx, s.o.Peers, rpcUsage, q, merge)
 	for _, e := range merged {
@@ -157,17 +161,20 @@ type Affected struct {
 
 // Impact returns the parties that would be affected if p became unavailable, nearest first.
 func (r *Report) Impact(p Party) []Affected {
-	callers, seen, all := r.callersByTarget(), map[Party]bool{p: true}, []Affected{{p, 0}}
+	callers := r.callersByTarget()
+	seen := map[Party]bool{p: true}
+	all := []Affected{{p, 0}} // also the queue of the breadth-first search
 	interfaces := DubboInterfaces(r.naming, r.namespace, r.viewer)
 	add := func(c Party, distance int) {
 		if !seen[c] {
-			seen[c], all = true, append(all, Affected{c, distance})
+			seen[c] = true
+			all = append(all, Affected{c, distance})
 		}
 	}
 	for i := 0; i < len(all); i++ {
 		for _, c := range callers[all[i].Party] {
 			add(c, all[i].Distance+1)
-			for _, provided := range interfaces[c] {
+			for _, provided := range interfaces[c] { // the Dubbo interfaces of a caller are affected with it
 				add(provided, all[i].Distance+1)
 			}
 			delete(interfaces, c)
@@ -182,7 +189,7 @@ func (r *Report) Cycles() [][]Party {
 	callers, cycles := r.dependentsByParty(), [][]Party{}
 	position := map[Party]int{} // 1-based stack position; larger than any position once the component is complete
 	var stack []Party
-	var visit func(Party) int
+	var visit func(Party) int // returns the lowest stack position that is reachable from a party
 	visit = func(p Party) int {
 		if at := position[p]; at > 0 {
 			return at

@@ -112,7 +112,7 @@ func (s *Service) save() {
 // drainQueries moves the buffered queries to the table. The caller must hold s.mu.
 func (s *Service) drainQueries(now time.Time) {
 	if now.Sub(s.callers.builtAt) > sampleTTL {
-		s.callers.builtAt = time.Time{}
+		s.callers.builtAt = time.Time{} // rebuild the address index when it is next used
 	}
 	ms := now.UnixMilli()
 	s.o.Queries.drain(func(target, ip, app []byte, count int64) {
@@ -133,13 +133,17 @@ func (s *Service) addEdge(target, ip, app []byte, seen Seen) {
 // sample updates the table from the buffered queries and the current subscriptions and listeners.
 // The caller must hold s.mu.
 func (s *Service) sample(now time.Time) {
-	s.sampledAt, s.sampleSize, s.callers.builtAt = now, 0, time.Time{}
+	s.sampledAt = now
+	s.sampleSize = 0
+	s.callers.builtAt = time.Time{} // rebuild the address index when it is next used
 	s.drainQueries(now)
 	for _, seen := range s.table.all {
 		seen.Clients = 0
 	}
 	s.table.pollers = s.table.pollers[:0]
 	one := Seen{First: now.UnixMilli(), Last: now.UnixMilli(), Clients: 1}
+	// count records one subscription or listener. The callers are ownServices, the services that the client has
+	// registered. Without any, the caller is derived from ip and app. poller is the ID of an HTTP subscriber, or "".
 	count := func(via string, to Party, ownServices []*naming.Key, ip, app, poller string) {
 		s.sampleSize++
 		s.target = appendTarget(s.target[:0], via, to)

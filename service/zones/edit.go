@@ -63,8 +63,10 @@ func (s *Service) Remove(ctx context.Context, ref Ref) error {
 // edit function is called again if the write conflicts and is retried.
 func (s *Service) PutRecord(ctx context.Context, ref Ref, id string, edit func(*Record), permit Permit) (e *Entry, err error) {
 	err = s.modify(ctx, ref, requireZone(func(old *Zone) (*Zone, error) {
-		entries, at := append(slices.Clone(old.Entries), &Entry{Record: Record{Weight: 1}}), len(old.Entries)
-		if id != "" {
+		// Append a blank record for edit to fill in. at is the index of the record to edit.
+		entries := append(slices.Clone(old.Entries), &Entry{Record: Record{Weight: 1}})
+		at := len(old.Entries)
+		if id != "" { // edit an existing record instead
 			entries = entries[:at]
 			if at, err = old.indexOfRecord(id); err != nil {
 				return nil, err
@@ -152,7 +154,7 @@ func (s *Service) Import(ctx context.Context, in Import) (Imported, error) {
 func (s *Service) ImportFile(ctx context.Context, in Import) (r Report, err error) {
 	err = s.modify(ctx, in.Ref, func(name string, old *Zone) (*Zone, error) {
 		base := old
-		r = (Report{})
+		r = (Report{}) // this function runs again after a conflict
 		if old == nil {
 			base = &Zone{Name: name, Settings: Settings{TTL: DefaultTTL}}
 			r.Created, r.Near = true, s.similarZone(name)
@@ -175,6 +177,7 @@ func (s *Service) ImportFile(ctx context.Context, in Import) (r Report, err erro
 			return file, nil
 		}
 		r.Before, r.After = base.diffLines(file), file.diffLines(base)
+		// Check the size limit, and return the old zone, so that nothing is written.
 		_, err = encode(file)
 		return old, err
 	})

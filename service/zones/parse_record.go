@@ -45,7 +45,7 @@ func (p *fileParser) addRecord(raw rawRecord) error {
 	if err := p.in.May.checkEntry(e); err != nil {
 		return err
 	}
-	if len(options) == 0 && !p.exported {
+	if len(options) == 0 && !p.exported { // the record was not written for Pharos
 		p.warnProviderFeatures(e)
 		p.reuseSpelling(e)
 		p.unifyTTL(e, raw.generated)
@@ -74,6 +74,8 @@ func (p *fileParser) buildEntry(raw rawRecord, value string, options map[string]
 	return e, err
 }
 
+// add adds e to the zone, and ignores a duplicate. If ownTTL is true, e retains its TTL even if that equals the
+// zone's default.
 func (p *fileParser) add(e *Entry, ownTTL bool) error {
 	if !ownTTL {
 		p.z.setTTL(e, *e.TTL)
@@ -117,8 +119,9 @@ func (p *fileParser) reuseSpelling(e *Entry) {
 
 // rrset holds the records of one name and type, which share a TTL (RFC 2181, section 5.2).
 type rrset struct {
-	ttl, run int
-	entries  []*Entry
+	ttl     int
+	run     int // the fileParser.ownerRun of the last record that $GENERATE did not produce; -1 if there is none
+	entries []*Entry
 }
 
 // unifyTTL resolves conflicting TTLs in a record set as BIND does. The first TTL wins among
@@ -127,7 +130,7 @@ func (p *fileParser) unifyTTL(e *Entry, generated bool) {
 	key := e.Owner + " " + e.Type
 	set := cmp.Or(p.sets[key], &rrset{ttl: *e.TTL, run: -1})
 	if own, other := *e.TTL, set.ttl; own != other {
-		if set.run != p.ownerRun {
+		if set.run != p.ownerRun { // the file has returned to this owner
 			set.ttl = own
 		}
 		for _, o := range set.entries {
@@ -137,7 +140,8 @@ func (p *fileParser) unifyTTL(e *Entry, generated bool) {
 	}
 	e.TTL = new(set.ttl)
 	if !generated {
-		set.run, p.lastTTL = p.ownerRun, e.TTL
+		set.run = p.ownerRun
+		p.lastTTL = e.TTL
 	}
 	p.sets[key] = set
 	if len(set.entries) < MaxPerName && !slices.ContainsFunc(set.entries, func(o *Entry) bool { return o.ID == e.ID }) {
@@ -168,11 +172,14 @@ func (p *fileParser) warnProviderFeatures(e *Entry) {
 // creates or replaces the zone, it also supplies the zone's settings.
 func (p *fileParser) handleSOA(raw rawRecord, soa *dns.SOA) error {
 	name := raw.owner
-	if written := strings.ToLower(p.stmt.words[0]); (!p.stmt.indented && strings.Contains(written, ".")) || written+"." == p.z.Name {
-		name = dns.Fqdn(written) // Cloudflare omits the final dot
+	// Cloudflare omits the final dot of the zone name, so also try the owner as it is written.
+	written := strings.ToLower(p.stmt.words[0])
+	hasDottedOwner := !p.stmt.indented && strings.Contains(written, ".")
+	if hasDottedOwner || written+"." == p.z.Name {
+		name = dns.Fqdn(written)
 	}
 	switch {
-	case raw.owner == p.z.Name || name == p.z.Name:
+	case raw.owner == p.z.Name || name == p.z.Name: // the record belongs to the zone
 	case isDoubled(name, p.z.Name):
 		return fatalError{fmt.Errorf("%.80s repeats the zone name; end $ORIGIN with a dot", name)}
 	default:

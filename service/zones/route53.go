@@ -45,7 +45,7 @@ type route53Parser struct {
 func parseRoute53(text string) iter.Seq[statement] {
 	p := &route53Parser{Decoder: json.NewDecoder(strings.NewReader(text)), text: text, line: 1}
 	err := p.parseDocument()
-	if _, end := p.Token(); err == nil && !errors.Is(end, io.EOF) {
+	if _, endErr := p.Token(); err == nil && !errors.Is(endErr, io.EOF) { // something follows the document
 		err = errNotRoute53
 	}
 	if err != nil {
@@ -57,7 +57,8 @@ func parseRoute53(text string) iter.Seq[statement] {
 // nextLine returns the line of the next value.
 func (p *route53Parser) nextLine() int {
 	next := max(p.offset, len(p.text)-len(strings.TrimLeft(p.text[p.InputOffset():], ", \t\n")))
-	p.offset, p.line = next, p.line+strings.Count(p.text[p.offset:next], "\n")
+	p.line += strings.Count(p.text[p.offset:next], "\n")
+	p.offset = next
 	return p.line
 }
 
@@ -76,11 +77,11 @@ func (p *route53Parser) parseDocument() error {
 	if strings.HasPrefix(strings.TrimSpace(p.text), "[") {
 		return p.parseRecordSets()
 	}
-	_, err := p.Token()
+	_, err := p.Token() // the opening brace
 	for err == nil && p.More() {
 		var key json.Token
 		if key, err = p.Token(); key != "ResourceRecordSets" {
-			err = cmp.Or(err, p.Decode(new(json.RawMessage)))
+			err = cmp.Or(err, p.Decode(new(json.RawMessage))) // skip the value of any other key
 		} else if err := p.parseRecordSets(); err != nil {
 			return err
 		}
@@ -88,8 +89,8 @@ func (p *route53Parser) parseDocument() error {
 			return errors.New("the file contains only one page of Route 53 records; export them again without --max-items or --no-paginate")
 		}
 	}
-	if _, end := p.Token(); err != nil || end != nil {
-		return explainJSONError(cmp.Or(err, end))
+	if _, endErr := p.Token(); err != nil || endErr != nil { // the closing brace
+		return explainJSONError(cmp.Or(err, endErr))
 	}
 	if len(p.statements) == 0 {
 		return errNotRoute53
@@ -128,6 +129,8 @@ func octalToDecimal(text string) string {
 	})
 }
 
+// statements converts the set to zone file statements on the given line. An alias gets the class AWS, which the
+// zone file parser reports as unsupported. A routing policy becomes a comment, which causes a warning.
 func (set *recordSet) statements(line int) (all []statement) {
 	name := strings.Replace(set.Name, `\052`, "*", 1)
 	if target := set.AliasTarget.DNSName; target != "" {
@@ -140,6 +143,7 @@ func (set *recordSet) statements(line int) (all []statement) {
 	}
 	for _, record := range set.ResourceRecords {
 		value, err := splitValue(octalToDecimal(record.Value))
+		// The second word is the TTL or, if the set has none, the class.
 		words := append([]string{name, cmp.Or(set.TTL.String(), "IN"), set.Type}, value...)
 		all = append(all, statement{line: line, words: words, comments: comments, err: err})
 	}
