@@ -31,13 +31,16 @@ var metadataSources = []struct { //nolint:gochecknoglobals // a constant table
 func derive(v *naming.View) (c Card, keys []string) {
 	c.Lifecycle = Live
 	for _, source := range metadataSources {
-		text := ""
+		accepted := "" // the field's valid values so far, each followed by the separator
 		for _, key := range source.keys {
-			value, next := normalizeValue(source.field, key, metadataValue(v, key)), c
-			if value == "" || next.setField(source.field, text+value) != nil {
+			value := normalizeValue(source.field, key, metadataValue(v, key))
+			candidate := c // a copy, because setField changes the field even if the value is invalid
+			if value == "" || candidate.setField(source.field, accepted+value) != nil {
 				continue
 			}
-			c, keys, text = next, append(keys, key), text+value+source.separator
+			c = candidate
+			keys = append(keys, key)
+			accepted = accepted + value + source.separator
 			if source.separator == "" {
 				break
 			}
@@ -47,6 +50,8 @@ func derive(v *naming.View) (c Card, keys []string) {
 	return c, keys
 }
 
+// metadataValue returns the value of key in the service's metadata or, if it is empty there, in the first
+// sampled instance that has a value.
 func metadataValue(v *naming.View, key string) string {
 	value, _ := v.Metadata().Get(key)
 	for i := 0; value == "" && i < min(len(v.Instances), maxSampledInstances); i++ {

@@ -58,10 +58,16 @@ func (a Availability) Missed(_ context.Context, n *naming.Service, viewer auth.V
 	return viewsOf(n, removedServices(n, viewer, f, a.troubled()))
 }
 
+// removedServices returns the services in troubled that are down, are not in the registry, match f and are
+// visible to the viewer. If f.State is sla.Down, the kind and metadata in f are ignored.
 func removedServices(n *naming.Service, viewer auth.Viewer, f *ServiceFilter, troubled map[naming.Key]sla.Status) (removed []*naming.Brief) {
 	for k, st := range troubled {
 		b := n.Brief(k)
-		if st.State == sla.Down && !b.Exists && f.matchesKey(k) && viewer.Sees(k.Resource()) && (f.State == sla.Down || f.matchesAttributes(b)) {
+		vanished := st.State == sla.Down && !b.Exists
+		if !vanished || !f.matchesKey(k) || !viewer.Sees(k.Resource()) {
+			continue
+		}
+		if f.State == sla.Down || f.matchesAttributes(b) {
 			removed = append(removed, b)
 		}
 	}

@@ -44,14 +44,34 @@ func (f *ConfigFilter) isEmpty() bool {
 // comparisons come last.
 func (f *ConfigFilter) matches(x config.Found, n listeners.Counts) bool {
 	k, v, about := x.Key, x.Item.Formal, x.About()
-	switch {
-	case !f.DataID.Match(k.DataID), !f.Group.Match(k.Group), !f.App.Match(about.AppName), !f.Desc.Match(about.Desc), !f.User.Match(about.User),
-		len(f.Types) > 0 && !slices.Contains(f.Types, v.Type), f.After > 0 && v.Modified < f.After, !hasAll(about.Tags, f.Tags),
-		!f.Any.Blank() && !f.Any.Match(k.DataID) && !f.Any.Match(k.Group) && !f.Any.Match(about.AppName) && !f.Any.Match(about.Desc) && !f.Any.Match(about.Tags),
-		f.State == ConfigGray && !x.Gray(), f.State == ConfigListened && n.All[*k] == 0, f.State == ConfigBehind && n.Behind[*k] == 0:
+	if !f.DataID.Match(k.DataID) || !f.Group.Match(k.Group) ||
+		!f.App.Match(about.AppName) || !f.Desc.Match(about.Desc) || !f.User.Match(about.User) {
 		return false
 	}
-	return true
+	if len(f.Types) > 0 && !slices.Contains(f.Types, v.Type) {
+		return false
+	}
+	if f.After > 0 && v.Modified < f.After {
+		return false
+	}
+	if !hasAll(about.Tags, f.Tags) {
+		return false
+	}
+	matchesAny := f.Any.Blank() || f.Any.Match(k.DataID) || f.Any.Match(k.Group) ||
+		f.Any.Match(about.AppName) || f.Any.Match(about.Desc) || f.Any.Match(about.Tags)
+	if !matchesAny {
+		return false
+	}
+	switch f.State {
+	case ConfigGray:
+		return x.Gray()
+	case ConfigListened:
+		return n.All[*k] != 0
+	case ConfigBehind:
+		return n.Behind[*k] != 0
+	default:
+		return true
+	}
 }
 
 // hasAll reports whether a comma-separated list contains every item in want.
@@ -77,10 +97,11 @@ func (c Configs) Find(ctx context.Context, viewer auth.Viewer, secrets mask.View
 		return found, nil
 	}
 	var matches []config.Found
-	listed := map[*config.Key]bool{}
+	listed := map[*config.Key]bool{} // a config is listed once, even if several of its versions match
 	err := c.Config.SearchCopies(ctx, found, func(x config.Found, _ string, content []byte) {
 		if !listed[x.Key] && secrets.Finds(*x.Key, content, f.Content) {
-			matches, listed[x.Key] = append(matches, x), true
+			matches = append(matches, x)
+			listed[x.Key] = true
 		}
 	})
 	return matches, err
@@ -100,14 +121,14 @@ func (c Configs) FindIn(ctx context.Context, viewer auth.Viewer, secrets mask.Vi
 // CompareConfigs returns a function that orders configs by a column and then by name. For an
 // unknown column it orders by name only.
 func CompareConfigs(column string, n listeners.Counts) func(a, b config.Found) int {
-	names := func(a, b config.Found) int {
+	byName := func(a, b config.Found) int {
 		return cmp.Or(cmp.Compare(a.Key.DataID, b.Key.DataID), cmp.Compare(a.Key.Group, b.Key.Group), cmp.Compare(a.Key.Tenant, b.Key.Tenant))
 	}
-	byNumber := func(of func(config.Found) int64) func(a, b config.Found) int {
-		return func(a, b config.Found) int { return cmp.Or(cmp.Compare(of(a), of(b)), names(a, b)) }
+	byNumber := func(value func(config.Found) int64) func(a, b config.Found) int {
+		return func(a, b config.Found) int { return cmp.Or(cmp.Compare(value(a), value(b)), byName(a, b)) }
 	}
-	byText := func(of func(config.Found) string) func(a, b config.Found) int {
-		return func(a, b config.Found) int { return cmp.Or(cmp.Compare(of(a), of(b)), names(a, b)) }
+	byText := func(value func(config.Found) string) func(a, b config.Found) int {
+		return func(a, b config.Found) int { return cmp.Or(cmp.Compare(value(a), value(b)), byName(a, b)) }
 	}
 	switch column {
 	case "groupName":
@@ -125,7 +146,7 @@ func CompareConfigs(column string, n listeners.Counts) func(a, b config.Found) i
 	case "listeners":
 		return byNumber(func(x config.Found) int64 { return int64(n.All[*x.Key]) })
 	default:
-		return names
+		return byName
 	}
 }
 

@@ -67,7 +67,11 @@ func (l *serviceList) matchesKey(k naming.Key) bool {
 // matches reports whether a service passes the query's filters. It does not check that the service
 // is registered.
 func (l *serviceList) matches(b *naming.Brief) bool {
-	return l.matchesKey(b.Key()) && l.filter.matchesAttributes(b) && l.hasState(b, l.q.State) && (l.q.Cards == nil || l.Cards == nil || l.Cards.Matches(b.Key(), l.q.Cards))
+	if !l.matchesKey(b.Key()) || !l.filter.matchesAttributes(b) || !l.hasState(b, l.q.State) {
+		return false
+	}
+	filtersByCatalog := l.q.Cards != nil && l.Cards != nil
+	return !filtersByCatalog || l.Cards.Matches(b.Key(), l.q.Cards)
 }
 
 // registered returns the matching services that are in the registry.
@@ -91,7 +95,8 @@ func (l *serviceList) unregistered() (out []*naming.Brief) {
 	seen := map[naming.Key]bool{}
 	for _, k := range keys {
 		if b := l.registry.Brief(k); !b.Exists && !seen[k] && l.matches(b) {
-			out, seen[k] = append(out, b), true
+			out = append(out, b)
+			seen[k] = true
 		}
 	}
 	return out
@@ -101,7 +106,12 @@ func (l *serviceList) unregistered() (out []*naming.Brief) {
 // unregistered services.
 func (l *serviceList) summary(sums *naming.Sums, unregistered []*naming.Brief) Summary {
 	s := Summary{
-		Services: sums.Services + len(unregistered), Instances: sums.Instances, Unhealthy: sums.Instances - sums.Healthy, Empty: sums.Empty, Protected: sums.Protected, Down: sums.Down + sums.Offline,
+		Services:  sums.Services + len(unregistered),
+		Instances: sums.Instances,
+		Unhealthy: sums.Instances - sums.Healthy,
+		Empty:     sums.Empty,
+		Protected: sums.Protected,
+		Down:      sums.Down + sums.Offline,
 	}
 	count := func(state string) {
 		if state == sla.Down {
@@ -110,16 +120,19 @@ func (l *serviceList) summary(sums *naming.Sums, unregistered []*naming.Brief) S
 			s.Degraded++
 		}
 	}
+	// Add the registered services with a troubled SLA state, except those that s.Down already includes.
 	for k, st := range l.troubledStatus {
 		if b := l.registry.Brief(k); b.Exists && !isDown(b) && l.matches(b) {
 			count(st.State)
 		}
 	}
+	// Add the services that are degraded although their SLA state is not troubled.
 	for _, b := range l.registry.Faulty(l.visibleScope()) {
 		if _, counted := l.troubledStatus[b.Key()]; !counted && l.hasState(b, stateDegraded) && l.matches(b) {
 			s.Degraded++
 		}
 	}
+	// An unregistered service counts as empty, and as down or degraded, only if its SLA state is troubled.
 	for _, b := range unregistered {
 		if st, ok := l.troubledStatus[b.Key()]; ok {
 			s.Empty++
@@ -186,7 +199,8 @@ func (a Availability) hasState(b *naming.Brief, state string) bool {
 // orders by name only. For "sla", the services in ranked (the Keys of an sla.Board) come first, in
 // that order, and the others follow with the worst state first.
 func (a Availability) Compare(n *naming.Service, column string, _ []*naming.View, ranked []naming.Key) func(x, y *naming.View) int {
-	compare, brief := a.compare(column, ranked), memoize(func(v *naming.View) *naming.Brief { return n.Brief(v.Key) })
+	compare := a.compare(column, ranked)
+	brief := memoize(func(v *naming.View) *naming.Brief { return n.Brief(v.Key) })
 	return func(x, y *naming.View) int { return compare(brief(x), brief(y)) }
 }
 
@@ -199,6 +213,8 @@ func (a Availability) compare(column string, ranked []naming.Key) func(x, y *nam
 			return cmp.Or(strings.ToLower(c.Owner+c.Team), "\xff") // services without an owner sort last
 		})), rest)
 	case column == "sla":
+		// The sort key of a ranked service is negative, so it sorts first. Any other service reads as 0 in
+		// places, and cmp.Or then uses the index of its state.
 		places := make(map[naming.Key]int, len(ranked))
 		for i, k := range ranked {
 			places[k] = i - len(ranked)
@@ -212,14 +228,14 @@ func (a Availability) compare(column string, ranked []naming.Key) func(x, y *nam
 	}
 }
 
-// memoize returns a function that calls of once per row and caches the result. Sort keys need this,
+// memoize returns a function that calls compute once per row and caches the result. Sort keys need this,
 // because they are expensive to compute and could change during a sort.
-func memoize[R comparable, V any](of func(R) V) func(R) V {
+func memoize[R comparable, V any](compute func(R) V) func(R) V {
 	values := map[R]V{}
 	return func(row R) V {
 		v, ok := values[row]
 		if !ok {
-			v = of(row)
+			v = compute(row)
 			values[row] = v
 		}
 		return v

@@ -15,6 +15,7 @@ var errChanging = errors.New("the config kept changing while it was being read")
 // handleEvent applies a change in the database to the cache.
 func (s *Service) handleEvent(e *persistence.Event) {
 	if e.Cause != persistence.Committed {
+		// The arguments are evaluated here, so countIfStale receives the item from before the event.
 		defer s.countIfStale(e.Key, s.cache.Get(e.Key))
 	}
 	switch e.Kind {
@@ -34,7 +35,7 @@ func (s *Service) handleEvent(e *persistence.Event) {
 		s.cache.removeGray(e.Key, e.Grays[0].Name)
 	case persistence.ConfigsReset:
 		s.Reload()
-	default:
+	default: // other events do not affect the cache
 	}
 }
 
@@ -47,7 +48,9 @@ func (s *Service) replaceItem(e *persistence.Event) {
 	for done := false; !done; { // only a concurrent Load can interfere
 		old := s.cache.Get(e.Key)
 		now := s.itemFromRows(e.Main, e.Grays, old)
-		done = old == now || (sameContent(old, now) && (old.Formal == nil || old.Formal.sameRow(now.Formal))) || s.cache.compareAndSwap(e.Key, old, now)
+		unchanged := old == now || (sameContent(old, now) && (old.Formal == nil || old.Formal.sameRow(now.Formal)))
+		done = unchanged || s.cache.compareAndSwap(e.Key, old, now)
+		// itemFromRows cached the content of the versions that it built. Evict any that were not stored.
 		s.contents.evictReplaced(now, s.cache.Get(e.Key))
 	}
 }
@@ -78,7 +81,8 @@ func (c *Copy) sameRow(n *Copy) bool {
 	return c.Modified == n.Modified && c.Type == n.Type && c.About.equal(n.About)
 }
 
-// countIfStale counts a config whose content a read has changed from old.
+// countIfStale counts config k as stale if its cached content differs from old, the item that was cached
+// before a database read. It counts nothing until the first Load has finished.
 func (s *Service) countIfStale(k Key, old *Item) {
 	if s.loads.done.Load() && !sameContent(old, s.cache.Get(k)) {
 		s.stale.Add(1)
@@ -99,7 +103,7 @@ func (s *Service) Compare(ctx context.Context, keys []Key) (stale int, err error
 // The database may have changed while the cache was loaded.
 func (s *Service) joinFeed(ctx context.Context) error {
 	var keys []Key
-	served := s.db.Served()
+	served := s.db.Served() // MD5 by key; after the loop, only the configs that the cache lacks remain
 	s.cache.forEach(func(e *entry) {
 		if md5, ok := served[e.key]; !ok || md5 != cmp.Or(e.item.Formal, &Copy{}).MD5 {
 			keys = append(keys, e.key)

@@ -46,9 +46,10 @@ func (s *Service) Load(ctx context.Context) error {
 	if s.db.Shared() && s.loads.done.Load() {
 		return cmp.Or(s.db.Sync(ctx, persistence.SyncScope{All: true}), s.joinFeed(ctx))
 	}
-	// before holds the expected items of the configs that may still change during this load, and seen
-	// records which of their versions the database has. Neither map grows for a config that has
-	// only a main version.
+	// The load replaces a cached item only by compare-and-swap, so that it cannot undo a concurrent write.
+	// before holds the item that the next swap of each config expects, and seen records the versions that
+	// the database has. A config with only a main version leaves before once its row is loaded, and is not
+	// added to seen. After the scans, the versions in before that were not seen are removed from the cache.
 	before := s.cache.snapshot()
 	seen := map[versionRef]bool{}
 	if err := s.db.ScanConfigs(ctx, func(r *Row) error { return s.loadMainVersion(ctx, r, before, seen) }); err != nil {
@@ -99,7 +100,7 @@ func withoutUnseen(k Key, it *Item, seen map[versionRef]bool) *Item {
 	return it
 }
 
-// loadMainVersion caches the metadata of a main version.
+// loadMainVersion caches the metadata of a main version. Load describes before and seen.
 func (s *Service) loadMainVersion(ctx context.Context, r *Row, before map[Key]*Item, seen map[versionRef]bool) error {
 	c, err := s.copyFromSummary(ctx, r, deref(r.Tags))
 	if err != nil {
@@ -112,12 +113,17 @@ func (s *Service) loadMainVersion(ctx context.Context, r *Row, before map[Key]*I
 			it = cached // the config was deleted and created again during the scan
 		}
 	}
-	if old := it; c != nil && (!old.isListed() || old.Formal.MD5 != c.MD5 || !old.Formal.sameRow(c)) {
-		it = old.withMainVersion(c)
-		s.storeLoaded(k, old, it)
+	if c != nil { // nil if the config is gone or unreadable
+		old := it
+		upToDate := old.isListed() && old.Formal.MD5 == c.MD5 && old.Formal.sameRow(c)
+		if !upToDate {
+			it = old.withMainVersion(c)
+			s.storeLoaded(k, old, it)
+		}
 	}
 	if it != nil && len(it.grays) > 0 {
-		before[k], seen[versionRef{key: k}] = it, true
+		before[k] = it // the canary versions have yet to be compared with the database
+		seen[versionRef{key: k}] = true
 	} else {
 		delete(before, k)
 	}
@@ -140,6 +146,7 @@ func (s *Service) copyFromSummary(ctx context.Context, r *persistence.ConfigInfo
 	return s.copyFromRow(full, tags), nil
 }
 
+// loadGrays caches the metadata of all canary versions, page by page. Load describes before and seen.
 func (s *Service) loadGrays(ctx context.Context, before map[Key]*Item, seen map[versionRef]bool) error {
 	for after := int64(0); ; {
 		rows, err := s.db.GraySizes(ctx, after, loadPageSize)
@@ -147,7 +154,9 @@ func (s *Service) loadGrays(ctx context.Context, before map[Key]*Item, seen map[
 			return err
 		}
 		if s.expectItems(rows, before, seen) {
-			continue // the rows must be newer than the expected items, or they could undo a write
+			// Read the same page again. The rows must be newer than the items in before, or they could
+			// undo a write.
+			continue
 		}
 		for i := range rows {
 			after = rows[i].ID
@@ -161,13 +170,15 @@ func (s *Service) loadGrays(ctx context.Context, before map[Key]*Item, seen map[
 	}
 }
 
-// expectItems adds the cached items of the rows' configs to before, and reports whether any was
-// missing.
+// expectItems adds the cached item of each row's config to before, unless before has the config already, and
+// reports whether it added any. It marks their main versions as seen, so that Load does not remove them.
 func (s *Service) expectItems(rows []persistence.Gray, before map[Key]*Item, seen map[versionRef]bool) (added bool) {
 	for i := range rows {
 		k := rows[i].ConfigKey
 		if _, ok := before[k]; !ok {
-			before[k], seen[versionRef{key: k}], added = s.cache.Get(k), true, true
+			before[k] = s.cache.Get(k)
+			seen[versionRef{key: k}] = true
+			added = true
 		}
 	}
 	return added
@@ -196,10 +207,13 @@ func (s *Service) recordIfOrphaned(ctx context.Context, r *persistence.Gray) (bo
 	if s.loads.done.Load() {
 		return false, nil
 	}
-	at, err := s.db.RemovedAt(ctx, r.ConfigKey)
-	// An unknown or future time, as in a row that was edited by hand, does not show which came first.
-	if err != nil || !at.After(r.Modified) || r.Modified.Unix() <= 0 || time.Until(at) > time.Minute {
+	removedAt, err := s.db.RemovedAt(ctx, r.ConfigKey)
+	if err != nil || !removedAt.After(r.Modified) {
 		return false, err
+	}
+	// An unknown or future time, as in a row that was edited by hand, does not show which came first.
+	if r.Modified.Unix() <= 0 || time.Until(removedAt) > time.Minute {
+		return false, nil
 	}
 	s.loads.addOrphan(r)
 	return true, nil

@@ -136,8 +136,9 @@ func (s *Set) record(ctx context.Context, op persistence.Op) (none persistence.R
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// A write that is already planned for this version takes precedence over the stored state.
 	w.Before = cmp.Or(s.plannedMD5[versionRef{w.Key, w.Gray}], w.Before)
-	w.After = cmp.Or(w.After, w.Before)
+	w.After = cmp.Or(w.After, w.Before) // After is empty for a metadata update, which leaves the MD5 unchanged
 	switch exists := w.Before != ExpectAbsent; {
 	case !exists && w.After == ExpectAbsent:
 		return none, persistence.ErrNotFound
@@ -163,7 +164,8 @@ func (s *Set) add(ctx context.Context, w *Write) error {
 	if w.Key.Tenant != s.Tenant {
 		return badParamf("a change set cannot span namespaces; send a separate request for each namespace")
 	}
-	s.Writes, s.contentBytes = append(s.Writes, w), s.contentBytes+len(contentOf(w.Op))
+	s.Writes = append(s.Writes, w)
+	s.contentBytes += len(contentOf(w.Op))
 	return nil
 }
 
@@ -187,8 +189,8 @@ func (s *Service) storedMD5(ctx context.Context, k Key, gray string) (string, er
 
 // precondition is the state that an op requires of the version that it writes.
 type precondition struct {
-	md5             string
-	absent, present bool
+	md5             string // the required MD5; empty if any is accepted
+	absent, present bool   // the version must not exist, or must exist
 }
 
 // writeFromOp returns the Write for op and its precondition. It reports false if a change set does

@@ -40,7 +40,8 @@ func (s *Set) Apply(ctx context.Context) (*Applied, error) {
 	if err := s.deriveExtras(ctx); err != nil {
 		return nil, err
 	}
-	ctx, j := s.withAuthor(ctx), s.s.journal
+	ctx = s.withAuthor(ctx)
+	j := s.s.journal
 	if j == nil || (len(s.Writes) <= 1 && len(s.Extras) == 0) { // a single write is already atomic
 		return s.execute(ctx, nil)
 	}
@@ -172,10 +173,10 @@ func (s *Set) runAfterHooks(ctx context.Context, e *journalEntry, out *Applied) 
 // records each rejection in Write.Err, and returns only transient errors.
 func (s *Set) writeAll(ctx context.Context, e *journalEntry) error {
 	var order []Key
-	of := map[Key][]*Write{}
+	writesByKey := map[Key][]*Write{}
 	for _, w := range s.Writes {
-		of[w.Key] = append(of[w.Key], w)
-		if len(of[w.Key]) == 1 {
+		writesByKey[w.Key] = append(writesByKey[w.Key], w)
+		if len(writesByKey[w.Key]) == 1 {
 			order = append(order, w.Key)
 		}
 	}
@@ -186,12 +187,13 @@ func (s *Set) writeAll(ctx context.Context, e *journalEntry) error {
 	}
 	var halted atomic.Bool
 	for _, k := range order {
-		g.Go(func() error { return s.writeSequence(ctx, e, of[k], &halted) })
+		g.Go(func() error { return s.writeSequence(ctx, e, writesByKey[k], &halted) })
 	}
 	return g.Wait()
 }
 
-// writeSequence performs the writes of one config in order, and skips the rest after a rejection.
+// writeSequence performs the writes of one config in order, and skips the rest after a rejection. All
+// sequences of a set share halted: once it is set, a sequence that has not started skips all its writes.
 func (s *Set) writeSequence(ctx context.Context, e *journalEntry, writes []*Write, halted *atomic.Bool) error {
 	rejected := halted.Load()
 	for i, w := range writes {
@@ -227,7 +229,8 @@ func (s *Set) write(ctx context.Context, e *journalEntry, w *Write, later []*Wri
 	op := asCompareAndSet(w.Op, w.Before)
 	switch o := op.(type) {
 	case persistence.PublishConfig:
-		o.Count, err = s.s.usageQuotas(), s.s.checkQuotas(ctx, Publish{Key: o.ConfigKey, Content: o.Content})
+		o.Count = s.s.usageQuotas()
+		err = s.s.checkQuotas(ctx, Publish{Key: o.ConfigKey, Content: o.Content})
 		op = o
 	case persistence.RemoveConfig:
 		o.Count = s.s.usageQuotas()
@@ -241,9 +244,14 @@ func (s *Set) write(ctx context.Context, e *journalEntry, w *Write, later []*Wri
 	if err = translateWriteError(err); !Overtook(err) {
 		return err
 	}
-	now, readErr := s.s.storedMD5(ctx, w.Key, w.Gray)
-	if readErr != nil || now == w.After || slices.ContainsFunc(later, func(l *Write) bool { return l.Gray == w.Gray && l.After == now }) {
+	stored, readErr := s.s.storedMD5(ctx, w.Key, w.Gray)
+	if readErr != nil {
 		return readErr
+	}
+	alreadyApplied := stored == w.After ||
+		slices.ContainsFunc(later, func(l *Write) bool { return l.Gray == w.Gray && l.After == stored })
+	if alreadyApplied {
+		return nil
 	}
 	return err
 }

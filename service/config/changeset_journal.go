@@ -61,6 +61,7 @@ type journalEntry struct {
 	removedAt atomic.Int64 // the latest revision that removed the key
 }
 
+// isFinished reports whether any node has removed the set from the journal. It reports false if e is nil.
 func (e *journalEntry) isFinished() bool { return e != nil && e.removedAt.Load() > e.revision }
 
 // withFence returns a context whose writes fail with ErrConflict once e has left the journal, so
@@ -84,12 +85,14 @@ func (a *Applier) withFence(ctx context.Context, e *journalEntry) context.Contex
 // NewApplier creates the journal of s, and starts observing the commits of j.DB.
 func NewApplier(s *Service, j Journal) *Applier {
 	a := &Applier{s: s, j: j, legacyReaders: map[string]Reader{}}
-	s.journal, a.legacyReaders["changeset"] = a, a.readChangeSet
+	s.journal = a
+	a.legacyReaders["changeset"] = a.readChangeSet
 	a.pending.Store(true)
 	a.lastErrors.Store(&map[string]error{})
 	j.DB.ObserveRestore(func() { a.pending.Store(true) })
 	j.DB.Observe(func(op persistence.Op, res persistence.Result) {
 		if put, ok := op.(persistence.PutDocument); ok && (put.Kind == journalKind || a.legacyReaders[put.Kind] != nil) {
+			// An empty body removes the set from the journal, and res.ID is the revision of that removal.
 			if e, ok := a.inProgress.Load(put.Key); ok && put.Body == "" && put.Kind == journalKind {
 				e.(*journalEntry).removedAt.Store(res.ID)
 			}
@@ -123,6 +126,8 @@ func (a *Applier) catchUp(ctx context.Context) error {
 	return a.j.Current(ctx)
 }
 
+// putDocument writes a journal document and returns its new revision. replaces is the expected current
+// revision, or 0 for a new set. An empty body removes the set from the journal.
 func (a *Applier) putDocument(ctx context.Context, kind, key string, replaces int64, body string) (int64, error) {
 	res, err := a.j.Write(ctx, persistence.PutDocument{Rows: maxJournalRows, Document: persistence.Document{
 		Kind: kind, Key: key, Revision: replaces, Modified: time.Now().UnixMilli(), Body: body,
@@ -143,6 +148,7 @@ func (a *Applier) readDocument(ctx context.Context, kind, key string) (persisten
 // addEntry writes c to the journal and marks it as in progress on this node. It returns ErrBusy if
 // another set holds one of its locks.
 func (a *Applier) addEntry(ctx context.Context, c *Set) (_ *journalEntry, err error) {
+	// Sets with the same Lock have the same key, so they exclude each other. Any other set gets a random key.
 	e := &journalEntry{kind: journalKind, key: journalKey(c.Tenant, cmp.Or(c.Lock, rand.Text()))}
 	if _, taken := a.inProgress.LoadOrStore(e.key, e); taken {
 		return nil, ErrBusy
@@ -214,7 +220,8 @@ func (a *Applier) encodeSet(c *Set) (_ string, err error) {
 	return base64.StdEncoding.EncodeToString(b.Bytes()), nil
 }
 
-// documentJSON decrypts and decompresses a document of the current or a legacy journal.
+// documentJSON returns the JSON in a document of the current or a legacy journal. The body is encrypted,
+// base64 or plain JSON. The decrypted or decoded bytes are either JSON or gzip-compressed JSON.
 func (a *Applier) documentJSON(d *persistence.Document) (b []byte, err error) {
 	b = []byte(d.Body)
 	switch {
@@ -251,7 +258,8 @@ func (a *Applier) Run(ctx context.Context) error {
 			}
 			for i := range open {
 				if err := a.resumeEntry(ctx, &open[i]); err != nil {
-					all, failed[open[i].Key] = errors.Join(all, err), err
+					all = errors.Join(all, err)
+					failed[open[i].Key] = err
 				}
 			}
 		}
@@ -266,10 +274,15 @@ func (a *Applier) resumeEntry(ctx context.Context, d *persistence.Document) erro
 	const legacyGracePeriod = 5 * time.Second // for a node of an earlier release, which cannot be queried
 	const followerDelay = 30 * time.Second
 	age := time.Since(time.UnixMilli(d.Modified)).Abs()
-	if a.j.DB.IsInherited(d) || (!a.s.o.Leads() && (d.Kind != journalKind || age < followerDelay)) {
+	if a.j.DB.IsInherited(d) { // the set belongs to another server, which holds the recovery copy
 		return nil
 	}
-	e, busy := &journalEntry{kind: d.Kind, key: d.Key, revision: d.Revision}, d.Kind != journalKind && age < legacyGracePeriod
+	legacy := d.Kind != journalKind
+	if !a.s.o.Leads() && (legacy || age < followerDelay) {
+		return nil
+	}
+	e := &journalEntry{kind: d.Kind, key: d.Key, revision: d.Revision}
+	busy := legacy && age < legacyGracePeriod // whether another node may be applying the set
 	if a.j.Peers != nil && !a.isApplying(d.Key) {
 		peers.Ask(ctx, a.j.Peers, applyingQuery, d.Key, func(yes bool) { busy = busy || yes })
 	}

@@ -121,18 +121,26 @@ func (a *Applier) checkRequest(ctx context.Context, c *ChangeSet, authorize Perm
 // checkStep verifies a step's precondition and returns the config type with which to validate its
 // content. It rejects a publish to a config that uses client-side encryption.
 func (a *Applier) checkStep(ctx context.Context, c *ChangeSet, s *Step) (typ string, _ error) {
-	now, err := a.s.Detail(ctx, c.key(s))
-	switch {
-	case err != nil:
+	current, err := a.s.Detail(ctx, c.key(s))
+	if err != nil {
 		return "", err
-	case now == nil && (s.Remove || (s.Expect != ExpectAbsent && s.Expect != ExpectAny)), now != nil && now.MD5 != s.Expect && s.Expect != ExpectAny:
-		return "", &OvertakenError{}
-	case now == nil, s.Remove:
+	}
+	if current == nil {
+		mustExist := s.Remove || (s.Expect != ExpectAbsent && s.Expect != ExpectAny)
+		if mustExist {
+			return "", &OvertakenError{}
+		}
 		return s.Type, nil
-	case now.EncryptedDataKey != "":
+	}
+	switch {
+	case current.MD5 != s.Expect && s.Expect != ExpectAny:
+		return "", &OvertakenError{}
+	case s.Remove:
+		return s.Type, nil
+	case current.EncryptedDataKey != "":
 		return "", badParamf("the config uses client-side encryption; publish it with the client that encrypted it")
 	}
-	return cmp.Or(s.Type, deref(now.Type)), nil
+	return cmp.Or(s.Type, deref(current.Type)), nil
 }
 
 // readChangeSet plans the remaining steps of a ChangeSet that release 66254ba left in its journal.

@@ -47,13 +47,17 @@ func (s *Service) computeBase(ctx context.Context, g *GrayRow, formal *Row) (Bas
 	}
 	format := keypaths.Format(deref(formal.Type), g.DataID)
 	since, complete := rowsSince(g, p.Items)
+	// first is the first write to the main version after the rollout started, or -1.
 	first := slices.IndexFunc(since, func(h HistoryRow) bool { return h.PublishType != "gray" })
 	switch {
 	case complete && first < 0, !complete && precedes(formal.Modified, g.Created):
+		// The history, or else the modification time, shows that the main version has not changed.
 		return Base{MD5: formal.MD5}, nil
 	case !complete:
+		// The base is unknown, so any difference from the main version counts as a missing change.
 		return Base{Outdated: g.Content != formal.Content}, nil
 	case ReleaseOf(&since[first]).Kind == releaseCreate:
+		// The main version was created after the rollout started, so the base is empty.
 		return Base{Outdated: !RolloutIncludes(format, "", formal.Content, g.Content)}, nil
 	}
 	h, err := s.Version(ctx, g.ConfigKey, since[first].NID) // an update row holds the replaced content

@@ -40,7 +40,8 @@ func changedSettings(format, before, after string) (map[[2]string]bool, bool) {
 	if changes == nil || changes.Total > len(changes.Keys) {
 		return nil, false
 	}
-	names, relaxed := map[[2]string]bool{}, strings.NewReplacer("-", "", "_", "")
+	names := map[[2]string]bool{}
+	relaxed := strings.NewReplacer("-", "", "_", "") // keys are compared without case, hyphens and underscores
 	for _, c := range changes.Keys {
 		key, _, _ := strings.Cut(c.Key, "[")
 		names[[2]string{c.Profile, relaxed.Replace(strings.ToLower(key))}] = true
@@ -68,7 +69,7 @@ func substituteMergedLines(base, latest, canary []string) []string {
 	words := func(line string) []string { return wordOrSymbol.FindAllString(line, -1) }
 	out, budget := slices.Clone(canary), maxLinePairs
 	for i, line := range latest {
-		key := line[:strings.IndexAny(line, ":=")+1]
+		key := line[:strings.IndexAny(line, ":=")+1] // includes the separator; empty if the line has none
 		if line == base[i] || key == "" {
 			continue
 		}

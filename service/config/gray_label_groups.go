@@ -81,11 +81,11 @@ func (r *labelResolver) groupFor(k labelGroupKey) *labelGroup {
 // resolve returns the addresses that currently have p's label, including those in their grace
 // period. It also updates p.registered.
 func (r *labelResolver) resolve(p *labelGroup) addressSet {
-	at := addressSet{}
+	addresses := addressSet{}
 	if r.Machines != nil {
 		for ip, labels := range r.Machines() {
 			if labels[p.key] == p.value {
-				at[canonicalAddress(ip)] = struct{}{}
+				addresses[canonicalAddress(ip)] = struct{}{}
 			}
 		}
 	}
@@ -93,17 +93,18 @@ func (r *labelResolver) resolve(p *labelGroup) addressSet {
 		p.registered = r.scanInstances(p)
 	}
 	for ip := range p.registered {
-		at[ip] = struct{}{}
+		addresses[ip] = struct{}{}
 	}
-	delete(at, netip.Addr{})
-	return at
+	delete(addresses, netip.Addr{}) // canonicalAddress returns the zero Addr for every host name
+	return addresses
 }
 
 // scanInstances returns the new value of p.registered: the addresses whose instances have p's
 // label, and those in their grace period. It scans only the config's namespace, so that other
 // namespaces can neither influence the rollout nor be probed through it.
 func (r *labelResolver) scanInstances(p *labelGroup) map[netip.Addr]time.Time {
-	found, missing := map[netip.Addr]time.Time{}, maps.Clone(p.registered)
+	found := map[netip.Addr]time.Time{}
+	missing := maps.Clone(p.registered) // after the scan, the known addresses that have no instance at all
 	r.Instances(service.NamespaceID(p.tenant), func(ip, cluster string, metadata Metadata) {
 		if value, _ := metadata.Get(p.key); value == p.value || (p.zone && cluster == p.value) {
 			found[canonicalAddress(ip)] = time.Time{}
@@ -114,7 +115,7 @@ func (r *labelResolver) scanInstances(p *labelGroup) map[netip.Addr]time.Time {
 	})
 	for ip, since := range missing {
 		if since.IsZero() {
-			found[ip] = time.Now()
+			found[ip] = time.Now() // the grace period starts
 		} else if time.Since(since) < labelGracePeriod {
 			found[ip] = since
 		}
@@ -196,7 +197,8 @@ func (c *Cache) syncActiveGroups() map[*labelGroup]bool {
 	for _, k := range c.Grayed() {
 		if a := c.Get(k).selectors(); a != nil {
 			for _, p := range a.groups {
-				groups[p], used[p.labelGroupKey] = true, p
+				groups[p] = true
+				used[p.labelGroupKey] = p
 			}
 		}
 	}
@@ -226,22 +228,23 @@ func (c *Cache) notifyRelabeled(k Key, former map[*labelGroup]*addressSet) {
 	}
 }
 
-// withAddresses returns a copy of the item in which each label group in at has the addresses that
-// at maps it to. It returns the item itself if the item uses none of those groups.
-func (it *Item) withAddresses(at map[*labelGroup]*addressSet) *Item {
-	a := it.selectors()
-	if a == nil || !slices.ContainsFunc(a.groups, func(p *labelGroup) bool { return at[p] != nil }) {
+// withAddresses returns a copy of the item in which each label group that is a key of replacements has the
+// corresponding addresses. It returns the item itself if the item uses none of those groups.
+func (it *Item) withAddresses(replacements map[*labelGroup]*addressSet) *Item {
+	original := it.selectors()
+	if original == nil || !slices.ContainsFunc(original.groups, func(p *labelGroup) bool { return replacements[p] != nil }) {
 		return it
 	}
-	other := *a
-	other.groups = slices.Clone(a.groups)
-	for i, p := range a.groups {
-		if at[p] != nil {
-			other.groups[i] = &labelGroup{labelGroupKey: p.labelGroupKey}
-			other.groups[i].addresses.Store(at[p])
+	changed := *original
+	changed.groups = slices.Clone(original.groups)
+	for i, p := range original.groups {
+		if replacements[p] != nil {
+			changed.groups[i] = &labelGroup{labelGroupKey: p.labelGroupKey}
+			changed.groups[i].addresses.Store(replacements[p])
 		}
 	}
 	n := &Item{Formal: it.Formal, grays: slices.Clone(it.grays)}
-	n.grays[slices.IndexFunc(n.grays, func(g grayEntry) bool { return g.selectors == a })].selectors = &other
+	beta := slices.IndexFunc(n.grays, func(g grayEntry) bool { return g.selectors == original })
+	n.grays[beta].selectors = &changed
 	return n
 }

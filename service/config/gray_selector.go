@@ -69,7 +69,8 @@ func parseSelectors(list string) *selectorSet {
 func normalizeTargetList(list string) (string, error) {
 	var a selectorSet
 	var items []string
-	seen, terms := map[string]bool{}, false
+	seen := map[string]bool{}
+	hasSelector := false
 	for item := range strings.SplitSeq(list, ",") {
 		item = strings.TrimSpace(item)
 		if item == "" || seen[item] {
@@ -82,14 +83,16 @@ func normalizeTargetList(list string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		items, seen[item], terms = append(items, item), true, terms || isSelector
+		items = append(items, item)
+		seen[item] = true
+		hasSelector = hasSelector || isSelector
 	}
 	list = strings.Join(items, ",")
 	switch {
 	case list == "":
 		return "", badTarget("target_empty", list, 0,
 			"betaIps selects no clients; specify IP addresses, count:N, share:PERCENT, label:KEY=VALUE, zone:NAME or net:CIDR")
-	case terms && len(list) > maxTargetListBytes:
+	case hasSelector && len(list) > maxTargetListBytes:
 		return "", badTarget("target_too_long", list, maxTargetListBytes,
 			"betaIps is limited to %d bytes when it contains share:, label:, zone: or net:; replace individual addresses with net:CIDR or a label", maxTargetListBytes)
 	}
@@ -111,7 +114,7 @@ func (s *selectorSet) add(item string) (isSelector bool, _ error) {
 		return true, s.addLabel(item, label{zoneLabel, arg, true}, "zone:hangzhou-a")
 	case kind == "net":
 		return true, s.addNet(item, arg)
-	case canonicalAddress(item).IsValid():
+	case canonicalAddress(item).IsValid(): // an IPv6 address, or an address with a port
 		return false, nil
 	}
 	return false, badTarget("target_unknown", item, 0,
@@ -187,8 +190,9 @@ func (s *selectorSet) rank(ip netip.Addr, name string) uint64 {
 	switch {
 	case ip.IsValid():
 		b := ip.As16()
-		// Golden-ratio steps spread the addresses of one /24 evenly, so the percentage also holds
-		// for a small fleet.
+		// All bytes but the last are hashed to a starting point, and the last byte counts golden-ratio steps
+		// from there. The steps spread the addresses of one /24 evenly, so the percentage also holds for a
+		// small fleet. The high word of the product scales the result to [0, fullShare).
 		network := mix(mix(s.seed^binary.BigEndian.Uint64(b[:8])) ^ binary.BigEndian.Uint64(b[8:])>>8)
 		rank, _ := bits.Mul64(network+uint64(b[15])*goldenRatio, fullShare)
 		return rank

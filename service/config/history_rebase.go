@@ -8,9 +8,12 @@ import (
 	"github.com/pharos-registry/pharos/service/keypaths"
 )
 
-// rebasedContent returns the content that undoing the row undone gives a canary version. If the
-// rollout of that row has ended, it merges the changes to the main version since that rollout started
-// into canary. A returning rollout has a newer [Base], so promoting it would otherwise overwrite them.
+// rebasedContent returns the content to publish when an undo restores a canary version. undone is the history
+// row of the change that is being undone, and canary is the content that the undo would restore.
+//
+// If the row's rollout is still running, the result is canary. If it has ended, the undo starts the rollout
+// again with a newer [Base], and a promotion would then overwrite the changes that the main version has
+// received since the original start. rebasedContent therefore merges those changes into canary.
 func (s *Service) rebasedContent(ctx context.Context, undone *HistoryRow, canary merge.Content) (merge.Content, error) {
 	k := undone.ConfigKey
 	main, err := s.plannedState(ctx, versionRef{key: k})
@@ -50,10 +53,13 @@ func (s *Service) rebasedContent(ctx context.Context, undone *HistoryRow, canary
 // If the history no longer includes the start of the rollout, the search begins at the given step.
 // The result is nil if the main version has not changed or the rollout is still running.
 func firstMainChange(rows []HistoryRow, step *HistoryRow) *HistoryRow {
-	name, start := ReleaseOf(step).Gray, step.NID
-	if !slices.ContainsFunc(rows, func(h HistoryRow) bool { return h.NID > step.NID && startsOrEnds(&h, name) }) && !startsOrEnds(step, name) {
+	name := ReleaseOf(step).Gray
+	endedLater := slices.ContainsFunc(rows, func(h HistoryRow) bool { return h.NID > step.NID && startsOrEnds(&h, name) })
+	if !endedLater && !startsOrEnds(step, name) {
 		return nil
 	}
+	// The rollout's start is the nearest earlier row that starts or ends it, if that row is not a removal.
+	start := step.NID
 	i := slices.IndexFunc(rows, func(h HistoryRow) bool { return h.NID < step.NID && startsOrEnds(&h, name) })
 	if i >= 0 && ReleaseOf(&rows[i]).Kind == releaseGray {
 		start = rows[i].NID

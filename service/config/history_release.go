@@ -167,15 +167,17 @@ func (s *Service) Releases(ctx context.Context, k Key, pageNo, size int) (total 
 	if baseline == nil {
 		return p.Total, rows, err
 	}
+	// The baseline follows the oldest row, at index p.Total, so only the page with that index includes it.
 	if p.Total/int64(min(size, MaxHistoryPage)) == int64(pageNo-1) {
 		rows = append(rows, *baseline)
 	}
 	return p.Total + 1, rows, nil
 }
 
-// replacedAfter reads the config's n newest history rows, which are newer than the page in rows.
-// For each canary name, and "" for the main version, it returns the MD5 that the oldest of those n
-// rows for that version replaced. It stops reading once every version in rows is covered.
+// replacedAfter builds the replacedByNewer argument of linkReleases for the page in rows. n is the number of
+// history rows that are newer than the page. replacedAfter visits them from oldest to newest, and records
+// for each version the MD5 that its first row replaced. The map key is the canary name, or "" for the main
+// version. It stops reading once the map has every version in rows.
 func (s *Service) replacedAfter(ctx context.Context, k Key, n int, rows []Release) (map[string]string, error) {
 	newer := map[string]string{}
 	unknown := func(r Release) bool { _, ok := newer[r.Gray]; return !ok }
@@ -183,17 +185,18 @@ func (s *Service) replacedAfter(ctx context.Context, k Key, n int, rows []Releas
 		rows = append(slices.Clip(rows), Release{}) // recognizing a promotion also needs the main version
 	}
 	for n > 0 && slices.ContainsFunc(rows, unknown) {
-		before := (n - 1) / releaseSearchDepth // full pages before row n
-		p, err := s.History(ctx, k, before+1, releaseSearchDepth)
+		fullPages := (n - 1) / releaseSearchDepth // the pages before the page that holds row n
+		p, err := s.History(ctx, k, fullPages+1, releaseSearchDepth)
 		if err != nil {
 			return nil, err
 		}
-		for i := min(len(p.Items), n-before*releaseSearchDepth) - 1; i >= 0; i-- {
+		newerOnPage := min(len(p.Items), n-fullPages*releaseSearchDepth)
+		for i := newerOnPage - 1; i >= 0; i-- {
 			if r := ReleaseOf(&p.Items[i]); unknown(r) {
 				newer[r.Gray] = r.Previous
 			}
 		}
-		n = before * releaseSearchDepth
+		n = fullPages * releaseSearchDepth
 	}
 	return newer, nil
 }
@@ -352,9 +355,10 @@ func (s *Service) FindReleases(ctx context.Context, f HistoryFilter, limit int, 
 		if len(rows) == MaxHistoryPage || len(out.Items) == limit {
 			continue
 		}
-		if stop.NID == 0 {
+		if stop.NID == 0 { // the search reached the end of the history, so there is no next page
 			return out, nil
 		}
+		// SearchHistory reached its own scan limit at the row stop. The next page continues from there.
 		f.Before, out.Reached = stop.NID, stop.Modified.UnixMilli()
 		break
 	}

@@ -50,7 +50,9 @@ func (s *Service) Locate(ctx context.Context, tenant string, m Made, atMillis in
 		if r.Gray != m.Gray {
 			continue
 		}
-		if r.isRemoval() == (m.After == ExpectAbsent) && matches(m.Before, r.Previous) && (r.isRemoval() || matches(m.After, cmp.Or(r.MD5, after))) {
+		sameKind := r.isRemoval() == (m.After == ExpectAbsent)                // both are removals, or neither is
+		sameResult := r.isRemoval() || matches(m.After, cmp.Or(r.MD5, after)) // r.MD5 is empty for an update
+		if sameKind && matches(m.Before, r.Previous) && sameResult {
 			nid = page.Items[i].NID
 			if r.At <= atMillis {
 				break
@@ -183,17 +185,18 @@ func (s *Service) Revert(ctx context.Context, tenant string, m Made, author Auth
 	if err != nil {
 		return err
 	}
-	next, removal := stateOfRow(h), strings.TrimSpace(h.Op) == "D"
+	next := stateOfRow(h) // the state to publish; initially the state from before the change
+	removal := strings.TrimSpace(h.Op) == "D"
 	if removal && t.gray != "" && (now == nil || now.content != next.content) {
 		if next.content, err = s.rebasedContent(ctx, h, next.content); err != nil {
 			return err
 		}
 	}
 	switch {
-	case removal && now == nil:
-	case removal && now.content == next.content && now.rule == next.rule:
+	case removal && now == nil: // the version is still absent, so publish next below
+	case removal && now.content == next.content && now.rule == next.rule: // already restored
 		return nil
-	case removal:
+	case removal: // created again, with other content or another target
 		return revertConflict(t, "the undo would replace its new content", now.content, next.content)
 	case now == nil:
 		return revertConflict(t, "it was deleted", merge.Content{}, next.content)
@@ -250,14 +253,16 @@ func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, curr
 	if after == nil || err != nil {
 		return nil, cmp.Or(err, errNotInHistory())
 	}
-	before, next := stateOfRow(h), *current
+	before := stateOfRow(h)
+	next := *current
 	if current.app == after.app {
 		next.app = before.app
 	}
 	if before.hasAttributes && after.hasAttributes {
 		next.revertAttributes(before, after, m)
 	}
-	if unknown := (GrayRule{}); before.rule != after.rule && before.rule != unknown && after.rule != unknown {
+	rulesKnown := before.rule != (GrayRule{}) && after.rule != (GrayRule{})
+	if rulesKnown && before.rule != after.rule { // the update changed the rollout's target
 		if current.rule != after.rule && current.rule != before.rule {
 			return nil, conflictError(merge.Differing("both changes affect the rollout's target", current.rule.Expr, before.rule.Expr))
 		}
@@ -308,7 +313,13 @@ func (s *Service) publishState(ctx context.Context, t versionRef, current, next 
 		return s.publishGray(ctx, p, t.gray, next.rule)
 	}
 	if next.hasAttributes {
-		p.Type, p.Tags, p.Desc, p.Use, p.Effect, p.Schema, p.Whole = next.configType, new(deref(next.tags)), next.desc, next.use, next.effect, next.schema, true
+		p.Type = next.configType
+		p.Tags = new(deref(next.tags))
+		p.Desc = next.desc
+		p.Use = next.use
+		p.Effect = next.effect
+		p.Schema = next.schema
+		p.Whole = true
 	}
 	p.NewType = typeFromExtension(t.key.DataID)
 	return s.publishMain(ctx, p, p.Absent)

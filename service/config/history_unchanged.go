@@ -34,7 +34,9 @@ func (s *Service) ChangedNoValue(ctx context.Context, nid int64) bool {
 	if err != nil || h == nil || h.Err != nil {
 		return false
 	}
-	t, row, op := versionRef{h.ConfigKey, ReleaseOf(h).Gray}, stateOfRow(h), strings.TrimSpace(h.Op)
+	t := versionRef{h.ConfigKey, ReleaseOf(h).Gray}
+	row := stateOfRow(h) // the new state for a creation, and otherwise the replaced state
+	op := strings.TrimSpace(h.Op)
 	kind := deref(row.configType)
 	if c := s.Copy(t.key, ""); kind == "" && c != nil {
 		kind = c.Type
@@ -45,14 +47,18 @@ func (s *Service) ChangedNoValue(ctx context.Context, nid int64) bool {
 		if err != nil || after == nil || !matchesRow(after.content) {
 			return false
 		}
-		if row.rule == after.rule { // some clients select their parser by the type
-			return row.configType == nil || after.configType == nil || keypaths.Format(kind, h.DataID) == keypaths.Format(*after.configType, h.DataID)
+		if row.rule == after.rule {
+			// The same clients read the same values. The format must be the same too, because some clients
+			// select their parser by the type.
+			typeUnknown := row.configType == nil || after.configType == nil
+			return typeUnknown || keypaths.Format(kind, h.DataID) == keypaths.Format(*after.configType, h.DataID)
 		}
 	}
-	if t.gray == "" {
+	if t.gray == "" { // only the creation of a config without values changes nothing
 		return op == "I" && matchesRow(merge.Content{})
 	}
-	stable, err := s.mainVersionAt(ctx, h) // clients moved between the rollout and the main version
+	// A rollout started, ended or changed its target, so clients moved between it and the main version.
+	stable, err := s.mainVersionAt(ctx, h)
 	return err == nil && stable != nil && matchesRow(merge.Content{Text: stable.Content, DataKey: stable.EncryptedKey})
 }
 

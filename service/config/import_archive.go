@@ -179,15 +179,15 @@ func (a *archive) read(entries []zipEntry) (err error) {
 // estimates the memory needed to read the archive. The declared sizes can be trusted, because no
 // entry is read beyond its declared size.
 func (a *archive) checkLimits(files []*zip.File) (memory int64, err error) {
-	const entryOverhead = 1 << 10 // bytes of memory per entry, including its metadata
-	total, largest, meta := uint64(0), uint64(0), uint64(0)
-	ignores := slices.ContainsFunc(files, func(f *zip.File) bool { return strings.HasSuffix(f.Name, stray.IgnoreFile) })
+	const entryOverhead = 1 << 10   // bytes of memory per entry, including its metadata
+	var total, largest, meta uint64 // bytes in all entries, the largest config and the largest metadata file
+	hasIgnoreFile := slices.ContainsFunc(files, func(f *zip.File) bool { return strings.HasSuffix(f.Name, stray.IgnoreFile) })
 	for _, f := range files {
 		size := f.UncompressedSize64
 		switch base := path.Base(strings.ReplaceAll(f.Name, `\`, "/")); {
 		case base == metadataFileV1, base == metadataFileV2:
 			meta = max(meta, size)
-		case size > uint64(a.maxBytes) && (ignores || isStray(base)): //nolint:gosec // the limit is positive
+		case size > uint64(a.maxBytes) && (hasIgnoreFile || isStray(base)): //nolint:gosec // the limit is positive
 			largest = uint64(a.maxBytes) //nolint:gosec // the entry is either skipped or rejected on extraction
 		case size > uint64(a.maxBytes): //nolint:gosec // the limit is positive
 			return 0, archiveErrorf("%s is %d bytes, but a config file is limited to %d bytes; reduce its size or raise the maxContent setting", shortName(f.Name), size, a.maxBytes)
@@ -240,24 +240,29 @@ func normalizeEntries(files []*zip.File) []zipEntry {
 // enclosingFolder returns the folder that wraps the whole archive, or "". A single group folder
 // does not count: it directly contains configs and no metadata.
 func enclosingFolder(entries []zipEntry) string {
-	top, deep, shallow, meta := "", false, false, false
+	var (
+		top            string // the top-level folder that all entries so far share
+		hasSubfolders  bool   // top contains folders
+		hasMetadata    bool   // top directly contains a metadata file or an ignore file
+		hasConfigFiles bool   // top directly contains another file that is not a stray file
+	)
 	for _, e := range entries {
 		first, rest, ok := strings.Cut(e.name, "/")
 		switch {
 		case !ok && stray.System(e.name):
 			continue
-		case !ok, top != "" && top != first:
+		case !ok, top != "" && top != first: // a file outside any folder, or a second top-level folder
 			return ""
 		case strings.Contains(rest, "/"):
-			deep = true
+			hasSubfolders = true
 		case rest == metadataFileV1, rest == metadataFileV2, rest == stray.IgnoreFile:
-			meta = true
+			hasMetadata = true
 		case !isStray(rest):
-			shallow = true
+			hasConfigFiles = true
 		}
 		top = first
 	}
-	if !deep || (shallow && !meta) {
+	if !hasSubfolders || (hasConfigFiles && !hasMetadata) {
 		return ""
 	}
 	return top + "/"

@@ -26,12 +26,13 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opt
 			return nil, service.Stored(err)
 		}
 	}
-	m, progress := &batchPublisher{policy: opts.Policy}, opts.Tell
+	m := &batchPublisher{policy: opts.Policy}
+	progress := opts.Tell
 	if progress == nil {
 		progress = func(int, int) {}
 	}
 	for i, k := range keys {
-		if len(m.out.Failed) > 0 {
+		if len(m.out.Failed) > 0 { // a conflict has aborted the batch, so the remaining configs are skipped
 			m.out.SkippedData = append(m.out.SkippedData, Named{k.DataID, k.Group})
 			continue
 		}
@@ -57,10 +58,13 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opt
 	return &m.out, nil
 }
 
-// plan adds a config to the pending change set. A held config with the same content is no conflict.
+// plan adds a config to the pending change set. An existing config is a conflict, unless the policy is
+// Overwrite or x writes back a held config with the same content. A held config has vanished from the
+// external database, but is still being served.
 func (p *batchPublisher) plan(ctx context.Context, k Key, x *Publish) error {
 	s := p.set.s
-	return p.recordConflict(k, s.publishMain(p.set.Plan(ctx), *x, p.policy != Overwrite && !s.isWriteBack(ctx, x)))
+	insertOnly := p.policy != Overwrite && !s.isWriteBack(ctx, x)
+	return p.recordConflict(k, s.publishMain(p.set.Plan(ctx), *x, insertOnly))
 }
 
 // flush applies the pending change set, if any, and adds its results to p.out.
@@ -70,7 +74,9 @@ func (p *batchPublisher) flush(ctx context.Context) error {
 	}
 	_, err := p.set.Apply(ctx)
 	for _, w := range p.set.Writes {
-		if w.Err == nil || (p.policy == Overwrite && Overtook(w.Err)) { // equivalent to the conflicting write arriving just afterward
+		// With Overwrite, a conflict counts as success: the outcome is the same as if this write had
+		// succeeded, and the conflicting write had arrived just afterward.
+		if w.Err == nil || (p.policy == Overwrite && Overtook(w.Err)) {
 			p.out.Succeeded++
 		} else {
 			err = cmp.Or(err, p.recordConflict(w.Key, w.Err))

@@ -92,14 +92,20 @@ func (s *Service) PublishExpecting(ctx context.Context, p Publish, expect string
 		}
 	}
 	switch expect {
-	case ExpectAny:
+	case ExpectAny: // no precondition
 	case ExpectAbsent:
-		if (gray != "" && s.MD5(p.Key, gray) != "") || (gray == "" && old != nil) {
+		exists := old != nil // old is the main version's row
+		if gray != "" {
+			exists = s.MD5(p.Key, gray) != ""
+		}
+		if exists {
 			return nil, s.Overtaken(ctx, p.Key, gray)
 		}
 		p.Absent = true
-	default:
-		if s.MD5(p.Key, gray) == "" && (gray != "" || old == nil) {
+	default: // expect is an MD5
+		// The version must exist. A main version may be in the database although the cache lacks it.
+		exists := s.MD5(p.Key, gray) != "" || (gray == "" && old != nil)
+		if !exists {
 			return nil, s.Overtaken(ctx, p.Key, gray)
 		}
 		p.CASMD5, p.Present = expect, true
@@ -211,9 +217,16 @@ func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, 
 	}
 	p := Publish{Key: k, Content: v.Content, EncryptedKey: v.EncryptedKey, By: author}
 	n := parseExtInfo(v.ExtInfo)
-	p.Type, p.ExactType, p.NewType = n.Type, true, typeFromExtension(k.DataID)
+	p.Type = n.Type
+	p.ExactType = true
+	p.NewType = typeFromExtension(k.DataID)
 	if s.Copy(k, "") == nil { // the config was deleted, so restore its metadata too
-		p.AppName, p.Tags, p.Desc, p.Use, p.Effect, p.Schema = &h.AppName, n.Tags, n.Desc, n.Use, n.Effect, n.Schema
+		p.AppName = &h.AppName
+		p.Tags = n.Tags
+		p.Desc = n.Desc
+		p.Use = n.Use
+		p.Effect = n.Effect
+		p.Schema = n.Schema
 	}
 	return s.PublishExpecting(ctx, p, expect)
 }

@@ -78,16 +78,19 @@ func (s *Service) Search(ctx context.Context, q Search, pageNo, size int) (RowPa
 	return p, service.Stored(err)
 }
 
-// syncIfShort asks the database to look for changes if a search by name has found fewer configs than
-// are served. It reports whether to search again, because the missing configs may now be held.
+// syncIfShort syncs with an external database if a search by name has found fewer configs there than the
+// cache serves. It reports whether to search again. The sync can start a hold, in which the node keeps
+// serving configs that have vanished from the database, and searches include them.
 func (s *Service) syncIfShort(ctx context.Context, q Search, found int) bool {
 	if !s.db.Shared() || q.Detail != "" || q.AppName != "" || len(q.Types)+len(q.Tags) > 0 {
 		return false
 	}
 	all, served := s.cache.ByID(&q.Tenant)
+	// served counts the whole namespace. Narrow it to the cached configs that match q, where necessary.
 	switch m := newSearchMatcher(q); {
-	case found >= served, q.DataID == "" && q.Group == "":
-	case !q.Blur && q.DataID != "" && q.Group != "":
+	case found >= served: // a narrower count cannot exceed found either
+	case q.DataID == "" && q.Group == "": // q matches the whole namespace
+	case !q.Blur && q.DataID != "" && q.Group != "": // q names one config
 		served = 0
 		if s.Copy(Key{Tenant: q.Tenant, Group: q.Group, DataID: q.DataID}, "") != nil {
 			served = 1

@@ -14,19 +14,28 @@ import (
 // searchMatcher evaluates a Search in memory. Its results match those of the embedded database, including
 // order and duplicate rows.
 type searchMatcher struct {
-	q                                 Search
-	tenant, dataID, group             *service.Pattern // nil in an exact search
-	matchContent                      func([]byte) bool
-	tags                              []service.Pattern
-	app                               string
-	exactTags                         []string // tags to match exactly
-	anyDataID, anyGroup, singleTenant bool
+	q                     Search
+	tenant, dataID, group *service.Pattern  // nil in an exact search
+	matchContent          func([]byte) bool // nil if the search has no content filter
+	tags                  []service.Pattern // tags to match as patterns
+	app                   string
+	exactTags             []string // tags to match exactly
+	anyDataID, anyGroup   bool     // the search has no filter on the data ID, or on the group
+	singleTenant          bool     // the namespace has no wildcard
 }
 
 func newSearchMatcher(q Search) *searchMatcher {
-	f := &searchMatcher{q: q, anyDataID: q.DataID == "", anyGroup: q.Group == "", app: trimTrailingSpaces(q.AppName), singleTenant: !q.Blur || !strings.Contains(q.Tenant, "*")}
+	f := &searchMatcher{
+		q:            q,
+		anyDataID:    q.DataID == "",
+		anyGroup:     q.Group == "",
+		app:          trimTrailingSpaces(q.AppName),
+		singleTenant: !q.Blur || !strings.Contains(q.Tenant, "*"),
+	}
 	if q.Blur {
-		f.tenant, f.dataID, f.group = new(service.NewPattern(q.Tenant)), new(service.NewPattern(q.DataID)), new(service.NewPattern(q.Group))
+		f.tenant = new(service.NewPattern(q.Tenant))
+		f.dataID = new(service.NewPattern(q.DataID))
+		f.group = new(service.NewPattern(q.Group))
 	}
 	if q.Detail != "" {
 		f.matchContent = func(content []byte) bool { return string(content) == q.Detail }
@@ -92,14 +101,15 @@ func (m *searchMatcher) countTagMatches(tags string) int {
 
 // matchesAll reports whether the search returns every config in its namespace exactly once.
 func (m *searchMatcher) matchesAll() bool {
-	open := func(none bool, p *service.Pattern) bool { return none || (p != nil && p.MatchesAll()) }
-	return open(m.anyDataID, m.dataID) && open(m.anyGroup, m.group) && m.q.AppName == "" && len(m.q.Types)+len(m.q.Tags) == 0 && m.matchContent == nil
+	matchesAnyName := func(noFilter bool, p *service.Pattern) bool { return noFilter || (p != nil && p.MatchesAll()) }
+	hasOtherFilters := m.q.AppName != "" || len(m.q.Types)+len(m.q.Tags) > 0 || m.matchContent != nil
+	return matchesAnyName(m.anyDataID, m.dataID) && matchesAnyName(m.anyGroup, m.group) && !hasOtherFilters
 }
 
 // page returns the results in the range [from, to) and the total number of results. candidates
 // yields n configs in ID order.
 func (m *searchMatcher) page(candidates iter.Seq[Found], n int, from, to int64) (shown []Found, total int64) {
-	each := m.matchesAll()
+	allMatch := m.matchesAll()
 	for x := range candidates {
 		for range m.countMatches(x) {
 			if from <= total && total < to {
@@ -107,7 +117,7 @@ func (m *searchMatcher) page(candidates iter.Seq[Found], n int, from, to int64) 
 			}
 			total++
 		}
-		if each && total >= to { // the total is known without counting the rest
+		if allMatch && total >= to { // the total is known without counting the rest
 			return shown, int64(n)
 		}
 	}
@@ -125,7 +135,7 @@ func (s *Service) searchCandidates(ctx context.Context, f *searchMatcher) (all i
 	if f.singleTenant && f.matchContent == nil {
 		return all, n, nil
 	}
-	var hits, with []Found
+	var hits, contentHits []Found
 	for x := range all {
 		if f.countMatches(x) > 0 {
 			hits = append(hits, x)
@@ -137,10 +147,10 @@ func (s *Service) searchCandidates(ctx context.Context, f *searchMatcher) (all i
 	}
 	err = s.EachText(ctx, hits, func(x Found, content []byte) {
 		if f.matchContent(content) {
-			with = append(with, x)
+			contentHits = append(contentHits, x)
 		}
 	})
-	return slices.Values(with), len(with), err
+	return slices.Values(contentHits), len(contentHits), err
 }
 
 // searchCache runs a search on the cache. It reads content only for the returned page and, with a
@@ -154,12 +164,12 @@ func (s *Service) searchCache(ctx context.Context, q Search, pageNo, size int) (
 	from := min(int64(pageNo-1), math.MaxUint32) * int64(size) // clamped to prevent overflow
 	shown, found := f.page(all, n, from, from+int64(size))
 	p := RowPage{Total: found, Items: []Row{}}
-	total := 0
+	pageBytes := 0
 	for _, x := range shown {
-		total += x.Item.Formal.Size
+		pageBytes += x.Item.Formal.Size
 	}
-	if total > maxPageBytes {
-		return RowPage{}, service.Errorf(service.TooLarge, "the configs on this page total %d MB, which exceeds the limit of %d MB; use a smaller pageSize", total>>20, maxPageBytes>>20)
+	if pageBytes > maxPageBytes {
+		return RowPage{}, service.Errorf(service.TooLarge, "the configs on this page total %d MB, which exceeds the limit of %d MB; use a smaller pageSize", pageBytes>>20, maxPageBytes>>20)
 	}
 	texts := make(map[int64]string, len(shown))
 	err = s.EachText(ctx, shown, func(x Found, content []byte) { texts[x.About().ID] = string(content) })

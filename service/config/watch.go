@@ -66,11 +66,14 @@ func (c *Cache) subscribe(s *shard, e *entry, w *Waiter, k Key, l Listener) {
 	if e == nil {
 		e = s.addEntry(k)
 	}
-	w.entry, w.listener, w.prev, w.next = e, l, nil, e.firstWaiter
+	w.entry = e
+	w.listener = l
+	w.prev, w.next = nil, e.firstWaiter
 	if e.firstWaiter != nil {
 		e.firstWaiter.prev = w
 	} else {
-		e.watchedIndex, s.watched = len(s.watched), append(s.watched, e)
+		e.watchedIndex = len(s.watched)
+		s.watched = append(s.watched, e)
 	}
 	e.firstWaiter = w
 	s.clients.add(l, 1)
@@ -111,7 +114,8 @@ func (w *Waiter) Cancel() {
 func (s *shard) unwatch(e *entry) {
 	n := len(s.watched) - 1
 	last := s.watched[n]
-	last.watchedIndex, s.watched[e.watchedIndex] = e.watchedIndex, last
+	s.watched[e.watchedIndex] = last
+	last.watchedIndex = e.watchedIndex
 	s.watched[n] = nil
 	s.watched = s.watched[:n]
 }
@@ -119,7 +123,7 @@ func (s *shard) unwatch(e *entry) {
 // markNotified returns all listeners that satisfy affected, and the subset to record as outdated.
 // The subset omits long polls that were already notified: their client may have started a new poll
 // before the old poll is canceled, and must not count twice. The caller holds the shard lock.
-func (e *entry) markNotified(affected func(Listener) bool) (all, first []Listener) {
+func (e *entry) markNotified(affected func(Listener) bool) (all, outdated []Listener) {
 	for w := e.firstWaiter; w != nil; w = w.next {
 		if !affected(w.listener) {
 			continue
@@ -128,12 +132,12 @@ func (e *entry) markNotified(affected func(Listener) bool) (all, first []Listene
 		if w.notified {
 			continue
 		}
-		first = append(first, w.listener)
-		_, follows := w.listener.(Follower)
-		_, stays := w.listener.(Holder)
-		w.notified = follows && !stays
+		outdated = append(outdated, w.listener)
+		_, isFollower := w.listener.(Follower)
+		_, isHolder := w.listener.(Holder)
+		w.notified = isFollower && !isHolder // a long poll identifies its client, but does not stay subscribed
 	}
-	return all, first
+	return all, outdated
 }
 
 // FollowersOf returns the Followers that listen to k on this node. The caller can notify them again

@@ -59,7 +59,7 @@ func traitsOf(c *Client) clientTraits {
 type hostKey struct{ peer, ip, app string }
 
 func hostKeyOf(c *Client) hostKey {
-	if c.Transport != "" {
+	if c.Transport != "" { // not long polling
 		return hostKey{peer: hostOf(c.Address)}
 	}
 	return hostKey{hostOf(c.Address), c.IP, c.App}
@@ -134,23 +134,30 @@ func (l *configLags) setDuplicate(x *trackedLag, duplicate bool) {
 
 // link indexes x by its address.
 func (l *configLags) link(x *trackedLag) {
-	address, all := x.Client.Address, l.owner.byAddress
-	x.host.byAddress[address], x.index = x, len(all[address])
+	address := x.Client.Address
+	x.host.byAddress[address] = x
+	all := l.owner.byAddress
+	x.index = len(all[address])
 	all[address] = append(all[address], x)
 }
 
 // unlink reverses link.
 func (l *configLags) unlink(x *trackedLag) {
-	address, all := x.Client.Address, l.owner.byAddress
+	address := x.Client.Address
 	delete(x.host.byAddress, address)
+	all := l.owner.byAddress
 	entries := all[address]
 	last := len(entries) - 1
 	if last == 0 {
 		delete(all, address)
 		return
 	}
-	entries[last].index, entries[x.index] = x.index, entries[last]
-	entries[last], all[address] = nil, entries[:last]
+	// Move the last entry into the position of x.
+	moved := entries[last]
+	entries[x.index] = moved
+	moved.index = x.index
+	entries[last] = nil
+	all[address] = entries[:last]
 }
 
 // markMovable adds an outdated client to l.movable.
@@ -193,7 +200,7 @@ func (l *configLags) markCaughtUp(client *Client) {
 // resumePoll moves the entry of a long-polling client from its closed connection to its new one, so
 // that the client counts once, and stays outdated since its first notification.
 func (l *configLags) resumePoll(client *Client) {
-	if client.Transport != "" {
+	if client.Transport != "" { // not long polling
 		return
 	}
 	l.flushNotified()

@@ -37,7 +37,8 @@ type pollerState struct {
 	Original *lagRank `json:",omitempty"` // of the client's first entry in Lags; nil if it has none
 }
 
-// lagRank orders the entries of one client on all nodes. The first entry represents the client.
+// lagRank orders the entries of one client on all nodes: first those that a notification created, then those
+// that a poll created, each by age and then by node. The first entry, the original, represents the client.
 type lagRank struct {
 	Polled bool  // see trackedLag.polled
 	Since  int64 // in Unix ns
@@ -62,7 +63,7 @@ type rankedLag struct {
 	proxied bool // the connection belongs to a proxy that has forwarded the client's address
 }
 
-// lagReconciler corrects this node's entries for long-polling clients that have moved on.
+// lagReconciler corrects this node's entries for long-polling clients that have since polled another node.
 type lagReconciler struct {
 	cache *Cache
 	nodes *peers.Nodes
@@ -94,6 +95,7 @@ func (r lagReconciler) run(ctx context.Context) error {
 		}
 		retry = nil
 		if latest := r.reconcile(ctx); latest != 0 {
+			// Repeat after a quarter of the newest entry's age, so that the delay grows with that age.
 			retry = time.After(min(time.Since(time.Unix(0, latest))/4, maxReconcileBackoff))
 		}
 	}
@@ -107,7 +109,7 @@ func (r lagReconciler) outdatedPollers() map[Key]map[poller][]rankedLag {
 	l.removeExpired(time.Now())
 	for k, w := range l.byConfig {
 		for traits, similar := range w.movable {
-			if traits.transport != "" {
+			if traits.transport != "" { // not long polling
 				continue
 			}
 			if all[k] == nil {
@@ -116,7 +118,8 @@ func (r lagReconciler) outdatedPollers() map[Key]map[poller][]rankedLag {
 			p := poller{traits.ip, traits.app, traits.agent, traits.tag}
 			for e := similar.Front(); e != nil; e = e.Next() {
 				x, _ := e.Value.(*trackedLag)
-				all[k][p] = append(all[k][p], rankedLag{x, lagRank{x.polled, x.Since.UnixNano(), r.nodes.Self()}, traits.ip != traits.host})
+				rank := lagRank{Polled: x.polled, Since: x.Since.UnixNano(), Node: r.nodes.Self()}
+				all[k][p] = append(all[k][p], rankedLag{entry: x, rank: rank, proxied: traits.ip != traits.host})
 			}
 			slices.SortStableFunc(all[k][p], func(a, b rankedLag) int { return a.rank.compare(b.rank) })
 		}
@@ -191,6 +194,8 @@ func (l *Lags) applyStates(entries []rankedLag, states []pollerState, md5 string
 			w.remove(x)
 			l.removeIfEmpty(w)
 		case x.polled:
+			// An entry that a poll created is a duplicate if another node has an entry that ranks before it.
+			// Behind a proxy, an earlier entry on this node also makes it a duplicate.
 			hasOriginal := slices.ContainsFunc(states, func(s pollerState) bool { return s.Original != nil && s.Original.compare(e.rank) < 0 })
 			w.setDuplicate(x, hasOriginal || (i > 0 && e.proxied))
 		}

@@ -28,7 +28,7 @@ func (s *Service) legacyClients(viewer auth.Viewer) []string {
 	}
 	if s.o.Naming != nil {
 		for _, sub := range s.o.Naming.FindSubscribers(func(k naming.Key) bool { return viewer.Sees(k.Resource()) }) {
-			if sub.Port != 0 {
+			if sub.Port != 0 { // the subscriber has a UDP port
 				add(sub.IP, sub.Agent)
 			}
 		}
@@ -100,9 +100,13 @@ func (s *Service) checkCredentials(found *Findings, reports []nodeReport, viewer
 	if len(applications) > 0 {
 		found.Add("admin_password_held", "", "programs", abbreviateList(applications))
 	}
-	now, window := s.o.Now().UnixMilli(), tokenExpiryWindow.Milliseconds()
+	now := s.o.Now().UnixMilli()
+	window := tokenExpiryWindow.Milliseconds()
 	for _, t := range s.o.Auth.NamedTokens(nil) {
-		if now < t.Expires && t.Expires-now < window && now-t.Used < window && max(t.Expires, t.RequestedExpiry)-t.Created > window { // short-lived tokens are expected to expire
+		expiresSoon := now < t.Expires && t.Expires-now < window
+		inUse := now-t.Used < window
+		longLived := max(t.Expires, t.RequestedExpiry)-t.Created > window // short-lived tokens are expected to expire
+		if expiresSoon && inUse && longLived {
 			expiring = append(expiring, t.Name+" ("+t.Maker+")")
 		}
 	}
@@ -164,8 +168,9 @@ func (list *Findings) checkSwitches(n *naming.Service) {
 	}
 }
 
-// checkLoginPolicy reports the unmarked accounts that SDKs use while a rule can stop them. Such an
-// account was created, or first seen, after the rule was turned on.
+// checkLoginPolicy reports the accounts that SDKs use and that are marked neither as an application nor as a
+// person, if a login rule can lock, expire or reject them. Such an account was created, or first seen,
+// after the rule was turned on.
 func (s *Service) checkLoginPolicy(ctx context.Context, found *Findings, viewer auth.Viewer) {
 	if !s.canListUsers(viewer) {
 		return

@@ -142,14 +142,19 @@ func (e *nodeReport) has(check string) bool {
 	return slices.ContainsFunc(e.Findings, func(f Finding) bool { return f.Check == check })
 }
 
+// checkQuorum reports a missing quorum, a lack of fault tolerance, an even number of voters, and the nodes
+// that cannot catch up with the leader.
 func (list *Findings) checkQuorum(reports []nodeReport, voters []string, alive map[string]bool) {
+	// A voter is up if it is reachable and has its Raft log.
 	up := len(slices.DeleteFunc(slices.Clone(voters), func(v string) bool {
 		return !alive[v] || slices.ContainsFunc(reports, func(e nodeReport) bool { return e.Node == v && e.Empty })
 	}))
 	counts := []string{"up", strconv.Itoa(up), "all", strconv.Itoa(len(voters))}
-	confirmed := slices.ContainsFunc(reports, func(e nodeReport) bool { return e.Current }) // a quorum has just confirmed some node's read, so a leader exists
-	// If a quorum is up but waits for its disks, restarting or recovering nodes does not help.
+	// If a quorum has just confirmed some node's read, a leader exists.
+	confirmed := slices.ContainsFunc(reports, func(e nodeReport) bool { return e.Current })
 	stalled := slices.ContainsFunc(reports, func(e nodeReport) bool { return e.has("disk_stalled") })
+	// A quorum that is up, and has a stalled disk or a node that considers itself the leader, is taken to be
+	// waiting for its disks. It is not reported as missing, because restarting or recovering nodes does not help.
 	waiting := up > len(voters)/2 && (stalled || slices.ContainsFunc(reports, func(e nodeReport) bool { return e.Leads }))
 	switch condition := alarm.QuorumCondition(confirmed || waiting, up, len(voters)); {
 	case condition == alarm.NoLeader:
@@ -160,9 +165,14 @@ func (list *Findings) checkQuorum(reports []nodeReport, voters []string, alive m
 	case len(voters)%2 == 0:
 		list.Add("even_voters", "", counts...)
 	}
+	if stalled && !confirmed {
+		return // the stalled disk explains why no node is current
+	}
 	for i := range reports {
-		if !reports[i].Current && !reports[i].has("disk_stalled") && !reports[i].has("not_ready") && (confirmed || !stalled) { // those findings give the cause
-			list.Add("node_behind", reports[i].Node)
+		r := &reports[i]
+		// The findings disk_stalled and not_ready already give the reason why a node is behind.
+		if !r.Current && !r.has("disk_stalled") && !r.has("not_ready") {
+			list.Add("node_behind", r.Node)
 		}
 	}
 }

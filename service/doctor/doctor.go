@@ -136,7 +136,9 @@ func (s *Service) Examine(ctx context.Context, viewer auth.Viewer) Report {
 	var found Findings
 	var legacyClients []string
 	for i := range reports {
-		r.Examined, found, legacyClients = append(r.Examined, reports[i].Node), append(found, reports[i].Findings...), append(legacyClients, reports[i].Old...)
+		r.Examined = append(r.Examined, reports[i].Node)
+		found = append(found, reports[i].Findings...)
+		legacyClients = append(legacyClients, reports[i].Old...)
 	}
 	if len(legacyClients) > 0 {
 		found.Add("old_clients", "", "clients", abbreviateList(legacyClients))
@@ -199,10 +201,13 @@ func (s *Service) localReport(ctx context.Context, viewer auth.Viewer) nodeRepor
 			ctx, cancel := context.WithTimeout(ctx, 2*probeTimeout)
 			defer cancel()
 			e.Current = s.o.Log.Read(ctx) == nil
-			e.Leads, e.Empty = s.o.Log.Leads(), s.o.Log.Stats().Last == 0
+			e.Leads = s.o.Log.Leads()
+			e.Empty = s.o.Log.Stats().Last == 0
 		})
 	}
-	e.Findings, e.Old, e.Wide = s.o.Local(ctx), s.legacyClients(viewer), s.overprivilegedAccounts(viewer)
+	e.Findings = s.o.Local(ctx)
+	e.Old = s.legacyClients(viewer)
+	e.Wide = s.overprivilegedAccounts(viewer)
 	if s.canListUsers(viewer) {
 		e.Holders = s.o.Auth.Holders()
 		if u := s.o.Unsupported; u != nil {

@@ -46,7 +46,7 @@ func (list *Findings) Add(check, node string, pairs ...string) {
 	f := Finding{Check: check, Severity: c.Severity, Node: node, Params: map[string]string{"node": node}, Condition: conditionOf(check)}
 	for pair := range slices.Chunk(pairs, 2) {
 		value := []rune(strings.Join(strings.FieldsFunc(pair[1], unicode.IsControl), " "))
-		if check != "settings_invalid" { // a startup error ends with its fix
+		if check != "settings_invalid" { // a startup error is not truncated, because it ends with its fix
 			value = value[:min(len(value), maxParamLength)]
 		}
 		f.Params[pair[0]] = string(value)
@@ -80,7 +80,8 @@ func (list *Findings) addAlarms(firing []alarm.View) {
 	const maxPerCondition = 20 // the console lists the rest
 	counts := map[string]int{}
 	for i := range firing {
-		a, node := &firing[i], ""
+		a := &firing[i]
+		node := "" // stays empty unless the alarm is about one node
 		if a.Subject.Kind == "node" {
 			node = a.Subject.Name
 		}
@@ -88,10 +89,12 @@ func (list *Findings) addAlarms(firing []alarm.View) {
 		for _, affected := range a.Nodes() {
 			list.markAlarm(a, affected)
 		}
+		// explained is set if a different check already reports this condition for the same node.
 		explained := slices.ContainsFunc(*list, func(f Finding) bool { return f.Condition == a.Condition && f.Node == node && f.Check != a.Condition })
-		local := a.Subject.Kind == "receiver" || a.Subject.Kind == "database" || (a.Subject.Kind == "node" && a.Condition != alarm.NodeLagging)
+		// The doctor has its own checks for the database and for nodes, except for a lagging node.
+		hasOwnCheck := a.Subject.Kind == "database" || (a.Subject.Kind == "node" && a.Condition != alarm.NodeLagging)
 		counts[a.Condition]++
-		if explained || local || counts[a.Condition] > maxPerCondition || !Known(a.Condition) {
+		if explained || hasOwnCheck || a.Subject.Kind == "receiver" || counts[a.Condition] > maxPerCondition || !Known(a.Condition) {
 			continue
 		}
 		var pairs []string

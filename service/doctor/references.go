@@ -77,7 +77,7 @@ func (s *Service) namespaceNames(ctx context.Context) map[string]string {
 
 // holderKind is a kind of record that stores references.
 type holderKind struct {
-	name, check string
+	name, check string // the name in findings, and the ID of the check that reports a broken reference
 	scan        func(*referenceScan)
 }
 
@@ -146,7 +146,7 @@ func (s *referenceScan) checkNamespace(holder, id string) bool {
 	r := brokenReference{holder: holder, kind: "namespace", value: id}
 	for other, name := range s.namespaces {
 		if strings.EqualFold(name, id) {
-			r.hint = max(r.hint, other)
+			r.hint = max(r.hint, other) // if several match, the result does not depend on the map order
 		}
 	}
 	s.broken = append(s.broken, r)
@@ -195,19 +195,28 @@ func (s *referenceScan) policies() {
 func (s *referenceScan) silences() {
 	firing := s.Alarms.List(false, "en", auth.Viewer{})
 	for _, x := range s.Alarms.Silences() {
-		if x.Namespace != "" && s.checkNamespace(x.ID, x.Namespace) && strings.Trim(x.Group+x.Name, "*") != "" && !s.hasSubject(x, firing) {
+		if x.Namespace == "" || !s.checkNamespace(x.ID, x.Namespace) {
+			continue
+		}
+		coversWholeNamespace := strings.Trim(x.Group+x.Name, "*") == ""
+		if !coversWholeNamespace && !s.hasSubject(x, firing) {
 			s.add(x.ID, "service or config", strings.TrimPrefix(x.Group+"/"+x.Name, "/"))
 		}
 	}
 }
 
+// hasSubject reports whether the silence x covers a firing alarm, a service or a config.
 func (s *referenceScan) hasSubject(x *alarm.Silence, firing []alarm.View) bool {
 	covers := func(namespace, group, name string) bool {
 		return x.Covers(service.Subject{Namespace: service.NamespaceID(namespace), Group: group, Name: name})
 	}
-	return slices.ContainsFunc(firing, func(v alarm.View) bool { return x.Covers(v.Subject) }) ||
-		(s.Naming != nil && slices.ContainsFunc(s.Naming.Names(x.Namespace), func(k naming.Key) bool { return covers(k.Namespace, k.Group, k.Service) })) ||
-		(s.Config != nil && len(s.Config.Cache().Keys(func(k config.Key) bool { return covers(k.Tenant, k.Group, k.DataID) })) > 0)
+	if slices.ContainsFunc(firing, func(v alarm.View) bool { return x.Covers(v.Subject) }) {
+		return true
+	}
+	if s.Naming != nil && slices.ContainsFunc(s.Naming.Names(x.Namespace), func(k naming.Key) bool { return covers(k.Namespace, k.Group, k.Service) }) {
+		return true
+	}
+	return s.Config != nil && len(s.Config.Cache().Keys(func(k config.Key) bool { return covers(k.Tenant, k.Group, k.DataID) })) > 0
 }
 
 func (s *referenceScan) checkPermission(holder string, p auth.Permission) {

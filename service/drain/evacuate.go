@@ -62,8 +62,8 @@ func (s *Service) watchHealth(ctx context.Context) {
 
 // healthWatch is the history that evacuationReason needs.
 type healthWatch struct {
-	lastFit        time.Time
-	healthierSince map[string]time.Time // by peer address
+	lastFit        time.Time            // when checkFit last succeeded
+	healthierSince map[string]time.Time // by peer address, since when the peer has been healthier without a break
 }
 
 // evacuationReason updates w, and returns why this node should move its clients now, or nil.
@@ -72,13 +72,17 @@ func (s *Service) evacuationReason(ctx context.Context, w *healthWatch) error {
 		*w = healthWatch{lastFit: time.Now()}
 		return nil
 	}
-	local, asked := s.peerStatus(nil), time.Now()
-	since, stable := map[string]time.Time{}, time.Duration(0)
+	local := s.peerStatus(nil)
+	queriedAt := time.Now()
+	since := map[string]time.Time{}
+	var stable time.Duration // the longest time for which one peer has been healthier
 	for _, addr := range s.healthierPeers(ctx, &local) {
-		since[addr] = cmp.Or(w.healthierSince[addr], asked)
+		since[addr] = cmp.Or(w.healthierSince[addr], queriedAt)
 		stable = max(stable, time.Since(since[addr])+healthCheckInterval) // each check stands for one interval
 	}
 	w.healthierSince = since
+	// An evacuation continues while any peer is healthier. It starts only after the delays, which are
+	// shorter for a stalled disk.
 	switch {
 	case s.isEvacuating() && len(since) > 0,
 		local.Stalled && stable >= stallDelay,
@@ -89,6 +93,7 @@ func (s *Service) evacuationReason(ctx context.Context, w *healthWatch) error {
 	}
 }
 
+// checkFit returns why a healthier node should have this node's clients, or nil.
 func (s *Service) checkFit() error {
 	if s.o.Unfit != nil {
 		return s.o.Unfit()
@@ -123,9 +128,13 @@ func (s *Service) healthierPeers(ctx context.Context, local *peerStatus) (health
 	ctx, cancel := context.WithTimeout(ctx, 2*healthCheckInterval)
 	defer cancel()
 	faster, stalled := s.diskState()
-	anyDisk := !stalled || s.isEvacuating() // one slow probe must not bring the clients back
+	// A stalled node starts to evacuate only if a peer's disk is healthy. During an evacuation, the peers'
+	// disks are ignored, because one slow probe must not bring the clients back.
+	needsFasterDisk := stalled && !s.isEvacuating()
 	for _, a := range cluster.Ask[*bool, peerStatus](ctx, s.o.Members, s.o.Peer, rpcStatus, nil) {
-		sameFault := (local.Ready && local.Unwritable && a.Value.Unwritable) || (!anyDisk && !slices.Contains(faster, a.Address))
+		bothUnwritable := local.Ready && local.Unwritable && a.Value.Unwritable
+		bothSlow := needsFasterDisk && !slices.Contains(faster, a.Address)
+		sameFault := bothUnwritable || bothSlow
 		if a.Err == nil && !a.Value.Draining && a.Value.healthRank() > local.healthRank() && !sameFault {
 			healthier = append(healthier, a.Address)
 		}

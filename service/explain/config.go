@@ -130,19 +130,26 @@ type listener struct {
 	Behind  bool          `json:"behind"` // the listener is outdated
 }
 
+// localListeners returns at most maxClients listeners on this node that q selects, one per connection. The
+// outdated clients are added first, so they take precedence over a listener on the same connection.
 func (s *Service) localListeners(q listenersRequest) (out []listener) {
 	add := func(l listener) {
-		if service.SameIP(l.Viewer.IP, q.IP) && cmp.Or(q.Connection, l.Address) == l.Address && len(out) < maxClients && !slices.ContainsFunc(out, func(x listener) bool { return x.Address == l.Address }) {
+		selected := service.SameIP(l.Viewer.IP, q.IP) && (q.Connection == "" || q.Connection == l.Address)
+		if !selected || len(out) >= maxClients {
+			return
+		}
+		if !slices.ContainsFunc(out, func(x listener) bool { return x.Address == l.Address }) {
 			out = append(out, l)
 		}
 	}
 	self := s.o.Peers.Self()
 	for _, l := range s.o.Config.Lags().Of(q.Key) {
-		add(listener{self, l.Client.Address, config.Viewer{IP: l.Client.IP, Tag: l.Client.Tag, Labels: l.Client.Labels}, l.MD5, true})
+		v := config.Viewer{IP: l.Client.IP, Tag: l.Client.Tag, Labels: l.Client.Labels}
+		add(listener{Node: self, Address: l.Client.Address, Viewer: v, MD5: l.MD5, Behind: true})
 	}
 	for _, w := range s.o.Config.Cache().WatchersOf(q.Key) {
 		if w.Client != nil {
-			add(listener{self, w.Client.Address, w.Viewer, w.MD5, false})
+			add(listener{Node: self, Address: w.Client.Address, Viewer: w.Viewer, MD5: w.MD5})
 		}
 	}
 	return out

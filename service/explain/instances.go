@@ -37,8 +37,8 @@ func (s *Service) Instances(ctx context.Context, q InstanceQuestion, viewer auth
 		return e.Explanation, err
 	}
 	switch caller := s.addDeliverySteps(ctx, &e, &q); {
-	case !s.o.Intentions.Hides(q.Key, caller):
-	case caller == naming.Caller{}:
+	case !s.o.Intentions.Hides(q.Key, caller): // no step is needed
+	case caller == naming.Caller{}: // the query names no client
 		e.add(outcomeNote, "intentions_unchecked", e.sprintf("intentions"), "restrict which callers can discover this service; specify a client to check its access")
 	default:
 		e.add(outcomeNo, "intentions", e.sprintf("intentions"), "deny this caller (address %q, user %q, application %q)", caller.Address, caller.User, caller.App)
@@ -155,7 +155,8 @@ func (s *Service) addInstanceSteps(ctx context.Context, e *builder, q *InstanceQ
 			continue
 		}
 		if !in.Healthy {
-			unhealthy, steps = append(unhealthy, causes.Instance{Key: q.Key, At: naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}}), append(steps, len(e.Steps))
+			unhealthy = append(unhealthy, causes.Instance{Key: q.Key, At: naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}})
+			steps = append(steps, len(e.Steps))
 		}
 		s.addInstanceStep(e, q, v, in, omissions[i], protected)
 	}
@@ -199,13 +200,13 @@ func (s *Service) addInstanceStep(e *builder, q *InstanceQuestion, v *naming.Vie
 // selectorLabels formats, as name=value pairs, the labels of the host ip that the selector sel
 // compares.
 func (s *Service) selectorLabels(sel naming.Selector, ip string) string {
-	var has map[string]string
-	if of := s.o.Naming.Labels(); of != nil {
-		has = of(ip)
+	var labels map[string]string
+	if labelsOf := s.o.Naming.Labels(); labelsOf != nil {
+		labels = labelsOf(ip)
 	}
 	pairs := make([]string, len(sel.Names))
 	for i, name := range sel.Names {
-		pairs[i] = name + "=" + cmp.Or(has[name], "(none)")
+		pairs[i] = name + "=" + cmp.Or(labels[name], "(none)")
 	}
 	return strings.Join(pairs, ", ")
 }

@@ -52,7 +52,7 @@ func (s *Service) newCollector(q *clientsRequest, viewer auth.Viewer) *collector
 func (s *Service) localClients(q *clientsRequest, roll naming.Roll) (parts []*Client, omitted int) {
 	c := s.newCollector(q, roll.Who)
 	if c.Naming != nil {
-		if info, err := c.Naming.Client(q.Only); err == nil {
+		if info, err := c.Naming.Client(q.Only); err == nil { // q.Only is a client ID instead of an address
 			c.onlyIP = info.IP
 		}
 	}
@@ -60,13 +60,13 @@ func (s *Service) localClients(q *clientsRequest, roll naming.Roll) (parts []*Cl
 		c.addConfigs()
 	}
 	c.addDenials(q.NamespaceIDs)
-	var ids []string
+	var ids []string // the naming clients to add
 	switch {
-	case c.Naming == nil:
+	case c.Naming == nil: // the naming module is disabled
 	case c.onlyIP != "":
 		ids = c.Naming.ClientsAt(c.onlyIP, c.viewer)
 	default:
-		for id := range c.parts {
+		for id := range c.parts { // an address that already has a record must not be omitted
 			roll.Also = append(roll.Also, id.ip)
 		}
 		ids, omitted = c.Naming.Roll(&roll)
@@ -123,15 +123,19 @@ func (c *collector) addNamingClient(id string) {
 	}
 	subscribed, _ := c.Naming.Subscribed(id)
 	subscribed = slices.DeleteFunc(subscribed, func(x naming.Subscriber) bool { return !c.seesService(x.Key) })
+	// Use the application and agent of the gRPC connection, or else of the first subscription that has them.
+	// newClientIdentity serves only to turn a placeholder application name into "".
 	var app, agent string
 	if conn := c.conns[id]; conn != nil {
 		app, agent = newClientIdentity("", conn.App).app, conn.Version
 	}
 	for i := range subscribed {
-		app, agent = cmp.Or(app, newClientIdentity("", subscribed[i].App).app), cmp.Or(agent, subscribed[i].Agent)
+		app = cmp.Or(app, newClientIdentity("", subscribed[i].App).app)
+		agent = cmp.Or(agent, subscribed[i].Agent)
 	}
 	p := c.namingPart(newClientIdentity(info.IP, app), !info.Ephemeral)
-	p.Agent, p.Seen = cmp.Or(agent, p.Agent), max(p.Seen, info.Updated)
+	p.Agent = cmp.Or(agent, p.Agent)
+	p.Seen = max(p.Seen, info.Updated)
 	if p.Detail != nil {
 		p.Detail.Connections = append(p.Detail.Connections, Connection{id, c.Peers.Self(), info.Connected})
 	}
@@ -139,7 +143,7 @@ func (c *collector) addNamingClient(id string) {
 		k := subscribed[i].Key
 		u := Use{Namespace: k.Namespace, Group: k.Group, Service: k.Service, State: c.serviceStateOf(k).stateFor(id)}
 		c.recordActivity(p, k.Namespace, u.State)
-		if !info.Connected {
+		if !info.Connected { // an HTTP subscription, which another node may count too
 			p.shared.Subscribed = append(p.shared.Subscribed, overlap.ID(id, k.Namespace, k.Group, k.Service, subscribed[i].Clusters))
 		}
 		p.Subscribes++
@@ -249,7 +253,8 @@ func (c *collector) addConfigs() {
 			p := c.addListener(id, &listeners.Line{
 				Namespace: service.NamespaceID(r.Key.Tenant), Group: r.Key.Group, DataID: r.Key.DataID, IP: r.IP, App: id.app, Node: c.Peers.Self(), State: stateReads, Since: r.Last,
 			})
-			p.Reads, p.Seen = p.Reads+1, max(p.Seen, r.Last)
+			p.Reads++
+			p.Seen = max(p.Seen, r.Last)
 			p.shared.Read = append(p.shared.Read, configID(r.Key))
 		}
 	}

@@ -209,10 +209,11 @@ func separateDenials(parts []*Client) []*Client {
 // mergeDenial retains the latest denial, but prefers one whose resource the viewer can see.
 func (c *Client) mergeDenial(d *Denial) {
 	switch old := c.Denial; {
-	case d == nil:
-	case old == nil, old.Resource == "" && d.Resource != "":
+	case d == nil: // nothing to merge
+	case old == nil, old.Resource == "" && d.Resource != "": // d is the first denial, or the first visible one
 		c.Denial = d
-	case (old.Resource == "") == (d.Resource == "") && (d.At > old.At || (d.At == old.At && d.Resource < old.Resource)):
+	case old.Resource != "" && d.Resource == "": // a hidden denial never replaces a visible one
+	case d.At > old.At, d.At == old.At && d.Resource < old.Resource: // the resource breaks a tie
 		c.Denial = d
 	}
 }
@@ -246,14 +247,18 @@ func (c *collector) addDenials(namespaceIDs map[string]string) {
 	for i := range all {
 		e := &all[i]
 		id, agent, ok := c.identifySender(&e.Attempt)
-		if !ok || !c.includesIP(id.ip) || (e.user != "" && c.Auth.Authorize(e.user, e.Resource, e.Action) == nil) {
+		if !ok || !c.includesIP(id.ip) {
 			continue
 		}
-		d, target := &Denial{Action: string(e.Action), At: e.lastDenied.UnixMilli(), since: e.firstDenied.UnixMilli()}, e.Resource
+		if e.user != "" && c.Auth.Authorize(e.user, e.Resource, e.Action) == nil { // granted since the denial
+			continue
+		}
+		d := &Denial{Action: string(e.Action), At: e.lastDenied.UnixMilli(), since: e.firstDenied.UnixMilli()}
+		target := e.Resource // the resource that the viewer must be able to see
 		if target.Kind == auth.Discovery {
 			target.Kind = auth.Naming
 		}
-		intended, misnamed := namespaceIDs[target.Namespace]
+		intended, misnamed := namespaceIDs[target.Namespace] // the client may have sent a display name as the ID
 		if misnamed {
 			target.Namespace = intended
 		}
@@ -266,7 +271,7 @@ func (c *collector) addDenials(namespaceIDs map[string]string) {
 			}
 			c.recordActivity(p, service.NamespaceID(target.Namespace), stateDenied)
 		} else {
-			p.Hidden = p.Hidden || !known
+			p.Hidden = p.Hidden || !known // a record that exists only for this denial is hidden too
 			p.escalateState(stateDenied)
 		}
 		p.mergeDenial(d)

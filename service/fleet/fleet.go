@@ -153,12 +153,17 @@ func (c *Client) mergeFrom(x *Client) {
 	c.escalateState(x.State)
 	c.mergeDenial(x.Denial)
 	c.Hidden = c.Hidden && x.Hidden
-	c.Service, c.Agent, c.Seen, c.Within = cmp.Or(c.Service, x.Service), cmp.Or(c.Agent, x.Agent), max(c.Seen, x.Seen), c.Within || x.Within
+	c.Service = cmp.Or(c.Service, x.Service)
+	c.Agent = cmp.Or(c.Agent, x.Agent)
+	c.Seen = max(c.Seen, x.Seen)
+	c.Within = c.Within || x.Within
 	c.mergeCounts(x)
 	c.Nodes = slices.Compact(slices.Sorted(slices.Values(append(c.Nodes, x.Nodes...))))
 	if d, e := c.Detail, x.Detail; d != nil && e != nil {
-		d.Connections, d.Instances = append(d.Connections, e.Connections...), append(d.Instances, e.Instances...)
-		d.Subscriptions, d.Configs = append(d.Subscriptions, e.Subscriptions...), append(d.Configs, e.Configs...)
+		d.Connections = append(d.Connections, e.Connections...)
+		d.Instances = append(d.Instances, e.Instances...)
+		d.Subscriptions = append(d.Subscriptions, e.Subscriptions...)
+		d.Configs = append(d.Configs, e.Configs...)
 	}
 }
 
@@ -260,10 +265,11 @@ func (s *Service) List(ctx context.Context, namespace, text string, viewer auth.
 // text. An empty namespace means all. Only the first n clients in sort order are guaranteed; later
 // ones may be omitted and counted in Found.More.
 func (s *Service) First(ctx context.Context, namespace, text string, n int, viewer auth.Viewer) Found {
-	f, search := s.collectClients(ctx, clientsRequest{Namespace: namespace, Text: text}, n, viewer), service.SearchFor(text)
+	f := s.collectClients(ctx, clientsRequest{Namespace: namespace, Text: text}, n, viewer)
+	search := service.SearchFor(text)
 	f.Clients = slices.DeleteFunc(f.Clients, func(c *Client) bool { return !c.Within || !c.matches(search) })
 	for _, c := range f.Clients {
-		c.Within = false
+		c.Within = false // the field is only for peers, so omit it from the response
 	}
 	s.setNames(viewer, f.Clients...)
 	return f
@@ -300,7 +306,7 @@ func (s *Service) One(ctx context.Context, name, app string, viewer auth.Viewer)
 	if at < 0 && (app != "" || len(f.Clients) == 0) {
 		return nil, nil, service.Errorf(service.NotFound, "client not found; it may have stopped or changed its address, so look for it under Clients in the console")
 	}
-	c := f.Clients[max(at, 0)]
+	c := f.Clients[max(at, 0)] // without a match, the first client, which is in the worst state
 	s.normalizeDetail(c, viewer)
 	s.setNames(viewer, c)
 	return c, f.Nodes, nil
@@ -317,11 +323,15 @@ func (s *Service) normalizeDetail(c *Client, viewer auth.Viewer) {
 		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Namespace, b.Namespace),
 			service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.Port, b.Port))
 	}
-	d.Instances, d.Subscriptions = dedupeByWorstState(d.Instances, useState, useName), dedupeByWorstState(d.Subscriptions, useState, useName)
+	d.Instances = dedupeByWorstState(d.Instances, useState, useName)
+	d.Subscriptions = dedupeByWorstState(d.Subscriptions, useState, useName)
 	d.Configs = dedupeByWorstState(d.Configs, func(r listeners.Row) string { return listenerState(&r.Line) }, func(a, b listeners.Row) int {
 		return cmp.Or(cmp.Compare(a.DataID, b.DataID), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Namespace, b.Namespace))
 	})
-	c.Registers, c.Subscribes, c.Listens, c.Reads, c.Within = len(d.Instances), len(d.Subscriptions), 0, 0, false
+	c.Within = false // the field is only for peers, so omit it from the response
+	c.Registers = len(d.Instances)
+	c.Subscribes = len(d.Subscriptions)
+	c.Listens, c.Reads = 0, 0
 	lines := make([]listeners.Line, len(d.Configs))
 	for i := range d.Configs {
 		lines[i] = d.Configs[i].Line

@@ -66,7 +66,7 @@ type clientSet struct {
 type clientState struct {
 	fullAt               time.Duration // when the bucket is, or was, full again
 	counts               requestCounts
-	allConnections, http Allowance
+	allConnections, http Allowance // for the sum of the client's connections, and for its HTTP requests
 	address, account     label
 }
 
@@ -117,12 +117,16 @@ func (l *Limiter) AllowState(now time.Time, account, remote, reported string, r 
 		address = l.clientAddress(remote, reported)
 	}
 	hash := maphash.Comparable(l.seed, [2]uint64{maphash.String(l.seed, account), maphash.String(l.seed, address)})
-	at, set := max(now.Sub(l.start), 0), &l.sets[hash%limiterSets]
+	at := max(now.Sub(l.start), 0)
+	set := &l.sets[hash%limiterSets]
+	// With r.Twice, the first repeat also counts as a first request. It is recorded under the inverted hash.
 	first := l.recordFirst(hash, r.Key, at) || (r.Twice && l.recordFirst(^hash, r.Key, at))
 
 	set.mu.Lock()
-	c := set.findOrAdd(hash|1, account, address)
+	c := set.findOrAdd(hash|1, account, address) // never 0, which marks an unused slot
 	at = c.counts.advance(at)
+	// The bucket is stored as the time at which it is full again, and each token postpones that time by
+	// l.interval. A token is available if the bucket would then be full within l.capacity.
 	fullAt := max(c.fullAt, at) + l.interval
 	allowed := fullAt-at <= l.capacity
 	if allowed {
@@ -176,7 +180,8 @@ func (s *clientSet) findOrAdd(hash uint64, account, address string) *clientState
 		}
 	}
 	c := &s.clients[oldest]
-	s.hashes[oldest], *c = hash, clientState{}
+	s.hashes[oldest] = hash
+	*c = clientState{}
 	c.account.set(account)
 	c.address.set(address)
 	return c

@@ -48,9 +48,11 @@ func (s *Service) LocalProblems(namespace string, viewer auth.Viewer) Problems {
 	}
 	tenant := config.Namespace(namespace)
 	visible := func(l *listeners.Line) bool {
-		return (namespace == "" || l.Namespace == namespace || s.o.Listeners.Wants(l, tenant, viewer)) && viewer.Sees(config.Resource(l.Key()))
+		inScope := namespace == "" || l.Namespace == namespace || s.o.Listeners.Wants(l, tenant, viewer)
+		return inScope && viewer.Sees(config.Resource(l.Key()))
 	}
-	p.Outdated, p.Missing = groupByConfig(s.o.Listeners.OutdatedHere(), visible), groupByConfig(s.missing.get(s.o.Listeners), visible)
+	p.Outdated = groupByConfig(s.o.Listeners.OutdatedHere(), visible)
+	p.Missing = groupByConfig(s.missing.get(s.o.Listeners), visible)
 	return p
 }
 
@@ -77,11 +79,13 @@ func groupByConfig(lines []listeners.Line, visible func(*listeners.Line) bool) (
 		}
 		at, seen := index[l.Key()]
 		if !seen {
-			at, index[l.Key()] = len(all), len(all)
+			at = len(all)
+			index[l.Key()] = at
 			all = append(all, ConfigProblem{Key: l.Key(), Since: l.Since})
 		}
 		p := &all[at]
-		p.Since, p.Clients = min(p.Since, l.Since), append(p.Clients, listenerID(l))
+		p.Since = min(p.Since, l.Since)
+		p.Clients = append(p.Clients, listenerID(l))
 		count++
 	}
 	return all
@@ -96,8 +100,8 @@ func listenerID(l *listeners.Line) string {
 	return cmp.Or(l.Address, l.IP)
 }
 
-// missingConfigCache holds the listeners of missing configs, because Spring Cloud clients listen to many
-// optional configs, which must all be examined.
+// missingConfigCache caches the listeners of missing configs. Finding them is expensive, because Spring Cloud
+// clients listen to many optional configs, which must all be examined.
 type missingConfigCache struct {
 	mu      sync.Mutex // guards the following fields
 	lines   []listeners.Line

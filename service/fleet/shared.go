@@ -22,8 +22,11 @@ func configID(k config.Key) uint64 { return overlap.ID(k.Tenant, k.Group, k.Data
 func (c *Client) mergeCounts(x *Client) {
 	mine, other := &c.shared, &x.shared
 	c.Registers += x.Registers
+	// Merge returns the number of IDs that both records have, which would otherwise count twice.
 	c.Subscribes += x.Subscribes - mine.Subscribed.Merge(other.Subscribed)
 	c.Listens += x.Listens - mine.Listened.Merge(other.Listened)
+	// A record can have reads without IDs, if it comes from an older release or exceeded the ID limit. Their
+	// overlap is unknown, so their number is only a lower bound for the merged count.
 	unidentified := max(c.Reads-len(mine.Read), x.Reads-len(other.Read))
 	mine.Read.Merge(other.Read)
 	mine.Read = slices.DeleteFunc(mine.Read, func(id uint64) bool { // the client reads on one node and listens on another
@@ -41,7 +44,8 @@ type peerClient struct {
 
 // forPeer converts records to a peer response. It omits the IDs beyond the limit.
 func forPeer(clients []*Client, total int) peers.Rows[peerClient] {
-	out, ids := peers.Rows[peerClient]{Total: total, Rows: make([]peerClient, len(clients))}, 0
+	out := peers.Rows[peerClient]{Total: total, Rows: make([]peerClient, len(clients))}
+	ids := 0
 	for i, c := range clients {
 		out.Rows[i].Client = *c
 		ids += len(c.shared.Subscribed) + len(c.shared.Listened) + len(c.shared.Read)

@@ -45,7 +45,9 @@ type usersRequest struct {
 func (s *Service) UsersOf(ctx context.Context, k config.Key, viewer auth.Viewer) Users {
 	u := s.localUsers(k, viewer)
 	u.Nodes = peers.Ask(ctx, s.o.Peers, rpcUsers, usersRequest{viewer.User, k}, func(more Users) {
-		u.Items, u.Misses, u.Truncated = append(u.Items, more.Items...), append(u.Misses, more.Misses...), u.Truncated || more.Truncated
+		u.Items = append(u.Items, more.Items...)
+		u.Misses = append(u.Misses, more.Misses...)
+		u.Truncated = u.Truncated || more.Truncated
 	})
 	u.normalize(maxUsers)
 	name := s.o.Usage.Namer(viewer)
@@ -70,7 +72,8 @@ func (s *Service) localUsers(k config.Key, viewer auth.Viewer) (u Users) {
 	for _, r := range reads {
 		u.Items = append(u.Items, User{App: r.App, IP: r.IP, Read: r.Last, Reads: r.Count})
 	}
-	u.Misses, u.Truncated = s.o.Listeners.MissesHere(k, viewer), full
+	u.Misses = s.o.Listeners.MissesHere(k, viewer)
+	u.Truncated = full
 	u.normalize(peers.MaxRows)
 	return u
 }
@@ -78,24 +81,31 @@ func (s *Service) localUsers(k config.Key, viewer auth.Viewer) (u Users) {
 // normalize merges the rows of each client, sorts both lists, and truncates each to at most limit
 // rows.
 func (u *Users) normalize(limit int) {
-	at, items := map[clientIdentity]int{}, []User{}
+	items := []User{}
+	index := map[clientIdentity]int{} // each client's position in items
 	for _, x := range u.Items {
 		id := newClientIdentity(x.IP, x.App)
-		i, ok := at[id]
+		i, ok := index[id]
 		if !ok {
-			i, at[id], items = len(items), len(items), append(items, User{App: id.app, IP: id.ip})
+			i = len(items)
+			index[id] = i
+			items = append(items, User{App: id.app, IP: id.ip})
 		}
-		y := &items[i]
-		y.Listens, y.Read, y.Reads = y.Listens || x.Listens, max(y.Read, x.Read), y.Reads+x.Reads
+		merged := &items[i]
+		merged.Listens = merged.Listens || x.Listens
+		merged.Read = max(merged.Read, x.Read)
+		merged.Reads += x.Reads
 	}
 	// A client that also listens to the correct name is not missing the config.
 	misses := slices.DeleteFunc(append([]listeners.Row{}, u.Misses...), func(r listeners.Row) bool {
-		i, ok := at[newClientIdentity(r.IP, r.App)]
+		i, ok := index[newClientIdentity(r.IP, r.App)]
 		return ok && items[i].Listens
 	})
 	slices.SortFunc(items, compareUsers)
 	slices.SortFunc(misses, func(a, b listeners.Row) int { return listeners.Compare(a.Line, b.Line) })
-	u.Items, u.Misses, u.Truncated = items[:min(len(items), limit)], misses[:min(len(misses), limit)], u.Truncated || len(items) > limit || len(misses) > limit
+	u.Items = items[:min(len(items), limit)]
+	u.Misses = misses[:min(len(misses), limit)]
+	u.Truncated = u.Truncated || len(items) > limit || len(misses) > limit
 }
 
 func compareUsers(a, b User) int {

@@ -121,11 +121,16 @@ func (w *watch) nextMessages() (messages []Message) {
 	if w.reported != nil {
 		messages = w.buildResponse()
 	} else {
-		for c := range slices.Chunk(w.reconcile(w.stale || len(w.dirty) >= maxDirty), 1) {
+		compareAll := w.stale || len(w.dirty) >= maxDirty
+		for c := range slices.Chunk(w.reconcile(compareAll), 1) {
 			messages = append(messages, Message{Kind: Changed, Changes: c})
 		}
 	}
-	w.dirty, w.reported, w.initial, w.stale, w.running = nil, nil, false, false, len(messages) > 0
+	w.dirty = nil
+	w.reported = nil
+	w.initial = false
+	w.stale = false
+	w.running = len(messages) > 0 // run exits if there are no messages
 	return messages
 }
 
@@ -161,11 +166,12 @@ func (w *watch) buildResponse() (messages []Message) {
 // reconcile brings w.known up to date and returns the resulting changes. It compares only the dirty
 // names unless compareAll is set.
 func (w *watch) reconcile(compareAll bool) (changes []Change) {
-	old, fresh, limit := w.dirty, w.dirty, w.hub.limits.Matches
+	limit := w.hub.limits.Matches
+	maybeGone := w.dirty
 	if compareAll {
-		old = w.known
+		maybeGone = w.known
 	}
-	for id := range old {
+	for id := range maybeGone {
 		// A client that has lost read permission for a name is not told that the name is gone,
 		// unless the client is waiting for the response to a Request.
 		if w.known[id] && !w.isVisible(id) && (w.reported != nil || w.viewer.Sees(id.Value().Resource(w.hub.kind))) {
@@ -173,10 +179,13 @@ func (w *watch) reconcile(compareAll bool) (changes []Change) {
 			changes = append(changes, Change{Name: id.Value(), Gone: true})
 		}
 	}
-	if compareAll || (w.withheld && len(w.known) < limit) {
-		fresh, w.withheld = w.topic.names, false
+	maybeNew := w.dirty
+	hasRoomForWithheld := w.withheld && len(w.known) < limit
+	if compareAll || hasRoomForWithheld {
+		maybeNew = w.topic.names
+		w.withheld = false
 	}
-	for id := range fresh {
+	for id := range maybeNew {
 		if w.known[id] || !w.isVisible(id) {
 			continue
 		}

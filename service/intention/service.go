@@ -83,6 +83,7 @@ func (s *Service) Get(ctx context.Context, k naming.Key, viewer auth.Viewer) Ent
 	generated := e.generatedRules(tenantOf(k))
 	for _, c := range sortedKeys(generated) {
 		if s.rules != nil && viewer.Sees(config.Resource(c)) {
+			// PrepareAccess returns no commit if the config already has these rules. Nothing is written here.
 			commit, err := s.rules.PrepareAccess(ctx, c, generated[c], generated[c])
 			e.Rules = append(e.Rules, ClientRule{c.Group, c.DataID, err == nil && commit == nil})
 		}
@@ -133,6 +134,7 @@ func (s *Service) replacePolicy(ctx context.Context, ref Ref, edit func(*Policy)
 			previewPolicy(run, ref.Key, old.Value, next)
 		}
 		if set != nil || config.IsDryRun(ctx) {
+			// Returning the old value makes Change write nothing. The set, if any, stores the policy instead.
 			return old.Value, err
 		}
 		return next, err

@@ -15,7 +15,7 @@ func findMisplacedTab(text string) *Fault {
 	s := tabScanner{tree: t, tabOffset: -1}
 	for _, n := range t.nodes {
 		switch {
-		case n.name == "":
+		case n.name == "": // a list item or a root has no key to scan
 		case n.name[0] == '"' || n.name[0] == '\'':
 			s.scanScalar(n.start, n.start+len(n.name), styleDoubleQuoted)
 		default:
@@ -36,7 +36,8 @@ func findMisplacedTab(text string) *Fault {
 type tabScanner struct {
 	*tree
 
-	at, tabOffset int
+	at        int // the current offset
+	tabOffset int // -1 until a misplaced tab is found
 }
 
 // scanSyntax advances to end through text that contains no scalars.
@@ -51,20 +52,21 @@ func (s *tabScanner) scanSyntax(end int) {
 	}
 }
 
+// scanScalar scans the syntax before the scalar in the byte range [from, to), and advances past the scalar.
 func (s *tabScanner) scanScalar(from, to int, scalarStyle style) {
 	s.scanSyntax(from)
 	switch scalarStyle {
 	case styleBlock:
 		s.scanSyntax(s.indexAny(from, "\r\n")) // the block scalar's header line
 		to = s.skip(to, spaces)
-	case stylePlain:
+	case stylePlain: // a tab must not be part of a continuation line's indentation
 		for at := from; at < to && s.tabOffset < 0; at++ {
 			if s.text[at] == '\n' && strings.HasPrefix(s.text[s.skip(at+1, " "):], "\t") {
 				s.tabOffset = at + 1
 			}
 		}
 		to = s.skip(to, " \t")
-	default:
+	default: // a quoted scalar may contain tabs anywhere
 	}
 	s.at = max(s.at, to)
 }

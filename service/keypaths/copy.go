@@ -39,7 +39,8 @@ func parsePair(format, source, target string) (*treePair, error) {
 		return nil, ErrUnread
 	}
 	// Documents are matched by position, which is valid only if both texts have the same documents.
-	if (format == "properties" && propertyDocumentSeparator.MatchString(source+"\n"+target)) || !slices.Equal(p.source.documentSignature(), p.target.documentSignature()) {
+	hasPropertyDocuments := format == "properties" && propertyDocumentSeparator.MatchString(source+"\n"+target)
+	if hasPropertyDocuments || !slices.Equal(p.source.documentSignature(), p.target.documentSignature()) {
 		return nil, ErrUnread
 	}
 	p.matchNodes()
@@ -52,7 +53,8 @@ func (t *tree) documentSignature() (all []string) {
 	several := false
 	for _, n := range t.nodes {
 		if root := n.parent == nil && !n.isScalar(); root || profileKey.MatchString(n.path) {
-			all, several = append(all, n.path+"="+n.value), several || (root && n.path != "")
+			all = append(all, n.path+"="+n.value)
+			several = several || (root && n.path != "") // only the first document's root has an empty path
 		}
 	}
 	if !several {
@@ -153,18 +155,29 @@ func (t *tree) profilesByDocument() map[string]string {
 // copied. It also returns the chain of source nodes to create under that node, which is empty if
 // the target has the key.
 func (p *treePair) findDestination(leaf *node) (at *node, missing []*node) {
-	n := leaf
+	n := leaf // after the loop, the leaf or its nearest ancestor that the target has, or nil
 	for ; n != nil && p.targetNodes[n.id] == nil; n = n.parent {
 		missing = slices.Insert(missing, 0, n)
 	}
 	if leaf.style == styleProperty && n == nil && !leaf.pinned {
-		return &node{style: styleProperty}, missing
+		return &node{style: styleProperty}, missing // properties have no root node, so use a placeholder
 	}
 	if n == nil || leaf.containsPinned() {
 		return nil, nil
 	}
 	at = p.targetNodes[n.id]
-	if at.pinned || (n == leaf && (!at.isLeaf() || at.containsPinned())) || (n != leaf && (at.style != n.style || (at.hasMergeKey && len(missing) > 1))) {
+	if at.pinned {
+		return nil, nil
+	}
+	if n == leaf { // the leaf overwrites at
+		if !at.isLeaf() || at.containsPinned() {
+			return nil, nil
+		}
+		return at, missing
+	}
+	// The missing nodes are inserted into at, which must be the same kind of container as in the source.
+	// Under a merge key, a new nested container could override a container that the merge supplies.
+	if at.style != n.style || (at.hasMergeKey && len(missing) > 1) {
 		return nil, nil
 	}
 	return at, missing
@@ -241,7 +254,8 @@ func (p *treePair) copyLeaf(leaf *node) bool {
 	if at == nil {
 		return false
 	}
-	t, want := p.target, leafValues(p.targetNodes)
+	t := p.target
+	want := leafValues(p.targetNodes) // the values that the target must have after the edit
 	var s splice
 	if len(missing) > 0 {
 		s = t.insertMember(at, p.insertionIndex(at, missing[0]), missing, p.inlineValue(leaf, at.flow))

@@ -50,6 +50,8 @@ func Find(kind, name, text string, q Query, limit int) []Hit {
 // parsing most texts.
 func (q Query) mayMatch(text string) bool {
 	if q.Value != "" {
+		// The text may spell the value differently: with escapes, entities or percent-encoding, with a line
+		// break for a space, or with a doubled quote.
 		return strings.Contains(text, q.Value) || strings.ContainsAny(text, `\&%`) || strings.ContainsAny(q.Value, " '")
 	}
 	folded := foldKey(text)
@@ -82,7 +84,7 @@ func (q Query) find(t *tree, text string, limit int) []Hit {
 	var hits, others []Hit
 	for _, n := range cmp.Or(t, &tree{}).nodes {
 		switch matches, respelled := q.matchesKey(n.path); {
-		case !matches || len(n.members) > 0:
+		case !matches || len(n.members) > 0: // a container's members are searched as nodes of their own
 		case respelled:
 			others = append(others, q.findInNode(t, n, limit-len(others))...)
 		default:
@@ -101,7 +103,8 @@ func (q Query) findInNode(t *tree, n *node, limit int) (hits []Hit) {
 	if limit <= 0 {
 		return nil
 	}
-	h, raw := Hit{From: n.from, To: n.to, Path: n.path, Fixed: !n.isScalar(), node: n}, t.text[n.from:n.to]
+	h := Hit{From: n.from, To: n.to, Path: n.path, Fixed: !n.isScalar(), node: n}
+	raw := t.text[n.from:n.to]
 	if q.Match == MatchValue || q.Value == "" {
 		if !strings.Contains(n.value, q.Value) {
 			return nil
@@ -126,23 +129,32 @@ func (q Query) findInNode(t *tree, n *node, limit int) (hits []Hit) {
 
 // locate maps occurrences in a node's decoded value to byte ranges in the text. It returns nil if
 // escapes or line breaks make the mapping uncertain.
+//
+// If a string occurs equally often in the value and in the raw text, as is or else escaped, its i-th
+// occurrence in the value is taken to be its i-th occurrence in the raw text.
 func (t *tree) locate(n *node, all []occurrence) (places [][2]int) {
 	raw := t.text[n.from:n.to]
-	var part, spelled string
-	var inValue, inRaw []int
+	var part, spelled string // the current occurrence's string in the value, and its spelling in raw
+	var inValue, inRaw []int // the offsets of part in the value, and of spelled in raw
 	for _, o := range all {
 		if next := n.value[o.from:o.to]; next != part {
-			part, spelled, inValue, inRaw = next, next, allIndexes(n.value, next), allIndexes(raw, next)
+			part, spelled = next, next
+			inValue = allIndexes(n.value, part)
+			inRaw = allIndexes(raw, spelled)
 			if len(inRaw) != len(inValue) {
 				spelled = t.escape(n.style, part)
 				inRaw = allIndexes(raw, spelled)
 			}
 		}
 		i, found := slices.BinarySearch(inValue, o.from)
-		if !found || len(inRaw) != len(inValue) || (len(places) > 0 && n.from+inRaw[i] < places[len(places)-1][1]) {
+		if !found || len(inRaw) != len(inValue) {
 			return nil
 		}
-		places = append(places, [2]int{n.from + inRaw[i], n.from + inRaw[i] + len(spelled)})
+		start := n.from + inRaw[i]
+		if len(places) > 0 && start < places[len(places)-1][1] { // starts before the previous range ends
+			return nil
+		}
+		places = append(places, [2]int{start, start + len(spelled)})
 	}
 	return places
 }

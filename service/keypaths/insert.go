@@ -39,7 +39,7 @@ func (p *treePair) inlineValue(n *node, inFlow bool) string {
 		return n.formatFlow(members)
 	case n.style == styleProperty && (!oneLine || strings.IndexAny(raw, "=:") == 0):
 		return p.source.formatValue(n)
-	case n.missingSeparator == " ":
+	case n.missingSeparator == " ": // a YAML key without a value
 		return "null"
 	case !oneLine, inFlow && n.style == stylePlain && n.tag == strTag && strings.ContainsAny(raw, ",[]{}:?"):
 		return `"` + p.source.escape(styleDoubleQuoted, n.value) + `"`
@@ -58,17 +58,25 @@ func (n *node) formatFlow(members []string) string {
 // whole list.
 func (p *treePair) overwrite(targetNode, sourceNode *node) splice {
 	s, t := p.source, p.target
-	switch {
-	case sourceNode.copyWhole && t.format == "json" && t.uncommented == t.text && s.uncommented[sourceNode.from:sourceNode.to] != s.text[sourceNode.from:sourceNode.to]:
-		return splice{targetNode.from, targetNode.to, p.inlineValue(sourceNode, true)} // the target's clients may reject comments
-	case sourceNode.copyWhole && t.format == "json":
-		return splice{targetNode.from, targetNode.to, reindent(s.text[sourceNode.from:sourceNode.to], "", "", t.eol())}
-	case !sourceNode.copyWhole || targetNode.flow:
-		return splice{targetNode.from, targetNode.to, targetNode.missingSeparator + p.inlineValue(sourceNode, targetNode.parent != nil && targetNode.parent.flow)}
+	if sourceNode.copyWhole && t.format == "json" {
+		raw := s.text[sourceNode.from:sourceNode.to]
+		targetHasComments := t.uncommented != t.text
+		if !targetHasComments && s.uncommented[sourceNode.from:sourceNode.to] != raw {
+			// Omit the comments in the list, because the target's clients may reject comments.
+			return splice{targetNode.from, targetNode.to, p.inlineValue(sourceNode, true)}
+		}
+		return splice{targetNode.from, targetNode.to, reindent(raw, "", "", t.eol())}
 	}
-	indent, end := strings.Repeat(" ", targetNode.column), t.indexAny(targetNode.to, "\r\n")
+	if !sourceNode.copyWhole || targetNode.flow {
+		inFlow := targetNode.parent != nil && targetNode.parent.flow
+		return splice{targetNode.from, targetNode.to, targetNode.missingSeparator + p.inlineValue(sourceNode, inFlow)}
+	}
+	// The target is a YAML list in block style, and stays in that style.
+	indent := strings.Repeat(" ", targetNode.column)
+	end := t.indexAny(targetNode.to, "\r\n")
 	if !sourceNode.flow {
-		return splice{targetNode.from, end, reindent(s.text[sourceNode.from:s.indexAny(sourceNode.to, "\r\n")], strings.Repeat(" ", sourceNode.column), indent, t.eol())}
+		raw := s.text[sourceNode.from:s.indexAny(sourceNode.to, "\r\n")]
+		return splice{targetNode.from, end, reindent(raw, strings.Repeat(" ", sourceNode.column), indent, t.eol())}
 	}
 	items := make([]string, len(sourceNode.members))
 	for i, m := range sourceNode.members {
@@ -111,7 +119,7 @@ func (t *tree) insertMember(container *node, index int, missing []*node, value s
 	switch {
 	case container.flow:
 		return t.insertInFlow(container, index, missing, value)
-	case container.style == styleProperty && strings.TrimRight(t.text, "\r\n") == t.text:
+	case container.style == styleProperty && strings.TrimRight(t.text, "\r\n") == t.text: // no final line ending
 		return splice{end, end, eol + missing[0].name + "=" + value}
 	case container.style == styleProperty:
 		return splice{end, end, missing[0].name + "=" + value + eol}
@@ -132,16 +140,19 @@ func (t *tree) insertMember(container *node, index int, missing []*node, value s
 	}
 	raw := b.String() + " " + value
 	switch {
-	case index > 0:
+	case index > 0: // after the previous member's last line
 		end = t.indexAny(container.members[index-1].to, "\r\n")
-	case container.name != "":
+	case container.name != "": // after the line of the container's key
 		end = t.indexAny(container.start, "\r\n")
-	default:
-		end, raw = container.from, strings.TrimLeft(raw, spaces)+eol+strings.Repeat(" ", container.column)
+	default: // at the position of the first member, which moves to the next line
+		end = container.from
+		raw = strings.TrimLeft(raw, spaces) + eol + strings.Repeat(" ", container.column)
 	}
 	return splice{end, end, raw}
 }
 
+// insertInFlow is insertMember for a container that is written in brackets. raw is the value, which it wraps
+// in the keys and brackets of the missing nodes, from the innermost node outward.
 func (t *tree) insertInFlow(container *node, index int, missing []*node, raw string) splice {
 	for i, n := range slices.Backward(missing) {
 		brackets := "[]"
@@ -157,7 +168,7 @@ func (t *tree) insertInFlow(container *node, index int, missing []*node, raw str
 	}
 	neighbor := container.members[max(index-1, 0)]
 	before := t.text[:neighbor.start]
-	space := before[len(strings.TrimRight(before, spaces)):]
+	space := before[len(strings.TrimRight(before, spaces)):] // the white space before the neighbor, to imitate
 	if index == 0 {
 		return splice{container.from + 1, container.from + 1, space + raw + ","}
 	}

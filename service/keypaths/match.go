@@ -53,11 +53,14 @@ func (p *treePair) matchNodes() {
 		}
 	}
 	for pending := true; pending; { // each round matches one more level of nested lists
-		p.sourceNodes, p.targetNodes, pending = p.assignIDs(p.source), p.assignIDs(p.target), false
+		p.sourceNodes = p.assignIDs(p.source)
+		p.targetNodes = p.assignIDs(p.target)
+		pending = false
 		for _, nodes := range []map[string]*node{p.sourceNodes, p.targetNodes} {
 			for id, n := range nodes {
 				if _, done := p.lists[id]; n.style == styleList && !done {
-					p.lists[id], pending = matchLists(p.sourceNodes[id].items(), p.targetNodes[id].items()), true
+					p.lists[id] = matchLists(p.sourceNodes[id].items(), p.targetNodes[id].items())
+					pending = true
 				}
 			}
 		}
@@ -83,7 +86,10 @@ func (p *treePair) assignIDs(t *tree) map[string]*node {
 	return all
 }
 
-// idOf returns the ID of n, or "" if n is inside a list whose items are not matched.
+// idOf returns the ID of n, or "" if n is inside a list whose items are not matched. An ID is "$" followed by
+// the node's path, which is relaxed except in JSON. A list item that is matched by identity has the number
+// of its identity, as in [#2], instead of its index. A key that has several spellings in one text also has
+// "~" and its exact path, so that the spellings stay distinct.
 func (p *treePair) idOf(n *node) string {
 	prefix, name := "$", n.path
 	if n.parent != nil {
@@ -183,8 +189,13 @@ func isShifted(source, target []itemSignature) bool {
 	}
 	for i := range min(len(source), len(target)) {
 		a, b := source[i], target[i]
-		sameItem := a.identity != "" || len(source) == len(target)
-		if a.content != b.content && (!sameItem || a.identity != b.identity || inTarget[a.content]) {
+		if a.content == b.content {
+			continue
+		}
+		// Different items count as one edited item if they have the same identity, and the source item is
+		// not elsewhere in the target. Without an identity, the lists must also have the same length.
+		sameItem := a.identity == b.identity && (a.identity != "" || len(source) == len(target))
+		if !sameItem || inTarget[a.content] {
 			return true
 		}
 	}

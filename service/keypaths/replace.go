@@ -126,8 +126,8 @@ func (t *tree) spliceForHits(hits []Hit, q Query, replacement string) (splice, b
 // false if a URL field cannot hold the replacement or the value grows too large.
 func (t *tree) rewrite(n *node, all []occurrence, old, replacement string) (splice, bool) {
 	places := t.locate(n, all)
-	var value, raw strings.Builder
-	inValue, inText := 0, n.from
+	var value, raw strings.Builder // the new decoded value, and its source text if places is known
+	inValue, inText := 0, n.from   // the offsets up to which n.value and t.text have been copied
 	escaped := map[string]string{}
 	for i, o := range all {
 		part, ok := o.encodeReplacement(old, replacement)
@@ -146,6 +146,7 @@ func (t *tree) rewrite(n *node, all []occurrence, old, replacement string) (spli
 		inText = places[i][1]
 	}
 	n.value = value.String() + n.value[inValue:]
+	// Edit the text in place if the result reads back as the new value. Otherwise write the whole value again.
 	if places != nil && t.decodesToValue(n, raw.String()+t.text[inText:n.to]) {
 		return splice{places[0][0], inText, raw.String()[places[0][0]-n.from:]}, true
 	}
@@ -168,7 +169,7 @@ func (t *tree) formatValue(n *node) string {
 		raw = "'" + raw + "'"
 	default:
 	}
-	if n.style <= styleSingleQuoted && t.decodesToValue(n, raw) {
+	if n.style <= styleSingleQuoted && t.decodesToValue(n, raw) { // plain or single-quoted
 		return raw
 	}
 	return `"` + t.escape(styleDoubleQuoted, n.value) + `"`
@@ -224,12 +225,15 @@ func (t *tree) escape(s style, value string) string {
 	case styleDoubleQuoted:
 		return backslashEscape(value, `"\`, false)
 	case styleProperty: // keep an ASCII file ASCII, because Java may read it as Latin-1
-		return backslashEscape(value, `\`, !strings.ContainsFunc(t.text, func(c rune) bool { return c > unicode.MaxASCII }))
+		isASCII := !strings.ContainsFunc(t.text, func(c rune) bool { return c > unicode.MaxASCII })
+		return backslashEscape(value, `\`, isASCII)
 	default:
 		return value
 	}
 }
 
+// backslashEscape puts a backslash before each character in special. It writes control characters and other
+// unsafe characters as \n or \uXXXX, and also all non-ASCII characters if ascii is set.
 func backslashEscape(value, special string, ascii bool) string {
 	var b []byte
 	for _, c := range value {

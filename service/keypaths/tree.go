@@ -72,6 +72,7 @@ type tree struct {
 
 // parseTree returns the tree of a text, or nil if the text cannot be parsed into keys.
 func parseTree(format, text string) *tree {
+	// A parser receives the offset at which to begin, which is after any byte order mark.
 	read := map[string]func(*tree, int) bool{"yaml": (*tree).parseYAML, "json": (*tree).parseJSON, "properties": (*tree).parseProperties, "xml": (*tree).parseXML}[format]
 	t := &tree{format: format, text: text}
 	if read == nil || len(text) > MaxText || !read(t, len(text)-len(strings.TrimPrefix(text, bom))) {
@@ -141,6 +142,8 @@ func (t *tree) parseJSON(begin int) bool {
 	}, &node{}, 0)
 }
 
+// parseJSONValue reads one value into n, and adds n and its descendants to the tree. next returns the next
+// token with its byte range. parseJSONValue returns false if a limit is exceeded.
 func (t *tree) parseJSONValue(next func() (token json.Token, from, to int), n *node, depth int) bool {
 	var token json.Token
 	token, n.from, n.to = next()
@@ -163,19 +166,23 @@ func (t *tree) parseJSONValue(next func() (token json.Token, from, to int), n *n
 		n.value = t.text[n.from:n.to]
 		return true
 	}
+	// Read members until the closing bracket follows.
 	for end := n.to; !strings.ContainsRune("]}", rune(t.uncommented[t.skipUncommented(end, spaces)])); {
 		m := &node{parent: n, path: nextItemPath(n)}
 		if n.style == styleObject {
 			key, from, to := next()
 			name, _ := key.(string)
-			m.path, m.key, m.name, m.start = joinPath(n.path, name), name, t.text[from:to], from
+			m.path = joinPath(n.path, name)
+			m.key = name
+			m.name = t.text[from:to]
+			m.start = from
 		}
 		if !t.parseJSONValue(next, m, depth+1) {
 			return false
 		}
 		end = m.to
 	}
-	_, _, n.to = next()
+	_, _, n.to = next() // the closing bracket
 	return true
 }
 
@@ -202,7 +209,8 @@ func (t *tree) parseXML(begin int) bool {
 	in := xml.NewDecoder(strings.NewReader(t.text[begin:]))
 	in.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // the text is already decoded
 	in.Strict = !strings.Contains(t.text, "<!DOCTYPE")
-	for open, ok := []string{""}, true; ok; {
+	open := []string{""} // the paths of the open elements, after the empty path of the document
+	for ok := true; ok; {
 		from := begin + int(in.InputOffset())
 		token, err := in.Token()
 		if err != nil {
@@ -212,7 +220,9 @@ func (t *tree) parseXML(begin int) bool {
 		switch v := token.(type) {
 		case xml.StartElement:
 			path = joinPath(path, v.Name.Local)
-			open, ok = append(open, path), len(open) <= maxDepth && len(path) <= maxPathBytes
+			ok = len(open) <= maxDepth && len(path) <= maxPathBytes
+			open = append(open, path)
+			// m[2]:m[3] is the attribute's name, and m[4]:m[5] is its value with the quotes.
 			for _, m := range xmlAttribute.FindAllStringSubmatchIndex(t.text[from:to], -1) {
 				ok = ok && t.addMarkup(path+"@"+t.text[from+m[2]:from+m[3]], from+m[4]+1, from+m[5]-1)
 			}

@@ -79,6 +79,8 @@ func (r *yamlReader) skipTrivia(offset int, chars, prefixes string) int {
 	return offset
 }
 
+// read fills n from y, and adds n and its descendants to the tree. It returns false if a limit is exceeded,
+// or if a node is unsupported or cannot be located in the text.
 func (r *yamlReader) read(y *yaml.Node, n *node, depth int) bool {
 	n.from = r.seek(y)
 	if n.name == "" {
@@ -94,7 +96,10 @@ func (r *yamlReader) read(y *yaml.Node, n *node, depth int) bool {
 	switch y.Kind {
 	case yaml.AliasNode:
 		n.anchor = r.anchors[y.Alias]
-		n.style, n.value, n.pinned, n.to = styleAlias, "*"+y.Value, true, n.from+1+len(y.Value)
+		n.style = styleAlias
+		n.value = "*" + y.Value
+		n.pinned = true
+		n.to = n.from + len(n.value)
 		return n.to <= len(r.text)
 	case yaml.ScalarNode:
 		return r.readScalar(y, n)
@@ -105,7 +110,9 @@ func (r *yamlReader) read(y *yaml.Node, n *node, depth int) bool {
 
 func (r *yamlReader) readMembers(y *yaml.Node, n *node, depth int) bool {
 	n.from = r.skipTrivia(n.from, spaces, "&!")
-	n.style, n.flow, n.to = styleList, y.Style&yaml.FlowStyle != 0, n.from+1
+	n.style = styleList
+	n.flow = y.Style&yaml.FlowStyle != 0
+	n.to = n.from + 1 // extended below, past each member and any closing bracket
 	n.column = len(strings.TrimPrefix(r.text[r.lineStart(n.from):n.from], bom))
 	if y.Kind == yaml.MappingNode {
 		n.style = styleObject
@@ -118,9 +125,15 @@ func (r *yamlReader) readMembers(y *yaml.Node, n *node, depth int) bool {
 			if key.Kind != yaml.ScalarNode || !r.readScalar(key, k) || k.from == k.to {
 				return false
 			}
-			m.path, m.name, m.start, m.pinned = joinPath(n.path, key.Value), r.text[k.from:k.to], k.from, key.Value == "<<"
-			m.key, n.hasMergeKey, n.column = key.Value, n.hasMergeKey || m.pinned, key.Column-1
-			i++
+			isMergeKey := key.Value == "<<"
+			m.path = joinPath(n.path, key.Value)
+			m.key = key.Value
+			m.name = r.text[k.from:k.to]
+			m.start = k.from
+			m.pinned = isMergeKey
+			n.hasMergeKey = n.hasMergeKey || isMergeKey
+			n.column = key.Column - 1
+			i++ // the content of a mapping alternates between keys and values
 		}
 		if !r.read(y.Content[i], m, depth+1) {
 			return false
@@ -137,8 +150,10 @@ func (r *yamlReader) readMembers(y *yaml.Node, n *node, depth int) bool {
 // scalar in the text.
 func (r *yamlReader) readScalar(y *yaml.Node, n *node) bool {
 	n.tag, n.value = y.ShortTag(), y.Value
-	if y.Value == "" && y.Style&^yaml.TaggedStyle == 0 {
-		n.to, n.missingSeparator, n.pinned = n.from, " ", n.pinned || y.Anchor != ""
+	if y.Value == "" && y.Style&^yaml.TaggedStyle == 0 { // the value is omitted, as in "key:"
+		n.to = n.from
+		n.missingSeparator = " "
+		n.pinned = n.pinned || y.Anchor != ""
 		return true
 	}
 	n.from = r.skipTrivia(n.from, spaces, "&!")
@@ -157,6 +172,7 @@ func (r *yamlReader) readScalar(y *yaml.Node, n *node) bool {
 		n.style, n.to = styleBlock, r.indexAny(n.from, "\r\n")
 		n.pinned = n.pinned || strings.Contains(r.text[n.from:n.to], "#") // replacing the value would drop the header's comment
 	}
+	// A plain or block scalar has no escapes, so its end is found by matching the words of its value in the text.
 	for word := range strings.FieldsFuncSeq(y.Value, func(c rune) bool { return strings.ContainsRune(spaces, c) }) {
 		at := r.skip(n.to, spaces)
 		if !strings.HasPrefix(r.text[at:], word) {

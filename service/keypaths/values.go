@@ -107,7 +107,8 @@ func (w *walker) child(parent leaf, n *node, index int) leaf {
 	if !showName {
 		l.label = joinPath(parent.label, hiddenName)
 	}
-	l.secret, l.exempt = true, showValue && n.isScalar() && !n.pinned // a secret may be an alias of a pinned value
+	l.secret = true
+	l.exempt = showValue && n.isScalar() && !n.pinned // a secret may be an alias of a pinned value
 	return l
 }
 
@@ -141,13 +142,15 @@ func (w *walker) entries(n *node, depth int) ([]*node, bool) {
 	return slices.DeleteFunc(all, func(m *node) bool { return last[m.key] != m }), true
 }
 
-// documents returns the leaves of each document, in source order. It returns false if t is nil or
-// exceeds a limit.
+// documents returns the leaves of each document, in source order. The result can include empty documents. It
+// returns false if t is nil, is XML or exceeds a limit.
 func (t *tree) documents(o readOptions) (all [][]leaf, ok bool) {
 	if t == nil || t.format == "xml" {
 		return nil, false
 	}
-	w, first, end := walker{readOptions: o}, 0, 0
+	w := walker{readOptions: o}
+	first := 0 // the index in w.leaves of the current document's first leaf
+	end := 0   // the offset at which the previous top-level node ends
 	for _, n := range t.nodes {
 		if n.parent != nil {
 			continue
@@ -159,8 +162,10 @@ func (t *tree) documents(o readOptions) (all [][]leaf, ok bool) {
 		case o.keepAliases || (n.member("apiVersion") != nil && n.member("kind") != nil): // Kubernetes-style documents do not override each other
 			at.path, at.label = n.path, n.path
 		}
+		// In YAML and JSON, each top-level node is a document. In properties, only a separator starts one.
 		if n.style != styleProperty || propertyDocumentSeparator.MatchString(t.text[end:n.start]) {
-			all, first = append(all, w.leaves[first:]), len(w.leaves)
+			all = append(all, w.leaves[first:])
+			first = len(w.leaves)
 		}
 		end = n.to
 		if !w.walk(at, 0) {
@@ -174,7 +179,8 @@ func (t *tree) documents(o readOptions) (all [][]leaf, ok bool) {
 var activationKey = regexp.MustCompile(`^spring\.(?:profiles|config\.activate\.on(?:profile|(cloudplatform)))(?:\[\d+\])?$`)
 
 // splitActivation returns the profiles in which a document is active, and its other leaves. An
-// expression such as !prod counts as a profile of its own.
+// expression such as !prod counts as a profile of its own. A document that names no profile has the profile
+// "". If the document is limited to a cloud platform, each profile has the suffix "@" plus that platform.
 func splitActivation(document []leaf) (profiles []string, rest []leaf) {
 	names, platform := map[string]string{}, ""
 	for _, l := range document {
@@ -185,7 +191,7 @@ func splitActivation(document []leaf) (profiles []string, rest []leaf) {
 		switch m := activationKey.FindStringSubmatch(relaxedPath(l.path)); {
 		case m == nil || value == "":
 			rest = append(rest, l)
-		case m[1] != "":
+		case m[1] != "": // the key is on-cloud-platform
 			platform = "@" + value
 		default:
 			names[l.path] = value
@@ -250,6 +256,7 @@ func (t *tree) settings(o readOptions) settings {
 			}
 		}
 	}
+	// Drop each profile's setting that a later document overrides for all profiles.
 	maps.DeleteFunc(all, func(k settingKey, s setting) bool { return s.document < all[settingKey{"", k.path}].document })
 	profiles := map[string]bool{}
 	for k := range all {

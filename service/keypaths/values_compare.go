@@ -144,6 +144,7 @@ func shorten(s string) string {
 func MergeConflicts(format, base, current, other, merged string) ([]string, error) {
 	trees := []*tree{parseTree(format, base), parseTree(format, current), parseTree(format, other), parseTree(format, merged)}
 	for _, o := range []readOptions{{}, {relaxed: true}} { // only some clients ignore the spelling of a key
+		// The settings of base, current, other and merged.
 		b, c, x, m := trees[0].settings(o), trees[1].settings(o), trees[2].settings(o), trees[3].settings(o)
 		if b == nil || c == nil || x == nil {
 			return nil, ErrUnread
@@ -184,11 +185,11 @@ func isMerged(base, current, other, merged setting) bool {
 		path  string
 		value typedValue
 	}
-	counts := map[item][4]int{}
+	counts := map[item][4]int{} // how often each item occurs in base, current, other and merged
 	for i, s := range []setting{base, current, other, merged} {
 		for path, l := range s.leaves {
 			x := item{withoutIndexes(path), l.value()}
-			if x.path == path && l.node.style != styleList {
+			if x.path == path && l.node.style != styleList { // neither a list item nor an empty list
 				return false
 			}
 			n := counts[x]
@@ -197,7 +198,10 @@ func isMerged(base, current, other, merged setting) bool {
 		}
 	}
 	return !slices.ContainsFunc(slices.Collect(maps.Values(counts)), func(n [4]int) bool {
-		return n[3] != n[1]+n[2]-n[0] && (n[1] != n[2] || n[3] != n[1])
+		inBase, inCurrent, inOther, inMerged := n[0], n[1], n[2], n[3]
+		hasBothChanges := inMerged == inCurrent+inOther-inBase
+		hasSharedChange := inCurrent == inOther && inMerged == inCurrent // both sides made the same change
+		return !hasBothChanges && !hasSharedChange
 	})
 }
 

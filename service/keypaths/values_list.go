@@ -23,6 +23,7 @@ type leafDiffer func(before, after leaf)
 // compare reports the differences between two values. It matches the items of their lists, so that a
 // new item does not appear to change all items after it.
 func (report leafDiffer) compare(a, b leafSet, depth int) {
+	// Group the leaves of a and of b by their outermost list. A leaf outside any list is a group by itself.
 	groups := map[string][2]leafSet{}
 	for side, leaves := range []leafSet{a, b} {
 		for path, l := range leaves {
@@ -54,6 +55,8 @@ func (report leafDiffer) compareByIdentity(a, b []leafSet, depth int) bool {
 		if x == nil || y == nil {
 			continue
 		}
+		// order returns a synthetic leaf, labeled as in routes[*].id, whose value lists the IDs that both
+		// lists have, in the order of ids.
 		order := func(ids []string) leaf {
 			ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return x[id] == nil || y[id] == nil })
 			list := strings.TrimSuffix(a[0]["."+key].label, "[0]."+key)
@@ -119,7 +122,8 @@ func byIdentity(items []leafSet, key string) (byID map[string]leafSet, ids []str
 		if byID[id] != nil {
 			return nil, nil
 		}
-		byID[id], ids = item, append(ids, id)
+		byID[id] = item
+		ids = append(ids, id)
 	}
 	return byID, ids
 }
@@ -127,7 +131,9 @@ func byIdentity(items []leafSet, key string) (byID map[string]leafSet, ids []str
 // encodeItems returns a string for each item, which is equal for equal items. Values are numbered,
 // because aliases can repeat a long value many times.
 func encodeItems(items []leafSet) []string {
-	encoded, byValue, byNode := make([]string, len(items)), map[typedValue]int{}, map[*node]int{}
+	encoded := make([]string, len(items))
+	byValue := map[typedValue]int{} // the number of each distinct value, starting at 1
+	byNode := map[*node]int{}       // caches the number of each node's value
 	for i, item := range items {
 		var b []byte
 		for _, path := range slices.Sorted(maps.Keys(item)) {

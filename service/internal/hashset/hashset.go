@@ -17,7 +17,7 @@ type Set[T any] struct {
 // low bits select the shard.
 func shortHash(hash uint64) uint32 { return uint32(hash>>32) | 1 }
 
-// homeSlot returns the slot where probing for h starts.
+// homeSlot returns the slot where probing for h starts. It scales the salted 32-bit hash to the table size.
 func (s *Set[T]) homeSlot(h uint32) int {
 	return int(uint64(h*s.salt) * uint64(len(s.hashes)) >> 32)
 }
@@ -55,7 +55,7 @@ func (s *Set[T]) Find(hash uint64, match func(*T) bool) *T {
 // Add inserts item, whose key must not be in the set.
 func (s *Set[T]) Add(hash uint64, item *T) {
 	s.n++
-	if s.n*5 > len(s.hashes)*4 {
+	if s.n*5 > len(s.hashes)*4 { // more than 80% full
 		s.resize()
 	}
 	s.put(shortHash(hash), item)
@@ -75,15 +75,17 @@ func (s *Set[T]) Remove(hash uint64, item *T) {
 	if free < 0 {
 		return
 	}
-	// Shift later items back into the gap, so that it does not cut their probe sequences short.
+	// Shift later items back into the gap, so that it does not cut their probe sequences short. An item can
+	// move only if the gap is not before its home slot.
 	for i := s.next(free); s.hashes[i] != 0; i = s.next(i) {
 		if s.probeDistance(s.homeSlot(s.hashes[i]), i) >= s.probeDistance(free, i) {
-			s.hashes[free], s.items[free], free = s.hashes[i], s.items[i], i
+			s.hashes[free], s.items[free] = s.hashes[i], s.items[i]
+			free = i
 		}
 	}
 	s.hashes[free], s.items[free] = 0, nil
 	s.n--
-	if s.n*5+minSlots < len(s.hashes) {
+	if s.n*5+minSlots < len(s.hashes) { // less than about 20% full
 		s.resize()
 	}
 }
@@ -100,7 +102,8 @@ func (s *Set[T]) probeDistance(from, to int) int {
 const minSlots = 8
 
 func (s *Set[T]) resize() {
-	hashes, items, size := s.hashes, s.items, s.n*7/4+minSlots
+	hashes, items := s.hashes, s.items
+	size := s.n*7/4 + minSlots
 	s.hashes, s.items = make([]uint32, size), make([]*T, size)
 	s.salt = rand.Uint32() | 1 //nolint:gosec // the hashes already have a secret seed
 	for i, h := range hashes {

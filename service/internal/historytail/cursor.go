@@ -2,7 +2,8 @@
 //
 // It does not assume that row IDs follow time. Transactions commit out of order, and each server of
 // a distributed database such as TiDB takes IDs from its own block. A cursor therefore keeps reading
-// the ranges of IDs that were skipped.
+// the ranges of IDs that were skipped, called gaps. A gap that is large enough to be another server's block
+// is called a block, and does not expire.
 package historytail
 
 import (
@@ -43,7 +44,8 @@ type Cursor struct {
 	RowTime int64 `json:"rowTime,omitempty"` // the time of that row, which reveals a reused ID; 0 if unknown
 	Gaps    []gap `json:"gaps,omitempty"`    // highest first
 
-	// Row and RowTime before the last rewind. Rows up to both are not new when a dump brings them back.
+	// OldRow and OldTime are Row and RowTime from before the last rewind. If a dump brings back a row whose ID
+	// is at most OldRow and whose time is at most OldTime, Read does not return that row as new.
 	OldRow  int64 `json:"oldRow,omitempty"`
 	OldTime int64 `json:"oldTime,omitempty"`
 }
@@ -65,20 +67,21 @@ type Batch struct {
 
 // End returns the position after all existing rows.
 func End(ctx context.Context, db Source) (c Cursor, _ error) {
-	ctx, limit := persistence.OnPrimary(ctx), 1
+	ctx = persistence.OnPrimary(ctx)
+	limit := 1
 	if db.Shared() {
 		limit = blockSearchRows
 	}
-	ids, err := db.HistoryIDs(ctx, 0, time.Time{}, limit)
+	ids, err := db.HistoryIDs(ctx, 0, time.Time{}, limit) // the highest IDs, in descending order
 	if err != nil {
 		return c, err
 	}
-	if len(ids) < limit {
+	if len(ids) < limit { // ids is the whole history; 0 stands for the position before its first row
 		ids = append(ids, 0)
 	}
 	for i := 1; i < len(ids) && len(c.Gaps) < maxGaps; i++ {
 		if ids[i-1]-ids[i] > minBlockSize {
-			c.Gaps = append(c.Gaps, gap{ids[i], ids[i-1], time.Now().UnixMilli(), true})
+			c.Gaps = append(c.Gaps, gap{After: ids[i], Before: ids[i-1], Missed: time.Now().UnixMilli(), Block: true})
 		}
 	}
 	c.Row = ids[0]
@@ -107,10 +110,11 @@ func (c *Cursor) Read(ctx context.Context, db Source) (b Batch, _ error) {
 		return Batch{}, err
 	}
 	b.More = len(rows) == maxRows
-	known := next.Row
+	previousRow := next.Row // query returns this row again, only so that isIntact can check it
 	next.advance(rows, db.Shared())
 	b.Rows = slices.DeleteFunc(rows, func(r persistence.Change) bool {
-		return r.NID == known || (r.NID <= next.OldRow && r.Modified.UnixMilli() <= next.OldTime)
+		readBeforeRewind := r.NID <= next.OldRow && r.Modified.UnixMilli() <= next.OldTime
+		return r.NID == previousRow || readBeforeRewind
 	})
 	*c = next
 	return b, nil
@@ -134,7 +138,11 @@ func (c *Cursor) Unread() []persistence.IDRange {
 
 // isIntact reports whether the result of query has the cursor's row, or was cut off before it.
 func (c *Cursor) isIntact(rows []persistence.Change) bool {
-	return c.Row == 0 || (len(rows) == maxRows && rows[maxRows-1].NID < c.Row) || slices.ContainsFunc(rows, func(r persistence.Change) bool {
+	if c.Row == 0 { // the cursor has no row yet
+		return true
+	}
+	cutOff := len(rows) == maxRows && rows[maxRows-1].NID < c.Row
+	return cutOff || slices.ContainsFunc(rows, func(r persistence.Change) bool {
 		return r.NID == c.Row && (c.RowTime == 0 || r.Modified.UnixMilli() == c.RowTime)
 	})
 }
@@ -146,20 +154,24 @@ func (c *Cursor) rewind(ctx context.Context, db Source) error {
 		until = time.UnixMilli(c.RowTime)
 	}
 	ids, err := db.HistoryIDs(ctx, c.Row, until, 1)
-	c.OldRow, c.OldTime = max(c.OldRow, c.Row), min(max(c.OldTime, c.RowTime), time.Now().UnixMilli())
-	c.Row, c.RowTime = append(ids, 0)[0], 0
+	c.OldRow = max(c.OldRow, c.Row)
+	c.OldTime = min(max(c.OldTime, c.RowTime), time.Now().UnixMilli())
+	c.Row = append(ids, 0)[0] // 0 if no such row remains
+	c.RowTime = 0
 	c.Gaps = slices.DeleteFunc(slices.Clone(c.Gaps), func(g gap) bool { return g.Before > c.Row })
 	return err
 }
 
 // advance marks the result of query as read. Only a shared database can fill a gap later.
 func (c *Cursor) advance(rows []persistence.Change, shared bool) {
-	now, readTo := time.Now().UnixMilli(), int64(math.MaxInt64)
+	now := time.Now().UnixMilli()
+	readTo := int64(math.MaxInt64) // the highest ID that the query covered
 	if len(rows) == maxRows {
 		readTo = rows[maxRows-1].NID
 	}
 	open := slices.Clone(c.Gaps)
 	if n := len(rows); n > 0 && rows[n-1].NID >= c.Row {
+		// Treat the IDs up to the new last row as one more gap, from which the rows are removed below.
 		open = append(open, gap{After: c.Row, Before: rows[n-1].NID + 1})
 		c.Row, c.RowTime = rows[n-1].NID, rows[n-1].Modified.UnixMilli()
 	}
@@ -168,10 +180,16 @@ func (c *Cursor) advance(rows []persistence.Change, shared bool) {
 		gaps = append(gaps, g.without(rows, now)...)
 	}
 	slices.SortFunc(gaps, func(a, b gap) int { return cmp.Compare(b.After, a.After) })
-	count := map[bool]int{}
+	count := map[bool]int{} // the gaps so far, by their Block field, so that each kind has its own limit
 	c.Gaps = slices.DeleteFunc(gaps, func(g gap) bool {
 		count[g.Block]++
-		return g.Before <= readTo && (!shared || count[g.Block] > maxGaps || (!g.Block && wallclock.Age(g.Missed) > gapAge))
+		if g.Before > readTo { // the query was cut off, so the gap may still have unread rows
+			return false
+		}
+		if !shared || count[g.Block] > maxGaps {
+			return true
+		}
+		return !g.Block && wallclock.Age(g.Missed) > gapAge
 	})
 }
 
@@ -179,7 +197,7 @@ func (c *Cursor) advance(rows []persistence.Change, shared bool) {
 func (g gap) without(rows []persistence.Change, now int64) (parts []gap) {
 	for i := range rows {
 		if id := rows[i].NID; g.After < id && id < g.Before {
-			parts = append(parts, gap{g.After, id, now, id-g.After > minBlockSize})
+			parts = append(parts, gap{After: g.After, Before: id, Missed: now, Block: id-g.After > minBlockSize})
 			g.After = id
 		}
 	}

@@ -40,16 +40,19 @@ var errChanged = service.Errorf(service.Stale, "the MCP server was modified by a
 // write plans a change and applies it. It plans again if another change is applied first.
 func (r *Registry) write(ctx context.Context, q *Request, operation string, plan func(context.Context, *change) error) error {
 	subject := "MCP server " + q.Name // the data IDs do not name the server
-	q.By.Note, operation = cmp.Or(q.By.Note, subject), strings.TrimSpace(operation+" of "+subject+" "+q.Version)
+	q.By.Note = cmp.Or(q.By.Note, subject)
+	operation = strings.TrimSpace(operation + " of " + subject + " " + q.Version)
 	err := r.withCurrent(ctx, q, func(ctx context.Context, s store) error {
-		set, c := r.configs.NewSet(operation, q.Tenant, q.By), &change{store: s, by: q.By, Tenant: q.Tenant, Name: q.Name}
+		set := r.configs.NewSet(operation, q.Tenant, q.By)
+		c := &change{store: s, by: q.By, Tenant: q.Tenant, Name: q.Name}
 		if err := plan(set.Plan(ctx), c); err != nil {
 			return err
 		}
 		for _, w := range set.Writes {
 			c.Configs = append(c.Configs, configState{w.Key, w.Before, w.After})
 		}
-		set.Lock, set.Halts = lockName(q.Name), true
+		set.Lock = lockName(q.Name)
+		set.Halts = true
 		if err := set.Add(changeKind, c); err != nil {
 			return err
 		}
@@ -73,8 +76,10 @@ func (r *Registry) checkUnchanged(ctx context.Context, data []byte, _ *config.Ap
 	if err := json.Unmarshal(data, &c); err != nil {
 		return err
 	}
-	ctx, s := persistence.OnPrimary(ctx), r.reloading(c.Tenant)
+	ctx = persistence.OnPrimary(ctx)
+	s := r.reloading(c.Tenant)
 	for _, state := range c.Configs {
+		// state.After is accepted too, because a resumed change may have written the config already.
 		if md5, err := s.md5(ctx, state.Key); err != nil || (md5 != state.Before && md5 != state.After) {
 			return cmp.Or[error](err, errChanged)
 		}
@@ -83,7 +88,7 @@ func (r *Registry) checkUnchanged(ctx context.Context, data []byte, _ *config.Ap
 		return nil
 	}
 	x, err := s.indexByName(ctx, c.Name, "")
-	if x.object != nil && x.text("id") != c.NewID {
+	if x.object != nil && x.text("id") != c.NewID { // another request has created a server with this name
 		return errChanged
 	}
 	return err
@@ -100,8 +105,11 @@ func (c *change) put(ctx context.Context, k config.Key, doc object) error {
 	if doc != nil {
 		return c.configs.Publish(ctx, c.publication(k, doc))
 	}
-	if md5, err := c.md5(ctx, k); err != nil || md5 == config.ExpectAbsent || config.CheckKey(k) != nil { // Nacos stores invalid data IDs
+	if md5, err := c.md5(ctx, k); err != nil || md5 == config.ExpectAbsent {
 		return err
+	}
+	if config.CheckKey(k) != nil { // Nacos stores invalid data IDs; such a config is left in place
+		return nil
 	}
 	return c.configs.RemoveExactly(ctx, k, "", c.by)
 }
@@ -115,7 +123,8 @@ func (c *change) putIndex(ctx context.Context, x index) error {
 		return c.configs.RemoveExactly(ctx, k, x.md5, c.by)
 	}
 	p := c.publication(k, x.object)
-	p.CASMD5, p.Absent = x.md5, x.md5 == ""
+	p.CASMD5 = x.md5
+	p.Absent = x.md5 == "" // a new server has no stored index
 	if tag := "mcpServerName=" + c.Name; len(tag) <= maxTagLength {
 		p.Tags = new(internalTag + "," + tag)
 	} else if !p.Absent {

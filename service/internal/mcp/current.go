@@ -26,7 +26,8 @@ func (s store) inspect(ctx context.Context, x index, version string) (selection,
 		err = nil
 	}
 	instances := s.naming.View(serviceOf(s.tenant, backendRef(server))).Served().Instances
-	return selection{version, server, !isLocal(server) && slices.ContainsFunc(instances, (*naming.Instance).Serving)}, err
+	running := !isLocal(server) && slices.ContainsFunc(instances, (*naming.Instance).Serving)
+	return selection{version, server, running}, err
 }
 
 // current selects the version that is marked as the latest. While that version has no endpoints,
@@ -50,7 +51,8 @@ func isDisabled(server object) bool {
 }
 
 // defaultVersion returns the version for a read that names none. A stdio server has no endpoints to
-// follow, so, as in Nacos, the read returns a version that was added since the latest was marked.
+// follow, so, as in Nacos, the read returns the newest version if it was added after the last marking. Only
+// such a version lacks is_latest, which markLatest sets on all versions.
 func (c selection) defaultVersion(x index) string {
 	if isLocal(c.server) && x.newest()["is_latest"] == nil {
 		return x.newest().text("version")
@@ -123,8 +125,10 @@ type versionSwitch struct {
 	followed bool // a caller has read the server without naming a version
 }
 
-// stamp sets the release date of the current version in x to the time when it became current, as
-// marking a version does. It skips a server that has only ever been read with one version.
+// stamp sets the release date of version, the current version in x, to the time when this node first
+// reported it as current. Marking a version as the latest updates the release date in the same way. k is the
+// key of the index, and following is set if the caller named no version. stamp does nothing for a server
+// that has one version and is not yet in t.
 func (t *switchTimes) stamp(k config.Key, x index, version string, following bool) {
 	const maxEntries = 10 * maxServers
 	t.mu.Lock()
@@ -138,7 +142,9 @@ func (t *switchTimes) stamp(k config.Key, x index, version string, following boo
 		t.servers = map[config.Key]versionSwitch{}
 	}
 	if last.version != version {
-		last.version, last.at = version, slices.MaxFunc([]time.Time{time.Now(), last.at.Add(time.Second)}, time.Time.Compare)
+		last.version = version
+		// Release dates have whole seconds, so the time must advance by at least one second to differ.
+		last.at = slices.MaxFunc([]time.Time{time.Now(), last.at.Add(time.Second)}, time.Time.Compare)
 	}
 	last.followed = last.followed || following
 	t.servers[k] = last

@@ -54,7 +54,9 @@ func (x index) movesFrom(other index, id string) (all []move) {
 	return all
 }
 
-// deriveMoves makes the DIRECT endpoints follow the indexes that another operation's set writes.
+// deriveMoves is the Finisher.Derive hook for a change set from another operation, such as a copy or a
+// restore. It returns an encoded change with the DIRECT endpoints that the set's writes add to indexes or
+// remove from them, or nil if there are none.
 func (r *Registry) deriveMoves(ctx context.Context, set *config.Set) (data []byte, _ error) {
 	const maxMoves = 10_000
 	var added, removed []move
@@ -71,7 +73,8 @@ func (r *Registry) deriveMoves(ctx context.Context, set *config.Set) (data []byt
 		if op, ok := w.Op.(persistence.PublishConfig); ok {
 			after.object, _ = indexShape().parse([]byte(op.Content))
 		}
-		added, removed = append(added, after.movesFrom(before, id)...), append(removed, before.movesFrom(after, id)...)
+		added = append(added, after.movesFrom(before, id)...)
+		removed = append(removed, before.movesFrom(after, id)...)
 		if len(added)+len(removed) > maxMoves {
 			return nil, service.Errorf(service.TooLarge, "an operation is limited to %d DIRECT endpoints of MCP servers; select fewer configs", maxMoves)
 		}
@@ -95,7 +98,8 @@ func (s store) applyMove(ctx context.Context, m move) error {
 	} else if err != nil {
 		return err
 	}
-	k, holders := (&Request{Tenant: s.tenant, Name: m.Name}).ownService(m.Version), withVersion(all, m.Version)
+	k := (&Request{Tenant: s.tenant, Name: m.Name}).ownService(m.Version)
+	holders := withVersion(all, m.Version) // the servers that have the version, oldest first
 	if len(holders) == 0 {
 		return s.removeDirect(ctx, k, m.Address.matches)
 	}
@@ -108,6 +112,7 @@ func (s store) applyMove(ctx context.Context, m move) error {
 			return err
 		}
 	}
+	// Remove the other addresses that m or an index records. Instances at any other address stay.
 	recorded := []address{m.Address}
 	for _, x := range holders {
 		recorded = append(recorded, x.direct(m.Version))
@@ -132,7 +137,8 @@ func (r *Registry) applyEndpoints(ctx context.Context, data []byte, out *config.
 	}
 	for i := 0; i < len(c.Moves) && err == nil; i++ {
 		if err = r.reloading(c.Tenant).applyMove(persistence.OnPrimary(ctx), c.Moves[i]); err != nil && !config.Transient(err) {
-			out.Skipped, err = append(out.Skipped, "the endpoint of MCP server "+c.Moves[i].Name+": "+service.Text(err)), nil
+			out.Skipped = append(out.Skipped, "the endpoint of MCP server "+c.Moves[i].Name+": "+service.Text(err))
+			err = nil // continue with the next move
 		}
 	}
 	return err

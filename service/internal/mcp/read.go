@@ -77,7 +77,7 @@ func (s store) detail(ctx context.Context, q *Request) (object, error) {
 		q.maskSecrets(k, front, "headers")
 	}
 	x.markLatest(current.version)
-	if !q.Nulls && !isLocal(current.server) { // SDKs subscribe only over gRPC
+	if !q.Nulls && !isLocal(current.server) { // q.Nulls marks an HTTP request; SDKs subscribe only over gRPC
 		s.switches.stamp(s.indexKey(x.text("id")), x, current.version, q.Version == "")
 	}
 	server.child("versionDetail")["is_latest"] = server.text("version") == current.version
@@ -102,16 +102,20 @@ func (q *Request) maskSecrets(k config.Key, o object, names ...string) {
 // List returns a page of the visible servers, oldest first, and their total number. q.Name filters by
 // name, or with blur by a part of the name. Each name is listed once.
 func (r *Registry) List(ctx context.Context, q *Request, visible func(auth.Resource) bool, blur bool, pageNo, size int) (page []Server, total int, _ error) {
-	s, part := r.cached(q.Tenant), service.NewPattern("*"+q.Name+"*")
+	s := r.cached(q.Tenant)
+	part := service.NewPattern("*" + q.Name + "*")
 	all, _ := s.scan(ctx, "")
-	ids := map[string][]string{}
+	ids := map[string][]string{} // the IDs of all servers with each label, collected while filtering
 	all = slices.DeleteFunc(all, func(e entry) bool {
 		ids[e.label()] = append(ids[e.label()], e.id)
 		matches := q.Name == "" || e.name == q.Name || (blur && part.Match(e.name))
-		return !matches || len(ids[e.label()]) > 1 || !visible(q.Resource(e.name))
+		isDuplicate := len(ids[e.label()]) > 1
+		return !matches || isDuplicate || !visible(q.Resource(e.name))
 	})
-	rest := all[min(int64(pageNo-1)*int64(size), int64(len(all))):]
-	page, pageBytes := []Server{}, 0
+	skipped := min(int64(pageNo-1)*int64(size), int64(len(all)))
+	rest := all[skipped:]
+	page = []Server{}
+	pageBytes := 0
 	for _, e := range rest[:min(size, len(rest))] {
 		x, err := s.summary(ctx, e.name, ids[e.label()])
 		if err != nil {
@@ -153,7 +157,9 @@ func (s store) summary(ctx context.Context, name string, ids []string) (index, e
 	}
 	if i := x.position(current.version); i >= 0 {
 		latest := x.versions()[i]
-		x.object["versionDetail"], x.object["version"], latest["is_latest"] = latest, latest["version"], true
+		latest["is_latest"] = true
+		x.object["versionDetail"] = latest
+		x.object["version"] = latest["version"]
 	}
 	return x, err
 }

@@ -86,7 +86,7 @@ func (r *Registry) Release(ctx context.Context, q *Request) (string, error) {
 		}
 		return nil
 	})
-	if service.Is(err, service.Conflict) && p.direct == nil {
+	if service.Is(err, service.Conflict) && p.direct == nil { // the release may repeat the stored version
 		stored, readErr := r.reloading(q.Tenant).detail(ctx, q)
 		if readErr != nil || p.equals(stored) {
 			return stored.text("id"), readErr
@@ -126,6 +126,8 @@ func (r *Registry) save(ctx context.Context, q *Request, p *spec, mark marking, 
 	requestedID := p.server.text("id")
 	err := r.write(ctx, q, "release", func(ctx context.Context, c *change) error {
 		x, err := c.index(ctx, q)
+		// A NotFound error means that the server does not exist. It stays in err until the decision to create
+		// the server below, unless the protocol is invalid.
 		if conflict != nil && err == nil {
 			err = conflict(x)
 		}
@@ -168,7 +170,8 @@ func (c *change) create(ctx context.Context, q *Request, p *spec, id string) err
 		return invalidf("parameter `serverSpecification.id` conflict with exist mcp server id")
 	}
 	detail := p.server.child("versionDetail")
-	detail["release_date"], c.NewID = now(), id
+	detail["release_date"] = now()
+	c.NewID = id
 	if err := c.putVersion(ctx, q, p, id); err != nil {
 		return err
 	}
@@ -180,8 +183,9 @@ func (c *change) create(ctx context.Context, q *Request, p *spec, id string) err
 
 func (c *change) update(ctx context.Context, q *Request, p *spec, x index, mark marking) error {
 	switch own := q.ownService(q.Version); {
-	case x.position(q.Version) >= 0:
+	case x.position(q.Version) >= 0: // replace an existing version
 		if isLocal(p.server) || q.service(backendRef(p.server)) != own {
+			// The version does not use its own service, so remove any DIRECT endpoint that it had.
 			c.Services = append(c.Services, directService{Key: own})
 			x.setDirect(q.Version, nil)
 		}
@@ -233,7 +237,8 @@ func (c *change) putVersion(ctx context.Context, q *Request, p *spec, id string)
 			return err
 		}
 		if part.doc != nil {
-			p.server[part.ref], capabilities = k.DataID, append(capabilities, part.capability)
+			p.server[part.ref] = k.DataID
+			capabilities = append(capabilities, part.capability)
 		}
 	}
 	if p.direct != nil {
@@ -262,6 +267,7 @@ func (r *Registry) Delete(ctx context.Context, q *Request) error {
 
 // remove plans a deletion from x, and from the other servers with its name if q has no ID.
 func (c *change) remove(ctx context.Context, q *Request, x index) error {
+	// removed holds the DIRECT endpoints of the versions to delete. An empty index lacks all endpoints of x.
 	removed := slices.DeleteFunc(x.movesFrom(index{}, x.text("id")), func(m move) bool { return q.Version != "" && m.Version != q.Version })
 	others, err := c.namesakes(ctx, q.Name)
 	if err == nil || service.Is(err, service.Internal) { // an invalid namesake must not prevent the deletion
@@ -269,10 +275,12 @@ func (c *change) remove(ctx context.Context, q *Request, x index) error {
 	}
 	for _, other := range withVersion(others, q.Version) {
 		switch {
-		case err != nil, other.text("id") == x.text("id"):
+		case err != nil, other.text("id") == x.text("id"): // skip x itself, and all servers after an error
 		case q.ID == "":
 			err = c.removeVersions(ctx, q, other)
-		default: // servers with one name share their services, which pass to the remaining server
+		default:
+			// Servers with one name share their services. Keep the services of the versions that other
+			// has too, and let applyMove give them the endpoints of the remaining server.
 			c.Moves = removed
 			c.Services = slices.DeleteFunc(c.Services, func(d directService) bool {
 				return other.position(strings.TrimPrefix(d.Key.Service, q.Name+"::")) >= 0
@@ -316,7 +324,7 @@ func now() string { return time.Now().UTC().Format(time.RFC3339) }
 // newID returns a random UUID.
 func newID() string {
 	var b [16]byte
-	_, _ = rand.Read(b[:]) // never fails
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
+	_, _ = rand.Read(b[:])                      // never fails
+	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80 // version 4 and the RFC 4122 variant
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }

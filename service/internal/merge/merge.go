@@ -86,6 +86,7 @@ func Config(kind, name string, base, current, other Content) (Content, *Conflict
 	valid := func(text string) bool {
 		return strings.TrimSpace(text) != "" && len(keypaths.Check(kind, name, text)) == 0
 	}
+	// Blank content is always rejected. A syntax error is rejected only if both sides were valid.
 	if !valid(text) && (strings.TrimSpace(text) == "" || (valid(current.Text) && valid(other.Text))) {
 		return Content{}, Differing("the merged content would not be valid", current.Text, text)
 	}
@@ -204,7 +205,9 @@ func (d *differ) alignKeys(region hunk) {
 		d.hunks = append(d.hunks, region)
 		return
 	}
-	i, j := region.Start, region.ReplStart
+	i, j := region.Start, region.ReplStart // the next line of d.a and of d.b
+	// pairUntil advances i to end, through lines that correspond one to one, and adds a hunk for each pair
+	// that differs.
 	pairUntil := func(end int) {
 		for ; i < end; i, j = i+1, j+1 {
 			if d.a[i] != d.b[j] {
@@ -216,7 +219,8 @@ func (d *differ) alignKeys(region hunk) {
 		for _, h := range lcs.DiffLines(lineKeys(d.a[i:region.End]), lineKeys(d.b[j:region.ReplEnd])) {
 			h = offsetHunk(region, h)
 			pairUntil(h.Start)
-			d.hunks, i, j = append(d.hunks, h), h.End, h.ReplEnd
+			d.hunks = append(d.hunks, h)
+			i, j = h.End, h.ReplEnd
 		}
 	}
 	pairUntil(region.End)
@@ -242,7 +246,8 @@ type side struct {
 
 func (s *side) pop() hunk {
 	h := s.hunks[0]
-	s.hunks, s.offset = s.hunks[1:], h.ReplEnd-h.End
+	s.hunks = s.hunks[1:]
+	s.offset = h.ReplEnd - h.End
 	return h
 }
 
@@ -254,12 +259,17 @@ type merger struct {
 // nextSide returns the side whose next hunk comes first, and the opposite side.
 func (m *merger) nextSide() (first, second *side) {
 	c, o := m.current.hunks, m.other.hunks
-	if len(o) == 0 || (len(c) > 0 && (c[0].Start < o[0].Start || (c[0].Start == o[0].Start && c[0].End <= o[0].End))) {
+	currentFirst := len(o) == 0
+	if len(c) > 0 && len(o) > 0 { // order by start, then by end; the current side wins a tie
+		currentFirst = c[0].Start < o[0].Start || (c[0].Start == o[0].Start && c[0].End <= o[0].End)
+	}
+	if currentFirst {
 		return &m.current, &m.other
 	}
 	return &m.other, &m.current
 }
 
+// merge applies the hunks of both sides to the base, in order, and returns the resulting lines.
 func (m *merger) merge() (out []string, _ *ConflictError) {
 	done := 0 // number of base lines processed
 	for len(m.current.hunks)+len(m.other.hunks) > 0 {
@@ -273,6 +283,8 @@ func (m *merger) merge() (out []string, _ *ConflictError) {
 			out = append(out, first.lines[h.ReplStart:h.ReplEnd]...)
 			continue
 		}
+		// The hunks collide. Find the whole region that the overlapping hunks cover, as the excerpt c of the
+		// current text and o of the other text. It is a conflict unless both have the same lines there.
 		done = m.extend(max(done, second.pop().End))
 		c.To, o.To = done+m.current.offset, done+m.other.offset
 		if !slices.Equal(m.current.lines[c.From:c.To], m.other.lines[o.From:o.To]) {
@@ -300,7 +312,10 @@ func (m *merger) collides(x hunk, xs *side, y hunk, ys *side) bool {
 	if y.Start != x.End {
 		return y.Start < x.End
 	}
-	removed, xAdded, yAdded := m.base[x.Start:x.End], xs.lines[x.ReplStart:x.ReplEnd], ys.lines[y.ReplStart:y.ReplEnd]
+	// y starts where x ends. Such hunks can collide only if at least one of them is a pure insertion.
+	removed := m.base[x.Start:x.End]
+	xAdded := xs.lines[x.ReplStart:x.ReplEnd]
+	yAdded := ys.lines[y.ReplStart:y.ReplEnd]
 	switch xInserts, yInserts := x.Start == x.End, y.Start == y.End; {
 	case xInserts && yInserts: // their order is unknown
 		return true
