@@ -78,6 +78,7 @@ func (a *API) recordUnknown(q *middleware.Request, path string) {
 		a.isDisabled(middleware.Naming) && strings.HasPrefix(rest, "ns/"),
 		a.isDisabled(middleware.Config) && strings.HasPrefix(rest, "cs/"),
 		strings.HasPrefix(agent, "Go-http-client/"):
+		// Not recorded.
 	default:
 		a.o.Unsupported.Request(q.ClientIP(), agent, q.HTTP().Method+" "+q.HTTP().URL.Path)
 	}

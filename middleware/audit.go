@@ -50,7 +50,9 @@ func Audit(l *audit.Log, log *slog.Logger) Middleware {
 // runs are excluded. So are instance registrations and heartbeats, whose routes have a Tag.
 func isAttributable(r *Route) bool {
 	a := &r.Access
-	return !r.DryRun && ((r.Audited && a.Action != Read) || (a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil)))
+	auditedChange := r.Audited && a.Action != Read
+	administrativeWrite := a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil)
+	return !r.DryRun && (auditedChange || administrativeWrite)
 }
 
 // Acting returns a middleware that adds an audit.Act to the request context, so that the change
@@ -91,20 +93,31 @@ func completeRecord(l *audit.Log, q *Request, rec *audit.Record) {
 	}
 }
 
-// shouldAudit reports whether a request gets an audit record. A request that the rate limit
-// rejected gets none, so that a loud client cannot flood the log. A relayed request gets its
-// record on the receiver.
+// shouldAudit reports whether a request gets an audit record.
 func shouldAudit(r *Route, q *Request, denied bool) bool {
 	a := q.access
 	if a == nil {
 		a = &r.Access
 	}
-	writes := a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil)
-	return !q.anonymous && !q.relayed && (denied || (q.rate != rateExceeded && (r.Audited || (writes && !r.Login && !r.DryRun))))
+	switch {
+	case q.anonymous: // a request without credentials to a WhoAmI route
+		return false
+	case q.relayed: // the receiving node writes the record
+		return false
+	case denied:
+		return true
+	case q.rate == rateExceeded: // a client that exceeds the rate limit must not flood the log
+		return false
+	case r.Audited:
+		return true
+	}
+	// This excludes the instance registrations and heartbeats of clients, whose routes have a Tag.
+	administrativeWrite := a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil)
+	return administrativeWrite && !r.Login && !r.DryRun
 }
 
 // Verdict is implemented by response values that can report a failure in their body rather than in
-// the HTTP status, and by errors that a Dialect words itself. Audit uses it to record the real outcome.
+// the HTTP status, and by errors whose message a Dialect defines. Audit uses it to record the real outcome.
 type Verdict interface {
 	// Verdict returns the equivalent HTTP status, and the message.
 	Verdict() (status int, msg string)

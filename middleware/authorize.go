@@ -95,21 +95,25 @@ func (g *Guard) Authorize() Middleware {
 		}
 		configured := g.configuredMode(r)
 		return func(q *Request) (any, error) {
-			q.access, q.configuredMode = r.accessFor(&q.Params), configured
+			q.access = r.accessFor(&q.Params)
+			q.configuredMode = configured
 			if q.OnConsolePort() {
-				q.configuredMode, q.onGuardedConsole = max(configured, g.consoleMode()), g.Closed()
+				q.configuredMode = max(configured, g.consoleMode())
+				q.onGuardedConsole = g.Closed()
 			}
 			mode := g.effectiveMode(q.configuredMode, q.access)
 			if mode == Off || q.FromPeer || g.hasServerIdentity(q.HTTP().Header.Get) {
 				return next(q)
 			}
 			q.guard, q.mode = g, mode
+			// A management route is in Observe mode only until an administrator exists. During that time, a
+			// route whose Early is Local is denied to callers on other machines.
 			if mode == Observe && q.access.Class == Management && q.access.Early == Local && !q.Local() {
 				q.mode = Enforce
 				return nil, g.denyRequest(q, errNotLocal)
 			}
 			if err := g.checkWithRefresh(q.Context(), mode, func() error { return g.checkRequest(q) }); err != nil {
-				if err = g.denyRequest(q, err); err != nil {
+				if err = g.denyRequest(q, err); err != nil { // In Observe mode, a denial yields nil.
 					g.recordRouteDenial(q, err)
 					return nil, q.setDeniedHeader(g.describeRouteDenial(q, err))
 				}
@@ -127,7 +131,11 @@ func (g *Guard) Authorize() Middleware {
 func (g *Guard) checkWithRefresh(ctx context.Context, mode Mode, check func() error) error {
 	version := g.opts.Auth.Version()
 	err := check()
-	if err != nil && mode == Enforce && (service.Is(err, service.Forbidden) || errors.Is(err, auth.ErrExpired)) && g.opts.Auth.Fresh(ctx, version) {
+	if err == nil || mode != Enforce {
+		return err
+	}
+	maybeStale := service.Is(err, service.Forbidden) || errors.Is(err, auth.ErrExpired)
+	if maybeStale && g.opts.Auth.Fresh(ctx, version) {
 		return check()
 	}
 	return err
@@ -184,6 +192,7 @@ func authAction(a Action) auth.Action {
 // denyRequest handles an HTTP request that failed authorization. It returns the error for the
 // client, or nil in Observe mode.
 func (g *Guard) denyRequest(q *Request, err error) error {
+	// A request without credentials to a WhoAmI route is not counted, logged or audited.
 	if q.Route.WhoAmI && q.lacksCredentials() && q.Cookie(SessionCookie) == "" {
 		q.anonymous = true
 		if q.mode == Observe {

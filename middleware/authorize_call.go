@@ -42,11 +42,18 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 		return "", nil
 	}
 	err = g.checkWithRefresh(ctx, mode, func() (err error) {
-		if user, err = g.authenticateCall(ctx, mode, c); err != nil || c.Access.Self {
+		user, err = g.authenticateCall(ctx, mode, c)
+		if err != nil {
 			return err
 		}
-		if ns := c.Resource.Namespace; c.Filtered && (g.opts.Auth.Reach(user, ns).Reads || (c.Access.Discovery && g.opts.Auth.Discovers(user, ns))) {
+		if c.Access.Self { // Authentication is sufficient.
 			return nil
+		}
+		if c.Filtered { // Permission for any part of the namespace is sufficient.
+			ns := c.Resource.Namespace
+			if g.opts.Auth.Reach(user, ns).Reads || (c.Access.Discovery && g.opts.Auth.Discovers(user, ns)) {
+				return nil
+			}
 		}
 		return g.checkPermission(user, c.Access, c.Resource)
 	})
@@ -64,8 +71,8 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 		return []any{"call", c.Name, "user", user, "address", c.Remote}
 	})
 	switch {
-	case !g.shouldRecordDenial(c.Access, err):
-	case account == "" && c.token() != "":
+	case !g.shouldRecordDenial(c.Access, err): // nothing to record
+	case account == "" && c.token() != "": // the caller sent a token, but it identified no user
 		g.denials.RecordRejectedToken(c.newAttempt())
 	default:
 		g.denials.Record(c.newAttempt(), account)
@@ -98,7 +105,7 @@ func (g *Guard) authenticateCall(ctx context.Context, mode Mode, c *Call) (strin
 		if name == "" {
 			return "", auth.ErrAnonymous
 		}
-		token = c.Header("password")
+		token = c.Header("password") // A named token may be sent as the password.
 		if !auth.IsNamed(token) {
 			const agent = "a gRPC client"
 			return g.checkPassword(auth.WithClient(ctx, cmp.Or(c.Client, agent)), mode, passwordLogin{name, token, hostOf(c.Remote), agent})
@@ -106,7 +113,7 @@ func (g *Guard) authenticateCall(ctx context.Context, mode Mode, c *Call) (strin
 	}
 	user, err := g.opts.Auth.Token(token)
 	switch {
-	case err != nil:
+	case err != nil: // returned below
 	case !auth.IsNamed(token):
 		g.opts.Auth.NoteClient(user, "")
 	case mode == Enforce:

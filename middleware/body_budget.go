@@ -41,7 +41,8 @@ func (l BodyLimits) Parse() Middleware {
 		l.Memory = conn.NewMemory(0, l.MaxUpload)
 	}
 	return func(route *Route, next Handler) Handler {
-		limits, dropRepeats := l, strings.HasPrefix(route.Path, "/v1/ns/")
+		dropRepeats := strings.HasPrefix(route.Path, "/v1/ns/")
+		limits := l
 		limits.MaxForm = max(l.MaxForm, route.MaxBody)
 		return func(q *Request) (any, error) {
 			r := q.Gin.Request
@@ -52,8 +53,10 @@ func (l BodyLimits) Parse() Middleware {
 			if r.Body == nil || r.Body == http.NoBody {
 				return next(q)
 			}
-			// The forwarding node has charged a peer's request. Two nodes must not wait for each other.
-			if (r.ContentLength < 0 || r.ContentLength > unmeteredBytes) && !q.FromPeer {
+			// A forwarded request is not metered: the forwarding node has already charged it to its own budget,
+			// and two nodes must not wait for each other's memory.
+			mayBeLarge := r.ContentLength < 0 || r.ContentLength > unmeteredBytes
+			if mayBeLarge && !q.FromPeer {
 				defer meterBody(q, &limits)()
 			}
 			if err := q.Params.parseBody(q, &limits); err != nil {
@@ -92,21 +95,25 @@ func (q *Request) ReleaseBody() {
 	}
 }
 
-// meteredBody is a request body that is charged to the memory budget. Its start is charged to the
-// backlog, so that a Content-Length alone reserves nothing. The rest is not read until the whole
-// body has been reserved. It is not safe for concurrent use.
+// meteredBody is a request body that is charged to the memory budget. It is read in two phases, so that a
+// Content-Length alone reserves nothing:
+//
+//  1. The first bytes are charged to the backlog, from which newer requests can evict this request.
+//  2. The rest is not read until reserve has obtained room for the whole body.
+//
+// A meteredBody is not safe for concurrent use.
 type meteredBody struct {
 	io.ReadCloser
 
 	request *Request
 	limits  *BodyLimits
-	trusted bool
+	trusted bool   // selects the share of the budget; see Guard.trusts
 	unread  int    // bytes that may still be read without a reservation
-	start   []byte // what an anonymous caller has sent so far, which may contain a token
+	start   []byte // the first bytes of an untrusted caller's form, which may contain a token; otherwise nil
 	err     error  // set if the reservation failed
 
-	hold         *conn.Hold
-	disk, memory *conn.Claim
+	hold         *conn.Hold  // the charge to the backlog
+	disk, memory *conn.Claim // the reservations; nil until reserve obtains them, and only uploads use disk
 }
 
 // meterBody wraps q's body, and returns the function to call when the handler has returned.
@@ -115,11 +122,11 @@ func meterBody(q *Request, l *BodyLimits) (unwrap func()) {
 	b := &meteredBody{ReadCloser: r.Body, request: q, limits: l, trusted: l.Guard.trusts(q), unread: maxPreallocBytes}
 	switch {
 	case r.ContentLength >= 0 && r.ContentLength <= maxPreallocBytes:
-		b.unread = int(r.ContentLength) + 1 // never reached
+		b.unread = int(r.ContentLength) + 1 // unread never reaches 0, so this body needs no reservation
 	case b.trusted && r.ContentLength > 0:
 		b.unread = unmeteredBytes
 	case !b.trusted && isForm(q.Header("Content-Type")):
-		b.start = []byte{}
+		b.start = []byte{} // non-nil, so that Read collects the first bytes
 	}
 	b.enterBacklog(b.unread, b.disconnector())
 	q.body, r.Body = b, b
@@ -135,13 +142,14 @@ func (b *meteredBody) disconnector() func() {
 	return func() { conn.Disconnect(ctx) }
 }
 
-// enterBacklog replaces the request's hold by one for n bytes of its body.
+// enterBacklog charges n bytes of the body to the backlog, replacing the previous charge. The backlog calls evict
+// to make room for newer requests.
 func (b *meteredBody) enterBacklog(n int, evict func()) {
 	if b.trusted {
 		conn.ReleaseHeaders(b.request.Context())
 	}
 	if r := b.request.HTTP(); r.ProtoMajor > 1 && (r.ContentLength < 0 || r.ContentLength > maxPreallocBytes) {
-		n += conn.HTTP2Window
+		n += conn.HTTP2Window // An HTTP/2 client can send this much more before it is read.
 	}
 	b.hold.Release()
 	b.hold = b.limits.Memory.Share(b.trusted).Backlog.Open(evict)
@@ -150,13 +158,14 @@ func (b *meteredBody) enterBacklog(n int, evict func()) {
 
 // Read implements io.Reader.
 func (b *meteredBody) Read(p []byte) (n int, err error) {
-	if b.unread == 0 && b.memory == nil && b.err == nil && b.reserve() != nil {
+	needsReservation := b.unread == 0 && b.memory == nil && b.err == nil
+	if needsReservation && b.reserve() != nil {
 		b.err = errBodyBudgetExhausted
 	}
 	switch {
 	case b.err != nil:
 		return 0, b.err
-	case b.memory == nil:
+	case b.memory == nil: // phase 1: nothing is reserved yet
 		n, err = b.ReadCloser.Read(p[:min(len(p), b.unread)])
 		b.unread -= n
 		if b.start != nil {
@@ -164,7 +173,7 @@ func (b *meteredBody) Read(p []byte) (n int, err error) {
 		}
 	default:
 		if n, err = b.ReadCloser.Read(p); err != nil {
-			b.watch(false)
+			b.watch(false) // The body has ended or failed.
 		}
 		b.disk.Progress(n)
 		b.memory.Progress(n)
@@ -174,21 +183,26 @@ func (b *meteredBody) Read(p []byte) (n int, err error) {
 
 // reserve waits until the budget has room for the whole body, and then restarts the read deadline.
 func (b *meteredBody) reserve() (err error) {
-	q, l, held := b.request, b.limits, maxPreallocBytes
+	q, l := b.request, b.limits
+	alreadyRead := maxPreallocBytes // the initial value of b.unread; see meterBody
 	size := q.Gin.Request.ContentLength
 	if size < 0 {
 		size = max(l.MaxForm, l.MaxUpload)
 	} else if b.trusted {
-		held = unmeteredBytes
+		alreadyRead = unmeteredBytes
 	}
 	if b.start != nil {
+		// The caller becomes trusted if the start of its form contains a valid token.
 		partial := Request{Gin: q.Gin, Route: q.Route}
-		b.trusted, b.start = partial.Params.parseEncoded(string(b.start)) == nil && l.Guard.trusts(&partial), nil
+		parsed := partial.Params.parseEncoded(string(b.start)) == nil
+		b.trusted = parsed && l.Guard.trusts(&partial)
+		b.start = nil
 	}
 	ctx, cancel := context.WithCancel(q.Context())
 	defer cancel()
-	b.enterBacklog(held, cancel)
-	share, inMemory := l.Memory.Share(b.trusted), l.MaxForm
+	b.enterBacklog(alreadyRead, cancel) // Eviction ends the waits below.
+	share := l.Memory.Share(b.trusted)
+	inMemory := l.MaxForm
 	if isMultipart(q.Header("Content-Type")) {
 		inMemory += maxInMemoryFiles
 		if b.disk, err = share.Uploads.Open(b.disconnector()).Await(ctx, min(size, l.MaxUpload), l.Timeout); err != nil {

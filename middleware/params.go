@@ -44,17 +44,18 @@ func (p *Params) File(name string) (*Upload, bool) {
 // parameter to a string. It returns false if name is absent. Under /v1/ns, repetitions of one value
 // count once, as in Nacos, because some clients send the query in the body too.
 func (p *Params) Joined(name string) (string, bool) {
-	v, ok := "", false
+	joined, found := "", false
 	for i := range p.pairs {
 		switch {
-		case p.pairs[i].name != name, ok && p.dropRepeats && p.pairs[i].value == v:
-		case ok:
-			v += "," + p.pairs[i].value
+		case p.pairs[i].name != name: // another parameter
+		case found && p.dropRepeats && p.pairs[i].value == joined: // a repetition, which is dropped
+		case found:
+			joined += "," + p.pairs[i].value
 		default:
-			v, ok = p.pairs[i].value, true
+			joined, found = p.pairs[i].value, true
 		}
 	}
-	return v, ok
+	return joined, found
 }
 
 // Both returns the first value of a parameter, and all its values joined by commas. Authorization
@@ -171,7 +172,9 @@ func (p *Params) reset() {
 	}
 	clear(p.pairs)
 	clear(p.files)
-	p.pairs, p.files, p.fileBytes, p.Body = p.pairs[:0], p.files[:0], 0, nil
+	p.pairs, p.files = p.pairs[:0], p.files[:0]
+	p.fileBytes = 0
+	p.Body = nil
 }
 
 // maxPreallocBytes is the largest Content-Length for which a buffer is allocated before the body
@@ -282,7 +285,7 @@ func (p *Params) parseEncoded(s string) error {
 // malformed. Unlike url.QueryUnescape, it decodes in a single pass, which matters because a
 // heartbeat has about a hundred escapes. It does not allocate if s has nothing to decode.
 func unescape(s string) (string, bool) {
-	i := strings.IndexByte(s, '%')
+	i := strings.IndexByte(s, '%') // becomes the index of the first '%' or '+'
 	if j := strings.IndexByte(s, '+'); i < 0 || (j >= 0 && j < i) {
 		i = j
 	}

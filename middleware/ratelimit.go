@@ -81,16 +81,19 @@ func (q *Request) exceedsRate(l *fleet.Limiter, state fleet.StateRequest) bool {
 	return q.rate == rateExceeded
 }
 
-// stateRequest describes a client's read of one config or service. The Java 1.x SDK turns a
-// rejection of these into a missing config or an empty list. The 1.x SDKs repeat or report all other
-// rejected requests.
+// stateRequest describes q if it is a client's read of one config or service. It returns the zero value for any
+// other request, and if l.Limited is false. These reads are special because the Java 1.x SDK mistakes their
+// rejection for a missing config or an empty list. The 1.x SDKs retry or report all other rejected requests.
 func (q *Request) stateRequest(l *fleet.Limiter) (r fleet.StateRequest) {
-	if a := q.access; !l.Limited() || a == nil || a.Class != Client || a.Action != Read || a.Each || a.Wide {
+	a := q.access
+	readsOneResource := a != nil && a.Class == Client && a.Action == Read && !a.Each && !a.Wide
+	if !l.Limited() || !readsOneResource {
 		return r
 	}
 	r.Key = q.Asks()
-	// Applications at one address read the same names, each on its own connections. Other tools may
-	// open a connection per request.
+	// For an SDK, the key includes the connection, because several applications at one IP address read the same
+	// names, each on its own connections. For other tools it does not, because they may open a connection per
+	// request.
 	if strings.HasPrefix(q.Header("User-Agent"), "Nacos-") || q.Header("Client-Requestts") != "" {
 		r.Key += " " + q.HTTP().RemoteAddr
 	}

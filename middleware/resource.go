@@ -49,34 +49,38 @@ func eachResource(q *Request, a *Access, fn func(auth.Resource) error) error {
 }
 
 func eachNamingResource(q *Request, a *Access, fn func(auth.Resource) error) error {
-	name, all := trimmedBoth(q, "serviceName")
-	if a.Wide {
-		name, all = "", ""
+	first, joined := trimmedBoth(q, "serviceName")
+	if a.Wide { // An empty name stands for all services.
+		first, joined = "", ""
 	}
-	return eachDistinct(name, all, func(name string) error { return eachService(q, a, name, fn) })
+	return eachDistinct(first, joined, func(name string) error { return eachService(q, a, name, fn) })
 }
 
-// eachService calls fn for each service that the serviceName value could refer to.
+// eachService calls fn for each service that the serviceName value could refer to. The value may have the form
+// "group@@service". If that group differs from the groupName parameter, fn is called for both groups.
 func eachService(q *Request, a *Access, serviceName string, fn func(auth.Resource) error) error {
-	ns, group, inName := trimmedParam(q, "namespaceId"), trimmedParam(q, "groupName"), ""
-	switch g, s, ok := strings.Cut(serviceName, "@@"); {
+	ns, group := trimmedParam(q, "namespaceId"), trimmedParam(q, "groupName")
+	impliedGroup := "" // the group that serviceName implies, if any
+	switch prefix, rest, ok := strings.Cut(serviceName, "@@"); {
 	case ok && a.Bare:
-		serviceName = g
+		serviceName = prefix
 	case ok:
-		if second, _, more := strings.Cut(s, "@@"); more { // Most handlers ignore a third part.
-			if err := eachService(q, a, g+"@@"+second, fn); err != nil {
+		// Most handlers read "x@@y@@z" as "x@@y", so check that service too.
+		if second, _, more := strings.Cut(rest, "@@"); more {
+			if err := eachService(q, a, prefix+"@@"+second, fn); err != nil {
 				return err
 			}
 		}
-		inName, serviceName = g, s
+		impliedGroup, serviceName = prefix, rest
 	}
-	if group == "" && inName == "" && serviceName != "" {
+	lacksGroupPrefix := impliedGroup == "" && serviceName != ""
+	if lacksGroupPrefix && group == "" {
 		group = defaultGroup
 	}
-	if a.NoGroup && inName == "" && serviceName != "" && group != defaultGroup {
-		inName = defaultGroup
+	if lacksGroupPrefix && a.NoGroup && group != defaultGroup { // The handler ignores groupName.
+		impliedGroup = defaultGroup
 	}
-	return eachDistinct(group, inName, func(g string) error {
+	return eachDistinct(group, impliedGroup, func(g string) error {
 		return fn(auth.Resource{Namespace: ns, Group: g, Kind: NamingResource, Name: serviceName})
 	})
 }
@@ -88,8 +92,8 @@ func eachConfig(q *Request, a *Access, fn func(auth.Resource) error) error {
 		if a.Wide {
 			return fn(auth.Resource{Namespace: ns, Kind: ConfigResource})
 		}
-		name, names := q.Params.Both("dataId")
-		return eachDistinct(name, names, func(name string) error {
+		first, joined := q.Params.Both("dataId")
+		return eachDistinct(first, joined, func(name string) error {
 			return eachGroup(q, func(g string) error {
 				return fn(auth.Resource{Namespace: ns, Group: g, Kind: ConfigResource, Name: name})
 			})
@@ -97,13 +101,14 @@ func eachConfig(q *Request, a *Access, fn func(auth.Resource) error) error {
 	})
 }
 
+// eachGroup calls fn for each config group that the group parameter or its alias groupName could name.
 func eachGroup(q *Request, fn func(string) error) error {
-	group, groups := q.Params.Both("group")
-	other := q.Params.Get("groupName")
-	if other == group {
-		other = ""
+	first, joined := q.Params.Both("group")
+	alias := q.Params.Get("groupName")
+	if alias == first {
+		alias = "" // eachDistinct skips an empty value.
 	}
-	return eachDistinct(group, groups, func(g string) error { return eachDistinct(g, other, fn) })
+	return eachDistinct(first, joined, func(g string) error { return eachDistinct(g, alias, fn) })
 }
 
 // eachDistinct calls fn for each distinct nonempty value among a and b, or once with "" if both are

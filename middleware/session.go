@@ -48,7 +48,10 @@ func (g *Guard) Session(q *Request) (auth.ConsoleSession, error) {
 		switch s, err := g.opts.Auth.SessionAt(c.Value, pageOrigin(q)); {
 		case err == nil && g.mayUseSession(q, s):
 			return s, nil
-		case errors.Is(err, auth.ErrExpired), err != nil && c.Name == SessionCookie && errors.Is(failure, auth.ErrAnonymous):
+		case errors.Is(err, auth.ErrExpired): // takes precedence over any other failure
+			failure = err
+		case err != nil && c.Name == SessionCookie && errors.Is(failure, auth.ErrAnonymous):
+			// Other failures count only for SessionCookie: an origin cookie may belong to another cluster.
 			failure = err
 		}
 	}
@@ -86,20 +89,23 @@ func pageOrigin(q *Request) string {
 func (g *Guard) mayUseSession(q *Request, s auth.ConsoleSession) bool {
 	origin := q.Header("Origin")
 	switch {
-	case origin == "" && !isWriteMethod(q):
+	case origin == "" && !isWriteMethod(q): // Browsers omit Origin from same-origin reads.
 		return true
 	case origin == "" || s.OriginTag == "" || q.Header("Sec-Fetch-Site") != "":
+		// Either there are no two origins to compare, or the browser itself says where the request came from.
 		return !isCrossOrigin(q.HTTP())
 	}
 	page, err := url.Parse(origin)
 	// A Host without a port proves nothing, because a proxy may have dropped the port.
-	return s.OriginTag == g.originTag(q) || (err == nil && page.Port() != "" && matchesHost(page, q.HTTP().Host))
+	originHasPort := err == nil && page.Port() != ""
+	return s.OriginTag == g.originTag(q) || (originHasPort && matchesHost(page, q.HTTP().Host))
 }
 
 // acceptsSession reports whether a session cookie can authenticate the request. A token takes
 // precedence.
 func (q *Request) acceptsSession() bool {
-	return (q.Route.Session == Alone || (q.Route.Session == WithHeader && q.Header(consoleHeader) == "1")) && !q.hasToken()
+	routeAccepts := q.Route.Session == Alone || (q.Route.Session == WithHeader && q.Header(consoleHeader) == "1")
+	return routeAccepts && !q.hasToken()
 }
 
 // IsHTTPS reports whether the caller used TLS to reach this server or its proxy.

@@ -123,6 +123,8 @@ func dumpTable(ctx context.Context, from querier, to *txn, table string, sourceC
 	if err != nil {
 		return err
 	}
+	// If the layout stores public configs under their own tenant ID, rows with the tenant "" are skipped, and the
+	// stored tenant IDs are converted to namespaces.
 	hasCompat := from.layout.publicTenantID != "" && slices.Contains(cols, "data_id")
 	rows := from.layout.dumpSource(table, hasCompat)
 	if table == "his_config_info" && from.layout.isHistoryByTime() { // renumber the rows, because the image is ordered by ID
@@ -139,6 +141,7 @@ func dumpTable(ctx context.Context, from querier, to *txn, table string, sourceC
 			case col == "op_type":
 				row[i] = strings.TrimSpace(s)
 			case col != "gray_rule" || from.layout.hasGray:
+				// The value is copied unchanged. The cases below convert the rule of a legacy beta or tag row.
 			case row[slices.Index(cols, "gray_name")] == BetaName:
 				row[i] = BetaRule(s).String()
 			default:
@@ -234,8 +237,10 @@ func (img Image) Load(ctx context.Context, to *DB, resumed bool, begin func() er
 		tables := slices.Sorted(maps.Keys(want))
 		have, err := (&txn{g, c.layout, nil}).querier().countRows(ctx, tables)
 		switch {
-		case err != nil, resumed && maps.Equal(have, want):
+		case err != nil:
 			return err
+		case resumed && maps.Equal(have, want):
+			return nil
 		case slices.ContainsFunc(tables, func(t string) bool { return have[t] > 0 }):
 			return ErrExists
 		case !c.layout.hasGray || !c.layout.hasHistoryExt || !c.layout.hasConfigDataKey || !c.layout.hasHistoryDataKey:
@@ -258,7 +263,9 @@ func (img Image) prepareLoad(ctx context.Context, e *externalDB, c *primaryHost)
 			err = errors.Join(err, e.ensurePharosTable(ctx, c, table))
 		case slices.Contains(c.layout.absentTables, table) && rows > 0:
 			err = errors.Join(err, e.createAbsentTables(ctx, c))
-		case isPharosTable, slices.Contains(c.layout.absentTables, table), table == "config_info_gray" && !c.layout.hasGray, table == aggregatesTable && !c.layout.hasAggr: // aggregate parts are optional: config_info has the merged content
+		case isPharosTable, slices.Contains(c.layout.absentTables, table), // no rows, and the table may not exist
+			table == "config_info_gray" && !c.layout.hasGray,
+			table == aggregatesTable && !c.layout.hasAggr: // aggregate parts are optional: config_info has the merged content
 			delete(want, table)
 		}
 	}
@@ -305,17 +312,18 @@ func (img Image) loadTable(ctx context.Context, to *txn, table string, targetCol
 		return err
 	}
 	err = img.querier().eachRawRow(ctx, cols, table, func(row []any) (err error) {
-		n := to.layout.convertRow(table, cols, row)
+		rowBytes := to.layout.convertRow(table, cols, row)
 		if ok, err := accept(row); err != nil || !ok {
 			return err
 		}
 		if err := to.layout.checkPostgresRow(cols, row); err != nil {
 			return err
 		}
-		if size+n > maxStatementBytes || len(args) >= maxBatchRows*len(cols) {
+		if size+rowBytes > maxStatementBytes || len(args) >= maxBatchRows*len(cols) {
 			err = flush()
 		}
-		args, size = append(args, row...), size+n
+		args = append(args, row...)
+		size += rowBytes
 		return err
 	})
 	if err != nil {
@@ -374,7 +382,7 @@ func (l *layout) convertRow(table string, cols []string, row []any) (size int) {
 			row[i] = l.storedTenant(s)
 		case cols[i] == "src_ip" && v != nil:
 			row[i] = l.truncateAddress(s)
-		case !strings.HasPrefix(cols[i], "gmt_"):
+		case !strings.HasPrefix(cols[i], "gmt_"): // unchanged; the cases below convert timestamps
 		case table == "tenant_info":
 			row[i] = l.tenantTimeValue(time.UnixMilli(ms))
 		case table == "config_info_gray":

@@ -135,9 +135,11 @@ func (d *DB) logWriteFailure(op Op, err error) {
 			d.log.Warn("database write timed out waiting for a connection", "failed", n, "error", err)
 		}
 		return
-	case errors.As(err, &r), errors.Is(err, errDumpLoading), errors.Is(err, ErrClosed), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded),
-		d.external != nil && errors.Is(err, ErrUnavailable) && (d.external.primary.Load() == nil || dbhost.Reason(err) == ""):
-		return
+	case errors.As(err, &r), errors.Is(err, errDumpLoading), errors.Is(err, ErrClosed),
+		errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+		return // nothing for the operator to fix
+	case d.external != nil && errors.Is(err, ErrUnavailable) && (d.external.primary.Load() == nil || dbhost.Reason(err) == ""):
+		return // an outage: there is no primary, or the error gives no specific reason
 	}
 	if n, ok := d.failures.record(); ok {
 		d.log.Error("database write failed", "op", fmt.Sprintf("%T", op), "failed", n, "error", err)
@@ -178,7 +180,7 @@ func (d *DB) querier(mode readMode) (querier, error) {
 		return t.cache.current()
 	}
 	if d.external != nil {
-		return d.external.querier(min(mode, allowCache))
+		return d.external.querier(min(mode, allowCache)) // without a hold, withHeld means allowCache
 	}
 	return querier{run: d.file.query, layout: d.file.layout, keyring: d.keyring}, nil
 }

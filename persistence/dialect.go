@@ -111,13 +111,13 @@ func (d *dialect) purgeHistorySQL(cond, order string) string {
 // copyColumnsSQL returns an UPDATE that copies columns from config_info row c to row p, for each
 // pair of rows that matches cond.
 func (d *dialect) copyColumnsSQL(cols []string, cond string) string {
-	tables, of, from := "config_info p, config_info c", "p.", ""
-	if d == postgresDialect {
-		tables, of, from = "config_info p", "", " FROM config_info c"
+	tables, targetPrefix, from := "config_info p, config_info c", "p.", ""
+	if d == postgresDialect { // the source table goes in a FROM clause, and the target columns are unqualified
+		tables, targetPrefix, from = "config_info p", "", " FROM config_info c"
 	}
 	set := make([]string, len(cols))
 	for i, col := range cols {
-		set[i] = of + col + " = c." + col
+		set[i] = targetPrefix + col + " = c." + col
 	}
 	return "UPDATE " + tables + " SET " + strings.Join(set, ", ") + from + " WHERE " + cond
 }

@@ -69,7 +69,8 @@ func isSealedSQL(content string) string {
 
 // digestColumn returns the SQL expression to select instead of the md5 column of the given table
 // alias, in a query that does not read the content. Its value is an MD5, or a fingerprint followed by
-// a colon and the md5 column. The caller must pass the rows to resolveDigests.
+// a colon and the md5 column. A fingerprint is the server's hash of the stored value, and is empty if the server
+// has no hash function. The caller must pass the rows to resolveDigests.
 func (l *layout) digestColumn(alias string) string {
 	content, suffix := alias+".content", "CONCAT(':', COALESCE("+alias+".md5, ''))"
 	switch {
@@ -103,6 +104,7 @@ func (q querier) open(k ConfigKey, stored, column string) (content, digest strin
 	if err == nil {
 		digest = md5Hex(content)
 	}
+	// If digestColumn yields a fingerprint for this row, remember the MD5 for resolveDigests.
 	if h := q.layout.hash; h.sum != nil && (!h.isMD5 || strings.HasPrefix(stored, seal.Prefix)) {
 		q.layout.digests.put(k, h.sum(stored), digest)
 	}
@@ -132,16 +134,16 @@ func resolveDigests[T any, P interface {
 	if !q.layout.external {
 		return nil
 	}
-	unknown := map[int64]digestRef{}
+	unknown := map[int64]digestRef{} // the rows whose content must be read, by ID
 	for i := range rows {
 		ref := P(&rows[i]).digestRef()
 		fingerprint, column, isFingerprint := strings.Cut(*ref.md5, ":")
-		if !isFingerprint && fingerprint != "" {
+		if !isFingerprint && fingerprint != "" { // the value is already an MD5
 			continue
 		}
 		digest, known := q.layout.digests.get(ref.key, fingerprint)
 		*ref.md5 = digest
-		if digest == "" {
+		if digest == "" { // the content has not been read yet, or cannot be decrypted
 			*ref.md5 = strings.ToLower(column)
 		}
 		if !known {

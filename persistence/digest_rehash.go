@@ -90,7 +90,8 @@ func (d *DB) correctAllDigests(ctx context.Context, write func(context.Context, 
 	}
 	complete = true
 	for i, table := range contentTables() {
-		scan, corrected := digestScan{table: table, after: -1, more: true}, int64(0)
+		scan := digestScan{table: table, after: -1, more: true}
+		var corrected int64
 		for scan.more {
 			rows, err := scan.next(ctx, q)
 			var res Result
@@ -111,8 +112,12 @@ func (d *DB) correctAllDigests(ctx context.Context, write func(context.Context, 
 	return complete, nil
 }
 
+// logCorrections logs a warning for each row, except for history rows.
 func (d *DB) logCorrections(table string, rows []digestCorrection) {
-	for i := 0; table != "his_config_info" && i < len(rows); i++ {
+	if table == "his_config_info" {
+		return
+	}
+	for i := range rows {
 		k := rows[i].Key
 		d.log.Warn("accepted config content that does not match its stored MD5", "namespace", k.Tenant, "group", k.Group, "data_id", k.DataID)
 	}
@@ -137,7 +142,8 @@ func (s *digestScan) next(ctx context.Context, q querier) (found []digestCorrect
 		if err := r.Scan(&c.ID, &k.DataID, stringScanner{&k.Group}, stringScanner{&k.Tenant}, &c.Modified, stringScanner{&c.Old}, stringScanner{&stored}); err != nil {
 			return err
 		}
-		n, s.after = n+1, c.ID
+		n++
+		s.after = c.ID
 		content, decryptErr := q.decrypt(k, stored)
 		s.lacksKey = s.lacksKey || errors.Is(decryptErr, seal.ErrNoKey)
 		c.Key, c.New = k, md5Hex(content)

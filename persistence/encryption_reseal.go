@@ -35,8 +35,12 @@ func (d *DB) Reseal(ctx context.Context) (counts Resealed, err error) {
 			return counts, fmt.Errorf("local copy of the external database: %w", err)
 		}
 	}
-	if counts, err = d.resealAll(ctx); err != nil || d.file == nil || !d.keyring.Seals() || d.file.hasSealedMarker(d.keyring) {
+	if counts, err = d.resealAll(ctx); err != nil {
 		return counts, err
+	}
+	needsVacuum := d.file != nil && d.keyring.Seals() && !d.file.hasSealedMarker(d.keyring)
+	if !needsVacuum {
+		return counts, nil
 	}
 	if err = d.file.vacuum(ctx); err == nil {
 		err = writeFile(d.file.path+sealedMarkerSuffix, strings.NewReader(d.keyring.First()))
@@ -112,8 +116,8 @@ func (d *DB) resealBatch(ctx context.Context, t *resealRows, done *Resealed) (mo
 // resealRows writes re-encrypted content. Its op code is 0 because it is never written to the Raft
 // log: each node re-encrypts its own rows.
 type resealRows struct {
-	Table, ID string
-	After     int64 // row ID at which the previous batch ended
+	Table, ID string // the names of the table and of its ID column
+	After     int64  // row ID at which the previous batch ended
 	Rows      []resealRow
 }
 
@@ -162,7 +166,9 @@ func (r *resealRows) readBatch(ctx context.Context, s querier, failed func(error
 		if err := rows.Scan(&row.id, &k.DataID, stringScanner{&k.Group}, stringScanner{&k.Tenant}, &row.oldContent); err != nil {
 			return err
 		}
-		n, bytes, last = n+1, bytes+len(row.oldContent), row.id
+		n++
+		bytes += len(row.oldContent)
+		last = row.id
 		k.Tenant = s.layout.namespaceOf(k.Tenant)
 		var same bool
 		var err error

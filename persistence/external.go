@@ -142,8 +142,12 @@ func OpenExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
 
 func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, error) {
 	d := &DB{log: Options{Log: o.Log}.logger(), keyring: o.Keys}
-	e := &externalDB{db: d, oneGrayModel: o.OneGrayModel, foreign: o.Foreign, layoutSetting: o.Layout, nacosVersion: o.Nacos, writeLocks: stripedLock{seed: maphash.MakeSeed()}, probeNow: make(chan struct{}, 1)}
-	d.external, e.rehearsal = e, rehearsal
+	e := &externalDB{
+		db: d, oneGrayModel: o.OneGrayModel, foreign: o.Foreign, layoutSetting: o.Layout, nacosVersion: o.Nacos,
+		writeLocks: stripedLock{seed: maphash.MakeSeed()}, probeNow: make(chan struct{}, 1),
+	}
+	e.rehearsal = rehearsal
+	d.external = e
 	if err := e.openPools(o); err != nil {
 		e.hosts.Close()
 		return nil, err
@@ -160,8 +164,13 @@ func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, 
 	e.stop = stop
 	e.done.Go(func() { e.hosts.EnforceStallLimits(run) })
 	err := e.start(ctx, o)
-	if err != nil && (errors.Is(err, dbhost.ErrWouldCreate) || e.cache == nil || e.cache.isUnfilled(ctx) || !errors.Is(err, ErrUnavailable) || (errors.Is(err, dbhost.ErrMisconfigured) && len(e.sources) == 1)) {
-		return nil, errors.Join(err, e.close())
+	if err != nil {
+		// Only an outage is tolerated, and only if the read cache can serve reads meanwhile.
+		canUseCache := !errors.Is(err, dbhost.ErrWouldCreate) && e.cache != nil && !e.cache.isUnfilled(ctx)
+		onlyHostMisconfigured := errors.Is(err, dbhost.ErrMisconfigured) && len(e.sources) == 1
+		if !canUseCache || !errors.Is(err, ErrUnavailable) || onlyHostMisconfigured {
+			return nil, errors.Join(err, e.close())
+		}
 	}
 	if rehearsal {
 		return d, nil
@@ -213,7 +222,7 @@ func (e *externalDB) unavailableError() error { return e.hosts.Outage() }
 // otherwise.
 func (e *externalDB) diagnose(ctx context.Context, c *primaryHost, err error) error {
 	switch class := dbhost.ClassOf(err); {
-	case errors.Is(err, errDumpLoading):
+	case errors.Is(err, errDumpLoading): // already diagnosed
 	case class == dbhost.NoTable, class == dbhost.NoColumn:
 		if class == dbhost.NoColumn && !c.wrongColumns.Swap(true) {
 			e.requestProbe()
@@ -314,8 +323,9 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 		return e.epoch.check(ctx, tx.querier())
 	}
 	if err = e.transactOp(ctx, c, run); errors.Is(err, dbhost.ErrNotRehearsed) {
-		return Result{N: 1}, nil
+		return Result{N: 1}, nil // a rehearsal reports success for a write that it cannot validate
 	}
+	// Probe the hosts after a reconnect, or if the history order has switched from IDs to times during this write.
 	if c.Reconnected() || (!wasByTime && c.layout.isHistoryByTime()) {
 		e.requestProbe()
 	}

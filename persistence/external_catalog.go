@@ -98,6 +98,8 @@ func (s *dataSource) readCountsAndCatalog(ctx context.Context) (counts ddlCounts
 	return counts, now, err
 }
 
+// showsReplacementSince reports whether the counters indicate that a table was dropped and created since old: a
+// table was created, and there were more drops than renames. A swap renames a table for each one that it drops.
 func (c ddlCounts) showsReplacementSince(old ddlCounts) bool {
 	return c.creates > old.creates && c.drops-old.drops > c.renames-old.renames
 }
@@ -117,7 +119,7 @@ func (s *dataSource) firstLocked(ctx context.Context, tables ...string) string {
 	return ""
 }
 
-// isEmpty reports whether a table is not known to have a row.
+// isEmpty reports whether a table has no rows. It also returns true if the query fails or times out.
 func (s *dataSource) isEmpty(ctx context.Context, table string) bool {
 	ctx, cancel := context.WithTimeout(ctx, tableLockTimeout)
 	defer cancel()

@@ -42,14 +42,14 @@ func (e *externalDB) start(ctx context.Context, o ExternalOptions) error {
 // probeInterval while the primary accepts writes, and every second otherwise. Between probes, it inspects
 // the tables every second, but only on a node that writes or that may be waiting for a locked table.
 func (e *externalDB) monitorPrimary(ctx context.Context) {
-	next := time.Now().Add(probeInterval)
+	nextProbe := time.Now().Add(probeInterval)
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-e.probeNow:
 		case <-time.After(dbhost.RetryInterval):
-			if c := e.primary.Load(); c != nil && time.Now().Before(next) {
+			if c := e.primary.Load(); c != nil && time.Now().Before(nextProbe) {
 				if !c.watch.hasRecentWrite() && !c.IsInUse() && !c.isOutdated() {
 					continue
 				}
@@ -59,9 +59,9 @@ func (e *externalDB) monitorPrimary(ctx context.Context) {
 				}
 			}
 		}
-		next = time.Now()
+		nextProbe = time.Now()
 		if e.probe(ctx) {
-			next = time.Now().Add(probeInterval)
+			nextProbe = time.Now().Add(probeInterval)
 		}
 	}
 }
@@ -86,6 +86,7 @@ func (e *externalDB) probe(ctx context.Context) bool {
 		e.db.notifyRestored()
 	}
 	e.syncHistoryIDs(ctx)
+	// Pharos never writes to a foreign database, so it is not probed for writes.
 	return e.foreign || (c.checkNoDump() == nil &&
 		c.ProbeWrites(ctx, "SELECT id FROM config_info WHERE 1 = 0 FOR UPDATE", "SELECT nid FROM his_config_info WHERE 1 = 0 FOR UPDATE"))
 }
@@ -105,14 +106,17 @@ func (e *externalDB) useHost(ctx context.Context, h *dbhost.Host) (stay bool, _ 
 	case err != nil:
 		return false, err
 	case v.isLoading && (!wasPrimary || v.unreadable != nil):
-		return wasPrimary || c == nil, firstErr(v.unreadable, errDumpLoading)
+		// The host is unusable: it has no layout yet, or the dump prevents reads. Do not try the next host if
+		// this host was the primary, or if there has been no primary yet.
+		stay = wasPrimary || c == nil
+		return stay, firstErr(v.unreadable, errDumpLoading)
 	case v.isLoading: // reads continue with the old layout
-	case wasPrimary && e.primary.Load() != nil && !c.isOutdated():
+	case wasPrimary && e.primary.Load() != nil && !c.isOutdated(): // the host remains the primary
 		c.layout.pharosTables.addFrom(v.catalog)
 		// A Galera node without quorum rejects only statements that read a table.
 		_, err = s.hasRow(ctx, "SELECT id FROM config_info LIMIT 1")
 		return dbhost.ClassOf(err) == dbhost.NoTable, err
-	default:
+	default: // a new primary, the end of an outage, or an outdated layout
 		lay, err := e.connect(ctx, s)
 		if err != nil {
 			return false, err
@@ -120,7 +124,8 @@ func (e *externalDB) useHost(ctx context.Context, h *dbhost.Host) (stay bool, _ 
 		c = &primaryHost{dataSource: s, layout: lay, tables: v, readAt: time.Now()}
 		e.wasNacos3.Store(lay.publicTenantID != "")
 	}
-	e.lastPrimary, s.wasUsed = c, true
+	e.lastPrimary = c
+	s.wasUsed = true
 	e.primary.Store(c)
 	return false, nil
 }
@@ -130,7 +135,8 @@ func (e *externalDB) useHost(ctx context.Context, h *dbhost.Host) (stay bool, _ 
 func (c *primaryHost) isOutdated() bool {
 	const delay = 3 * time.Second
 	v := c.watch.verdict()
-	return v.loads != c.tables.loads || v.drops != c.tables.drops || (c.wrongColumns.Load() && time.Since(c.readAt) > delay)
+	tablesChanged := v.loads != c.tables.loads || v.drops != c.tables.drops
+	return tablesChanged || (c.wrongColumns.Load() && time.Since(c.readAt) > delay)
 }
 
 // connect prepares a host to be the primary: it creates the schema if needed, detects the layout,

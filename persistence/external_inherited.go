@@ -35,9 +35,9 @@ func (l *layout) readTraits(ctx context.Context, s querier) error {
 			if width > 0 && width < maxAddressLength && (l.srcIPWidth == 0 || int(width) < l.srcIPWidth) {
 				l.srcIPWidth = int(width)
 			}
-		case column != "gmt_create":
+		case column != "gmt_create": // data_id, group_id or tenant_id
 			l.addNameColumn(table, column, collation, nullable == "YES")
-		case table == "tenant_info":
+		case table == "tenant_info": // its gmt_create column
 			l.hasTenantTimestamps = strings.Contains(kind, "time")
 		}
 		return err
@@ -78,22 +78,27 @@ func (l *layout) servedRows(table, alias string, more ...string) string {
 	if !l.external {
 		return ""
 	}
-	t, key := l.traits[table], append([]string{"data_id", "group_id"}, more...)
-	var conds, same, groups []string
+	t := l.traits[table]
+	key := append([]string{"data_id", "group_id"}, more...)
+	// The subquery below calls its table "d". sameKey compares d's key with the outer row's, and groups lists d's
+	// key columns.
+	var conds, sameKey, groups []string
 	for _, column := range key {
 		own, other := alias+"."+column, "d."+column
 		if slices.Contains(t.nullable, column) {
 			conds = append(conds, own+" IS NOT NULL")
 		}
-		same, groups = append(same, l.sameName(other, own)), append(groups, l.exact(other))
+		sameKey = append(sameKey, l.sameName(other, own))
+		groups = append(groups, l.exact(other))
 	}
+	// served selects the ID of the row that takes precedence.
 	served := "SELECT COALESCE(MAX(CASE WHEN d.tenant_id IS NOT NULL THEN d.id END), MAX(d.id)) FROM " + table + " d"
 	tenant := l.exact("COALESCE(d.tenant_id, '')")
 	switch {
-	case !t.hasKey:
+	case !t.hasKey: // any name may repeat
 		conds = append(conds, alias+".id IN ("+served+" GROUP BY "+strings.Join(groups, ", ")+", "+tenant+")")
-	case slices.Contains(t.nullable, "tenant_id"):
-		conds = append(conds, "("+alias+".tenant_id IS NOT NULL OR "+alias+".id = ("+served+" WHERE "+strings.Join(same, " AND ")+" AND "+tenant+" = ''))")
+	case slices.Contains(t.nullable, "tenant_id"): // only a row with a NULL tenant_id may repeat a name
+		conds = append(conds, "("+alias+".tenant_id IS NOT NULL OR "+alias+".id = ("+served+" WHERE "+strings.Join(sameKey, " AND ")+" AND "+tenant+" = ''))")
 	}
 	return strings.Join(conds, " AND ")
 }

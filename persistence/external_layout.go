@@ -302,8 +302,14 @@ func isSchemaPartial(ctx context.Context, g *gorm.DB) bool {
 	text, _ := schemas.ReadFile(dialectOf(g).schemaFile) // the file is embedded
 	tables := strings.Split(string(text), "CREATE TABLE IF NOT EXISTS ")[1:]
 	columnsByTable, err := listColumns(ctx, g)
-	if err != nil || len(columnsByTable) >= len(tables) || slices.ContainsFunc(tables[:len(columnsByTable)], func(t string) bool { return columnsByTable[strings.Fields(t)[0]] == nil }) {
+	if err != nil || len(columnsByTable) >= len(tables) {
 		return false
 	}
+	// Each element of tables is a table definition, whose first word is the table's name.
+	isMissing := func(definition string) bool { return columnsByTable[strings.Fields(definition)[0]] == nil }
+	if slices.ContainsFunc(tables[:len(columnsByTable)], isMissing) {
+		return false
+	}
+	// The query succeeds only if config_info has this column and no rows, because the callback fails on any row.
 	return runQuery(ctx, g.Statement.ConnPool, "SELECT encrypted_data_key FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return errBatchFull }) == nil
 }

@@ -20,15 +20,16 @@ func (l *layout) match(pairs ...string) (cond string, args []any) {
 	conds := make([]string, 0, len(pairs)/2)
 	for pair := range slices.Chunk(pairs, 2) {
 		column, value := pair[0], pair[1]
-		one := column + " = ?" // can use an index
+		term := column + " = ?" // can use an index
 		args = append(args, value)
 		if exact := l.exact(column); exact != column {
-			one, args = one+" AND "+exact+" = ?", append(args, value)
+			term = term + " AND " + exact + " = ?"
+			args = append(args, value)
 		}
 		if value == "" && l.external {
-			one = "(" + one + " OR " + column + " IS NULL)"
+			term = "(" + term + " OR " + column + " IS NULL)"
 		}
-		conds = append(conds, one)
+		conds = append(conds, term)
 	}
 	return strings.Join(conds, " AND "), args
 }
@@ -83,12 +84,14 @@ func (l *layout) matchKeys(prefix string, keys []ConfigKey) (cond string, args [
 		byGroup[group] = append(byGroup[group], k.DataID)
 	}
 	for group, dataIDs := range byGroup {
-		one, groupArgs := l.match(prefix+"group_id", group.Group, prefix+"tenant_id", l.storedTenant(group.Tenant))
+		term, groupArgs := l.match(prefix+"group_id", group.Group, prefix+"tenant_id", l.storedTenant(group.Tenant))
 		args = append(args, groupArgs...)
+		// As in match, compare the plain column, which can use an index, and also its exact form if that differs.
 		for _, column := range slices.Compact([]string{prefix + "data_id", l.exact(prefix + "data_id")}) {
-			one, args = one+" AND "+column+" IN (?"+strings.Repeat(",?", len(dataIDs)-1)+")", append(args, dataIDs...)
+			term = term + " AND " + column + " IN (?" + strings.Repeat(",?", len(dataIDs)-1) + ")"
+			args = append(args, dataIDs...)
 		}
-		conds = append(conds, one)
+		conds = append(conds, term)
 	}
 	return "(" + strings.Join(conds, " OR ") + ")", args
 }
@@ -131,7 +134,9 @@ func (t *txn) checkCollision(table string, pairs []string) error {
 	var columns, wanted []string
 	var args []any
 	for pair := range slices.Chunk(pairs, 2) {
-		columns, wanted, args = append(columns, pair[0]), append(wanted, pair[1]), append(args, pair[1])
+		columns = append(columns, pair[0])
+		wanted = append(wanted, pair[1])
+		args = append(args, pair[1])
 	}
 	stored, into := make([]string, len(columns)), make([]any, len(columns))
 	for i := range stored {

@@ -34,15 +34,16 @@ type takeover struct {
 	misdetected bool // the layout of Nacos 3 is in use only by the mistake of an earlier release
 }
 
-// Nacos3 reports whether the database is currently used as a Nacos 3 database, and whether that was
-// recorded when Pharos took it over. Only recorded is known during an outage.
+// Nacos3 reports whether the database comes from Nacos 3. detected is the result for the current layout, and is
+// false during an outage. recorded is the decision that was stored when Pharos took the database over.
 func (d *DB) Nacos3() (detected, recorded bool) {
 	if d.external == nil {
 		return false, false
 	}
 	c := d.external.primary.Load()
 	// A schema without config_info_gray predates Nacos 3, whichever tenant its rows have.
-	detected = c != nil && c.layout.publicTenantID != "" && c.layout.hasGray && !d.external.createdSchema.Load() && !d.external.takeover.misdetected
+	hasNacos3Layout := c != nil && c.layout.publicTenantID != "" && c.layout.hasGray
+	detected = hasNacos3Layout && !d.external.createdSchema.Load() && !d.external.takeover.misdetected
 	return detected, d.external.takeover.isNacos3
 }
 
@@ -51,7 +52,8 @@ func (e *externalDB) noteMisdetection(ctx context.Context) {
 	c := e.primary.Load()
 	if detected, recorded := e.db.Nacos3(); detected && !recorded && cmp.Or(c.layoutSetting, e.layoutSetting) == "" {
 		all, err := readPublicPairs(ctx, c.db, c.layout)
-		e.takeover.misdetected = err == nil && all.isMisdetected(c.layout) // in doubt, a login is required
+		// After an error, the database still counts as a Nacos 3 database, for which a login is required.
+		e.takeover.misdetected = err == nil && all.isMisdetected(c.layout)
 	}
 }
 
@@ -72,7 +74,8 @@ func (t *takeover) load(o ExternalOptions) error {
 // markTakeover sets takeoverMark, or adopts its value. Call it before any other Pharos table or mark
 // is written, and before the read cache is filled.
 func (e *externalDB) markTakeover(ctx context.Context) error {
-	t, proposed := &e.takeover, fromOther
+	t := &e.takeover
+	proposed := fromOther
 	if detected, recorded := e.db.Nacos3(); recorded || (detected && !e.wasUsedBefore(ctx)) {
 		proposed = fromNacos3
 	}
@@ -83,6 +86,7 @@ func (e *externalDB) markTakeover(ctx context.Context) error {
 	if err != nil && !errors.Is(err, ErrUnsupported) {
 		e.db.log.Warn("failed to record the takeover in the database; will retry at next startup", "error", err)
 	}
+	// The stored mark takes precedence over the proposal. Only a new decision for Nacos 3 is recorded locally.
 	if t.isNacos3 || cmp.Or(stored, proposed) != fromNacos3 {
 		return nil
 	}

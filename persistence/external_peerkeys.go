@@ -13,12 +13,12 @@ const peerKeysTable = "pharos_peer_keys"
 
 // Ages of a published key, in seconds. Only the database's clock measures them.
 const (
-	peerKeyRenewal  = 15 // the key's node renews it
-	peerKeyLifetime = 60 // the key is no longer valid
+	peerKeyRenewal  = 15 // at this age, the key's node renews it
+	peerKeyLifetime = 60 // at this age, the key expires
 )
 
-// peerKeyRow says that the node with the public key has seen peerKey. A node also has a row for its
-// own key.
+// peerKeyRow records that the node whose public key is key has seen, or "acknowledged", peerKey. Each node also
+// has a row in which peerKey is its own key.
 type peerKeyRow struct {
 	key, peerKey string
 	renewed      string // Unix seconds
@@ -125,24 +125,26 @@ type peerKeyWrite struct {
 // plan returns the writes that remove expired rows, renew the rows of key, and acknowledge every
 // valid key.
 func (s peerKeyStore) plan(rows []peerKeyRow, now int64, key, address string) (writes []peerKeyWrite) {
-	valid, acknowledged := map[string]bool{key: true}, map[string]bool{}
+	valid := map[string]bool{key: true} // the keys that this node must acknowledge
+	acknowledged := map[string]bool{}   // the valid keys for which this node already has a row
 	for _, r := range rows {
 		if r.isYounger(peerKeyLifetime, now) && len(r.key) == len(key) {
 			valid[r.key] = true
 		}
 	}
-	due := false
+	needsRenewal := false
 	for _, r := range rows {
 		switch {
 		case r.key == key && valid[r.peerKey]:
 			acknowledged[r.peerKey] = true
-			due = due || !r.isYounger(peerKeyRenewal, now)
+			needsRenewal = needsRenewal || !r.isYounger(peerKeyRenewal, now)
 		case r.key == key || !r.isYounger(peerKeyLifetime, now):
+			// Either this node's row for a key that is no longer valid, or another node's expired row.
 			writes = append(writes, peerKeyWrite{s.remove, []any{r.key, r.peerKey, r.renewed}})
 		}
 	}
 	stamp := strconv.FormatInt(now, 10)
-	if due {
+	if needsRenewal {
 		writes = append(writes, peerKeyWrite{s.renew, []any{address, stamp, key}})
 	}
 	for peerKey := range valid {

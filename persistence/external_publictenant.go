@@ -114,7 +114,9 @@ func (ps publicPairs) hasEmptyTenantOriginals() bool {
 // other nodes may serve the tenant "", so no row may need to be copied from it.
 func (ps publicPairs) fitsNacos3(inUse bool) bool {
 	return !slices.ContainsFunc(ps, func(p publicPair) bool {
-		return p.emptyTenant != nil && p.differs() && (p.publicTenant != nil || inUse)
+		conflicts := p.emptyTenant != nil && p.publicTenant != nil && p.differs()
+		needsCopy := p.emptyTenant != nil && p.publicTenant == nil
+		return conflicts || (needsCopy && inUse)
 	})
 }
 
@@ -126,22 +128,25 @@ func (ps publicPairs) isMisdetected(lay *layout) bool {
 	if !lay.hasGray {
 		return slices.ContainsFunc(ps, func(p publicPair) bool { return p.publicTenant != nil && p.publicTenant.isCompat })
 	}
-	var first int64
-	byPharos := false
+	var oldestID int64 // of the oldest compatibility row so far; 0 if there is none
+	byPharos := false  // Pharos wrote that row
+	isOldest := func(r *publicRow) bool { return oldestID == 0 || r.id < oldestID }
 	for _, p := range ps {
 		switch {
-		case p.emptyTenant == nil:
-		case p.emptyTenant.isCompat && (first == 0 || p.emptyTenant.id < first):
-			first, byPharos = p.emptyTenant.id, false
-		case !p.emptyTenant.isCompat && p.publicTenant != nil && p.publicTenant.isCompat && (first == 0 || p.publicTenant.id < first):
-			first, byPharos = p.publicTenant.id, p.publicTenant.created == p.emptyTenant.created
+		case p.emptyTenant == nil: // ignored: the pair has no row under ""
+		case p.emptyTenant.isCompat && isOldest(p.emptyTenant): // a copy under "" is no sign of the mistake
+			oldestID = p.emptyTenant.id
+			byPharos = false
+		case !p.emptyTenant.isCompat && p.publicTenant != nil && p.publicTenant.isCompat && isOldest(p.publicTenant):
+			oldestID = p.publicTenant.id
+			byPharos = p.publicTenant.created == p.emptyTenant.created
 		}
 	}
 	return byPharos
 }
 
-// lastModified returns the latest modification time under each tenant, or "" for a tenant without
-// rows.
+// lastModified returns the latest modification times under the tenants "" (blank) and "public". A result is ""
+// only if its tenant has no rows; a row without a time counts as "0".
 func (ps publicPairs) lastModified() (blank, public string) {
 	for _, p := range ps {
 		if p.emptyTenant != nil {
@@ -179,17 +184,26 @@ func (ps publicPairs) wasServedAsPublic(served map[[2]string]publicRow) bool {
 	}) {
 		return false // the server would have created a compatibility row
 	}
-	if blank, _ := ps.lastModified(); blank == "" {
+	if blank, _ := ps.lastModified(); blank == "" { // the tenant "" has no rows
 		return len(served) > 0
 	}
 	return slices.ContainsFunc(ps, func(p publicPair) bool {
 		row, ok := served[p.name]
-		return ok && p.publicTenant != nil && (p.emptyTenant == nil || (p.differs() && (row.id == p.publicTenant.id || row.md5 == p.publicTenant.md5)))
+		if !ok || p.publicTenant == nil {
+			return false
+		}
+		if p.emptyTenant == nil { // the served config can only have come from "public"
+			return true
+		}
+		matchesPublicRow := row.id == p.publicTenant.id || row.md5 == p.publicTenant.md5
+		return p.differs() && matchesPublicRow
 	})
 }
 
 // detectPublicTenant returns the tenant_id under which the database stores the public namespace. It
-// writes nothing, and both the server and the commands use it. It never returns errAmbiguous to a
+// returns "" for the Nacos 2 layout, and publicTenant for the Nacos 3 layout.
+//
+// It writes nothing, and both the server and the commands use it. It never returns errAmbiguous to a
 // server that has used the database before.
 func (e *externalDB) detectPublicTenant(ctx context.Context, s *dataSource, lay *layout) (string, error) {
 	switch cmp.Or(s.layoutSetting, e.layoutSetting) {
@@ -199,33 +213,40 @@ func (e *externalDB) detectPublicTenant(ctx context.Context, s *dataSource, lay 
 		return publicTenant, nil
 	}
 	all, err := readPublicPairs(ctx, s.db, lay)
-	// Only Nacos 3 creates these tables. Tables that a restore has emptied keep their layout.
-	if err == nil && len(all) == 0 && ((lay.hasAIResource && lay.hasGray) || e.wasNacos3.Load()) {
-		return publicTenant, nil
-	}
-	if err != nil || len(all) == 0 {
+	if err != nil {
 		return "", err
+	}
+	hasNacos3Tables := lay.hasAIResource && lay.hasGray // only Nacos 3 creates ai_resource
+	if len(all) == 0 {
+		// The tenant "public" has no rows. A database that a restore has emptied keeps its previous layout.
+		if hasNacos3Tables || e.wasNacos3.Load() {
+			return publicTenant, nil
+		}
+		return "", nil
 	}
 	if all.hasCompatRows() {
 		return publicTenant, e.checkCompatRows(ctx, lay, all)
 	}
 	// With its compatibility mode off, Nacos 3 writes no compatibility rows, but it then writes
 	// nothing under "" either.
-	blank, public := all.lastModified()
+	emptyModified, publicModified := all.lastModified()
+	hasEmptyTenantRows := emptyModified != ""
 	switch {
-	case !lay.hasGray && blank != "":
+	case !lay.hasGray && hasEmptyTenantRows: // the schema predates Nacos 3
 		return "", nil
-	case lay.hasGray && lay.hasAIResource && blank == "":
+	case hasNacos3Tables && !hasEmptyTenantRows:
 		return publicTenant, nil
-	case e.wasUsedBefore(ctx):
+	case e.wasUsedBefore(ctx): // keep the layout that this server last served
 		served, err := e.cache.publicDigests(ctx)
 		if err != nil || !all.wasServedAsPublic(served) {
 			return "", err
 		}
 		return publicTenant, nil
-	case blank == "", e.nacosVersion == 3 && all.fitsNacos3(lay.pharosTables.hasAny()):
+	case !hasEmptyTenantRows, e.nacosVersion == 3 && all.fitsNacos3(lay.pharosTables.hasAny()):
 		return publicTenant, nil
-	case !lay.hasAIResource && (e.nacosVersion == 2 || (blank >= public && !all.isMostlyPublic())):
+	case !lay.hasAIResource && (e.nacosVersion == 2 || (emptyModified >= publicModified && !all.isMostlyPublic())):
+		// The schema lacks the Nacos 3 table. In addition, either the settings belong to Nacos 1 or 2, or the
+		// rows under "public" look stray: they are neither newer nor more numerous than the rows under "".
 		return "", nil
 	default:
 		return "", e.ambiguityError("these configs are stored under the tenant 'public' without the copy that Nacos 3 writes under ''", all.summarize(func(p publicPair) bool { return p.publicTenant != nil }))

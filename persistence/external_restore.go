@@ -21,6 +21,7 @@ import (
 // therefore begins when a Nacos table vanishes, is replaced or loses its keys. It ends when nothing
 // has changed for a time that depends on how unfinished the tables look.
 
+// How long the tables must stay unchanged before a load counts as finished; see patience.
 const (
 	settleTime = time.Second      // the tables look complete
 	shortPause = 20 * time.Second // one or two tables look unfinished, which may be deliberate
@@ -97,11 +98,13 @@ func beginsLoad(before, now catalog, replaced bool) bool {
 		switch t, exists := now.tables[name]; {
 		case !isInEveryDump(name):
 			return false
-		case !exists, t.keys == 0 && old.keys > 0:
+		case !exists, t.keys == 0 && old.keys > 0: // dropped, or stripped of its keys
 			return true
 		case t.id == old.id, name == "his_config_info":
 			return false
-		default: // an old creation time belongs to another server behind the same name
+		default:
+			// The table has a new ID. In MySQL, the ID is the creation time, and counts only if it is recent: a
+			// table that is much older than the previous snapshot belongs to another server behind the same name.
 			return now.isPostgres || (replaced && t.id >= before.at-int64(longPause.Seconds()))
 		}
 	})) > 0
@@ -115,7 +118,8 @@ func (c catalog) lastTable() string {
 	return "tenant_info"
 }
 
-// isAhead reports whether a MySQL table is newer than the table that a dump loads last.
+// isAhead reports whether a MySQL table is newer than the table that a dump loads last. During a load, this is
+// true of the tables that the dump has already replaced.
 func (c catalog) isAhead(table string) bool {
 	return !c.isPostgres && c.tables[table].id > c.tables[c.lastTable()].id
 }
@@ -128,16 +132,20 @@ func (c catalog) missingSince(before catalog) []string {
 	return before.where(func(name string, _ tableState) bool { return isInEveryDump(name) && !c.has(name) })
 }
 
-// patience returns how long a load may stand still in the state now before it counts as finished.
+// patience returns how long a load may make no progress before it counts as finished. before is the state of the
+// tables before the load, and now is their current state. isEmptied reports whether a table has lost its rows.
 func patience(before, now catalog, isEmptied func(table string) bool) time.Duration {
 	const few = 2
 	missing := now.missingSince(before)
 	replaced := slices.DeleteFunc(now.replacedSince(before), func(name string) bool { return name == "his_config_info" })
 	keyless := now.where(func(name string, t tableState) bool { return t.keys < before.tables[name].keys })
+	// A MySQL dump has replaced its first table, but not yet its last table.
 	isMidway := len(replaced) > 0 && now.isAhead("config_info") && !slices.Contains(replaced, now.lastTable())
-	ahead := now.where(func(name string, _ tableState) bool { return isInEveryDump(name) && now.isAhead(name) }) // also from before an earlier pause
-	isUnfilled := func() bool {                                                                                  // a write could collide with the rows that are still to come
-		slices.Reverse(replaced)
+	// Unlike replaced, ahead includes the tables that were replaced before an earlier pause of the same dump.
+	ahead := now.where(func(name string, _ tableState) bool { return isInEveryDump(name) && now.isAhead(name) })
+	// isUnfilled reports whether the newest MySQL table still awaits its rows, with which a write could collide.
+	isUnfilled := func() bool {
+		slices.Reverse(replaced) // among tables from the same second, MaxFunc then picks the one that is loaded last
 		if len(replaced) == 0 {
 			return false
 		}
@@ -145,9 +153,10 @@ func patience(before, now catalog, isEmptied func(table string) bool) time.Durat
 		return !now.isPostgres && isEmptied(newest)
 	}
 	switch {
-	case slices.ContainsFunc(missing, func(name string) bool { return !isAccountTable(name) }),
-		len(replaced) > few && slices.Contains(keyless, "config_info") && now.tables["config_info"].keys == 0: // COPY shows no progress
-		return forever
+	case slices.ContainsFunc(missing, func(name string) bool { return !isAccountTable(name) }):
+		return forever // a required table is missing
+	case len(replaced) > few && slices.Contains(keyless, "config_info") && now.tables["config_info"].keys == 0:
+		return forever // a PostgreSQL dump has yet to add the keys, and its COPY statements show no progress
 	case len(keyless) > few, len(replaced) > few && len(missing) > 0, isMidway && len(ahead) > few, isUnfilled():
 		return longPause
 	case len(keyless) > 0, len(missing) > 0, isMidway:
@@ -156,9 +165,9 @@ func patience(before, now catalog, isEmptied func(table string) bool) time.Durat
 	return settleTime
 }
 
-// joinsLoad reports whether the first snapshot of a host shows a load. With nothing to compare, it
-// accepts only signs that inherited tables do not have. Without a read cache to serve, it leaves an
-// incomplete schema to connect, which says how to complete it.
+// joinsLoad reports whether the first snapshot of a host shows a load in progress. There is no earlier snapshot to
+// compare it with, so only signs that an existing Nacos database would not have count. At a startup without a
+// filled read cache, missing tables do not count: connect then fails and says how to complete the schema.
 func (e *externalDB) joinsLoad(ctx context.Context, s *dataSource, now catalog) bool {
 	switch {
 	case !now.has("config_info"):
@@ -168,7 +177,13 @@ func (e *externalDB) joinsLoad(ctx context.Context, s *dataSource, now catalog) 
 	case now.isPostgres:
 		own := now.where(func(name string, _ tableState) bool { return strings.HasPrefix(name, "pharos_") })
 		hasKey := func(name string) bool { return now.tables[name].keys > 0 }
-		return !hasKey("tenant_info") && !slices.ContainsFunc(own, hasKey) && ((len(own) > 0 && hasKey("config_info")) || (!hasKey("config_info") && e.wasUsedBefore(ctx)))
+		if hasKey("tenant_info") || slices.ContainsFunc(own, hasKey) {
+			return false
+		}
+		if hasKey("config_info") { // a load only if there are Pharos tables, which then all lack their keys
+			return len(own) > 0
+		}
+		return e.wasUsedBefore(ctx)
 	case !now.isAhead("config_info"):
 		return false
 	}
@@ -179,7 +194,16 @@ func (e *externalDB) joinsLoad(ctx context.Context, s *dataSource, now catalog) 
 		return false
 	}
 	isRecent := slices.ContainsFunc(ahead, func(name string) bool { return now.at-now.tables[name].id < int64(shortPause.Seconds()) })
-	return s.firstLocked(ctx, ahead...) != "" || (isRecent && (slices.Contains(ahead, "group_capacity") || (s.isEmpty(ctx, "config_info") && !s.isEmpty(ctx, "his_config_info"))))
+	switch {
+	case s.firstLocked(ctx, ahead...) != "":
+		return true
+	case !isRecent:
+		return false
+	case slices.Contains(ahead, "group_capacity"): // the replacement has gone beyond the config tables
+		return true
+	}
+	// The new config_info still awaits its rows, while the history shows that the database had configs.
+	return s.isEmpty(ctx, "config_info") && !s.isEmpty(ctx, "his_config_info")
 }
 
 // presumedBefore returns the likely state of the tables before a load that this node has joined late.
@@ -201,7 +225,8 @@ func (c catalog) presumedBefore() catalog {
 // inspect checks whether a load has begun on s, unless the verdict is younger than maxAge. It usually
 // costs one statement, and none during a load.
 func (e *externalDB) inspect(ctx context.Context, s *dataSource, maxAge time.Duration) (*dumpVerdict, error) {
-	w, oldest := &s.watch, time.Now().Add(-maxAge)
+	w := &s.watch
+	oldest := time.Now().Add(-maxAge)
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	select {
@@ -215,7 +240,9 @@ func (e *externalDB) inspect(ctx context.Context, s *dataSource, maxAge time.Dur
 		return old, nil
 	}
 	now, replaced, err := s.readChange(ctx, old.catalog)
-	if err != nil && (len(old.tables) > 0 || errors.Is(err, ErrUnavailable) || ctx.Err() != nil) { // otherwise, the product has no such catalog
+	// If no catalog has been read before, an error other than an outage or a timeout is ignored: the database
+	// product has no such catalog.
+	if err != nil && (len(old.tables) > 0 || errors.Is(err, ErrUnavailable) || ctx.Err() != nil) {
 		return nil, err
 	}
 	w.inspectedAt = start
@@ -223,7 +250,9 @@ func (e *externalDB) inspect(ctx context.Context, s *dataSource, maxAge time.Dur
 	switch {
 	case !old.has("config_info") && e.joinsLoad(ctx, s, now):
 		v.catalog = now.presumedBefore()
-	case !old.has("config_info"), !beginsLoad(old.catalog, now, replaced): // without it, "users" may belong to another application
+	case !old.has("config_info"), !beginsLoad(old.catalog, now, replaced):
+		// No load has begun. Without config_info, changes do not count, because a table such as "users" may
+		// belong to another application.
 		return w.accept(now), nil
 	}
 	w.latest.Store(v)
@@ -233,25 +262,25 @@ func (e *externalDB) inspect(ctx context.Context, s *dataSource, maxAge time.Dur
 }
 
 // readChange reads the catalog, and confirms any difference from old on the primary. See beginsLoad
-// for replaced. The caller has the watch's turn.
+// for replaced. The caller must hold s.watch.turn.
 func (s *dataSource) readChange(ctx context.Context, old catalog) (now catalog, replaced bool, err error) {
 	w, d := &s.watch, dialectOf(s.db)
-	if time.Since(w.countedAt) < probeInterval {
+	if time.Since(w.countedAt) < probeInterval { // while the counters are recent, one query suffices if nothing changed
 		if now, err = readCatalog(ctx, d, s.probeQuery); err != nil || now.hasSameTables(old) {
 			return now, false, err
 		}
 	}
-	before, now, err := s.readCountsAndCatalog(ctx)
+	countsBefore, now, err := s.readCountsAndCatalog(ctx)
 	if missing := now.missingSince(old); err == nil && len(missing) > 0 && s.firstLocked(ctx, missing...) == "" {
 		now, err = readCatalog(OnPrimary(ctx), d, s.probeQuery) // MariaDB briefly omits a table that it rebuilds
 	}
 	if err == nil && !now.hasSameTables(old) {
-		var after ddlCounts
-		after, err = s.readDDLCounts(ctx, s.probeQuery)
-		replaced = after.showsReplacementSince(w.counts)
+		var countsAfter ddlCounts
+		countsAfter, err = s.readDDLCounts(ctx, s.probeQuery)
+		replaced = countsAfter.showsReplacementSince(w.counts)
 	}
 	if err == nil {
-		w.counts, w.countedAt = before, time.Now()
+		w.counts, w.countedAt = countsBefore, time.Now()
 	}
 	return now, replaced, err
 }
@@ -279,8 +308,10 @@ func (e *externalDB) followLoad(ctx context.Context, s *dataSource) (*dumpVerdic
 	if locked == "" && !now.isPostgres && wait > settleTime {
 		rows = s.loadedRows(ctx, now, now.replacedSince(v.catalog))
 	}
-	if w.progressedAt.IsZero() || locked != "" || !now.hasSameTables(w.progress) || rows > w.progressRows {
-		w.progress, w.progressRows, w.progressedAt = now, rows, time.Now()
+	hasProgressed := locked != "" || !now.hasSameTables(w.progress) || rows > w.progressRows
+	if w.progressedAt.IsZero() || hasProgressed { // progressedAt is zero in the first probe of a load
+		w.progress, w.progressRows = now, rows
+		w.progressedAt = time.Now()
 	}
 	if time.Since(w.progressedAt) < wait {
 		return &next, nil
@@ -288,7 +319,8 @@ func (e *externalDB) followLoad(ctx context.Context, s *dataSource) (*dumpVerdic
 	e.db.log.Info("database tables have stopped changing; resuming writes", "database", s.name, "complete", wait == settleTime)
 	w.turn <- struct{}{} // during a load, no inspection waits for the database
 	defer func() { <-w.turn }()
-	w.counts, w.progressedAt = counts, time.Time{}
+	w.counts = counts
+	w.progressedAt = time.Time{}
 	return w.accept(now), nil
 }
 

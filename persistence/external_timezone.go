@@ -103,14 +103,16 @@ func (z *zoneResolver) inferFromLastWrite(ctx context.Context, query dbhost.Stri
 	// Check both tables, because a history purge or a canary release changes only one of them.
 	changes, err := query(ctx, "SELECT GROUP_CONCAT(FLOOR(UNIX_TIMESTAMP(update_time))) FROM information_schema.tables"+
 		" WHERE table_schema = DATABASE() AND table_name IN ('config_info', 'his_config_info')")
+	// fits reports whether the last history row, read in loc, was written when one of the tables last changed.
 	fits := func(loc *time.Location) bool {
-		written, invalid := time.ParseInLocation(time.DateTime, last, loc)
-		return invalid == nil && slices.ContainsFunc(strings.Split(changes, ","), func(change string) bool {
-			second, unknown := strconv.ParseInt(change, 10, 64)
-			return unknown == nil && time.Unix(second, 0).Sub(written).Abs() <= skew
+		written, parseErr := time.ParseInLocation(time.DateTime, last, loc)
+		return parseErr == nil && slices.ContainsFunc(strings.Split(changes, ","), func(change string) bool {
+			second, parseErr := strconv.ParseInt(change, 10, 64)
+			return parseErr == nil && time.Unix(second, 0).Sub(written).Abs() <= skew
 		})
 	}
-	if offered := jdbc.Zone(z.configured); fits(time.Local) && (offered == nil || !fits(offered)) { //nolint:gosmopolitan // see localZone
+	// A match is no evidence if the configured zone fits too.
+	if configured := jdbc.Zone(z.configured); fits(time.Local) && (configured == nil || !fits(configured)) { //nolint:gosmopolitan // see localZone
 		return localZone, err
 	}
 	return "", err
@@ -126,6 +128,7 @@ func (e *externalDB) saveZone(ctx context.Context) error {
 		return nil
 	}
 	if z.file == "" { // a command cannot know the servers' zone, so it decides only for an empty database
+		// Any config or namespace predates a time that is a year ahead.
 		if used, err := e.db.Predates(ctx, time.Now().AddDate(1, 0, 0)); used || err != nil {
 			return err
 		}
@@ -147,8 +150,8 @@ func (e *externalDB) saveZone(ctx context.Context) error {
 // mismatchedOffset returns the UTC offset of the zone in use if it differs from the configured
 // zone's, and "" otherwise.
 func (z *zoneResolver) mismatchedOffset() string {
-	loc, offered := z.chosen.Load(), jdbc.Zone(z.configured)
-	if now := time.Now(); loc != nil && offered != nil && now.In(loc).Format(time.DateTime) != now.In(offered).Format(time.DateTime) {
+	loc, configured := z.chosen.Load(), jdbc.Zone(z.configured)
+	if now := time.Now(); loc != nil && configured != nil && now.In(loc).Format(time.DateTime) != now.In(configured).Format(time.DateTime) {
 		return now.In(loc).Format("UTC-07:00")
 	}
 	return ""

@@ -28,11 +28,12 @@ func (s *dataSource) transact(ctx context.Context, fn func(*gorm.DB) error) erro
 	}))
 }
 
-// transactOp runs the transaction of an op, and once more if the tables have changed without a dump.
-// An account table is created in between, and a dropped pharos_marks is no longer read.
+// transactOp runs the transaction of an op. If it fails because a table is missing or has been replaced, and no
+// dump is loading, transactOp retries it once. The retry can succeed because missing account tables are created
+// first, and because a dropped pharos_marks table is no longer read.
 func (e *externalDB) transactOp(ctx context.Context, c *primaryHost, fn func(tx *txn, isRetry bool) error) error {
 	try := func(isRetry bool) error {
-		inCommit := false
+		inCommit := false // fn has succeeded, so an error comes from the commit
 		err := c.transact(ctx, func(g *gorm.DB) error {
 			err := firstErr(fn(&txn{g, c.layout, e.db.keyring}, isRetry), c.checkNoDump())
 			inCommit = err == nil

@@ -38,7 +38,8 @@ type readCache struct {
 	db  *DB // the cache file
 	src *DB // the external database
 
-	wake, hurry signal
+	wake        signal      // there is something to write
+	hurry       signal      // skip the pause between two writes
 	isStarting  atomic.Bool // the node is not serving yet
 	needsOrigin atomic.Bool // the tracker's state has changed
 
@@ -71,21 +72,25 @@ func (c *readCache) isUnfilled(ctx context.Context) bool {
 
 func (c *readCache) close() error { return c.db.Close() }
 
-// addEvent queues an event, and reports whether its records fit.
+// addEvent queues an event and its records. If the queue is full, it drops the event and marks the config as
+// uncopied, but may still queue the records. It returns false if it queued nothing.
 func (c *readCache) addEvent(e *Event, records []reconcile.Record) bool {
 	op := &mirrorEvent{event: e, key: e.Key, records: records, size: versions{Main: e.Main, Grays: e.Grays}.size() + queuedOverhead}
 	defer c.wake.notify()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	earlier := c.pending[e.Key]
+	hasContent := op.size > queuedOverhead
+	overSoftLimit := c.bytes > maxQueuedBytes   // no more content is queued
+	overHardLimit := c.bytes > 2*maxQueuedBytes // nothing more is queued
 	switch n := len(earlier); {
-	case c.bytes > maxQueuedBytes && (op.size > queuedOverhead || c.bytes > 2*maxQueuedBytes):
+	case overHardLimit || (overSoftLimit && hasContent):
 		c.uncopied[e.Key] = true
-		if len(records) == 0 || c.bytes > 2*maxQueuedBytes {
+		if len(records) == 0 || overHardLimit {
 			return false
 		}
-		op.event, op.size = nil, queuedOverhead
-	case e.Kind == ConfigChanged:
+		op.event, op.size = nil, queuedOverhead // queue only the records
+	case e.Kind == ConfigChanged: // the event has the whole config
 		delete(c.uncopied, e.Key)
 	case e.Kind == MainChanged && len(records) == 0 && n > 0 && earlier[n-1].isReplaceable():
 		last := earlier[n-1]
@@ -93,7 +98,9 @@ func (c *readCache) addEvent(e *Event, records []reconcile.Record) bool {
 		last.event, last.size = e, op.size
 		return true
 	}
-	c.queue, c.pending[e.Key], c.bytes = append(c.queue, op), append(earlier, op), c.bytes+op.size
+	c.queue = append(c.queue, op)
+	c.pending[e.Key] = append(earlier, op)
+	c.bytes += op.size
 	return true
 }
 
@@ -157,8 +164,8 @@ func (c *readCache) flush(ctx context.Context, timeout time.Duration) error {
 	}
 }
 
-// current returns a querier that first waits for the queued writes. If the disk fails, it still shows
-// more of the held data than the external database would.
+// current returns a querier that first waits for the queued writes. If they cannot be written in time, the
+// query runs anyway, because even an outdated file has more of the held data than the external database.
 func (c *readCache) current() (querier, error) {
 	q, err := c.db.querier(liveOnly)
 	run := q.run
@@ -208,8 +215,12 @@ func (c *readCache) write(ctx context.Context, t *tracker) (err error) {
 		origin = t.origin() // taken first, so that the stored position is never ahead of the rows
 	}
 	c.mu.Lock()
-	batch, tables, done, isComplete := slices.Clone(c.queue), c.tables, c.written, len(c.uncopied) == 0
-	c.tables, c.written = map[string]mirrorTable{}, nil
+	batch := slices.Clone(c.queue)
+	isComplete := len(c.uncopied) == 0
+	tables := c.tables
+	c.tables = map[string]mirrorTable{}
+	done := c.written
+	c.written = nil
 	batch.eachEvent(func(e *mirrorEvent) { e.isTaken = true })
 	c.mu.Unlock()
 	queued := len(batch)
@@ -222,7 +233,7 @@ func (c *readCache) write(ctx context.Context, t *tracker) (err error) {
 	c.mu.Lock()
 	if err == nil {
 		c.dequeue(queued)
-	} else {
+	} else { // queue the tables again, unless newer rows were queued meanwhile
 		maps.Copy(tables, c.tables)
 		c.tables = tables
 	}
@@ -245,7 +256,8 @@ func (c *readCache) write(ctx context.Context, t *tracker) (err error) {
 // dequeue forgets the first n ops. c.mu must be held.
 func (c *readCache) dequeue(n int) {
 	c.queue[:n].eachEvent(func(e *mirrorEvent) {
-		c.bytes, c.pending[e.key] = c.bytes-e.size, slices.Delete(c.pending[e.key], 0, 1)
+		c.bytes -= e.size
+		c.pending[e.key] = slices.Delete(c.pending[e.key], 0, 1)
 		if len(c.pending[e.key]) == 0 {
 			delete(c.pending, e.key)
 		}
@@ -263,7 +275,9 @@ func (c *readCache) saveOrigin(ctx context.Context, o *cacheOrigin, isComplete b
 		}
 		err = errors.Join(err, c.src.external.digests.save(c.db.file.path+digestMemoSuffix))
 	}
-	if !isComplete && o.HeldSince.IsZero() { // after a restart, the outdated rows would look like SQL edits
+	// While the cache lacks configs, postpone storing the state, except during a hold. With the new state, the
+	// cache's outdated rows would look like SQL edits after a restart.
+	if !isComplete && o.HeldSince.IsZero() {
 		c.needsOrigin.Store(true)
 		return err
 	}

@@ -20,7 +20,8 @@ func (mirrorBatch) code() opCode { return 0 }
 
 func (b mirrorBatch) run(tx *txn) (Result, error) {
 	for _, op := range b {
-		// A value from a widened column does not fit. That config is read from the external database.
+		// Skip a row that the cache's schema rejects, such as a value from a column that was widened in the
+		// external database. That config is read from the external database.
 		if _, err := op.run(tx); err != nil && !errors.Is(err, ErrValue) && !errors.Is(err, ErrExists) {
 			return Result{}, err
 		}
@@ -36,7 +37,8 @@ func (b mirrorBatch) eachEvent(fn func(*mirrorEvent)) {
 	}
 }
 
-// mirrorEvent moves the versions that records name to the outbox, and then applies an event.
+// mirrorEvent applies an event to the read cache. It first saves its records, with the content that the event
+// replaces, in the outbox of history rows that have yet to be added.
 type mirrorEvent struct {
 	key     ConfigKey
 	event   *Event // nil if it did not fit into the queue
@@ -59,7 +61,7 @@ func (m *mirrorEvent) run(tx *txn) (_ Result, err error) {
 	}
 	cond, args := tx.layout.matchKey("", e.Key)
 	switch e.Kind {
-	case MetadataChanged: // a look follows any other change of metadata
+	case MetadataChanged: // only parking is applied here; the tracker reads any other change from the database
 		if isParked(e.Main.ID) {
 			err = tx.parkConfig(cond, args...)
 		}
@@ -68,15 +70,17 @@ func (m *mirrorEvent) run(tx *txn) (_ Result, err error) {
 		return Result{}, tx.replaceMain(e.Key, e.Main)
 	case ConfigChanged:
 		err = tx.replaceMain(e.Key, e.Main)
-	default:
+	default: // GrayChanged or GrayRemoved, which affect one canary version
 		cond, args = tx.layout.matchKey("", e.Key, "gray_name", e.Grays[0].Name)
 	}
+	// Replace the canary versions that match cond with those of the event.
 	if err == nil {
 		_, err = tx.exec("DELETE FROM config_info_gray WHERE "+cond, args...)
 	}
 	for _, g := range e.Grays {
 		g.ID = cmp.Or(g.ID, parkedID(e.Key, g.Name))
 		if err == nil && g.Err == nil && e.Kind != GrayRemoved {
+			// Another version may still have this ID, so park that version first.
 			err = firstErr(tx.parkGray(g.ID), tx.putGray(g))
 		}
 	}

@@ -97,7 +97,9 @@ func NewCopy(embedded, external *DB, write func(context.Context, Op) (Result, er
 // Due reports whether a sync is due: Keep has a change to replicate, a heartbeat to send, or another
 // server's copy to check.
 func (c *Copy) Due() bool {
-	switch held, age := c.embedded.cachedClaim(), time.Since(c.lastSync); {
+	held := c.embedded.cachedClaim()
+	age := time.Since(c.lastSync)
+	switch {
 	case held.Role == roleFollower:
 		return held.Wanted || age >= copyHeartbeatInterval
 	case c.idle:
@@ -115,7 +117,8 @@ func (c *Copy) Keep(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, copySyncTimeout)
 	defer cancel()
 	changed := c.changed.Swap(false)
-	c.lastSync, c.idle = time.Now(), false
+	c.lastSync = time.Now()
+	c.idle = false
 	if !changed && c.steady != nil && c.repeatHeartbeat(ctx, c.steady) {
 		return nil
 	}
@@ -146,8 +149,8 @@ func (c *Copy) isOutage(err error) bool {
 // Whoever deleted that row may be about to insert it, and would fail on a duplicate.
 func (c *Copy) checkMissingRows(head copyHeader, stored epochRecord) error {
 	switch {
-	case c.cluster == "":
-	case head.owner != "" && stored.raw != "":
+	case c.cluster == "": // a standalone server does not wait
+	case head.owner != "" && stored.raw != "": // both rows exist; the wait counts from when they were last seen
 		c.insertAfter = time.Now().Add(copyHeartbeatTimeout)
 	case time.Now().Before(c.insertAfter):
 		return errCopyModified
@@ -184,7 +187,10 @@ func (c *Copy) sync(ctx context.Context, changed bool) error {
 	switch {
 	case err != nil:
 		return err
-	case head.owner == held.Token && head.appliedIndex <= index, held.Role == "" && (head.owner == "" || (held.Token != "" && c.canReclaim(stored))):
+	case head.owner == held.Token && head.appliedIndex <= index:
+		// This database owns the copy, and the copy is not ahead of it.
+	case held.Role == "" && (head.owner == "" || (held.Token != "" && c.canReclaim(stored))):
+		// There is no copy yet, or it has another owner only because a dump was loaded.
 	default:
 		if err := c.contend(ctx, held, head, index); err != nil {
 			return err
@@ -204,7 +210,8 @@ func (c *Copy) isCurrent(head copyHeader, held claim) bool {
 	return held.Role == "" && head.owner == held.Token && head.version == c.version
 }
 
-// update writes to a copy that held has the right to.
+// update writes the changed rows to the copy, which the claim held must be entitled to write. After a takeover, it
+// turns the claim into that of an ordinary holder.
 func (c *Copy) update(ctx context.Context, head copyHeader, held claim) error {
 	store, err := c.embedded.Identity(ctx, c.write)
 	if err != nil {
@@ -216,7 +223,7 @@ func (c *Copy) update(ctx context.Context, head copyHeader, held claim) error {
 	c.wantedAt = time.Time{}
 	if held.Role != "" {
 		c.embedded.log.Info("this server now holds the recovery copy")
-	} else if held.After == nil && held.Restores == "" {
+	} else if held.After == nil && held.Restores == "" { // already an ordinary holder
 		return nil
 	}
 	current := c.embedded.cachedClaim()
@@ -225,7 +232,8 @@ func (c *Copy) update(ctx context.Context, head copyHeader, held claim) error {
 
 // readHeader reads the copy's header on the primary, and records when it last changed.
 func (c *Copy) readHeader(ctx context.Context) (h copyHeader, _ error) {
-	if time.Since(c.headerReadAt) > copyHeartbeatTimeout { // silence counts only while it is observed
+	if time.Since(c.headerReadAt) > copyHeartbeatTimeout {
+		// Heartbeats may have been missed since the last read, so restart the timeout.
 		c.lastHeader, c.headerChangedAt = copyHeader{}, time.Now()
 	}
 	c.headerReadAt = time.Now()
@@ -239,6 +247,7 @@ func (c *Copy) readHeader(ctx context.Context) (h copyHeader, _ error) {
 		}
 	}
 	if h, err = s.readCopyHeader(OnPrimary(ctx), ""); err == nil && h != c.lastHeader {
+		// The first header that is read proves nothing, and neither does the header of a clean stop.
 		c.writerAlive = c.lastHeader.owner != "" && h.heartbeat != ""
 		c.lastHeader, c.headerChangedAt = h, time.Now()
 	}

@@ -40,7 +40,7 @@ type Arbiter struct {
 	copy     *Copy // the leader's Copy is in use by another goroutine
 	guard    *epochGuard
 	borrowed string // the version of the copy that Borrow loaded
-	isTwin   bool   // Found has seen the leader of a cluster with the same member source
+	isTwin   bool   // Found has seen the heartbeat of a running leader; see awaitVacancy
 }
 
 // NewArbiter makes c the Copy of a cluster node, and subjects the node's writes to the epoch. name
@@ -138,9 +138,10 @@ func (a *Arbiter) observe(ctx context.Context) (head copyHeader, stored epochRec
 // heartbeat either.
 func (a *Arbiter) awaitSilence(ctx context.Context) (head copyHeader, stored epochRecord, err error) {
 	head, stored, err = a.observe(ctx)
-	first, end := head, time.Now().Add(copyHeartbeatTimeout)
-	vanished := head.owner == "" && stored.raw != ""
-	if vanished { // a running leader waits before it inserts the header again
+	first := head
+	end := time.Now().Add(copyHeartbeatTimeout)
+	vanished := head.owner == "" && stored.raw != "" // there is an epoch, but no header
+	if vanished {                                    // a running leader waits before it inserts the header again
 		end = end.Add(copyHeartbeatTimeout)
 	}
 	for err == nil && (head.heartbeat != "" || vanished) && time.Now().Before(end) {
@@ -191,6 +192,7 @@ func (a *Arbiter) Found(ctx context.Context) (restored bool, err error) {
 		return false, a.Check(ctx)
 	}
 	head, stored, err := a.awaitVacancy(ctx)
+	// The new cluster succeeds the stored one if both have the same member source, or if that one was retired.
 	isSuccessor := stored.Line != "" && (stored.Name == a.copy.cluster || stored.Holder == "")
 	ownsCopy := isSuccessor && stored.Owner == head.owner
 	if errors.Is(err, errClusterAlive) && !ownsCopy {
@@ -204,7 +206,9 @@ func (a *Arbiter) Found(ctx context.Context) (restored bool, err error) {
 	}
 	held := claim{Token: rand.Text(), Epoch: firstEpoch(), Provisional: true, From: content.claim.From.with(head)}
 	if isSuccessor {
-		held.Epoch.Line, held.Epoch.Number, held.Epoch.Generation = stored.Line, stored.Number+1, stored.Generation
+		held.Epoch.Line = stored.Line
+		held.Epoch.Number = stored.Number + 1
+		held.Epoch.Generation = stored.Generation
 	}
 	if ownsCopy { // a fenced cluster must not reclaim the copy
 		held.From = held.From.changed()
@@ -212,7 +216,9 @@ func (a *Arbiter) Found(ctx context.Context) (restored bool, err error) {
 	switch err := a.raise(ctx, head, stored, &held); {
 	case errors.Is(err, errCopyModified), errors.Is(err, ErrExists):
 		return false, errClusterAlive
-	case err != nil && head.owner == "" && !isSuccessor && !a.copy.isOutage(err) && !errors.Is(err, context.DeadlineExceeded): // nothing to recover, so a restricted database user suffices
+	case err != nil && head.owner == "" && !isSuccessor && !a.copy.isOutage(err) && !errors.Is(err, context.DeadlineExceeded):
+		// The database rejected the write, for example because its user lacks a privilege. There is nothing to
+		// recover, so start empty and without a claim.
 		return false, a.load(ctx, nil, claim{})
 	case err != nil:
 		return false, err
@@ -220,8 +226,9 @@ func (a *Arbiter) Found(ctx context.Context) (restored bool, err error) {
 	return len(content.rows) > 0, a.load(ctx, content.rows, held)
 }
 
-// awaitVacancy is like awaitSilence, but a twin allows the holder absenceTimeout, because it will fence
-// the holder. A twin forms no cluster before that: its nodes may be members that a partition hides.
+// awaitVacancy is like awaitSilence until it has seen the heartbeat of a running leader. This node is then a "twin":
+// it may belong to that leader's cluster, and be separated from it only by a partition. Forming a cluster would
+// fence the leader, so a twin requires the header to stay unchanged for the longer absenceTimeout.
 func (a *Arbiter) awaitVacancy(ctx context.Context) (head copyHeader, stored epochRecord, err error) {
 	if !a.isTwin {
 		head, stored, err = a.awaitSilence(ctx)
@@ -265,7 +272,8 @@ func (a *Arbiter) Borrow(ctx context.Context) (bool, error) {
 	if a.copy.embedded.Follows() || (a.copy.writerAlive && !strings.HasPrefix(head.heartbeat, leaderlessBeat)) {
 		held.Role = roleFollower
 	}
-	if (head.version == a.borrowed && held.Role == a.copy.embedded.cachedClaim().Role) || head.owner == "" {
+	alreadyLoaded := head.version == a.borrowed && held.Role == a.copy.embedded.cachedClaim().Role
+	if alreadyLoaded || head.owner == "" {
 		return true, nil
 	}
 	rows, err := a.copy.peekRows(ctx, head)
@@ -296,7 +304,8 @@ func (a *Arbiter) Retire(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if head, err = a.flush(ctx, head, head.owner == "" || a.copy.canReclaim(stored)); err != nil {
+	reclaim := head.owner == "" || a.copy.canReclaim(stored)
+	if head, err = a.flush(ctx, head, reclaim); err != nil {
 		return err
 	}
 	own := a.guard.current()
@@ -319,7 +328,8 @@ func (a *Arbiter) Flush(ctx context.Context) error {
 	return nil
 }
 
-// flush writes this node's data to the copy if it is newer, and returns the resulting header.
+// flush writes this node's data to the copy if it is newer, and returns the resulting header. If the copy has
+// another owner, flush overwrites it if reclaim is set, and otherwise returns ErrForeignCopy.
 func (a *Arbiter) flush(ctx context.Context, head copyHeader, reclaim bool) (copyHeader, error) {
 	held, err := a.copy.embedded.readClaim(ctx)
 	if err != nil {

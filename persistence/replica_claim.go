@@ -13,7 +13,7 @@ import (
 
 const (
 	claimName = "copy" // key of the store document that holds the claim
-	anyStore  = "*"
+	anyStore  = "*"    // as claim.Restores, allows replacing the copy of any database
 
 	// fencingTokenMargin is added to the fencing token after a recovery. It skips the tokens that
 	// were issued after the last sync, even if clocks differ.
@@ -92,16 +92,17 @@ func (d *DB) putClaim(ctx context.Context, write func(context.Context, Op) (Resu
 	return putStoreDocument(ctx, write, doc)
 }
 
-// ensureClaim returns the embedded database's claim, and gives it a token if there is no copy. It sets
-// c.idle instead if the database is blank, except for a cluster that can have a copy: its heartbeat
-// decides on recovery.
+// ensureClaim returns the embedded database's claim, and gives it a token if there is no copy. If the database is
+// blank, it sets c.idle instead. A blank cluster still gets a token if the copy's tables can be created, because
+// the copy's heartbeat decides when a cluster is rebuilt.
 func (c *Copy) ensureClaim(ctx context.Context, head copyHeader) (claim, error) {
 	err := c.embedded.cacheClaim(ctx)
 	held := c.embedded.cachedClaim()
 	if err != nil || held.Token != "" || head.owner != "" {
 		return held, err
 	}
-	if c.idle, err = c.embedded.Blank(ctx); c.idle && c.cluster != "" {
+	c.idle, err = c.embedded.Blank(ctx)
+	if c.idle && c.cluster != "" {
 		c.idle = errors.Is(c.ensureTables(ctx), ErrUnsupported)
 	}
 	if err != nil || c.idle {
@@ -123,7 +124,8 @@ func (c *Copy) checkTakeover(ctx context.Context, held claim, head copyHeader) e
 		return nil
 	case c.writerAlive:
 		next := held
-		next.After, next.Restores, next.Beat, next.Epoch = nil, "", "", epoch{}
+		next.After, next.Restores, next.Beat = nil, "", "" // revoke the takeover right
+		next.Epoch = epoch{}
 		return firstErr(c.swapClaim(ctx, held, next), ErrForeignCopy)
 	default:
 		return errCopyModified
@@ -147,7 +149,8 @@ func (d *DB) RenewClaim(ctx context.Context) error {
 	if held.After == nil {
 		held.After = map[string]uint64{}
 	}
-	held.After[held.Token], held.Token = index, rand.Text()
+	held.After[held.Token] = index // the new token may take over from the old one
+	held.Token = rand.Text()
 	return d.putClaim(ctx, d.Apply, held)
 }
 
@@ -189,7 +192,7 @@ func (c *Copy) Begin(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	held := content.followerClaim()
-	if !alive && content.claim.Epoch == (epoch{}) {
+	if !alive && content.claim.Epoch == (epoch{}) { // the holder was a standalone server, and is gone
 		held = claim{Token: held.Token, From: held.From, After: map[string]uint64{head.owner: head.appliedIndex}, Beat: head.heartbeat}
 	}
 	if err := c.embedded.replaceWithCopy(ctx, content.rows, held); err != nil {

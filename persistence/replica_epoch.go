@@ -90,10 +90,19 @@ func (g *epochGuard) isRival(r epochRecord) bool {
 	return own.Line != "" && r.Line == own.Line && r.Holder != own.Holder
 }
 
-// verify returns ErrReplaced if r belongs to a successor of this node's cluster. It also does if this
-// cluster was rebuilt from the outdated copy on a former primary, and r is on the promoted host.
+// verify returns ErrReplaced if r belongs to another cluster of this line that takes precedence over this node's
+// cluster.
 func (g *epochGuard) verify(r epochRecord) error {
-	if own := g.current(); g.isRival(r) && (r.Generation > own.Generation || (r.Number >= own.Number && !g.isRestored(r))) {
+	own := g.current()
+	if !g.isRival(r) {
+		return nil
+	}
+	// This cluster was rebuilt from the outdated copy on a former primary, and r is on the promoted host.
+	if r.Generation > own.Generation {
+		return ErrReplaced
+	}
+	// r belongs to a successor, unless a dump has merely brought it back.
+	if r.Number >= own.Number && !g.isRestored(r) {
 		return ErrReplaced
 	}
 	return nil
@@ -106,7 +115,9 @@ func (g *epochGuard) check(ctx context.Context, q querier) error {
 		return nil
 	}
 	r, err := g.read(ctx, q)
-	if r.Holder == g.current().Holder { // the transaction's snapshot may be as old as the write
+	if r.Holder == g.current().Holder {
+		// Record the first confirmation. It is backdated, because the transaction's snapshot may be up to
+		// writeTimeout old.
 		g.confirmed.CompareAndSwap(0, r.readAt-int64(writeTimeout/time.Second))
 	}
 	return firstErr(err, g.verify(r))
@@ -169,8 +180,8 @@ func (c *Copy) ensureEpochTable(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
-// canReclaim reports whether the copy has another owner only because a dump was loaded. stored has
-// passed readEpoch.
+// canReclaim reports whether the copy has another owner only because a dump was loaded. stored must come
+// from a successful readEpoch, so a rival in it is one that does not fence this cluster.
 func (c *Copy) canReclaim(stored epochRecord) bool {
 	g := &c.external.external.epoch
 	return c.cluster != "" && (g.isRival(stored) || (g.isRestored(stored) && c.isWriterDead()))

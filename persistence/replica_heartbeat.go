@@ -33,7 +33,9 @@ func (c *Copy) repeatHeartbeat(ctx context.Context, s *steadyState) bool {
 	if e.confirmNoDump(ctx, primary) != nil {
 		return false
 	}
-	beat, earliest := rand.Text(), s.stored.readAt+int64(time.Since(s.since)/time.Second)
+	beat := rand.Text()
+	// earliest is a lower bound for the database's current time, in Unix seconds, which the UPDATE verifies.
+	earliest := s.stored.readAt + int64(time.Since(s.since)/time.Second)
 	query := "UPDATE pharos_copy SET beat = ? WHERE id = 1 AND store = ? AND owner = ? AND log_index = ? AND version = ? AND beat = ?"
 	args := []any{beat, s.head.databaseID, s.head.owner, s.head.appliedIndex, s.head.version, s.head.heartbeat}
 	if c.cluster != "" {
@@ -46,7 +48,9 @@ func (c *Copy) repeatHeartbeat(ctx context.Context, s *steadyState) bool {
 	}
 	// The match counts as a read of the header and the epoch.
 	now := time.Now()
-	c.lastHeader, c.writerAlive, c.headerReadAt, c.headerChangedAt = s.head, true, now, now
+	c.lastHeader = s.head
+	c.writerAlive = true
+	c.headerReadAt, c.headerChangedAt = now, now
 	c.insertAfter = now.Add(copyHeartbeatTimeout)
 	if last := e.epoch.confirmed.Load(); c.cluster != "" && last < earliest {
 		e.epoch.confirmed.CompareAndSwap(last, earliest)

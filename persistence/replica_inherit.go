@@ -76,8 +76,8 @@ func (c *Copy) detach(ctx context.Context, held claim) error {
 	return putStoreDocument(ctx, c.write, id)
 }
 
-// sharedAccessRules returns what a former holder inherits: the access rules that reached the copy. Its
-// last changes may not have, and stay in effect.
+// sharedAccessRules returns what a former holder inherits: the access rules that reached the copy. The former
+// holder's last changes may not have reached it, and stay in effect locally.
 func (c *Copy) sharedAccessRules(ctx context.Context, content *copyContent) (inheritance, error) {
 	shared := inheritance{}
 	for _, kind := range accessKinds() {
@@ -87,7 +87,10 @@ func (c *Copy) sharedAccessRules(ctx context.Context, content *copyContent) (inh
 		}
 		for i, own := range docs {
 			theirs, found := content.latest[kind][own.Key]
-			if found && (kind == kindToken || (own.Body != "" && (theirs.Revision > own.Revision || theirs == own))) {
+			// A token is shared if the copy has any version of it. Another document must exist locally, and be
+			// the same or newer in the copy.
+			reachedCopy := own.Body != "" && (theirs.Revision > own.Revision || theirs == own)
+			if found && (kind == kindToken || reachedCopy) {
 				shared.add(&docs[i])
 			}
 		}
@@ -110,10 +113,13 @@ func (c *Copy) inherit(ctx context.Context, held, next claim, content *copyConte
 	return c.commit(ctx, held, next, op)
 }
 
-// merge returns the writes that bring the local documents of a kind up to date, and records the
-// holder's versions. before has the versions of the last merge.
+// merge returns the writes that bring the local documents of a kind up to date, and adds the holder's versions to
+// in. before has the holder's modification times as of the last merge, docs has the local documents, and latest
+// has the holder's. An empty Body means that a document does not exist.
 func (in inheritance) merge(kind string, before map[string]int64, docs []Document, latest map[string]Document) (puts []PutDocument) {
-	local, keys, history := map[string]Document{}, slices.Collect(maps.Keys(before)), int64(0)
+	keys := slices.Collect(maps.Keys(before))
+	var history int64 // the number of earlier revisions to retain
+	local := map[string]Document{}
 	for _, d := range docs {
 		local[d.Key] = d
 	}
@@ -134,7 +140,8 @@ func (in inheritance) merge(kind string, before map[string]int64, docs []Documen
 		}
 		isRevoked := kind == kindToken && theirs.Body == ""
 		differs := own.Body != theirs.Body || (own.Body != "" && own.Modified != theirs.Modified)
-		if differs && (own.Modified == before[key] || isRevoked) {
+		isUnchangedLocally := own.Modified == before[key]
+		if differs && (isUnchangedLocally || isRevoked) { // a revocation overrides even a local change
 			theirs.Kind, theirs.Key, theirs.Revision = kind, key, own.Revision
 			puts = append(puts, PutDocument{Document: theirs, History: history, Rows: maxRows})
 		}

@@ -11,7 +11,7 @@ import (
 
 // A server, which is a standalone server or a whole cluster, has one role toward the recovery copy.
 // The role is part of its claim, so it survives restarts and elections. Every transition is a
-// compare-and-swap of the claim, and every change of holder is one of the copy's header.
+// compare-and-swap of the claim, and every change of holder is a compare-and-swap of the copy's header.
 //
 //	empty       → holder       there is no copy, or its holder is gone
 //	empty       → follower     the holder runs
@@ -21,7 +21,7 @@ import (
 //
 // A holder that finds another owner in the header consults the lists of predecessors:
 //
-//	holder → holder       no request has changed the copy since it lost it
+//	holder → holder       no request has changed the copy since the other server took it over
 //	holder → follower     no request has changed its own data since it took over
 //	holder → independent  requests have changed both
 //
@@ -61,7 +61,8 @@ type predecessor struct {
 // lineage lists predecessors, oldest first.
 type lineage []predecessor
 
-// with adds the copy's owner.
+// with returns a copy of l that ends with the copy's owner, and has at most maxPredecessors elements. It returns nil
+// if there is no copy.
 func (l lineage) with(head copyHeader) lineage {
 	if head.owner == "" {
 		return nil
@@ -78,7 +79,8 @@ func (l lineage) find(token string) (predecessor, bool) {
 	return predecessor{}, false
 }
 
-// sourceOf returns the last predecessor whose history the copy continues. An old dump continues none.
+// sourceOf returns the latest predecessor in l that is the copy's owner or one of the copy's own predecessors. It
+// also reports whether the copy continues that predecessor's history, which a copy from an old dump does not.
 func (l lineage) sourceOf(content *copyContent) (predecessor, bool) {
 	for _, p := range slices.Backward(l) {
 		if index := content.head.appliedIndex; p.Token == content.head.owner {
@@ -91,8 +93,10 @@ func (l lineage) sourceOf(content *copyContent) (predecessor, bool) {
 	return predecessor{}, false
 }
 
+// isUnchanged reports whether the data came from a predecessor, and no request has changed it since.
 func (l lineage) isUnchanged() bool { return len(l) > 0 && !l[len(l)-1].Changed }
 
+// changed returns a copy of l that records a request's change to the data.
 func (l lineage) changed() lineage {
 	l = slices.Clone(l)
 	for i := range l {
@@ -116,7 +120,7 @@ func (c *Copy) Admit(ctx context.Context, op Op, background bool) error {
 		return c.prepareChange(ctx)
 	case c.embedded.Follows():
 		return errInherited
-	case c.embedded.cachedClaim().Inherited[put.Kind][put.Key] == 0:
+	case c.embedded.cachedClaim().Inherited[put.Kind][put.Key] == 0: // not an inherited document
 		return nil
 	}
 	docs, err := c.embedded.DocumentHistory(ctx, put.Kind, put.Key)
@@ -144,6 +148,8 @@ func (c *Copy) prepareChange(ctx context.Context) error {
 	}
 }
 
+// advanceRole takes one step toward a claim that allows a request to write. waited is how long the request has
+// waited so far.
 func (c *Copy) advanceRole(ctx context.Context, held claim, waited time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, decisionTimeout)
 	defer cancel()
@@ -154,11 +160,11 @@ func (c *Copy) advanceRole(ctx context.Context, held claim, waited time.Duration
 		defer cancel()
 		_ = c.clone().CatchUp(check) // if a copy has just appeared, the swap fails
 		next.Role = ""
-	case held.Role != roleFollower:
+	case held.Role != roleFollower: // only the first change since the takeover must be recorded
 		next.From = held.From.changed()
-	case !held.Wanted:
+	case !held.Wanted: // ask Keep to make this follower the holder or independent
 		next.Wanted = true
-	case waited < decisionTimeout:
+	case waited < decisionTimeout: // wait for that decision
 		<-time.After(decisionPoll)
 		return nil
 	default:
@@ -174,11 +180,11 @@ func (c *Copy) contend(ctx context.Context, held claim, head copyHeader, index u
 	switch {
 	case err != nil, reclaims:
 		return err
-	case c.embedded.cachedClaim().Role != held.Role:
+	case c.embedded.cachedClaim().Role != held.Role: // the role has just changed, so the next sync decides
 		return errCopyModified
 	case held.Role == roleFollower:
 		return c.awaitVacancy(ctx, head)
-	case head.owner == "" && time.Since(c.headerChangedAt) >= 2*copyHeartbeatTimeout:
+	case head.owner == "" && time.Since(c.headerChangedAt) >= 2*copyHeartbeatTimeout: // the copy was deleted
 		return nil
 	}
 	return c.checkTakeover(ctx, held, head)
@@ -193,11 +199,14 @@ func (c *Copy) awaitVacancy(ctx context.Context, head copyHeader) error {
 	} else if c.wantedAt.IsZero() {
 		c.wantedAt = time.Now()
 	}
+	isCaughtUp := held.Version == head.version || head.databaseID == "" // or the copy has no rows
+	// The holder has sent a heartbeat well after the write began to wait.
+	holderStayed := c.writerAlive && c.headerChangedAt.Sub(c.wantedAt) > copyHeartbeatInterval/2
 	switch {
-	case held.Role != roleFollower:
-	case (held.Version == head.version || head.databaseID == "") && c.isVacant(held, head):
+	case held.Role != roleFollower: // the role has changed meanwhile, so the next sync decides
+	case isCaughtUp && c.isVacant(held, head):
 		return nil
-	case held.Wanted && c.writerAlive && time.Since(c.wantedAt) >= handoverWait && c.headerChangedAt.Sub(c.wantedAt) > copyHeartbeatInterval/2:
+	case held.Wanted && holderStayed && time.Since(c.wantedAt) >= handoverWait:
 		return firstErr(c.detach(ctx, held), errCopyModified)
 	}
 	return errCopyModified
@@ -212,7 +221,9 @@ func (c *Copy) isVacant(held claim, head copyHeader) bool {
 // track brings a server that does not own the copy up to date with it. It reports whether the server
 // is a former holder that may reclaim the copy instead.
 func (c *Copy) track(ctx context.Context, held claim, head copyHeader, index uint64) (reclaims bool, _ error) {
-	isOutsider := held.Role == "" && (held.Token == "" || held.Token == head.owner || held.canTakeOver(head) || c.unrelated == head.owner || c.unrelated == head.version)
+	// A server without a role tracks the copy only if it is a former holder that has lost the copy to another owner.
+	isKnownUnrelated := c.unrelated == head.owner || c.unrelated == head.version
+	isOutsider := held.Role == "" && (held.Token == "" || held.Token == head.owner || held.canTakeOver(head) || isKnownUnrelated)
 	if isOutsider || head.databaseID == "" || head.version == held.Version {
 		return false, nil
 	}
@@ -238,10 +249,10 @@ func (c *Copy) track(ctx context.Context, held claim, head copyHeader, index uin
 
 // yield gives a former holder its new role, unless it may reclaim the copy.
 func (c *Copy) yield(ctx context.Context, held claim, content *copyContent, index uint64) (reclaims bool, _ error) {
-	self, succeeded := content.claim.From.find(held.Token)
-	source, related := held.From.sourceOf(content)
+	self, succeeded := content.claim.From.find(held.Token) // the copy's data descends from this server's
+	source, related := held.From.sourceOf(content)         // both descend from a common predecessor
 	switch {
-	case succeeded && !self.Changed && self.Index <= index:
+	case succeeded && !self.Changed && self.Index <= index: // the copy has no request's change that this server lacks
 		return true, nil
 	case !succeeded && !related:
 		c.unrelated = content.head.version
@@ -249,10 +260,11 @@ func (c *Copy) yield(ctx context.Context, held claim, content *copyContent, inde
 			c.unrelated = content.head.owner // no later version can be related either
 		}
 		return false, nil
-	case succeeded && held.From.isUnchanged(), related && !source.Changed:
+	case succeeded && held.From.isUnchanged(), related && !source.Changed: // this server has no changes of its own
 		c.embedded.log.Warn("another server now holds the recovery copy; following it")
 		return false, c.follow(ctx, held, content)
 	}
+	// Requests have changed both sides, so become independent.
 	shared, err := c.sharedAccessRules(ctx, content)
 	if err != nil {
 		return false, err
@@ -313,6 +325,7 @@ func (c *Copy) TakeOver(ctx context.Context, aside func() (string, error)) error
 	}
 	next := held.replacing(content)
 	err = c.swapClaim(ctx, held, next)
+	// Poll the header until Keep has written the new token. Any other change means that a holder is running.
 	for before := head; err == nil && head.owner != next.Token; head, err = c.readHeader(ctx) {
 		if head != before {
 			return ErrForeignCopy

@@ -90,7 +90,10 @@ func (q querier) eachEmbeddedOnlyRow(ctx context.Context, fn func([]byte) error)
 			index = uint64(max(applied, 0))
 			return nil
 		case schemaTable:
-			if of, _ := row[2].(string); tables[of] == nil || row[3] == nil {
+			// Skip the definitions that belong to other tables, and automatic indexes, which have no SQL.
+			tableName, _ := row[2].(string)
+			definition := row[3]
+			if tables[tableName] == nil || definition == nil {
 				return nil
 			}
 		}
@@ -148,10 +151,10 @@ func parseCopyRow(row string) (table string, cols []string, values []any, _ erro
 		var v any
 		var err error
 		switch text := pair[1]; {
-		case text == "NULL":
+		case text == "NULL": // v stays nil
 		case strings.HasPrefix(text, `"`):
 			v, err = strconv.Unquote(text)
-		case strings.ContainsAny(text, "eI"):
+		case strings.ContainsAny(text, "eI"): // an exponent, or "Inf"
 			v, err = strconv.ParseFloat(text, 64)
 		default:
 			v, err = strconv.ParseInt(text, 10, 64)
@@ -166,13 +169,13 @@ func parseCopyRow(row string) (table string, cols []string, values []any, _ erro
 
 // sortCopyRows moves table definitions before indexes and data.
 func sortCopyRows(rows []string) {
-	later := func(row string) int {
+	rank := func(row string) int {
 		if strings.HasPrefix(row, schemaTable+"\t") && strings.Contains(row, "\tsql\t\"CREATE TABLE ") {
 			return 0
 		}
 		return 1
 	}
-	slices.SortStableFunc(rows, func(a, b string) int { return later(a) - later(b) })
+	slices.SortStableFunc(rows, func(a, b string) int { return rank(a) - rank(b) })
 }
 
 // insertCopyRows inserts rows that eachEmbeddedOnlyRow encoded.
@@ -184,7 +187,7 @@ func (t *txn) insertCopyRows(rows []string) error {
 			return err
 		}
 		if table == schemaTable {
-			err = t.createIfMissing(values[0], values[len(values)-1])
+			err = t.createIfMissing(values[0], values[len(values)-1]) // the columns name and sql
 		} else {
 			_, err = t.exec("REPLACE"+strings.TrimPrefix(insertInto(table, cols, 1), "INSERT"), values...)
 		}

@@ -34,7 +34,7 @@ type detachment struct {
 // requestCounts counts the writes of requests to the embedded database.
 type requestCounts struct {
 	begun, ended atomic.Uint64
-	copied       uint64 // ended, as of the start of the last successful sync
+	copied       uint64 // the value of ended at the start of the last successful sync
 }
 
 // BeginChange must enclose each write of a request to the embedded database, after [Copy.Admit]. It
@@ -93,10 +93,15 @@ func (c *Copy) succeed(ctx context.Context, held claim, head copyHeader) (claim,
 	return next, nil
 }
 
-// replacing returns the claim with the right to replace content, which its holder cannot reclaim.
+// replacing returns a copy of c that has a new token and the right to replace content. Its predecessors are marked
+// as changed, so that the previous holder cannot reclaim the copy.
 func (c claim) replacing(content *copyContent) claim {
 	head := content.head
-	c.Token, c.From, c.Wanted = rand.Text(), content.claim.From.with(head).changed(), c.Role == roleFollower
-	c.After, c.Beat, c.Detached = map[string]uint64{head.owner: head.appliedIndex}, head.heartbeat, detachment{}
+	c.Token = rand.Text()
+	c.From = content.claim.From.with(head).changed()
+	c.Wanted = c.Role == roleFollower
+	c.After = map[string]uint64{head.owner: head.appliedIndex}
+	c.Beat = head.heartbeat
+	c.Detached = detachment{}
 	return c
 }

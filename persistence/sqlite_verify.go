@@ -46,10 +46,11 @@ func asDamage(path string, err error) error {
 // open verifies the file and opens its connections. Checksums that exist are always maintained.
 func (d *sqliteDB) open() (err error) {
 	_, statErr := os.Stat(d.path + ChecksumSuffix)
-	if d.checksums || statErr == nil {
+	hasChecksums := statErr == nil
+	if d.checksums || hasChecksums {
 		d.guard, err = pagesum.Open(d.path, d.reportDamage)
 	}
-	if err != nil && statErr == nil {
+	if err != nil && hasChecksums {
 		return err
 	} else if err != nil { // a full disk must not prevent an upgrade
 		d.db.log.Warn("failed to create database checksums; will retry at next startup", "file", d.path, "error", err)
@@ -57,14 +58,15 @@ func (d *sqliteDB) open() (err error) {
 			return err
 		}
 	}
-	if err := d.openFile(d.path, d.syncCommits); err != nil || d.guard == nil || !d.guard.Fresh || !d.syncCommits {
+	if err := d.openFile(d.path, d.syncCommits); err != nil {
 		return err
 	}
-	if !d.write.Migrator().HasTable("pharos_documents") {
+	// New checksums accept the file as it is, so Rehash must run again to accept its content too. A replica, which
+	// does not sync its commits, leaves that decision to its cluster.
+	needsRehash := d.guard != nil && d.guard.Fresh && d.syncCommits
+	if !needsRehash || !d.write.Migrator().HasTable("pharos_documents") {
 		return nil
 	}
-	// The file is accepted as it is, so Rehash must accept its content too. A replica leaves that
-	// decision to its cluster.
 	if err := d.write.Exec("DELETE FROM pharos_documents WHERE kind = ? AND name = ?", kindStore, rehashedName).Error; err != nil {
 		return errors.Join(asDamage(d.path, err), d.closeFile())
 	}
@@ -120,7 +122,8 @@ func (d *DB) verifiedText(ctx context.Context, q querier, k ConfigKey, gray, dig
 	if doc, err := d.storeDocument(ctx, rehashedName); doc.Body == "" || err != nil {
 		return text, err
 	}
-	if _, err := q.content(ctx, k, gray, digest); err != nil { // Rehash has just corrected it
+	// Read again, because Rehash may have corrected the MD5 since the first read. The read then fails.
+	if _, err := q.content(ctx, k, gray, digest); err != nil {
 		return "", err
 	}
 	d.file.reportDamage(d.wrongDigest(k))

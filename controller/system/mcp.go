@@ -45,7 +45,8 @@ func MCPRoutes(registry *catalog.MCP, intentions *intention.Gate, masker *mask.M
 	})...))
 }
 
-// mcpRequest reads the parameters that all routes share. wildcards are also valid in the name.
+// mcpRequest reads the parameters that all routes share. wildcards lists the characters that the server name may
+// contain in addition to the usual ones.
 func mcpRequest(q *middleware.Request, f *form.Form, wildcards string) *catalog.MCPRequest {
 	r := &catalog.MCPRequest{Tenant: form.Tenant(q), Name: f.Optional("mcpName", ""), May: q.May, Nulls: true}
 	f.Keep(cmp.Or(legal.NamespaceID(r.Tenant), legal.Chars("mcpName", r.Name, 128, "_./-"+wildcards)))
@@ -61,11 +62,13 @@ func mcpID(f *form.Form) string {
 func mcpWrite(q *middleware.Request, f *form.Form) *catalog.MCPRequest {
 	r := mcpRequest(q, f, "")
 	r.Server, r.Endpoint = f.Text("serverSpecification"), f.Text("endpointSpecification")
-	r.Tools, r.Resources, r.By = f.Text("toolSpecification"), f.Text("resourceSpecification"), form.Author(q, "srcUser")
+	r.Tools, r.Resources = f.Text("toolSpecification"), f.Text("resourceSpecification")
+	r.By = form.Author(q, "srcUser")
 	return r
 }
 
-// secrets is like form.Secrets, but also masks the admin API for the console, whose session it accepts.
+// secrets is like form.Secrets, but a request from the console is subject to masking even on the Unmasked routes
+// of the admin API, which accept a console session.
 func (h *mcpHandlers) secrets(q *middleware.Request) mask.Viewer {
 	if middleware.FromConsole(q) {
 		return h.masker.Viewer(q.Reveals, q.Params.Get("masked") == "true").Telling(q.Shows)
@@ -75,7 +78,8 @@ func (h *mcpHandlers) secrets(q *middleware.Request) mask.Viewer {
 
 func (h *mcpHandlers) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	r, search := mcpRequest(q, &f, "*"), strings.ToLower(f.Optional("search", "accurate"))
+	r := mcpRequest(q, &f, "*")
+	search := strings.ToLower(f.Optional("search", "accurate"))
 	if search != "accurate" && search != "blur" {
 		f.Fail(service.BadParam, "Request parameter `search` should be `accurate` or `blur`.")
 	}
@@ -91,12 +95,15 @@ func (h *mcpHandlers) list(q *middleware.Request) (any, error) {
 func (h *mcpHandlers) get(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := mcpRequest(q, &f, "")
-	r.ID, r.Version, r.Secrets = mcpID(&f), f.Optional("version", ""), h.secrets(q)
+	r.ID = mcpID(&f)
+	r.Version = f.Optional("version", "")
+	r.Secrets = h.secrets(q)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	r.Lookup = func(k naming.Key) error {
-		if !h.intentions.Covers(k) || q.Sees(k.Resource()) { // as on other management routes
+		// As on other management routes, intentions do not apply to a caller who may read the service.
+		if !h.intentions.Covers(k) || q.Sees(k.Resource()) {
 			return nil
 		}
 		return h.intentions.Admit(k, q.Caller())
@@ -118,7 +125,8 @@ func (h *mcpHandlers) create(q *middleware.Request) (any, error) {
 
 func (h *mcpHandlers) update(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	r, latest := mcpWrite(q, &f), f.Flag("latest", true)
+	r := mcpWrite(q, &f)
+	latest := f.Flag("latest", true)
 	r.ID = mcpID(&f)
 	if f.Err != nil {
 		return nil, f.Err
@@ -131,7 +139,9 @@ func (h *mcpHandlers) update(q *middleware.Request) (any, error) {
 func (h *mcpHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := mcpRequest(q, &f, "")
-	r.ID, r.Version, r.By = mcpID(&f), f.Optional("version", ""), form.Author(q, "srcUser")
+	r.ID = mcpID(&f)
+	r.Version = f.Optional("version", "")
+	r.By = form.Author(q, "srcUser")
 	if f.Err != nil {
 		return nil, f.Err
 	}

@@ -11,22 +11,23 @@ import (
 const (
 	// maxAckWait limits that wait, because a datagram can be lost.
 	maxAckWait = 2 * time.Second
-	// blindInterval is the limit for a subscriber that has acknowledged nothing. It matches Nacos.
+	// blindInterval replaces maxAckWait for a subscriber that has never acknowledged a push. It matches Nacos.
 	blindInterval = 500 * time.Millisecond
 )
 
-// subscription is the state of a peer's pushes with one key. Server.mu guards it.
+// subscription is the pacing state of the pushes to a peer that have the same Message.Key. Server.mu guards it.
 type subscription struct {
 	// These fields describe the last push that was sent.
 	seq         int64
 	checksum    uint32
-	sent, acked time.Time
+	sent, acked time.Time // acked is zero until the push is acknowledged
 
-	held  *push.Content // the newest state, which waits for that push; may be nil
+	held  *push.Content // the next push, held back until the last push is acknowledged or the wait ends; may be nil
 	timer *time.Timer   // sends held
 }
 
-// admit reports whether m can be sent now. Otherwise, it holds m back, or drops it if it is outdated.
+// admit reports whether m can be sent now. Otherwise, it holds m back, replacing any push that is already held,
+// or drops m if it is outdated.
 func (p *peer) admit(m push.Message) bool {
 	p.server.mu.Lock()
 	defer p.server.mu.Unlock()
@@ -35,6 +36,7 @@ func (p *peer) admit(m push.Message) bool {
 		sub = &subscription{}
 		p.subscriptions[m.Key] = sub
 	}
+	// A Seq equal to that of the held push is accepted, because sendHeld submits that push again.
 	if m.Seq <= sub.seq || (sub.held != nil && m.Seq < sub.held.Seq) {
 		return false
 	}
@@ -46,7 +48,8 @@ func (p *peer) admit(m push.Message) bool {
 		sub.timer.Stop()
 	}
 	if elapsed := time.Since(sub.sent); sub.acked.IsZero() && elapsed < limit {
-		sub.held, sub.timer = m.Content, time.AfterFunc(limit-elapsed, func() { p.sendHeld(m) })
+		sub.held = m.Content
+		sub.timer = time.AfterFunc(limit-elapsed, func() { p.sendHeld(m) })
 		return false
 	}
 	*sub = subscription{seq: m.Seq, checksum: m.Checksum, sent: time.Now()}
@@ -60,7 +63,8 @@ func (p *peer) sendHeld(m push.Message) {
 	}
 }
 
-// recordAck releases the push that waits for m, if any. The caller must hold Server.mu.
+// recordAck records that m was acknowledged, and releases the push that is held back behind m, if any. The caller
+// must hold Server.mu.
 func (p *peer) recordAck(m push.Message) {
 	p.acknowledges = true
 	if sub := p.subscriptions[m.Key]; sub != nil && sub.seq == m.Seq {
@@ -71,7 +75,8 @@ func (p *peer) recordAck(m push.Message) {
 	}
 }
 
-// LastPush tells the hub about the last push with a key. acked is zero while another push is held back.
+// LastPush describes the last push that was sent for key. acked is zero if that push is unacknowledged, or if a
+// newer push is held back.
 func (p *peer) LastPush(key any) (checksum uint32, sent, acked time.Time) {
 	p.server.mu.Lock()
 	defer p.server.mu.Unlock()
@@ -84,7 +89,7 @@ func (p *peer) LastPush(key any) (checksum uint32, sent, acked time.Time) {
 	return checksum, sent, acked
 }
 
-// Acknowledges tells the hub whether the subscriber has acknowledged a push.
+// Acknowledges reports whether the subscriber has ever acknowledged a push.
 func (p *peer) Acknowledges() bool {
 	p.server.mu.Lock()
 	defer p.server.mu.Unlock()

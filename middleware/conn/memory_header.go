@@ -24,8 +24,9 @@ const (
 // reads them.
 const HTTP2Window = 128 << 10
 
-// HTTP2 returns the configuration for an http.Server whose requests may wait for memory. They cannot
-// use up their connection's window, which would block the requests that they wait for.
+// HTTP2 returns the configuration for an http.Server whose requests may wait for memory. The connection's flow
+// control window is the sum of its streams' windows. Waiting requests therefore cannot use it up, which would
+// block the other requests on the connection, whose memory they may be waiting for.
 func HTTP2() *http.HTTP2Config {
 	const streams = 250 // the default
 	return &http.HTTP2Config{MaxConcurrentStreams: streams, MaxReceiveBufferPerStream: HTTP2Window, MaxReceiveBufferPerConnection: streams * HTTP2Window}
@@ -36,8 +37,8 @@ func HTTP2() *http.HTTP2Config {
 type headerMeter struct {
 	mu      sync.Mutex // guards the following fields
 	backlog *Backlog   // nil unless headers are being read
-	cost    int64
-	charged int64 // the size of hold
+	cost    int64      // estimated memory of the headers read so far
+	charged int64      // the size of hold
 	hold    *Hold
 }
 
@@ -55,6 +56,8 @@ func (m *Memory) TrackHeaders(c net.Conn, state http.ConnState) {
 	h := &counted.headers
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	// A new or idle connection reads headers next. An active connection reads no more headers, but stays charged
+	// for the headers of its request.
 	h.backlog = nil
 	if state == http.StateNew || state == http.StateIdle {
 		h.backlog = &m.Anonymous.Backlog
@@ -64,12 +67,12 @@ func (m *Memory) TrackHeaders(c net.Conn, state http.ConnState) {
 	}
 }
 
-// paceAccept makes the accept loop queue behind the connections that are waiting to be charged. Those
-// hold memory that cannot be evicted yet, so an overloaded server must leave new connections in the
-// kernel's queue. Waiting only once per batch keeps open connections from starving new ones.
+// paceAccept makes the accept loop queue behind the connections that are waiting for the backlog's lock.
+// Their memory is not charged yet and so cannot be evicted, and an overloaded server must therefore leave new
+// connections in the kernel's queue. Waiting only once per batch keeps open connections from starving new ones.
 func (m *Memory) paceAccept() {
 	if m.accepted.Add(1)%acceptBatch == 0 {
-		m.Anonymous.Backlog.Open(nil).Release()
+		m.Anonymous.Backlog.Open(nil).Release() // only acquires and releases the lock
 	}
 }
 
@@ -103,7 +106,8 @@ func (c *countedConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// chargeHeaders returns false if the connection has been evicted.
+// chargeHeaders charges data to the backlog if the connection is reading headers. It returns false if the
+// connection has been evicted.
 func (c *countedConn) chargeHeaders(data []byte) bool {
 	h := &c.headers
 	h.mu.Lock()
@@ -111,7 +115,8 @@ func (c *countedConn) chargeHeaders(data []byte) bool {
 	if h.backlog == nil {
 		return true
 	}
-	h.cost += int64(len(data) + fieldBytes*(bytes.Count(data, []byte("\n"))+bytes.Count(data, []byte("&"))))
+	fields := bytes.Count(data, []byte("\n")) + bytes.Count(data, []byte("&")) // header lines and query parameters
+	h.cost += int64(len(data) + fieldBytes*fields)
 	if h.cost <= max(freeHeaderBytes, h.charged) {
 		return true
 	}

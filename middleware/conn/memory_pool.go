@@ -9,9 +9,10 @@ import (
 )
 
 const (
-	// maxAccountBytes limits the claims of one account, unless it has only one.
+	// maxAccountBytes limits the total size of an account's claims. It does not apply to the first claim.
 	maxAccountBytes = 64 << 20
-	// headroomDivisor selects the largest part of a pool that a claim leaves to smaller claims.
+	// headroomDivisor caps the headroom, which is the room that a claim must leave free for smaller claims.
+	// The headroom is the claim's own size, but at most the pool's limit divided by headroomDivisor.
 	headroomDivisor = 8
 
 	// An account is stalled if it transfers less than minProgress bytes during stallChecks checks.
@@ -58,8 +59,8 @@ type Claim struct {
 // cause its claims to be released.
 func (p *Pool) Open(evict func()) *Account { return &Account{pool: p, evict: evict} }
 
-// newClaim counts at most half of the pool, so that a claim of any size can be granted. Because of
-// the headroom, only one such claim fits at a time.
+// newClaim returns a claim for n bytes. Its size is capped at half of the pool, so that a claim for any n can be
+// granted. Because of the headroom, only one capped claim fits at a time.
 func (a *Account) newClaim(n int64) *Claim { return &Claim{account: a, size: min(n, a.pool.limit/2)} }
 
 // Reserve claims n bytes without blocking. If ok is false, the claim is waiting, and granted runs in
@@ -72,7 +73,8 @@ func (a *Account) Reserve(n int64, granted func()) (_ *Claim, ok bool) {
 		a.add(c.size)
 		return c, true
 	}
-	c.granted, c.position = granted, p.waiting.PushBack(c)
+	c.granted = granted
+	c.position = p.waiting.PushBack(c)
 	if !p.checking {
 		p.checking = true
 		time.AfterFunc(stallCheckInterval, p.evictStalled)
@@ -113,17 +115,19 @@ func (a *Account) add(n int64) {
 	a.pool.used += n
 }
 
-// fits reports whether c can be granted. A claim leaves room for smaller ones, and an account's
-// further claims leave half of the pool to other accounts.
+// fits reports whether c can be granted. If c's account already holds memory, c must leave half of the pool free
+// for other accounts. Otherwise, c must leave only the headroom.
 func (c *Claim) fits() bool {
 	a, p := c.account, c.account.pool
 	if a.used > 0 {
 		return p.used+c.size <= p.limit/2 && a.used+c.size <= maxAccountBytes
 	}
-	return p.used+c.size+min(c.size, p.limit/headroomDivisor) <= p.limit
+	headroom := min(c.size, p.limit/headroomDivisor)
+	return p.used+c.size+headroom <= p.limit
 }
 
-// Watch sets whether a granted claim depends on the client, which must then make progress.
+// Watch sets whether the holder of a granted claim is waiting for the client to send or receive. The account of
+// a watched claim can be evicted if its client stalls; see Progress.
 func (c *Claim) Watch(on bool) {
 	if c != nil {
 		c.account.pool.mu.Lock()
@@ -135,7 +139,7 @@ func (c *Claim) Watch(on bool) {
 func (c *Claim) watch(on bool) {
 	a, p := c.account, c.account.pool
 	switch {
-	case on == c.watched:
+	case on == c.watched: // no change
 	case on:
 		if p.watched == nil {
 			p.watched = map[*Account]struct{}{}
@@ -190,8 +194,8 @@ func (p *Pool) grantWaiting() {
 	}
 }
 
-// evictStalled runs periodically while claims are waiting. It evicts no client that delays only its
-// own calls.
+// evictStalled runs periodically while claims are waiting. It evicts the stalled accounts, but only if an account
+// that holds no memory is waiting. A client that delays only its own calls is therefore not evicted.
 func (p *Pool) evictStalled() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -54,7 +54,8 @@ func Open(path string) (*Reader, error) {
 			if value == nil {
 				size = 0
 			}
-			hashes, sizes = append(hashes, maphash.Bytes(seed, key)), append(sizes, uint32(size))
+			hashes = append(hashes, maphash.Bytes(seed, key))
+			sizes = append(sizes, uint32(size))
 		}) {
 			hashes = hashes[:before]
 			return false
@@ -71,7 +72,7 @@ func Open(path string) (*Reader, error) {
 	for i, h := range slices.Backward(hashes) {
 		known := len(later)
 		later[h] = struct{}{}
-		if len(later) > known {
+		if len(later) > known { // no later record has this key
 			r.isLive[i] = sizes[i] > 0
 			r.liveSize += int64(sizes[i])
 		}
@@ -148,6 +149,9 @@ func readFrame(r io.Reader, b []byte, remaining int64) (frame []byte, ok bool) {
 
 // eachRecord calls fn with each record in a frame and its encoded size. The value of a deletion is
 // nil. It returns false if the frame is malformed.
+//
+// A frame is an 8-byte timestamp followed by records. A record is a length-prefixed key, followed by either a zero
+// byte for a deletion, or a value whose prefix is its length plus 1.
 func eachRecord(frame []byte, fn func(key, value []byte, size int)) bool {
 	for b := frame[8:]; len(b) > 0; {
 		var value []byte

@@ -116,13 +116,15 @@ func (g *Group) primaryFirst() []*Host {
 	return slices.Concat(g.hosts[i:i+1], g.hosts[:i], g.hosts[i+1:])
 }
 
-// examine checks a host, and reads its generation.
+// examine checks a host and reads its generation. It returns an error if the host cannot be the primary. An
+// unreadable generation is such an error, except for the last primary.
 func (g *Group) examine(ctx context.Context, h *Host, limit time.Duration) (candidate, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	s, err := &g.generations, g.check(ctx, h)
+	s := &g.generations
+	err := g.check(ctx, h)
 	isLast := h.Name == s.last.Host
-	isDemoted := isLast && errors.Is(err, errStandby)
+	isDemoted := isLast && errors.Is(err, errStandby) // the last primary has become a standby
 	if s.read == nil || (err != nil && !isDemoted) {
 		return candidate{Host: h}, err
 	}
@@ -130,19 +132,24 @@ func (g *Group) examine(ctx context.Context, h *Host, limit time.Duration) (cand
 	switch {
 	case !isLast:
 		err = readErr
-	case isDemoted && readErr == nil: // if it was rebuilt from an older host, no newer data is left to wait for
+	case isDemoted && readErr == nil:
+		// If the last primary was rebuilt from a host with a lower generation, its newer data is gone. Lower the
+		// required generation, so that the group does not wait for that data.
 		s.last.Number = min(s.last.Number, stored.Number)
 	}
 	return candidate{Host: h, stored: stored, unread: readErr != nil}, err
 }
 
-// useBest tries the writable hosts in the order of their rank. errs has the errors of the other hosts.
+// useBest tries the writable hosts in the order of their rank. errs has the errors of the other hosts. An
+// outdated host is tried only after outdatedGrace.
 func (g *Group) useBest(ctx context.Context, writable []candidate, errs outageError, use UseFunc) error {
 	s := &g.generations
-	required, since := s.rank(writable, g.primary), cmp.Or(s.waitingSince, time.Now())
-	s.waitingSince = time.Time{}
+	required := s.rank(writable, g.primary)
+	since := cmp.Or(s.waitingSince, time.Now())
+	s.waitingSince = time.Time{} // restored below if an outdated host is passed over or fails
 	for _, c := range writable {
-		h, isOutdated := c.Host, c.number < required
+		h := c.Host
+		isOutdated := c.number < required
 		stay, err := false, errOutdated
 		if !isOutdated || time.Since(since) >= outdatedGrace {
 			stay, err = use(ctx, h)
@@ -153,7 +160,8 @@ func (g *Group) useBest(ctx context.Context, writable []candidate, errs outageEr
 			}
 			s.adopt(c, required, g.hosts[0])
 			h.probeErr.Store(nil)
-			g.primary, s.waitingSince = h, time.Time{}
+			g.primary = h
+			s.waitingSince = time.Time{}
 			return nil
 		}
 		if isOutdated {
@@ -188,15 +196,16 @@ func (g *Group) check(ctx context.Context, h *Host) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	generation, waits := h.connector.generation.Load(), h.pool.Stats().WaitCount
+	generation := h.connector.generation.Load()
+	waitsBefore := h.pool.Stats().WaitCount
 	readOnly, err := h.isReadOnly(ctx, h.pool)
-	if errors.Is(err, context.DeadlineExceeded) && h.pool.Stats().WaitCount > waits {
+	if errors.Is(err, context.DeadlineExceeded) && h.pool.Stats().WaitCount > waitsBefore {
 		err = fmt.Errorf("%w: %w", errNoFreeConnection, err)
 	}
 	if err != nil {
 		return Translate(err)
 	}
-	if readOnly && h.isNewConnWritable(ctx) {
+	if readOnly && h.isNewConnWritable(ctx) { // the host name now leads to another server
 		h.connector.recycle(generation)
 		readOnly = false
 	}
@@ -213,7 +222,7 @@ func (g *Group) check(ctx context.Context, h *Host) error {
 func (g *Group) closeDeadConnections(before, after *Host) {
 	for _, h := range g.hosts {
 		switch isStandby, err := h.Down(); {
-		case err == nil || isStandby:
+		case err == nil || isStandby: // the connections work
 		case after != nil && (before == nil || before == h): // a failover
 			h.connector.generation.Add(1)
 			h.Abort()

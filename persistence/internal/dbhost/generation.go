@@ -42,7 +42,7 @@ type candidate struct {
 type generations struct {
 	read         ReadFunc   // nil if generations are not tracked
 	last         Generation // the last primary, and its highest number
-	owed         Generation // what the primary has yet to store; zero if nothing
+	owed         Generation // the generation that must still be written to the primary; zero if there is none
 	waitingSince time.Time  // since when only outdated hosts have been usable
 }
 
@@ -63,7 +63,8 @@ func (g *Group) RecordGeneration(write func(Generation) error) (Generation, erro
 		if err := write(s.owed); err != nil {
 			return s.last, err
 		}
-		s.last.Number, s.owed = s.owed.Number, Generation{}
+		s.last.Number = s.owed.Number
+		s.owed = Generation{}
 	}
 	return s.last, nil
 }
@@ -80,13 +81,17 @@ func (s *generations) rank(all []candidate, primary *Host) (required uint64) {
 	for i := range all {
 		c := &all[i]
 		c.number = c.stored.Number
-		if c.Name == s.last.Host { // a dump may have replaced its generation
+		if c.Name == s.last.Host { // a dump may have replaced the last primary's stored generation with an older one
 			c.number = max(c.number, s.last.Number)
 		}
-		if c.Host == primary && c.number < newest.Number && newest.Forced { // another node has given up on this healthy host
-			c.number, newest.Host = newest.Number, c.Name
+		if c.Host == primary && c.number < newest.Number && newest.Forced {
+			// Another node has given up on this healthy primary, and has forced a failover to an outdated host.
+			// Stay with the primary by treating it as the host of the newest generation.
+			c.number = newest.Number
+			newest.Host = c.Name
 		}
 	}
+	// preference breaks ties: 0 for the host of the newest generation, 1 for the last primary, and 2 for any other.
 	preference := func(c candidate) int { return slices.Index([]string{newest.Host, s.last.Host, c.Name}, c.Name) }
 	slices.SortStableFunc(all, func(a, b candidate) int {
 		return cmp.Or(cmp.Compare(b.number, a.number), cmp.Compare(preference(a), preference(b)))
@@ -94,14 +99,19 @@ func (s *generations) rank(all []candidate, primary *Host) (required uint64) {
 	return newest.Number
 }
 
-// adopt notes that c is the primary. first is the host that is the primary before any failover.
+// adopt notes that c is the primary, and decides whether a new generation must be written to it. required is the
+// result of rank. first is the host that is the primary before any failover.
 func (s *generations) adopt(c candidate, required uint64, first *Host) {
 	isNew := c.Name != s.last.Host
-	isUnrecorded := (isNew || s.owed.Number != 0) && cmp.Or(c.stored.Host, first.Name) != c.Name
+	hasPendingWrite := s.owed.Number != 0
+	// The failover to c is unrecorded if the generation that c stores names another host as the primary.
+	isUnrecorded := (isNew || hasPendingWrite) && cmp.Or(c.stored.Host, first.Name) != c.Name
 	switch {
-	case c.unread:
+	case c.unread: // the stored generation is unknown, so leave s.owed as it is
 	case c.stored.Number < required, isUnrecorded:
-		s.owed = Generation{Number: required + 1, Host: c.Name, Forced: c.number < required || (!isNew && s.owed.Forced)}
+		// The failover is forced if c is outdated, or if the pending generation for the same host was forced.
+		forced := c.number < required || (!isNew && s.owed.Forced)
+		s.owed = Generation{Number: required + 1, Host: c.Name, Forced: forced}
 	default:
 		s.owed = Generation{}
 	}

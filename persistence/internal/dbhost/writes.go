@@ -39,12 +39,13 @@ func (h *Host) ProbeWrites(ctx context.Context, queries ...string) bool {
 	}
 	_ = conn.Close()
 	switch {
-	case err == nil:
-	case h.connector.setup.readOnly.Load(): // otherwise, a proxy may have sent the query to a replica
+	case err == nil: // the probe passed
+	case h.connector.setup.readOnly.Load():
+		// A read-only error alone would prove nothing, because a proxy may have sent the query to a replica.
 		err = PublicError(reasonReadOnly)
 	case ctx.Err() != nil, ClassOf(err) == Conflict, isConnectionBroken(err): // socketTimeout breaks the connection
 		err = errWritesBlocked
-	default:
+	default: // any other failure does not show that writes fail
 		err = nil
 	}
 	h.writes.mu.Lock()
@@ -54,7 +55,8 @@ func (h *Host) ProbeWrites(ctx context.Context, queries ...string) bool {
 }
 
 // RecordWrite notes the outcome of a write, to detect the faults that no probe shows, such as a full
-// disk. It ignores errors that may concern only the rows of that write.
+// disk. It ignores errors that may concern only the rows of that write. inCommit means that err comes from the
+// commit.
 func (h *Host) RecordWrite(err error, inCommit bool) {
 	if err != nil && !affectsAllWrites(err, inCommit) {
 		return
@@ -68,13 +70,14 @@ func (h *Host) RecordWrite(err error, inCommit bool) {
 	w.err, w.last = err, now
 }
 
+// affectsAllWrites reports whether err suggests that the host would reject other writes too.
 func affectsAllWrites(err error, inCommit bool) bool {
 	switch info := lookUpError(err); info.class {
 	case Duplicate, BadValue, TooLarge:
 		return false
-	case ReadOnly: // ProbeWrites detects the other cases, and also sees their end
+	case ReadOnly: // ProbeWrites detects a read-only server, and also notices when it is writable again
 		return hasErrorNumber(err, errorTableReadOnly)
-	case Conflict, Unavailable:
+	case Conflict, Unavailable: // only the errors that need an operator have a reason
 		return info.reason != ""
 	default:
 		return isFromServer(err) || (inCommit && errors.Is(err, ErrUnavailable))
@@ -86,6 +89,7 @@ func (h *Host) Unwritable() error {
 	w := &h.writes
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	// If the probe passed, report a series of failed writes that is both long enough and recent.
 	if w.probeErr == nil && w.last.Sub(w.first) >= minFailureSpan && time.Since(w.last) <= failureLifetime {
 		return w.err
 	}

@@ -27,15 +27,15 @@ type Guard struct {
 	report         func(error)
 
 	// These fields are used only by the writing connection.
-	synced    position       // as in the file
+	synced    position       // the position that the checksum file records
 	committed position       // the last commit that was written to the log
-	deleted   error          // set once a file is gone, so that no more writes are lost with it
+	deleted   error          // set once the database or its log was deleted; fails all further writes
 	unsaved   map[int64]bool // the chunks of pages whose checksums are not in the file yet
 
 	mu     sync.RWMutex // guards the following fields
-	pages  sums
-	frames sums
-	salt   uint64 // of frames
+	pages  sums         // the checksums of the database's pages
+	frames sums         // the checksums of the pages in the log, by frame
+	salt   uint64       // the salt of the log that frames describes
 }
 
 // Open verifies the database at path, which must not be open yet, and creates its checksum file if

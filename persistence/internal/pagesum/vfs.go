@@ -86,7 +86,7 @@ func (f databaseFile) ReadAt(p []byte, off int64) (int, error) {
 // WriteAt implements vfs.File.
 func (f databaseFile) WriteAt(p []byte, off int64) (int, error) {
 	n, err := f.File.WriteAt(p, off)
-	var sum uint32
+	var sum uint32 // stays 0, which means unknown, after a failed write or a write that is not one whole page
 	if err == nil && len(p) == pageSize {
 		sum = checksum(p)
 	}
@@ -144,15 +144,16 @@ func (f *logFile) ReadAt(p []byte, off int64) (int, error) {
 func (f *logFile) wasResetElsewhere(off int64, salt uint64) bool {
 	var header [frameHeaderSize]byte
 	_, err := f.File.ReadAt(header[:], off-frameHeaderSize)
-	return err == nil && frameSalt(header[:])>>32 == salt>>32+1 // a reset increments the first half
+	return err == nil && frameSalt(header[:])>>32 == salt>>32+1 // a reset increments the salt's upper 32 bits
 }
 
-// WriteAt implements vfs.File.
+// WriteAt implements vfs.File. It recognizes the log's header, a frame's header and a frame's page by their
+// lengths. It records the checksum of each page, and the position of the last commit that is completely written.
 func (f *logFile) WriteAt(p []byte, off int64) (int, error) {
 	if f.g.deleted != nil {
 		return 0, f.g.fail(f.g.deleted)
 	}
-	if off == 0 && len(p) == walHeaderSize {
+	if off == 0 && len(p) == walHeaderSize { // a new header restarts the log; its salt is at offset 16
 		if err := f.g.resetLog(binary.BigEndian.Uint64(p[16:])); err != nil {
 			return 0, err
 		}
@@ -160,13 +161,16 @@ func (f *logFile) WriteAt(p []byte, off int64) (int, error) {
 	n, err := f.File.WriteAt(p, off)
 	switch {
 	case err != nil: // SQLite will overwrite this transaction
-		f.g.committed, f.commit = f.g.synced, position{}
+		f.g.committed = f.g.synced
+		f.commit = position{}
 	case len(p) == frameHeaderSize:
 		f.commit = (position{})
-		if committedPages(p) > 0 {
+		if committedPages(p) > 0 { // the last frame of a transaction
 			f.commit = position{frameSalt(p), off + frameSize}
 		}
-		if f.commit.end > 0 && f.commit.end == f.g.committed.end { // a large transaction writes its salts last
+		// A large transaction rewrites its frame headers at the end, and only then do they contain the salt. If
+		// this header belongs to the commit that is already recorded, update that commit's salt.
+		if f.commit.end > 0 && f.commit.end == f.g.committed.end {
 			f.g.committed = f.commit
 		}
 	case len(p) == pageSize:
@@ -174,7 +178,7 @@ func (f *logFile) WriteAt(p []byte, off int64) (int, error) {
 		f.g.mu.Lock()
 		f.g.frames.set(off/frameSize, sum)
 		f.g.mu.Unlock()
-		if f.commit.end == off+pageSize {
+		if f.commit.end == off+pageSize { // this page completes the commit
 			f.g.committed = f.commit
 		}
 	}

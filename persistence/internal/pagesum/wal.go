@@ -53,37 +53,45 @@ func readWAL(path string) (w wal, _ error) {
 	if err = w.read(bufio.NewReaderSize(f, chunkPages*pageSize)); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = nil
 	}
-	w.frames = w.frames[:w.end/frameSize]
+	w.frames = w.frames[:w.end/frameSize] // drop the frames after the last commit
 	return w, err
 }
 
+// read reads frames until the first invalid one, or until r fails. The file has this format:
+//
+//	header: [magic:4][version:4][page size:4][checkpoint:4][salt:8][checksum:8]
+//	frame:  [page number:4][database size if a commit:4][salt:8][checksum:8][page]
 func (w *wal) read(r io.Reader) error {
 	b := make([]byte, frameSize)
 	if _, err := io.ReadFull(r, b[:walHeaderSize]); err != nil {
 		return err
 	}
 	c := chain{order: binary.LittleEndian}
-	if b[3]&1 != 0 {
+	if b[3]&1 != 0 { // the lowest bit of the magic number selects the byte order of the checksums
 		c.order = binary.BigEndian
 	}
 	c.add(b[:24])
 	if !c.equals(b[24:]) {
 		return nil
 	}
-	w.salt, w.pages = binary.BigEndian.Uint64(b[16:]), map[int64]uint32{}
+	w.salt = binary.BigEndian.Uint64(b[16:])
+	w.pages = map[int64]uint32{}
 	for uncommitted := map[int64]uint32{}; ; {
 		if _, err := io.ReadFull(r, b); err != nil {
 			return err
 		}
 		c.add(b[:8])
 		c.add(b[frameHeaderSize:])
-		index, sum := int64(binary.BigEndian.Uint32(b))-1, checksum(b[frameHeaderSize:])
+		index := int64(binary.BigEndian.Uint32(b)) - 1 // page numbers start at 1
+		sum := checksum(b[frameHeaderSize:])
 		if index < 0 || frameSalt(b) != w.salt || !c.equals(b[16:]) {
 			return nil
 		}
-		w.frames, uncommitted[index] = append(w.frames, sum), sum
+		w.frames = append(w.frames, sum)
+		uncommitted[index] = sum
 		if count := committedPages(b); count > 0 {
-			w.end, w.pageCount = walHeaderSize+int64(len(w.frames))*frameSize, count
+			w.end = walHeaderSize + int64(len(w.frames))*frameSize
+			w.pageCount = count
 			maps.Copy(w.pages, uncommitted)
 			clear(uncommitted)
 		}

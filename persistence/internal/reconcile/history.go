@@ -32,7 +32,7 @@ type History struct {
 type Rewind struct {
 	Noticed    time.Time `json:"noticed"`
 	From       Mark      `json:"from"`                 // the last row that the node had read
-	Unread     bool      `json:"unread,omitempty"`     // a later row, of a write on this node, is gone
+	Unread     bool      `json:"unread,omitempty"`     // the row of a write on this node vanished before the node read it
 	Reached    int64     `json:"reached,omitempty"`    // see History
 	HasOldRows bool      `json:"hasOldRows,omitempty"` // the table was not simply emptied
 	Undone     bool      `json:"undone,omitempty"`     // the rows are back
@@ -50,43 +50,55 @@ func (s *state) Anchor() Mark {
 	return s.Position.End
 }
 
-// observeHistory follows a rewind, and reports whether one has just begun.
+// observeHistory updates s.Rewind from the observed history table, and reports whether a rewind has just begun.
 func (s *state) observeHistory(o *observation) (began bool) {
 	h, r := o.History, &s.Rewind
 	if h == nil {
 		return false
 	}
-	unread := slices.ContainsFunc(o.Configs, func(c Config) bool {
+	// unreadRowGone means that this node changed a config, and that the change's history row vanished before the
+	// node could read it.
+	unreadRowGone := slices.ContainsFunc(o.Configs, func(c Config) bool {
 		m, ok := s.journal[c.Key]
 		return ok && m.NID == 0 && len(c.Rows) == 0 && !s.IsExplained(&c)
 	})
-	began = s.Trusted && (!r.isOpen() || r.Undone) && (!h.Intact || unread)
+	wasRewound := r.isOpen() && !r.Undone
+	rowsVanished := !h.Intact || unreadRowGone
+	began = s.Trusted && !wasRewound && rowsVanished
 	if began {
 		*r = Rewind{Noticed: o.Now, From: s.Anchor()}
 	}
-	if began || h.Loading || (r.isOpen() && !r.Undone && (r.Reached != h.Reached || s.progress.IsZero())) { // a new process has seen no stillness
+	// After a restart, s.progress is zero, and the wait for the restore to settle starts over.
+	rewindAdvanced := wasRewound && (r.Reached != h.Reached || s.progress.IsZero())
+	if began || h.Loading || rewindAdvanced {
 		s.progress = o.Now
 	}
 	if !r.isOpen() {
 		s.followFloor(h.First, o.Now)
 		return false
 	}
-	r.Unread = r.Unread || unread
-	r.Reached, r.Undone = h.Reached, h.Intact && !r.Unread
+	r.Unread = r.Unread || unreadRowGone
+	r.Reached = h.Reached
+	r.Undone = h.Intact && !r.Unread
 	r.HasOldRows = h.First.NID != 0 && (h.First.At < r.From.At || h.First == s.Floor)
 	r.Confirmed = r.Confirmed || (!h.Loading && s.isRestore(h))
 	return began
 }
 
-// isRestore reports whether the rewind has a feature that deleting rows cannot produce.
+// isRestore reports whether the rewind shows a sign of a restore or a failover, as opposed to a cleanup that only
+// deleted history rows.
 func (s *state) isRestore(h *History) bool {
-	r, lastID := &s.Rewind, s.Rewind.From.NID
+	r := &s.Rewind
+	lastID := r.From.NID // the table had assigned at least this ID
 	if r.Unread {
 		lastID++
 	}
-	if !r.Undone && r.HasOldRows && ((h.Next > 0 && h.Next <= lastID) || r.Noticed.Sub(s.reconnected) < settleTime) {
+	reusesIDs := h.Next > 0 && h.Next <= lastID
+	followsReconnect := r.Noticed.Sub(s.reconnected) < settleTime
+	if !r.Undone && r.HasOldRows && (reusesIDs || followsReconnect) {
 		return true
 	}
+	// Another sign is a config that has returned to an older state while its change's history row vanished.
 	for _, u := range s.undone {
 		if u.Reverted && u.Lost.IsZero() && r.removed(u.Change) {
 			return true
@@ -95,7 +107,8 @@ func (s *state) isRestore(h *History) bool {
 	return false
 }
 
-// removed reports whether the rewind has removed a row.
+// removed reports whether the rewind has removed the history row m: the row is unread or beyond the remaining
+// rows, and it was not written after the rewind.
 func (r *Rewind) removed(m Mark) bool {
 	return !r.Undone && (m.NID == 0 || m.NID > r.Reached) && m.At <= max(r.From.At, r.Noticed.UnixMilli())
 }
@@ -106,6 +119,8 @@ func (s *state) closeRewind() {
 	s.Rewind = Rewind{}
 }
 
+// followFloor sets Floor to first, the first history row, once Floor has been outdated for floorDelay. An empty
+// Floor is set immediately.
 func (s *state) followFloor(first Mark, now time.Time) {
 	switch {
 	case first == s.Floor, s.Floor.NID == 0, !s.floorChanged.IsZero() && now.Sub(s.floorChanged) >= floorDelay:
@@ -162,12 +177,13 @@ func (s *state) Unread() (entries []Entry) {
 	return entries
 }
 
-// Advance moves the position, after the configs of rows and of an earlier result of Unread have been
-// observed.
+// Advance moves the position, and adds the new history rows to the journal. unread is an earlier result of Unread.
+// The caller must have observed the configs of both rows and unread.
 func (s *state) Advance(to Position, rows, unread []Entry) {
 	for _, e := range unread {
 		if s.journal[e.Key] == e.Mark {
-			s.journal[e.Key] = Mark{NID: max(to.End.NID, s.Anchor().NID) + 1, At: e.At} // until a row shows the real ID
+			// Use a placeholder ID just past the known rows, until a history row shows the real ID.
+			s.journal[e.Key] = Mark{NID: max(to.End.NID, s.Anchor().NID) + 1, At: e.At}
 		}
 	}
 	for _, e := range rows {
@@ -184,18 +200,21 @@ type Undone struct {
 	Modified int64     `json:"modified,omitempty"`
 	Reverted bool      `json:"reverted,omitempty"` // that state is older than the change
 	Found    time.Time `json:"found"`
-	Lost     time.Time `json:"lost,omitzero"`
+	Lost     time.Time `json:"lost,omitzero"` // when the change was found to be lost; zero until then
 }
 
+// noteUndone adds a config to s.undone if the action replaces the content of a change that is in the journal.
 func (s *state) noteUndone(a *action, now time.Time) {
 	served := s.Served[a.Key]
 	change, recent := s.journal[a.Key]
-	accepted := s.IsHolding() && !s.HeldSince.After(s.Accepted)
+	accepted := s.IsHolding() && !s.HeldSince.After(s.Accepted) // an operator has ended the hold
 	if !recent || served.MD5 == a.Stored.MD5 || accepted || len(s.undone) >= 2*maxJournalEntries {
 		return
 	}
 	change.NID = cmp.Or(change.NID, lastRow(a.Rows).NID)
-	reverted := a.Stored.HasMain && (a.Stored.Modified < served.Modified || (!served.HasMain && a.Stored.Modified <= change.At))
+	olderThanServed := a.Stored.Modified < served.Modified
+	olderThanDeletion := !served.HasMain && a.Stored.Modified <= change.At
+	reverted := a.Stored.HasMain && (olderThanServed || olderThanDeletion)
 	if reverted && s.Rewind.isOpen() { // a second restore may follow before the first has settled
 		s.Rewind.Noticed, s.progress = now, now
 	}
@@ -204,13 +223,16 @@ func (s *state) noteUndone(a *action, now time.Time) {
 
 // applies reports whether u is recent, is not dismissed, and still describes its config.
 func (s *state) applies(u *Undone, now time.Time) bool {
-	served, limit := s.Served[u.Key], lossRetention
+	served := s.Served[u.Key]
+	limit := lossRetention
 	if u.Lost.IsZero() && !s.Rewind.isOpen() {
 		limit = RestoreWindow
 	}
 	return served.MD5 == u.MD5 && served.Modified == u.Modified && now.Sub(u.Found) < limit && u.Found.After(s.Dismissed)
 }
 
+// findLosses marks the undone changes whose history rows a confirmed restore has removed as lost, and returns
+// them. It also forgets the entries that no longer apply.
 func (s *state) findLosses(o *observation) (found []Undone) {
 	for k, u := range s.undone {
 		switch {
@@ -218,7 +240,8 @@ func (s *state) findLosses(o *observation) (found []Undone) {
 			delete(s.undone, k)
 		case u.Lost.IsZero() && s.Rewind.Confirmed && !o.History.Loading && s.Rewind.removed(u.Change):
 			u.Lost = o.Now
-			s.undone[k], found = u, append(found, u)
+			s.undone[k] = u
+			found = append(found, u)
 		}
 	}
 	return found

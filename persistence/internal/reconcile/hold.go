@@ -47,13 +47,18 @@ func (s *state) Backdate(since time.Time) {
 
 func (s *state) closeEmptyHold() {
 	if len(s.Held)+len(s.HeldTables) == 0 {
-		s.HeldSince, s.refilled, s.releasing = time.Time{}, false, false
+		s.HeldSince = time.Time{}
+		s.refilled, s.releasing = false, false
 	}
 }
 
 // isIncomplete reports whether tables that follow config_info in a dump may still be empty.
 func (s *state) isIncomplete(h *History) bool {
-	return s.HoldTime > 0 && !s.releasing && (h.Loading || (h.First.NID == 0 && (s.IsHolding() || s.Rewind.isOpen())))
+	if s.HoldTime <= 0 || s.releasing {
+		return false
+	}
+	historyEmptied := h.First.NID == 0 && (s.IsHolding() || s.Rewind.isOpen())
+	return h.Loading || historyEmptied
 }
 
 // judgeMissing returns the verdict for the configs whose absence nothing explains.
@@ -69,6 +74,7 @@ func (s *state) judgeMissing(o *observation, missing int) verdict {
 	case !o.Complete:
 		return verdictUndecided
 	case missing >= holdThreshold, missing == len(s.Served) && o.History.First.NID == 0:
+		// Either many configs are gone, or all configs and the history are.
 		return verdictHeld
 	}
 	return verdictDeleted
@@ -80,12 +86,15 @@ func (s *state) judgeTables(o *observation) {
 	incomplete := len(s.Held) > 0 || s.Rewind.isOpen() || o.Now.Sub(s.progress) < settleTime
 	for _, t := range o.Tables {
 		held := slices.Contains(s.HeldTables, t.Name)
+		vanished := t.Emptied && !t.Written // no node has reported a write that would explain it
+		mayHold := s.Trusted && s.HoldTime > 0 && !s.releasing
 		switch {
-		case t.Emptied && !t.Written && s.Trusted && s.HoldTime > 0 && !s.releasing && (incomplete || (held && t.Essential)):
+		case vanished && mayHold && (incomplete || (held && t.Essential)):
 			s.HoldTable(t.Name, o.Now)
 		case held:
 			s.HeldTables = slices.DeleteFunc(slices.Clone(s.HeldTables), func(name string) bool { return name == t.Name })
-			defer s.closeEmptyHold() // the release must first reach every table
+			// Closing the hold clears s.releasing, which must stay set for the remaining tables.
+			defer s.closeEmptyHold()
 		}
 	}
 }
@@ -96,25 +105,28 @@ func (s *state) IsRestoring() bool { return s.releasing || (s.Rewind.HasOldRows 
 // review makes the decisions that depend on time.
 func (s *state) review(o *observation, p *plan) {
 	s.closeEmptyHold()
-	still := o.Now.Sub(s.progress) >= settleTime
+	settled := o.Now.Sub(s.progress) >= settleTime
 	if s.IsHolding() && !s.releasing {
 		expired := o.Now.Sub(s.HeldSince) >= s.HoldTime
+		// completed means that a restore seems to have finished, provided that the database has also settled.
 		completed := s.IsRestoring() || (s.refilled && len(s.Held) < holdThreshold && len(s.HeldTables) == 0)
-		if expired || (still && completed) {
+		if expired || (settled && completed) {
 			s.Merge(Decisions{Ended: s.HeldSince})
 		}
-		s.releasing = !s.HeldSince.After(s.cutoff())
+		s.releasing = !s.HeldSince.After(s.cutoff()) // this node, a peer or an operator has ended the hold
 		s.Rewind.Confirmed = s.Rewind.Confirmed || (expired && s.Rewind.isOpen())
 	}
 	if s.releasing {
-		p.Released, p.Recheck = true, slices.Collect(maps.Keys(s.Held))
+		p.Released = true
+		p.Recheck = slices.Collect(maps.Keys(s.Held))
 	}
 	if !s.isIncomplete(o.History) {
 		p.Recheck = slices.AppendSeq(p.Recheck, maps.Keys(s.waiting))
 	}
 	p.Lost = s.findLosses(o)
-	if s.Rewind.isOpen() && still && (!s.IsHolding() || s.Rewind.Undone) {
-		p.Restored, p.CompareAll = s.Rewind.Confirmed, true
+	if s.Rewind.isOpen() && settled && (!s.IsHolding() || s.Rewind.Undone) {
+		p.Restored = s.Rewind.Confirmed
+		p.CompareAll = true
 		s.closeRewind()
 	}
 }
@@ -122,6 +134,7 @@ func (s *state) review(o *observation, p *plan) {
 // adopt holds a peer's version of a config, and returns the records for the versions that it replaces.
 func (s *state) adopt(c *Config, h holding, since, now time.Time) (records []Record) {
 	for _, v := range c.unpreserved(s.Served[c.Key]) {
+		// An outdated main version needs no record, because the server that replaced it wrote its history row.
 		if v.Name != "" || !s.Held[c.Key].Outdated {
 			records = append(records, s.NewRecord(c.Key, v.Name, c.Stored.md5Of(v.Name), now))
 		}

@@ -11,18 +11,18 @@ type Hint uint8
 
 // The hints.
 const (
-	Unlogged Hint = 1 << iota // a peer has written it, and the history cannot store canary versions
-	Repeat                    // it must be emitted even if it is unchanged
+	Unlogged Hint = 1 << iota // a peer has written the config, and the history cannot store canary versions
+	Repeat                    // the config must be emitted even if it is unchanged
 )
 
-// Hints is a set of configs to look at.
+// Hints is a set of configs to look at. The zero Hint adds a config to the set without any flag.
 type Hints map[Key]Hint
 
 // batchSize limits the configs of one read.
 const batchSize = 200
 
-// maxLookAttempts limits the reads of a config that this node keeps changing. The later of those
-// changes began after the first read, so they are no older than its result.
+// maxLookAttempts limits how often a look reads a config that this node keeps changing. Giving up serves nothing
+// outdated: the later changes began after the first read, so they are no older than that read's result.
 const maxLookAttempts = 3
 
 // look is one read of configs, and the application of its result. Looks hold no lock while they read,
@@ -31,15 +31,19 @@ type look struct {
 	observation
 
 	hints     Hints
-	reported  bool
+	reported  bool         // a peer asked for the look
 	overtaken map[Key]bool // changed since the look began, so the read may be outdated; guarded by Tracker.mu
 
-	skipped, undecided []Key
+	skipped   []Key // the overtaken configs, which must be read again
+	undecided []Key // the configs with verdictUndecided
 }
 
 func (t *Tracker) beginLook(hints Hints, reported bool) (_ *look, end func()) {
 	l := &look{hints: hints, reported: reported, overtaken: map[Key]bool{}}
-	t.locked(func() { l.Position, t.looks[l] = t.state.Position, struct{}{} })
+	t.locked(func() {
+		l.Position = t.state.Position
+		t.looks[l] = struct{}{}
+	})
 	return l, func() { t.locked(func() { delete(t.looks, l) }) }
 }
 
@@ -63,11 +67,14 @@ func (t *Tracker) Look(ctx context.Context, hints Hints, reported bool) error {
 	}
 	more, err := t.lookInBatches(ctx, others, reported)
 	if err == nil {
-		_, err = t.lookAtBatch(ctx, append(undecided, more...), hints, reported, true)
+		const complete = true // this batch has every missing config
+		_, err = t.lookAtBatch(ctx, append(undecided, more...), hints, reported, complete)
 	}
 	return err
 }
 
+// lookInBatches looks at the configs in hints, and returns those with verdictUndecided. It halves the batch size
+// after ErrTooLarge, and increases it by one after each success.
 func (t *Tracker) lookInBatches(ctx context.Context, hints Hints, reported bool) (undecided []Key, _ error) {
 	keys := sortedKeys(hints)
 	for size := batchSize; len(keys) > 0; {
@@ -79,12 +86,16 @@ func (t *Tracker) lookInBatches(ctx context.Context, hints Hints, reported bool)
 		case err != nil:
 			return nil, err
 		default:
-			undecided, keys, size = append(undecided, more...), keys[n:], min(size+1, batchSize)
+			undecided = append(undecided, more...)
+			keys = keys[n:]
+			size = min(size+1, batchSize)
 		}
 	}
 	return undecided, nil
 }
 
+// lookAtBatch looks at keys, and returns those with verdictUndecided. It reads overtaken configs again, and
+// schedules another look if they remain after maxLookAttempts. For complete, see observation.Complete.
 func (t *Tracker) lookAtBatch(ctx context.Context, keys []Key, hints Hints, reported, complete bool) (undecided []Key, _ error) {
 	for attempt := 0; attempt < maxLookAttempts && len(keys) > 0; attempt++ {
 		l, end := t.beginLook(hints, reported)
@@ -100,7 +111,8 @@ func (t *Tracker) lookAtBatch(ctx context.Context, keys []Key, hints Hints, repo
 		if err != nil {
 			return nil, err
 		}
-		keys, undecided = l.skipped, append(undecided, l.undecided...)
+		keys = l.skipped
+		undecided = append(undecided, l.undecided...)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -132,7 +144,8 @@ func (t *Tracker) observe(ctx context.Context, l *look, keys []Key) error {
 	return t.addConfigs(ctx, l, slices.DeleteFunc(renamed, func(k Key) bool { return slices.Contains(keys, k) }), true)
 }
 
-// addConfigs reads further configs, and then the history of all unexplained configs.
+// addConfigs reads further configs, and then the history of all unexplained configs. For verify, see
+// [RowReader].
 func (t *Tracker) addConfigs(ctx context.Context, l *look, keys []Key, verify bool) error {
 	stored, err := t.db.Configs(ctx, keys)
 	if err != nil {
@@ -179,7 +192,8 @@ func (t *Tracker) decide(ctx context.Context, l *look) {
 	t.mu.Lock()
 	for i := range l.Configs {
 		if c := &l.Configs[i]; l.overtaken[c.Key] { // an outdated read is no evidence
-			c.Stored, c.overtaken = t.state.Served[c.Key], true
+			c.Stored = t.state.Served[c.Key]
+			c.overtaken = true
 		}
 	}
 	plan := t.step(&l.observation)
@@ -193,7 +207,7 @@ func (t *Tracker) decide(ctx context.Context, l *look) {
 			l.undecided = append(l.undecided, k)
 		case !t.apply(ctx, l, a):
 			l.skipped = append(l.skipped, k)
-		case !wasHeld || a.Verdict == verdictDeleted:
+		case !wasHeld || a.Verdict == verdictDeleted: // a config that was already held is logged only when deleted
 			counts[a.Verdict]++
 		}
 	}
@@ -208,7 +222,7 @@ func (t *Tracker) decide(ctx context.Context, l *look) {
 	}
 }
 
-// apply carries out an action, unless the config has changed since the look began.
+// apply carries out an action, unless the config has changed since the look began. It reports whether it did.
 func (t *Tracker) apply(ctx context.Context, l *look, a *action) bool {
 	c := Change{Key: a.Key, Content: a.Content, Records: a.Records}
 	if a.Verdict == verdictHeld {
@@ -230,22 +244,24 @@ func (t *Tracker) apply(ctx context.Context, l *look, a *action) bool {
 
 // applyLocked updates the state and the local copy. It completes c, and reports whether to emit it.
 func (t *Tracker) applyLocked(l *look, a *action, c *Change) bool {
-	k, was := a.Key, t.state.Served[a.Key]
+	k := a.Key
+	was := t.state.Served[k]
 	c.Found = !l.reported && t.IsFilled() && !was.sameContent(a.Stored)
 	t.state.Apply(a, l.Now)
 	delete(t.deferred, k)
-	repeat, lacks := l.hints[k]&Repeat != 0, t.node.Lacks(k)
+	repeat := l.hints[k]&Repeat != 0
+	lacks := t.node.Lacks(k) // the local copy needs the whole config
 	switch {
-	case a.Verdict == verdictHeld && was.ID != t.node.ParkedID(k):
+	case a.Verdict == verdictHeld && was.ID != t.node.ParkedID(k): // newly held: only the ID changes
 		was.ID = t.node.ParkedID(k)
 		t.state.Served[k] = was
 		c.Part, c.Content = Metadata, nil
-	case a.Verdict > verdictDeleted:
+	case a.Verdict > verdictDeleted: // the node keeps its version; emit only held content that must be repeated
 		c.Found = false
 		return a.Verdict == verdictHeld && c.Content != nil
-	case was.SameRow(a.Stored) && was.sameContent(a.Stored) && !lacks:
+	case was.SameRow(a.Stored) && was.sameContent(a.Stored) && !lacks: // nothing to store
 		return repeat
-	case !repeat && !lacks && a.Stored.HasMain && len(was.Canaries)+len(a.Stored.Canaries) == 0:
+	case !repeat && !lacks && a.Stored.HasMain && len(was.Canaries)+len(a.Stored.Canaries) == 0: // only a main version
 		c.Part = Main
 	}
 	t.store(*c)

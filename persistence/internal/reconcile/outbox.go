@@ -27,12 +27,17 @@ type Outcome struct {
 	Lost   *Undone // the change that had produced the replaced state, if its row must be added first
 }
 
-// Resolve checks rule 2 again, because another node may have added the same records, and applies rule 3.
-// It returns an outcome for each record. A record without an operation yields no row.
+// Resolve returns an outcome for each record. An outcome without an operation yields no history row.
+//
+// It checks again whether the history lacks each version, because another node may have added the same records,
+// and it withholds purged content. These are rules 2 and 3 of the package documentation.
 func (t *Tracker) Resolve(ctx context.Context, tx Ledger, records []Record) ([]Outcome, error) {
 	t.locked(func() {
-		for i, r := range records { // a restore may have removed the history while the record waited
-			records[i].Keep = r.Keep || t.state.Rewind.Confirmed || !r.Found.After(t.started) || !r.Found.After(t.state.reconnected)
+		// Missing history is no sign of a purge if a restore may have removed it while the record waited.
+		for i, r := range records {
+			waitedThroughRestart := !r.Found.After(t.started)
+			waitedThroughReconnect := !r.Found.After(t.state.reconnected)
+			records[i].Keep = r.Keep || t.state.Rewind.Confirmed || waitedThroughRestart || waitedThroughReconnect
 		}
 	})
 	outcomes, err := findNeeded(ctx, tx, records)
@@ -68,24 +73,30 @@ func (s *state) attachLosses(records []Record, outcomes []Outcome, now time.Time
 	seen := map[Key]bool{}
 	for i, r := range records {
 		u, ok := s.undone[r.Key]
-		if o := outcomes[i]; !ok || seen[r.Key] || r.Canary != "" || o.Op == "" || o.Purged || !s.applies(&u, now) {
+		addsMainContent := r.Canary == "" && outcomes[i].Op != "" && !outcomes[i].Purged
+		if !ok || seen[r.Key] || !addsMainContent || !s.applies(&u, now) {
 			continue
 		}
-		// A request can need the record before a review has reported the loss.
-		if !u.Lost.IsZero() || (s.Rewind.isOpen() && (s.Rewind.Confirmed || u.Reverted) && s.Rewind.removed(u.Change)) {
-			outcomes[i].Lost, seen[r.Key] = &u, true
+		// A request can need the record before a review has set u.Lost, so check the rewind too.
+		removedByRestore := s.Rewind.isOpen() && (s.Rewind.Confirmed || u.Reverted) && s.Rewind.removed(u.Change)
+		if !u.Lost.IsZero() || removedByRestore {
+			outcomes[i].Lost = &u
+			seen[r.Key] = true
 		}
 	}
 }
 
-// findNeeded sets the operation of the records that the history lacks.
+// findNeeded returns an outcome for each record. Its operation is set only if the history lacks the record.
 func findNeeded(ctx context.Context, tx RowReader, records []Record) (outcomes []Outcome, _ error) {
 	type version struct {
 		key    Key
 		canary string
 	}
-	last := map[version]string{} // a retried write, or a restore that undoes a move, repeats a record
+	// last holds the operation and MD5 of each version's last needed record, in order to skip repeats. A retried
+	// write, or a restore that undoes a move, repeats a record.
+	last := map[version]string{}
 	for len(records) > 0 {
+		// Consecutive records with the same unread history share one query.
 		var keys []Key
 		for i := 0; i < len(records) && slices.Equal(records[i].Position.Unread, records[0].Position.Unread); i++ {
 			keys = append(keys, records[i].Key)
@@ -95,9 +106,11 @@ func findNeeded(ctx context.Context, tx RowReader, records []Record) (outcomes [
 			return nil, err
 		}
 		for _, r := range records[:len(keys)] {
-			o, v := Outcome{Purged: slices.ContainsFunc(rows[r.Key], Row.isPurge)}, version{r.Key, r.Canary}
+			o := Outcome{Purged: slices.ContainsFunc(rows[r.Key], Row.isPurge)}
+			v := version{r.Key, r.Canary}
 			if last[v] != r.Op+r.MD5 && r.isNeeded(rows[r.Key]) {
-				o.Op, last[v] = r.Op, r.Op+r.MD5
+				o.Op = r.Op
+				last[v] = r.Op + r.MD5
 			}
 			outcomes = append(outcomes, o)
 		}

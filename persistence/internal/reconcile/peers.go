@@ -45,7 +45,8 @@ type Offer struct {
 type Peer interface {
 	// Hold returns the result of the peer's DescribeHold.
 	Hold(ctx context.Context, q *HoldRequest) (*HoldPage, error)
-	// Contents returns the first of the given held configs. Stored is zero if the peer lacks the content.
+	// Contents returns the held configs for a prefix of keys, in order. Stored is zero if the peer lacks the
+	// content.
 	Contents(ctx context.Context, keys []Key) ([]Config, error)
 }
 
@@ -89,6 +90,8 @@ func (t *Tracker) DescribeHold(q *HoldRequest, isCurrent bool) HoldPage {
 	}
 	r.Pages = int64(len(s.Held)/offerPageSize + 1)
 	for k, h := range s.Held {
+		// The ID assigns a config to a page. A doubted config is not offered to a peer that was running when the
+		// config vanished, because that peer's own decision counts.
 		if v := s.Served[k]; v.ID%r.Pages == q.Page && (!h.Doubted || !t.hasWitnessed(q.Uptime)) {
 			r.Offers = append(r.Offers, Offer{k, v.MD5, v.Modified, h.Outdated})
 		}
@@ -104,7 +107,7 @@ func (t *Tracker) Exchange(ctx context.Context, peer Peer, scan bool) error {
 		return err
 	}
 	if t.Merge(first.Decisions) {
-		_ = t.Review(ctx) // each poll reviews a hold
+		_ = t.Review(ctx) // after a failure, the next poll reviews the hold again
 	}
 	t.adoptHold(first)
 	for r := first; q.Page < r.Pages; {
@@ -114,16 +117,19 @@ func (t *Tracker) Exchange(ctx context.Context, peer Peer, scan bool) error {
 		if err := t.adoptConfigs(ctx, peer, r); err != nil {
 			return err
 		}
-		q.Page, q.Scan = q.Page+1, false
+		q.Page++
+		q.Scan = false
 		if q.Page < r.Pages {
+			// Give up if the peer's hold has changed since the first page.
 			if r, err = peer.Hold(ctx, q); err != nil || r.Checksum != first.Checksum {
 				return err
 			}
 		}
 	}
-	if first.Uptime == 0 || first.Pages == 0 {
+	if first.Uptime == 0 || first.Pages == 0 { // the peer cannot tell what has vanished, or both holds are equal
 		return nil
 	}
+	// doubted is left with the configs that the peer did not offer.
 	return t.dropOverruled(ctx, doubted, first.Uptime)
 }
 
@@ -139,7 +145,8 @@ func (t *Tracker) newExchangeRequest(scan bool) (_ *HoldRequest, doubted Hints) 
 	return &HoldRequest{Decisions: t.state.Decisions, Uptime: t.node.Now().Sub(t.started), Scan: scan, Checksum: t.holdChecksum()}, doubted
 }
 
-// dropOverruled stops serving configs that a peer with the given uptime saw being deleted.
+// dropOverruled stops serving the doubted configs in keys, which a peer does not hold. It does so only if the
+// peer's uptime shows that the peer was running when they vanished, and so saw them being deleted.
 func (t *Tracker) dropOverruled(ctx context.Context, keys Hints, uptime time.Duration) error {
 	if err := t.Look(ctx, keys, true); err != nil { // the rows may be back instead
 		return err
@@ -189,8 +196,8 @@ func (t *Tracker) adoptHold(r *HoldPage) {
 	}
 }
 
-// AdoptTable holds a table that a peer has held since the given time, and reports whether it did. A node
-// that has had rows has decided about the table itself.
+// AdoptTable holds a table that a peer has held since the given time, and reports whether it did. It does nothing
+// if this node has ever had rows of the table, because the node has then made its own decision about it.
 func (t *Tracker) AdoptTable(name string, rows [][]string, since time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -213,15 +220,16 @@ func (t *Tracker) wants(o Offer, since time.Time) bool {
 		return !served.HasMain
 	case o.MD5 == served.MD5:
 		return t.node.Lacks(o.Key)
-	case o.Outdated != h.Outdated:
+	case o.Outdated != h.Outdated: // prefer the version that is not outdated
 		return h.Outdated
 	}
+	// Prefer the newer version. The MD5 breaks a tie in the same way on every node.
 	return cmp.Or(cmp.Compare(o.Modified, served.Modified), cmp.Compare(o.MD5, served.MD5)) > 0
 }
 
 func (t *Tracker) adoptConfigs(ctx context.Context, peer Peer, r *HoldPage) error {
 	slices.SortFunc(r.Offers, func(a, b Offer) int { return CompareKeys(a.Key, b.Key) })
-	unnoticed := Hints{}
+	unnoticed := Hints{} // the offered configs that this node has not found to be missing yet
 	for _, o := range r.Offers {
 		if t.Served(o.Key).HasMain && !t.IsHeld(o.Key) {
 			unnoticed[o.Key] = 0
@@ -242,7 +250,8 @@ func (t *Tracker) adoptConfigs(ctx context.Context, peer Peer, r *HoldPage) erro
 	return nil
 }
 
-// adoptBatch holds the first n offers, unless the peer has yet to read that they were deleted.
+// adoptBatch fetches the content of offers and holds them. It returns how many of the offers the peer's response
+// covered. It skips a config that has a deletion among the history rows that the peer has not read yet.
 func (t *Tracker) adoptBatch(ctx context.Context, peer Peer, r *HoldPage, offers []Offer) (n int, _ error) {
 	l, end := t.beginLook(nil, true)
 	defer end()

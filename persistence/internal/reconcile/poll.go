@@ -15,19 +15,21 @@ const (
 
 // Publish is a peer's report that it has written a main version. If Replaced is set, the row counts only
 // if a history row from First to HistoryID has that content, or if a cleanup has deleted the row HistoryID.
-// This is rule 2 as a condition, so that a report costs one query.
+// This expresses rule 2 of the package documentation as a query condition, so that a report costs one query.
 type Publish struct {
 	Key           Key
 	ID, HistoryID int64
 	MD5           string
 	Logged        string // the MD5 in the row HistoryID, if known; the query need not look for that content
 
-	Replaced string // set by the tracker, like First
-	First    int64
+	// The tracker sets these fields.
+	Replaced string // the MD5 of the served content, if the history must be searched for it
+	First    int64  // the first history row to search
 }
 
-// ApplyPublishes applies the publishes of peers, and removes them from rest. The others need a look.
-// The query may reach a replica, so a row counts only if it shows the publish as a step forward.
+// ApplyPublishes applies the publishes of peers, and removes each applied config from rest. The configs that remain
+// in rest need a look. The query may reach a lagging replica, so a row counts only if it matches the report and is
+// newer than the served version.
 func (t *Tracker) ApplyPublishes(ctx context.Context, reports map[Key]Publish, rest Hints) error {
 	l, end := t.beginLook(rest, true)
 	defer end()
@@ -35,9 +37,12 @@ func (t *Tracker) ApplyPublishes(ctx context.Context, reports map[Key]Publish, r
 	for _, k := range sortedKeys(reports) {
 		p, served := reports[k], t.Served(k)
 		if served.MD5 != p.MD5 && served.MD5 != p.Logged {
-			p.Replaced, p.First = served.MD5, min(max(served.Since.NID, l.Position.End.NID)+1, p.HistoryID)
+			lastKnownRow := max(served.Since.NID, l.Position.End.NID)
+			p.Replaced = served.MD5
+			p.First = min(lastKnownRow+1, p.HistoryID)
 		}
-		if p.ID != 0 && p.HistoryID != 0 && len(served.Canaries) == 0 { // a rollout's versions change together
+		// A config with canary versions needs a look, because the versions of a rollout change together.
+		if p.ID != 0 && p.HistoryID != 0 && len(served.Canaries) == 0 {
 			all = append(all, p)
 		}
 	}
@@ -50,7 +55,8 @@ func (t *Tracker) ApplyPublishes(ctx context.Context, reports map[Key]Publish, r
 			p, served, v := reports[c.Key], t.Served(c.Key), &c.Stored
 			v.Since = Mark{NID: p.HistoryID, At: v.Modified}
 			isNewer := v.Modified > served.Modified || (v.Modified == served.Modified && p.HistoryID > served.Since.NID)
-			if isNewer && !c.Unreadable && v.ID == p.ID && v.MD5 == p.MD5 && t.apply(ctx, l, &action{Config: &c}) {
+			matchesReport := !c.Unreadable && v.ID == p.ID && v.MD5 == p.MD5
+			if isNewer && matchesReport && t.apply(ctx, l, &action{Config: &c}) {
 				delete(rest, c.Key)
 			}
 		}
@@ -69,7 +75,8 @@ func (t *Tracker) FollowHistory(ctx context.Context, to Position, rows []Entry, 
 	}
 	var due bool
 	t.locked(func() {
-		due = rewound || !t.state.IsSettled() || t.node.Now().Sub(t.reviewed) >= reviewInterval || (t.state.Floor.NID == 0 && len(rows) > 0)
+		needsFloor := t.state.Floor.NID == 0 && len(rows) > 0 // an empty history has received its first rows
+		due = rewound || !t.state.IsSettled() || t.node.Now().Sub(t.reviewed) >= reviewInterval || needsFloor
 	})
 	if due {
 		if err := t.Review(ctx); err != nil {
@@ -77,7 +84,7 @@ func (t *Tracker) FollowHistory(ctx context.Context, to Position, rows []Entry, 
 		}
 	}
 	t.locked(func() {
-		if len(t.deferred) > 0 && !rewound {
+		if len(t.deferred) > 0 && !rewound { // a requested look still needs the unread rows, so do not advance
 			to = t.state.Position
 		}
 		t.state.Advance(to, rows, unread)
@@ -147,8 +154,10 @@ func (t *Tracker) lookForReturns(ctx context.Context) error {
 	var sample []Key
 	t.locked(func() {
 		t.samples++
+		// Sample the IDs that are stride apart, at an offset that changes with each call.
+		stride := int64(len(t.state.Held)/heldSampleSize + 1)
 		for k := range t.state.Held {
-			if (t.state.Served[k].ID+t.samples)%int64(len(t.state.Held)/heldSampleSize+1) == 0 {
+			if (t.state.Served[k].ID+t.samples)%stride == 0 {
 				sample = append(sample, k)
 			}
 		}
@@ -178,7 +187,9 @@ func (t *Tracker) differing(ctx context.Context, keys []Key) (Hints, error) {
 		stored := digests[k]
 		if _, held := t.state.Held[k]; (held && stored.HasMain) || (!held && !t.state.Served[k].sameContent(stored)) {
 			found[k] = 0
-		} else if !held { // an earlier read must not bring back a version whose history is about to count as read
+		} else if !held {
+			// The config's history rows are about to count as read. A look in progress may have read an older
+			// version, and must not bring it back.
 			t.overtake(k)
 		}
 	}
@@ -187,7 +198,8 @@ func (t *Tracker) differing(ctx context.Context, keys []Key) (Hints, error) {
 
 func (t *Tracker) readHistoryState(ctx context.Context) (*History, error) {
 	t.mu.Lock()
-	anchor, needsNext := t.state.Anchor(), t.state.Rewind.isOpen() || len(t.state.Unread()) > 0
+	anchor := t.state.Anchor()
+	needsNext := t.state.Rewind.isOpen() || len(t.state.Unread()) > 0
 	t.mu.Unlock()
 	return t.db.History(ctx, anchor, needsNext)
 }

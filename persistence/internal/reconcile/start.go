@@ -40,7 +40,9 @@ func (t *Tracker) Resume(o *Checkpoint, unsent []Key) {
 		t.unrecorded[k]++
 	}
 	s := t.state
-	s.Memory, s.Trusted, t.seen, t.stoppedAt = *o.Memory, true, o.Seen, o.Seen
+	s.Memory = *o.Memory
+	s.Trusted = true
+	t.seen, t.stoppedAt = o.Seen, o.Seen
 	for _, e := range o.Journal {
 		s.Remember(e.Key, e.Mark)
 	}
@@ -48,7 +50,7 @@ func (t *Tracker) Resume(o *Checkpoint, unsent []Key) {
 	if s.IsHolding() {
 		t.stoppedAt = s.HeldSince.Add(-time.Minute) // only a peer that ran before the hold can overrule it
 		for k, v := range s.Served {
-			if v.ID == t.node.ParkedID(k) {
+			if v.ID == t.node.ParkedID(k) { // the local copy marks a held config by its parked ID
 				s.Hold(k, holding{}, s.HeldSince)
 			}
 		}
@@ -62,7 +64,9 @@ func (t *Tracker) MarkFilled(end Mark, hasCopy bool) {
 	defer t.mu.Unlock()
 	t.state.Interrupted(t.seen)
 	t.state.Advance(After(Mark{NID: end.NID, At: end.At}), nil, t.state.Unread())
-	t.state.Trusted, t.state.running, t.seen = hasCopy, true, t.node.Now()
+	t.state.Trusted = hasCopy
+	t.state.running = true
+	t.seen = t.node.Now()
 	t.filled.Store(true)
 	t.node.Schedule(SaveCheckpoint)
 }

@@ -91,6 +91,8 @@ type origin struct{ id, created int64 }
 // Step decides what o means. Afterward, HeldTables lists the tables whose served rows must stay.
 func (s *state) Step(o *observation) (p plan) {
 	p.CompareAll = s.observeHistory(o)
+	// origins maps each row that may have been renamed to its current name. A row that a server created under its
+	// current name does not qualify.
 	origins := map[origin]Key{}
 	for _, c := range o.Configs {
 		if c.Stored.HasMain && !c.Unreadable && !slices.ContainsFunc(sinceDeletion(c.Rows), func(r Row) bool { return r.Op == Insert && !r.Direct }) {
@@ -115,12 +117,13 @@ func (s *state) Step(o *observation) (p plan) {
 		}
 	}
 	s.judgeTables(o)
-	if o.History != nil && len(o.Configs)+len(o.Tables) == 0 {
+	if o.History != nil && len(o.Configs)+len(o.Tables) == 0 { // only Tracker.Review observes nothing but the history
 		s.review(o, &p)
 	}
 	return p
 }
 
+// classify returns the action for one config. It leaves a missing config undecided, unless the config has moved.
 func (s *state) classify(o *observation, c *Config, origins map[origin]Key) action {
 	served := s.Served[c.Key]
 	target, moved := origins[origin{served.ID, served.Created}]
@@ -129,7 +132,7 @@ func (s *state) classify(o *observation, c *Config, origins map[origin]Key) acti
 		return action{c, verdictWritten, nil}
 	case o.History == nil:
 		return action{c, verdictWait, nil}
-	case missing && moved && !s.Served[target].Own:
+	case missing && moved && !s.Served[target].Own: // the row is now named target, which this node did not write
 		records := s.records(o, c)
 		for i := range records {
 			records[i].MayBePurged = false
@@ -147,13 +150,18 @@ func (s *state) classify(o *observation, c *Config, origins map[origin]Key) acti
 func (s *state) IsExplained(c *Config) bool {
 	served := s.Served[c.Key]
 	_, held := s.Held[c.Key]
-	inserted := c.Stored.HasMain && (held || !served.HasMain) && (len(c.Rows) == 0 || lastRow(c.Rows).Op == Delete)
-	return !s.Trusted || c.overtaken || (!inserted && !c.isMissing(served) && len(c.unpreserved(served)) == 0)
+	if !s.Trusted || c.overtaken { // there is nothing reliable to compare
+		return true
+	}
+	appeared := c.Stored.HasMain && (held || !served.HasMain)
+	insertedWithoutHistory := appeared && (len(c.Rows) == 0 || lastRow(c.Rows).Op == Delete)
+	return !insertedWithoutHistory && !c.isMissing(served) && len(c.unpreserved(served)) == 0
 }
 
 // isMissing reports whether the served main version is gone without a deletion in the history.
 func (c *Config) isMissing(served Version) bool {
-	rows := slices.DeleteFunc(slices.Clone(after(c.Rows, served.Since)), func(r Row) bool { return r.Direct && r.Op == Update }) // they may be late
+	// Ignore the records of SQL updates, because a node may add them late, after the row of a later deletion.
+	rows := slices.DeleteFunc(slices.Clone(after(c.Rows, served.Since)), func(r Row) bool { return r.Direct && r.Op == Update })
 	return served.HasMain && !c.Stored.HasMain && lastRow(rows).Op != Delete
 }
 
@@ -183,7 +191,7 @@ func (s *state) Apply(a *action, now time.Time) {
 	served, stored := s.Served[a.Key], a.Stored
 	h, held := s.Held[a.Key]
 	switch a.Verdict {
-	case verdictUndecided:
+	case verdictUndecided: // nothing changes until a complete observation
 	case verdictWait:
 		s.waiting[a.Key] = true
 	case verdictHeld:
@@ -197,8 +205,9 @@ func (s *state) Apply(a *action, now time.Time) {
 		if a.Verdict != verdictWritten {
 			s.noteUndone(a, now)
 		}
-		if a.Verdict == verdictEdited && held {
-			s.progress, s.refilled = now, s.refilled || served.Created == stored.Created
+		if a.Verdict == verdictEdited && held { // a held row is back; the same creation time suggests a dump
+			s.progress = now
+			s.refilled = s.refilled || served.Created == stored.Created
 		}
 		if served.SameRow(stored) {
 			stored.Own = served.Own

@@ -33,7 +33,7 @@ type Tracker struct {
 	requested  Hints                 // the configs that wait for a look
 	deferred   map[Key]bool          // the configs whose unread history a requested look still needs
 	tables     map[string][][]string // the served rows of accounts and namespaces
-	unrecorded map[Key]int           // the number of records that are owed for each config
+	unrecorded map[Key]int           // the number of each config's records that are not in the history yet
 	samples    int64                 // counts the samples of the held configs
 	seen       time.Time             // when the state was last known to be current
 	stoppedAt  time.Time             // the value of seen when the previous process ended
@@ -156,7 +156,7 @@ func (t *Tracker) LookAtRequested(ctx context.Context) error {
 	t.locked(func() {
 		hints, t.requested = t.requested, Hints{}
 		for k := range t.deferred {
-			hints[k] |= 0
+			hints[k] |= 0 // adds k to the set, and keeps any flags that it has
 		}
 	})
 	return t.Look(ctx, hints, false)
