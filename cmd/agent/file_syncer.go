@@ -169,7 +169,7 @@ func (s *fileSyncer) startWrite(ctx context.Context, f *syncedFile) {
 			s.log.Info("config file updated", "data_id", f.DataID, "path", f.Path, "md5", md5Hex(content))
 		}
 		return func() {
-			f.writeStarted = (time.Time{})
+			f.writeStarted = time.Time{}
 			if replaced && f.reload != nil {
 				f.reload.hasMarker, f.reload.due = true, true
 			}

@@ -126,7 +126,7 @@ func (x *index) indexClient(c *client) {
 		x.listClient(c, current)
 	}
 	x.adjustClientCounts(c, -1)
-	c.indexed = (summaryHandle{})
+	c.indexed = summaryHandle{}
 	if !gone {
 		c.indexed = unique.Make(summary)
 	}

@@ -154,7 +154,7 @@ func (s *Service) Import(ctx context.Context, in Import) (Imported, error) {
 func (s *Service) ImportFile(ctx context.Context, in Import) (r Report, err error) {
 	err = s.modify(ctx, in.Ref, func(name string, old *Zone) (*Zone, error) {
 		base := old
-		r = (Report{}) // this function runs again after a conflict
+		r = Report{} // this function runs again after a conflict
 		if old == nil {
 			base = &Zone{Name: name, Settings: Settings{TTL: DefaultTTL}}
 			r.Created, r.Near = true, s.similarZone(name)

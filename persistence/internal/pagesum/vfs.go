@@ -164,7 +164,7 @@ func (f *logFile) WriteAt(p []byte, off int64) (int, error) {
 		f.g.committed = f.g.synced
 		f.commit = position{}
 	case len(p) == frameHeaderSize:
-		f.commit = (position{})
+		f.commit = position{}
 		if committedPages(p) > 0 { // the last frame of a transaction
 			f.commit = position{frameSalt(p), off + frameSize}
 		}
