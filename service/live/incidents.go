@@ -105,7 +105,7 @@ func groupIncidents(problems []Problem, affected map[service.Subject]affectedCli
 			groups[id] = append(groups[id], *p)
 		}
 	}
-	all := make([]Incident, 0, len(groups))
+	all = make([]Incident, 0, len(groups))
 	critical := 0
 	for id, group := range groups {
 		x := newIncident(id, group, affected)
