@@ -193,8 +193,16 @@ kube: build modules ## test the image and the Helm chart on a real Kubernetes no
 # them concurrently (golang/go#78156). The detector relies on happens-before order, not on timing.
 race: UNINSTRUMENTED = golang.org/x/crypto/blowfish $(addprefix crypto/internal/fips140/,edwards25519 mlkem nistec) github.com/hashicorp/go-msgpack github.com/ncruces/go-sqlite3-wasm
 race: PACKAGES ?= $(addsuffix /...,./cmd ./consistency ./controller ./middleware ./persistence ./service ./ui)
-race: modules ## run the tests of the server's packages, or of PACKAGES, with the race detector
+race: modules h2spec ## run the tests of the server's packages, or of PACKAGES, with the race detector
 	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(call tests,-race $(UNINSTRUMENTED:%='-gcflags=%/...=-race=false -dwarf=false') -cpu 1 -parallel 4 $(PACKAGES))
+
+# These packages share state between requests, connections or nodes. The tests of cmd/node also run the
+# remaining services, in a whole server. The slowest packages start first.
+SHARED_STATE := cmd/node/... persistence/... service/shared service/naming service/config consistency/... controller/... middleware/... \
+	$(addprefix service/,auth/... doctable drain fuzzy health listeners live lock peers push resolve)
+.PHONY: race-shared
+race-shared: ## run the race detector on the packages that share state, as CI does
+	@$(MAKE) --no-print-directory race PACKAGES="$(SHARED_STATE:%=./%)"
 
 lint: $(LINT) ## run the linters, including the checks of go vet and go fix
 	$(GC_ENV) $(LINT) run ./...

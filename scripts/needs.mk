@@ -19,6 +19,7 @@ needs.login-policy         = $(needs.sso)
 needs.usual                = $(needs.sso) $(needs.test-mysql) curl nginx
 needs.timed                = $(needs.e2e-ui) $(needs.restarts) $(needs.test-mysql) nginx
 needs.race                 = $(firstword $(shell go env CC 2>/dev/null))
+needs.race-shared          = $(needs.race)
 needs.upgrade              = $(if $(OLD)$(PHAROS_OLD_BINARY),,history)
 needs.e2e                  = $(if $(shell command -v python3),venv)
 needs.restarts             = $(needs.e2e) java mvn

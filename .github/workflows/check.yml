@@ -18,6 +18,10 @@ defaults:
 
 jobs:
   check:
+    strategy:
+      fail-fast: false
+      matrix:
+        steps: [check, test, proxy usual, race, sdk, browser] # together, all steps of .ci/run
     runs-on: ubuntu-24.04
     # .ci/run installs Debian packages, and the tests create network and mount namespaces.
     container:
@@ -42,8 +46,9 @@ jobs:
         with:
           init-shell: none
       - run: make workflows
-      - name: Install MySQL, MariaDB, PostgreSQL and the other tools, and run the checks and all Go tests
-        run: .ci/run check test # sets PHAROS_TEST_STRICT, so a test that lacks its database fails
+        if: matrix.steps == 'check'
+      - name: Install MySQL, MariaDB, PostgreSQL and the other tools, and run the steps
+        run: .ci/run ${{ matrix.steps }} # sets PHAROS_TEST_STRICT, so a test that lacks its database fails
 
   short:
     strategy:
