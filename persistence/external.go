@@ -34,8 +34,8 @@ type MySQLOptions struct {
 	Sources []jdbc.Source // in order of preference; after a failover, the chosen host stays the primary
 	Pool    Pool
 	Log     *slog.Logger
-	// Mirror is the path of the read cache, a local file that serves reads during an outage. If it
-	// is empty, there is no read cache.
+	// Mirror is the path of the read cache, a local file that serves reads during an outage. The
+	// manual calls it the local copy. If Mirror is empty, there is no read cache.
 	Mirror string
 	// Hold is how long the read cache keeps serving configs when many vanish without history; see
 	// [DB.Missing]. Zero disables it.
@@ -49,14 +49,16 @@ type MySQLOptions struct {
 	// Foreign marks the database as another server's: opening it creates no tables and migrates no
 	// rows.
 	Foreign bool
-	// Layout is "2" or "3", the Nacos version whose storage of the public namespace the database
-	// uses. With any other value the layout is detected, and opening fails if it is ambiguous.
+	// Layout selects the tenant ID under which the public namespace is stored: "2" for the empty ID of
+	// Nacos 2, or "3" for the ID "public" of Nacos 3. With any other value the layout is detected, and
+	// opening fails if it is ambiguous.
 	Layout string
-	// Nacos is the major version of Nacos that the server's settings belong to: 3, 2 for Nacos 1 and
-	// 2, or 0 if it is unknown. It decides the layout if the rows allow both.
+	// Nacos is the major version of Nacos that the server's settings were written for. It is 0 if the
+	// version is unknown, and 2 for every version before 3. It decides the layout if the stored configs
+	// fit both layouts.
 	Nacos int
-	// Takeover records in the database that its servers read their settings as Nacos does; see
-	// [UsedByEarlierRelease].
+	// Takeover stores a mark in the database, which says that its servers interpret their settings as
+	// Nacos does. [UsedByEarlierRelease] returns false for a database with this mark.
 	Takeover bool
 	// Zone is the time zone in which Nacos ran. It applies if the URL specifies no zone and the
 	// database has not been used with a different one. If it is empty, the local zone is used.
@@ -87,18 +89,18 @@ type externalDB struct {
 	rehearsal     bool        // validate writes instead of executing them; see RehearseExternal
 	layoutSetting string      // "2" or "3" forces that Nacos layout; otherwise it is detected
 	nacosVersion  int         // ExternalOptions.Nacos
-	takeover      takeover
+	takeover      takeover    // whether the database was taken over from Nacos 3
 	zone          zoneResolver
 	digests       digestMemo
-	historyIDs    historyIDs
-	epoch         epochGuard
+	historyIDs    historyIDs // whether the IDs of history rows are allocated in order
+	epoch         epochGuard // rejects writes after another cluster has replaced this one
 
 	primary atomic.Pointer[primaryHost] // nil while the database is unavailable
 
 	// Only the goroutine that probes uses these fields.
-	lastPrimary *primaryHost // survives an outage
-	started     bool         // the first probe has ended
-	generation  generationFile
+	lastPrimary *primaryHost   // survives an outage
+	started     bool           // the first probe has ended
+	generation  generationFile // remembers the primary across restarts
 
 	wasNacos3     atomic.Bool // the last connection found the layout of Nacos 3
 	createdSchema atomic.Bool // this process created the Nacos tables
@@ -115,8 +117,8 @@ type dataSource struct {
 
 	name    string // "host:port/database"
 	db      *gorm.DB
-	watch   dumpWatch
-	wasUsed bool // the host has been the primary; only probes use it
+	watch   dumpWatch // detects that a DBA is loading an SQL dump, which replaces the tables one by one
+	wasUsed bool      // the host has been the primary; only probes use it
 
 	layoutSetting string // the URL's pharosLayout parameter
 }
@@ -163,21 +165,26 @@ func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, 
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
 	e.stop = stop
 	e.done.Go(func() { e.hosts.EnforceStallLimits(run) })
-	err := e.start(ctx, o)
-	if err != nil {
-		// Only an outage is tolerated, and only if the read cache can serve reads meanwhile.
-		canUseCache := !errors.Is(err, dbhost.ErrWouldCreate) && e.cache != nil && !e.cache.isUnfilled(ctx)
-		onlyHostMisconfigured := errors.Is(err, dbhost.ErrMisconfigured) && len(e.sources) == 1
-		if !canUseCache || !errors.Is(err, ErrUnavailable) || onlyHostMisconfigured {
-			return nil, errors.Join(err, e.close())
-		}
+	outage := e.start(ctx, o)
+	if outage != nil && !e.canStartDespite(ctx, outage) {
+		return nil, errors.Join(outage, e.close())
 	}
 	if rehearsal {
 		return d, nil
 	}
-	e.tracker.start(ctx, run, &e.done, err)
+	e.tracker.start(ctx, run, &e.done, outage)
 	e.done.Go(func() { e.monitorPrimary(run) })
 	return d, nil
+}
+
+// canStartDespite reports whether err is an outage during which the read cache can serve reads.
+func (e *externalDB) canStartDespite(ctx context.Context, err error) bool {
+	if errors.Is(err, dbhost.ErrWouldCreate) { // a rehearsal has found an empty database
+		return false
+	}
+	hasFilledCache := e.cache != nil && !e.cache.isUnfilled(ctx)
+	onlyHostMisconfigured := errors.Is(err, dbhost.ErrMisconfigured) && len(e.sources) == 1
+	return hasFilledCache && errors.Is(err, ErrUnavailable) && !onlyHostMisconfigured
 }
 
 // openPools creates a connection pool for each host, without connecting.
@@ -218,8 +225,9 @@ func (e *externalDB) close() error {
 func (e *externalDB) unavailableError() error { return e.hosts.Outage() }
 
 // diagnose requests a probe if the error of a statement suggests that the primary is down or that its
-// schema has changed. It returns a temporary error if a dump or a new column explains err, and err
-// otherwise.
+// schema has changed. It returns errDumpLoading if a loading dump explains err, and
+// dbhost.ErrPrecondition if a new mandatory column does. Both tell the caller to retry later. Otherwise, it
+// returns err.
 func (e *externalDB) diagnose(ctx context.Context, c *primaryHost, err error) error {
 	switch class := dbhost.ClassOf(err); {
 	case errors.Is(err, errDumpLoading): // already diagnosed
@@ -283,7 +291,8 @@ func (e *externalDB) querier(mode readMode) (querier, error) {
 // use. requiredTable returns "" if the op needs no such table.
 type tableRequirer interface{ requiredTable(l *layout) string }
 
-// apply runs op in its own transaction, then notifies the observers and the read cache.
+// apply runs op in its own transaction, then notifies the observers and the read cache. It rejects op while
+// a dump is loading. The write locks of the configs that op changes are held until after the notification.
 func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	c := e.primary.Load()
 	if c == nil {
@@ -309,18 +318,19 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	wasByTime := c.layout.isHistoryByTime()
 	done := e.db.beginAttempt(op)
 	defer func() { done(err) }()
+	// The checks follow op in its transaction, so that they are current at the commit, and can roll op back.
 	run := func(tx *txn, isRetry bool) (err error) {
 		res, err = e.db.runReinstating(ctx, tx, op)
 		if f := fenceOf(ctx); err == nil && f != nil && f.Check != nil {
-			err = f.Check(ctx)
+			err = f.Check(ctx) // the caller's own precondition
 		}
-		if err == nil && res.Created && !isRetry {
+		if err == nil && res.Created && !isRetry { // before a retry, transactOp has ruled out a dump
 			err = e.checkCreation(ctx, c, tx, op)
 		}
 		if err != nil {
 			return err
 		}
-		return e.epoch.check(ctx, tx.querier())
+		return e.epoch.check(ctx, tx.querier()) // fails if another cluster has replaced this one
 	}
 	if err = e.transactOp(ctx, c, run); errors.Is(err, dbhost.ErrNotRehearsed) {
 		return Result{N: 1}, nil // a rehearsal reports success for a write that it cannot validate

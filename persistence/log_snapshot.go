@@ -10,7 +10,7 @@ import (
 
 // Snapshot returns a point-in-time copy of the database. It returns as soon as the copy's read
 // transaction has begun, and finishes copying in the background, so that a large file does not
-// delay later entries. Close the reader before the next call.
+// delay later Raft log entries. Close the reader before the next call.
 func (l Log) Snapshot() (io.ReadCloser, error) {
 	f := l.db.file
 	path := f.path + snapshotSuffix

@@ -3,6 +3,7 @@ package persistence
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,8 +15,10 @@ type trackedDatabase struct{ *tracker }
 
 // Snapshot implements reconcile.Database.
 func (t trackedDatabase) Snapshot(ctx context.Context, read func(context.Context) error) error {
-	if t.cache != nil && t.cache.isStarting.Load() { // no client is waiting yet, so the queue need not overflow
-		_ = t.cache.flush(ctx, writeTimeout)
+	// Startup reads every config, faster than the read cache can store them. No client is waiting yet, so
+	// let the cache's write queue drain before each batch, instead of overflowing it.
+	if t.cache != nil && t.cache.isStarting.Load() {
+		_ = t.cache.flush(ctx, writeTimeout) // a slow or failing cache must not stop the read
 	}
 	return t.db.external.snapshot(ctx, read)
 }
@@ -54,20 +57,14 @@ func (t trackedDatabase) Published(ctx context.Context, all []reconcile.Publish)
 	if err != nil {
 		return nil, err
 	}
-	// Select each row by ID. If p.Replaced is set, the history must also have a row with that content, unless
-	// the history row of the publish is missing too.
 	var anyOf predicate
 	for _, p := range all {
-		cond, args := "c.id = ?", []any{p.ID}
-		if p.Replaced != "" {
-			row := predicateOf(q.layout.matchKey("h.", ConfigKey(p.Key))).with(q.layout.mainVersionRows()).
-				and("h.op_type <> 'I' AND h.md5 = ? AND "+q.layout.between("h.nid"), p.Replaced, p.First, p.HistoryID)
-			cond += " AND (EXISTS (SELECT 1 FROM his_config_info h" + row.where() + ") OR NOT EXISTS (SELECT 1 FROM his_config_info WHERE nid = ?))"
-			args = append(append(args, row.args...), p.HistoryID)
-		}
-		anyOf.conds, anyOf.args = append(anyOf.conds, cond), append(anyOf.args, args...)
+		cond, args := publishedCondition(q.layout, p)
+		anyOf.conds = append(anyOf.conds, cond)
+		anyOf.args = append(anyOf.args, args...)
 	}
-	rows, err := q.mainVersions(ctx, "("+strings.Join(anyOf.conds, " OR ")+")", anyOf.args, new(int))
+	var bytesRead int
+	rows, err := q.mainVersions(ctx, "("+strings.Join(anyOf.conds, " OR ")+")", anyOf.args, &bytesRead)
 	if errors.Is(err, errBatchFull) { // the tracker then reads these configs in smaller batches
 		return nil, nil
 	}
@@ -75,6 +72,24 @@ func (t trackedDatabase) Published(ctx context.Context, all []reconcile.Publish)
 		configs = append(configs, versions{Main: new(rows[i])}.toConfig(rows[i].ConfigKey))
 	}
 	return configs, err
+}
+
+// publishedCondition selects the row of a published config, under the alias c.
+//
+// If the publish replaces content that this node serves, that content must not be lost. The row is then
+// selected only if the history has that content, or if a cleanup has already deleted the history row of
+// the publish, and with it the older rows.
+func publishedCondition(l *layout, p reconcile.Publish) (cond string, args []any) {
+	if p.Replaced == "" {
+		return "c.id = ?", []any{p.ID}
+	}
+	replacedRow := predicateOf(l.matchKey("h.", ConfigKey(p.Key))).
+		with(l.mainVersionRows()).
+		and("h.op_type <> 'I' AND h.md5 = ?", p.Replaced).
+		and(l.between("h.nid"), p.First, p.HistoryID)
+	isPreserved := "EXISTS (SELECT 1 FROM his_config_info h" + replacedRow.where() + ")"
+	const isCleanedUp = "NOT EXISTS (SELECT 1 FROM his_config_info WHERE nid = ?)"
+	return "c.id = ? AND (" + isPreserved + " OR " + isCleanedUp + ")", slices.Concat([]any{p.ID}, replacedRow.args, []any{p.HistoryID})
 }
 
 // Rows implements reconcile.Database.
@@ -97,13 +112,16 @@ func (t trackedDatabase) KeysOf(ctx context.Context, ids []int64) (all []reconci
 
 // CompareNames implements reconcile.Database.
 func (t trackedDatabase) CompareNames(ctx context.Context, found reconcile.Hints) error {
-	return t.compare(OnPrimary(ctx), allRanges()[:1], true, found) // main versions, names only
+	const namesOnly = true
+	mainVersions := allRanges()[:1]
+	return t.compare(OnPrimary(ctx), mainVersions, namesOnly, found)
 }
 
 // trackedNode implements reconcile.Node. The content of a change is a versions value, or the *Event of
 // a local write.
 type trackedNode struct{ *tracker }
 
+// eventOf converts a change to the event that the observers and the read cache receive.
 func eventOf(c *reconcile.Change) *Event {
 	if e, ok := c.Content.(*Event); ok {
 		return e
@@ -116,9 +134,9 @@ func eventOf(c *reconcile.Change) *Event {
 	switch c.Part {
 	case reconcile.Main:
 		e.Kind = MainChanged
-	case reconcile.Metadata:
+	case reconcile.Metadata: // a held config is parked: it gets an ID that the database cannot assign to another row
 		e.Kind, e.Main = MetadataChanged, &ConfigInfo{ID: parkedID(e.Key, "")}
-	case reconcile.Nothing:
+	case reconcile.Nothing: // the change only carries records; the read cache ignores metadata without a parked ID
 		e.Kind, e.Main = MetadataChanged, &ConfigInfo{}
 	default:
 	}
@@ -155,7 +173,7 @@ func (t trackedNode) HeldContent(ctx context.Context, k reconcile.Key) reconcile
 // Store implements reconcile.Node.
 func (t trackedNode) Store(c reconcile.Change) bool {
 	e := eventOf(&c)
-	t.touch(e)
+	t.touch(e) // the next scan must compare this config
 	return t.cache != nil && t.cache.addEvent(e, c.Records)
 }
 
@@ -175,7 +193,7 @@ func (t trackedNode) Schedule(task reconcile.Task) {
 		t.requestAll()
 	case reconcile.SendRecords:
 		t.wakeRecorder.notify()
-	case reconcile.ReopenRecords:
+	case reconcile.ReopenRecords: // scheduled only if there is a read cache, which stores the records
 		t.cache.addOp(reopenRecords{})
 	case reconcile.SaveCheckpoint:
 		t.checkpoint()

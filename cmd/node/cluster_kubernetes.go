@@ -17,9 +17,9 @@ import (
 // The name of a new Kubernetes service may take 30 seconds to resolve.
 const maxPodLookups = 60
 
-// preserveStandaloneMode keeps a server with existing standalone data in standalone mode if only
-// the environment variables of the Nacos Helm chart select cluster mode. Earlier versions ignored
-// those variables, so each pod may have its own data.
+// preserveStandaloneMode keeps a server with existing standalone data in standalone mode when nothing
+// but the environment variables of the Nacos Helm chart selects cluster mode. These variables set
+// Cluster.Pods. Earlier versions ignored them, so each pod may have its own data.
 func (e *env) preserveStandaloneMode(ctx context.Context, open embeddedOpener) error {
 	c := &e.settings.Cluster
 	if !c.Pods || c.Standalone || len(c.MemberList) > 0 || c.ConfFile != "" {
@@ -67,7 +67,7 @@ const rpcQuorum = "node.quorum"
 type quorumStatus struct {
 	HasLeader bool `json:"hasLeader"`
 	Voters    int  `json:"voters"`
-	IsNew     bool `json:"isNew,omitempty"` // started empty and has not caught up, so its disk is not from the old cluster
+	IsNew     bool `json:"isNew,omitempty"` // the node started with an empty disk, and has not caught up with a leader
 }
 
 func (p *clusterPart) handleQuorum(context.Context, struct{}) (quorumStatus, error) {
@@ -77,10 +77,13 @@ func (p *clusterPart) handleQuorum(context.Context, struct{}) (quorumStatus, err
 // voterCount returns the number of voters in this node's Raft log, or 0 without a log.
 func (p *clusterPart) voterCount() int { return toRaftState(p.raft.Stats()).Voters }
 
-// checkMissingPods records whether a quorum needs members that do not exist in DNS, and logs when
-// that becomes true. Under the OrderedReady policy, Kubernetes creates the next pod only after this
-// pod is ready. It does nothing if the pods start in parallel: no pod then waits for this one, and a
-// missing name is only a stale entry in a DNS cache.
+// checkMissingPods prevents a deadlock in a StatefulSet. Under the OrderedReady policy, Kubernetes creates
+// the next pod only after this pod is ready, but this pod needs the other pods to elect a leader. While no
+// node has a leader and pods are missing from DNS, checkMissingPods therefore sets p.awaitingPods, which
+// lets this pod pass its readiness probes.
+//
+// If the pods start in parallel, no pod waits for this one, and the check is skipped. A missing name is
+// then only a stale entry in a DNS cache.
 func (p *clusterPart) checkMissingPods(ctx context.Context) {
 	if p.env.settings.Cluster.ParallelStart {
 		return
@@ -88,15 +91,19 @@ func (p *clusterPart) checkMissingPods(ctx context.Context) {
 	existing, memberCount := p.members.Existing(ctx)
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	// Also compare with the Raft voters, because the member list forgets deleted pods.
-	missing := existing <= memberCount/2 || existing < p.voterCount()
+	lacksQuorum := existing <= memberCount/2
+	// The member list forgets deleted pods, but the Raft log does not. Even one missing voter counts, because
+	// a cluster that has lost its quorum is rebuilt only once every pod exists.
+	lacksVoter := existing < p.voterCount()
+	missing := lacksQuorum || lacksVoter
 	for _, a := range cluster.Ask[struct{}, quorumStatus](ctx, p.members, p.peer, rpcQuorum, struct{}{}) {
-		if a.Value.HasLeader { // a quorum exists, so a rolling update must wait until this node is a voter
+		// With a leader, there is no deadlock. This pod must then stay unready until it is a voter, so that a
+		// rolling update does not replace the next pod too early.
+		if a.Value.HasLeader {
 			missing = false
 			break
 		}
-		// A node with a new disk has no vote and knows no voters, so use the peer's voter count too. A single
-		// missing voter counts, because a recovery needs every pod.
+		// A node with a new disk has no vote and knows no voters, so use the peer's voter count too.
 		missing = missing || existing < a.Value.Voters
 	}
 	wasMissing := p.awaitingPods.Swap(missing)

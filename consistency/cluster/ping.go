@@ -289,10 +289,7 @@ func (m *Membership) handleJoin(_ context.Context, r joinRequest) (joinResponse,
 	m.mu.Lock()
 	e, known := m.roster[r.Addr]
 	member := m.members[r.Addr] != nil
-	duplicate := r.ID == m.opt.ID
-	for a, x := range m.members {
-		duplicate = duplicate || (a != r.Addr && x.ID == r.ID && x.State != Down)
-	}
+	duplicate := m.isIDInUseElsewhere(r.ID, r.Addr)
 	m.mu.Unlock()
 	if duplicate {
 		return joinResponse{}, errDuplicateID
@@ -317,6 +314,17 @@ func (m *Membership) handleJoin(_ context.Context, r joinRequest) (joinResponse,
 	defer m.mu.Unlock()
 	all := slices.Collect(maps.Keys(m.members))
 	return joinResponse{Roster: maps.Clone(m.roster), Members: append(all, m.opt.Self)}, nil
+}
+
+// isIDInUseElsewhere reports whether this node, or a running member at an address other than addr, has
+// the given ID. m.mu must be held.
+func (m *Membership) isIDInUseElsewhere(id, addr string) bool {
+	for a, x := range m.members {
+		if a != addr && x.ID == id && x.State != Down {
+			return true
+		}
+	}
+	return id == m.opt.ID
 }
 
 // joinCluster sends join requests to the other members until a member either accepts the request or

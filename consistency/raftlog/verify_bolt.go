@@ -127,7 +127,7 @@ func (b *boltFile) isValidPage(page, low, high []byte) bool {
 			return false
 		}
 		key, value := element[start:start+keySize], element[start+keySize:start+keySize+valueSize]
-		if bytes.Compare(key, low) < 0 || (high != nil && bytes.Compare(key, high) >= 0) {
+		if !isKeyInRange(key, low, high) {
 			return false
 		}
 		if kind == boltBranchPage && !b.isValidTree(binary.NativeEndian.Uint64(element[8:]), key, high) {
@@ -140,6 +140,11 @@ func (b *boltFile) isValidPage(page, low, high []byte) bool {
 		high = key
 	}
 	return true
+}
+
+// isKeyInRange reports whether low <= key < high. A nil high means that there is no upper bound.
+func isKeyInRange(key, low, high []byte) bool {
+	return bytes.Compare(key, low) >= 0 && (high == nil || bytes.Compare(key, high) < 0)
 }
 
 // isValidBucket checks a bucket. Its header starts with the ID of its root page, or with 0 if that page

@@ -9,7 +9,7 @@ import (
 // rpcHolds is the peer request that finds the node with a plan.
 const rpcHolds = "bulk.holds"
 
-// planKey identifies a plan. It includes the user, so that another user's plan cannot be told from a
+// planKey identifies a plan. It includes the user, so that another user's plan is indistinguishable from a
 // missing plan.
 type planKey struct {
 	User string `json:"user"`

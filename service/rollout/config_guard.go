@@ -114,11 +114,10 @@ func (c *Configs) check(ctx context.Context, key doctable.Key, r doctable.Record
 	if g.Withdrawn {
 		if err = c.repairCanaries(ctx, k, &g); err == nil {
 			return nil
-		} else {
-			g.Repair = repairImpossible
-			if config.Transient(err) {
-				g.Repair = "" // nothing was sent
-			}
+		}
+		g.Repair = repairImpossible
+		if config.Transient(err) {
+			g.Repair = "" // nothing was sent
 		}
 	} else {
 		err = c.performStep(ctx, k, &g, w.base)

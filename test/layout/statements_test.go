@@ -1,6 +1,7 @@
 package layout_test
 
 import (
+	"cmp"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -52,7 +53,7 @@ func TestPlainStatementRules(t *testing.T) {
 		}
 		got := ""
 		for n := range ast.Preorder(function) {
-			got += adviceFor(n)
+			got = cmp.Or(got, adviceFor(n))
 		}
 		if got != tc.want {
 			t.Errorf("%s: got %q, want %q", tc.code, got, tc.want)

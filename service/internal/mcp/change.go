@@ -108,10 +108,10 @@ func (c *change) put(ctx context.Context, k config.Key, doc object) error {
 	if md5, err := c.md5(ctx, k); err != nil || md5 == config.ExpectAbsent {
 		return err
 	}
-	if config.CheckKey(k) != nil { // Nacos stores invalid data IDs; such a config is left in place
-		return nil
+	if config.CheckKey(k) == nil {
+		return c.configs.RemoveExactly(ctx, k, "", c.by)
 	}
-	return c.configs.RemoveExactly(ctx, k, "", c.by)
+	return nil // Nacos stores invalid data IDs; such a config is left in place
 }
 
 // putIndex plans to write x, or to remove it if it has no versions. The stored index must be the one
