@@ -89,7 +89,7 @@ type externalDB struct {
 	rehearsal     bool        // validate writes instead of executing them; see RehearseExternal
 	layoutSetting string      // "2" or "3" forces that Nacos layout; otherwise it is detected
 	nacosVersion  int         // ExternalOptions.Nacos
-	takeover      takeover    // whether the database was taken over from Nacos 3
+	takeover      takeover    // the value of the mark of ExternalOptions.Takeover: whether the database came from Nacos 3
 	zone          zoneResolver
 	digests       digestMemo
 	historyIDs    historyIDs // whether the IDs of history rows are allocated in order
@@ -317,14 +317,15 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	var res Result
 	wasByTime := c.layout.isHistoryByTime()
 	done := e.db.beginAttempt(op)
-	defer func() { done(err) }()
-	// The checks follow op in its transaction, so that they are current at the commit, and can roll op back.
+	defer func() { done(err) }() // reports the result of transactOp below
+	// Three checks run after op, in its transaction, so that each can roll op back.
 	run := func(tx *txn, isRetry bool) (err error) {
 		res, err = e.db.runReinstating(ctx, tx, op)
 		if f := fenceOf(ctx); err == nil && f != nil && f.Check != nil {
 			err = f.Check(ctx) // the caller's own precondition
 		}
-		if err == nil && res.Created && !isRetry { // before a retry, transactOp has ruled out a dump
+		// An unexpected creation can mean that a dump is loading. transactOp retries only after it has ruled that out.
+		if err == nil && res.Created && !isRetry {
 			err = e.checkCreation(ctx, c, tx, op)
 		}
 		if err != nil {

@@ -76,9 +76,9 @@ func (t trackedDatabase) Published(ctx context.Context, all []reconcile.Publish)
 
 // publishedCondition selects the row of a published config, under the alias c.
 //
-// If the publish replaces content that this node serves, that content must not be lost. The row is then
-// selected only if the history has that content, or if a cleanup has already deleted the history row of
-// the publish, and with it the older rows.
+// If the publish replaces content that this node serves, the config is selected only if the history has
+// that content, or if a cleanup has already deleted that part of the history. For a config that is not
+// selected, the tracker reads the config again with its history, and saves the replaced content.
 func publishedCondition(l *layout, p reconcile.Publish) (cond string, args []any) {
 	if p.Replaced == "" {
 		return "c.id = ?", []any{p.ID}
@@ -134,9 +134,12 @@ func eventOf(c *reconcile.Change) *Event {
 	switch c.Part {
 	case reconcile.Main:
 		e.Kind = MainChanged
-	case reconcile.Metadata: // a held config is parked: it gets an ID that the database cannot assign to another row
+	case reconcile.Metadata:
+		// Local metadata writes have returned above. The tracker itself changes metadata only to park a held
+		// config, which gives it an ID that the database cannot assign to another row.
 		e.Kind, e.Main = MetadataChanged, &ConfigInfo{ID: parkedID(e.Key, "")}
-	case reconcile.Nothing: // the change only carries records; the read cache ignores metadata without a parked ID
+	case reconcile.Nothing:
+		// The change only carries pending history rows. A metadata event without a parked ID has no effect.
 		e.Kind, e.Main = MetadataChanged, &ConfigInfo{}
 	default:
 	}
