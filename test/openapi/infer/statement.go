@@ -17,6 +17,8 @@ type frame struct {
 	returnsError    bool // the last result is an error
 	inErrorBranch   bool // the current branch handles an error
 	mayHaveReturned bool // an earlier branch may have returned without an error
+
+	pathEnding ast.Expr // was appended to a route's path, whose handler has not been replaced yet
 }
 
 // invoke runs a function and returns its results, nil if they are unknown.
@@ -146,7 +148,7 @@ func (f *frame) assign(to ast.Expr, v value) {
 	}
 }
 
-// derivedRow records r.Path, r.Do = r.Path+"/ending", wrap(r.Do) as the route "* /ending".
+// derivedRow records r.Path = r.Path+"/ending", followed by r.Do = wrap(r.Do), as the route "* /ending".
 func (f *frame) derivedRow(s *ast.AssignStmt) {
 	fields := map[string]ast.Expr{}
 	for i, from := range s.Rhs {
@@ -154,8 +156,12 @@ func (f *frame) derivedRow(s *ast.AssignStmt) {
 			fields[to.Sel.Name] = from
 		}
 	}
-	if path, ok := fields["Path"].(*ast.BinaryExpr); ok && fields["Do"] != nil {
-		f.rows = append(f.rows, map[string]value{"Method": stringValue("*"), "Path": f.eval(path.Y), "Do": f.eval(fields["Do"])})
+	if path, ok := fields["Path"].(*ast.BinaryExpr); ok {
+		f.pathEnding = path.Y
+	}
+	if f.pathEnding != nil && fields["Do"] != nil {
+		f.rows = append(f.rows, map[string]value{"Method": stringValue("*"), "Path": f.eval(f.pathEnding), "Do": f.eval(fields["Do"])})
+		f.pathEnding = nil
 	}
 }
 
