@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer/peertest"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/historytail"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/shared"
 	"github.com/pharos-registry/pharos/test/support/database"
@@ -157,12 +158,18 @@ func TestBulkEdit(t *testing.T) {
 		n := s.nodes[0]
 		const purged = 2
 		ids := []int{127, 256, 383, 512, 4000, 9000, 9300}
+		cursor, err := historytail.End(t.Context(), n.db)
+		st.Must(t, err)
 		for i, id := range ids {
 			n.publish(numbered(i), fmt.Sprint("old", i))
 			execSQL(t, s.raw, fmt.Sprintf("UPDATE config_info SET id = %d WHERE data_id = 'c%d'", id, i))
 		}
 		st.Must(t, n.config.Load(t.Context()))
-		st.Must(t, n.db.Sync(t.Context(), persistence.SyncScope{History: &persistence.HistoryTail{}})) // otherwise, the purge looks like a lost write
+		// Only a history that the node has read can be purged.
+		batch, err := cursor.Read(t.Context(), n.db)
+		st.Must(t, err)
+		tail := persistence.HistoryTail{Rows: batch.Rows, Last: batch.Rows[len(batch.Rows)-1], Unread: cursor.Unread()}
+		st.Must(t, n.db.Sync(t.Context(), persistence.SyncScope{History: &tail}))
 		execSQL(t, s.raw, fmt.Sprintf("DELETE FROM his_config_info WHERE data_id = 'c%d'", purged))
 		execSQL(t, s.raw, "UPDATE config_info SET content = 'new', gmt_modified = '2037-01-01 00:00:00'")
 		st.Must(t, n.db.Sync(t.Context(), persistence.SyncScope{Modified: true}))

@@ -14,7 +14,7 @@
 //     Either the node has read the row of the config's last change and all its rows are gone, or a
 //     cleanup has removed the row of the change while the node was stopped. A hold, a move or a
 //     recognized restore is no purge, and neither is a change whose record waited through a restart
-//     or a reconnect.
+//     or a reconnect, or that was found just after a reconnect.
 //  4. A row that keeps its ID and creation time under another name has moved. That is recorded as a
 //     deletion and a creation (step.go).
 //  5. Configs that vanish without a deletion in the history are held, which means still served, if at

@@ -36,8 +36,9 @@ func (t *Tracker) Resolve(ctx context.Context, tx Ledger, records []Record) ([]O
 		// Missing history is no sign of a purge if a restore may have removed it while the record waited.
 		for i, r := range records {
 			waitedThroughRestart := !r.Found.After(t.started)
-			waitedThroughReconnect := !r.Found.After(t.state.reconnected)
-			records[i].Keep = r.Keep || t.state.Rewind.Confirmed || waitedThroughRestart || waitedThroughReconnect
+			// A restore can go unrecognized, if a new history row has both the ID and the time of a removed row.
+			foundAroundReconnect := r.Found.Sub(t.state.reconnected) < settleTime
+			records[i].Keep = r.Keep || t.state.Rewind.Confirmed || waitedThroughRestart || foundAroundReconnect
 		}
 	})
 	outcomes, err := findNeeded(ctx, tx, records)

@@ -33,7 +33,8 @@ func TestSchedules(t *testing.T) {
 // in the history, all nodes must converge, and servers alone must cause no record.
 func testRaceSchedules(t *testing.T) {
 	regressions := []uint64{
-		100311, // a restore removes a publish before its node has read the history row, and the node restarts
+		100311,     // a restore removes a publish before its node has read the history row, and the node restarts
+		3315312923, // after a restore, a new history row has the ID and the time of the last row that a node has read
 	}
 	schedule.EachCheap(t, 200, func(t *testing.T, seed uint64) {
 		t.Helper()
