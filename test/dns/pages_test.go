@@ -15,7 +15,7 @@ func afterQuickStart(t *testing.T) *manual.Shell {
 
 func TestServicesPage(t *testing.T) {
 	if enterNamespaces(t, "curl") {
-		afterQuickStart(t).Await(manual.Code(t, "services.md", "console"))
+		afterQuickStart(t).Await(manual.Code(t, "services.md", "console") + manual.Code(t, "catalog.md", "console"))
 	}
 }
 

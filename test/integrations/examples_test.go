@@ -31,7 +31,7 @@ const (
 		grpcOption + "timeout=100000" + grpcOption + "server.check.timeout=100000" + grpcOption + "channel.capability.negotiation.timeout=100000"
 )
 
-// examples returns the example programs of docs/connect.md. They are built like products, but do
+// examples returns the example programs of docs/connect.md and docs/sdks.md. They are built like products, but do
 // not use the driver protocol.
 func examples() []*product {
 	const java = `cd "$WORK"; exec java ` + exampleJVMOptions
@@ -52,22 +52,27 @@ func examples() []*product {
 
 func (p *product) isExample() bool { return strings.HasPrefix(p.ID, examplePrefix) }
 
-func readDocsPage(t *testing.T, name string) string {
+// readDocsPage returns the concatenated text of pages under docs.
+func readDocsPage(t *testing.T, names ...string) string {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/" + name)
-	st.Must(t, err)
-	return string(text)
+	var all []byte
+	for _, name := range names {
+		text, err := os.ReadFile("../../docs/" + name)
+		st.Must(t, err)
+		all = append(all, text...)
+	}
+	return string(all)
 }
 
 // Each code block on the page must follow a link to its source file and be identical to that file.
 func TestExamplesMatchPage(t *testing.T) {
-	checkPageShows(t, "connect.md", examples())
-	checkPageShows(t, "testing.md", appTests())
+	checkPageShows(t, examples(), "connect.md", "sdks.md")
+	checkPageShows(t, appTests(), "testing.md")
 }
 
-func checkPageShows(t *testing.T, page string, programs []*product) {
+func checkPageShows(t *testing.T, programs []*product, pages ...string) {
 	t.Helper()
-	blocks := regexp.MustCompile("(?s)(?:\\(\\.\\./test/integrations/([^)]+)\\):\n\n)?```(\\w+)\n(.*?)```").FindAllStringSubmatch(readDocsPage(t, page), -1)
+	blocks := regexp.MustCompile("(?s)(?:\\(\\.\\./test/integrations/([^)]+)\\):\n\n)?```(\\w+)\n(.*?)```").FindAllStringSubmatch(readDocsPage(t, pages...), -1)
 	var shown []string
 	for _, m := range blocks {
 		file, language, code := m[1], m[2], m[3]
@@ -76,12 +81,12 @@ func checkPageShows(t *testing.T, page string, programs []*product) {
 		}
 		shown = append(shown, file)
 		if text, err := os.ReadFile(file); err != nil || string(text) != code {
-			t.Errorf("docs/%s differs from the file %q (%v) in:\n%s", page, file, err, code)
+			t.Errorf("a block in %v differs from the file %q (%v):\n%s", pages, file, err, code)
 		}
 	}
 	for _, p := range programs {
 		if !slices.ContainsFunc(shown, func(file string) bool { return strings.HasPrefix(file, p.dir) }) {
-			t.Errorf("docs/%s does not show %s", page, p.ID)
+			t.Errorf("%v do not show %s", pages, p.ID)
 		}
 	}
 }
@@ -172,12 +177,12 @@ func runExample(t *testing.T, p *product, withToken bool) {
 	awaitOutput("config: greeting=welcome")
 }
 
-// commandsUnder returns the first shell block under a heading of docs/connect.md.
+// commandsUnder returns the first shell block under a heading of docs/connect.md or docs/sdks.md.
 func commandsUnder(t *testing.T, heading string) string {
 	t.Helper()
-	m := regexp.MustCompile("(?s)\n## " + heading + "\n.*?```sh\n(.*?)```").FindStringSubmatch(readDocsPage(t, "connect.md"))
+	m := regexp.MustCompile("(?s)\n## " + heading + "\n.*?```sh\n(.*?)```").FindStringSubmatch(readDocsPage(t, "connect.md", "sdks.md"))
 	if m == nil {
-		t.Fatalf("docs/connect.md has no commands below %q", heading)
+		t.Fatalf("the pages have no commands below %q", heading)
 	}
 	return m[1]
 }

@@ -216,11 +216,11 @@ func (d workspace) write(name, text string) {
 	must(d.t, os.WriteFile(name, []byte(text), 0o600))
 }
 
-// manualBlocks returns the code blocks of docs/migration.md in a language. replace holds pairs of
+// manualBlocks returns the code blocks of a page under docs in a language. replace holds pairs of
 // old and new strings.
-func manualBlocks(t *testing.T, language string, replace ...string) (blocks []string) {
+func manualBlocks(t *testing.T, page, language string, replace ...string) (blocks []string) {
 	t.Helper()
-	for _, block := range manual.Blocks(t, "migration.md", language) {
+	for _, block := range manual.Blocks(t, page, language) {
 		blocks = append(blocks, strings.NewReplacer(replace...).Replace(block))
 	}
 	return blocks

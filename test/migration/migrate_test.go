@@ -25,7 +25,7 @@ func migrateAndRollBack(t *testing.T, hidden string) {
 	t.Helper()
 	old, fresh := start(t, nil).withAdmin(), start(t, nil).withAdmin()
 	d := newWorkspace(t, "PHAROS_FROM_PASSWORD="+password, "PHAROS_PASSWORD="+password)
-	steps := manualBlocks(t, "console", "old:8848", old.asNacos(hidden), "new:8848", fresh.Addr(), "$ pharos ", "", " &", " --interval 100ms --grace 5m")
+	steps := manualBlocks(t, "migration.md", "console", "old:8848", old.asNacos(hidden), "new:8848", fresh.Addr(), "$ pharos ", "", " &", " --interval 100ms --grace 5m")
 	step := func(i, status int) {
 		t.Helper()
 		lines := strings.Split(steps[i], "\n")
@@ -155,10 +155,10 @@ func TestMigrationErrors(t *testing.T) {
 	old.withAdmin()
 	d.run("migrate --from "+old.URL(""), 5, "administrator")
 	d = newWorkspace(t, "PHAROS_FROM_PASSWORD="+password) // the manual's file sets no user
-	d.write("link.yaml", manualBlocks(t, "yaml", "east:8848", old.Addr(), "west:8848", fresh.Addr())[0])
+	d.write("link.yaml", manualBlocks(t, "replication.md", "yaml", "east:8848", old.Addr(), "west:8848", fresh.Addr())[0])
 	d.run("replicate link.yaml --check", 7, "namespace shop: not found on either server")
 	fresh.do("POST /v1/console/namespaces?customNamespaceId=id-7&namespaceName=shop")
 	d.run("replicate link.yaml --check", 7, "use its ID instead: id-7")
-	d.write("link.yaml", manualBlocks(t, "yaml", "east:8848", old.Addr(), "west:8848", fresh.Addr(), ", shop]", "]")[0])
+	d.write("link.yaml", manualBlocks(t, "replication.md", "yaml", "east:8848", old.Addr(), "west:8848", fresh.Addr(), ", shop]", "]")[0])
 	d.run("replicate link.yaml --check", 0, "differences: 0")
 }

@@ -36,7 +36,7 @@ func TestReplicationAfterPartition(t *testing.T) {
 		next.ServeHTTP(w, r)
 	})
 	listen := fmt.Sprint("127.0.0.1:", server.FreePort(t))
-	d.write("link.yaml", manualBlocks(t, "yaml", "east:8848", east.Addr(), "west:8848", wan, "127.0.0.1:9850", listen)[0]+"interval: 100ms\ngrace: 5m\ntimeout: 2m\n")
+	d.write("link.yaml", manualBlocks(t, "replication.md", "yaml", "east:8848", east.Addr(), "west:8848", wan, "127.0.0.1:9850", listen)[0]+"interval: 100ms\ngrace: 5m\ntimeout: 2m\n")
 	monitor, err := client.New(client.Options{Server: "http://" + listen})
 	must(t, err)
 	status := func() (s link.Status) {

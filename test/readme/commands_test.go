@@ -23,3 +23,14 @@ func TestReadmeCurlCommands(t *testing.T) {
 		}
 	}
 }
+
+func TestReadmeLoginCommands(t *testing.T) {
+	need.Program(t, "curl")
+	need.Program(t, "jq")
+	blocks := manual.Blocks(t, "../README.md", "sh")
+	setAPI, _, _ := strings.Cut(blocks[1], "\n")
+	srv := server.Start(t, server.Options{Settings: map[string]string{"nacos.core.auth.enabled": "true", "pharos.auth.admin.password": "your-console-password"}})
+	if got := manual.NewShell(t, srv).Output(setAPI + "\n" + strings.ReplaceAll(blocks[2], "curl ", "curl -sS ")); got != "true" {
+		t.Errorf("the commands print %q, want true", got)
+	}
+}

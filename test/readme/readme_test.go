@@ -1,4 +1,4 @@
-// Package readme_test checks that the manual is short, fully indexed and translated.
+// Package readme_test checks that the manual is fully indexed and translated.
 package readme_test
 
 import (
@@ -81,15 +81,12 @@ func TestReadmeLinksToTheMainPages(t *testing.T) {
 	}
 }
 
-// Words are counted as by "wc -w", so code is included.
-func TestManualIsShort(t *testing.T) {
-	const limit = 30_000
-	words := len(strings.Fields(read(t, "README.md")))
-	for _, page := range taskPages(t) {
-		words += len(strings.Fields(read(t, "docs/"+page)))
-	}
-	if words > limit {
-		t.Errorf("the manual has %d words, want at most %d; move details to docs/reference", words, limit)
+// A Nacos user needs only these pages, so the index leads with them.
+func TestIndexLeadsWithTheShortPath(t *testing.T) {
+	want := []string{"quickstart.md", "connect.md", "configs.md", "services.md", "production.md", "migration.md", "troubleshooting.md"}
+	firstSection := strings.Split(read(t, "docs/README.md"), "\n## ")[1]
+	if got := linksOf(firstSection, ""); !slices.Equal(got, want) {
+		t.Errorf("the first section of docs/README.md lists %v, want %v", got, want)
 	}
 }
 

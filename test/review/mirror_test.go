@@ -16,7 +16,7 @@ import (
 func TestManual(t *testing.T) {
 	t.Parallel()
 	d := workspaceOf(t, manual.AfterQuickStart(t, startWithMasking(t)))
-	d.runTranscript(manual.Code(t, "configs.md", "console"))
+	d.runTranscript(manual.Code(t, "configs.md", "console") + manual.Code(t, "change-control.md", "console"))
 	d.runTranscript(readRepoFile(t, "test/review/testdata/drafts.txt"))
 }
 
