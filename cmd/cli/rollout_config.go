@@ -100,7 +100,7 @@ func printConfigRollout(c *Call, x client.ConfigRollout) error {
 		noteNextConfigStep(c, &x)
 	}()
 	return printReport(c, x, append([]string{line}, describeConfigGuard(c, &x)...), x.Clients, "CLIENT\tAPP\tGETS\tHAS\tSTATE", func(l client.RolloutListener) []any {
-		return []any{l.IP, cmp.Or(l.App, "-"), cmp.Or(l.Gets, "main"), cmp.Or(l.Has, "main"), listenerState(l)}
+		return []any{l.IP, cmp.Or(l.App, "-"), cmp.Or(l.Gets, "current"), cmp.Or(l.Has, "current"), listenerState(l)}
 	})
 }
 

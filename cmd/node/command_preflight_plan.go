@@ -187,7 +187,7 @@ func (p *preflight) describeTokens() (lines []string) {
 		lines = []string{
 			"The server would sign tokens with its own key, and reject the tokens that Nacos issued. Running Go, Python and older Java clients keep a rejected token, which can last over four hours.",
 			"If you are replacing Nacos, first shorten the token lifetime on Nacos (NACOS_AUTH_TOKEN_EXPIRE_SECONDS, or the setting that ends in token.expire.seconds), " +
-				"and wait until the earlier tokens have expired. Otherwise, restart those clients after the swap.",
+				"and wait until the earlier tokens have expired. Otherwise, restart those clients after you replace the server.",
 		}
 	}
 	if p.startup.generatesKey {

@@ -46,6 +46,7 @@ func (h *pageHandlers) capabilities(q *middleware.Request) (any, error) {
 		Features: map[string]bool{
 			"events": true, "metrics": true, "audit": true, "gray": true, "contentSearch": true,
 			"ldap": about.AuthSystem == "ldap", "cluster": about.Mode == "cluster", "dev": about.Dev, "sampleData": about.SampleData,
+			"dns": about.DNS,
 		},
 		Auth:   authState{Enforced: about.Enforced, Login: h.Guard.Closed(), Setup: !h.Auth.HasAdmin(), System: about.AuthSystem},
 		Limits: map[string]int64{"maxContent": about.MaxContent, "maxImport": about.MaxImport, "maxPage": form.MaxRows, "maxTokenLifetime": h.Auth.MaxTokenLifetime().Milliseconds()},

@@ -36,6 +36,7 @@ type About struct {
 	Enforced   bool   // SDK requests require authentication
 	Dev        bool   // this is a development server, which is open by design
 	SampleData bool   // the server runs the sample fleet
+	DNS        bool   // the server responds to DNS queries
 
 	// Build returns the digest of the console files, or "" if they can change at any time. The
 	// first call reads the files.

@@ -27,7 +27,7 @@ func auditChangeRequest(q *middleware.Request, d *review.Draft) {
 			q.Params.Set("groupName", d.Targets[0].Group)
 			q.Params.Set("dataId", d.Targets[0].DataID)
 		}
-		q.After = fmt.Sprintf("draft %s by %s is %s; %d configs: %v", d.ID, d.Author, d.State, len(d.Targets), d.Targets[:min(len(d.Targets), maxListed)])
+		q.After = fmt.Sprintf("change request %s by %s is %s; %d configs: %v", d.ID, d.Author, d.State, len(d.Targets), d.Targets[:min(len(d.Targets), maxListed)])
 	}
 }
 

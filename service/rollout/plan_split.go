@@ -21,7 +21,7 @@ func (p *Plan) prepareSplitUpdate(current *Split) error {
 	x := cmp.Or(current, &Split{})
 	if p.Kind == Swap {
 		if x.hasCanary() && x.Plan == 0 {
-			return service.Errorf(service.Conflict, "cannot swap instances while a rollout controls the traffic of this service; promote the rollout to 100%% instead, or end it first").Keyed("split_stands")
+			return service.Errorf(service.Conflict, "cannot switch instances while a rollout controls the traffic of this service; promote the rollout to 100%% instead, or end it first").Keyed("split_stands")
 		}
 		p.Found = current
 	}

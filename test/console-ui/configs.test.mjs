@@ -260,7 +260,8 @@ test('configs are exported, and the import preview shows the planned changes', {
   await row.getByText('Different').waitFor();
   await row.getByText('Skip').waitFor();
   await page.getByLabel('If a config exists').selectOption('OVERWRITE');
-  await row.getByText('Overwrite').waitFor();
+  await page.getByRole('group', { name: 'Preview' }).getByText('routes.xml').first().waitFor();
+  assert.equal(await row.count(), 0); // each config is listed once
   await page.getByRole('button', { name: 'Import 1 config' }).click();
   await page.getByText(/1 config written/).waitFor();
   assert.match(await on.to.get('v1/cs/configs', { dataId: 'routes.xml', group: 'GATEWAY' }), /route id="1"/);

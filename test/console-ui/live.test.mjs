@@ -26,8 +26,7 @@ test('an SDK client appears as a listener, a subscriber and an instance, and rec
     await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click();
     await program.until((one) => one.hosts?.some((host) => host.port === 9311 && host.weight === 3));
     await page.getByRole('tab', { name: 'Callers' }).click();
-    await page.getByRole('button', { name: 'All subscribers' }).click();
-    await page.getByRole('row', { name: /Nacos/i }).first().waitFor();
+    await page.getByRole('table', { name: 'Subscribers' }).getByRole('row', { name: /Nacos/i }).first().waitFor();
 
     await page.goto(at('/ns/public/configs/DEFAULT_GROUP/sdk.yaml?tab=listeners'));
     await page.getByRole('row', { name: /127\.0\.0\.1.*Current/ }).waitFor();
@@ -101,7 +100,7 @@ test('two namespaces are compared, and missing configs are copied', { skip }, as
   await page.getByRole('checkbox', { name: /payment\.json/ }).click();
   await page.getByRole('checkbox', { name: /DEFAULT_GROUP\/order\.yaml/ }).click();
   await page.getByRole('button', { name: 'Copy to Staging' }).click();
-  const plan = page.getByRole('dialog', { name: 'Copy 2 configs to Staging?' });
+  const plan = page.getByRole('dialog', { name: /^(Copy 2 configs to Staging\?|Finished)$/ });
   await plan.getByText('1 config will be overwritten').waitFor();
   await plan.getByRole('listitem').filter({ hasText: /Update.*order\.yaml/ }).waitFor();
   await plan.getByRole('listitem').filter({ hasText: /Create.*payment\.json/ }).waitFor();

@@ -42,9 +42,20 @@ const sidebar = (page) => page.getByRole('navigation', { name: 'Main navigation'
 const incidents = (page) => page.getByRole('list', { name: 'Alarms' }).getByRole('listitem');
 const views = (page) => page.getByRole('navigation', { name: 'Section' });
 
+test('from an Overview of all namespaces, the navigation opens lists of all namespaces', { skip }, async () => {
+  const page = await enter('nacos');
+  await page.getByRole('button', { name: /All namespaces/ }).waitFor();
+  for (const name of ['Services', 'Configs']) {
+    await sidebar(page).locator('a[href$="in=all"]', { hasText: name }).click();
+    await page.getByRole('heading', { level: 1, name }).waitFor();
+    await page.getByRole('button', { name: /All namespaces/ }).waitFor();
+  }
+  await done(page);
+});
+
 test('the navigation entries are highlighted on their pages, a healthy fleet is green, and old URLs redirect', { skip }, async () => {
   const page = await enter('nacos');
-  assert.deepEqual(await sidebar(page).getByRole('link').allTextContents(), ['Overview', 'Services', 'Configs', 'Traffic', 'Clients', 'DNS', 'Changes', 'Alarms', 'Namespaces', 'Cluster', 'Access']);
+  assert.deepEqual(await sidebar(page).getByRole('link').allTextContents(), ['Overview', 'Services', 'Configs', 'Traffic', 'Clients', 'Changes', 'Alarms', 'Namespaces', 'Cluster', 'Access']);
   assert.ok(await sidebar(page).evaluate((nav) => nav.scrollHeight <= nav.clientHeight));
   await page.getByRole('status').filter({ hasText: 'Healthy' }).waitFor();
   assert.equal(await page.locator('main :is(.text-warn, .text-bad):not(section:has(a[href$="#/changes"]) *)').count(), 0);
@@ -52,7 +63,7 @@ test('the navigation entries are highlighted on their pages, a healthy fleet is 
   assert.match(await page.getByRole('link', { name: 'Run the doctor' }).getAttribute('href'), /#\/cluster\/doctor$/);
   await page.getByRole('link', { name: 'Set up authentication' }).click();
   await page.getByRole('heading', { level: 1, name: 'Doctor' }).waitFor();
-  for (const [path, entry, view] of [['/cluster/doctor', 'Alarms', 'Doctor'], ['/cluster/doctor?tab=cluster', 'Cluster', 'Doctor'], ['/ns/prod/recycle', 'Changes', 'Changes'], ['/ns/prod/configs/DEFAULT_GROUP/order-db.yaml', 'Configs'], ['/access/roles', 'Access'], ['/ns/prod/clients?view=listeners', 'Clients', 'Listeners'], ['/alarms?tab=silences', 'Alarms', 'Silences']]) {
+  for (const [path, entry, view] of [['/cluster/doctor', 'Alarms', 'Doctor'], ['/cluster/doctor?tab=cluster', 'Alarms', 'Doctor'], ['/dns', 'Services'], ['/ns/prod/recycle', 'Changes', 'Changes'], ['/ns/prod/configs/DEFAULT_GROUP/order-db.yaml', 'Configs'], ['/access/roles', 'Access'], ['/ns/prod/clients?view=listeners', 'Clients', 'Listeners'], ['/alarms?tab=silences', 'Alarms', 'Silences']]) {
     await visit(page, at(path));
     assert.deepEqual(await sidebar(page).locator('[aria-current]').allTextContents(), [entry]);
     assert.deepEqual(await views(page).locator('[aria-current]').allTextContents(), view ? [view] : []);

@@ -65,8 +65,7 @@ test('weight and enabled state changes reach a subscriber, which appears in the 
   await page.reload();
   await page.getByRole('tab', { name: 'Callers' }).click();
   await page.getByRole('row', { name: /subscription.*Would be denied/ }).waitFor();
-  await page.getByRole('button', { name: 'All subscribers' }).click();
-  await page.getByRole('row', { name: /Nacos-Go-Client/ }).waitFor();
+  await page.getByRole('table', { name: 'Subscribers' }).getByRole('row', { name: /Nacos-Go-Client/ }).waitFor();
   await page.goto(at('/ns/public/topology?days=now'));
   await page.locator('[data-edge$=" service:DEFAULT_GROUP@@weighed"]').waitFor({ state: 'attached' });
   await watcher.stop();

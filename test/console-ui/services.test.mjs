@@ -125,7 +125,7 @@ test('all instances on a host are disabled across services, and a concurrent cha
   await page.getByText('10.4.1.1:80', { exact: true }).waitFor();
   await page.getByRole('checkbox', { name: 'Select all rows' }).click();
   await page.getByRole('toolbar').getByRole('button', { name: 'Disable all on 10.4.1.1' }).click();
-  const dialog = page.getByRole('dialog', { name: 'Disable all instances on 10.4.1.1' });
+  const dialog = page.getByRole('dialog', { name: /^(Disable all instances on 10\.4\.1\.1|Finished)$/ });
   await dialog.getByRole('row', { name: /host-b/ }).getByText('Enabled → Disabled').waitFor();
   assert.equal(await dialog.getByRole('row').count(), 3); // includes the header row
   await on.to.put('v1/ns/instance', { serviceName: 'host-b', ip: '10.4.1.1', port: 80, weight: 3, ...persistent });
@@ -148,7 +148,7 @@ test('empty services are deleted in bulk and recreated', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/ns/dev/services?state=empty&q=hollow'));
   await page.getByRole('button', { name: 'Delete empty services' }).click();
-  const dialog = page.getByRole('dialog', { name: 'Delete empty services' });
+  const dialog = page.getByRole('dialog', { name: /^(Delete empty services|Finished)$/ });
   await dialog.getByRole('row', { name: /hollow-2/ }).waitFor();
   await dialog.getByRole('button', { name: 'Delete', exact: true }).click();
   await page.getByText('2 services deleted.').waitFor();

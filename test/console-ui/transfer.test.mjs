@@ -97,7 +97,7 @@ test('a clone previews the configs to create, and skips existing configs', { ski
   const page = await on.open();
   await page.goto(at('/ns/full/configs?size=100'));
   await page.getByRole('link', { name: 'c-0000.yaml' }).waitFor();
-  const dialog = page.getByRole('dialog', { name: 'Clone 100 configs' });
+  const dialog = page.getByRole('dialog', { name: /^(Clone 100 configs|Finished)$/ });
   const plan = async () => {
     await page.getByRole('toolbar').getByRole('button', { name: 'Clone' }).click();
     await dialog.getByLabel('Target namespace').selectOption('prod');
@@ -123,7 +123,7 @@ test('a bulk deletion requires typing the count, shows its progress, and can be 
   await page.getByRole('link', { name: 'c-0000.yaml' }).waitFor();
   await page.getByRole('checkbox', { name: 'Select all rows' }).click();
   await page.getByRole('toolbar').getByRole('button', { name: 'Delete' }).click();
-  const dialog = page.getByRole('dialog', { name: 'Delete 50 configs?' });
+  const dialog = page.getByRole('dialog', { name: /^(Delete 50 configs\?|Finished)$/ });
   await dialog.getByRole('listitem').filter({ hasText: /Delete.*c-0000\.yaml/ }).waitFor();
   assert.equal(await dialog.getByRole('listitem').count(), 50);
   assert.equal(await dialog.getByRole('button', { name: 'Delete', exact: true }).getAttribute('aria-disabled'), 'true');
@@ -131,7 +131,7 @@ test('a bulk deletion requires typing the count, shows its progress, and can be 
   await on.to.publish('c-0007.yaml', 'n: changed\n', { tenant: 'full', type: 'yaml' }); // a concurrent write after the preview
   await confirmed(page, dialog, 'Delete', 50);
   await page.getByText('49 configs deleted.').waitFor();
-  await dialog.getByText('49 applied, 1 not applied.').waitFor();
+  await page.getByRole('dialog', { name: 'Finished' }).getByText('49 applied, 1 not applied.').waitFor();
   await dialog.getByRole('row', { name: /c-0007\.yaml.*Conflict: changed since preview/ }).waitFor();
   await page.getByText('of 1,451').waitFor();
   assert.equal(await on.to.get('v1/cs/configs', { dataId: 'c-0007.yaml', group: 'DEFAULT_GROUP', tenant: 'full' }), 'n: changed\n');

@@ -175,7 +175,7 @@ func TestApprovalCannotBeBypassed(t *testing.T) {
 		})
 	}
 	admin.expect("GET /v1/cs/configs?"+v1, "^200 old$")
-	admin.expect("GET "+ext+"/audit?user=bob", `draft \w+ by nacos is applied`)
+	admin.expect("GET "+ext+"/audit?user=bob", `change request \w+ by nacos is applied`)
 
 	admin.expect("POST /v3/admin/core/namespace?namespaceId=empty&namespaceName=empty", "^200")
 	admin.expect("PUT "+drafts+"/policy?namespaceId=empty", "^200")

@@ -23,8 +23,6 @@ export interface Place {
   /** The key that navigates here when pressed after "g". */
   letter?: string;
   count?: Count | undefined;
-  /** Another entry also lists this page, so the command palette omits this place. */
-  duplicate?: boolean;
 }
 
 /** A sidebar entry. It links to its first view. */
@@ -55,11 +53,17 @@ export function changeFilters(me: Me, has: Capabilities) {
   };
 }
 
-/**
- * Returns the sidebar entries, omitting features that the server lacks and pages that the user cannot access.
- * selected is the namespace that Changes opens with, or undefined for all namespaces.
- */
-export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string, selected: string | undefined, pending?: Pending): Entry[] {
+/** The namespaces that the navigation's links open. */
+export interface Destination {
+  ns: string;
+  /** The namespace that Changes opens with, or undefined for all namespaces. */
+  selected: string | undefined;
+  /** The header shows all namespaces, so lists open with all of them too. */
+  everywhere: boolean;
+}
+
+/** Returns the sidebar entries, omitting features that the server lacks and pages that the user cannot access. */
+export function navigation(t: Dictionary, me: Me, has: Capabilities, { ns, selected, everywhere }: Destination, pending?: Pending): Entry[] {
   const at = `/ns/${encodeURIComponent(ns)}`;
   const config = has.modules.config && may(me, ns, 'config', 'r');
   const naming = has.modules.naming && may(me, ns, 'naming', 'r');
@@ -68,24 +72,31 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
   const { firing, waiting } = counts(t, pending);
   // The badge counts change requests in all namespaces, so its link must show all of them.
   const waits: Search = !config || pending?.approvals.some((one) => one.namespaceId !== ns) ? { in: 'all' } : {};
+  const scope: Search = everywhere ? { in: 'all' } : {};
   const place = (shown: boolean, id: PlaceId, to: string, rest: Partial<Place> = {}): Place[] => (shown ? [{ id, to, text: t.nav.places[id], ...rest }] : []);
   const entry = (text: string, icon: LucideIcon, views: Place[][], more: Place[][] = []): Entry => ({ text, icon, views: views.flat(), more: more.flat() });
+  // While DNS is off, its page has no sidebar entry. The command palette still finds it.
+  const dns = place(has.modules.naming && me.admin, 'dns', '/dns');
   return [
     entry(t.nav.overview, Activity, [place(true, 'overview', '/overview', { letter: 'o' })]),
     entry(
       t.nav.services,
       Boxes,
       [
-        place(naming, 'services', `${at}/services`, { letter: 's' }),
-        place(naming, 'instances', `${at}/instances`, { letter: 'i' }),
+        place(naming, 'services', `${at}/services`, { search: scope, letter: 's' }),
+        place(naming, 'instances', `${at}/instances`, { search: scope, letter: 'i' }),
         place(naming, 'topology', `${at}/topology`, { letter: 't' }),
       ],
-      [place(naming, 'sla', `${at}/services`, { search: { view: 'sla' } }), place(naming, 'owners', `${at}/services`, { search: { view: 'owners' } })],
+      [
+        place(naming, 'sla', `${at}/services`, { search: { view: 'sla' } }),
+        place(naming, 'owners', `${at}/services`, { search: { view: 'owners' } }),
+        has.features.dns ? [] : dns,
+      ],
     ),
     entry(
       t.nav.configs,
       FileCog,
-      [place(config, 'configs', `${at}/configs`, { letter: 'c' }), place(config, 'keys', '/keys'), place(config, 'compare', '/compare')],
+      [place(config, 'configs', `${at}/configs`, { search: scope, letter: 'c' }), place(config, 'keys', '/keys'), place(config, 'compare', '/compare')],
       [place(has.modules.config && may(me, ns, 'config', 'w'), 'import', `${at}/import`)],
     ),
     entry(t.nav.traffic, Split, [
@@ -97,13 +108,13 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
       t.nav.clients,
       Cable,
       [
-        place(naming || config, 'clients', `${at}/clients`),
-        place(config, 'listeners', `${at}/clients`, { search: { view: 'listeners' }, letter: 'l' }),
+        place(naming || config, 'clients', `${at}/clients`, { search: scope }),
+        place(config, 'listeners', `${at}/clients`, { search: { ...scope, view: 'listeners' }, letter: 'l' }),
         place((naming || config) && reads('cluster'), 'loudest', `${at}/clients`, { search: { view: 'loudest' } }),
       ],
       [place(naming || config, 'samples', `${at}/samples`)],
     ),
-    entry(t.nav.dns, Signpost, [place(has.modules.naming && me.admin, 'dns', '/dns')]),
+    entry(t.nav.dns, Signpost, [has.features.dns ? dns : []]),
     entry(
       t.nav.changes,
       History,
@@ -132,7 +143,6 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
       place(me.admin, 'backups', '/backups'),
       place(reads('settings'), 'server', '/server'),
       place(has.modules.naming && reads('switches'), 'switches', '/cluster/switches'),
-      place(reads('settings'), 'doctor', '/cluster/doctor', { search: { tab: 'cluster' }, duplicate: true }),
     ]),
     entry(
       t.nav.access,

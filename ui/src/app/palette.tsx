@@ -132,7 +132,6 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
       void navigate({ to, search: filter });
   const pages = sidebar
     .flatMap((entry) => (wanted ? placesOf(entry) : entry.views).map((one) => ({ entry, one, far: distance(wanted, one.text, keywordsOf(one.id)) })))
-    .filter(({ one }) => !one.duplicate)
     .filter(({ far }) => far < Infinity)
     .map((page) => ({ ...page, hint: hintFor(t, wanted, page.one.id) }))
     .sort((a, b) => a.far - b.far || (a.hint?.rank ?? Number.MAX_SAFE_INTEGER) - (b.hint?.rank ?? Number.MAX_SAFE_INTEGER))

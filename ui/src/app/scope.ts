@@ -15,7 +15,7 @@ function persisted<T>(key: string, initial: T) {
   return store;
 }
 
-/** The user's last choice in the selector. Overview shows it, and the navigation opens Changes with it. */
+/** The user's last choice in the selector. Overview shows it, and the navigation opens lists and Changes with it. */
 export const extent = persisted<Extent>('ns.extent', 'all');
 
 export const pinned = persisted<string[]>('ns.starred', []);

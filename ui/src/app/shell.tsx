@@ -10,9 +10,9 @@ import { forgetErrors } from '../ui/toast';
 import { Header } from './header';
 import { Keys } from './keys';
 import { locate, navigation } from './nav';
-import { useNamespace } from './namespace';
+import { useNamespace, useNamespaces } from './namespace';
 import { usePending } from './pending';
-import { extent } from './scope';
+import { extent, useScope } from './scope';
 import { useMe, useServer } from './server';
 import { Entries, Views } from './sidebar';
 import { Strips } from './strips';
@@ -46,7 +46,11 @@ export function Shell() {
   const [drawer, setDrawer] = useState(false);
   const { pathname } = useLocation();
   const { at, busy } = useRouterState({ select: (state) => ({ at: state.resolvedLocation?.href, busy: state.isLoading }), structuralSharing: true });
-  const entries = navigation(t, me, has, ns, useStore(extent) === 'one' ? ns : undefined, usePending());
+  const chosen = useStore(extent);
+  const { shown } = useScope();
+  const hasSeveralNamespaces = (useNamespaces().data?.length ?? 0) > 1;
+  const everywhere = chosen === 'all' && shown === 'all' && hasSeveralNamespaces;
+  const entries = navigation(t, me, has, { ns, selected: chosen === 'one' ? ns : undefined, everywhere }, usePending());
   const [path = pathname, query] = at?.split('?') ?? [];
   const { entry, view } = locate(entries, path, new URLSearchParams(query));
   useEffect(() => {

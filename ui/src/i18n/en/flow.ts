@@ -40,6 +40,7 @@ export const flow = {
     result: (done: number, not: number, skipped: number) =>
       [`${done} applied`, not ? `${not} not applied` : '', skipped ? `${skipped} unchanged` : ''].filter(Boolean).join(', ') + '.',
     undo: (n: number) => `Undo ${n}`,
+    finishedTitle: 'Finished',
     undoTitle: 'Undo these changes?',
     takeBack: 'Undo',
     undone: (n: number) => `${s(n, 'change', 'changes')} undone.`,

@@ -43,8 +43,7 @@ export const naming = {
     deleteText: (subscribers: number) =>
       `This service has no instances${subscribers ? ` but still has ${s(subscribers, 'subscriber', 'subscribers')}` : ' or subscribers'}. Its protection threshold, metadata and health check settings will be deleted.`,
     deleted: (name: string) => `${name} deleted.`,
-    noSubscribers: 'No subscribers',
-    noSubscribersText: 'Clients that subscribe to this service appear here.',
+    noSubscribersText: 'No client subscribes to this service.',
   },
   instances: {
     text: 'The instances of all services in this namespace.',

@@ -41,7 +41,7 @@ export const summary = {
     noClients: 'This caller currently has no subscribed or denied clients.',
     refused: (count: number) => s(count, 'lookup', 'lookups'),
     more: (count: number) => `and ${n.format(count)} more`,
-    subscribers: 'All subscribers, by address',
+    dependencies: 'Dependencies and impact',
     limits: 'Intentions',
     limitsText: 'The intentions and rules that restrict callers in this namespace.',
     discovery: 'Discovery restrictions',

@@ -32,6 +32,7 @@ export const flow: Pick<Dictionary, 'bulk' | 'activity' | 'topology'> = {
     result: (done, not, skipped) =>
       [`已完成 ${done} 项`, not ? `未完成 ${not} 项` : '', skipped ? `无需操作 ${skipped} 项` : ''].filter(Boolean).join('，') + '。',
     undo: (n) => `撤销 ${n} 项`,
+    finishedTitle: '已完成',
     undoTitle: '要撤销吗？',
     takeBack: '撤销',
     undone: (n) => `已撤销 ${n} 项。`,

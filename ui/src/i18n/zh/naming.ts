@@ -41,8 +41,7 @@ export const naming: Pick<Dictionary, 'services' | 'instances' | 'clients' | 'ch
     deleteTitle: (name) => `删除服务 ${name}？`,
     deleteText: (subscribers) => `它没有实例。${subscribers ? `${subscribers} 个订阅者仍在查询它。` : '没有订阅者。'}它的阈值、元数据与检查设置将丢失。`,
     deleted: (name) => `已删除 ${name}。`,
-    noSubscribers: '没有订阅者',
-    noSubscribersText: '关注此服务的客户端会出现在这里。',
+    noSubscribersText: '没有客户端订阅此服务。',
   },
   instances: {
     cause: inChinese,

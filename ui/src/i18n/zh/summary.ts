@@ -40,7 +40,7 @@ export const summary: Pick<Dictionary, 'summary' | 'callers'> = {
     noClients: '它目前没有正在订阅或被拒绝的客户端。',
     refused: (count) => `${count} 次查询`,
     more: (count) => `另有 ${count} 个`,
-    subscribers: '全部订阅者（按地址）',
+    dependencies: '依赖与影响范围',
     limits: '调用授权',
     limitsText: '此命名空间中限制调用方的调用授权和规则。',
     discovery: '谁能发现服务',

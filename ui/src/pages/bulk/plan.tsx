@@ -209,13 +209,14 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
     ((preview.loading || isTemporary(preview.error) || Boolean(preview.acceptance || preview.override)) && preview.why) || // a rejected item does not block the items that can be applied
     (needs !== '' && typed !== needs && t.confirm.typeFirst(needs)) ||
     consent.why;
+  const question = undoing ? t.bulk.undoTitle : title;
   const rest = applied && again ? plan.items.filter(still) : [];
   return (
     <Dialog
       open
       onClose={close}
       size="large"
-      title={undoing ? t.bulk.undoTitle : title}
+      title={applied ? t.bulk.finishedTitle : question}
       description={
         affectedNamespace && (
           <>

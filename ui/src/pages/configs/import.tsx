@@ -122,6 +122,9 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
   });
   const blocked = plan.items.some((item) => !item.may);
   const stops = policy === 'ABORT' && plan.counts.new < plan.items.length;
+  const shownPreview = preview && preview.effects.length > 0 && !stops ? preview : undefined;
+  const previewed = new Set(shownPreview?.effects.map((one) => `${one.groupName}/${one.name}`));
+  const others = plan.items.filter((item) => !item.may || !previewed.has(`${item.groupName}/${item.dataId}`));
   const count = plan.counts.new + (policy === 'OVERWRITE' ? plan.items.length - plan.counts.new : 0);
   const why = blocked ? t.transfer.refused : stops ? t.transfer.stops : (!count && t.transfer.nothingToDo) || syntax.why || consent.why;
   return (
@@ -150,14 +153,17 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
       </Card>
       {plan.previewError && <Strip tone="bad">{blocked ? t.transfer.refused : plan.previewError}</Strip>}
       {syntax.field}
-      {preview && preview.effects.length > 0 && !stops && (
+      <h2 className="text-sm font-semibold">{t.transfer.plan(plan.counts.new, plan.counts.different, plan.counts.same)}</h2>
+      {shownPreview && (
         <div role="group" aria-label={t.preview.title}>
-          <PreviewView preview={preview} />
+          <PreviewView preview={shownPreview} />
         </div>
       )}
-      <Card flush title={t.transfer.plan(plan.counts.new, plan.counts.different, plan.counts.same)}>
-        <Table label={t.transfer.effect} columns={planColumns(t, policy)} rows={plan.items} rowKey={(item) => `${item.groupName}/${item.dataId}`} />
-      </Card>
+      {others.length > 0 && (
+        <Card flush>
+          <Table label={t.transfer.effect} columns={planColumns(t, policy)} rows={others} rowKey={(item) => `${item.groupName}/${item.dataId}`} />
+        </Card>
+      )}
     </div>
   );
 }

@@ -146,7 +146,7 @@ function CallerList() {
 function Subscribers() {
   const t = useT();
   const { ns, group, name } = usePath();
-  const [[page, size], go] = useState<[number, number]>([1, 50]);
+  const [[page, size], go] = useState<[number, number]>([1, 10]);
   const at = { ns, group, service: name };
   const query = useQuery({
     queryKey: namingKeys.subscribers(at, page, size),
@@ -154,11 +154,11 @@ function Subscribers() {
     placeholderData: keepPreviousData,
   });
   return (
-    <Card flush>
-      <Loaded query={query}>
+    <Card flush title={t.services.subscribers}>
+      <Loaded query={query} rows={2}>
         {({ pageItems, totalCount }) =>
           !totalCount ? (
-            <Blank icon={Users} title={t.services.noSubscribers} text={t.services.noSubscribersText} />
+            <p className="gutter pb-4 text-sm text-fg-3">{t.services.noSubscribersText}</p>
           ) : (
             <>
               <Table
@@ -175,7 +175,7 @@ function Subscribers() {
                   { key: 'agent', title: 'SDK', width: '34%', cell: (row) => <span className="wrap-anywhere">{row.agent || '–'}</span> },
                 ]}
               />
-              <Pager page={page} size={size} total={totalCount} onChange={(...next) => go(next)} />
+              <Pager page={page} size={size} total={totalCount} sizes={[10, 50, 100, 500]} onChange={(...next) => go(next)} />
             </>
           )
         }
@@ -184,18 +184,20 @@ function Subscribers() {
   );
 }
 
-/** Shows the current service's callers, intentions and dependencies. */
+/** Shows the current service's subscribers, callers and intention, and its dependencies on request. */
 export function CallersTab({ why }: { why: string | false }) {
   const t = useT();
   return (
     <div className="flex flex-col gap-4">
+      <Subscribers />
       <div className="grid items-start gap-4 xl:grid-cols-[minmax(0,1fr)_21rem]">
         <CallerList />
         <WhoMayCall why={why} />
       </div>
-      <Uses />
-      <Fold name="subscribers" title={t.callers.subscribers}>
-        <Subscribers />
+      <Fold name="dependencies" title={t.callers.dependencies}>
+        <div className="flex flex-col gap-4">
+          <Uses />
+        </div>
       </Fold>
     </div>
   );
