@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api, seed } from './seed.mjs';
 import { done, logIn, password, stage } from './stage.mjs';
 
@@ -88,7 +87,7 @@ test('a user, a role and a permission are created, explained and deleted', { ski
   await done(page);
 });
 
-test("changing a password ends the user's other sessions", { skip: skip || slow }, async () => {
+test("changing a password ends the user's other sessions", { skip }, async () => {
   await on.to.post('v1/auth/users', { username: 'eve', password });
   await on.to.post('v1/auth/roles', { role: 'readers', username: 'eve' });
   await on.to.post('v1/auth/permissions', { role: 'readers', resource: 'public:*:*', action: 'r' });
@@ -172,7 +171,7 @@ test('active sessions are listed, and can be ended individually or per user', { 
   await done(admin);
 });
 
-test('preferences and saved views follow a user to another browser, and are not shared with other users', { skip: skip || slow }, async () => {
+test('preferences and saved views follow a user to another browser, and are not shared with other users', { skip }, async () => {
   await on.to.post('v1/auth/users', { username: 'kim', password });
   await on.to.post('v1/auth/roles', { role: 'readers', username: 'kim' });
   await on.to.post('v1/auth/permissions', { role: 'readers', resource: 'prod:*:*', action: 'r' });

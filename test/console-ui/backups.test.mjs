@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { accessibility, visit } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, password, stage } from './stage.mjs';
 
@@ -51,7 +50,7 @@ test('a backup is created, downloaded and restored', { skip }, async () => {
   await done(page);
 });
 
-test('the backup and restore pages are translated into Chinese, accessible, and fit a phone', { skip: skip || slow }, async () => {
+test('the backup and restore pages are translated into Chinese, accessible, and fit a phone', { skip }, async () => {
   const page = await enter('/timemachine', { settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   const check = async () => {
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { accessibility, accessibilityInThemes, settled } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, stage } from './stage.mjs';
 
@@ -73,7 +72,7 @@ test('a catalog entry is edited concurrently with another user, and deprecating 
   await done(page);
 });
 
-test('past lookups are graphed and findings are listed, in Chinese and the dark theme on a phone', { skip: skip || slow }, async () => {
+test('past lookups are graphed and findings are listed, in Chinese and the dark theme on a phone', { skip }, async () => {
   const page = await on.open({ settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   await page.goto(at('/ns/public/topology?q=bill'));
   await page.locator('[data-edge]').nth(2).waitFor({ state: 'attached' });

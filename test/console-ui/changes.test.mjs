@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibility, settled, visit } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, password, stage } from './stage.mjs';
 
@@ -96,7 +95,7 @@ test('the changes behind an incident are found and undone on one page, with appr
   await done(page);
 });
 
-test('a team member undoes a change together with a later change, in Chinese on a phone', { skip: skip || slow }, async () => {
+test('a team member undoes a change together with a later change, in Chinese on a phone', { skip }, async () => {
   for (const weight of [5, 7]) await li.put('v1/ns/instance', { ...instance('127.0.0.3'), weight });
   const page = await enter('li', '/changes', { settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 }, allow: [conflict] });
   const dialog = page.getByRole('dialog');

@@ -2,11 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, stage } from './stage.mjs';
 
-const on = stage({ skip: slow, fill: async (server) => api(server.local) });
+const on = stage({ fill: async (server) => api(server.local) });
 const { skip, at } = on;
 
 const windowIn = (url) => {

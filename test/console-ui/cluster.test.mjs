@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, test } from 'node:test';
 import { accessibilityInThemes, launch, missing, openPage, settled } from './browser.mjs';
-import { slow } from './need.mjs';
 import { startClient } from './sdk.mjs';
 import { startCluster } from './server.mjs';
 import { write } from './stage.mjs';
@@ -38,7 +37,7 @@ const post = async (node, path, form) => {
   assert.equal(answer.status, 200, await answer.text());
 };
 
-test('while a node is down, the listener list omits its clients and warns that it is incomplete', { skip: skip || slow }, async () => {
+test('while a node is down, the listener list omits its clients and warns that it is incomplete', { skip }, async () => {
   await post(nodes[0], 'v1/cs/configs', { dataId: 'spread.yaml', group: 'DEFAULT_GROUP', content: 'a: 1', type: 'yaml' });
   // Each client is configured with a single node, so the test knows where it is connected.
   const programs = await Promise.all(nodes.map((node, i) => startClient(name(node), `on-${i}`, 'listen spread.yaml')));
@@ -146,7 +145,7 @@ test('without a leader, every page shows a warning, actions that need a leader a
   await page.context().close();
 });
 
-test('a new leader is elected after the leader is killed; without a quorum, writes fail and the editor keeps its text', { skip: skip || slow }, async () => {
+test('a new leader is elected after the leader is killed; without a quorum, writes fail and the editor keeps its text', { skip }, async () => {
   await post(nodes[0], 'v1/cs/configs', { dataId: 'kept.yaml', group: 'DEFAULT_GROUP', content: 'a: 1', type: 'yaml' });
   const page = await openPage(browser, { allow: [/.*/] });
   const editor = await openPage(browser, { allow: [/.*/] });

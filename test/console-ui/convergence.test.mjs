@@ -2,11 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
-import { slow } from './need.mjs';
 import { programs } from './sdk.mjs';
 import { done, stage, write } from './stage.mjs';
 
-const on = stage({ skip: slow });
+const on = stage();
 const { skip, at } = on;
 const start = programs(on);
 

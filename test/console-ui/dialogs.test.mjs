@@ -5,7 +5,6 @@ import { after, before, test } from 'node:test';
 import { accessibilityInThemes, launch, missing, openPage, settled, visit } from './browser.mjs';
 import { dialogs, leave } from './dialogs.mjs';
 import { keepAlive } from './life.mjs';
-import { slow } from './need.mjs';
 import { seed, seedZone } from './seed.mjs';
 import { startServer } from './server.mjs';
 import './watch.mjs';
@@ -34,7 +33,7 @@ after(async () => {
 // A form, a diff and an overlay list. These dialogs are checked in every theme, even in a short run.
 const colourful = ['instance-edit', 'edit-review', 'palette'];
 
-test('every dialog opens without errors or axe-core violations', { skip: skip || slow }, async () => {
+test('every dialog opens without errors or axe-core violations', { skip }, async () => {
   const page = await openPage(browser, { allow: [/^404 GET .*ext\/config$/, /^409 POST .*publish\/dry-run$/] }); // edit-merge provokes the conflict
   const found = [];
   for (const [name, { at, before: prepare, open }] of Object.entries(dialogs)) {

@@ -4,7 +4,6 @@ import { Resolver } from 'node:dns/promises';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled, visit } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { dnsPort } from './server.mjs';
 import { done, password, stage } from './stage.mjs';
@@ -15,7 +14,6 @@ const port = await dnsPort();
 resolver.setServers([`127.0.0.1:${port}`]);
 
 const on = stage({
-  skip: slow,
   settings: { 'nacos.core.auth.enabled': 'true', 'pharos.dns.port': port },
   fill: async (server) => {
     await api(server.local).post('v1/auth/users/admin', { password });

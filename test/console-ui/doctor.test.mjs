@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { accessibility, visit } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, password, stage } from './stage.mjs';
 
@@ -39,7 +38,7 @@ test('a finding disappears after the fix, and the support bundle can be download
   await done(page);
 });
 
-test('findings are translated into Chinese and fit a phone', { skip: skip || slow }, async () => {
+test('findings are translated into Chinese and fit a phone', { skip }, async () => {
   const page = await enter({ settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   await page.getByText('开关 pushEnabled 已关闭。').waitFor();
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { visit } from './browser.mjs';
-import { slow } from './need.mjs';
 import { done, stage } from './stage.mjs';
 
 const on = stage();
@@ -211,7 +210,7 @@ const helped = async (page) => {
   return found;
 };
 
-test('the help lists all shortcuts, and each works as described', { skip: skip || slow }, async () => {
+test('the help lists all shortcuts, and each works as described', { skip }, async () => {
   const page = await on.open();
   await visit(page, at('/overview'));
   assert.deepEqual((await helped(page)).sort(), Object.keys(keys).sort());

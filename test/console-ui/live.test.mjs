@@ -1,7 +1,7 @@
 // Tests live updates between the console and real SDK clients, including on a network that blocks the event stream.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { long, slow } from './need.mjs';
+import { long } from './need.mjs';
 import { startProgram } from './sdk.mjs';
 import { prefixProxy } from './server.mjs';
 import { done, stage, write } from './stage.mjs';
@@ -53,7 +53,7 @@ test('the page falls back to polling when the event stream is blocked', { skip }
   proxy.stop();
 });
 
-test("tabs beyond the browser's connection limit receive all updates over one shared stream", { skip: skip || slow }, async () => {
+test("tabs beyond the browser's connection limit receive all updates over one shared stream", { skip }, async () => {
   let streams = 0;
   const proxy = await prefixProxy(on.server.port, '/one/stream', (path) => {
     if (path.endsWith('/ext/events')) streams++;

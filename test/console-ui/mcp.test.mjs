@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibility, settled, visit } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, logIn, password, stage } from './stage.mjs';
 
@@ -22,7 +21,7 @@ async function fill(server) {
   await to.put(mcp, release('2.0.0', [forecast, { name: 'alerts' }], { type: 'REF', data: { namespaceId: 'public', groupName: 'AI', serviceName: 'weather::2.0.0' } }));
 }
 
-const on = stage({ skip: slow, fill, settings: { 'nacos.core.auth.enabled': 'true' } });
+const on = stage({ fill, settings: { 'nacos.core.auth.enabled': 'true' } });
 const { skip, at } = on;
 
 test('only a service that backs an MCP server shows versions and tools, and a token can read them', { skip }, async () => {

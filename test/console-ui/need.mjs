@@ -1,13 +1,10 @@
 // Defines all reasons for skipping a test. Pass a reason as the test's skip option.
 
-/** Whether to also run the slow and repetitive tests. `make test-long` enables this. */
+/** Whether to repeat tests with more themes and sizes. `make test-long` enables this. */
 export const long = process.env.PHAROS_TESTS === 'long';
 
 /** Returns the skip reason for a test that another make target runs. */
 export const target = (name) => `left out: make ${name} runs it`;
-
-/** The skip reason for a test that is too slow for CI, or false in a long run. */
-export const slow = !long && target('test-long');
 
 /** Returns the skip reason for a test whose prerequisite is missing. With PHAROS_TEST_STRICT or REQUIRE_BROWSER, it throws instead. */
 export function lacking(what) {

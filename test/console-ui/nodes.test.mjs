@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { accessibility, accessibilityInThemes, launch, missing, openPage, settled } from './browser.mjs';
-import { lacking, slow } from './need.mjs';
+import { lacking } from './need.mjs';
 import { api } from './seed.mjs';
 import { startCluster } from './server.mjs';
 import { patience } from './wait.mjs';
@@ -69,7 +69,7 @@ test("a config's listener list includes the clients of all nodes", { skip }, asy
   await Promise.all(listening);
 });
 
-test('connectivity and data consistency are shown as unknown for a frozen node', { skip: skip || slow }, async () => {
+test('connectivity and data consistency are shown as unknown for a frozen node', { skip }, async () => {
   const page = await openPage(browser, { allow: [/.*/] });
   await page.goto(`${nodes[0].local}#/cluster/nodes`);
   const sights = page.getByRole('region', { name: 'Node connectivity' });
@@ -109,7 +109,7 @@ test('connectivity and data consistency are shown as unknown for a frozen node',
   await page.context().close();
 });
 
-test('inconsistent data is listed with a link and the value on each node', { skip: skip || slow || (spawnSync('python3', ['-c', 'import sqlite3']).status !== 0 && lacking('python3 with sqlite3')) }, async () => {
+test('inconsistent data is listed with a link and the value on each node', { skip: skip || (spawnSync('python3', ['-c', 'import sqlite3']).status !== 0 && lacking('python3 with sqlite3')) }, async () => {
   const to = api(nodes[0].local);
   const [self, , torn] = nodes.map((node) => `127.0.0.1:${node.port}`);
   await to.publish('torn.yaml', 'a: right', { type: 'yaml' });

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibility, accessibilityInThemes, settled, visit } from './browser.mjs';
 import { follow } from './life.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { startServer } from './server.mjs';
 import { done, logIn, password, stage } from './stage.mjs';
@@ -107,7 +106,7 @@ test('the search handles synonyms, typos and deleted configs, and hides secrets'
   await done(page);
 });
 
-test('an outage and a pending approval appear in the badges and on Overview for the affected users', { skip: skip || slow }, async () => {
+test('an outage and a pending approval appear in the badges and on Overview for the affected users', { skip }, async () => {
   const [page, member, other] = [await enter('nacos'), await enter('bob'), await enter('eve')];
   await visit(page, at('/settings'));
   await on.to.register('fraud', '127.0.0.11', 80, { ...lasting, healthy: false });
@@ -194,7 +193,7 @@ test('a degraded service without an alarm and a pending approval are both report
   await done(page);
 });
 
-test('Overview is accessible with 0, 25 and 5,000 services, in both languages and at 390 px', { skip: skip || slow }, async (context) => {
+test('Overview is accessible with 0, 25 and 5,000 services, in both languages and at 390 px', { skip }, async (context) => {
   const { register, open } = await emptyServer(context);
   let registered = 0;
   for (const count of [0, 25, 5000]) {
@@ -219,7 +218,7 @@ test('Overview is accessible with 0, 25 and 5,000 services, in both languages an
   await done(page);
 });
 
-test('Overview leaves out a disabled module, and tells a user without permissions what to do', { skip: skip || slow }, async (context) => {
+test('Overview leaves out a disabled module, and tells a user without permissions what to do', { skip }, async (context) => {
   for (const [mode, shown, absent, sample] of [['config', /^Configs \d/, /^Services \d/, 'dataId=application.yaml'], ['naming', /^Services \d/, /^Configs \d/, 'serviceName=orders']]) {
     const { to, open } = await emptyServer(context, { 'nacos.functionMode': mode });
     const page = await open();

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { accessibility, accessibilityInThemes, settled } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, stage } from './stage.mjs';
 
@@ -97,7 +96,7 @@ test('without a login, a saved config view is stored in the browser', { skip }, 
 const asked = /v3\/admin\/dns\/|v3\/console\/(ext\/(configs|config|services|instances|fleet|topology|timeline|recycle|listeners|cluster|switches|audit|settings|overview|metrics|samples)|core\/namespace\/list)(\?|$)/;
 const listed = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAULT_GROUP/seen.yaml', '/ns/public/clients?view=listeners', '/cluster/charts', '/ns/public/recycle', '/ns/public/services', '/ns/public/instances', '/ns/public/clients', '/ns/public/topology', '/ns/public/samples', '/dns', '/cluster/nodes', '/cluster/switches', '/namespaces', '/audit', '/server'];
 
-test('a page shows a loading state, and a failed load shows the error and a retry button', { skip: skip || slow }, async () => {
+test('a page shows a loading state, and a failed load shows the error and a retry button', { skip }, async () => {
   await on.to.publish('seen.yaml', 'a: 1', { type: 'yaml' });
   const page = await on.open({ allow: [/^503 /] });
   await page.goto(at('/settings'));

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, stage, write } from './stage.mjs';
 
@@ -123,7 +122,7 @@ test('the server also enforces the policy: a handcrafted console request must co
   assert.equal(await config('by-hand.txt', 'live'), 'y');
 });
 
-test('a policy added after the page loaded still prompts for confirmation, in Chinese', { skip: skip || slow }, async () => {
+test('a policy added after the page loaded still prompts for confirmation, in Chinese', { skip }, async () => {
   await rule('prod', {});
   await on.to.publish('late.txt', 'one', { tenant: 'prod' });
   const page = await on.open({ settings: { language: 'zh' }, allow: [/^400 POST .*config\/publish$/] });

@@ -5,13 +5,11 @@ import { test } from 'node:test';
 import { settled, visit } from './browser.mjs';
 import { dialogs, leave } from './dialogs.mjs';
 import { keepAlive } from './life.mjs';
-import { slow } from './need.mjs';
 import { seed, seedZone } from './seed.mjs';
 import { done, stage } from './stage.mjs';
 import { eventually } from './wait.mjs';
 
 const on = stage({
-  skip: slow,
   fill: async (server) => {
     const alive = [1, 2, 3].map((i) => ({ serviceName: 'order-service', ip: `10.0.0.${i}`, port: 8080, cluster: 'DEFAULT' }));
     const to = await seed(server.local);

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, logIn, password, stage } from './stage.mjs';
 
@@ -46,7 +45,7 @@ async function inspect(page) {
   assert.doesNotMatch(await page.locator('body').innerText(), /hunter2|n3w/);
 }
 
-test('a key is found through the page URL, in Chinese on a phone', { skip: skip || slow }, async () => {
+test('a key is found through the page URL, in Chinese on a phone', { skip }, async () => {
   const page = await on.open({ allow, settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   await page.goto(at('/keys?q=db.password'));
   await page.getByLabel('用户名').fill('nacos');

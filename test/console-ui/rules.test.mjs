@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled, visit } from './browser.mjs';
-import { lacking, long, slow, target } from './need.mjs';
+import { lacking, long, target } from './need.mjs';
 import { api } from './seed.mjs';
 import { root } from './server.mjs';
 import { done, password, stage } from './stage.mjs';
@@ -19,7 +19,6 @@ const examples = readFileSync(`${root}/service/rules/testdata/examples.txt`, 'ut
 const loggedIn = async (server, username) => api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username, password })).accessToken);
 
 const on = stage({
-  skip: !timed && slow,
   settings: { 'nacos.core.auth.enabled': 'true', 'pharos.console.mask': 'true' },
   fill: async (server) => {
     await api(server.local).post('v1/auth/users/admin', { password });

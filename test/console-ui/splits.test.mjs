@@ -2,13 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled, visit } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, stage } from './stage.mjs';
 
 const orders = { serviceName: 'orders' };
 const on = stage({
-  skip: slow,
   local: true,
   fill: async (server) => {
     const to = api(server.local);

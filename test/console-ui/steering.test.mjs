@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled, visit } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, stage } from './stage.mjs';
 
@@ -65,7 +64,7 @@ test('a new user searches for "limit who calls orders", sees who would be denied
   await done(page);
 });
 
-test('a blue-green swap is applied and reverted, in Chinese on a phone', { skip: skip || slow }, async () => {
+test('a blue-green swap is applied and reverted, in Chinese on a phone', { skip }, async () => {
   const page = await on.open({ settings: { language: 'zh', theme: 'dark' }, viewport: { width: 360, height: 740 }, allow: [/^400 /] });
   const dialog = page.getByRole('dialog');
   await visit(page, at('/ns/live/services/DEFAULT_GROUP/orders?tab=plans'));

@@ -5,7 +5,6 @@ import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { accessibility, settled, visit } from './browser.mjs';
-import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, logIn, password, stage, write } from './stage.mjs';
 
@@ -229,7 +228,7 @@ test('the team dialog, the Teams page and the command palette lead to the approv
   await done(page);
 });
 
-test('editing a team preserves a permission that the form cannot represent, in Chinese on a phone', { skip: skip || slow }, async () => {
+test('editing a team preserves a permission that the form cannot represent, in Chinese on a phone', { skip }, async () => {
   await on.to.post('v1/auth/roles', { role: 'ops', username: 'bob' });
   for (const resource of ['prod:G:config/*', 'public:*:*']) await on.to.post('v1/auth/permissions', { role: 'ops', resource, action: 'r' });
   const page = await on.open({ allow, settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { after, test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
-import { slow } from './need.mjs';
 import { programs } from './sdk.mjs';
 import { api } from './seed.mjs';
 import { done, stage } from './stage.mjs';
@@ -38,7 +37,7 @@ async function ask(page, row, answer) {
   return dialog;
 }
 
-test('the dialog explains a wrong namespace, a wrong name, a stuck client, a canary client and a client that does not listen', { skip: skip || slow }, async () => {
+test('the dialog explains a wrong namespace, a wrong name, a stuck client, a canary client and a client that does not listen', { skip }, async () => {
   await on.to.publish('cart.yaml', 'a: 1');
   const stuck = await start('stuck', 'listen cart.yaml', 'register cart:7001');
   await stuck.until((told) => told.content === 'a: 1');
