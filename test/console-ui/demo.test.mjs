@@ -33,7 +33,7 @@ async function confirm(page, name) {
 
 async function reviewBadValue(page) {
   await open(page, 'Configs');
-  await select(page, 'link', 'orders.yaml');
+  await select(page.getByRole('row').filter({ hasText: 'public' }), 'link', 'orders.yaml');
   await select(page, 'link', 'Edit');
   await write(page, (await content()).replace('pool: 20', 'pool: 0'));
   await select(page, 'button', 'Review and publish');
