@@ -20,7 +20,8 @@ test('a publish reaches the running listeners, and a paused listener is outdated
   await page.goto(at('/ns/public/configs/DEFAULT_GROUP/rollout.yaml?tab=listeners'));
   await page.getByText('3 of 3 clients up to date').waitFor();
   // Processes that share an IP address each get their own row.
-  const addresses = await page.getByRole('table', { name: 'Clients', exact: true }).getByText(/^127\.0\.0\.1:\d+/).allTextContents();
+  // In a cluster, the address of the client's node follows.
+  const addresses = await Promise.all(['first', 'second', 'frozen'].map((name) => rowOf(page, name).getByText(/^127\.0\.0\.1:\d+/).first().textContent()));
   assert.equal(new Set(addresses.map((one) => /^127\.0\.0\.1:\d+/.exec(one)[0])).size, 3, addresses.join());
   for (const name of ['first', 'second', 'frozen']) await rowOf(page, name).getByText('gRPC').waitFor();
 

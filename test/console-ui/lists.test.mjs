@@ -50,13 +50,13 @@ test('all matching configs are selected across pages, exported, changed in one b
   assert.equal(await form.getByRole('listitem').count(), 40);
   assert.deepEqual(await accessibilityInThemes(page), []);
   await form.getByRole('button', { name: 'Apply', exact: true }).click();
-  await form.getByText('40 applied.').waitFor();
+  await plan(page, 'Finished').getByText('40 applied.').waitFor();
   const labels = async (name) => {
     const { data } = JSON.parse(await on.to.get('v3/console/ext/config', { namespaceId: 'bulk', groupName: 'EVEN', dataId: name }));
     return [data.type, data.appName, data.configTags, data.content.split('\n').length];
   };
   assert.deepEqual(await labels('item-59.yaml'), ['properties', '', 'one,two,three', 30]);
-  await form.getByRole('button', { name: 'Undo 40' }).click();
+  await plan(page, 'Finished').getByRole('button', { name: 'Undo 40' }).click();
   await plan(page, 'Undo these changes?').getByRole('button', { name: 'Undo', exact: true }).click();
   await page.getByText('40 changes undone.').waitFor();
   assert.deepEqual(await labels('item-59.yaml'), ['yaml', 'shop', 'one,two', 30]);
@@ -203,7 +203,7 @@ test('an expired preview is reported, regenerated and then applied', { skip }, a
   await dialog.getByRole('listitem').filter({ hasText: /old-1.*Changed since you loaded it/ }).waitFor();
   await dialog.getByRole('alert').waitFor({ state: 'detached' });
   await dialog.getByRole('button', { name: 'Delete', exact: true }).click();
-  await dialog.getByText('2 applied.').waitFor();
+  await plan(page, 'Finished').getByText('2 applied.').waitFor();
   await done(page);
 });
 

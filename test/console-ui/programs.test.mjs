@@ -101,7 +101,7 @@ test('instances of several services are found by host or by metadata across page
   await page.getByText('10.8.0.3:80', { exact: true }).nth(1).waitFor();
   await page.getByRole('checkbox', { name: 'Select all rows' }).click();
   await page.getByRole('toolbar').getByRole('button', { name: 'Disable', exact: true }).click();
-  const dialog = page.getByRole('dialog', { name: /2 instances/ });
+  const dialog = page.getByRole('dialog', { name: /2 instances|Finished/ });
   for (const name of ['host-a', 'host-b']) await dialog.getByRole('row', { name: new RegExp(`10\\.8\\.0\\.3:80.*${name}.*Enabled → Disabled`) }).waitFor();
   await dialog.getByRole('button', { name: 'Disable', exact: true }).click();
   await page.getByText('2 instances updated.').waitFor();
