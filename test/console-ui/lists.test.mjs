@@ -60,7 +60,7 @@ test('all matching configs are selected across pages, exported, changed in one b
   await plan(page, 'Undo these changes?').getByRole('button', { name: 'Undo', exact: true }).click();
   await page.getByText('40 changes undone.').waitFor();
   assert.deepEqual(await labels('item-59.yaml'), ['yaml', 'shop', 'one,two', 30]);
-  await plan(page, 'Undo these changes?').locator('footer').getByRole('button', { name: 'Close' }).click();
+  await plan(page, 'Finished').locator('footer').getByRole('button', { name: 'Close' }).click();
   await toolbar(page).waitFor({ state: 'detached' });
   await done(page);
 });
