@@ -19,7 +19,9 @@ async function fill(server) {
   await to.put(`${governance}/intention`, { serviceName: 'orders', allow: 'app:web', dubbo: 'orders' });
   for (const [app, clientIP] of [['web', '127.0.0.13'], ['batch', '127.0.0.14']]) await to.get('v1/ns/instance/list', { serviceName: 'orders', app, clientIP });
   await to.get('v1/ns/instance/list', { serviceName: 'fraud' });
-  await eventually('all are measured', async () => (await to.get(`${governance}/sla/list`)).includes('"fine":4'));
+  // A service counts as down only on a node that has seen it serve. Behind the proxy, three requests reach all nodes.
+  const isMeasured = async () => (await to.get(`${governance}/sla/list`)).includes('"fine":4');
+  await eventually('all are measured on every node', async () => (await isMeasured()) && (await isMeasured()) && isMeasured());
   await to.delete('v1/ns/instance', { serviceName: 'fraud', ip: '127.0.0.12', port: 80 });
   return to;
 }
