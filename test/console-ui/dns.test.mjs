@@ -14,6 +14,7 @@ const port = await dnsPort();
 resolver.setServers([`127.0.0.1:${port}`]);
 
 const on = stage({
+  oneNode: 'shows the DNS address of one node',
   settings: { 'nacos.core.auth.enabled': 'true', 'pharos.dns.port': port },
   fill: async (server) => {
     await api(server.local).post('v1/auth/users/admin', { password });
