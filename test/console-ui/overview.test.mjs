@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibility, accessibilityInThemes, settled, visit } from './browser.mjs';
 import { follow } from './life.mjs';
-import { api } from './seed.mjs';
+import { api, measured } from './seed.mjs';
 import { startServer } from './server.mjs';
 import { done, logIn, password, stage } from './stage.mjs';
 import { eventually } from './wait.mjs';
@@ -23,6 +23,7 @@ const on = stage({
     await to.publish('coupons.yaml', 'a: 1', { tenant: 'dev' });
     await to.delete('v1/cs/configs', { tenant: 'dev', group: 'DEFAULT_GROUP', dataId: 'coupons.yaml' });
     await to.register('fraud', '127.0.0.11', 80, lasting);
+    await measured(to, '"fine":1', { namespaceId: 'prod' });
     return to;
   },
 });

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import http from 'node:http';
 import { test } from 'node:test';
 import { accessibility, settled, visit } from './browser.mjs';
-import { api } from './seed.mjs';
+import { api, measured } from './seed.mjs';
 import { done, stage } from './stage.mjs';
 import { eventually } from './wait.mjs';
 
@@ -14,12 +14,11 @@ const markup = '<img src=x onerror=alert(1)>';
 async function fill(server) {
   const to = api(server.local);
   const register = (name, more) => to.register(name, '127.0.0.11', 80, { metadata: 'owner=ann,preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000', ...more });
-  const counted = (text) => eventually(text, async () => (await to.get('v3/admin/governance/sla/list', {})).includes(text));
   for (const name of ['billing', 'orders']) await register(name);
-  await counted('"fine":2');
+  await measured(to, '"fine":2');
   await to.put('v1/ns/instance', { serviceName: 'orders', ip: '127.0.0.11', port: 80, weight: 0.5 });
   await register('orders', { healthy: false });
-  await counted('"down":1');
+  await measured(to, '"down":1');
   return to;
 }
 

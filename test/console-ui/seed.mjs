@@ -1,5 +1,6 @@
 // Creates sample data through the public API.
 import http from 'node:http';
+import { onEveryNode } from './wait.mjs';
 
 const form = (fields) => new URLSearchParams(Object.entries(fields).map(([key, value]) => [key, String(value)]));
 
@@ -71,3 +72,10 @@ api TXT "alias" ; pharos: service=order-service
 
 /** Creates the DNS zone corp.example, with a view, an alias and a failing health check. */
 export const seedZone = (to) => to.post('v3/admin/dns/zone/import', { zone: 'corp.example', content: zone });
+
+/**
+ * Waits until the SLA list contains text on every node. Each node samples the services once a second, and counts a
+ * service as down only if it has seen the service serve. A test must therefore call this before it causes an outage.
+ */
+export const measured = (to, text, query = {}) =>
+  onEveryNode(`the SLA list contains ${text}`, async () => (await to.get('v3/admin/governance/sla/list', query)).includes(text));

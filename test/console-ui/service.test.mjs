@@ -2,9 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibility, settled, visit } from './browser.mjs';
-import { api } from './seed.mjs';
+import { api, measured } from './seed.mjs';
 import { done, logIn, password, stage } from './stage.mjs';
-import { eventually } from './wait.mjs';
 
 const governance = 'v3/admin/governance';
 const metadata = 'owner=ann,version=1,preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000';
@@ -19,9 +18,7 @@ async function fill(server) {
   await to.put(`${governance}/intention`, { serviceName: 'orders', allow: 'app:web', dubbo: 'orders' });
   for (const [app, clientIP] of [['web', '127.0.0.13'], ['batch', '127.0.0.14']]) await to.get('v1/ns/instance/list', { serviceName: 'orders', app, clientIP });
   await to.get('v1/ns/instance/list', { serviceName: 'fraud' });
-  // A service counts as down only on a node that has seen it serve. Behind the proxy, three requests reach all nodes.
-  const isMeasured = async () => (await to.get(`${governance}/sla/list`)).includes('"fine":4');
-  await eventually('all are measured on every node', async () => (await isMeasured()) && (await isMeasured()) && isMeasured());
+  await measured(to, '"fine":4');
   await to.delete('v1/ns/instance', { serviceName: 'fraud', ip: '127.0.0.12', port: 80 });
   return to;
 }

@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { accessibility, settled, visit } from './browser.mjs';
 import { as, fleet, holds, leaked, prod, sees } from './fleet.mjs';
 import { done, password, write } from './stage.mjs';
-import { eventually } from './wait.mjs';
+import { eventually, onEveryNode } from './wait.mjs';
 
 const on = await fleet();
 const { skip } = on;
@@ -95,7 +95,7 @@ test('9: set up a DingTalk notification for a service that loses half of its ins
   await page.keyboard.press('Enter');
   await page.keyboard.press('Escape');
   await finish(dialog, 'Save');
-  await eventually('stock is measured', async () => /"usual":10\b/.test(await on.to.get('v3/admin/governance/sla/list', prod)));
+  await onEveryNode('stock is measured', async () => /"usual":10\b/.test(await on.to.get('v3/admin/governance/sla/list', prod)));
   await Promise.all(on.shops.slice(5).map((one) => one.take('deregister stock:80')));
   await done(page);
 });

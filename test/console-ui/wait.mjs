@@ -23,3 +23,9 @@ export async function eventually(what, find) {
     await pause(next);
   }
 }
+
+/**
+ * Polls find until it succeeds three times in a row. Behind the proxy, three consecutive requests reach all nodes,
+ * provided that no other client sends requests meanwhile.
+ */
+export const onEveryNode = (what, find) => eventually(what, async () => (await find()) && (await find()) && find());
