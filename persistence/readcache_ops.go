@@ -73,7 +73,7 @@ func (m *mirrorEvent) run(tx *txn) (_ Result, err error) {
 	default: // GrayChanged or GrayRemoved, which affect one canary version
 		cond, args = tx.layout.matchKey("", e.Key, "gray_name", e.Grays[0].Name)
 	}
-	// Replace the canary versions that match cond with those of the event.
+	// Replace the canary versions that match cond with the event's versions.
 	if err == nil {
 		_, err = tx.exec("DELETE FROM config_info_gray WHERE "+cond, args...)
 	}

@@ -211,7 +211,7 @@ func (c *Copy) isCurrent(head copyHeader, held claim) bool {
 }
 
 // update writes the changed rows to the copy, which the claim held must be entitled to write. After a takeover, it
-// turns the claim into that of an ordinary holder.
+// turns the claim into an ordinary holder's claim.
 func (c *Copy) update(ctx context.Context, head copyHeader, held claim) error {
 	store, err := c.embedded.Identity(ctx, c.write)
 	if err != nil {

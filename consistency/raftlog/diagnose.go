@@ -177,7 +177,7 @@ func (n *Node) hasUnreachableVoter(servers []raft.Server, responses []bootstrapR
 // not enough: a voter that has missed the candidate's promotion denies it the vote.
 func isElectable(candidate bootstrapResponse, responses []bootstrapResponse) bool {
 	servers := candidate.Log.Servers
-	margin := 0 // the voters that would vote for the candidate, minus those that would not
+	margin := 0 // the voters that would vote for the candidate, minus the other voters
 	for _, s := range servers {
 		grantsVote := func(a bootstrapResponse) bool {
 			if a.ID != string(s.ID) {

@@ -111,7 +111,7 @@ func (m *Monitor) remove(op *operation) {
 	}
 }
 
-// oldest returns the oldest pending operation from Begin, ignoring those from Guard. If there is none, it
+// oldest returns the oldest pending operation from Begin, and ignores Guard operations. If there is none, it
 // returns an operation of age 0. The caller must hold m.mu.
 func (m *Monitor) oldest() operation {
 	oldest := operation{began: m.now}

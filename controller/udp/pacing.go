@@ -36,7 +36,7 @@ func (p *peer) admit(m push.Message) bool {
 		sub = &subscription{}
 		p.subscriptions[m.Key] = sub
 	}
-	// A Seq equal to that of the held push is accepted, because sendHeld submits that push again.
+	// The held push's own Seq is accepted, because sendHeld submits that push again.
 	if m.Seq <= sub.seq || (sub.held != nil && m.Seq < sub.held.Seq) {
 		return false
 	}

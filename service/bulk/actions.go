@@ -148,7 +148,7 @@ func (a *Acts) Get(user, id string) (*Plan[Act], error) {
 // running or has finished, and returns ErrExpired if the plan expired before it was applied.
 func (a *Acts) Apply(ctx context.Context, actor *Actor, p *Plan[Act], record func(r Record, outcome Outcome, msg string)) error {
 	// p.Apply requests one result at a time, but actions are executed in batches. pending holds the actions that
-	// p.Apply has yet to request, and results holds the results of those that the last batch has executed.
+	// p.Apply has yet to request, and results holds the unrequested results of the last batch.
 	pending := p.Pending()
 	var results []actionResult
 	return p.Apply(func(act Act) Result[Act] {

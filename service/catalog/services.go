@@ -120,7 +120,7 @@ func (l *serviceList) summary(sums *naming.Sums, unregistered []*naming.Brief) S
 			s.Degraded++
 		}
 	}
-	// Add the registered services with a troubled SLA state, except those that s.Down already includes.
+	// Add the registered services with a troubled SLA state, unless s.Down already includes them.
 	for k, st := range l.troubledStatus {
 		if b := l.registry.Brief(k); b.Exists && !isDown(b) && l.matches(b) {
 			count(st.State)

@@ -37,8 +37,8 @@ type pollerState struct {
 	Original *lagRank `json:",omitempty"` // of the client's first entry in Lags; nil if it has none
 }
 
-// lagRank orders the entries of one client on all nodes: first those that a notification created, then those
-// that a poll created, each by age and then by node. The first entry, the original, represents the client.
+// lagRank orders the entries of one client on all nodes: entries created by a notification precede entries
+// created by a poll. Each kind is ordered by age and then by node. The first entry, the original, represents the client.
 type lagRank struct {
 	Polled bool  // see trackedLag.polled
 	Since  int64 // in Unix ns

@@ -71,7 +71,7 @@ func prefixBefore(s, chars string) string {
 func fieldsAfterScheme(scheme, rest string) []urlField {
 	queryStart := len(prefixBefore(rest, "?")) // len(rest) if there is no query
 	// The JDBC drivers of MySQL and PostgreSQL percent-decode their parameters. Other drivers, such as
-	// those of MariaDB and SQL Server, read them literally.
+	// the MariaDB and SQL Server drivers, read them literally.
 	isLiteral := strings.Contains(scheme, "jdbc:") && !strings.Contains(scheme, ":mysql") && !strings.Contains(scheme, ":postgresql")
 	if !isLiteral {
 		encodedValue := urlField{encoded: true, safe: unreserved + "/:,"}

@@ -32,7 +32,7 @@ func (s *Service) CompleteEffects(viewer auth.Viewer, effects []service.Effect, 
 		}
 	}
 	// Remove the capacity warnings about services that the viewer may not see, from all effects,
-	// including those of service rollouts.
+	// including the effects of service rollouts.
 	for i := range effects {
 		e := &effects[i]
 		e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool {

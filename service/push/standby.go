@@ -12,7 +12,7 @@ import (
 
 // A 1.x SDK polls random nodes, so it subscribes on all of them. To avoid duplicate datagrams, the owner
 // of a topic pushes first and the other nodes stand by. They push immediately to the subscribers that the
-// owner lacks, and later to those that have not acknowledged the same list to the owner. Delivery
+// owner lacks, and later to the subscribers that have not acknowledged the same list to the owner. Delivery
 // therefore never depends on the owner.
 const (
 	// minStandbyPushes is the smallest fan-out that is worth two requests to the owner.
@@ -96,8 +96,8 @@ func (h *Hub) needsInitialPush(t Topic, id string) bool {
 	return !ok || !c.Acknowledges()
 }
 
-// leaveToOwner passes the datagrams of a fan-out to standBy, which sends only those that the owner of t does
-// not deliver. If leaveToOwner returns false, the caller must send the datagrams.
+// leaveToOwner passes the datagrams of a fan-out to standBy, which sends a datagram only if the owner of t does
+// not deliver it. If leaveToOwner returns false, the caller must send the datagrams.
 func (h *Hub) leaveToOwner(ctx context.Context, t Topic, all []datagram) bool {
 	if h.o.Owner == nil || len(all) < minStandbyPushes || h.o.Owner(t) == nil {
 		return false
@@ -151,7 +151,7 @@ func (h *Hub) standBy(ctx context.Context, t Topic, next <-chan []datagram) {
 	}
 }
 
-// sendUndelivered sends the waiting datagrams, except those whose subscriber has recently acknowledged the
+// sendUndelivered sends each waiting datagram, unless its subscriber has recently acknowledged the
 // same list to the owner of t.
 func (h *Hub) sendUndelivered(ctx context.Context, t Topic, waiting []datagram) {
 	began := time.Now()

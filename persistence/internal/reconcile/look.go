@@ -73,7 +73,7 @@ func (t *Tracker) Look(ctx context.Context, hints Hints, reported bool) error {
 	return err
 }
 
-// lookInBatches looks at the configs in hints, and returns those with verdictUndecided. It halves the batch size
+// lookInBatches looks at the configs in hints, and returns the undecided keys. It halves the batch size
 // after ErrTooLarge, and increases it by one after each success.
 func (t *Tracker) lookInBatches(ctx context.Context, hints Hints, reported bool) (undecided []Key, _ error) {
 	keys := sortedKeys(hints)
@@ -94,7 +94,7 @@ func (t *Tracker) lookInBatches(ctx context.Context, hints Hints, reported bool)
 	return undecided, nil
 }
 
-// lookAtBatch looks at keys, and returns those with verdictUndecided. It reads overtaken configs again, and
+// lookAtBatch looks at keys, and returns the undecided keys. It reads overtaken configs again, and
 // schedules another look if they remain after maxLookAttempts. For complete, see observation.Complete.
 func (t *Tracker) lookAtBatch(ctx context.Context, keys []Key, hints Hints, reported, complete bool) (undecided []Key, _ error) {
 	for attempt := 0; attempt < maxLookAttempts && len(keys) > 0; attempt++ {
