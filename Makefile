@@ -197,8 +197,10 @@ race: modules h2spec ## run the tests of the server's packages, or of PACKAGES, 
 	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(call tests,-race $(UNINSTRUMENTED:%='-gcflags=%/...=-race=false -dwarf=false') -cpu 1 -parallel 4 $(PACKAGES))
 
 # These packages share state between requests, connections or nodes. The tests of cmd/node also run the
-# remaining services, in a whole server. The slowest packages start first.
-SHARED_STATE := cmd/node/... persistence/... service/shared service/naming service/config consistency/... controller/... middleware/... \
+# remaining services, in a whole server. The slowest packages start first, and CI runs their tests only
+# with the race detector.
+SLOW_SHARED_STATE := cmd/node persistence service/shared consistency/raftlog service/naming service/config
+SHARED_STATE := $(SLOW_SHARED_STATE) cmd/node/... persistence/... consistency/... controller/... middleware/... \
 	$(addprefix service/,auth/... doctable drain fuzzy health listeners live lock peers push resolve)
 .PHONY: race-shared
 race-shared: ## run the race detector on the packages that share state, as CI does
