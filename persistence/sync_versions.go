@@ -11,7 +11,10 @@ import (
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
 
-// versions holds the rows of a config, with their content.
+// This file reads configs from the external database, and converts them for package reconcile, which
+// detects changes by comparing summaries that have no content.
+
+// versions holds the main version and the canary versions of one config, including their content.
 type versions struct {
 	Main  *ConfigInfo `json:"main,omitempty"`
 	Grays []Gray      `json:"grays,omitempty"`
@@ -19,6 +22,7 @@ type versions struct {
 	orphans []reconcile.Canary // see addGrays
 }
 
+// summary describes v without its content.
 func (v versions) summary() (s reconcile.Version) {
 	if c := v.Main; c != nil {
 		s = reconcile.Version{
@@ -32,6 +36,7 @@ func (v versions) summary() (s reconcile.Version) {
 	return s
 }
 
+// toConfig converts v to the form that package reconcile uses.
 func (v versions) toConfig(k ConfigKey) reconcile.Config {
 	return reconcile.Config{Key: k.retained(), Stored: v.summary(), Content: v, Orphans: v.orphans, Unreadable: v.Main != nil && v.Main.Err != nil}
 }
@@ -43,6 +48,7 @@ func configKeys(keys []reconcile.Key) (all []ConfigKey) {
 	return all
 }
 
+// summary is like versions.summary, but has only the hashes and canary rules that a digest contains.
 func (d Digest) summary() reconcile.Version {
 	s := reconcile.Version{HasMain: d.Formal, MD5: d.MD5}
 	for name, g := range d.Grays {
@@ -66,13 +72,14 @@ func withCanary(all []reconcile.Canary, g *Gray) []reconcile.Canary {
 	return reconcile.WithCanary(all, reconcile.Canary{Name: g.Name, Rule: g.Rule, MD5: g.MD5})
 }
 
-// retained returns a copy of k that does not keep a request in memory.
+// retained returns a copy of k for long-term storage. The strings in k may point into a request's buffer,
+// which they would keep from being garbage collected.
 func (k ConfigKey) retained() reconcile.Key {
 	return reconcile.Key{Tenant: unique.Make(k.Tenant).Value(), Group: unique.Make(k.Group).Value(), DataID: strings.Clone(k.DataID)}
 }
 
-// maxLookBytes limits the content that readVersions returns for several configs.
-const maxLookBytes = 32 << 20
+// maxVersionBatchBytes limits the content of the main versions that one call of readVersions returns.
+const maxVersionBatchBytes = 32 << 20
 
 // readVersions reads the given configs. It returns errBatchFull if they are too large together.
 func (d *DB) readVersions(ctx context.Context, keys []ConfigKey) (map[ConfigKey]versions, error) {
@@ -118,11 +125,14 @@ func (d *DB) addGrays(ctx context.Context, keys []ConfigKey, all map[ConfigKey]v
 	return err
 }
 
-// mainVersions reads the matching configs, and adds their length to size. It returns errBatchFull above maxLookBytes.
+// mainVersions reads the matching configs, and adds their length to size. It returns errBatchFull if size
+// exceeds maxVersionBatchBytes before the last row.
 func (q querier) mainVersions(ctx context.Context, cond string, args []any, size *int) ([]ConfigInfo, error) {
-	from, and := q.layout.configSource()
-	rows, err := queryAll(ctx, q, "SELECT "+q.layout.configCols(true, true)+from+and+cond, args, func(r *sql.Rows, c *ConfigInfo) error {
-		if *size > maxLookBytes {
+	const withContent, withTags = true, true
+	from, conditionKeyword := q.layout.configSource()
+	query := "SELECT " + q.layout.configCols(withContent, withTags) + from + conditionKeyword + cond
+	rows, err := queryAll(ctx, q, query, args, func(r *sql.Rows, c *ConfigInfo) error {
+		if *size > maxVersionBatchBytes {
 			return errBatchFull
 		}
 		err := q.scanConfig(r, c)

@@ -84,7 +84,7 @@ func (t *tracker) isBehind(k ConfigKey, row *ConfigInfo) bool {
 	if served.HasMain != exists || (exists && row.MD5 != served.MD5) {
 		return true // not applied
 	}
-	return t.Owes(reconcile.Key(k)) && !t.IsRewinding()
+	return t.HasUnsentRecords(reconcile.Key(k)) && !t.IsRewinding()
 }
 
 // catchUp applies the changes to the given configs, and tries to record them.
@@ -99,7 +99,7 @@ func (t *tracker) catchUp(ctx context.Context, timeout time.Duration, keys ...Co
 		return err
 	}
 	for _, k := range keys {
-		if t.Owes(reconcile.Key(k)) && t.record(ctx, &k) != nil {
+		if t.HasUnsentRecords(reconcile.Key(k)) && t.record(ctx, &k) != nil {
 			break // a broken read cache must not block requests
 		}
 	}

@@ -28,8 +28,10 @@ func (p *namingPart) openHealthChecks() {
 		Services: p.checkedServices,
 		Targets:  p.healthTargets,
 		Report: func(ctx context.Context, t health.Target, healthy bool) error {
-			if _, since := p.healthChecks.Cause(t.Key, t.IP, t.Port, healthy); !healthy && !since.IsZero() {
-				p.timings.Detected(naming.Key(t.Key), time.Since(since))
+			// Record how long it took to detect a failure.
+			_, failingSince := p.healthChecks.Cause(t.Key, t.IP, t.Port, healthy)
+			if !healthy && !failingSince.IsZero() {
+				p.timings.Detected(naming.Key(t.Key), time.Since(failingSince))
 			}
 			return p.service.SetHealth(ctx, naming.Key(t.Key), t.IP, t.Port, healthy)
 		},
@@ -39,7 +41,10 @@ func (p *namingPart) openHealthChecks() {
 		Log:      p.env.log,
 	})
 	p.service.Observe(func(clientID string, keys []naming.Key) {
-		if clientID != "" && !strings.HasSuffix(clientID, "#false") {
+		// As in Nacos, a persistent instance has the client ID "ip:port#false". An empty ID means that the
+		// service itself has changed.
+		isEphemeral := clientID != "" && !strings.HasSuffix(clientID, "#false")
+		if isEphemeral {
 			return // ephemeral instances are not probed
 		}
 		for _, k := range keys {
@@ -68,7 +73,8 @@ func (p *namingPart) openHealthChecks() {
 // ownsHealthCheck reports whether this node probes the given address. Addresses are distributed by
 // the same hash as clients that send heartbeats.
 func (p *namingPart) ownsHealthCheck(ip string, port uint16) bool {
-	if p.store.embeddedDB.Follows() { // the results come with the recovery copy
+	// This server copies another server's data from the external database, including the instances' health.
+	if p.store.embeddedDB.Follows() {
 		return false
 	}
 	if p.cluster.members == nil {

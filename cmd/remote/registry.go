@@ -24,7 +24,8 @@ type registryClient struct {
 	ephemeralByNamespace sync.Map // namespace → map[transfer.Key]bool: which hosts of the last v1 listing are ephemeral
 }
 
-// host is a service instance as the Nacos API returns it.
+// host is a service instance as the Nacos API returns it. It is healthy if Healthy or Valid is set,
+// because responses use either name.
 type host struct {
 	IP, ClusterName                    string
 	Port                               int
@@ -41,6 +42,16 @@ func (h *host) key(serviceKey transfer.Key) transfer.Key {
 	return serviceKey.As(kind, h.ClusterName+"/"+net.JoinHostPort(h.IP, strconv.Itoa(h.Port)))
 }
 
+// keyWithoutKind identifies h regardless of whether it is ephemeral. serviceKey may also be the key of
+// any instance of the service.
+func (h *host) keyWithoutKind(serviceKey transfer.Key) transfer.Key {
+	k := h.key(serviceKey)
+	k.Kind = ""
+	return k
+}
+
+// serviceParams returns the parameters that identify the service of k. If k.Part names an instance, as in
+// "cluster/ip:port", they also identify that instance.
 func serviceParams(k transfer.Key) url.Values {
 	cluster, address, _ := strings.Cut(k.Part, "/")
 	p := url.Values{"namespaceId": {service.NamespaceID(k.Namespace)}, "groupName": {k.Group}, "serviceName": {k.Name}, "clusterName": {cluster}}
@@ -50,6 +61,7 @@ func serviceParams(k transfer.Key) url.Values {
 	return p
 }
 
+// params is like serviceParams, but uses "group@@name" as the service name for the v1 API.
 func (r *registryClient) params(k transfer.Key) url.Values {
 	return setParams(serviceParams(k), map[string]string{"serviceName": r.byVersion(k.Group+"@@"+k.Name, k.Name)})
 }
@@ -86,7 +98,9 @@ func (r *registryClient) fetchCatalog(ctx context.Context, namespace string) (_ 
 	var rows []row
 	p := url.Values{"namespaceId": {service.NamespaceID(namespace)}, "withInstances": {"true"}}
 	switch {
-	case namespace == service.NamespaceID(""): // "public" is distinct from "" only for configs, so it has no services of its own
+	case namespace == service.PublicNamespace:
+		// For services, "public" and "" are the same namespace; only configs distinguish them. The call
+		// for "" returns these services, so the call for "public" returns none, to avoid duplicates.
 	case r.isRNacos:
 		return r.fetchCatalogRNacos(ctx, namespace, p)
 	case r.v3:
@@ -122,7 +136,7 @@ func (r *registryClient) resolveEphemeral(ctx context.Context, namespace string,
 	for k, hosts := range all {
 		all[k] = nil
 		for _, h := range hosts {
-			hostKey := h.key(k).As("", h.key(k).Part) // has no kind, because h.Ephemeral is not known yet
+			hostKey := h.keyWithoutKind(k) // h.Ephemeral is not known yet
 			if ephemeral, ok := previous[hostKey]; ok {
 				current[hostKey] = ephemeral
 			} else if err := r.fetchEphemeral(ctx, hostKey, current); err != nil {
@@ -145,7 +159,7 @@ func (r *registryClient) fetchEphemeral(ctx context.Context, hostKey transfer.Ke
 	}
 	hosts, err := r.listHosts(ctx, hostKey)
 	for _, h := range hosts {
-		ephemeral[hostKey.As("", h.key(hostKey).Part)] = h.Ephemeral
+		ephemeral[h.keyWithoutKind(hostKey)] = h.Ephemeral
 	}
 	return err
 }
@@ -205,8 +219,10 @@ func (r *registryClient) Deregister(ctx context.Context, in link.Instance) error
 	return r.writeInstance(ctx, http.MethodDelete, in.Key, transfer.Record{"metadata": transfer.JSON(mark)})
 }
 
+// Renew keeps a mirrored instance alive. On r-nacos and Pharos, it registers the instance again, because
+// a heartbeat would recreate an expired instance without the metadata that marks it as a mirrored copy.
 func (r *registryClient) Renew(ctx context.Context, in link.Instance) error {
-	if r.isRNacos || r.isPharos { // a heartbeat would recreate a lost instance without naming.MetaOrigin
+	if r.isRNacos || r.isPharos {
 		return r.Register(ctx, in)
 	}
 	_, err := r.call(ctx, r.byVersion(http.MethodPut, http.MethodPost), r.byVersion(instanceV1+"/beat", "/v3/client/ns/instance"),

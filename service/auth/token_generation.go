@@ -8,12 +8,13 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// Every revocation raises the user's cutoff by at least one second, so the cutoff also works as a
-// counter. A token or session carries its generation, which is the cutoff at the login plus one, and
-// is revoked once the cutoff reaches that generation. No clocks are compared.
+// Each user has a cutoff: the Unix second up to which the user's tokens are revoked. Every revocation
+// raises the cutoff by at least one second, so the cutoff also works as a counter. A token or session
+// carries its generation, which is the cutoff at the login plus one, and is revoked once the cutoff
+// reaches that generation. No clocks are compared.
 //
-// The cutoff is still a time, because the tokens of Nacos, of identity providers and of Pharos 0.4.0
-// and earlier have no generation. Their issue time is used instead.
+// The cutoff must also be a valid time, because the tokens of Nacos, of identity providers and of Pharos
+// 0.4.0 and earlier have no generation. The issue time of such a token is compared with the cutoff.
 
 const (
 	// maxPostdateSeconds limits how far issueTime runs ahead of the clock.
@@ -25,13 +26,14 @@ const (
 // generationAfter returns the first generation that cutoff does not revoke. It is never 0.
 func generationAfter(cutoff int64) int64 { return max(cutoff, 0) + 1 }
 
-// nextCutoff returns a cutoff that revokes everything issued under the cutoff last.
-func nextCutoff(last int64) time.Time {
-	return time.Unix(max(time.Now().Unix(), generationAfter(last)), 0)
+// nextCutoff returns a cutoff that revokes everything that was issued while current was in effect.
+func nextCutoff(current int64) time.Time {
+	return time.Unix(max(time.Now().Unix(), generationAfter(current)), 0)
 }
 
 // issueTime returns the issue time of a new token or session. Nodes of 0.4.0 and earlier ignore the
-// generation, so the time is after the cutoff, unless that would noticeably extend the lifetime.
+// generation, and reject a token that was issued at or before the cutoff. If the cutoff is not yet past,
+// the token is therefore postdated. Postdating also delays the expiry, so maxPostdateSeconds limits it.
 func issueTime(cutoff int64) time.Time {
 	if at := nextCutoff(cutoff); at.Unix()-time.Now().Unix() <= maxPostdateSeconds+1 {
 		return at
@@ -49,7 +51,8 @@ func (s *Service) syncCutoffs(ctx context.Context) {
 		s.Fresh(ctx, 0)
 		return
 	}
-	// Fresh is rate-limited on an external database, so compare the rows.
+	// Fresh is rate-limited on an external database, so read the revocations directly, and reload if any
+	// of them is newer than the snapshot.
 	tokens, _ := s.o.Store.Revocations(ctx)
 	sessions, _ := s.o.Store.EndedSessions(ctx)
 	d := s.snapshots.Load()

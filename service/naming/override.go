@@ -11,8 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// overrideService owns the operators' overrides of instances, each an Overlay. Overrides are
-// durable, and apply to ephemeral and persistent instances alike.
+// overrideService manages overlays. An Overlay is an operator's override of the weight, enabled state or
+// metadata of one instance. Overlays are durable, and apply to ephemeral and persistent instances alike.
 type overrideService struct {
 	*Registry
 	writer        durableWriter
@@ -54,26 +54,27 @@ func (s *overrideService) putOverlays(ctx context.Context, k Key, keys []overlay
 	return s.writer.write(ctx, op)
 }
 
-// instanceAndOverlay returns an instance without its overlay, and a copy of the overlay. The instance
-// is shown as enabled if the service's split enables it. A drain is ignored, because an override
-// must outlast it.
+// instanceAndOverlay returns the baseline instance with which an edit is compared, and a copy of the
+// overlay. The baseline is the instance as its client registered it, except that:
+//   - it is enabled if a rollout enables it;
+//   - it is not drained, so that an edit during a drain is stored and outlasts the drain.
 //
 // An overlay outlives a restarting instance, and must stay editable because the new process inherits
-// it. If only the overlay exists, reported is therefore the removed instance, or an instance with default
-// values if this node never had it. If the address has neither an instance nor an overlay, reported is nil.
-func (s *overrideService) instanceAndOverlay(k Key, key overlayKey) (reported *Instance, o Overlay) {
+// it. If only the overlay exists, the baseline is the removed instance, or an instance with default
+// values if this node never had it. If the address has neither an instance nor an overlay, the baseline is nil.
+func (s *overrideService) instanceAndOverlay(k Key, key overlayKey) (baseline *Instance, o Overlay) {
 	e := s.entry(k)
 	if e == nil {
 		return nil, o
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	reported = e.reportedAt(key)
+	baseline = e.reportedAt(key)
 	if set := e.overlay(key); set != nil {
 		o = *set
-		reported = cmp.Or(reported, o.lastReported, &Instance{Weight: 1, Enabled: true})
+		baseline = cmp.Or(baseline, o.lastReported, &Instance{Weight: 1, Enabled: true})
 	}
-	return e.split.forceEnable(reported.undrained(), &o), o
+	return e.split.forceEnable(baseline.undrained(), &o), o // both methods accept a nil instance
 }
 
 // isEditable reports whether an address has an instance or an overlay.
@@ -85,6 +86,7 @@ func (s *overrideService) isEditable(k Key, at overlayKey) bool {
 // Said is a field mask: it records which fields an instance update request contains.
 type Said struct{ Weight, Enabled, Metadata bool }
 
+// Update stores the given fields of r in the instance's overlay. An empty mask selects all fields.
 func (s *overrideService) Update(ctx context.Context, r *Registration, fields Said) error {
 	in, err := s.buildInstance(r)
 	if err != nil {
@@ -146,7 +148,7 @@ type overlayChange struct {
 	enabled     *bool
 	metadata    *Metadata
 	hasMetadata bool
-	inRollout   bool // a split may send traffic to an instance that its client disabled
+	inRollout   bool // the service has a rollout, which may send traffic to an instance that its client disabled
 }
 
 // updateOverlay applies c to the overlay of an instance. It fails if neither exists.
@@ -164,13 +166,13 @@ func (s *overrideService) updateOverlay(ctx context.Context, k Key, at overlayKe
 		return service.Errorf(service.BadInstance, `cannot enable a drained instance; if its process keeps running, run "pharos instance drain %s --undo -n %s"`,
 			service.ShellWord(Address(in.IP, in.Port), "IP:PORT"), service.ShellWord(k.Namespace, "NAMESPACE"))
 	}
-	c.inRollout = v.served != nil
+	c.inRollout = v.served != nil // served is nil unless the service has a rollout
 	return s.putOverlays(ctx, k, []overlayKey{at}, c.apply)
 }
 
 // apply edits o. A value that equals the client's own is not stored, so submitting an unchanged
 // form does not mask the client's later updates. During a rollout, a zero weight or a disabled
-// state is always stored, so that the split sends the instance no traffic.
+// state is always stored, so that the rollout sends the instance no traffic.
 func (c *overlayChange) apply(reported *Instance, o *Overlay) {
 	if c.weight != nil {
 		o.Weight = nilIfEqual(c.weight, reported.Weight)
@@ -242,8 +244,10 @@ func (s *overrideService) Batch(ctx context.Context, b *Batch) ([]*Instance, err
 	}
 	return found, s.putOverlays(ctx, b.Key, keys, func(reported *Instance, o *Overlay) {
 		if b.Remove {
-			// Remove the keys from the overlay, and add nulls that hide the client's own values.
-			remaining := o.Metadata.without(meta).with(reported.Metadata.nullsFor(meta, o.Metadata))
+			// Remove the keys from the overlay. A key that the overlay did not set comes from the client,
+			// and the overlay can only hide it with a null.
+			nulls := reported.Metadata.nullsFor(meta, o.Metadata)
+			remaining := o.Metadata.without(meta).with(nulls)
 			o.Metadata = remaining.diffFrom(reported.Metadata)
 		} else {
 			o.Metadata = o.Metadata.with(meta).diffFrom(reported.Metadata)
@@ -251,6 +255,7 @@ func (s *overrideService) Batch(ctx context.Context, b *Batch) ([]*Instance, err
 	})
 }
 
+// Steer edits the overlays of several instances in one write. See [Service.Steer].
 func (s *overrideService) Steer(ctx context.Context, k Key, targets []At, change func(i int, o *Overlay) bool) error {
 	if err := s.writer.readBarrier(ctx); err != nil {
 		return err
@@ -273,6 +278,7 @@ func (s *overrideService) Steer(ctx context.Context, k Key, targets []At, change
 	return s.writer.write(ctx, op)
 }
 
+// Reset removes the overlays of the given instances.
 func (s *overrideService) Reset(ctx context.Context, k Key, at []At) error {
 	lock := s.locks.of(k)
 	lock.Lock()
@@ -284,6 +290,7 @@ func (s *overrideService) Reset(ctx context.Context, k Key, at []At) error {
 	return s.writer.write(ctx, op)
 }
 
+// PutBack restores an earlier overlay, or removes the overlay if previous is nil.
 func (s *overrideService) PutBack(ctx context.Context, k Key, at At, previous *Overlay) error {
 	if previous == nil {
 		return s.Reset(ctx, k, []At{at})

@@ -108,17 +108,18 @@ type Event struct {
 	// never returned to callers.
 	Undoes []string `json:"undoes,omitempty"`
 
-	// Unlisted marks a change set that stands for an undo or a promotion of a single config. The
-	// config's history row represents the change; this event only tells notifications its purpose.
+	// Unlisted hides the event from the change history. It is set when a change set undoes or promotes a
+	// single config. The config's history row already shows that change, and the event only lets
+	// notifications say that the change was an undo or a promotion.
 	Unlisted bool `json:"unlisted,omitempty"`
 
 	// RoleNamespaces are the namespaces that a role had access to when its members changed. The
 	// owners of these namespaces can see the event. The field is never returned to callers.
 	RoleNamespaces []string `json:"roleNamespaces,omitempty"`
 
-	// Seq is set if the event comes from a Raft log entry, and so has the same ID on every node.
-	// Seq is then the position of this copy among the events that its node has recorded. It is
-	// never returned to callers.
+	// Seq is set only if the event comes from a Raft log entry. Every node then records its own copy of
+	// the event, and all copies share one ID. Seq identifies this node's copy, in the same format as ID.
+	// It is never returned to callers.
 	Seq string `json:"seq,omitempty"`
 
 	size int // the length of the event's JSON encoding, in bytes
@@ -133,8 +134,10 @@ func (e *Event) position() (run string, n uint64) { return parseID(cmp.Or(e.Seq,
 // instance. The preferred copy is the one from the node that received the request.
 func compareCopies(a, b *Event) int {
 	rank := func(e *Event) string {
-		if run, _ := e.position(); strings.HasPrefix(e.ID, run+"-") {
-			return ""
+		// The ID starts with the run of the node that received the request.
+		run, _ := e.position()
+		if strings.HasPrefix(e.ID, run+"-") {
+			return "" // sorts before every Seq
 		}
 		return e.Seq
 	}

@@ -83,16 +83,20 @@ func (f *feed) Version(ctx context.Context) string {
 func (f *feed) hasHistoryChanged(ctx context.Context) bool {
 	if latest := f.latest.Load(); latest != nil {
 		next := *latest
-		if batch, _ := next.Read(ctx, f.history); !batch.More { // after a failure, the next call finds the rows
+		// After an error, the batch is empty and the cursor has not moved, so the next call finds the rows.
+		batch, _ := next.Read(ctx, f.history)
+		if !batch.More {
 			f.latest.Store(&next)
 			return len(batch.Rows) > 0 || batch.Rewound
 		}
 	}
+	// This is the first call, or the new rows exceed one batch. Skip to the end, and report a change.
 	end, err := historytail.End(ctx, f.history)
-	if err == nil {
-		f.latest.Store(&end)
+	if err != nil {
+		return false
 	}
-	return err == nil
+	f.latest.Store(&end)
+	return true
 }
 
 // Read returns the changes after position that r subscribes to, and the position for the next read.
@@ -188,6 +192,8 @@ func noteWithoutApproval(r *config.Release) string {
 	if r.Approver == "" {
 		return r.Note
 	}
+	// The approval names the change request, whose ID is r.Draft. Cut at that ID, and then at the opening
+	// parenthesis before it.
 	note := r.Note[:max(0, strings.LastIndex(r.Note, r.Draft))]
 	return strings.TrimSpace(note[:max(0, strings.LastIndex(note, "("))])
 }

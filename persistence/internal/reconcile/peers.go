@@ -214,7 +214,7 @@ func (t *Tracker) wants(o Offer, since time.Time) bool {
 	served := t.state.Served[o.Key]
 	h, held := t.state.Held[o.Key]
 	switch {
-	case !t.state.CanHold(since, t.node.Now()), t.unrecorded[o.Key] > 0 && !held:
+	case !t.state.CanHold(since, t.node.Now()), t.unsentCount[o.Key] > 0 && !held:
 		return false
 	case !held:
 		return !served.HasMain

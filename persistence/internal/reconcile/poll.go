@@ -131,7 +131,7 @@ func (t *Tracker) Review(ctx context.Context) error {
 	if plan.Restored {
 		t.node.Schedule(ReopenRecords)
 	}
-	owesRecords := plan.Restored || len(t.unrecorded) > 0
+	owesRecords := plan.Restored || len(t.unsentCount) > 0
 	t.mu.Unlock()
 	if owesRecords {
 		t.node.Schedule(SendRecords)

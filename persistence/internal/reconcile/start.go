@@ -37,7 +37,7 @@ func (t *Tracker) Resume(o *Checkpoint, unsent []Key) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, k := range unsent {
-		t.unrecorded[k]++
+		t.unsentCount[k]++
 	}
 	s := t.state
 	s.Memory = *o.Memory
@@ -79,7 +79,7 @@ func (t *Tracker) Recopy(lacks func(iter.Seq[Key])) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	lacks(maps.Keys(t.state.Served))
-	clear(t.unrecorded)
+	clear(t.unsentCount)
 	for _, name := range slices.Sorted(maps.Keys(t.tables)) {
 		t.node.StoreTable(name, t.tables[name])
 	}

@@ -27,24 +27,24 @@ type Tracker struct {
 	started time.Time
 	filled  atomic.Bool
 
-	mu         sync.Mutex // guards the following fields; never held during I/O
-	state      *state
-	looks      map[*look]struct{}    // the looks in progress
-	requested  Hints                 // the configs that wait for a look
-	deferred   map[Key]bool          // the configs whose unread history a requested look still needs
-	tables     map[string][][]string // the served rows of accounts and namespaces
-	unrecorded map[Key]int           // the number of each config's records that are not in the history yet
-	samples    int64                 // counts the samples of the held configs
-	seen       time.Time             // when the state was last known to be current
-	stoppedAt  time.Time             // the value of seen when the previous process ended
-	reviewed   time.Time             // when the history table was last observed
+	mu          sync.Mutex // guards the following fields; never held during I/O
+	state       *state
+	looks       map[*look]struct{}    // the looks in progress
+	requested   Hints                 // the configs that wait for a look
+	deferred    map[Key]bool          // the configs whose unread history a requested look still needs
+	tables      map[string][][]string // the served rows of accounts and namespaces
+	unsentCount map[Key]int           // the number of each config's records that are not in the history yet
+	samples     int64                 // counts the samples of the held configs
+	seen        time.Time             // when the state was last known to be current
+	stoppedAt   time.Time             // the value of seen when the previous process ended
+	reviewed    time.Time             // when the history table was last observed
 }
 
 // NewTracker returns a tracker that serves nothing. holdTime limits a hold; 0 disables holds.
 func NewTracker(db Database, node Node, log *slog.Logger, holdTime time.Duration) *Tracker {
 	return &Tracker{
 		db: db, node: node, log: log, started: node.Now(), state: newState(holdTime), looks: map[*look]struct{}{},
-		requested: Hints{}, deferred: map[Key]bool{}, tables: map[string][][]string{}, unrecorded: map[Key]int{},
+		requested: Hints{}, deferred: map[Key]bool{}, tables: map[string][][]string{}, unsentCount: map[Key]int{},
 	}
 }
 
@@ -172,12 +172,12 @@ func (t *Tracker) overtake(k Key) {
 // store queues a change for the local copy. t.mu must be held.
 func (t *Tracker) store(c Change) {
 	t.overtake(c.Key)
-	if t.unrecorded[c.Key] >= maxUnrecorded {
+	if t.unsentCount[c.Key] >= maxUnrecorded {
 		c.Records = nil
 	}
 	if t.node.Store(c) {
 		for i := range c.Records {
-			t.unrecorded[c.Records[i].Key]++
+			t.unsentCount[c.Records[i].Key]++
 			t.node.Schedule(SendRecords)
 		}
 	}

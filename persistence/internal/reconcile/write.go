@@ -15,7 +15,7 @@ import (
 func (t *Tracker) CheckWrite(ctx context.Context, tx RowReader, k Key, canary, md5 string, isRetry bool) (proceed bool, _ error) {
 	t.mu.Lock()
 	record := t.state.NewRecord(k, canary, md5, t.node.Now())
-	hasUnsentRecords := t.unrecorded[k] > 0
+	hasUnsentRecords := t.unsentCount[k] > 0
 	servesOtherContent := t.state.Trusted && record.MD5 != "" && record.MD5 != md5
 	if servesOtherContent && isRetry {
 		t.store(Change{Key: k, Part: Nothing, Records: []Record{record}})
