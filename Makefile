@@ -138,6 +138,7 @@ test-long: workflows coredns h2spec mysql ## run the extended tests: more storag
 	scripts/bench/run -n 20 stored log abuse
 	scripts/bench/run -seconds 1 -rounds 1 -n 200 -hold 1s growth storms
 	scripts/bench/run -release= -mysqld $(MYSQLD) -rounds 1 -n 50 -hold 2s legacy
+	scripts/bench/run -release= -mysqld $(MYSQLD) -hold 2s anomalies
 	scripts/bench/run -release= -rounds 1 -n 100 -hold 1s -ops link,slow3 dubbo
 	$(MAKE) e2e usual
 	$(MAKE) integrations PRODUCTS=ci

@@ -37,7 +37,7 @@ type bench struct {
 	nacosDir    string        // directory of a Nacos distribution; optional
 	nacosHeap   string        // JVM options of a standalone Nacos server; empty means standaloneHeap
 	coredns     string        // path of the CoreDNS binary, for the dns benchmark
-	mysqld      string        // path of the MySQL 8 server, for the legacy benchmark
+	mysqld      string        // path of the MySQL 8 server, for the anomalies and legacy benchmarks
 	args        string        // extra server arguments, separated by spaces
 	only        string        // comma-separated operations to measure; empty means all
 	conns       int           // number of load generator connections
@@ -71,6 +71,7 @@ func benchmarks() []benchmark {
 		{"notifications", "runs longpoll, listeners, udp and notice", notifications().run},
 		{"growth", "CPU, memory and startup time with N, 10 N and 100 N instances, configs and namespaces", (*bench).grow},
 		{"cluster", "three nodes: cost of registrations and publishes, replication delay, and leader failover", (*bench).cluster},
+		{"anomalies", "three nodes behind nginx: errors, stale reads and short lists, also during a rolling restart, compared with r-nacos, Nacos and the last release", (*bench).anomalies},
 		{"legacy", "a fleet on the Java SDK 1.4.8, compared with r-nacos, Nacos and the last release; parts: one (node), three (nodes on MySQL 8), nginx", (*bench).legacy},
 		{"dubbo", "a Dubbo fleet starts and redeploys an application, compared with r-nacos, Nacos and the last release; parts: free, link, slow, and on three nodes free3, link3, slow3", (*bench).dubbo},
 		{"storms", "three nodes: a network outage, frequent publishes, and 100,000 instances that disappear together", (*bench).storms},
@@ -132,7 +133,7 @@ func (b *bench) flags() *flag.FlagSet {
 	f.StringVar(&b.pharos, "pharos", "pharos", "path of the Pharos `binary`")
 	f.StringVar(&b.release, "release", "", "compare with this `binary` of the last release")
 	f.StringVar(&b.rnacos, "rnacos", "", "compare with this r-nacos `binary`")
-	f.StringVar(&b.nacosDir, "nacos", "", "compare with the Nacos 2.x distribution in this `directory`, in the ops, push, start, legacy and dubbo benchmarks; requires Java 9 or later")
+	f.StringVar(&b.nacosDir, "nacos", "", "compare with the Nacos 2.x distribution in this `directory`, in the ops, push, start, anomalies, legacy and dubbo benchmarks; requires Java 9 or later")
 	f.DurationVar(&b.warmup, "warmup", 2*time.Minute, "time limit for warming up Nacos before each table row")
 	f.BoolVar(&b.short, "short", false, "save time in ops, push, grpc, dubbo and cluster: skip the last release except for gRPC requests,\n"+
 		"the p99 latency of publishes, Dubbo fleets without gzip, and all cluster measurements except the publish")
@@ -140,7 +141,7 @@ func (b *bench) flags() *flag.FlagSet {
 	f.StringVar(&b.profileDir, "profiles", "", "save a CPU profile to this `directory` for each operation that misses its goal in the growth benchmark")
 	f.StringVar(&b.cpuProfiles, "cpuprofiles", "", "save CPU profiles of each node to this `directory`, for request loads, reconnections, fleets and storms; legacy adds heap and goroutine profiles")
 	f.StringVar(&b.coredns, "coredns", ".bin/coredns", "path of the CoreDNS `binary`, for the dns benchmark")
-	f.StringVar(&b.mysqld, "mysqld", "mysqld", "path of the MySQL 8 server `binary`, for the legacy benchmark")
+	f.StringVar(&b.mysqld, "mysqld", "mysqld", "path of the MySQL 8 server `binary`, for the anomalies and legacy benchmarks")
 	f.StringVar(&b.base, "base", "", "measure the running server at `http://host:port` instead of starting one")
 	f.IntVar(&b.pid, "pid", 0, "process `ID` of the -base server")
 	f.StringVar(&b.args, "args", "", "additional server `arguments`, separated by spaces")
@@ -150,7 +151,7 @@ func (b *bench) flags() *flag.FlagSet {
 	f.IntVar(&b.rounds, "rounds", 3, "number of rounds")
 	f.IntVar(&b.n, "n", 0, "workload size, such as the number of clients; 0 uses each benchmark's default")
 	f.DurationVar(&b.wait, "wait", 20*time.Second, "time limit for a change to reach all clients")
-	f.DurationVar(&b.hold, "hold", 10*time.Minute, "length of the idle period in the grpc, polls and sync benchmarks; dubbo uses at most 30s, and a round of legacy at most 10s")
+	f.DurationVar(&b.hold, "hold", 10*time.Minute, "length of the idle period in the grpc, polls and sync benchmarks; anomalies and dubbo use at most 30s, and a round of legacy at most 10s")
 	f.Usage = func() { usage(f) }
 	return f
 }

@@ -33,7 +33,8 @@ type activity struct {
 	waits  bool // a round lasts until another activity makes a change
 }
 
-func (c *Checker) activities() []activity {
+// applicationActivities returns the activities that applications and deployment scripts perform.
+func (c *Checker) applicationActivities() []activity {
 	return []activity{
 		{period: 200 * time.Millisecond, round: c.publishAndRead},
 		{period: 500 * time.Millisecond, round: c.publishAndDelete},
@@ -43,6 +44,12 @@ func (c *Checker) activities() []activity {
 		{period: 100 * time.Millisecond, round: c.listStable},
 		{period: time.Second, round: c.notify},
 		{period: 50 * time.Millisecond, round: c.listen, waits: true},
+	}
+}
+
+// adminActivities returns the activities that require an administrator.
+func (c *Checker) adminActivities() []activity {
+	return []activity{
 		{period: time.Second, round: c.createNamespace},
 		{period: time.Second, round: c.grantAndRevoke},
 	}
@@ -64,7 +71,7 @@ func stableInstance(n int) url.Values {
 	return values("serviceName", prefix+"stable", "ip", "127.77.0."+strconv.Itoa(1+n%stableInstances), "port", "9")
 }
 
-// prepare logs in, and creates what the activities rely on.
+// prepare logs in, and registers the instances that send heartbeats.
 func (c *Checker) prepare(ctx context.Context) (err error) {
 	if c.token, err = c.login(ctx, c.user); err != nil {
 		return err
@@ -74,6 +81,11 @@ func (c *Checker) prepare(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	return nil
+}
+
+// createReader creates the user and the role that grantAndRevoke uses.
+func (c *Checker) createReader(ctx context.Context) error {
 	if err := c.write(ctx, http.MethodPost, "/v1/auth/users", values("username", reader, "password", c.password)); err != nil {
 		return err
 	}

@@ -62,20 +62,44 @@ type Checker struct {
 // Start begins to check the server at base, such as http://127.0.0.1:8000/nacos. The user must be an
 // administrator. The caller must call Stop.
 func Start(ctx context.Context, base, user, password string) (*Checker, error) {
-	c := &Checker{base: base, user: user, password: password}
-	c.client = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: wait.Limit}
+	c := newChecker(base, user, password)
+	err := c.prepare(ctx)
+	if err == nil {
+		err = c.createReader(ctx)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %v", err, c.TakeAnomalies())
+	}
+	c.begin(ctx, append(c.applicationActivities(), c.adminActivities()...))
+	return c, nil
+}
+
+// StartApplications is like Start, but uses only configs and instances. The user needs only to read
+// and write the default namespace, and the server need not implement the user management API.
+func StartApplications(ctx context.Context, base, user, password string) (*Checker, error) {
+	c := newChecker(base, user, password)
 	if err := c.prepare(ctx); err != nil {
 		return nil, fmt.Errorf("%w: %v", err, c.TakeAnomalies())
 	}
+	c.begin(ctx, c.applicationActivities())
+	return c, nil
+}
+
+func newChecker(base, user, password string) *Checker {
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: wait.Limit}
+	return &Checker{base: base, user: user, password: password, client: client}
+}
+
+// begin repeats each activity until Stop is called.
+func (c *Checker) begin(ctx context.Context, activities []activity) {
 	ctx, c.stop = context.WithCancel(ctx)
-	for _, a := range c.activities() {
+	for _, a := range activities {
 		rounds := new(atomic.Int64)
 		if !a.waits {
 			c.rounds = append(c.rounds, rounds)
 		}
 		c.wg.Go(func() { repeat(ctx, a, rounds) })
 	}
-	return c, nil
 }
 
 func repeat(ctx context.Context, a activity, rounds *atomic.Int64) {
