@@ -275,8 +275,9 @@ func (s *Service) First(ctx context.Context, namespace, text string, n int, view
 	return f
 }
 
-// setNames sets the display names of clients. A client with no other name is named after a service
-// that it registers. A denied client that registers nothing is named only after its application.
+// setNames sets the display names of clients. A client with no other name is named after the service
+// of its only instance. Several instances can belong to unrelated applications on one host, so they
+// provide no name. A denied client that registers nothing is named only after its application.
 func (s *Service) setNames(viewer auth.Viewer, clients ...*Client) {
 	name := s.o.Usage.Namer(viewer)
 	for _, c := range clients {
@@ -284,7 +285,10 @@ func (s *Service) setNames(viewer auth.Viewer, clients ...*Client) {
 			c.Name = c.App
 			continue
 		}
-		c.Name = cmp.Or(name(c.IP, c.App), c.Service)
+		c.Name = name(c.IP, c.App)
+		if c.Name == "" && c.Registers == 1 {
+			c.Name = c.Service
+		}
 	}
 }
 

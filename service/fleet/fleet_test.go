@@ -76,6 +76,18 @@ func TestOneRowForEachApplicationAndAddress(t *testing.T) {
 	})
 }
 
+func TestSharedHostIsNotNamedAfterOneOfItsServices(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startCluster(t)
+		c.Nodes[0].Register(st.Service("dev", "orders"), "10.2.0.1")
+		c.Nodes[0].Register(st.Service("dev", "orders"), "10.2.0.2")
+		c.Nodes[0].Register(st.Service("dev", "stock"), "10.2.0.2")
+		clients := s.List(t.Context(), "dev", "", auth.Viewer{}).Clients
+		st.Equal(t, "names", st.Join(clients, func(c *fleet.Client) string { return c.Name + "@" + c.IP }), "orders@10.2.0.1, @10.2.0.2")
+	})
+}
+
 func TestConfigUsersAndNearMisses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

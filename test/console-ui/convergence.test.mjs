@@ -47,9 +47,19 @@ test('a publish reaches the running listeners, and a paused listener is outdated
   await page.getByText(/1 client notified again/).waitFor();
   await page.getByText('2 of 3 clients up to date').waitFor(); // the paused client cannot receive the push
 
+  const badge = page.getByText('1 client outdated', { exact: true });
+  await badge.waitFor();
+  const list = await page.context().newPage();
+  await list.goto(at('/ns/public/configs'));
+  const listed = list.getByRole('row', { name: /rollout\.yaml/ });
+  await listed.getByText('2/3').waitFor();
+
+  // No event reports that the client has caught up, yet every count follows.
   frozen.signal('SIGCONT');
   await frozen.until((told) => told.content === 'a: 2\n');
   await page.getByText('3 of 3 clients up to date').waitFor();
   await page.getByText('No outdated clients').first().waitFor();
+  await badge.waitFor({ state: 'detached' });
+  await listed.getByText('3/3').waitFor();
   await done(page);
 });

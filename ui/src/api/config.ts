@@ -301,6 +301,11 @@ export interface Convergence {
   nodes: Answering[];
 }
 
+/** The polling interval of listener counts, in milliseconds. No live update reports the changes of listeners. */
+export const listenerInterval = 5000;
+
+export const convergenceQuery = (c: ConfigName) => ({ queryKey: configKeys.convergence(c), queryFn: () => getConvergence(c) });
+
 interface Matches {
   matched: (Omit<Listener, 'near'> & { sees: boolean })[];
   count: number;
@@ -321,7 +326,7 @@ interface Repushed {
 /** Sends the change notification again to the given clients. */
 export const repush = (c: ConfigName, addresses: string[]) => post<Repushed>(`${root}/config/repush`, { ...named(c), connections: addresses.join(',') });
 
-export const getConvergence = (c: ConfigName) => get<Convergence>(`${root}/config/convergence`, named(c));
+const getConvergence = (c: ConfigName) => get<Convergence>(`${root}/config/convergence`, named(c));
 
 interface ListenerQuery {
   namespaceId: string;

@@ -24,12 +24,6 @@ function keysOf(topic: string): string[][] {
       return [['cluster'], ['leader'], ['overview'], ['marks']];
     case 'configs':
       return [['configs', ns], ['configs', ''], ['recycle', ns], ['recycle', ''], ['overview'], ['marks']];
-    case 'listeners':
-      return [
-        ['listeners', ns],
-        ['listeners', ''],
-        ['config', ns],
-      ];
     case 'services':
       return [['services', ns], ['services', ''], ['instances', ns], ['instances', ''], ['clients', ns], ['clients', ''], ['topology', ns], ['overview']];
     case 'service':

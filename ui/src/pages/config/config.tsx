@@ -2,12 +2,13 @@ import { useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
 import { Copy, Download, Ellipsis, Eye, EyeOff, GitCompareArrows, Pencil, Search, Trash2 } from 'lucide-react';
 import { useMemo, useRef, useState } from 'react';
-import { configKeys, exportAddress, getFull, type ConfigFull } from '../../api/config';
+import { configKeys, convergenceQuery, exportAddress, getFull, listenerInterval, type ConfigFull } from '../../api/config';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { follow } from '../../lib/save';
 import { secretsIn } from '../../lib/secrets';
 import { settings } from '../../lib/settings';
+import { useStore } from '../../lib/store';
 import { bytes } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
 import type { EditorHandle } from '../../ui/code/editor';
@@ -261,9 +262,13 @@ export function ConfigPage() {
   const { ns, group, name } = usePath();
   const at = { ns, group, dataId: name };
   const query = useQuery({ queryKey: configKeys.full(at), queryFn: () => getFull(at) });
+  // The header and all tabs take their listener counts from one query, so that they always agree.
+  const { live } = useStore(settings);
+  const counts = useQuery({ ...convergenceQuery(at), enabled: query.isSuccess, refetchInterval: live && listenerInterval }).data?.counts;
+  const latestCounts = counts && { listeners: counts.total, behind: counts.behind };
   return (
     <Loaded query={query} title={name} crumbs={<Crumbs ns={ns} group={group} />}>
-      {(config) => <Body config={{ ...config, gray: config.gray ?? [] }} />}
+      {(config) => <Body config={{ ...config, ...latestCounts, gray: config.gray ?? [] }} />}
     </Loaded>
   );
 }

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { BellRing, Radio } from 'lucide-react';
-import { configKeys, getConvergence, repush, type ConfigFull, type Convergence, type Listener } from '../../api/config';
+import { configKeys, convergenceQuery, listenerInterval, repush, type ConfigFull, type Convergence, type Listener } from '../../api/config';
 import { rolloutQuery, statusInterval } from '../../api/rollouts';
 import type { Answering } from '../../api/types';
 import { useAct } from '../../app/mutate';
@@ -135,7 +135,7 @@ export function ListenersTab({ config }: { config: ConfigFull }) {
   const { ns, group, name } = usePath();
   const at = { ns, group, dataId: name };
   const [search, change] = useAddress();
-  const query = useQuery({ queryKey: configKeys.convergence(at), queryFn: () => getConvergence(at), refetchInterval: 5000 });
+  const query = useQuery({ ...convergenceQuery(at), refetchInterval: listenerInterval });
   const status = useQuery({ ...rolloutQuery(at), refetchInterval: statusInterval }).data;
   const health = status?.health;
   const failed = health?.others.failed ?? 0; // RolloutStrip reports the failures of a new version

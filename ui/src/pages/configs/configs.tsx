@@ -2,12 +2,14 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
 import { Download, FilePlus, FileCog, Trash2, Upload } from 'lucide-react';
 import { useState } from 'react';
-import { configKeys, configList, exportAddress, matching, queryConfigs, type ConfigRow } from '../../api/config';
+import { configKeys, configList, exportAddress, listenerInterval, matching, queryConfigs, type ConfigRow } from '../../api/config';
 import { isEverywhere, LookEverywhere } from '../../app/everywhere';
 import { useAddress, usePath } from '../../app/query';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { follow } from '../../lib/save';
+import { settings } from '../../lib/settings';
+import { useStore } from '../../lib/store';
 import { Button } from '../../ui/button';
 import { buttonLink } from '../../ui/link';
 import { Listing } from '../../ui/listing';
@@ -28,7 +30,14 @@ export function ConfigsPage() {
   const [search, change] = useAddress();
   const navigate = useNavigate();
   const q = configList(ns, search);
-  const query = useQuery({ queryKey: configKeys.list(q), queryFn: ({ signal }) => queryConfigs(q, signal), placeholderData: keepPreviousData });
+  const { live } = useStore(settings);
+  const query = useQuery({
+    queryKey: configKeys.list(q),
+    queryFn: ({ signal }) => queryConfigs(q, signal),
+    placeholderData: keepPreviousData,
+    // A search can be expensive, so the list polls only while it shows outdated clients.
+    refetchInterval: ({ state }) => live && Boolean(state.data?.pageItems?.some((row) => row.behind > 0)) && listenerInterval,
+  });
   const selection = useSelection(ns, search, query.data);
   const [cloning, setCloning] = useState<Chosen>();
   const [labelling, setLabelling] = useState<Chosen>();
