@@ -68,7 +68,7 @@ func (p *namingPart) openDistro() error {
 		}
 		return nil
 	})
-	p.env.handoverHooks = append(p.env.handoverHooks, p.syncer.Handover)
+	p.env.handoverHooks = append(p.env.handoverHooks, p.syncer.Handover, p.service.HandOverSubscriptions)
 	p.registerDistroMetrics()
 	return nil
 }

@@ -127,8 +127,8 @@ func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, stack *loopS
 	g.Go(func() error { return n.becomeReady(ctx) })
 }
 
-// leave hands over this node's ephemeral instances and announces its departure. In-flight requests
-// still complete.
+// leave hands over this node's ephemeral instances and UDP subscriptions, and announces its departure.
+// In-flight requests still complete.
 func (p *clusterPart) leave(ctx context.Context) {
 	p.stopping.Store(true)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)

@@ -204,3 +204,21 @@ func TestDrainCountsASubscriberOfSeveralNodesOnce(t *testing.T) {
 		expectPhrases(t, (<-startDrain(t, a, "", "grace=1&timeout=5")).body, "subscriptions without an acknowledgment: 1")
 	})
 }
+
+// A 1.x client subscribes on one node and then stops polling. All nodes restart within its idle timeout.
+func TestUDPSubscriptionSurvivesRollingRestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 3)
+		send(t, l.Nodes[0], "POST /v1/ns/instance?serviceName=s&ip=10.9.0.1&port=80&ephemeral=false")
+		subscribeOverHTTP(t, l.Nodes[0], "10.9.0.2", "s")
+		for _, m := range l.Nodes {
+			m.Stop()
+			m.Start()
+			m.Ready()
+			time.Sleep(2 * time.Second)
+			st.Equal(t, "subscribers after a restart", tilesOf(t, m, "public").Subscribers, 1)
+		}
+		time.Sleep(40 * time.Second)
+		st.Equal(t, "subscribers after the idle timeout", tilesOf(t, l.Nodes[0], "public").Subscribers, 0)
+	})
+}

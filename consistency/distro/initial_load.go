@@ -80,7 +80,7 @@ func (s *Syncer) loadFromAnyPeer(ctx context.Context) (peers, unresponsive int, 
 		}
 		n, err := s.loadFromPeer(ctx, m)
 		if err == nil {
-			s.opt.Logger.Info("loaded ephemeral instances from node", "from", m.Addr, "count", n)
+			s.opt.Logger.Info("loaded ephemeral instances and recent deregistrations from node", "from", m.Addr, "count", n)
 			return peers, unresponsive, s.fetchCompleteFor(ctx, m), true
 		}
 		if peer.CodeOf(err) != codeNotReady {

@@ -15,7 +15,7 @@ import (
 
 // In a cluster, each ephemeral instance is a Distro record. The client's address determines the
 // record's owner. Only the owner expires the instance; the other nodes hold replicas. Subscriptions
-// are not replicated.
+// are not replicated, but a stopping node hands over its UDP subscriptions.
 
 // Spread holds the replication options: the cluster components that the registry needs for Distro.
 type Spread struct {

@@ -145,6 +145,7 @@ func (s *Service) Replicate(o Spread) {
 	s.ephemeral.Replicate(o)
 	s.revisions = o.Syncer.Clock()
 	s.subscriptions.serveSubscribers()
+	s.subscriptions.serveHandover()
 	s.serveClients()
 }
 
