@@ -177,7 +177,6 @@ type Node struct {
 
 	grant   bootstrapGrant
 	binding binding
-	appends appendWatch
 
 	loggedForeign map[string]bool      // IDs of nodes logged as foreign; used only by reconcile
 	loggedTooOld  map[string]bool      // IDs of nodes logged as too old; used only by reconcile

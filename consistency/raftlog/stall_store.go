@@ -30,9 +30,6 @@ func (s timedStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log
 
 // StoreLogs implements raft.LogStore.
 func (s timedStore) StoreLogs(logs []*raft.Log) error {
-	if len(logs) > 0 {
-		s.n.appends.begin(logs[len(logs)-1].Index)
-	}
 	defer s.n.opt.Disk.Begin("log append")()
 	if s.n.firstIndex.Load() == 0 {
 		defer s.cacheFirstIndex()

@@ -313,8 +313,7 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 		return nil, errResigned
 	}
 	if p.isRedundant(args) {
-		// Send nothing. Wait until the leader appends an entry or the next idle message is due.
-		p.n.appends.await(args.PrevLogEntry, idleAppendInterval-time.Since(p.last.Start()), p.n.stopped)
+		// Send nothing, but do not sleep either: a leadership transfer and a new commit index wait for this goroutine.
 		return p.last, nil
 	}
 	message := *args
