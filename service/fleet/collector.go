@@ -241,8 +241,6 @@ func (c *collector) addConfigs() {
 		p.Within = p.Within || (l.Troubled() && c.Listeners.Wants(l, config.Namespace(c.namespace), c.viewer))
 		if !listened[pair{id, l.Key()}] {
 			p.Listens++
-		}
-		if l.Polls() {
 			p.shared.Listened = append(p.shared.Listened, configID(l.Key()))
 		}
 		listened[pair{id, l.Key()}] = true

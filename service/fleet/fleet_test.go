@@ -88,6 +88,23 @@ func TestSharedHostIsNotNamedAfterOneOfItsServices(t *testing.T) {
 	})
 }
 
+// A restarted application can connect to another node, while its former node remembers its read.
+func TestConfigCountsOnceAcrossNodes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startCluster(t)
+		cart := st.Config("prod", "cart.yaml")
+		for _, n := range c.Nodes {
+			n.Listen(cart, "10.1.0.5").Client().Transport = "grpc"
+		}
+		c.Nodes[0].Listen(cart, "10.1.0.4").Client().Transport = "grpc" // both nodes have recorded a read from this address
+		for _, ip := range []string{"10.1.0.4", "10.1.0.5"} {
+			counts := st.Join(s.List(t.Context(), "", ip, auth.Viewer{}).Clients, func(c *fleet.Client) string { return fmt.Sprint(c.Listens, c.Reads) })
+			st.Equal(t, "listened and read configs of "+ip, counts, "1 0")
+		}
+	})
+}
+
 func TestConfigUsersAndNearMisses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 )
 
 // sharedUses identifies the uses in a client's counts that another node may count too, because a
-// load balancer can send each HTTP request to another node.
+// load balancer can send each HTTP request or gRPC connection to another node.
 type sharedUses struct {
 	Subscribed overlap.IDs `json:"subscribedIds,omitempty"` // HTTP subscriptions
-	Listened   overlap.IDs `json:"listenedIds,omitempty"`   // configs in long polls
+	Listened   overlap.IDs `json:"listenedIds,omitempty"`   // configs listened to
 	Read       overlap.IDs `json:"readIds,omitempty"`       // configs read without listening
 }
 
