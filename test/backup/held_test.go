@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/pharos-registry/pharos/test/internal/manual"
@@ -45,6 +46,23 @@ func (e editedDatabase) awaitRows(from string, want int) {
 		}
 		return n
 	})
+}
+
+// awaitHistoryRead waits until the server has read the history rows so far. No API reports that, so it
+// creates, updates and deletes a config as a Nacos server would, and waits for each change to be served.
+// The first poll of a server only finds the end of the history, the second reads rows, and the third
+// shows that the second has finished. The rows are backdated, so that the doctor sees no other writer.
+func (e editedDatabase) awaitHistoryRead() {
+	e.t.Helper()
+	for _, step := range []struct{ change, op, replaced, served string }{
+		{"INSERT INTO config_info (data_id, group_id, tenant_id, content) VALUES ('marker', 'M', '', 'a')", "I", "a", "a"},
+		{"UPDATE config_info SET content = 'b' WHERE data_id = 'marker'", "U", "a", "b"},
+		{"DELETE FROM config_info WHERE data_id = 'marker'", "D", "b", "config data not exist"},
+	} {
+		e.exec(fmt.Sprintf("BEGIN; %s; INSERT INTO his_config_info (id, data_id, group_id, tenant_id, op_type, content, md5, gmt_modified) "+
+			"VALUES (0, 'marker', 'M', '', '%s', '%s', MD5('%[3]s'), '2020-01-01 00:00:00'); COMMIT", step.change, step.op, step.replaced))
+		e.Await(`$ curl -s "$PHAROS_SERVER/v1/cs/configs?dataId=marker&group=M"` + "\n" + step.served)
+	}
 }
 
 const (
@@ -132,6 +150,7 @@ Plan: 0 to create, 0 to update, 0 to delete, 13 unchanged.`)
 	}
 
 	// A config that is deleted together with its history leaves no content to publish.
+	e.awaitHistoryRead() // otherwise, the server cannot tell the purge from a restore
 	e.exec("DELETE FROM his_config_info WHERE data_id = '4'")
 	e.exec("DELETE FROM config_info WHERE data_id = '4'")
 	e.Run(look)
