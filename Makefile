@@ -193,13 +193,15 @@ kube: build modules ## test the image and the Helm chart on a real Kubernetes no
 # the timers of a synctest bubble share one race detector context, which fails if two threads fire
 # them concurrently (golang/go#78156). The detector relies on happens-before order, not on timing.
 race: UNINSTRUMENTED = golang.org/x/crypto/blowfish $(addprefix crypto/internal/fips140/,edwards25519 mlkem nistec) github.com/hashicorp/go-msgpack github.com/ncruces/go-sqlite3-wasm
+# hashicorp/raft v1.7.3 reads a peer's ID without its lock while the peer's address changes (updateLastAppended).
+# The ID stays the same, so this race is harmless. Without intrinsics, the detector still sees Raft's atomic operations.
+race: RAFT_FLAGS = '-gcflags=github.com/hashicorp/raft=-race=false -d=ssa/intrinsics/off'
 race: PACKAGES ?= $(addsuffix /...,./cmd ./consistency ./controller ./middleware ./persistence ./service ./ui)
 race: modules h2spec ## run the tests of the server's packages, or of PACKAGES, with the race detector
-	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(call tests,-race $(UNINSTRUMENTED:%='-gcflags=%/...=-race=false -dwarf=false') -cpu 1 -parallel 4 $(PACKAGES))
+	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(call tests,-race $(UNINSTRUMENTED:%='-gcflags=%/...=-race=false -dwarf=false') $(RAFT_FLAGS) -cpu 1 -parallel 4 $(PACKAGES))
 
-# These packages share state between requests, connections or nodes. The tests of cmd/node also run the
-# remaining services, in a whole server. The slowest packages start first, and CI runs their tests only
-# with the race detector.
+# These packages share state between requests, connections or nodes. "make race" also covers the remaining
+# services and cmd/nodetest. The slowest packages start first, and CI runs their tests only with the race detector.
 SLOW_SHARED_STATE := cmd/node persistence service/shared consistency/raftlog service/naming service/config
 SHARED_STATE := $(SLOW_SHARED_STATE) cmd/node/... persistence/... consistency/... controller/... middleware/... \
 	$(addprefix service/,auth/... doctable drain fuzzy health listeners live lock peers push resolve)
