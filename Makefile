@@ -41,7 +41,10 @@ export CGO_ENABLED := 0
 export PATH        := $(PATH):$(BIN)
 
 # PROXY=1 replaces each standalone server of a test with three nodes behind a round-robin proxy.
+# It is not exported otherwise, because "make run" would report it as an unsupported setting.
+ifneq ($(PROXY)$(PHAROS_TEST_PROXY),)
 export PHAROS_TEST_PROXY := $(PROXY)
+endif
 
 # Relax the garbage collector for compilers and linters, which spend much of their time in it.
 # Servers under test do not use these settings.
