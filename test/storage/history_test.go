@@ -16,6 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/test/support/database"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
 	"github.com/pharos-registry/pharos/test/support/need"
+	"github.com/pharos-registry/pharos/test/support/postgres"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
@@ -31,7 +32,10 @@ func TestMillionHistoryRows(t *testing.T) {
 	t.Run("MariaDB", func(t *testing.T) {
 		testMillionHistoryRows(t, mariadb.Start(t, "--innodb-buffer-pool-size=768M", "--loose-innodb-log-file-size=256M"))
 	})
-	t.Run("PostgreSQL", func(t *testing.T) { testMillionHistoryRows(t, database.PostgreSQL.Start(t)) })
+	t.Run("PostgreSQL", func(t *testing.T) {
+		// An automatic analysis during a cleanup changes its query plans, which makes the counts depend on timing.
+		testMillionHistoryRows(t, postgres.Start(t, "autovacuum=off"))
+	})
 }
 
 func testMillionHistoryRows(t *testing.T, db database.Server) {
@@ -116,7 +120,7 @@ func testMillionHistoryRows(t *testing.T, db database.Server) {
 	cleaner.Keep = keep
 	measure("the cleanup of the rest by versions", 4*rows, clean)
 	if database.Of(db) == database.PostgreSQL {
-		// Between an automatic analysis and a vacuum, the planner reads the index entries of deleted rows.
+		// Remove the index entries of the deleted rows, as autovacuum does between two cleanups.
 		_, err := db.DB("nacos").ExecContext(t.Context(), "VACUUM ANALYZE his_config_info")
 		st.Must(t, err)
 	}
