@@ -9,12 +9,14 @@ import (
 
 	sdk "github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
+	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
 
 // With innodb_read_only, writes get 503 and the reason, also after a restart of Pharos.
 func TestReadOnlyStorageEngine(t *testing.T) {
+	need.NotOn(t, "a Galera node does not start with innodb_read_only", need.Galera)
 	t.Parallel()
 	for name, start := range map[string]func(testing.TB, ...string) *mariadb.Server{"MySQL": mariadb.StartMySQL, "MariaDB": mariadb.Start} {
 		t.Run(name, func(t *testing.T) {
