@@ -44,7 +44,7 @@ type trackedLag struct {
 	position *list.Element // in configLags.movable, or nil
 
 	polled    bool // created by a request with an old MD5, not by the notification of a waiting listener
-	duplicate bool // an earlier entry, possibly on another node, represents the client
+	duplicate bool // an entry on another node represents the client
 }
 
 // clientTraits holds the properties that a client retains when it reconnects.
@@ -197,7 +197,7 @@ func (l *configLags) markCaughtUp(client *Client) {
 	l.clearOutdated(x)
 }
 
-// resumePoll moves the entry of a long-polling client from its closed connection to its new one, so
+// resumePoll moves the entry of a long-polling client from its previous connection to its new one, so
 // that the client counts once, and stays outdated since its first notification.
 func (l *configLags) resumePoll(client *Client) {
 	if client.Transport != "" { // not long polling
@@ -208,9 +208,18 @@ func (l *configLags) resumePoll(client *Client) {
 	if similar == nil || l.find(client) != nil {
 		return
 	}
-	if x, _ := similar.Front().Value.(*trackedLag); !x.closedAt.IsZero() {
+	if x, _ := similar.Front().Value.(*trackedLag); x.mayPollElsewhere() {
 		l.move(x, client.Address)
 	}
+}
+
+// mayPollElsewhere reports whether the client of x is expected on another connection. This is the case
+// if its connection has closed or belongs to a proxy, and shortly after a notification, because the next
+// poll can use any connection of a pool. Otherwise, another connection means another process on its host.
+func (x *trackedLag) mayPollElsewhere() bool {
+	isProxied := x.Client.IP != hostOf(x.Client.Address)
+	isJustNotified := time.Since(x.Since) < closedPollLagTTL
+	return !x.closedAt.IsZero() || isProxied || isJustNotified
 }
 
 // move assigns x to an open connection from the same host.

@@ -58,9 +58,8 @@ func (a lagRank) compare(b lagRank) int {
 
 // rankedLag is an entry in Lags, with the fields that may be read without the lock.
 type rankedLag struct {
-	entry   *trackedLag
-	rank    lagRank
-	proxied bool // the connection belongs to a proxy that has forwarded the client's address
+	entry *trackedLag
+	rank  lagRank
 }
 
 // lagReconciler corrects this node's entries for long-polling clients that have since polled another node.
@@ -119,7 +118,7 @@ func (r lagReconciler) outdatedPollers() map[Key]map[poller][]rankedLag {
 			for e := similar.Front(); e != nil; e = e.Next() {
 				x, _ := e.Value.(*trackedLag)
 				rank := lagRank{Polled: x.polled, Since: x.Since.UnixNano(), Node: r.nodes.Self()}
-				all[k][p] = append(all[k][p], rankedLag{entry: x, rank: rank, proxied: traits.ip != traits.host})
+				all[k][p] = append(all[k][p], rankedLag{entry: x, rank: rank})
 			}
 			slices.SortStableFunc(all[k][p], func(a, b rankedLag) int { return a.rank.compare(b.rank) })
 		}
@@ -186,7 +185,7 @@ func (l *Lags) applyStates(entries []rankedLag, states []pollerState, md5 string
 	isCurrent := slices.ContainsFunc(states, func(s pollerState) bool { return s.MD5 != nil && *s.MD5 == md5 })
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i, e := range entries {
+	for _, e := range entries {
 		x, w := e.entry, e.entry.config
 		switch {
 		case x.caughtUp || l.byConfig[w.key] != w: // the entry was removed during the query
@@ -195,9 +194,8 @@ func (l *Lags) applyStates(entries []rankedLag, states []pollerState, md5 string
 			l.removeIfEmpty(w)
 		case x.polled:
 			// An entry that a poll created is a duplicate if another node has an entry that ranks before it.
-			// Behind a proxy, an earlier entry on this node also makes it a duplicate.
 			hasOriginal := slices.ContainsFunc(states, func(s pollerState) bool { return s.Original != nil && s.Original.compare(e.rank) < 0 })
-			w.setDuplicate(x, hasOriginal || (i > 0 && e.proxied))
+			w.setDuplicate(x, hasOriginal)
 		}
 	}
 }

@@ -38,10 +38,13 @@ func TestLagIndexesStayConsistent(t *testing.T) {
 
 func TestLongPollerThatStopsListeningIsNotOutdated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, polling, frozen := newLags(), Client{Address: "127.0.0.1:1"}, Client{Address: "127.0.0.1:2"}
+		l := newLags()
+		polling := Client{Address: "127.0.0.1:1", IP: "127.0.0.1"}
+		frozen := Client{Address: "127.0.0.1:2", IP: "127.0.0.1"}
 		removed, stuck := Key{DataID: "removed"}, Key{DataID: "stuck"}
-		l.Told(polling, removed, "old")
 		l.Told(frozen, removed, "old")
+		time.Sleep(closedPollLagTTL) // before then, the next poll could be from the same process
+		l.Told(polling, removed, "old")
 		start := time.Now()
 		for _, want := range []int{2, 2, 2, 1, 1} {
 			l.Told(polling, stuck, "old")
@@ -81,6 +84,38 @@ func TestLongPollerStaysOutdatedBetweenConnections(t *testing.T) {
 			t.Errorf("a client that has stopped polling is listed as %v", got)
 		}
 	})
+}
+
+// A client that has read the old content from another node polls with the old MD5 again, possibly over
+// another open connection.
+func TestLongPollerThatRepeatsItsOldMD5CountsOnce(t *testing.T) {
+	for _, tt := range []struct {
+		name  string
+		ip    string
+		delay time.Duration
+		want  int
+	}{
+		{"connection pool", "127.0.0.1", time.Millisecond, 1},
+		{"proxy", "127.0.0.2", time.Minute, 1},
+		{"another process on the host", "127.0.0.1", time.Minute, 2},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := newLags()
+				over := func(port int) Client { return Client{Address: fmt.Sprint("127.0.0.1:", port), IP: tt.ip} }
+				l.Told(over(1), Key{}, "old")
+				time.Sleep(tt.delay)
+				l.Told(over(2), Key{}, "old")
+				if got := l.Of(Key{}); len(got) != tt.want {
+					t.Errorf("outdated clients: %v, want %d", got, tt.want)
+				}
+				l.Caught(over(3), Key{})
+				if got := l.Of(Key{}); len(got) != tt.want-1 {
+					t.Errorf("outdated clients after a poll with the current content: %v, want %d", got, tt.want-1)
+				}
+			})
+		})
+	}
 }
 
 func TestLongPollersShareTheConnectionsOfAProxy(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -80,7 +81,7 @@ func TestEveryPollerIsOneListener(t *testing.T) {
 				go newPoller(s, ip, noKeepAlive).follow(t.Context())
 			}
 			awaitListenerCounts(t, console)
-			for _, content := range []string{"two", "one", "two", "one"} {
+			for _, content := range slices.Repeat([]string{"two", "one"}, 25) {
 				publish(content)
 				awaitListenerCounts(t, console)
 			}
