@@ -11,6 +11,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/notify"
+	"github.com/pharos-registry/pharos/service/peers"
 )
 
 const (
@@ -152,7 +153,8 @@ func (s *Service) Receivers() []ReceiverView {
 	return all
 }
 
-// Test sends a test notification to a receiver from this node.
+// Test sends a test notification to a receiver from this node. It returns after the other nodes have
+// recorded the result, so that any node lists it as the last delivery.
 func (s *Service) Test(ctx context.Context, name string) (Delivery, error) {
 	r := s.receivers.Get(name)
 	if r == nil {
@@ -161,5 +163,8 @@ func (s *Service) Test(ctx context.Context, name string) (Delivery, error) {
 	c := s.composerFor(ctx, r)
 	m := c.alarmMessage(nil)
 	m.Title = c.choose("[Pharos] Test message", "[Pharos] 测试消息")
-	return s.recordAttempt(r, s.o.Send(ctx, &r.Target, m), true), nil
+	d := s.recordAttempt(r, s.o.Send(ctx, &r.Target, m), true)
+	// A node that does not respond gets the result in its next round.
+	peers.Each[map[string]Delivery, bool](ctx, s.o.Peers, rpcTested, map[string]Delivery{r.Name: d})
+	return d, nil
 }

@@ -38,6 +38,7 @@ const (
 
 	rpcStatus        = "alarms"
 	rpcLedgerChanged = "alarms.changed"
+	rpcTested        = "alarms.tested"
 )
 
 // Options configures a Service.
@@ -108,6 +109,10 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	peers.Handle(o.Peers, rpcStatus, s.localStatus)
 	peers.Handle(o.Peers, rpcLedgerChanged, func(changed []*entry) bool {
 		s.mergeStatus(&nodeStatus{Entries: changed})
+		return true
+	})
+	peers.Handle(o.Peers, rpcTested, func(deliveries map[string]Delivery) bool {
+		s.mergeStatus(&nodeStatus{Deliveries: deliveries})
 		return true
 	})
 	// Receivers have no history, so that deleting a receiver also deletes its secrets.
