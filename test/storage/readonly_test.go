@@ -17,6 +17,7 @@ import (
 // With innodb_read_only, writes get 503 and the reason, also after a restart of Pharos.
 func TestReadOnlyStorageEngine(t *testing.T) {
 	need.NotOn(t, "a Galera node does not start with innodb_read_only", need.Galera)
+	server.OneNode(t, "restarts the server")
 	t.Parallel()
 	for name, start := range map[string]func(testing.TB, ...string) *mariadb.Server{"MySQL": mariadb.StartMySQL, "MariaDB": mariadb.Start} {
 		t.Run(name, func(t *testing.T) {
