@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/timeline"
 	"github.com/pharos-registry/pharos/test/support/grpcclient"
 	"github.com/pharos-registry/pharos/test/support/server"
+	"github.com/pharos-registry/pharos/test/support/wait"
 )
 
 const mcpPath = " /v3/admin/ai/mcp"
@@ -154,11 +155,26 @@ func checkMCPVersions(c caller) {
 	sdk(releaseMCP, releaseBody("rolling", "1"), first)
 	sdk(releaseMCP, strings.Replace(releaseBody("rolling", "1"), `"t"`, `"u"`, 1), `"errorCode":409`)
 	sdk(endpointMCP, endpointBody("rolling", "register"), succeeded)
+	c.awaitEndpoint("rolling")
 	c.saveMCP("PUT", mcpServer("rolling", "1", ""), "", direct(1), "status 400", "new version")
 	sdk(releaseMCP, releaseBody("rolling", "2"), succeeded)
 	sdk(endpointMCP, endpointBody("rolling", "deregister"), succeeded)
 	sdk(queryMCP, `{"mcpName":"rolling","version":"1"}`, `"backendEndpoints":[]`)
 	sdk(queryMCP, `{"mcpName":"rolling","version":"3"}`, `"errorCode":404`)
+}
+
+// awaitEndpoint waits until every node lists the endpoint that an SDK has registered for an MCP server,
+// because a gRPC write does not wait for the other nodes.
+func (c caller) awaitEndpoint(name string) {
+	c.t.Helper()
+	wait.True(c.t, "every node lists the endpoint", func() bool {
+		for range server.ProxyNodes {
+			if !strings.Contains(c.expectOK("GET"+mcpPath+"?mcpName="+name), `"port":9001`) {
+				return false
+			}
+		}
+		return true
+	})
 }
 
 func checkMCPContent(admin caller) {
