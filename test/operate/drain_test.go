@@ -131,7 +131,10 @@ func TestForcedDrainIsExplained(t *testing.T) {
 		return string(out)
 	}
 	const onlyStderr = " 2>&1 >/dev/null"
-	wait.True(t, "the first sample", func() bool { return strings.Contains(run("pharos api /v3/admin/governance/sla/list"), "orders") })
+	d.server.WaitOnAllNodes("the first sample", func() bool {
+		list, err := admin.Download(t.Context(), "/v3/admin/governance/sla/list", nil)
+		return err == nil && strings.Contains(string(list), "orders")
+	})
 	if out := run("pharos instance drain --force --grace 0s " + leavingIP + onlyStderr); !strings.Contains(out, "Warning: orders: this change leaves no serving") {
 		t.Errorf("no warning in %q", out)
 	}
