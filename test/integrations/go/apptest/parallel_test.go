@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime/pprof"
 	"strings"
 	"sync"
@@ -71,14 +72,16 @@ func useSDK(t *testing.T, server *pharostest.Server, id uint64) {
 	}
 }
 
-// findLeak reports a goroutine or file of a server. The SDK leaks goroutines and sockets of its own.
+// findLeak reports a goroutine or file of a server. The SDK leaks goroutines and sockets of its own,
+// including those of its gRPC connections. These servers do not use that library.
 func findLeak() error {
 	var stacks strings.Builder
 	if err := pprof.Lookup("goroutine").WriteTo(&stacks, 2); err != nil {
 		return err
 	}
+	notOfServer := regexp.MustCompile(`nacos-sdk-go|lumberjack|created by google\.golang\.org/grpc|\ntesting\.`)
 	for stack := range strings.SplitSeq(stacks.String(), "\n\n") {
-		if !strings.Contains(stack, "nacos-sdk-go") && !strings.Contains(stack, "lumberjack") && !strings.Contains(stack, "\ntesting.") {
+		if !notOfServer.MatchString(stack) {
 			return fmt.Errorf("leaked %s", stack)
 		}
 	}
