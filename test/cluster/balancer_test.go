@@ -31,6 +31,18 @@ func (l *harness) probeReadiness(ctx context.Context, n *node, pid int32) {
 	}
 }
 
+// hasStarted reports whether the node's process pid has been ready, so that it no longer relays its
+// clients' requests.
+func (n *node) hasStarted(ctx context.Context, pid int32) bool {
+	if pid == 0 {
+		return false
+	}
+	if n.startedPID.Load() != pid && n.call(ctx, http.MethodGet, "/v1/console/health/readiness", nil).ok() {
+		n.startedPID.Store(pid)
+	}
+	return n.startedPID.Load() == pid
+}
+
 // isBackend reports whether clients can reach a node. Without a load balancer, they always can.
 func (l *harness) isBackend(n *node) bool {
 	pid := n.pid.Load()

@@ -125,9 +125,11 @@ func (p *configLoad) activeKeys() []string {
 	return out
 }
 
-// get reads a key from a node, and fails the test if the node has already served a newer version.
+// get reads a key from a node, and fails the test if the node has already served a newer version. It
+// does not compare the responses of a starting node, which can come from any other node.
 func (p *configLoad) get(ctx context.Context, n *node, key, how string) (version int, a reply, ok bool) {
-	floor := p.floor(n, key)
+	floor, pid := p.floor(n, key), n.pid.Load()
+	hadStarted := n.hasStarted(ctx, pid)
 	a = n.call(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", key, "group", group))
 	switch {
 	case a.status == http.StatusNotFound:
@@ -140,7 +142,9 @@ func (p *configLoad) get(ctx context.Context, n *node, key, how string) (version
 			return 0, a, false
 		}
 	}
-	p.observe(n, key, how, floor, version)
+	if hadStarted && n.pid.Load() == pid {
+		p.observe(n, key, how, floor, version)
+	}
 	return version, a, true
 }
 

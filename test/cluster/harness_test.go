@@ -61,6 +61,7 @@ type node struct {
 	advertised string       // the host in the member list
 	pid        atomic.Int32 // 0 while the node is not running
 	readyPID   atomic.Int32 // the process that passed the last readiness probe, or 0
+	startedPID atomic.Int32 // the last process that has been ready; see hasStarted
 	phase      atomic.Int32 // counts the starts and stops that have begun
 	client     *http.Client
 
