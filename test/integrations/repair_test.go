@@ -29,11 +29,20 @@ const (
 
 // connectFrom returns an address that forwards requests to port from the source address ip, which the
 // 1.x SDK cannot choose. It adds no headers.
+//
+// It delays config reads until every node has the change. If the SDK reads the old content from another
+// node first, it calls Spring's listener again, and Spring recovers without a repair.
 func connectFrom(t *testing.T, ip string, port int) string {
 	t.Helper()
+	const writeWaitLimit = 500 * time.Millisecond
 	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(ip)}}
 	s := httptest.NewServer(&httputil.ReverseProxy{
-		Rewrite:   func(r *httputil.ProxyRequest) { r.SetURL(&url.URL{Scheme: "http", Host: loopback(port)}) },
+		Rewrite: func(r *httputil.ProxyRequest) {
+			if strings.HasSuffix(r.In.URL.Path, "/cs/configs") {
+				time.Sleep(writeWaitLimit)
+			}
+			r.SetURL(&url.URL{Scheme: "http", Host: loopback(port)})
+		},
 		Transport: &http.Transport{DialContext: dialer.DialContext, DisableCompression: true},
 	})
 	t.Cleanup(s.Close)
