@@ -171,7 +171,8 @@ func (c client) expect(t *testing.T, request, want string) string {
 }
 
 // rowsRead returns the database's count of rows read. Pharos must be disconnected, because
-// PostgreSQL delays the counts of open connections.
+// PostgreSQL delays the counts of open connections. For the same reason, it ends the test's own
+// connections, whose scans would otherwise be added to a later step.
 func rowsRead(t *testing.T, s database.Server) (total int) {
 	t.Helper()
 	db := s.DB("nacos")
@@ -183,8 +184,11 @@ func rowsRead(t *testing.T, s database.Server) (total int) {
 		}
 		return total
 	}
-	wait.Equal(t, "connections of Pharos", 0, func() (n int) {
-		st.Must(t, db.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM pg_stat_activity WHERE application_name ILIKE 'pharos%'").Scan(&n))
+	const otherConnections = " FROM pg_stat_activity WHERE usename = current_user AND pid <> pg_backend_pid()"
+	_, err := db.ExecContext(t.Context(), "SELECT pg_terminate_backend(pid)"+otherConnections+" AND application_name NOT ILIKE 'pharos%'")
+	st.Must(t, err)
+	wait.Equal(t, "other connections", 0, func() (n int) {
+		st.Must(t, db.QueryRowContext(t.Context(), "SELECT COUNT(*)"+otherConnections).Scan(&n))
 		return n
 	})
 	st.Must(t, db.QueryRowContext(t.Context(), "SELECT seq_tup_read + (SELECT SUM(idx_tup_read) FROM pg_stat_user_indexes i WHERE i.relid = t.relid)"+
