@@ -2,7 +2,9 @@ package integrations
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -30,23 +32,47 @@ const (
 // connectFrom returns an address that forwards requests to port from the source address ip, which the
 // 1.x SDK cannot choose. It adds no headers.
 //
-// It delays config reads until every node has the change. If the SDK reads the old content from another
-// node first, it calls Spring's listener again, and Spring recovers without a repair.
-func connectFrom(t *testing.T, ip string, port int) string {
+// It delays a config read until all nodes return the same content. If the SDK reads the old content from
+// a lagging node first, it calls Spring's listener again, and Spring recovers without a repair.
+func connectFrom(t *testing.T, ip string, port int, nodes []*server.Server) string {
 	t.Helper()
-	const writeWaitLimit = 500 * time.Millisecond
 	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(ip)}}
+	transport := &http.Transport{DialContext: dialer.DialContext, DisableCompression: true}
 	s := httptest.NewServer(&httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			if strings.HasSuffix(r.In.URL.Path, "/cs/configs") {
-				time.Sleep(writeWaitLimit)
+				// The wait fails only after the SDK has given up on the request.
+				_ = wait.Poll(r.In.Context(), func() error { return compareResponses(transport, r.In, nodes) })
 			}
 			r.SetURL(&url.URL{Scheme: "http", Host: loopback(port)})
 		},
-		Transport: &http.Transport{DialContext: dialer.DialContext, DisableCompression: true},
+		Transport: transport,
 	})
 	t.Cleanup(s.Close)
 	return s.Listener.Addr().String()
+}
+
+// compareResponses sends a copy of a GET request to each node, and returns an error if the bodies differ.
+func compareResponses(transport http.RoundTripper, r *http.Request, nodes []*server.Server) error {
+	var bodies []string
+	for _, node := range nodes {
+		request := r.Clone(r.Context())
+		request.URL.Scheme = "http"
+		request.URL.Host = node.Addr()
+		resp, err := transport.RoundTrip(request)
+		if err != nil {
+			return err
+		}
+		body, err := io.ReadAll(resp.Body)
+		if err := errors.Join(err, resp.Body.Close()); err != nil {
+			return err
+		}
+		bodies = append(bodies, string(body))
+	}
+	if distinct := slices.Compact(bodies); len(distinct) > 1 {
+		return fmt.Errorf("the nodes return %q", distinct)
+	}
+	return nil
 }
 
 // health returns the status of an instance's own health endpoint.
@@ -128,7 +154,7 @@ func TestSpringRepair(t *testing.T) {
 			f := newSpringFleet(t, servers, "pool"+sdk)
 			f.product.Run = "exec ./run " + module + " ActuatorBinding"
 			if sdk == "1" {
-				f.serverAddr = func(i int) string { return connectFrom(t, springAddress(i), nginx) }
+				f.serverAddr = func(i int) string { return connectFrom(t, springAddress(i), nginx, servers.nodes) }
 			}
 			f.call(http.MethodPost, "publish", "content", validPool)
 			for i := range 2 {
