@@ -72,8 +72,9 @@ func useSDK(t *testing.T, server *pharostest.Server, id uint64) {
 	}
 }
 
-// findLeak reports a goroutine or file of a server. The SDK leaks goroutines and sockets of its own,
-// including those of its gRPC connections. These servers do not use that library.
+// findLeak reports a goroutine or file of a server. The SDK leaks goroutines and sockets of its own.
+// The servers in this test open no grpc-go connections, so every goroutine that grpc-go creates belongs
+// to the SDK.
 func findLeak() error {
 	var stacks strings.Builder
 	if err := pprof.Lookup("goroutine").WriteTo(&stacks, 2); err != nil {
