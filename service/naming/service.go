@@ -178,10 +178,17 @@ func (s *Service) List(q List) *Answer {
 	return s.View(q.Key).response(listQuery{clusters: q.Clusters, healthyOnly: q.HealthyOnly, cacheMillis: s.switches.load().PushCacheMillis}, q.Consumer, s.labels)
 }
 
-// PushData returns the JSON payload of a UDP push. It may be cached, so callers must not modify it.
+// PushData returns the JSON payload of a UDP push.
 func (s *Service) PushData(k Key, clusters, consumer string) []byte {
-	q := listQuery{clusters: clusters, push: true, clock: s.revisions, cacheMillis: s.switches.load().PushCacheMillis}
-	return s.View(k).response(q, consumer, s.labels).Body
+	return s.pushPayload(k, listQuery{clusters: clusters}, consumer)
+}
+
+// pushPayload reads the time before the list, so that an outdated list is not dated after its successor.
+func (s *Service) pushPayload(k Key, q listQuery, consumer string) []byte {
+	now := s.ListTime()
+	q.push = true
+	q.cacheMillis = s.switches.load().PushCacheMillis
+	return s.View(k).response(q, consumer, s.labels).pushPayload(now)
 }
 
 // Info returns the instance list in the gRPC format, where the service name has no group prefix.
@@ -192,9 +199,7 @@ func (s *Service) Info(q List, omitClusters bool) *Answer {
 	}, q.Consumer, s.labels)
 }
 
-// StreamData returns the JSON payload of a push to a subscriber with a gRPC connection. The payload
-// may be cached, so callers must not modify it.
+// StreamData returns the JSON payload of a push to a subscriber with a gRPC connection.
 func (s *Service) StreamData(k Key, clusters, consumer string, omitClusters bool) []byte {
-	q := listQuery{clusters: clusters, push: true, clock: s.revisions, stream: true, omitClusters: omitClusters, cacheMillis: s.switches.load().PushCacheMillis}
-	return s.View(k).response(q, consumer, s.labels).Body
+	return s.pushPayload(k, listQuery{clusters: clusters, stream: true, omitClusters: omitClusters}, consumer)
 }

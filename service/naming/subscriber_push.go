@@ -1,6 +1,6 @@
 package naming
 
-import "github.com/pharos-registry/pharos/consistency/distro"
+import "time"
 
 // Followed reports whether k has subscribers.
 func (r *Registry) Followed(k Key) bool {
@@ -52,17 +52,17 @@ type Caller struct {
 
 // EmptyPush is like [Service.EmptyPush], but dates the list by the system clock alone.
 func EmptyPush(k Key, clusters string, stream, omitClusters bool, cacheMillis int64) []byte {
-	return emptyPush(k, listQuery{clock: new(distro.Clock), clusters: clusters, stream: stream, omitClusters: omitClusters, cacheMillis: cacheMillis})
+	return emptyPush(k, time.Now(), listQuery{clusters: clusters, stream: stream, omitClusters: omitClusters, cacheMillis: cacheMillis})
 }
 
 // EmptyPush returns a push payload without instances, for a subscriber that is not allowed to see
 // them.
 func (s *Service) EmptyPush(k Key, clusters string, stream, omitClusters bool) []byte {
-	return emptyPush(k, listQuery{clock: s.revisions, clusters: clusters, stream: stream, omitClusters: omitClusters, cacheMillis: s.switches.load().PushCacheMillis})
+	return emptyPush(k, s.ListTime(), listQuery{clusters: clusters, stream: stream, omitClusters: omitClusters, cacheMillis: s.switches.load().PushCacheMillis})
 }
 
-func emptyPush(k Key, q listQuery) []byte {
+func emptyPush(k Key, now time.Time, q listQuery) []byte {
 	v := View{Key: k, Grouped: k.Grouped()}
 	q.push = true
-	return v.response(q, "", nil).Body
+	return v.response(q, "", nil).pushPayload(now)
 }

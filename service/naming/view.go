@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -40,7 +39,6 @@ type View struct {
 // listQuery holds the request parameters that affect a list response. It is the key of a View's
 // response cache.
 type listQuery struct {
-	clock        *distro.Clock // supplies the lastRefTime of a push
 	clusters     string
 	healthyOnly  bool
 	push         bool

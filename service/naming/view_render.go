@@ -8,8 +8,7 @@ import (
 )
 
 // Answer is an instance list response in JSON, normally rendered once per service change. Body
-// omits the opening brace and the lastRefTime field, which AppendHead supplies. In a push payload,
-// Body is complete.
+// omits the opening brace and the lastRefTime field, which AppendHead supplies.
 type Answer struct {
 	Body        []byte
 	Hosts       []byte   // the JSON array of instances; a subslice of Body
@@ -39,6 +38,15 @@ func AppendHead(b []byte, now time.Time) []byte {
 		b = append(b, ' ')
 	}
 	return append(b, ',')
+}
+
+// pushPayload returns a complete copy of the list for a push at the time now. The time is not cached with
+// the list, because an SDK warns of a push that is older than the response to its latest poll.
+func (a *Answer) pushPayload(now time.Time) []byte {
+	// Some clients accept only lists with a newer timestamp, and may have fetched the old list
+	// in this same millisecond.
+	b := AppendHead(make([]byte, 0, headLen+len(a.Body)), now.Add(time.Millisecond))
+	return append(b, a.Body...)
 }
 
 // response returns the rendered instance list for q. It caches the result unless the list depends on the
@@ -101,11 +109,6 @@ func (v *View) render(q listQuery, s selection) *Answer {
 		}
 	}
 	b := make([]byte, 0, size)
-	if q.push {
-		// Some clients accept only lists with a newer timestamp, and may have fetched the old list
-		// in this same millisecond.
-		b = AppendHead(b, q.clock.Now().Add(time.Millisecond))
-	}
 	b = v.appendNames(b, q)
 	b = append(b, `,"cacheMillis":`...)
 	b = strconv.AppendInt(b, q.cacheMillis, 10)

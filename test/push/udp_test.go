@@ -72,6 +72,30 @@ func TestPushAfterEachWrite(t *testing.T) {
 	})
 }
 
+// The initial push of an unchanged list is newer than the response to the subscription. The Java SDK
+// would otherwise warn of outdated data. Behind a load balancer, a client often subscribes again.
+func TestInitialPushIsNewerThanResponse(t *testing.T) {
+	t.Parallel()
+	server.OneNode(t, "needs two subscriptions on the same node")
+	srv := server.Start(t, server.Options{})
+	const svc = "DEFAULT_GROUP@@unchanged"
+	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.1"), javaUserAgent)
+	var previous int64
+	for i := range 2 {
+		s := newSubscriber(t, false)
+		var response serviceInfo
+		body := call(t, srv, http.MethodGet, listPath, s.listForm(svc, ""), javaUserAgent)
+		if err := json.Unmarshal([]byte(body), &response); err != nil {
+			t.Fatal(err)
+		}
+		pushed := s.next().service.LastRefTime
+		if pushed <= max(response.LastRefTime, previous) {
+			t.Errorf("subscriber %d: the push has lastRefTime %d, the response %d and the previous push %d", i, pushed, response.LastRefTime, previous)
+		}
+		previous = pushed
+	}
+}
+
 // A burst of writes is coalesced into at most one datagram per window.
 func TestBurstIsCoalesced(t *testing.T) {
 	t.Parallel()
