@@ -132,6 +132,34 @@ func (t *txn) checkCanariesNoticed(k ConfigKey, stored []string) (err error) {
 	return err
 }
 
+// runChecked runs op. If op changes only a canary version, runChecked first returns an unnoticedError if the
+// served main version has vanished, so that the retry finds the config held, and stores it again.
+func (t *txn) runChecked(op Op) (Result, error) {
+	var err error
+	switch o := op.(type) {
+	case PublishGray:
+		err = t.checkMainExists(o.ConfigKey)
+	case RemoveGray:
+		err = t.checkMainExists(o.ConfigKey)
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	return op.run(t)
+}
+
+func (t *txn) checkMainExists(k ConfigKey) error {
+	w, ok := t.Statement.Context.Value(trackedWriteKey{}).(*trackedWrite)
+	if !ok || !t.layout.external || w.isRetry || !w.tracker.Served(reconcile.Key(k)).HasMain {
+		return nil
+	}
+	ids, err := t.rowIDs("config_info", "", keyPairs("", k, t.layout.storedTenant(k.Tenant)))
+	if err == nil && len(ids) == 0 {
+		return unnoticedError{k}
+	}
+	return err
+}
+
 // runReinstating runs op, after storing the held configs that op changes.
 func (d *DB) runReinstating(ctx context.Context, tx *txn, op Op) (res Result, _ error) {
 	if w, ok := ctx.Value(trackedWriteKey{}).(*trackedWrite); ok {
@@ -139,7 +167,7 @@ func (d *DB) runReinstating(ctx context.Context, tx *txn, op Op) (res Result, _ 
 	}
 	t := d.tracker()
 	if t == nil || !t.HoldsConfigs() {
-		return op.run(tx)
+		return tx.runChecked(op)
 	}
 	reinstate := func(k ConfigKey) (int64, error) {
 		v, err := t.heldVersions(ctx, k)
@@ -165,7 +193,7 @@ func (d *DB) runReinstating(ctx context.Context, tx *txn, op Op) (res Result, _ 
 	if err != nil {
 		return Result{}, err
 	}
-	return op.run(tx)
+	return tx.runChecked(op)
 }
 
 // reinstate inserts the rows of a config without history, and returns its new ID. It returns 0 if v

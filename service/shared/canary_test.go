@@ -55,3 +55,31 @@ func TestReportedPublishHidesNoCanaryEdit(t *testing.T) {
 	st.Must(t, s.nodes[0].db.Sync(t.Context(), persistence.SyncScope{Written: report, Reported: true}))
 	s.awaitRow("his_config_info WHERE src_user = '(SQL)' AND content = 'beta'")
 }
+
+// A canary write stores a vanished config again, even if its node has not noticed the deletion yet.
+// The other nodes would otherwise hold the config without that change.
+func TestCanaryWriteAfterUnnoticedDeletion(t *testing.T) {
+	t.Parallel()
+	for name, content := range map[string]string{"start": "beta", "stop": "old"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, k := newSite(t, database.PostgreSQL.Start(t), 2), numbered(0)
+			beta := config.Publish{Key: k, Content: "beta", BetaIPs: canaryIP}
+			if name == "stop" {
+				st.Must(t, s.nodes[0].config.Publish(t.Context(), beta))
+				st.Must(t, s.nodes[1].config.Refresh(t.Context(), k))
+			}
+			s.restart(func(*shared.Options) {})
+			execSQL(t, s.raw, "DELETE FROM config_info")
+			if name == "stop" {
+				st.Must(t, s.nodes[0].config.RemoveBeta(t.Context(), k, config.Author{}))
+			} else {
+				st.Must(t, s.nodes[0].config.Publish(t.Context(), beta))
+			}
+			s.expect(manyConfigs-1, manyConfigs)
+			for _, n := range s.nodes {
+				st.Equal(t, "canary content", n.content(k, canaryIP), content)
+			}
+		})
+	}
+}
