@@ -191,7 +191,8 @@ func (t *tracker) sendRecords(ctx context.Context, entries []outboxEntry) error 
 }
 
 // addRecords adds the history rows that no other node has added. Result.Keys lists their configs. The
-// op is never written to the Raft log.
+// op is never written to the Raft log. It locks no config's row, because it could then deadlock with a
+// DBA's transaction, which the database might abort.
 type addRecords struct {
 	ConfigKey // zero; the op changes no config, so it need not block all writers
 
@@ -266,29 +267,43 @@ func (t *txn) insertRecords(entries []outboxEntry, outcomes []reconcile.Outcome)
 // lost content would appear to be the result of the last change that the database kept.
 func (t *txn) recordLostChange(e *outboxEntry, o reconcile.Outcome) error {
 	by := Writer{SrcUser: new(lostUser), Time: time.UnixMilli(o.Lost.Change.At)}
-	switch stored, err := t.lockConfigRow(ConfigKey(e.Record.Key)); {
-	case err != nil, cmp.Or(stored, &storedConfig{}).md5 != o.Lost.MD5: // the config has changed again
+	switch stored, err := t.querier().config(t.Statement.Context, ConfigKey(e.Record.Key)); {
+	case err != nil, cmp.Or(stored, &ConfigInfo{}).MD5 != o.Lost.MD5: // the config has changed again
 		return err
 	case stored != nil && o.Op == reconcile.Insert:
-		return t.copyToHistory(stored, by, reconcile.Delete)
+		return t.recordStored(stored, by, reconcile.Delete)
 	case stored != nil:
-		return t.copyToHistory(stored, by, reconcile.Update)
+		return t.recordStored(stored, by, reconcile.Update)
 	case o.Op == reconcile.Insert:
 		return nil
 	}
-	row, err := e.toHistoryRow(t, by, reconcile.Insert)
+	return t.recordEntry(e, by, reconcile.Insert)
+}
+
+func (t *txn) recordCreation(k ConfigKey, by Writer) error {
+	stored, err := t.querier().config(t.Statement.Context, k)
+	if err != nil || stored == nil {
+		return err
+	}
+	return t.recordStored(stored, by, reconcile.Insert)
+}
+
+// recordStored adds a history row with the content of c, unless that could not be decrypted. It avoids
+// copyToHistory, whose INSERT ... SELECT locks the config's row on MySQL.
+func (t *txn) recordStored(c *ConfigInfo, by Writer, op string) error {
+	if IsSealed(c.Err) {
+		return nil
+	}
+	e := outboxEntry{Record: reconcile.Record{Key: reconcile.Key(c.ConfigKey)}, Versions: versions{Main: c}}
+	return t.recordEntry(&e, by, op)
+}
+
+func (t *txn) recordEntry(e *outboxEntry, by Writer, op string) error {
+	row, err := e.toHistoryRow(t, by, op)
 	if err != nil {
 		return err
 	}
 	return t.addHistory(row)
-}
-
-func (t *txn) recordCreation(k ConfigKey, by Writer) error {
-	stored, err := t.lockConfig(k)
-	if err != nil || stored == nil {
-		return err
-	}
-	return t.copyToHistory(stored, by, reconcile.Insert)
 }
 
 // isComplete reports whether the read cache had the content that the record is about.

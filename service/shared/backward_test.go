@@ -113,6 +113,7 @@ func TestDatabaseGoesBackward(t *testing.T) {
 		t.Run("loading dump", func(t *testing.T) { newSite(t, db, 1).testLoadingDump() })
 		t.Run("writes to held configs", func(t *testing.T) { newSite(t, db, 3).testWritesToHeldConfigs() })
 		t.Run("lost changes", func(t *testing.T) { newSite(t, db, 1).testLostChanges() })
+		t.Run("lost changes of locked rows", func(t *testing.T) { newSite(t, db, 1).testLostChangesOfLockedRows() })
 		t.Run("restore during the first poll", func(t *testing.T) { newSite(t, db, 1).testRestoreDuringFirstPoll() })
 		t.Run("deletions", func(t *testing.T) { newSite(t, db, 1).testDeletions() })
 		t.Run("records", func(t *testing.T) { newSite(t, db, 3).testRecords() })
@@ -190,6 +191,21 @@ func (s *site) testLostWhileStopped() {
 	s.restoreConfigs()
 	s.restart(pollOften)
 	s.awaitThreeLost()
+}
+
+// A node records changes without locking their configs, so it can neither wait for a DBA's
+// transaction nor deadlock with it.
+func (s *site) testLostChangesOfLockedRows() {
+	s.changeThree()
+	s.nodes[0].stop()
+	s.restoreConfigs()
+	tx, err := s.raw.BeginTx(s.t.Context(), nil)
+	st.Must(s.t, err)
+	_, err = tx.ExecContext(s.t.Context(), "UPDATE config_info SET content = 'uncommitted'")
+	st.Must(s.t, err)
+	s.restart(pollOften)
+	s.awaitThreeLost()
+	st.Must(s.t, tx.Rollback())
 }
 
 // restoringSource restores the database after it has listed the IDs of the history rows.
