@@ -138,10 +138,10 @@ func (c *Copy) Keep(ctx context.Context) error {
 	return err
 }
 
-// isOutage reports whether err means that the database did not respond, is busy or is being restored,
-// rather than rejected a write.
+// isOutage reports whether err means that the database did not respond, refused a connection, is busy
+// or is being restored, rather than rejected a write.
 func (c *Copy) isOutage(err error) bool {
-	return errors.Is(err, errDumpLoading) || errors.Is(err, dbhost.ErrBusy) ||
+	return errors.Is(err, errDumpLoading) || errors.Is(err, dbhost.ErrBusy) || dbhost.IsConnectError(err) ||
 		(errors.Is(err, ErrUnavailable) && (c.external.external.primary.Load() == nil || dbhost.Reason(err) == ""))
 }
 

@@ -65,7 +65,7 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 		}
 	}
 	if err != nil {
-		return nil, explainMisconfiguration(err)
+		return nil, connectError{explainMisconfiguration(err)}
 	}
 	m, ok := in.(driverConn)
 	if !ok {
@@ -79,6 +79,18 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 		}
 	}
 	return &conn{driverConn: c.setup.rehearsed(m), connector: c, generation: generation}, nil
+}
+
+// connectError wraps the error of a failed attempt to connect, and keeps its message.
+type connectError struct{ err error }
+
+func (e connectError) Error() string { return e.err.Error() }
+func (e connectError) Unwrap() error { return e.err }
+
+// IsConnectError reports whether a statement was not sent, because no connection could be opened.
+func IsConnectError(err error) bool {
+	_, ok := errors.AsType[connectError](err)
+	return ok
 }
 
 // explainMisconfiguration replaces driver errors that indicate wrong connection settings with
