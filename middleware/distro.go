@@ -30,7 +30,7 @@ const (
 	forwardTimeout = 2900 * time.Millisecond
 	// maxResponseBytes limits the owner's response. Responses to writes are short.
 	maxResponseBytes = 1 << 20
-	// statusOwnerLeaving means that the owner is shutting down and did not serve the request.
+	// statusOwnerLeaving means that the owner is shutting down and did not complete the request.
 	statusOwnerLeaving = http.StatusMisdirectedRequest
 	// headerRevision carries the sender's latest Distro revision, in base 36, in both the forwarded
 	// request and its response. It ensures that the client's next write gets a higher revision on
@@ -97,6 +97,9 @@ func (d *Distro) Arrive() Middleware {
 			q.FromPeer, q.User, q.Gin.Request.RemoteAddr = true, string(f.Caller), f.Remote
 			out, err := next(q)
 			q.Gin.Writer.Header()[headerRevision] = []string{d.lastRevision()}
+			if service.Is(err, service.Unavailable) && d.opts.Leaving() { // the shutdown began during the request
+				return Raw{Status: statusOwnerLeaving, ContentType: TextPlain}, nil
+			}
 			return out, err
 		}
 	}

@@ -44,6 +44,7 @@ type member struct {
 	seen       []seenRequest
 	hold       chan struct{} // if not nil, handlers block until it is closed
 	response   []byte        // if not nil, replaces the default response body
+	err        error         // if not nil, replaces the response
 	useReplica bool
 	on         bool
 
@@ -177,8 +178,11 @@ func (m *member) handle(q *middleware.Request) (any, error) {
 	q.Params.Each(func(name, value string) { s.Body += name + "=" + value + ";" })
 	m.mu.Lock()
 	m.seen = append(m.seen, s)
-	body := m.response
+	body, err := m.response, m.err
 	m.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
 	if body == nil {
 		body = fmt.Appendf(nil, "node %d", m.i)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 
@@ -200,6 +201,45 @@ func TestForwardToALeavingOwner(t *testing.T) {
 			t.Errorf("it saw %+v", got)
 		}
 	})
+}
+
+// A request that its owner cannot complete, because a shutdown began meanwhile, goes to the next owner.
+func TestOwnerLeavesDuringARequest(t *testing.T) {
+	for name, tc := range map[string]struct {
+		leaving bool
+		code    service.Code
+		want    int
+	}{
+		"interrupted by the shutdown":    {true, service.Unavailable, http.StatusAccepted},
+		"invalid during the shutdown":    {true, service.BadParam, http.StatusServiceUnavailable},
+		"unavailable for another reason": {false, service.Unavailable, http.StatusServiceUnavailable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newTestCluster(t, 3)
+				tag, n, hold := r.tagOwnedBy(1), r.nodes[1], make(chan struct{})
+				n.mu.Lock()
+				n.hold = hold
+				n.err = service.Errorf(tc.code, "not completed")
+				n.mu.Unlock()
+				n.wg.Go(func() {
+					time.Sleep(100 * time.Millisecond)
+					n.mu.Lock()
+					n.leaving = tc.leaving
+					n.mu.Unlock()
+					close(hold)
+					time.Sleep(100 * time.Millisecond)
+					n.members.Leave(context.WithoutCancel(t.Context()))
+				})
+				if w := r.post(0, "/do/x?tag="+tag, ""); w.Code != tc.want {
+					t.Errorf("answered %d %q, want %d", w.Code, w.Body, tc.want)
+				}
+				if got := r.drainSeen(1); len(got) != 1 {
+					t.Errorf("the first owner saw %+v", got)
+				}
+			})
+		})
+	}
 }
 
 // If the owner hangs or is partitioned, the request fails within the client's timeout.
