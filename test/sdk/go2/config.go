@@ -116,18 +116,37 @@ func config(r *report) {
 		if err := r.ask("restart"); err != nil {
 			return "", err
 		}
-		// Wait for the SDK to reconnect.
-		back, err := eventually(afterOutage, func() error { return reads(c, watched, "before: the restart") })
-		if err != nil {
+		if err := readsFrom(util.LocalIP(), "before: the restart"); err != nil {
 			return "", err
 		}
-		first, err := write("after: the restart", afterOutage)
+		first, err := awaitReconnection(l)
 		if err != nil {
 			return "", err
 		}
 		second, err := write("after: again", toldLimit)
-		return fmt.Sprintf("connected after %d ms, told after %s, then %s", back.Milliseconds(), first, second), err
+		return fmt.Sprintf("told after %s, then %s", first, second), err
 	})
+}
+
+// awaitReconnection publishes a change without the SDK, and waits until the listener receives it.
+// A successful SDK call would not prove that the SDK has recovered: when a request of its listener
+// goroutine gives up, the SDK suspends the connection, even if it is already the new one.
+func awaitReconnection(l told) (string, error) {
+	const content = "after: the restart"
+	a, err := request("POST", "/v1/cs/configs", map[string]string{"dataId": watched, "group": group, "content": content}, nil)
+	if err != nil || a.status != 200 {
+		return "", fmt.Errorf("publish: %d %q, %w", a.status, a.body, err)
+	}
+	return l.await(content, afterOutage)
+}
+
+// readsFrom checks over plain HTTP which content of the watched config a client at ip receives.
+func readsFrom(ip, want string) error {
+	a, err := request("GET", "/v1/cs/configs", map[string]string{"dataId": watched, "group": group}, map[string]string{"X-Forwarded-For": ip})
+	if err != nil || a.status != 200 || a.body != want {
+		return fmt.Errorf("read from %s: %d %q, %w; want %q", ip, a.status, a.body, err, want)
+	}
+	return nil
 }
 
 // large returns 100 KB of non-repeating content with multibyte and reserved characters.
@@ -194,27 +213,20 @@ func beta(c config_client.IConfigClient, l told) (string, error) {
 		}
 		return nil
 	}
-	from := func(ip, want string) error {
-		a, err := request("GET", "/v1/cs/configs", map[string]string{"dataId": watched, "group": group}, map[string]string{"X-Forwarded-For": ip})
-		if err != nil || a.status != 200 || a.body != want {
-			return fmt.Errorf("read from %s: %d %q, %w; want %q", ip, a.status, a.body, err, want)
-		}
-		return nil
-	}
 	if err := publish(c, watched, formal); err != nil {
 		return "", err
 	}
 	if _, err := l.await(formal, toldLimit); err != nil {
 		return "", err
 	}
-	if err := errors.Join(send("beta: of another", "10.9.9.9"), reads(c, watched, formal), from("10.9.9.9", "beta: of another")); err != nil {
+	if err := errors.Join(send("beta: of another", "10.9.9.9"), reads(c, watched, formal), readsFrom("10.9.9.9", "beta: of another")); err != nil {
 		return "", err
 	}
 	if err := send(gray, util.LocalIP()+",10.9.9.8"); err != nil {
 		return "", err
 	}
 	text, err := l.await(gray, toldLimit)
-	if err := errors.Join(err, reads(c, watched, gray), from("10.9.9.8", gray), from("10.9.9.9", formal)); err != nil {
+	if err := errors.Join(err, reads(c, watched, gray), readsFrom("10.9.9.8", gray), readsFrom("10.9.9.9", formal)); err != nil {
 		return "", err
 	}
 	stop := map[string]string{"dataId": watched, "group": group, "beta": "true"}
@@ -222,5 +234,5 @@ func beta(c config_client.IConfigClient, l told) (string, error) {
 		return "", fmt.Errorf("stop beta: %d %q, %w", a.status, a.body, err)
 	}
 	_, err = l.await(formal, toldLimit)
-	return text, errors.Join(err, reads(c, watched, formal), from("10.9.9.8", formal))
+	return text, errors.Join(err, reads(c, watched, formal), readsFrom("10.9.9.8", formal))
 }

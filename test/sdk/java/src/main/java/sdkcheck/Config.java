@@ -30,13 +30,11 @@ final class Config {
 
     private final Report report;
     private final long toldMs; // maximum delay from a write's response to the listener call
-    private final long reconnectMs; // how long writes may fail after an outage
     private ConfigService client;
 
-    Config(Report report, long toldMs, long reconnectMs) {
+    Config(Report report, long toldMs) {
         this.report = report;
         this.toldMs = toldMs;
-        this.reconnectMs = reconnectMs;
     }
 
     static ConfigService client(String namespace, Account who) throws NacosException {
@@ -129,9 +127,9 @@ final class Config {
             write(l, "before: the restart", toldMs);
             report.ask("restart");
             reads(client, WATCHED, "before: the restart");
-            reconnected();
-            String first = write(l, "after: the restart", AFTER_OUTAGE_MS);
-            return "told after " + first + ", then " + write(l, "after: again", toldMs);
+            readsFrom(Naming.ADDRESS, "before: the restart"); // the SDK may have read its snapshot
+            double first = awaitReconnection(l);
+            return String.format("told after %.0f ms, then %s", first, write(l, "after: again", toldMs));
         });
     }
 
@@ -149,12 +147,14 @@ final class Config {
     }
 
     /**
-     * Waits until the SDK has reconnected. A long-polling SDK writes over separate connections, so it needs no wait.
+     * Publishes a change without the SDK, and returns the milliseconds until the listener receives it. A successful
+     * SDK call would not prove that the SDK has recovered: when a request of its listener thread gives up, the 2.x SDK
+     * suspends the connection, even if that connection is already the new one.
      */
-    private void reconnected() throws Exception {
-        if (reconnectMs > 0) {
-            Wait.eventually(reconnectMs, () -> must(client.publishConfig("sdk-reconnected", GROUP, "x"), "no publish succeeds"));
-        }
+    private static double awaitReconnection(Listening l) throws Exception {
+        String content = "after: the restart";
+        Http.expect(Http.request("POST", CONFIGS, Map.of("dataId", WATCHED, "group", GROUP, "content", content), Map.of()), "true");
+        return l.await(content, System.nanoTime(), AFTER_OUTAGE_MS);
     }
 
     private String write(Listening l, String content, long limitMs) throws Exception {

@@ -26,7 +26,7 @@ public final class Main {
                 new Naming(report).run();
                 break;
             case "config":
-                new Config(report, TOLD_MS, 0).run();
+                new Config(report, TOLD_MS).run();
                 break;
             case "auth":
                 new Auth(report, false).run();

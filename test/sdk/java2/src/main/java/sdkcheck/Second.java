@@ -32,10 +32,10 @@ public final class Second {
                 new Connected(report).run();
                 break;
             case "config":
-                new Config(report, TOLD_MS, RECONNECT_MS).run();
+                new Config(report, TOLD_MS).run();
                 break;
             case "large":
-                new Config(report, TOLD_MS, RECONNECT_MS).runLarge();
+                new Config(report, TOLD_MS).runLarge();
                 break;
             case "auth":
                 new Auth(report, true).run();
