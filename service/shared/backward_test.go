@@ -10,11 +10,13 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/peer/peertest"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/internal/historytail"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/shared"
 	"github.com/pharos-registry/pharos/test/support/database"
+	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
 
@@ -114,6 +116,10 @@ func TestDatabaseGoesBackward(t *testing.T) {
 		t.Run("writes to held configs", func(t *testing.T) { newSite(t, db, 3).testWritesToHeldConfigs() })
 		t.Run("lost changes", func(t *testing.T) { newSite(t, db, 1).testLostChanges() })
 		t.Run("lost changes of locked rows", func(t *testing.T) { newSite(t, db, 1).testLostChangesOfLockedRows() })
+		t.Run("undecryptable dump", func(t *testing.T) {
+			need.Long(t)
+			newSite(t, db, 1).testUndecryptableDump()
+		})
 		t.Run("restore during the first poll", func(t *testing.T) { newSite(t, db, 1).testRestoreDuringFirstPoll() })
 		t.Run("deletions", func(t *testing.T) { newSite(t, db, 1).testDeletions() })
 		t.Run("records", func(t *testing.T) { newSite(t, db, 3).testRecords() })
@@ -206,6 +212,19 @@ func (s *site) testLostChangesOfLockedRows() {
 	s.restart(pollOften)
 	s.awaitThreeLost()
 	st.Must(s.t, tx.Rollback())
+}
+
+// A dump can bring back content that none of the node's keys decrypts. The history must not show it
+// as an empty config, and must still record the other changes.
+func (s *site) testUndecryptableDump() {
+	s.changeThree()
+	execSQL(s.t, s.raw, "UPDATE dump_config_info SET content = '"+seal.Prefix+"unknown' WHERE data_id = 'c1'")
+	s.restoreConfigs()
+	s.awaitHistory(numbered(0), "I:old U:old U*new")
+	s.awaitHistory(app, "I:new D*new")
+	s.exec("UPDATE config_info SET content = 'edited' WHERE data_id = 'c2'") // recorded after the restore
+	s.awaitHistory(numbered(2), "I:old U*old")
+	s.awaitHistory(numbered(1), "I:old")
 }
 
 // restoringSource restores the database after it has listed the IDs of the history rows.
