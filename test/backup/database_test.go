@@ -102,9 +102,12 @@ func restoreWithInterruptions(t *testing.T, m database.Server, file string) *adm
 		return n
 	}
 	st.Must(t, openExternal(t, set).Close())
-	waiting := "pg_stat_activity WHERE query LIKE 'INSERT INTO users%' AND wait_event_type = 'Lock'"
+	// Only the restore's statement has a column list. The pattern must not match the blocker's
+	// statement below, because MariaDB can still list a statement after it has responded to it.
+	const lastInsert = "'INSERT INTO users (%'"
+	waiting := "pg_stat_activity WHERE wait_event_type = 'Lock' AND query LIKE " + lastInsert
 	if database.Of(m) == database.MariaDB { // PostgreSQL creates the tables atomically
-		waiting = "information_schema.processlist WHERE db = DATABASE() AND info LIKE 'INSERT INTO users%'"
+		waiting = "information_schema.processlist WHERE db = DATABASE() AND info LIKE " + lastInsert
 		_, err := db.Exec("DROP TABLE roles, permissions")
 		st.Must(t, err)
 	}
