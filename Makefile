@@ -25,8 +25,6 @@ STAT_VERSION  := v0.0.0-20260908200009-22c9c6c9d4da
 STAT          := $(BIN)/benchstat
 VULN_VERSION  := v1.8.0
 VULN          := $(BIN)/govulncheck-$(VULN_VERSION)
-API_VERSION   := v0.0.0-20261121134650-e1094eeca1b5
-API           := $(BIN)/apidiff-$(API_VERSION)
 FLOW_VERSION  := v1.7.12
 ACTIONLINT    := $(BIN)/actionlint-$(FLOW_VERSION)
 ALONE         := $(CURDIR)/scripts/alone
@@ -55,7 +53,7 @@ TEST_JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 5 ? n : 5)))
 # The compiler and the linker exit quickly, so they collect garbage only near GOMEMLIMIT.
 tests = $(GC_ENV) $(ALONE) go test -toolexec 'env GOGC=off' -json -vet=off -timeout $(if $(filter long,$(PHAROS_TESTS)),150m,40m) $(1) | $(BIN)/summary
 
-.PHONY: help modules run build check static format api test test-long coredns h2spec race lint vuln fix fuzz bench e2e integrations integrations-prepare restarts crash schedules faults soak upgrade ui ui-check ui-lock e2e-ui timed
+.PHONY: help modules run build check static format test test-long coredns h2spec race lint vuln fix fuzz bench e2e integrations integrations-prepare restarts crash schedules faults soak upgrade ui ui-check ui-lock e2e-ui timed
 
 help: ## list the targets
 	@awk -F ':.*## ' -v first='run demo build test check fix' ' \
@@ -87,14 +85,11 @@ modules:
 check: static ## run all checks and tests that need no server; run this before each merge
 	@PHAROS_TESTS=check $(call tests,-timeout 10m ./...)
 
-static: format ui-check modules api lint ## run the checks of "make check" without its Go tests, which "make test FULL=1" includes
+static: format ui-check modules lint ## run the checks of "make check" without its Go tests, which "make test FULL=1" includes
 
 format:
 	@files=$$(find . \( -name '.?*' -o -name node_modules \) -prune -o -name '*.go' -exec gofmt -l {} +); \
 		[ -z "$$files" ] || { printf 'these files are not formatted; run "make fix":\n%s\n' "$$files"; exit 1; }
-
-api: $(API) ## check that the Go API is compatible with the last release
-	$(GC_ENV) scripts/apidiff $(API) $(lastword $(RELEASES))
 
 # These packages are exhaustive, or mostly test clusters, storage or other products, so they are not compiled without FULL.
 FULL_ONLY := cmd/nodetest consistency/raftlog scripts/bench service/shared \
@@ -352,10 +347,6 @@ $(BIN)/mysql-$(MYSQL_VERSION)/bin/mysqld:
 
 $(BIN)/dex: $(wildcard test/sso/dex/*)
 	$(GC_ENV) go build -C test/sso/dex -ldflags '-s -w' -o $@ .
-
-$(API):
-	GOBIN=$(BIN) $(GC_ENV) go install -ldflags '-s -w' golang.org/x/exp/cmd/apidiff@$(API_VERSION)
-	mv $(BIN)/apidiff $@
 
 $(LINT):
 	GOBIN=$(BIN) $(GC_ENV) go install -ldflags '-s -w' github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION)

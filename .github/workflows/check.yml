@@ -31,7 +31,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # the API check and the upgrade tests build earlier releases
+          fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE" # the runner's user owns the checkout
       - uses: actions/setup-go@v6

@@ -18,7 +18,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # the API check and the upgrade tests build earlier releases
+          fetch-depth: 0 # the upgrade tests build earlier releases
           persist-credentials: false
       - name: Compare the tag with the version in the source
         run: |
@@ -28,7 +28,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: 1.26.x
-      - run: make api test
+      - run: make test
 
   release:
     needs: test

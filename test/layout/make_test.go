@@ -16,8 +16,6 @@ func TestCommandsWithoutHistory(t *testing.T) {
 		line, want string
 		fails      bool
 	}{
-		{"scripts/apidiff false 0250c2ae", "Left out: the Go API check", false},
-		{"PHAROS_TEST_STRICT=1 scripts/apidiff false 0250c2ae", "git fetch --unshallow", true},
 		{"make -n upgrade", "Missing history", true},
 		{"CHROMIUM=/absent make -n e2e-ui", "Missing chromium", true},
 		{"make -n build", "scripts/build", false},
