@@ -69,7 +69,7 @@ func (g *Guard) Acting() Middleware {
 			q.act = &audit.Act{
 				User: truncate(q.User), Address: truncate(q.Address()), Note: truncate(q.Params.Get("note")), ID: rand.Text(),
 				Call:     truncate(original.Method + " " + original.URL.Path),
-				Stranger: r.Access.Class == Client && q.User == "" && g.callMode(&Access{Class: Management}) == Enforce,
+				Stranger: r.Access.Class == Client && q.User == "" && g.requestMode(q, g.strictestMode(), &Access{Class: Management}) == Enforce,
 			}
 			q.Gin.Request = original.WithContext(audit.With(original.Context(), q.act))
 			return next(q)
@@ -211,19 +211,6 @@ func newAuditRecord(q *Request, err error, denied bool) audit.Record {
 
 // maxAuditParams limits the number of parameters in an audit record.
 const maxAuditParams = 50
-
-// Secret reports whether a parameter's name suggests that its value is secret.
-//
-// Deprecated: a name does not show whether a value is secret. Use [Route.Safe].
-func Secret(name string) bool {
-	name = strings.ToLower(name)
-	for _, s := range []string{"password", "token", "secret", "signature", "authorization", "code", "datakey"} {
-		if strings.Contains(name, s) {
-			return true
-		}
-	}
-	return false
-}
 
 func resourceOf(q *Request) string {
 	if q.access != nil {

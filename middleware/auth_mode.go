@@ -8,6 +8,23 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
+// Mode is an authorization mode. It determines how a request without permission is handled. For each
+// request, the configured mode resolves to an effective mode, which is Observe or Enforce.
+type Mode uint8
+
+// Authorization modes, from least to most strict.
+const (
+	// Off allows requests, and counts those that Enforce would deny.
+	Off Mode = iota
+	// Observe is like Off, but also logs those requests.
+	Observe
+	// Local is like Off for callers on this machine until an administrator exists. Otherwise it is
+	// like Enforce.
+	Local
+	// Enforce denies requests without permission.
+	Enforce
+)
+
 // consoleMode returns the configured mode of the console API.
 func (g *Guard) consoleMode() Mode {
 	if g.opts.Console == nil {
@@ -25,7 +42,7 @@ func (g *Guard) strictestMode() Mode { return max(g.opts.Management, g.consoleMo
 func (g *Guard) configuredMode(r *Route) Mode {
 	_, rest, _ := strings.Cut(strings.TrimPrefix(r.Path, "/"), "/") // Skip the API version.
 	switch api, _, _ := strings.Cut(rest, "/"); {
-	case api == "auth" || r.Access.Early == Nobody || r.Access.Credentials:
+	case api == "auth" || r.Access.NeedsLogin || r.Access.Credentials:
 		return g.strictestMode()
 	case api == "console":
 		return g.consoleMode()
@@ -36,34 +53,75 @@ func (g *Guard) configuredMode(r *Route) Mode {
 	}
 }
 
-// effectiveMode returns the mode that currently applies to an Access, given the configured
-// management mode. Client access always uses the client mode. For a route that handles credentials,
-// Off becomes Observe. Observe becomes Enforce once an administrator exists, and always for routes
-// declared with [Access.Closed].
-func (g *Guard) effectiveMode(configured Mode, a *Access) Mode {
-	if a.Class == Client {
+// accessMode returns the configured mode of an Access, given the configured management mode. Client
+// access always uses the client mode.
+func (g *Guard) accessMode(management Mode, a *Access) Mode {
+	switch {
+	case a.Class == Client:
 		return g.opts.Client
+	case management == Off && g.opts.Dev && !a.Credentials:
+		return Off
+	case a.NeedsLogin:
+		return Enforce
+	case management == Observe, management == Off && a.Credentials:
+		return Local
 	}
-	if a.Credentials {
-		configured = max(configured, Observe)
-	}
-	if configured == Observe && (a.Early == Nobody || g.opts.Auth.Settled()) {
+	return management
+}
+
+// enforces reports whether mode currently requires a login of every caller.
+func (g *Guard) enforces(mode Mode) bool {
+	return mode == Enforce || (mode == Local && g.opts.Auth.Settled())
+}
+
+// requestMode returns the effective mode for the caller of q and an Access, given the configured
+// management mode.
+func (g *Guard) requestMode(q *Request, management Mode, a *Access) Mode {
+	switch mode := g.accessMode(management, a); {
+	case g.enforces(mode):
+		return Enforce
+	case mode != Local:
+		return Observe
+	case a.Credentials && !q.Local(), !g.isLocal(q):
 		return Enforce
 	}
-	return configured
+	return Observe
 }
 
 // callMode returns the effective mode for a request that has no HTTP route.
-func (g *Guard) callMode(a *Access) Mode { return g.effectiveMode(g.strictestMode(), a) }
-
-// Closed reports whether the console currently requires a login.
-func (g *Guard) Closed() bool {
-	return g.effectiveMode(g.consoleMode(), &Access{Class: Management}) == Enforce
+func (g *Guard) callMode(c *Call) Mode {
+	mode := g.accessMode(g.strictestMode(), c.Access)
+	if g.enforces(mode) || (mode == Local && !g.isLocalCall(c)) {
+		return Enforce
+	}
+	return Observe
 }
 
-// EnforcesAdminAPI reports whether the admin API currently requires a login.
+// AdmitsAnonymous reports whether the caller of q can use the client routes without a login.
+func (g *Guard) AdmitsAnonymous(q *Request) bool {
+	return g.requestMode(q, Enforce, &Access{Class: Client}) != Enforce
+}
+
+// RequiresConsoleLogin reports whether the caller of q must log in to use the console.
+func (g *Guard) RequiresConsoleLogin(q *Request) bool {
+	return g.requestMode(q, g.consoleMode(), &Access{Class: Management}) == Enforce
+}
+
+// EnforcesClients reports whether every client currently needs a login.
+func (g *Guard) EnforcesClients() bool { return g.enforces(g.opts.Client) }
+
+// MayEnforceClients reports whether clients on other machines need a login. Every client then needs
+// one as soon as an administrator exists.
+func (g *Guard) MayEnforceClients() bool { return g.opts.Client >= Local }
+
+// EnforcesConsole reports whether the console currently requires a login of every caller.
+func (g *Guard) EnforcesConsole() bool {
+	return g.enforces(g.accessMode(g.consoleMode(), &Access{Class: Management}))
+}
+
+// EnforcesAdminAPI reports whether the admin API currently requires a login of every caller.
 func (g *Guard) EnforcesAdminAPI() bool {
-	return g.effectiveMode(g.opts.Management, &Access{Class: Management}) == Enforce
+	return g.enforces(g.accessMode(g.opts.Management, &Access{Class: Management}))
 }
 
 // consolePortKey is the context key that marks requests to the console port.

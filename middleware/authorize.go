@@ -6,37 +6,24 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"net/http"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/pharos-registry/pharos/middleware/machine"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/fleet"
-)
-
-// Mode is an authorization mode. It determines how a request without permission is handled.
-type Mode uint8
-
-// Authorization modes, from least to most strict.
-const (
-	// Off allows all requests without checking them.
-	Off Mode = iota
-	// Observe allows requests, but logs and counts those that Enforce would deny.
-	Observe
-	// Enforce denies requests without permission.
-	Enforce
 )
 
 // GuardOptions configures a Guard.
 type GuardOptions struct {
 	Auth       *auth.Service
 	Client     Mode  // mode of the SDK routes
-	Management Mode  // mode of the admin API; Observe becomes Enforce once an administrator exists
+	Management Mode  // mode of the admin API, for which Observe is the same as Local
 	Console    *Mode // mode of the console API; nil means the same as Management
+	Dev        bool  // a development server, which treats every caller as local
 
 	IdentityKey   string // name of the Nacos server identity header; empty disables it
 	IdentityValue string
@@ -48,25 +35,22 @@ type GuardOptions struct {
 // Guard authenticates callers and checks their permissions.
 type Guard struct {
 	opts           GuardOptions
-	denials        *fleet.Denials // nil unless client authorization is enforced
+	machine        *machine.Machine
+	denials        *fleet.Denials
 	denialCounters [Management + 1][Enforce + 1]prometheus.Counter
 
-	lastDenialWarning   atomic.Int64 // when a denial was last logged as a warning, in Unix ns
-	denialsSinceWarning atomic.Int64 // denials since that warning
-	lastHostWarning     atomic.Int64 // when a Host mismatch was last logged, in Unix ns
+	denialWarnings  [Enforce + 1]denialWarning // by effective mode
+	lastHostWarning atomic.Int64               // when a Host mismatch was last logged, in Unix ns
 }
 
 // NewGuard returns a Guard and registers its counters.
 func NewGuard(o GuardOptions) *Guard {
 	c := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "pharos_auth_denied_total",
-		Help: "Requests that were denied (mode enforce) or would have been denied (mode observe).",
+		Help: "Requests that were denied (mode enforce) or allowed only because no login was required (mode observe).",
 	}, []string{"class", "mode"})
 	o.Reg.MustRegister(c)
-	g := &Guard{opts: o}
-	if o.Client == Enforce {
-		g.denials = fleet.NewDenials()
-	}
+	g := &Guard{opts: o, machine: machine.New(machine.HostsPath()), denials: fleet.NewDenials()}
 	for class, name := range map[Class]string{Client: "client", Management: "management"} {
 		g.denialCounters[class][Observe] = c.WithLabelValues(name, "observe")
 		g.denialCounters[class][Enforce] = c.WithLabelValues(name, "enforce")
@@ -74,20 +58,9 @@ func NewGuard(o GuardOptions) *Guard {
 	return g
 }
 
-var (
-	errNotLocal = &service.Error{
-		Code: service.Forbidden,
-		Msg:  "until an administrator exists, this operation is allowed only from the server's own machine; create the first administrator and log in",
-	}
-	errLoginRequired = &service.Error{
-		Code: service.Unauthorized,
-		Msg:  "this operation handles credentials, so it requires a login even when authorization is off; log in, or create the first administrator if none exists",
-	}
-)
-
 // Authorize returns the middleware that authenticates and authorizes requests. It decides by the
-// matched route, never by the request path. A request is not checked if its route is public, its
-// mode is Off, a peer forwarded it, or it carries the server identity header.
+// matched route, never by the request path. A request is not checked if its route is public, a
+// peer forwarded it, or it carries the server identity header.
 func (g *Guard) Authorize() Middleware {
 	return func(r *Route, next Handler) Handler {
 		if r.Access.Class == Public {
@@ -99,26 +72,23 @@ func (g *Guard) Authorize() Middleware {
 			q.configuredMode = configured
 			if q.OnConsolePort() {
 				q.configuredMode = max(configured, g.consoleMode())
-				q.onGuardedConsole = g.Closed()
+				q.onGuardedConsole = g.RequiresConsoleLogin(q)
 			}
-			mode := g.effectiveMode(q.configuredMode, q.access)
-			if mode == Off || q.FromPeer || g.hasServerIdentity(q.HTTP().Header.Get) {
+			if q.FromPeer || g.hasServerIdentity(q.HTTP().Header.Get) {
 				return next(q)
 			}
-			q.guard, q.mode = g, mode
-			// A management route is in Observe mode only until an administrator exists. During that time, a
-			// route whose Early is Local is denied to callers on other machines.
-			if mode == Observe && q.access.Class == Management && q.access.Early == Local && !q.Local() {
-				q.mode = Enforce
-				return nil, g.denyRequest(q, errNotLocal)
+			q.guard, q.mode = g, g.requestMode(q, q.configuredMode, q.access)
+			if q.local == localCaller && !machine.IsLocalhost(q.HTTP().Host) {
+				machine.ForbidEmbedding(q.Gin.Writer)
 			}
-			if err := g.checkWithRefresh(q.Context(), mode, func() error { return g.checkRequest(q) }); err != nil {
+			if err := g.checkWithRefresh(q.Context(), q.mode, func() error { return g.checkRequest(q) }); err == nil {
+				g.clearRouteDenial(q)
+			} else {
+				g.recordRouteDenial(q, err)
 				if err = g.denyRequest(q, err); err != nil { // In Observe mode, a denial yields nil.
-					g.recordRouteDenial(q, err)
 					return nil, q.setDeniedHeader(g.describeRouteDenial(q, err))
 				}
 			}
-			g.clearRouteDenial(q)
 			v, err := next(q)
 			return v, q.setDeniedHeader(err)
 		}
@@ -156,9 +126,7 @@ func (g *Guard) hasServerIdentity(header func(name string) string) bool {
 // the handler.
 func (g *Guard) checkRequest(q *Request) error {
 	user, err := g.authenticate(q)
-	if q.access.Credentials && q.configuredMode == Off && errors.Is(err, auth.ErrAnonymous) {
-		return errLoginRequired
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	q.User = user
@@ -187,60 +155,6 @@ func authAction(a Action) auth.Action {
 		return auth.Write
 	}
 	return auth.Read
-}
-
-// denyRequest handles an HTTP request that failed authorization. It returns the error for the
-// client, or nil in Observe mode.
-func (g *Guard) denyRequest(q *Request, err error) error {
-	// A request without credentials to a WhoAmI route is not counted, logged or audited.
-	if q.Route.WhoAmI && q.lacksCredentials() && q.Cookie(SessionCookie) == "" {
-		q.anonymous = true
-		if q.mode == Observe {
-			return nil
-		}
-		return &PageError{Status: http.StatusForbidden, Msg: auth.ErrAnonymous.Msg, Code: auth.ErrAnonymous.Code}
-	}
-	return g.deny(q.Context(), q.access.Class, q.mode, err, q.Arrived, func() []any {
-		return []any{"method", q.Gin.Request.Method, "path", q.Gin.Request.URL.Path, "user", q.User, "address", q.Address()}
-	})
-}
-
-// deny counts and logs a denial, and returns the error for the client, or nil in Observe mode.
-// Errors that are not denials are returned unchanged; in Observe mode, every *service.Error counts
-// as a denial. attrs returns the log attributes that describe the request.
-func (g *Guard) deny(ctx context.Context, class Class, mode Mode, err error, now time.Time, attrs func() []any) error {
-	e, ok := errors.AsType[*service.Error](err)
-	if !ok || (mode != Observe && e.Code != service.Unauthorized && e.Code != service.Forbidden) {
-		return err
-	}
-	g.denialCounters[class][mode].Inc()
-	g.logDenial(ctx, mode, e.Msg, now, attrs)
-	if mode == Observe {
-		return nil
-	}
-	return &PageError{Status: http.StatusForbidden, Msg: e.Msg, Code: e.Code, reason: auth.FailureReason(err)}
-}
-
-// warnInterval is the minimum time between warnings of the same kind.
-const warnInterval = time.Minute
-
-// logDenial logs a denial at debug level. Once per warnInterval, it logs a warning instead, with
-// the number of denials since the previous warning.
-func (g *Guard) logDenial(ctx context.Context, mode Mode, reason string, now time.Time, attrs func() []any) {
-	n := g.denialsSinceWarning.Add(1)
-	level := slog.LevelDebug
-	if last := g.lastDenialWarning.Load(); now.UnixNano()-last >= int64(warnInterval) && g.lastDenialWarning.CompareAndSwap(last, now.UnixNano()) {
-		g.denialsSinceWarning.Add(-n)
-		level = slog.LevelWarn
-	}
-	if !g.opts.Log.Enabled(ctx, level) {
-		return
-	}
-	msg := "calls are denied"
-	if mode == Observe {
-		msg = "calls would be denied if auth were enforced"
-	}
-	g.opts.Log.Log(ctx, level, msg, append([]any{"calls", n, "reason", reason}, attrs()...)...) //nolint:sloglint // msg is one of two constants
 }
 
 // Sees reports whether the caller has read permission for r, and is always true unless
@@ -279,7 +193,7 @@ func (q *Request) Viewer() auth.Viewer {
 // credentials are no longer valid, or if authentication has since become required. It returns nil
 // while authorization is not enforced for the request.
 func (q *Request) StillIn() error {
-	if q.guard == nil || q.guard.effectiveMode(q.configuredMode, q.access) != Enforce {
+	if q.guard == nil || q.guard.requestMode(q, q.configuredMode, q.access) != Enforce {
 		return nil
 	}
 	if q.mode != Enforce { // The request began before an administrator existed, so it is unfiltered.
@@ -289,8 +203,8 @@ func (q *Request) StillIn() error {
 	return err
 }
 
-// Asked reports whether permissions are checked for this request, in either Observe or Enforce
-// mode. If not, May always succeeds.
+// Asked reports whether permissions are checked for this request, even if only to count denials. If
+// not, May always succeeds.
 func (q *Request) Asked() bool { return q.guard != nil }
 
 // Guarded reports whether authorization is enforced for this request.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"strings"
-	"time"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -22,6 +21,7 @@ type Call struct {
 	Header   func(name string) string // case-insensitive header lookup; "" if absent
 	Remote   string                   // the socket's remote host:port
 	Client   string                   // the SDK version that the client reports; may be empty
+	Proxied  bool                     // the call has a header that proxies add
 
 	// Filtered indicates that the handler omits resources that the caller cannot read. Permission
 	// to read any part of the namespace is then sufficient.
@@ -31,16 +31,21 @@ type Call struct {
 	// enforced. Anything that the call starts must be ended once Guard.Holds is false for this
 	// token.
 	Named string
+
+	// Provisional is set by Admit if the call needed no login only because no administrator exists.
+	// Anything that the call starts must be ended once Guard.EnforcesClients is true.
+	Provisional bool
 }
 
 // Admit authenticates and authorizes a call; it is the counterpart of Authorize for non-HTTP
 // requests. It returns the user, which is empty if no authentication was required, and an error if
 // the call is denied.
 func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
-	mode := g.callMode(c.Access)
-	if c.Access.Class == Public || mode == Off || g.hasServerIdentity(c.Header) {
+	if c.Access.Class == Public || g.hasServerIdentity(c.Header) {
 		return "", nil
 	}
+	mode := g.callMode(c)
+	c.Provisional = mode == Observe && g.opts.Client == Local && c.Access.Class == Client
 	err = g.checkWithRefresh(ctx, mode, func() (err error) {
 		user, err = g.authenticateCall(ctx, mode, c)
 		if err != nil {
@@ -59,7 +64,7 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 	})
 	if err == nil {
 		if g.mayHaveDenied(c.Remote) {
-			g.denials.Clear(c.newAttempt())
+			g.denials.Clear(c.newAttempt(mode))
 		}
 		return user, nil
 	}
@@ -67,23 +72,20 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 	if service.Is(err, service.Forbidden) {
 		account = user
 	}
-	err = g.deny(ctx, c.Access.Class, mode, err, time.Now(), func() []any {
-		return []any{"call", c.Name, "user", user, "address", c.Remote}
-	})
 	switch {
-	case !g.shouldRecordDenial(c.Access, err): // nothing to record
+	case !shouldRecordDenial(c.Access, mode, err): // nothing to record
 	case account == "" && c.token() != "": // the caller sent a token, but it identified no user
-		g.denials.RecordRejectedToken(c.newAttempt())
+		g.denials.RecordRejectedToken(c.newAttempt(mode))
 	default:
-		g.denials.Record(c.newAttempt(), account)
+		g.denials.Record(c.newAttempt(mode), account)
 	}
-	return user, err
+	return user, g.denyCall(ctx, c, mode, user, err)
 }
 
 // Viewer returns the auth.Viewer for a user that Admit returned. Services use it to filter their
 // results by the user's permissions.
 func (g *Guard) Viewer(a *Access, user string) auth.Viewer {
-	if user == "" || g.callMode(a) != Enforce {
+	if user == "" || g.accessMode(g.strictestMode(), a) < Local {
 		return auth.Viewer{}
 	}
 	return g.opts.Auth.Viewer(&user)
@@ -141,9 +143,6 @@ func (g *Guard) Holds(token string) bool {
 	_, err := g.opts.Auth.Token(token)
 	return err == nil
 }
-
-// EnforcesClients reports whether SDK calls without permission are denied.
-func (g *Guard) EnforcesClients() bool { return g.opts.Client == Enforce }
 
 // UserExists reports whether a user or named token that Admit returned still exists.
 func (g *Guard) UserExists(user string) bool { return g.opts.Auth.Exists(user) }

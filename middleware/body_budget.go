@@ -240,7 +240,7 @@ func (g *Guard) trusts(q *Request) bool {
 	if g == nil {
 		return true
 	}
-	if a := &q.Route.Access; a.Class != Public && g.effectiveMode(g.configuredMode(q.Route), a) != Enforce {
+	if a := &q.Route.Access; a.Class != Public && g.requestMode(q, g.configuredMode(q.Route), a) != Enforce {
 		return true
 	}
 	if q.acceptsSession() {

@@ -45,12 +45,12 @@ func (q *Request) checkPermission(r auth.Resource, action auth.Action, requested
 		}
 		return nil
 	}
+	if shouldRecordDenial(q.access, q.mode, err) && !q.isInteractive() {
+		q.recordDenial(q.newAttempt(r, action))
+	}
 	err = q.guard.denyRequest(q, err)
 	if page, ok := errors.AsType[*PageError](err); ok {
 		page.Denial = q.guard.opts.Auth.DescribeDenial(q.User, r, action, requested)
-	}
-	if q.guard.shouldRecordDenial(q.access, err) && !q.isInteractive() {
-		q.guard.denials.Record(q.newAttempt(r, action), q.User)
 	}
 	return err
 }
@@ -77,14 +77,13 @@ func (g *Guard) describeRouteDenial(q *Request, err error) error {
 	return err
 }
 
-// Denials returns the recently denied client requests, or nil if client authorization is not enforced.
+// Denials returns the client requests that were recently denied, or would have been denied.
 func (g *Guard) Denials() *fleet.Denials { return g.denials }
 
-// shouldRecordDenial reports whether err belongs in g.denials: it must deny a client access to a
-// config, a service or a lock.
-func (g *Guard) shouldRecordDenial(a *Access, err error) bool {
-	_, denied := errors.AsType[*PageError](err)
-	return denied && g.denials != nil && a.Class == Client && (a.Resource == ConfigResource || a.Resource == NamingResource || a.Resource == auth.Lock)
+// shouldRecordDenial reports whether the failed check err belongs in Guard.denials: it must deny a
+// client access to a config, a service or a lock.
+func shouldRecordDenial(a *Access, mode Mode, err error) bool {
+	return denialOf(mode, err) != nil && a.Class == Client && (a.Resource == ConfigResource || a.Resource == NamingResource || a.Resource == auth.Lock)
 }
 
 // isInteractive reports whether q comes from the console or a browser instead of an application.
@@ -99,18 +98,18 @@ func (g *Guard) mayHaveDenied(remote string) bool {
 }
 
 func (q *Request) newAttempt(r auth.Resource, action auth.Action) *fleet.Attempt {
-	return &fleet.Attempt{Host: q.Address(), IP: q.ClientIP(), App: q.Caller().App, Resource: q.access.narrow(r), Action: action}
+	return &fleet.Attempt{Host: q.Address(), IP: q.ClientIP(), App: q.Caller().App, Resource: q.access.narrow(r), Action: action, Observed: q.mode == Observe}
 }
 
-func (c *Call) newAttempt() *fleet.Attempt {
-	return &fleet.Attempt{Host: hostOf(c.Remote), Connection: c.Remote, Resource: c.Access.narrow(c.Resource), Action: authAction(c.Access.Action)}
+func (c *Call) newAttempt(mode Mode) *fleet.Attempt {
+	return &fleet.Attempt{Host: hostOf(c.Remote), Connection: c.Remote, Resource: c.Access.narrow(c.Resource), Action: authAction(c.Access.Action), Observed: mode == Observe}
 }
 
 // recordRouteDenial adds a denied request to the recent denials, under the first of its resources
 // that the caller cannot access. It ignores management requests, and requests from the console or a
 // browser.
 func (g *Guard) recordRouteDenial(q *Request, err error) {
-	if !g.shouldRecordDenial(q.access, err) || q.isInteractive() {
+	if !shouldRecordDenial(q.access, q.mode, err) || q.isInteractive() {
 		return
 	}
 	_ = eachResource(q, q.access, func(r auth.Resource) error { // stops at the first denied resource
@@ -118,13 +117,17 @@ func (g *Guard) recordRouteDenial(q *Request, err error) {
 		if q.User != "" && g.opts.Auth.Authorize(q.User, a.Resource, a.Action) == nil {
 			return nil
 		}
-		if q.User == "" && q.hasToken() {
-			g.denials.RecordRejectedToken(a)
-		} else {
-			g.denials.Record(a, q.User)
-		}
+		q.recordDenial(a)
 		return err
 	})
+}
+
+func (q *Request) recordDenial(a *fleet.Attempt) {
+	if q.User == "" && q.hasToken() {
+		q.guard.denials.RecordRejectedToken(a)
+	} else {
+		q.guard.denials.Record(a, q.User)
+	}
 }
 
 // clearRouteDenial forgets earlier denials of a request that is now allowed.
@@ -137,11 +140,6 @@ func (g *Guard) clearRouteDenial(q *Request) {
 		return nil
 	})
 }
-
-// loginAdvice explains a failed authentication. It is the same for every reason, so that it does not
-// reveal which users exist. Package client recognizes its first sentence.
-const loginAdvice = "Login required. POST a valid username and password to /v1/auth/login under the context path, " +
-	"and send the returned accessToken as a parameter or header."
 
 // setDeniedHeader reports the missing permission or login in a response header if err is a denial. It returns err.
 func (q *Request) setDeniedHeader(err error) error {

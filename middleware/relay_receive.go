@@ -53,7 +53,7 @@ func reasonOf(ctx context.Context) relayReason {
 type clientConn struct {
 	remote      string // ip:port of the client
 	host        string // may be empty, which net/http would not send
-	proto       string // HTTP/1.0 marks a proxy; see isProxied
+	proto       string // HTTP/1.0 marks a proxy; see package machine
 	tls         bool
 	consolePort bool
 }

@@ -42,11 +42,12 @@ type Request struct {
 	scratch [96]byte     // storage for Scratch
 	body    *meteredBody // nil unless the body is charged to the memory budget
 
-	anonymous        bool    // a WhoAmI request without credentials, which is not audited
-	relayed          bool    // passed to another node, which audits it
-	access           *Access // the required permission; set by Authorize
-	guard            *Guard  // nil if permissions are not checked for this request
-	mode             Mode
+	anonymous        bool           // a WhoAmI request without credentials, which is not audited
+	relayed          bool           // passed to another node, which audits it
+	access           *Access        // the required permission; set by Authorize
+	guard            *Guard         // nil if permissions are not checked for this request
+	mode             Mode           // the effective mode: Observe or Enforce
+	local            locality       // set by Guard.isLocal
 	onGuardedConsole bool           // received on the console port while the console requires a login
 	act              *audit.Act     // attributes the request's writes to the caller; set by Guard.Acting
 	secretAccesses   []secretAccess // secrets in the response, for the audit log

@@ -33,21 +33,6 @@ const (
 	Write
 )
 
-// Callers selects who may call a management route without authentication while no administrator
-// exists.
-type Callers uint8
-
-// Values of Callers. The zero value excludes remote callers, so that a route must opt in to allow
-// them.
-const (
-	// Local allows only callers on this machine; see Request.Local.
-	Local Callers = iota
-	// Anybody allows all callers.
-	Anybody
-	// Nobody allows no unauthenticated caller.
-	Nobody
-)
-
 // Access is the permission that a route requires.
 type Access struct {
 	Class  Class
@@ -74,12 +59,12 @@ type Access struct {
 	// proposal marks a route that only previews a write or submits it as a change request. Its checks
 	// for write permission then accept auth.Propose.
 	proposal bool
-	// Early is the policy during initial setup: it selects who may call a Management route until an
-	// administrator exists.
-	Early Callers
-	// Credentials marks a route that issues or sets credentials. Such a route is protected even if
-	// authorization is off: until an administrator exists, Early selects who may call it, and
-	// afterward it requires a login and the permission.
+	// NeedsLogin marks a route that changes accounts or returns secrets. It requires a login in every
+	// mode, also before an administrator exists.
+	NeedsLogin bool
+	// Credentials marks a route that issues, sets or returns credentials. Such a route is protected
+	// even on a development server, and even if authorization is off. Until an administrator exists,
+	// it is limited to the callers that [Request.Local] accepts.
 	Credentials bool
 
 	// The following flags describe how the handler of a NamingResource or ConfigResource route
@@ -104,24 +89,15 @@ func ManageEach(action Action, resource string) Access {
 	return a
 }
 
-// Open returns a copy of the Access that allows all callers until an administrator exists. Such a
-// route must not issue credentials, make the server connect to an address that the caller supplies,
-// or change anything that the Nacos 2 routes cannot change.
-func (a Access) Open() Access {
-	a.Early = Anybody
-	return a
-}
-
 // OrProposer returns a copy of the Access that also admits users who may only propose the write.
 func (a Access) OrProposer() Access {
 	a.proposal = true
 	return a
 }
 
-// Closed returns a copy of the Access that requires authentication even before an administrator
-// exists.
+// Closed returns a copy of the Access that requires a login in every mode.
 func (a Access) Closed() Access {
-	a.Early = Nobody
+	a.NeedsLogin = true
 	return a
 }
 

@@ -55,8 +55,8 @@ func (tn testNode) probeRoutes() map[string]bool {
 }
 
 // TestRoutesForStrangers checks which routes admit an unauthenticated remote caller, against a
-// golden file. There, "until" means only until an administrator exists. "after" marks the routes
-// that create the first administrator, which afterward only report that one exists.
+// golden file. There, "after" marks the routes that create the first administrator, which afterward
+// only report that one exists. "until" would mean only until an administrator exists.
 func TestRoutesForStrangers(t *testing.T) {
 	t.Parallel()
 	const yes, no, unsaid = settings.Yes, settings.No, settings.Unsaid
@@ -65,7 +65,11 @@ func TestRoutesForStrangers(t *testing.T) {
 		name string
 		set  func(*settings.Settings)
 	}{
-		{"OBSERVE", withAuthSwitches(unsaid, unsaid, unsaid)},
+		{"DEFAULT", withAuthSwitches(unsaid, unsaid, unsaid)},
+		{"OBSERVE", func(s *settings.Settings) {
+			withAuthSwitches(unsaid, unsaid, unsaid)(s)
+			s.Auth.Mode = string(settings.AuthObserve)
+		}},
 		{"ENFORCE", withAuthSwitches(yes, unsaid, unsaid)},
 		{"OFF", withAuthSwitches(no, unsaid, unsaid)},
 		{"CLIENTS OFF", withAuthSwitches(no, yes, yes)},
@@ -126,7 +130,7 @@ func TestAdminAndConsoleAuthSwitches(t *testing.T) {
 		{yes, no, yes, true, false, []string{"admin_api_open"}},
 		{yes, no, unsaid, true, false, []string{"admin_api_open"}},
 		{yes, yes, no, false, true, []string{"console_open"}},
-		{unsaid, unsaid, no, false, true, []string{"auth_open", "console_open"}},
+		{unsaid, unsaid, no, false, true, []string{"console_open"}},
 		{no, yes, unsaid, false, false, []string{"auth_open"}},
 		{no, unsaid, unsaid, true, true, []string{"auth_open", "management_open"}},
 	} {

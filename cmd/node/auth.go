@@ -15,7 +15,6 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -71,7 +70,7 @@ func (p *authPart) open(ctx context.Context) error {
 	}
 	p.guard = middleware.NewGuard(middleware.GuardOptions{
 		Auth: p.service, Client: guardMode(a.Client()), Management: guardMode(a.AdminAPI()), Console: new(guardMode(a.ConsoleAPI())),
-		IdentityKey: a.IdentityKey, IdentityValue: a.IdentityValue, Log: guardLog, Reg: p.env.metrics,
+		IdentityKey: a.IdentityKey, IdentityValue: a.IdentityValue, Dev: p.env.dev != nil, Log: guardLog, Reg: p.env.metrics,
 	})
 	if err := p.openAudit(); err != nil || p.cluster.raft != nil { // a cluster node runs the steps below in Node.becomeReady
 		return err
@@ -212,54 +211,17 @@ func guardMode(m settings.AuthMode) middleware.Mode {
 	switch m {
 	case settings.AuthOff:
 		return middleware.Off
-	case settings.AuthEnforce:
-		return middleware.Enforce
-	default:
+	case settings.AuthObserve:
 		return middleware.Observe
-	}
-}
-
-// bootstrapAdmin creates the first administrator with the configured password, unless an
-// administrator exists. Without a password, it generates the one-time code that lets a remote
-// caller create the administrator. It also falls back to the code if creation fails while client
-// authorization is off, or on a database with earlier accounts. It runs even if authorization is
-// off, because issuing credentials requires an administrator.
-func (p *authPart) bootstrapAdmin(ctx context.Context) error {
-	if p.service.HasAdmin() {
-		p.logIgnoredPassword()
-		return nil
-	}
-	if password := p.env.settings.Auth.AdminPassword; password != "" {
-		switch _, err := p.service.CreateAdmin(ctx, password); {
-		case err == nil:
-			p.env.log.Info("created the first administrator from pharos.auth.admin.password", "user", auth.AdminName)
-			return nil
-		case errors.Is(err, auth.ErrAdminExists):
-			p.logIgnoredPassword() // another node created the administrator first
-			return nil
-		case errors.Is(err, persistence.ErrUnavailable) && p.env.settings.Storage.External() && p.env.settings.Auth.Client() == settings.AuthEnforce:
-			// The local copy may lack an administrator that another node has just created.
-			p.env.log.Warn("failed to check for an administrator, because the database is unavailable", "error", err)
-		case p.env.settings.Auth.Client() != settings.AuthOff && !p.service.SetupState().NeedsCode:
-			return fmt.Errorf("pharos.auth.admin.password: %w", err)
-		default: // clients need no administrator, or can use the existing accounts
-			p.env.log.Warn("failed to create the administrator from pharos.auth.admin.password", "error", err)
-		}
-	}
-	p.setupCode = p.service.IssueSetupCode()
-	return nil
-}
-
-// logIgnoredPassword logs that pharos.auth.admin.password has no effect once an administrator
-// exists, in case an operator set it to regain access.
-func (p *authPart) logIgnoredPassword() {
-	if p.env.settings.Auth.AdminPassword != "" {
-		p.env.log.Info("pharos.auth.admin.password is ignored because an administrator exists", "hint", "to reset a lost password, stop the server and run "+resetCommand)
+	case settings.AuthLocal:
+		return middleware.Local
+	default:
+		return middleware.Enforce
 	}
 }
 
 func (p *authPart) hasAccessCondition(condition string) bool {
-	return slices.Contains(alarm.AccessConditions(p.service, p.env.settings.Auth.Client() == settings.AuthEnforce), condition)
+	return slices.Contains(alarm.AccessConditions(p.service, !p.env.settings.Auth.IsOpen()), condition)
 }
 
 // checkOpenAccess adds a finding for each API that accepts unauthenticated callers.
@@ -278,33 +240,6 @@ func (p *authPart) checkOpenAccess(found *doctor.Findings) {
 	if a.ConsoleAPI() == settings.AuthOff {
 		found.Add("console_open", "")
 	}
-}
-
-// logSetupCode logs the one-time setup code, if any. Call it when the server is ready to accept the
-// code.
-func (p *authPart) logSetupCode() {
-	call := "POST " + p.env.settings.Server.ContextPath + "/v1/auth/users/admin"
-	switch state := p.service.SetupState(); {
-	case p.setupCode == "":
-	case state.Replaces:
-		p.env.log.Warn("no administrator can log in; create one with this one-time code, which replaces the password of an existing user that applications may use",
-			"call", call, "code", p.setupCode, "user", auth.AdminName)
-	case state.NeedsCode:
-		p.env.log.Warn("no administrator can log in; create one with this one-time code", "call", call, "code", p.setupCode)
-	default:
-		p.env.log.Info("no administrator exists yet; create one from this machine, or from another machine with this one-time code", "call", call, "code", p.setupCode)
-	}
-}
-
-// hasSetupCode reports whether the request presents this node's setup code.
-func (p *authPart) hasSetupCode(q *middleware.Request) bool {
-	return p.service.IsSetupCode(q.Params.Get("code"))
-}
-
-// canCreateAdmin reports whether the caller may create the first administrator. The caller must
-// present the setup code. On a new server, it is enough to connect from this machine without a proxy.
-func (p *authPart) canCreateAdmin(q *middleware.Request) bool {
-	return p.hasSetupCode(q) || (q.Local() && !p.service.SetupState().NeedsCode)
 }
 
 // userRefreshInterval limits how often denied requests may trigger a reload of users and

@@ -64,7 +64,7 @@ func (p *dnsPart) openResolver(scheme resolve.Scheme) {
 	set := p.env.settings.DNS
 	// DNS has no authentication, so by default it exposes no more namespaces than HTTP exposes to
 	// unauthenticated callers.
-	exposeAll := slices.Contains(set.Namespaces, "*") || (len(set.Namespaces) == 0 && p.env.settings.Auth.Client() != settings.AuthEnforce)
+	exposeAll := slices.Contains(set.Namespaces, "*") || (len(set.Namespaces) == 0 && p.env.settings.Auth.IsOpen())
 	directory := resolve.NewDirectory(scheme)
 	source := resolve.Follow(p.deps.naming, directory, func(namespace string) bool {
 		return exposeAll || namespace == scheme.Namespace || slices.Contains(set.Namespaces, namespace)

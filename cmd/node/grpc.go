@@ -105,9 +105,9 @@ func (p *rpcPart) open(t *tlsPart, mcp *catalog.MCP) error {
 }
 
 // reauthorizeOnChange registers a loop that rechecks subscriptions, listeners and fuzzy watches
-// whenever permissions change. It does nothing unless client authorization is enforced.
+// whenever permissions change. It does nothing if clients never need a login.
 func (p *rpcPart) reauthorizeOnChange(watches rpc.Fuzzy) {
-	if !p.deps.guard.EnforcesClients() {
+	if !p.deps.guard.MayEnforceClients() {
 		return
 	}
 	p.env.loops = append(p.env.loops, func(ctx context.Context) error {

@@ -180,6 +180,7 @@ func (d *deployment) build(ctx context.Context, p *simulatedPod) (*Node, error) 
 	set.Data.Dir, set.Server.Bind, set.Outbound.Allow = p.dir, p.ip, []string{"loopback"}
 	set.Cluster.Standalone, set.Cluster.SelfIP, set.Cluster.MemberList, set.Cluster.Secret = d.standalone, p.ip, []string{p.ip}, "the secret of a test"
 	set.Storage.Platform, set.Storage.Sources = "mysql", []settings.DataSource{p.link.source}
+	set.Auth.Mode = string(settings.AuthObserve)
 	n := &Node{env: newEnv(&set, &Options{Log: d.log.With("pod", p.index, "ip", p.ip), Version: "test", Network: d.net.Host(p.peerAddr())})}
 	s := startup{env: n.env}
 	s.add(repair.Complete(p.dir))

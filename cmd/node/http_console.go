@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 
-	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/controller"
 	"github.com/pharos-registry/pharos/controller/console"
 	"github.com/pharos-registry/pharos/controller/site"
@@ -43,7 +42,7 @@ func (n *Node) consoleAbout() console.About {
 	s := n.env.settings
 	a := console.About{
 		Version: n.env.version, Nacos: ops.Compatible, Mode: n.env.mode(), Function: s.Server.Function, AuthSystem: s.Auth.SystemType,
-		Enforced: s.Auth.Client() == settings.AuthEnforce, HasConfig: s.Server.HasConfig(), HasNaming: s.Server.HasNaming(),
+		HasConfig: s.Server.HasConfig(), HasNaming: s.Server.HasNaming(),
 		Port: n.cluster.ops.Port(), ContextPath: s.Server.ContextPath, MaxContent: s.Config.MaxContent, MaxImport: s.Limits.Upload,
 		DNS: servesDNS(&s),
 	}

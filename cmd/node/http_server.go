@@ -20,6 +20,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
+	"github.com/pharos-registry/pharos/middleware/machine"
 )
 
 // listenHTTP opens the HTTP port.
@@ -80,7 +81,7 @@ func maxConnections(l settings.Limits) int {
 // startHTTPServer sets the server of port, and adds goroutines to g that serve h until the port is closed.
 func (n *Node) startHTTPServer(g *errgroup.Group, port *httpstop.Port, h http.Handler) {
 	if n.env.dev != nil {
-		h = devguard.New(n.acceptAnyLogin(h), devguard.HostsPath(), n.env.log)
+		h = devguard.New(n.acceptAnyLogin(h), machine.HostsPath(), n.env.log)
 	}
 	limits := n.env.settings.Limits
 	h = announceKeepAlive(port.Wrap(h), limits.IdleTimeout, &n.cluster.drained)

@@ -13,7 +13,7 @@ import (
 // null.
 func (n *Node) serverState() map[string]*string {
 	set, c := n.env.settings, n.env.settings.Config
-	client, off := set.Auth.Client(), set.Auth.Management() == settings.AuthOff
+	enforced, off := n.auth.guard.EnforcesClients(), set.Auth.Management() == settings.AuthOff
 	admin := n.auth.service.HasAdmin() || set.Auth.SystemType == "oidc"
 	m := map[string]*string{"function_mode": nil}
 	if set.Server.Function != settings.FunctionAll {
@@ -23,10 +23,10 @@ func (n *Node) serverState() map[string]*string {
 		"version":                       ops.Compatible,
 		"startup_mode":                  n.env.mode(),
 		"server_port":                   strconv.Itoa(set.Server.Port),
-		"auth_enabled":                  strconv.FormatBool(client == settings.AuthEnforce),
-		"login_page_enabled":            strconv.FormatBool(client == settings.AuthEnforce || (n.auth.service.Settled() && !off)),
+		"auth_enabled":                  strconv.FormatBool(enforced),
+		"login_page_enabled":            strconv.FormatBool(enforced || (n.auth.service.Settled() && !off)),
 		"auth_system_type":              set.Auth.SystemType,
-		"auth_admin_request":            strconv.FormatBool(client == settings.AuthEnforce && !admin),
+		"auth_admin_request":            strconv.FormatBool(enforced && !admin),
 		"console_ui_enabled":            strconv.FormatBool(set.Console.UI),
 		"datasource_platform":           set.Storage.Platform,
 		"plugin_datasource_log_enabled": strconv.FormatBool(set.Storage.LogSQL),

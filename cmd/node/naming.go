@@ -89,7 +89,7 @@ func (p *namingPart) openRegistry(deps namingDeps) (err error) {
 		},
 		HistoryStart: func(id string) int64 { return deps.tombstones.HistoryStart(id).Time },
 	}
-	if deps.guard.EnforcesClients() {
+	if deps.guard.MayEnforceClients() {
 		o.MaySubscribe = func(user string, k naming.Key) bool { return deps.guard.MayFollow(user, k.Resource()) }
 	}
 	if p.service, err = naming.New(o); err != nil {

@@ -3,7 +3,6 @@ package node
 import (
 	"path/filepath"
 
-	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/bulk"
@@ -25,7 +24,7 @@ func (n *Node) buildConsole() {
 		Nodes: n.operations.nodes, Peers: n.cluster.allNodes, Config: n.operations.enabled.config,
 		Naming: n.operations.enabled.naming, Auth: n.auth.service, Namespaces: n.operations.namespaces,
 		Pushes: n.naming.pushStats, Hub: n.naming.hub, Masker: n.masker, Alarms: n.alarms.service,
-		Enforced: n.env.settings.Auth.Client() == settings.AuthEnforce, Requests: n.requests.Totals,
+		Enforced: n.auth.guard.MayEnforceClients(), Requests: n.requests.Totals,
 		Drafts: n.governance.changeRequests, Listeners: n.governance.listeners, SLA: n.governance.sla, Fleet: n.operations.fleet,
 		PublicSecrets: n.env.settings.Auth.PublicSecrets, Dev: n.env.dev != nil,
 	}

@@ -62,7 +62,7 @@ func (n *Node) buildDiagnosis() {
 	}
 	d.Explain = explain.New(explain.Options{
 		Naming: n.naming.service, Causes: n.naming.causes, Config: n.config.service, Auth: n.auth.service,
-		Enforced: n.env.settings.Auth.Client() == settings.AuthEnforce, Peers: n.cluster.allNodes,
+		Enforced: n.auth.guard.MayEnforceClients(), Peers: n.cluster.allNodes,
 		Intentions: n.naming.intentions,
 	})
 	d.Drain = drain.New(drain.Options{

@@ -224,7 +224,7 @@ func TestGenericRecordRoutes(t *testing.T) {
 func TestUnauthenticatedClientDeletesNoRecord(t *testing.T) {
 	t.Parallel()
 	set := shopSettings(t.TempDir())
-	set.Auth.Enabled = settings.Default().Auth.Enabled
+	set.Auth.Enabled, set.Auth.Mode = settings.Unsaid, string(settings.AuthObserve)
 	f := openShopNode(t, set)
 	f.writeRecords()
 	for _, method := range []string{"POST", "DELETE"} {

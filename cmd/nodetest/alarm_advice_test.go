@@ -101,7 +101,7 @@ var adviceTests = map[string]struct {
 		d.t.Cleanup(listen("2").close)
 	}},
 	"draft_waiting": {steps: func(d *drill) {
-		d.restartWith(func(s *settings.Settings) { s.Auth.Enabled = settings.Default().Auth.Enabled }) // management needs a login
+		d.restartWith(func(s *settings.Settings) { s.Auth.Mode = string(settings.AuthObserve) }) // management needs a login
 		d.send("POST /v1/auth/users?username=bob&password="+drillPassword, "POST /v1/auth/roles?role=team&username=bob",
 			"POST /v1/auth/permissions?role=team&resource=:*:*&action=rw", "PUT /v3/admin/cs/draft/policy?namespaceId=public")
 		sendAs(d.t, d.m, login(d.t, d.m, "bob", drillPassword), "POST /v3/admin/cs/config/propose?groupName=G&dataId=a&content=new")

@@ -192,7 +192,7 @@ func TestSetupCodeWorksOnEveryNode(t *testing.T) {
 func TestLocalCallerStaysLocalWhenRelayed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.New(t, 2)
-		l.Nodes[0].Tune(func(s *settings.Settings) { s.Auth.Enabled = settings.Unsaid }) // only the holder checks its callers
+		l.Nodes[0].Tune(func(s *settings.Settings) { s.Auth.Mode = string(settings.AuthObserve) }) // only the holder checks its callers
 		for _, m := range l.Nodes {
 			m.Start()
 		}

@@ -7,8 +7,9 @@ type AuthMode string
 
 // The authorization modes.
 const (
-	AuthOff     AuthMode = "off"     // allow all requests
+	AuthOff     AuthMode = "off"     // allow unauthorized requests, but count them
 	AuthObserve AuthMode = "observe" // allow unauthorized requests, but log and count them
+	AuthLocal   AuthMode = "local"   // serve only this machine until an administrator exists, and then enforce; no setting selects it
 	AuthEnforce AuthMode = "enforce" // deny unauthorized requests
 )
 
@@ -86,7 +87,7 @@ func defaultAuth() Auth {
 
 // Client returns the authorization mode of the SDK APIs. Mode takes precedence. If Mode is unset,
 // nacos.core.auth.enabled selects off or enforce, as in Nacos. If both are unset, the mode is
-// observe.
+// AuthLocal.
 func (a Auth) Client() AuthMode {
 	switch {
 	case a.Mode != "":
@@ -96,9 +97,12 @@ func (a Auth) Client() AuthMode {
 	case a.Enabled == No:
 		return AuthOff
 	default:
-		return AuthObserve
+		return AuthLocal
 	}
 }
+
+// IsOpen reports whether the settings let clients on other machines in without a login.
+func (a Auth) IsOpen() bool { return a.Client() == AuthOff || a.Client() == AuthObserve }
 
 // Management returns AuthOff if neither the admin API nor the console API ever requires a login,
 // and AuthEnforce otherwise.
@@ -109,14 +113,12 @@ func (a Auth) Management() AuthMode {
 	return AuthEnforce
 }
 
-// AdminAPI returns the configured authorization mode of the admin API, which may be AuthObserve.
-// The guard treats AuthObserve as AuthEnforce once an administrator or an identity provider
-// exists, because nobody can log in before then.
+// AdminAPI returns the configured authorization mode of the admin API. The guard treats
+// AuthObserve as AuthLocal there.
 func (a Auth) AdminAPI() AuthMode { return a.apiMode(a.Admin, a.Console) }
 
-// ConsoleAPI returns the configured authorization mode of the console API, which may be
-// AuthObserve. The guard treats AuthObserve as AuthEnforce once an administrator or an identity
-// provider exists.
+// ConsoleAPI returns the configured authorization mode of the console API. The guard treats
+// AuthObserve as AuthLocal there.
 func (a Auth) ConsoleAPI() AuthMode { return a.apiMode(a.Console, a.Admin) }
 
 // apiMode returns the mode selected by an API's own setting. If own is unset, it returns
@@ -137,8 +139,8 @@ func (a *Auth) keys() []settingDef {
 	const p, token = "nacos.core.auth.", "nacos.core.auth.plugin.nacos.token." //nolint:gosec // the names of settings
 	return []settingDef{
 		{name: p + "system.type", env: []string{"NACOS_AUTH_SYSTEM_TYPE"}, doc: "Source of users in addition to local accounts: `nacos` (none), `ldap` (an LDAP directory) or `oidc` (an OpenID Connect provider).", value: oneOf(&a.SystemType, "nacos", "ldap", "oidc")},
-		{name: "pharos.auth.mode", doc: "Authorization mode for client requests. `off` allows them, `observe` allows them but logs and counts the unauthorized ones, and `enforce` denies the unauthorized ones. If unset, `nacos.core.auth.enabled` selects the mode. If both are unset, the mode is `observe`.", value: oneOf(&a.Mode, "", string(AuthOff), string(AuthObserve), string(AuthEnforce))},
-		{name: p + "enabled", env: []string{"NACOS_AUTH_ENABLE"}, doc: "Require clients to authenticate. `true` denies unauthorized requests. `false` allows all requests, except to endpoints that handle credentials. If unset, unauthorized client requests are allowed, but logged and counted. `pharos.auth.mode` takes precedence.", value: choice(&a.Enabled)},
+		{name: "pharos.auth.mode", doc: "Authorization mode for client requests. `enforce` denies unauthorized requests. `observe` allows them, but logs and counts them. `off` only counts them, and also opens management. If unset, `nacos.core.auth.enabled` selects the mode.", value: oneOf(&a.Mode, "", string(AuthOff), string(AuthObserve), string(AuthEnforce))},
+		{name: p + "enabled", env: []string{"NACOS_AUTH_ENABLE"}, doc: "Require clients to authenticate. `true` denies unauthorized requests. `false` allows all requests, except those that change accounts or handle credentials. `pharos.auth.mode` takes precedence. If both are unset, the server serves only its own machine until it has an administrator, and then requires every caller to log in. A cluster or a server with an external database requires one of the two.", value: choice(&a.Enabled)},
 		{name: p + "admin.enabled", env: []string{"NACOS_AUTH_ADMIN_ENABLE"}, doc: "Require authentication for the admin API. If unset, authentication is required when `nacos.core.auth.enabled` or `nacos.core.auth.console.enabled` is `true`. It is also required once an administrator exists, unless the authorization mode (`pharos.auth.mode`) is `off`.", value: choice(&a.Admin)},
 		{name: p + "console.enabled", env: []string{"NACOS_AUTH_CONSOLE_ENABLE"}, doc: "Require authentication for the console API. If unset, authentication is required when `nacos.core.auth.enabled` or `nacos.core.auth.admin.enabled` is `true`. It is also required once an administrator exists, unless the authorization mode (`pharos.auth.mode`) is `off`.", value: choice(&a.Console)},
 		{name: p + "caching.enabled", inert: true, env: []string{"NACOS_AUTH_CACHE_ENABLE"}, doc: "Pharos always reads users and roles from memory and keeps them up to date.", value: boolean(&a.Caching)},

@@ -66,7 +66,7 @@ func (h *sessionHandlers) warnOfOpenAPIs(q *middleware.Request) {
 	if rules == (auth.LoginRules{}) {
 		return
 	}
-	if !h.Guard.Closed() {
+	if !h.Guard.EnforcesConsole() {
 		q.Warn("the console requires no login, so the login policy does not protect it; set nacos.core.auth.console.enabled=true")
 	}
 	if !h.Guard.EnforcesAdminAPI() {

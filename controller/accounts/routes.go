@@ -31,14 +31,14 @@ type Deps struct {
 	SafeParams  middleware.SafeParams          // used to redact audit records; nil hides all parameters
 }
 
-// Access rules for the routes. Writes are marked Closed, which denies them until the first
-// administrator exists, because account changes made before then would remain in effect afterward.
+// Access rules for the routes. Writes are marked Closed, so they require a login in every mode.
 //
 //nolint:gochecknoglobals // read-only table
 var (
 	publicAccess            = middleware.Access{Class: middleware.Public}
 	readUsers               = middleware.Manage(middleware.Read, "console/users")
 	writeUsers              = middleware.Manage(middleware.Write, "console/users").Closed()
+	searchUsers             = middleware.Manage(middleware.Write, "console/users") // a read, for which Nacos requires write permission
 	readRoles               = middleware.Manage(middleware.Read, "console/roles")
 	writeRoles              = middleware.Manage(middleware.Write, "console/roles").Closed()
 	readPermissions         = middleware.Manage(middleware.Read, "console/permissions")
@@ -64,7 +64,7 @@ const safeParams = `
 
 // Routes returns the Nacos-compatible account routes.
 func Routes(d Deps) []middleware.Route {
-	return middleware.DeclareSafe(safeParams, dialect.NacosRows(slices.Concat(v1Routes(d), v3Routes(d), ssoRoutes(d))))
+	return middleware.DeclareSafe(safeParams, slices.Concat(v1Routes(d), v3Routes(d), ssoRoutes(d)))
 }
 
 // v1Routes returns the routes under /v1/auth.
@@ -83,7 +83,7 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: put, Paths: user(""), Access: self, Do: a.changePassword},
 		{Method: put, Paths: user("/password"), Access: self, Do: a.changeOwnPassword},
 		{Method: get, Paths: user(""), Access: readUsers, Do: a.list},
-		{Method: get, Paths: user("/search"), Access: writeUsers, Unrecorded: true, Do: a.searchUserNames},
+		{Method: get, Paths: user("/search"), Access: searchUsers, Unrecorded: true, Do: a.searchUserNames},
 
 		{Method: get, Path: roles, Access: readRoles, Do: a.listRoles},
 		{Method: get, Path: roles + "/search", Access: readRoles, Do: a.searchRoleNames},
@@ -114,7 +114,7 @@ func v3Routes(d Deps) []middleware.Route {
 		{Method: del, Path: user, Access: writeUsers, Do: dialect.Unwrapped(a.remove)},
 		{Method: put, Path: user, Access: self, Do: dialect.Unwrapped(a.changePassword)},
 		{Method: get, Path: user + "/list", Access: readUsers, Do: withDefaultSearch(a.list)},
-		{Method: get, Path: user + "/search", Access: writeUsers, Unrecorded: true, Do: a.searchUserNames},
+		{Method: get, Path: user + "/search", Access: searchUsers, Unrecorded: true, Do: a.searchUserNames},
 
 		{Method: post, Path: role, Access: assignRoles, Do: dialect.Unwrapped(a.addRole)},
 		{Method: del, Path: role, Access: assignRoles, Do: dialect.Unwrapped(a.removeRole)},
@@ -144,32 +144,32 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 	const password, others, prefs, named = "console/user/password", "console/user/sessions", "console/user/prefs", "console/user/tokens"
 	t := &tokenHandlers{d}
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: get, Path: "/me", Access: selfAccess(middleware.Read, password).Open(), WhoAmI: true, Do: s.getIdentity},
+		{Method: get, Path: "/me", Access: selfAccess(middleware.Read, password), WhoAmI: true, Do: s.getIdentity},
 		{Method: post, Path: "/session", Access: publicAccess, Login: true, Audited: true, Do: s.login},
 		{Method: del, Path: "/session", Access: publicAccess, Do: s.logout},
 		{Method: post, Path: "/setup", Access: publicAccess, Audited: true, Holder: d.setupCodeHolder, Do: s.setup},
 		{Method: put, Path: "/me/password", Access: selfAccess(middleware.Write, password).Closed(), Do: s.changePassword},
 		{Method: put, Path: "/password", Access: publicAccess, Login: true, Audited: true, Do: s.replacePassword},
 
-		{Method: get, Path: "/login-policy", Access: readUsers.Open(), Do: s.getLoginPolicy},
+		{Method: get, Path: "/login-policy", Access: readUsers, Do: s.getLoginPolicy},
 		{Method: put, Path: "/login-policy", Access: writeUsers.Always(), Do: s.setLoginPolicy},
 		{Method: post, Path: "/user/unlock", Access: writeUsers.Always(), Do: s.unlock},
 		{Method: post, Path: "/user/admin", Access: writeRoles.Always(), Do: (&userHandlers{d}).appointAdmin},
 
 		// These handlers check whether the caller may manage other users' sessions and tokens.
-		{Method: get, Path: "/sessions", Access: selfAccess(middleware.Read, others).Open(), Do: s.list},
+		{Method: get, Path: "/sessions", Access: selfAccess(middleware.Read, others), Do: s.list},
 		{Method: del, Path: "/sessions", Access: selfAccess(middleware.Write, others), Do: s.revoke},
 
 		{Method: get, Path: "/tokens", Access: selfAccess(middleware.Read, named).Closed().Always(), Do: t.list},
 		{Method: post, Path: "/token", Access: selfAccess(middleware.Write, named).Closed().Always(), Do: t.create},
 		{Method: del, Path: "/token", Access: selfAccess(middleware.Write, named).Closed().Always(), Do: t.revoke},
 
-		{Method: get, Path: "/prefs", Access: selfAccess(middleware.Read, prefs).Open(), Do: s.getPreferences},
-		{Method: put, Path: "/prefs", Access: selfAccess(middleware.Write, prefs).Open(), Unrecorded: true, Do: s.setPreference},
+		{Method: get, Path: "/prefs", Access: selfAccess(middleware.Read, prefs), Do: s.getPreferences},
+		{Method: put, Path: "/prefs", Access: selfAccess(middleware.Write, prefs), Unrecorded: true, Do: s.setPreference},
 
-		{Method: get, Path: "/rights/explain", Access: readPermissions.Open(), Do: unwrappedResult((&userHandlers{d}).explainPermission)},
-		{Method: get, Path: "/user/login", Access: readUsers.Open(), Do: (&ssoHandlers{sessionHandlers: *s}).explainLogin},
-		{Method: get, Path: "/audit", Access: readAudit.Open(), Do: r.listFromAllNodes},
+		{Method: get, Path: "/rights/explain", Access: readPermissions, Do: unwrappedResult((&userHandlers{d}).explainPermission)},
+		{Method: get, Path: "/user/login", Access: readUsers, Do: (&ssoHandlers{sessionHandlers: *s}).explainLogin},
+		{Method: get, Path: "/audit", Access: readAudit, Do: r.listFromAllNodes},
 	}))
 }
 

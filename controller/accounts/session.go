@@ -84,7 +84,7 @@ func (h *sessionHandlers) buildIdentity(q *middleware.Request, user string) (*id
 		return nil, err
 	}
 	m := &identity{
-		User: user, Login: h.Guard.Closed(), Roles: dialect.NotNull(h.Auth.RolesOf(user)),
+		User: user, Login: h.Guard.RequiresConsoleLogin(q), Roles: dialect.NotNull(h.Auth.RolesOf(user)),
 		Global: map[string]string{}, Namespaces: map[string]reachedView{}, Events: eventsAt{h.Events.Epoch(), h.Events.Last()},
 	}
 	m.Admin = !m.Login || h.Auth.IsAdmin(user)

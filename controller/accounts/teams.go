@@ -21,8 +21,8 @@ type teamHandlers struct{ *team.Service }
 func TeamRoutes(s *team.Service) []middleware.Route {
 	a := &teamHandlers{s}
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: http.MethodGet, Path: "/teams", Access: readPermissionsOrOwner.Open(), Do: a.list},
-		{Method: http.MethodGet, Path: "/teams/approval", Access: readPermissionsOrOwner.Open(), Do: a.participants},
+		{Method: http.MethodGet, Path: "/teams", Access: readPermissionsOrOwner, Do: a.list},
+		{Method: http.MethodGet, Path: "/teams/approval", Access: readPermissionsOrOwner, Do: a.participants},
 		{Method: http.MethodPut, Path: "/team", Access: writePermissionsOrOwner, Do: a.save},
 		{Method: http.MethodDelete, Path: "/team", Access: writePermissionsOrOwner, Do: a.remove},
 	}))

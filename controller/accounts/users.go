@@ -149,7 +149,7 @@ func (h *userHandlers) changePassword(q *middleware.Request) (any, error) {
 
 func (h *userHandlers) requireSelfOrAdmin(q *middleware.Request, name string) error {
 	switch {
-	case !q.Guarded(): // auth is off, or there is no administrator yet
+	case !q.Guarded(): // a development server, or a request with the server identity
 		return nil
 	case q.User == name || h.Auth.IsAdmin(q.User):
 		return nil

@@ -54,7 +54,7 @@ func Routes(d Deps) []middleware.Route {
 	read, write := middleware.Manage(middleware.Read, "console/backups"), middleware.Manage(middleware.Write, "console/backups")
 	file := middleware.Manage(middleware.Read, middleware.BackupFiles).Closed().Always()
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: get, Path: "/backups", Access: read.Open().OrOwner(), Do: a.list},
+		{Method: get, Path: "/backups", Access: read.OrOwner(), Do: a.list},
 		{Method: post, Path: "/backups", Access: write, Do: a.create},
 		{Method: http.MethodDelete, Path: "/backups", Access: middleware.Manage(middleware.Write, middleware.BackupFiles).Closed().Always(), Holder: a.holder, Do: a.remove},
 		{Method: get, Path: "/backups/verify", Access: read, Holder: a.holder, Do: a.verify},

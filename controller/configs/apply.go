@@ -27,8 +27,8 @@ func ApplyRoutes(d Deps, applier *config.Applier) []middleware.Route {
 	const encoded = 3*config.MaxChangeSetLen + 16384 // each byte may be percent-encoded
 	a := &changeSetAPI{d, applier}
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Config, []middleware.Route{
-		{Method: http.MethodPost, Path: "/config/apply", Access: writeEach.Open(), MaxBody: encoded, Proposes: true, Action: "apply", Do: a.apply},
-		{Method: http.MethodPost, Path: "/config/apply/check", Access: readEach.Open(), MaxBody: encoded, Do: a.check},
+		{Method: http.MethodPost, Path: "/config/apply", Access: writeEach, MaxBody: encoded, Proposes: true, Action: "apply", Do: a.apply},
+		{Method: http.MethodPost, Path: "/config/apply/check", Access: readEach, MaxBody: encoded, Do: a.check},
 	}))
 }
 

@@ -55,11 +55,11 @@ const safeParams = `
 
 // Routes returns the Nacos-compatible config routes.
 func Routes(d Deps) []middleware.Route {
-	return middleware.DeclareSafe(safeParams, dialect.NacosRows(slices.Concat(
+	return middleware.DeclareSafe(safeParams, slices.Concat(
 		d.prepareRoutes(d.checkNames, markUnmasked(append(v1Routes(d), v2Routes(d)...))),
 		d.prepareRoutes(d.checkNamesV3, dialect.V3Rows(middleware.Config, v3ConsoleRoutes(d))),
 		d.prepareRoutes(d.checkNamesV3, dialect.ProgramRows(middleware.Config, markUnmasked(v3APIRoutes(d)))),
-	)))
+	))
 }
 
 // markUnmasked disables secret masking on routes for applications, which need the real values and
@@ -284,30 +284,30 @@ func GuardedConsoleRoutes(d Deps, guards *rollout.Configs) []middleware.Route {
 	b, e, ar := &consoleReadAPI{d}, &consoleWriteAPI{d, guards}, &archiveAPI{d}
 	reveal := middleware.Manage(middleware.Read, middleware.RevealResource)
 	rows := []middleware.Route{
-		{Method: get, Path: "/configs", Access: readEach.Open(), Do: b.listConfigs},
-		{Method: get, Path: "/config", Access: read.Open(), Do: b.getConfig},
-		{Method: del, Path: "/config", Access: write.Open(), Proposes: true, Action: "delete", Do: e.remove},
-		{Method: post, Path: "/config/reveal", Access: reveal.Open(), Audited: true, Do: e.reveal},
-		{Method: post, Path: "/config/publish", Access: write.Open(), Proposes: true, Action: "publish", Do: e.publish},
-		{Method: post, Path: "/config/restore", Access: write.Open(), Proposes: true, Action: "restore", Do: e.restore},
-		{Method: post, Path: "/config/gray/promote", Access: write.Open(), Proposes: true, Action: "promote", Do: e.promote},
-		{Method: post, Path: "/config/gray/widen", Access: write.Open(), Proposes: true, Action: "rollout-update", Do: e.updateRollout},
-		{Method: get, Path: "/config/rollout", Access: read.Open(), Do: e.getRollout},
-		{Method: get, Path: "/config/rollouts", Access: readEach.Open(), Do: e.listRollouts},
-		{Method: del, Path: "/config/gray", Access: write.Open(), Proposes: true, Action: "rollout-abort", Do: e.removeGray},
-		{Method: get, Path: "/config/versions", Access: read.Open(), Do: b.listVersions},
-		{Method: get, Path: "/config/version", Access: read.Open(), Do: b.getVersion},
-		{Method: get, Path: "/releases", Access: readEach.Open(), Do: b.listReleases},
-		{Method: get, Path: "/recycle", Access: readEach.Open(), Do: b.listDeleted},
-		{Method: get, Path: "/config/export", Access: readEach.Open(), Session: middleware.Alone, Do: ar.exportFiltered},
-		{Method: post, Path: "/config/import/preview", Access: writeEach.Open().OrProposer(), Unrecorded: true, Do: e.previewImport},
-		{Method: post, Path: "/config/import", Access: writeEach.Open(), Do: e.importFile},
-		{Method: get, Path: "/compare", Access: readEach.Open(), Do: b.compare},
+		{Method: get, Path: "/configs", Access: readEach, Do: b.listConfigs},
+		{Method: get, Path: "/config", Access: read, Do: b.getConfig},
+		{Method: del, Path: "/config", Access: write, Proposes: true, Action: "delete", Do: e.remove},
+		{Method: post, Path: "/config/reveal", Access: reveal, Audited: true, Do: e.reveal},
+		{Method: post, Path: "/config/publish", Access: write, Proposes: true, Action: "publish", Do: e.publish},
+		{Method: post, Path: "/config/restore", Access: write, Proposes: true, Action: "restore", Do: e.restore},
+		{Method: post, Path: "/config/gray/promote", Access: write, Proposes: true, Action: "promote", Do: e.promote},
+		{Method: post, Path: "/config/gray/widen", Access: write, Proposes: true, Action: "rollout-update", Do: e.updateRollout},
+		{Method: get, Path: "/config/rollout", Access: read, Do: e.getRollout},
+		{Method: get, Path: "/config/rollouts", Access: readEach, Do: e.listRollouts},
+		{Method: del, Path: "/config/gray", Access: write, Proposes: true, Action: "rollout-abort", Do: e.removeGray},
+		{Method: get, Path: "/config/versions", Access: read, Do: b.listVersions},
+		{Method: get, Path: "/config/version", Access: read, Do: b.getVersion},
+		{Method: get, Path: "/releases", Access: readEach, Do: b.listReleases},
+		{Method: get, Path: "/recycle", Access: readEach, Do: b.listDeleted},
+		{Method: get, Path: "/config/export", Access: readEach, Session: middleware.Alone, Do: ar.exportFiltered},
+		{Method: post, Path: "/config/import/preview", Access: writeEach.OrProposer(), Unrecorded: true, Do: e.previewImport},
+		{Method: post, Path: "/config/import", Access: writeEach, Do: e.importFile},
+		{Method: get, Path: "/compare", Access: readEach, Do: b.compare},
 
-		{Method: get, Path: "/config/convergence", Access: read.Open(), Do: b.getConvergence},
-		{Method: post, Path: "/config/gray/preview", Access: read.Open(), Do: b.previewGray},
-		{Method: post, Path: "/config/repush", Access: write.Open(), Do: e.repush},
-		{Method: get, Path: "/listeners", Access: readEach.Open(), Do: b.listListeners},
+		{Method: get, Path: "/config/convergence", Access: read, Do: b.getConvergence},
+		{Method: post, Path: "/config/gray/preview", Access: read, Do: b.previewGray},
+		{Method: post, Path: "/config/repush", Access: write, Do: e.repush},
+		{Method: get, Path: "/listeners", Access: readEach, Do: b.listListeners},
 	}
 	return middleware.DeclareSafe(safeParams, d.prepareRoutes(nil, dialect.ExtRows(middleware.Config, rows)))
 }

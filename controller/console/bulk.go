@@ -43,10 +43,10 @@ func BulkRoutes(d BulkDeps) []middleware.Route {
 	a := &bulkHandlers{d}
 	read, write := middleware.ManageEach(middleware.Read, "console/bulk"), middleware.ManageEach(middleware.Write, "console/bulk")
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: post, Path: "/bulk/plan", Access: read.Open(), MaxBody: maxBulkBody, Do: a.createPlan}, // planning writes nothing
-		{Method: get, Path: "/bulk/:id", Access: read.Open(), Holder: a.holder, Do: a.getPlan},
-		{Method: post, Path: "/bulk/:id/apply", Access: write.Open(), Proposes: true, Action: "bulk", Holder: a.holder, Do: a.apply},
-		{Method: post, Path: "/bulk/:id/undo-plan", Access: read.Open(), Holder: a.holder, Do: a.planUndo},
+		{Method: post, Path: "/bulk/plan", Access: read, MaxBody: maxBulkBody, Do: a.createPlan}, // planning writes nothing
+		{Method: get, Path: "/bulk/:id", Access: read, Holder: a.holder, Do: a.getPlan},
+		{Method: post, Path: "/bulk/:id/apply", Access: write, Proposes: true, Action: "bulk", Holder: a.holder, Do: a.apply},
+		{Method: post, Path: "/bulk/:id/undo-plan", Access: read, Holder: a.holder, Do: a.planUndo},
 	}))
 }
 

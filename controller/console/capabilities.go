@@ -28,6 +28,7 @@ type authState struct {
 	SetupHere bool   `json:"setupHere"` // this caller may create the first administrator
 	System    string `json:"system"`
 
+	Closes        bool `json:"closes,omitempty"`        // clients will have to log in once an administrator exists
 	SetupReplaces bool `json:"setupReplaces,omitempty"` // setup replaces the password of an existing user
 
 	// The parts of the login policy that the login and password forms need.
@@ -48,10 +49,11 @@ func (h *pageHandlers) capabilities(q *middleware.Request) (any, error) {
 			"ldap": about.AuthSystem == "ldap", "cluster": about.Mode == "cluster", "dev": about.Dev, "sampleData": about.SampleData,
 			"dns": about.DNS,
 		},
-		Auth:   authState{Enforced: about.Enforced, Login: h.Guard.Closed(), Setup: !h.Auth.HasAdmin(), System: about.AuthSystem},
+		Auth:   authState{Enforced: h.Guard.EnforcesClients(), Login: h.Guard.RequiresConsoleLogin(q), Setup: !h.Auth.HasAdmin(), System: about.AuthSystem},
 		Limits: map[string]int64{"maxContent": about.MaxContent, "maxImport": about.MaxImport, "maxPage": form.MaxRows, "maxTokenLifetime": h.Auth.MaxTokenLifetime().Milliseconds()},
 	}
 	c.Auth.SetupHere = c.Auth.Setup && h.SetUp(q)
+	c.Auth.Closes = h.Guard.MayEnforceClients() && !c.Auth.Enforced
 	c.Auth.SetupReplaces = c.Auth.Setup && h.Auth.SetupState().Replaces
 	r := h.Auth.LoginRules()
 	c.Auth.MinLength, c.Auth.MinClasses, c.Auth.IdleSeconds = r.MinLength, r.MinClasses, r.IdleSeconds

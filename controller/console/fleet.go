@@ -22,12 +22,12 @@ func FleetRoutes(f *fleet.Service) []middleware.Route {
 	a, each := &fleetHandlers{f}, middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(
 		dialect.ExtRows(middleware.Core, []middleware.Route{ // available with either module
-			{Method: get, Path: "/fleet", Access: each.Open(), Do: a.listClients},
-			{Method: get, Path: "/fleet/client", Access: each.Open(), Do: a.getClient},
-			{Method: get, Path: "/fleet/loudest", Access: middleware.Manage(middleware.Read, "/v1/core/cluster").Open(), Do: a.listLoudest},
+			{Method: get, Path: "/fleet", Access: each, Do: a.listClients},
+			{Method: get, Path: "/fleet/client", Access: each, Do: a.getClient},
+			{Method: get, Path: "/fleet/loudest", Access: middleware.Manage(middleware.Read, "/v1/core/cluster"), Do: a.listLoudest},
 		}),
 		dialect.ExtRows(middleware.Config, []middleware.Route{
-			{Method: get, Path: "/config/usedby", Access: middleware.Manage(middleware.Read, middleware.ConfigResource).Open(), Do: a.listConfigUsers},
+			{Method: get, Path: "/config/usedby", Access: middleware.Manage(middleware.Read, middleware.ConfigResource), Do: a.listConfigUsers},
 		}),
 	))
 }

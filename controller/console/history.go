@@ -25,7 +25,7 @@ func TimelineRoutes(t *timeline.Service, namespaces *namespace.Service) []middle
 	a := &historyHandlers{t, namespaces}
 	read, write := middleware.ManageEach(middleware.Read, "console/timeline"), middleware.ManageEach(middleware.Write, "console/timeline")
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: http.MethodGet, Path: "/timeline", Access: read.Open(), Do: a.list},
+		{Method: http.MethodGet, Path: "/timeline", Access: read, Do: a.list},
 		{Method: http.MethodPost, Path: "/timeline/undo", Access: write, Proposes: true, Action: "undo", Do: a.undo},
 	}))
 }

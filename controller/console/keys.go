@@ -31,13 +31,13 @@ func KeyRoutes(keys *bykey.Service, spaces *namespace.Service, masker *mask.Mask
 	a := &keyHandlers{keys, spaces, masker}
 	read, write := middleware.ManageEach(middleware.Read, middleware.ConfigResource), middleware.ManageEach(middleware.Write, middleware.ConfigResource)
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Config, []middleware.Route{
-		{Method: post, Path: "/keys/find", Access: read.Open(), Do: a.find},
-		{Method: post, Path: "/keys/replace/preview", Access: read.Open(), MaxBody: maxBulkBody, Do: a.previewReplace},
-		{Method: post, Path: "/keys/replace", Access: write.Open(), MaxBody: maxBulkBody, Proposes: true, Action: "replace", Do: a.replace},
-		{Method: get, Path: "/keys/compare", Access: read.Open(), Do: a.compare},
-		{Method: post, Path: "/keys/copy/preview", Access: read.Open(), MaxBody: maxBulkBody, Do: a.previewCopy},
-		{Method: post, Path: "/keys/copy", Access: write.Open(), MaxBody: maxBulkBody, Proposes: true, Action: "copy", Do: a.copyKeys},
-		{Method: post, Path: "/keys/check", Access: read.Open(), MaxBody: maxCheckBody, Do: checkRewrite},
+		{Method: post, Path: "/keys/find", Access: read, Do: a.find},
+		{Method: post, Path: "/keys/replace/preview", Access: read, MaxBody: maxBulkBody, Do: a.previewReplace},
+		{Method: post, Path: "/keys/replace", Access: write, MaxBody: maxBulkBody, Proposes: true, Action: "replace", Do: a.replace},
+		{Method: get, Path: "/keys/compare", Access: read, Do: a.compare},
+		{Method: post, Path: "/keys/copy/preview", Access: read, MaxBody: maxBulkBody, Do: a.previewCopy},
+		{Method: post, Path: "/keys/copy", Access: write, MaxBody: maxBulkBody, Proposes: true, Action: "copy", Do: a.copyKeys},
+		{Method: post, Path: "/keys/check", Access: read, MaxBody: maxCheckBody, Do: checkRewrite},
 	}))
 }
 

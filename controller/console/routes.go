@@ -33,7 +33,6 @@ type About struct {
 	Mode       string // deployment mode: standalone or cluster
 	Function   string // function mode, which selects the modules: all, naming or config
 	AuthSystem string // authentication system: nacos, ldap or oidc
-	Enforced   bool   // SDK requests require authentication
 	Dev        bool   // this is a development server, which is open by design
 	SampleData bool   // the server runs the sample fleet
 	DNS        bool   // the server responds to DNS queries
@@ -72,16 +71,16 @@ func Routes(d Deps) []middleware.Route {
 	overview, events := own("console/overview"), own("console/events")
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: get, Path: "/capabilities", Access: middleware.Access{Class: middleware.Public}, Do: a.capabilities},
-		{Method: get, Path: "/overview", Access: overview.Open(), Do: a.overview},
-		{Method: get, Path: "/health-map", Access: overview.Open(), Do: a.healthMap},
-		{Method: get, Path: "/pending", Access: overview.Open(), Do: a.countPending},
-		{Method: get, Path: "/metrics", Access: overview.Open(), Holder: a.metricsHolder, Do: a.metrics},
-		{Method: get, Path: "/marks", Access: overview.Open(), Do: a.chartAnnotations},
-		{Method: get, Path: "/leader", Access: overview.Open(), Do: a.leaderStatus},
-		{Method: get, Path: "/search", Access: overview.Open(), Do: a.search},
-		{Method: get, Path: "/samples", Access: own("console/samples").Open(), Do: a.samples},
-		{Method: get, Path: "/events", Access: events.Open(), Session: middleware.Alone, Interrupted: middleware.TryAgain, Do: a.events},
-		{Method: get, Path: "/changes", Access: events.Open(), Interrupted: middleware.TryAgain, Do: a.pollChanges},
+		{Method: get, Path: "/overview", Access: overview, Do: a.overview},
+		{Method: get, Path: "/health-map", Access: overview, Do: a.healthMap},
+		{Method: get, Path: "/pending", Access: overview, Do: a.countPending},
+		{Method: get, Path: "/metrics", Access: overview, Holder: a.metricsHolder, Do: a.metrics},
+		{Method: get, Path: "/marks", Access: overview, Do: a.chartAnnotations},
+		{Method: get, Path: "/leader", Access: overview, Do: a.leaderStatus},
+		{Method: get, Path: "/search", Access: overview, Do: a.search},
+		{Method: get, Path: "/samples", Access: own("console/samples"), Do: a.samples},
+		{Method: get, Path: "/events", Access: events, Session: middleware.Alone, Interrupted: middleware.TryAgain, Do: a.events},
+		{Method: get, Path: "/changes", Access: events, Interrupted: middleware.TryAgain, Do: a.pollChanges},
 	}))
 }
 

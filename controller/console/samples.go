@@ -64,7 +64,7 @@ func (h *pageHandlers) samples(q *middleware.Request) (any, error) {
 		"{name}", escapeLiteral(name), "{Name}", url.QueryEscape(name),
 	)
 	for i, s := range samples {
-		samples[i].Code = values.Replace(selectLoginLines(s.Code, h.About.Enforced))
+		samples[i].Code = values.Replace(selectLoginLines(s.Code, !h.Guard.AdmitsAnonymous(q)))
 	}
 	return samples, nil
 }

@@ -45,20 +45,20 @@ func Routes(d Deps) []middleware.Route {
 	read, write := middleware.Manage(middleware.Read, "nacos/admin"), middleware.Manage(middleware.Write, "nacos/admin")
 	return middleware.DeclareSafe(safeParams, slices.Concat(
 		dialect.V3Rows(middleware.Core, []middleware.Route{
-			{Method: get, Path: core + "doctor", Access: read.Open(), OneNode: true, Do: a.doctor},
+			{Method: get, Path: core + "doctor", Access: read, OneNode: true, Do: a.doctor},
 			// The logs in a bundle are not filtered by permission, so it requires the same access
 			// as the audit log.
 			{Method: get, Path: core + "bundle", Access: middleware.Manage(middleware.Read, "console/audit").Always(), Session: middleware.Alone, OneNode: true, Do: a.bundle},
 			{Method: get, Path: core + "profile", Access: middleware.Manage(middleware.Read, "console/profiles").Closed().Always(), Audited: true, OneNode: true, Do: a.profile},
-			{Method: get, Path: core + "drain", Access: read.Open(), OneNode: true, Do: a.drainStatus},
+			{Method: get, Path: core + "drain", Access: read, OneNode: true, Do: a.drainStatus},
 			{Method: http.MethodPut, Path: core + "drain", Access: write, OneNode: true, Do: a.drain},
 			{Method: http.MethodDelete, Path: core + "drain", Access: write, OneNode: true, Do: a.undrain},
 		}),
 		dialect.V3Rows(middleware.Naming, []middleware.Route{
-			{Method: get, Path: "/v3/admin/ns/explain", Access: middleware.Manage(middleware.Read, middleware.NamingResource).Open(), Do: a.explainInstances},
+			{Method: get, Path: "/v3/admin/ns/explain", Access: middleware.Manage(middleware.Read, middleware.NamingResource), Do: a.explainInstances},
 		}),
 		dialect.V3Rows(middleware.Config, []middleware.Route{
-			{Method: get, Path: "/v3/admin/cs/explain", Access: middleware.Manage(middleware.Read, middleware.ConfigResource).Open(), Do: a.explainConfig},
+			{Method: get, Path: "/v3/admin/cs/explain", Access: middleware.Manage(middleware.Read, middleware.ConfigResource), Do: a.explainConfig},
 		}),
 	))
 }

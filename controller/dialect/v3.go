@@ -121,24 +121,6 @@ func ProgramRows(m middleware.Module, rows []middleware.Route) []middleware.Rout
 	return rows
 }
 
-// NacosRows applies the defaults for routes that also exist in Nacos. Unless a route sets a
-// stricter rule, it is open to any caller until an administrator exists, because tools on such
-// installations rely on that.
-func NacosRows(rows []middleware.Route) []middleware.Route {
-	open := func(a *middleware.Access) {
-		if a.Early == middleware.Local {
-			a.Early = middleware.Anybody
-		}
-	}
-	for i := range rows {
-		open(&rows[i].Access)
-		for j := range rows[i].Variants {
-			open(&rows[i].Variants[j].Access)
-		}
-	}
-	return rows
-}
-
 // Saying returns a handler that calls the given handler and replaces its successful result with the
 // fixed value v.
 func Saying(v any, handler middleware.Handler) middleware.Handler {

@@ -34,16 +34,16 @@ func Routes(d Deps) []middleware.Route {
 	readService := middleware.Manage(middleware.Read, middleware.NamingResource)
 	readService.Bare = true
 	return middleware.DeclareSafe(safeParams, dialect.V3Rows(middleware.Naming, []middleware.Route{
-		{Method: get, Path: base + "/state", Access: read.Open(), OneNode: true, Do: a.state},
-		{Method: get, Path: base + "/lookup", Access: read.Open(), Do: a.lookup},
-		{Method: get, Path: base + "/names", Access: readService.Open(), Do: a.listServiceNames},
+		{Method: get, Path: base + "/state", Access: read, OneNode: true, Do: a.state},
+		{Method: get, Path: base + "/lookup", Access: read, Do: a.lookup},
+		{Method: get, Path: base + "/names", Access: readService, Do: a.listServiceNames},
 
-		{Method: get, Path: base + "/zone/list", Access: read.Open(), Do: a.list},
-		{Method: get, Path: base + "/zone", Access: read.Open(), Do: a.getZone},
+		{Method: get, Path: base + "/zone/list", Access: read, Do: a.list},
+		{Method: get, Path: base + "/zone", Access: read, Do: a.getZone},
 		{Method: post, Path: base + "/zone", Access: write, Do: a.create},
 		{Method: put, Path: base + "/zone", Access: write, Do: a.update},
 		{Method: del, Path: base + "/zone", Access: write, Do: a.remove},
-		{Method: get, Path: base + "/zone/export", Access: read.Open(), Do: a.export},
+		{Method: get, Path: base + "/zone/export", Access: read, Do: a.export},
 		{Method: post, Path: base + "/zone/import", Access: write, MaxBody: encodedFile, Do: a.importFile},
 
 		{Method: post, Path: base + "/record", Access: write, Do: a.addRecord},

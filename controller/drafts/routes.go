@@ -36,14 +36,14 @@ func Routes(d Deps, routeTables [][]middleware.Route) []middleware.Route {
 	read, write := middleware.ManageEach(middleware.Read, middleware.ConfigResource), middleware.ManageEach(middleware.Write, middleware.ConfigResource)
 	owner := middleware.Manage(middleware.Write, "console/namespaces").OrOwner()
 	rows := dialect.V3Rows(middleware.Config, []middleware.Route{
-		{Method: get, Path: base, Access: read.Open(), Do: a.get},
-		{Method: get, Path: base + "/list", Access: read.Open(), Do: a.list},
+		{Method: get, Path: base, Access: read, Do: a.get},
+		{Method: get, Path: base + "/list", Access: read, Do: a.list},
 		{Method: post, Path: base + "/approve", Access: write, Do: a.decide(review.Approved)},
 		{Method: post, Path: base + "/reject", Access: write, Do: a.decide(review.Rejected)},
 		{Method: post, Path: base + "/withdraw", Access: write, Do: a.decide(review.Withdrawn)},
-		{Method: get, Path: base + "/rebase", Access: read.Open(), Do: a.rebase},
+		{Method: get, Path: base + "/rebase", Access: read, Do: a.rebase},
 		{Method: post, Path: base + "/resubmit", Access: write, MaxBody: maxResubmitBody, Do: a.resubmit},
-		{Method: get, Path: base + "/policy/list", Access: read.Open(), Do: a.listPolicies},
+		{Method: get, Path: base + "/policy/list", Access: read, Do: a.listPolicies},
 		{Method: http.MethodPut, Path: base + "/policy", Access: owner, Do: a.setPolicy},
 		{Method: http.MethodDelete, Path: base + "/policy", Access: owner, Do: a.removePolicy},
 	})
@@ -67,7 +67,6 @@ func (h *handlers) proposeRoute(r middleware.Route) middleware.Route {
 	r.Path, r.Paths = r.Path+"/propose", nil
 	r.Module = middleware.Config
 	r.Do = h.propose(r.Action, r.Do)
-	r.Access.Early = middleware.Local // a change request would outlast the initial setup
 	r.Unmasked = false
 	r.Proposes = false
 	r.Action = ""

@@ -20,9 +20,9 @@ func ConfigGuardRoutes(configs *config.Service, guards *rollout.Configs) []middl
 	h := &guardHandlers{configs, guards}
 	read, write := middleware.Manage(middleware.Read, middleware.ConfigResource), middleware.Manage(middleware.Write, middleware.ConfigResource)
 	return middleware.DeclareSafe("", dialect.ExtRows(middleware.Config, []middleware.Route{
-		{Method: http.MethodPost, Path: "/config/rollout/halt", Access: write.Open(), Do: h.haltRollout},
-		{Method: http.MethodGet, Path: "/config/repair", Access: read.Open(), Do: h.repair},
-		{Method: http.MethodPost, Path: "/config/repair", Access: write.Open(), Do: h.repair},
+		{Method: http.MethodPost, Path: "/config/rollout/halt", Access: write, Do: h.haltRollout},
+		{Method: http.MethodGet, Path: "/config/repair", Access: read, Do: h.repair},
+		{Method: http.MethodPost, Path: "/config/repair", Access: write, Do: h.repair},
 	}))
 }
 

@@ -29,8 +29,8 @@ func RecordRoutes(registry *doctable.Registry, namespaces *namespace.Service) []
 	a := &recordHandlers{registry, namespaces}
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, dialect.V3Rows(middleware.Naming, []middleware.Route{
-		{Method: http.MethodGet, Path: base, Access: read.Open(), Do: a.get},
-		{Method: http.MethodGet, Path: base + "/history", Access: read.Open(), Do: a.history},
+		{Method: http.MethodGet, Path: base, Access: read, Do: a.get},
+		{Method: http.MethodGet, Path: base + "/history", Access: read, Do: a.history},
 		{Method: http.MethodPut, Path: base, Access: write, Do: a.put},
 		{Method: http.MethodDelete, Path: base, Access: write, Do: a.remove},
 	}))

@@ -64,22 +64,22 @@ func Routes(d Deps) []middleware.Route {
 	each := middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(
 		dialect.V3Rows(middleware.Naming, []middleware.Route{
-			{Method: get, Path: base + "/card", Access: read.Open(), Do: a.getCard},
+			{Method: get, Path: base + "/card", Access: read, Do: a.getCard},
 			{Method: put, Path: base + "/card", Access: write, Do: a.saveCard},
 			{Method: del, Path: base + "/card", Access: write, Do: a.removeCard},
-			{Method: get, Path: base + "/card/history", Access: read.Open(), Do: a.cardHistory},
-			{Method: get, Path: base + "/card/list", Access: each.Open(), Do: a.listCards},
-			{Method: get, Path: base + "/card/export", Access: each.Open(), Do: a.exportCards},
-			{Method: get, Path: base + "/dependency", Access: read.Open(), Do: a.getDependencies},
+			{Method: get, Path: base + "/card/history", Access: read, Do: a.cardHistory},
+			{Method: get, Path: base + "/card/list", Access: each, Do: a.listCards},
+			{Method: get, Path: base + "/card/export", Access: each, Do: a.exportCards},
+			{Method: get, Path: base + "/dependency", Access: read, Do: a.getDependencies},
 		}),
 		dialect.V3Rows(middleware.Core, []middleware.Route{ // available with either module
-			{Method: get, Path: base + "/findings", Access: each.Open(), Do: a.getFindings},
-			{Method: get, Path: base + "/dependency/export", Access: each.Open(), Do: a.exportDependencies},
+			{Method: get, Path: base + "/findings", Access: each, Do: a.getFindings},
+			{Method: get, Path: base + "/dependency/export", Access: each, Do: a.exportDependencies},
 		}),
 		dialect.ExtRows(middleware.Naming, []middleware.Route{
-			{Method: get, Path: "/topology", Access: each.Open(), Do: a.getTopology},
-			{Method: get, Path: "/callers", Access: read.Open(), Do: a.listCallers},
-			{Method: get, Path: "/callers/denied", Access: each.Open(), Do: a.countDenied},
+			{Method: get, Path: "/topology", Access: each, Do: a.getTopology},
+			{Method: get, Path: "/callers", Access: read, Do: a.listCallers},
+			{Method: get, Path: "/callers/denied", Access: each, Do: a.countDenied},
 		}),
 	))
 }
@@ -102,22 +102,22 @@ func SteeringRoutes(d SteeringDeps) []middleware.Route {
 	a := &trafficHandlers{d}
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, dialect.V3Rows(middleware.Naming, []middleware.Route{
-		{Method: get, Path: base + "/plan", Access: read.Open(), Do: a.getPlan},
+		{Method: get, Path: base + "/plan", Access: read, Do: a.getPlan},
 		{Method: post, Path: base + "/plan", Access: write, Action: "plan-start", Do: a.startPlan},
-		{Method: get, Path: base + "/plan/list", Access: read.Open(), Do: a.listPlans},
-		{Method: get, Path: base + "/plan/preview", Access: read.Open(), Do: a.previewPlan},
+		{Method: get, Path: base + "/plan/list", Access: read, Do: a.listPlans},
+		{Method: get, Path: base + "/plan/preview", Access: read, Do: a.previewPlan},
 		{Method: post, Path: base + "/plan/undo", Access: write, Action: "plan-undo", Do: a.undoPlan},
-		{Method: get, Path: base + "/split", Access: read.Open(), Do: a.getSplit},
+		{Method: get, Path: base + "/split", Access: read, Do: a.getSplit},
 		{Method: put, Path: base + "/split", Access: write, Action: "rollout-set", Do: a.saveSplit},
 		{Method: del, Path: base + "/split", Access: write, Action: "rollout-end", Do: a.endSplit},
 		{Method: post, Path: base + "/split/hold", Access: write, Action: "rollout-pause", Do: a.pauseSplit},
 		{Method: post, Path: base + "/split/back", Access: write, Action: "rollout-abort", Do: a.rollBackSplit},
-		{Method: get, Path: base + "/split/preview", Access: read.Open(), Do: a.previewSplit},
-		{Method: get, Path: base + "/split/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource).Open(), Do: a.listSplits},
-		{Method: get, Path: base + "/intention", Access: read.Open(), Do: a.getIntentions},
+		{Method: get, Path: base + "/split/preview", Access: read, Do: a.previewSplit},
+		{Method: get, Path: base + "/split/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource), Do: a.listSplits},
+		{Method: get, Path: base + "/intention", Access: read, Do: a.getIntentions},
 		{Method: put, Path: base + "/intention", Access: write, Proposes: true, Action: "intention", Do: a.saveIntentions},
 		{Method: del, Path: base + "/intention", Access: write, Proposes: true, Action: "intention", Do: a.removeIntentions},
-		{Method: get, Path: base + "/intention/denied", Access: read.Open(), Do: a.listDeniedCallers},
-		{Method: get, Path: base + "/intention/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource).Open(), Do: a.listIntentions},
+		{Method: get, Path: base + "/intention/denied", Access: read, Do: a.listDeniedCallers},
+		{Method: get, Path: base + "/intention/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource), Do: a.listIntentions},
 	}))
 }

@@ -43,7 +43,7 @@ func ConsoleRoutes(d ConsoleDeps) []middleware.Route {
 		Naming: d.Naming, Nodes: d.Nodes, Peers: d.Peers, Auth: d.Auth, Listeners: d.Listeners, Causes: d.Causes, Acts: d.Acts, Availability: d.Availability,
 	})
 	return middleware.DeclareSafe(safeParams, base.withDefaults(dialect.V3, dialect.ExtRows(middleware.Naming, slices.Concat(pages, []middleware.Route{
-		{Method: get, Path: "/switches", Access: middleware.Manage(middleware.Read, "naming/switches").Open(), Do: op.listSwitches},
-		{Method: put, Path: "/switches", Access: switchWrite.Open(), Do: op.setListedSwitch},
+		{Method: get, Path: "/switches", Access: middleware.Manage(middleware.Read, "naming/switches"), Do: op.listSwitches},
+		{Method: put, Path: "/switches", Access: switchWrite, Do: op.setListedSwitch},
 	}))))
 }

@@ -75,7 +75,7 @@ const safeParams = `
 
 // Routes returns the Nacos-compatible service discovery routes.
 func Routes(d Deps) []middleware.Route {
-	return middleware.DeclareSafe(safeParams, dialect.NacosRows(slices.Concat(v1Routes(d), v2Routes(d), v3Routes(d), clientRoutes(d), adminRoutes(d))))
+	return middleware.DeclareSafe(safeParams, slices.Concat(v1Routes(d), v2Routes(d), v3Routes(d), clientRoutes(d), adminRoutes(d)))
 }
 
 // withDefaults assigns the routes to the naming module, and sets the dialect and parameter

@@ -36,20 +36,20 @@ func Routes(d Deps) []middleware.Route {
 	inspect, manage := middleware.Manage(middleware.Read, resource), middleware.Manage(middleware.Write, resource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(
 		dialect.V3Rows(middleware.Naming, []middleware.Route{
-			{Method: get, Path: base + "/sla", Access: read.Open(), Do: a.report},
-			{Method: get, Path: base + "/sla/list", Access: each.Open(), Do: a.listAvailability},
-			{Method: get, Path: base + "/alarm/cause", Access: read.Open(), Do: a.serviceCause},
+			{Method: get, Path: base + "/sla", Access: read, Do: a.report},
+			{Method: get, Path: base + "/sla/list", Access: each, Do: a.listAvailability},
+			{Method: get, Path: base + "/alarm/cause", Access: read, Do: a.serviceCause},
 			{Method: put, Path: base + "/sla/objective", Access: write, Do: a.setObjective},
 			{Method: del, Path: base + "/sla/objective", Access: write, Do: a.resetObjective},
 		}),
 		dialect.V3Rows(middleware.Core, []middleware.Route{
-			{Method: get, Path: base + "/alarm/list", Access: each.Open(), Do: a.listAlarms},
-			{Method: get, Path: base + "/alarm/condition/list", Access: each.Open(), Do: listConditions},
-			{Method: get, Path: base + "/alarm/receiver/list", Access: inspect.Open(), Do: a.listReceivers},
+			{Method: get, Path: base + "/alarm/list", Access: each, Do: a.listAlarms},
+			{Method: get, Path: base + "/alarm/condition/list", Access: each, Do: listConditions},
+			{Method: get, Path: base + "/alarm/receiver/list", Access: inspect, Do: a.listReceivers},
 			{Method: put, Path: base + "/alarm/receiver", Access: manage, Do: a.saveReceiver},
 			{Method: del, Path: base + "/alarm/receiver", Access: manage, Do: a.removeReceiver},
 			{Method: post, Path: base + "/alarm/receiver/test", Access: manage, Do: a.testReceiver},
-			{Method: get, Path: base + "/alarm/silence/list", Access: inspect.Open().OrOwner(), Do: a.listSilences},
+			{Method: get, Path: base + "/alarm/silence/list", Access: inspect.OrOwner(), Do: a.listSilences},
 			{Method: post, Path: base + "/alarm/silence", Access: manage.OrOwner(), Do: a.addSilence},
 			{Method: del, Path: base + "/alarm/silence", Access: manage.OrOwner(), Do: a.removeSilence},
 		}),

@@ -30,6 +30,7 @@ type Conn struct {
 	transport *transport
 	stream    *h2grpc.Stream // carries pushes
 	link      *push.Link
+	proxied   bool // the push stream has a header that proxies add
 	v3        bool // respond like Nacos 3.x where it differs from 2.x
 
 	lastActive     atomic.Int64 // lease timestamp of the last client activity
@@ -42,8 +43,9 @@ type Conn struct {
 	allowance     fleet.Allowance // for state requests over the rate limit
 	notifications atomic.Int32    // config change notifications sent; may wrap around
 
-	tokens credentials.Set // named tokens that the connection has used
-	users  credentials.Set // users that have subscribed or listened on the connection
+	tokens      credentials.Set // named tokens that the connection has used
+	users       credentials.Set // users that have subscribed or listened on the connection
+	provisional atomic.Bool     // see middleware.Call.Provisional
 
 	closed atomic.Bool
 }

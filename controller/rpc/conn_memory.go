@@ -38,7 +38,7 @@ func (c *Call) reserveDecoding() error {
 // chargeSetup charges the strings that c stores from its setup request, and trusts the connection if
 // clients need no login.
 func (t *transport) chargeSetup(c *Conn) {
-	if !t.server.o.Guard.EnforcesClients() {
+	if !t.server.o.Guard.MayEnforceClients() {
 		t.http2.Memory.Trust()
 	}
 	n := len(c.ClientIP) + len(c.Version) + len(c.Tenant) + len(c.viewer.Labels)

@@ -46,11 +46,16 @@ func (s *Server) snapshot() []*Conn {
 }
 
 // checkConn expires c's overdue pushes and probes the client if it is idle. It disconnects a client
-// that does not respond or accepts no pushes, or whose named token or user no longer exists.
+// that does not respond or accepts no pushes, or that has lost its access.
 func (s *Server) checkConn(c *Conn, now time.Time) {
 	c.link.Expire(now)
 	if c.tokens.Revoked(s.o.Guard.Holds) || c.users.Revoked(s.o.Guard.UserExists) {
 		s.o.Log.Info("disconnecting client whose token or user no longer exists", "connection", c.ID)
+		s.disconnect(c)
+		return
+	}
+	if c.provisional.Load() && s.o.Guard.EnforcesClients() {
+		s.o.Log.Info("disconnecting client that must log in now that an administrator exists", "connection", c.ID)
 		s.disconnect(c)
 		return
 	}

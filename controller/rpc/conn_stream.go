@@ -2,12 +2,17 @@ package rpc
 
 import (
 	"errors"
+	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"golang.org/x/net/http2/hpack"
+
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/middleware/machine"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
@@ -128,6 +133,7 @@ func (t *transport) newConn(stream *h2grpc.Stream, p *Payload, r *setupRequest) 
 		server: t.server, transport: t, stream: stream,
 	}
 	c.v3 = r.isV3()
+	c.proxied = slices.ContainsFunc(stream.Metadata(), func(f hpack.HeaderField) bool { return machine.IsProxyHeader(http.CanonicalHeaderKey(f.Name)) })
 	for k, v := range r.Labels {
 		if len(c.Labels) < maxLabels {
 			c.Labels[truncateLabel(k)] = truncateLabel(string(v))

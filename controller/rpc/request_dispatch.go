@@ -165,23 +165,29 @@ func (c *Call) authorize(ctx context.Context, g *middleware.Guard, r auth.Resour
 func (c *Call) authorizeCall(ctx context.Context, g *middleware.Guard, call *middleware.Call) (err error) {
 	if c.User, err = g.Admit(ctx, call); err == nil {
 		c.Conn.tokens.Add(call.Named)
+		if call.Provisional {
+			c.Conn.provisional.Store(true)
+		}
 		c.transport.http2.Memory.Trust()
 	}
 	return c.rate.apply(c.Conn.server.o.Limiter, c, err)
 }
 
 // trackUser arranges for the connection to close if the calling user is deleted, so that a new user
-// with the same name cannot resume the connection's subscriptions. It does nothing unless clients
-// must authenticate.
+// with the same name cannot resume the connection's subscriptions. It does nothing if clients
+// never need a login.
 func (c *Call) trackUser() {
-	if c.Conn.server.o.Guard.EnforcesClients() {
+	if c.Conn.server.o.Guard.MayEnforceClients() {
 		c.Conn.users.Add(c.User)
 	}
 }
 
 // guardCall describes c and the resource r for the middleware.
 func (c *Call) guardCall(r auth.Resource) *middleware.Call {
-	return &middleware.Call{Name: c.Type.Name, Access: &c.Type.Access, Resource: r, Header: c.Header, Remote: c.Conn.Remote, Client: c.Conn.Version}
+	return &middleware.Call{
+		Name: c.Type.Name, Access: &c.Type.Access, Resource: r, Header: c.Header,
+		Remote: c.Conn.Remote, Client: c.Conn.Version, Proxied: c.Conn.proxied,
+	}
 }
 
 // toForbidden converts an authorization error to a RefusalError with code 403, and returns other

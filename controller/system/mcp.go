@@ -28,7 +28,7 @@ func MCPRoutes(registry *catalog.MCP, intentions *intention.Gate, masker *mask.M
 	const admin, console = "/v3/admin/ai/mcp", "/v3/console/ai/mcp"
 	const maxBody = 7 << 20 // all specifications at their limits, percent-encoded
 	h := &mcpHandlers{registry, intentions, masker}
-	read, write := middleware.ManageEach(middleware.Read, auth.AI).Open(), middleware.ManageEach(middleware.Write, auth.AI).Open()
+	read, write := middleware.ManageEach(middleware.Read, auth.AI), middleware.ManageEach(middleware.Write, auth.AI)
 	routes := dialect.V3Rows(middleware.Config, []middleware.Route{
 		{Method: http.MethodGet, Path: admin + "/list", Access: read, Unmasked: true, Do: h.list},
 		{Method: http.MethodGet, Path: admin, Access: read, Unmasked: true, Do: h.get},

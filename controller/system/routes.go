@@ -64,10 +64,10 @@ const safeParams = `
 
 // Routes returns the health, state, cluster and namespace routes.
 func Routes(d Deps) []middleware.Route {
-	nacos := dialect.NacosRows(slices.Concat(
+	nacos := slices.Concat(
 		middleware.OnOneNode(slices.Concat(serverRoutes(d), clusterRoutes(d))),
 		namespaceRoutes(d), v3Routes(d), adminRoutes(d), unsupportedRoutes(d.Unsupported),
-	))
+	)
 	return middleware.DeclareSafe(safeParams, append(nacos, consoleRoutes(d)...))
 }
 
@@ -212,10 +212,10 @@ func adminRoutes(d Deps) []middleware.Route {
 func consoleRoutes(d Deps) []middleware.Route {
 	n, s, c := &namespaceHandlers{d}, &serverHandlers{d}, &memberHandlers{d}
 	return dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: http.MethodGet, Path: "/namespace/policies", Access: namespaceList.Open(), Do: n.listPolicies},
+		{Method: http.MethodGet, Path: "/namespace/policies", Access: namespaceList, Do: n.listPolicies},
 		{Method: http.MethodPut, Path: "/namespace/policy", Access: namespaceWrite.OrOwner(), Do: n.setPolicy},
-		{Method: http.MethodGet, Path: "/settings", Access: adminRead.Open(), OneNode: true, Do: s.getSettings},
-		{Method: http.MethodGet, Path: "/cluster", Access: clusterRead.Open(), Do: c.clusterStatus},
-		{Method: http.MethodGet, Path: "/cluster/compared", Access: clusterRead.Open(), Do: c.compareNodes},
+		{Method: http.MethodGet, Path: "/settings", Access: adminRead, OneNode: true, Do: s.getSettings},
+		{Method: http.MethodGet, Path: "/cluster", Access: clusterRead, Do: c.clusterStatus},
+		{Method: http.MethodGet, Path: "/cluster/compared", Access: clusterRead, Do: c.compareNodes},
 	})
 }

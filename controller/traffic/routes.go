@@ -37,11 +37,11 @@ func Routes(d Deps) []middleware.Route {
 	read, write := middleware.Manage(middleware.Read, resource), middleware.Manage(middleware.Write, resource)
 	readEach := middleware.ManageEach(middleware.Read, resource)
 	return middleware.DeclareSafe(safeParams, dialect.V3Rows(middleware.Config, []middleware.Route{
-		{Method: get, Path: base + "/kinds", Access: readEach.Open(), Do: a.listKinds},
-		{Method: get, Path: base + "/list", Access: readEach.Open(), Do: a.list},
-		{Method: get, Path: base, Access: read.Open(), Do: a.getRule},
-		{Method: post, Path: base + "/preview", Access: read.Open(), MaxBody: encoded, Do: a.preview},
-		{Method: post, Path: base, Access: write.Open(), MaxBody: encoded, Proposes: true, Action: "rule", Do: a.publish},
-		{Method: del, Path: base, Access: write.Open(), Proposes: true, Action: "rule", Do: a.remove},
+		{Method: get, Path: base + "/kinds", Access: readEach, Do: a.listKinds},
+		{Method: get, Path: base + "/list", Access: readEach, Do: a.list},
+		{Method: get, Path: base, Access: read, Do: a.getRule},
+		{Method: post, Path: base + "/preview", Access: read, MaxBody: encoded, Do: a.preview},
+		{Method: post, Path: base, Access: write, MaxBody: encoded, Proposes: true, Action: "rule", Do: a.publish},
+		{Method: del, Path: base, Access: write, Proposes: true, Action: "rule", Do: a.remove},
 	}))
 }

@@ -30,20 +30,21 @@ type Attempt struct {
 	IP, App    string // HTTP only: as the client reports them
 	Resource   auth.Resource
 	Action     auth.Action
+	Observed   bool // the request was allowed, because it needed no login
 }
 
 // key identifies an attempt. It omits the namespace, so that a client that corrects its
 // namespace clears the denial.
 func (a *Attempt) key() Attempt {
 	k := a.mapStrings(truncate)
-	k.Resource.Namespace = ""
+	k.Resource.Namespace, k.Observed = "", false
 	return k
 }
 
 func (a *Attempt) mapStrings(fn func(string) string) Attempt {
 	r := &a.Resource
 	return Attempt{
-		Host: fn(a.Host), Connection: fn(a.Connection), IP: fn(a.IP), App: fn(a.App), Action: a.Action,
+		Host: fn(a.Host), Connection: fn(a.Connection), IP: fn(a.IP), App: fn(a.App), Action: a.Action, Observed: a.Observed,
 		Resource: auth.Resource{Namespace: fn(r.Namespace), Group: fn(r.Group), Kind: r.Kind, Name: fn(r.Name)},
 	}
 }
@@ -152,7 +153,7 @@ func (d *Denials) recent() []deniedAttempt {
 	d.expire(now)
 	all := make([]deniedAttempt, 0, len(d.entries))
 	for k := range d.entries {
-		if now.Sub(d.entries[k].lastDenied) < denialTTL { // expire may have skipped its scan
+		if now.Sub(d.entries[k].lastDenied) < denialTTL && !d.entries[k].Observed { // expire may have skipped its scan
 			all = append(all, d.entries[k])
 		}
 	}

@@ -37,7 +37,7 @@ type Options struct {
 	Hub        *push.Hub         // if nil, push problems are not reported
 	Masker     *mask.Masker      // nil if secret masking is disabled
 	Leader     func() Leadership // nil if the server does not use Raft
-	Enforced   bool              // clients must authenticate
+	Enforced   bool              // clients on other machines must authenticate
 	Dev        bool              // this is a development server, which is open by design
 
 	PublicSecrets string // the settings that are ignored because their values are publicly known

@@ -111,7 +111,7 @@ func upgrade(t *testing.T, release, old string) {
 // nodes' release supports rollouts.
 func (l *harness) checkSplitGate(n *node, release string) {
 	l.t.Helper()
-	want, known := map[string]int{"66254ba": http.StatusServiceUnavailable, "9ade551c": http.StatusOK, "0250c2ae": http.StatusOK, "3fe7b132": http.StatusOK, "3aabae08": http.StatusOK, "4b5239a0": http.StatusOK}[release]
+	want, known := map[string]int{"66254ba": http.StatusServiceUnavailable, "9ade551c": http.StatusOK, "0250c2ae": http.StatusOK, "3fe7b132": http.StatusOK, "3aabae08": http.StatusOK, "4b5239a0": http.StatusOK, "2113016b": http.StatusOK}[release]
 	if !known {
 		return
 	}

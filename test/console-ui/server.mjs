@@ -149,12 +149,16 @@ export function startServer(settings = {}, { oneNode } = {}) {
   return proxyEnabled && !oneNode ? startBehindProxy(settings) : startNode(settings, { optOut: oneNode });
 }
 
-/** Starts one process. It serves the embedded console, or the files in PHAROS_CONSOLE_DIR. */
+/**
+ * Starts one process. It serves the embedded console, or the files in PHAROS_CONSOLE_DIR. Unless the settings select a
+ * client mode, it runs in observe mode. An empty pharos.auth.mode selects the server's default.
+ */
 export async function startNode(settings = {}, known = {}) {
   const directory = known.directory ?? mkdtempSync(path.join(os.tmpdir(), 'pharos-console-'));
   const [port, consolePort] = known.ports ?? (await freePorts(2));
   const page = process.env.PHAROS_CONSOLE_DIR ? { 'pharos.console.dir': process.env.PHAROS_CONSOLE_DIR } : {};
-  const all = { 'nacos.console.port': consolePort, ...page, ...settings };
+  const mode = 'nacos.core.auth.enabled' in settings ? {} : { 'pharos.auth.mode': 'observe' };
+  const all = { 'nacos.console.port': consolePort, ...page, ...mode, ...settings };
   const args = ['--port', String(port), '--data', directory, ...(known.args ?? []), ...Object.entries(all).flatMap(([key, value]) => ['--set', `${key}=${value}`])];
   const { child, log, end } = run(port, args, known);
   const host = known.host ?? '127.0.0.1';

@@ -115,7 +115,8 @@ func (s *Server) startNode(ctx context.Context, o Options) error {
 	set := newSettings(dir, bind, s.Port)
 	s.URL = "http://" + s.HTTPAddr + set.Server.ContextPath
 	if o.SampleData {
-		ports.SampleData, set.Auth.Enabled = true, settings.Unsaid
+		ports.SampleData = true
+		set.Auth.Enabled, set.Auth.Mode = settings.Unsaid, string(settings.AuthObserve)
 	}
 	n, err := node.New(set, node.Options{Log: o.Log, Level: o.Level, Version: cmp.Or(o.Version, "dev"), Dev: ports}) //nolint:contextcheck // startup is not interruptible
 	if err != nil {

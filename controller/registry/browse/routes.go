@@ -51,13 +51,13 @@ func Routes(d Deps) []middleware.Route {
 	writeEach := middleware.ManageEach(middleware.Write, middleware.NamingResource)
 	readEach := middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return []middleware.Route{
-		{Method: get, Path: "/services", Access: readEach.Open(), Do: a.listServices},
-		{Method: get, Path: "/services/activity", Access: readEach.Open(), Do: a.listInstanceEvents},
-		{Method: get, Path: "/instances", Access: readEach.Open(), Do: a.listInstances},
-		{Method: post, Path: "/instances/batch", Access: writeEach.Open(), Action: "instance", Do: a.changeInstances},
-		{Method: get, Path: "/clients", Access: readEach.Open(), Do: a.listClients},
-		{Method: get, Path: "/client", Access: readEach.Open(), Do: a.getClient},
-		{Method: post, Path: "/client/move", Access: middleware.Manage(middleware.Write, "/v1/core/cluster").Open(), Do: a.moveClient},
+		{Method: get, Path: "/services", Access: readEach, Do: a.listServices},
+		{Method: get, Path: "/services/activity", Access: readEach, Do: a.listInstanceEvents},
+		{Method: get, Path: "/instances", Access: readEach, Do: a.listInstances},
+		{Method: post, Path: "/instances/batch", Access: writeEach, Action: "instance", Do: a.changeInstances},
+		{Method: get, Path: "/clients", Access: readEach, Do: a.listClients},
+		{Method: get, Path: "/client", Access: readEach, Do: a.getClient},
+		{Method: post, Path: "/client/move", Access: middleware.Manage(middleware.Write, "/v1/core/cluster"), Do: a.moveClient},
 	}
 }
 

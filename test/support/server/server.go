@@ -21,6 +21,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,7 +32,8 @@ import (
 )
 
 // Options configures a server. The zero value is a standalone server with a temporary data
-// directory and free ports.
+// directory and free ports. It runs in observe mode, unless the options select a client mode, name a
+// settings file or set DefaultAuth.
 type Options struct {
 	Binary   string            // defaults to the result of Binary
 	Host     string            // listen address; defaults to 127.0.0.1
@@ -44,7 +46,16 @@ type Options struct {
 	Root     string            // a chroot in which /pharos runs as nobody; Dir must be under Root/data
 	Group    uint32            // group ID of the process, which requires root; 0 inherits the test's
 
+	DefaultAuth bool // do not select observe mode
+
 	Start func(*exec.Cmd) error // starts the process; defaults to its Start method
+}
+
+// authChoice matches the settings, flags and variables that can select the client mode.
+var authChoice = regexp.MustCompile(`(?i)auth[._](mode|enable)|--config|PHAROS_CONFIG=`)
+
+func (o *Options) choosesAuth() bool {
+	return o.DefaultAuth || slices.ContainsFunc(slices.Concat(slices.Collect(maps.Keys(o.Settings)), o.Args, o.Env), authChoice.MatchString)
 }
 
 // Server is a pharos server process. It can be restarted.
@@ -265,6 +276,9 @@ func (s *Server) launch() {
 		binary = Binary(s.t)
 	}
 	args := []string{"--bind", s.opts.Host, "--port", strconv.Itoa(s.Port), "--data", strings.TrimPrefix(s.Dir, s.opts.Root), "--set", "nacos.console.port=0"}
+	if !s.opts.choosesAuth() {
+		args = append(args, "--set", "pharos.auth.mode=observe")
+	}
 	for _, k := range slices.Sorted(maps.Keys(s.opts.Settings)) {
 		args = append(args, "--set", k+"="+s.opts.Settings[k])
 	}

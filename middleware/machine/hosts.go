@@ -1,4 +1,4 @@
-package devguard
+package machine
 
 import (
 	"bufio"
@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
+	"net/netip"
 	"os"
 	"runtime"
 	"slices"
@@ -20,7 +20,6 @@ const (
 	// untrusted domains to loopback.
 	maxDomains    = 100
 	maxHostsBytes = 32 << 20
-	hostsTTL      = 5 * time.Second
 )
 
 // HostsPath returns the path of the system's hosts file.
@@ -47,7 +46,7 @@ type hostsSnapshot struct {
 // check returns an error unless the file maps the lowercase name to this machine.
 func (h *hostsFile) check(name string) error {
 	s := h.cached.Load()
-	if s == nil || time.Since(s.readAt) >= hostsTTL {
+	if s == nil || time.Since(s.readAt) >= refreshInterval {
 		domains, err := readDomains(h.path)
 		s = &hostsSnapshot{domains: domains, err: err, readAt: time.Now()}
 		h.cached.Store(s)
@@ -67,13 +66,13 @@ func readDomains(path string) (map[string]bool, error) {
 		return nil, err
 	}
 	defer func() { _ = file.Close() }()
-	own, _ := net.InterfaceAddrs() // on failure, only loopback counts
+	own := interfaceAddresses()
 	domains, limited := map[string]bool{}, &io.LimitedReader{R: file, N: maxHostsBytes + 1}
 	lines := bufio.NewScanner(limited)
 	for lines.Scan() {
 		entry, _, _ := strings.Cut(strings.TrimPrefix(lines.Text(), "\ufeff"), "#")
 		fields := strings.Fields(strings.ToLower(entry))
-		if len(fields) < 2 || !isOwnAddress(net.ParseIP(fields[0]), own) {
+		if len(fields) < 2 || !isOwnAddress(fields[0], own) {
 			continue
 		}
 		for _, name := range slices.DeleteFunc(fields[1:], isPrivateName) {
@@ -89,9 +88,7 @@ func readDomains(path string) (map[string]bool, error) {
 	return domains, lines.Err()
 }
 
-func isOwnAddress(ip net.IP, own []net.Addr) bool {
-	return ip.IsLoopback() || slices.ContainsFunc(own, func(addr net.Addr) bool {
-		network, ok := addr.(*net.IPNet)
-		return ok && network.IP.Equal(ip)
-	})
+func isOwnAddress(address string, own []netip.Addr) bool {
+	ip, err := netip.ParseAddr(address)
+	return err == nil && (ip.Unmap().IsLoopback() || slices.Contains(own, ip.Unmap()))
 }
