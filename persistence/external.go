@@ -57,8 +57,7 @@ type MySQLOptions struct {
 	// version is unknown, and 2 for every version before 3. It decides the layout if the stored configs
 	// fit both layouts.
 	Nacos int
-	// Takeover stores a mark in the database, which says that its servers interpret their settings as
-	// Nacos does. [UsedByEarlierRelease] returns false for a database with this mark.
+	// Takeover records in the database whether it comes from Nacos 3; see [DB.Nacos3].
 	Takeover bool
 	// Zone is the time zone in which Nacos ran. It applies if the URL specifies no zone and the
 	// database has not been used with a different one. If it is empty, the local zone is used.

@@ -3,20 +3,15 @@ package persistence
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"io/fs"
-	"log/slog"
-	"maps"
 	"os"
-	"slices"
-	"strings"
 
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 )
 
 const (
-	// takeoverMark is set by the first server that reads its settings as Nacos does.
+	// takeoverMark is set by the first server that uses the database.
 	takeoverMark = "takeover"
 
 	// The values of takeoverMark. Release 0.5.0 always wrote fromOther.
@@ -95,34 +90,4 @@ func (e *externalDB) markTakeover(ctx context.Context) error {
 		return nil
 	}
 	return atomicfile.Write(t.file, nil)
-}
-
-// UsedByEarlierRelease reports whether a release before 0.5.0 has run on an external database: it
-// has Pharos data, and no takeover mark. A server that has only served configs may have left no such
-// data. UsedByEarlierRelease writes nothing, and returns false if no host responds.
-func UsedByEarlierRelease(ctx context.Context, o ExternalOptions) bool {
-	e := &externalDB{db: &DB{log: slog.New(slog.DiscardHandler)}}
-	err := e.openPools(o)
-	defer e.hosts.Close()
-	if err != nil {
-		return false
-	}
-	for _, s := range e.sources {
-		s.Target.Create = false
-		// The tables are listed before the marks are read, so that a node that starts concurrently
-		// cannot be mistaken for an earlier release.
-		tables, err := listColumns(ctx, s.db)
-		var marks []string
-		if err == nil && tables[marksTable] != nil {
-			err = runQuery(ctx, s.db.Statement.ConnPool, "SELECT name FROM pharos_marks", nil, func(r *sql.Rows) error {
-				marks = append(marks, "")
-				return r.Scan(&marks[len(marks)-1])
-			})
-		}
-		if err == nil {
-			hasTables := slices.ContainsFunc(slices.Collect(maps.Keys(tables)), func(t string) bool { return strings.HasPrefix(t, "pharos_") && t != marksTable })
-			return (hasTables || len(marks) > 0) && !slices.Contains(marks, takeoverMark)
-		}
-	}
-	return false
 }

@@ -87,6 +87,20 @@ func MovedTo(ctx context.Context, source, target *DB) (time.Time, error) {
 	return at, err
 }
 
+// WasMoved reports whether source or target records that the source's data was migrated. Unlike
+// [MovedTo], it writes nothing.
+func WasMoved(ctx context.Context, source, target *DB) (bool, error) {
+	if at, err := source.MovedAt(ctx); err != nil || !at.IsZero() {
+		return err == nil, err
+	}
+	fingerprints, err := readFingerprints(ctx, source)
+	if err != nil {
+		return false, err
+	}
+	at, err := recordedMigrationTime(ctx, target, distinctiveFingerprints(fingerprints))
+	return !at.IsZero(), err
+}
+
 func recordedMigrationTime(ctx context.Context, to *DB, fingerprints []fingerprint) (time.Time, error) {
 	for _, w := range fingerprints {
 		if value, err := to.readMark(ctx, w.markName()); err != nil {

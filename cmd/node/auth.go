@@ -52,7 +52,7 @@ func (p *authPart) open(ctx context.Context) error {
 		Peers: p.cluster.allNodes, LockedBy: p.auditLockout,
 	}
 	o.Incomplete = acceptRetiredKeys(p.cluster, signer)
-	o.MaxTokenLifetime, o.Upgraded = a.MaxTokenLifetime, p.env.settings.Origin.Upgrade
+	o.MaxTokenLifetime = a.MaxTokenLifetime
 	p.service, err = auth.New(ctx, o)
 	if err != nil {
 		return err

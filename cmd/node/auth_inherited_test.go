@@ -72,35 +72,33 @@ func TestAdministratorOfDisabledProviderKeepsManagementClosed(t *testing.T) {
 
 func TestSetupTakesOverAnAccountOnlyWithTheCode(t *testing.T) {
 	t.Parallel()
-	for _, upgrade := range []bool{false, true} {
-		g := newNode(t, func(s *settings.Settings) { s.Origin.Upgrade = upgrade })
-		g.insertUser(t, auth.AdminName, "")
-		g.login(t, "app", auth.AdminName)
-		g.apply(t, persistence.AddRole{Role: auth.AdminRole, User: "renamed"})
-		closed := g.call(http.MethodGet, "/nacos/v1/core/cluster/nodes", nil).Code == http.StatusForbidden
-		st.Equal(t, "the management API is closed", closed, upgrade)
-		state := g.call(http.MethodGet, "/nacos/v3/console/ext/capabilities", withHeaders()).Body.String()
-		if !strings.Contains(state, `"setupNeeded":true,"setupHere":false`) || !strings.Contains(state, `"setupReplaces":true`) {
-			t.Errorf("capabilities: %s", state)
-		}
-
-		const setup = "/nacos/v1/auth/users/admin?password=a-new-password&code="
-		st.Equal(t, "without the code", g.call(http.MethodPost, setup, withHeaders()).Code, http.StatusForbidden)
-		st.Equal(t, "from another site", g.call(http.MethodPost, setup+g.auth.setupCode, withHeaders("Sec-Fetch-Site", "cross-site")).Code, http.StatusForbidden)
-		if w := g.call(http.MethodPost, setup+g.auth.setupCode, nil); !strings.Contains(w.Body.String(), "replaced the password") {
-			t.Fatalf("with the code: %d %s", w.Code, w.Body)
-		}
-		s, err := g.auth.service.Login(t.Context(), auth.AdminName, "a-new-password", "")
-		st.Must(t, err)
-		st.Equal(t, "administrator", s.Admin, true)
-		if _, err := g.auth.service.Token(g.tokens["app"]); err == nil {
-			t.Error("a token for the replaced password is still valid")
-		}
-		if err := g.auth.service.RemoveRole(t.Context(), auth.AdminRole, auth.AdminName); err == nil {
-			t.Error("removed the only administrator who can log in")
-		}
-		st.Must(t, g.auth.service.RemoveRole(t.Context(), auth.AdminRole, "renamed"))
+	g := newNode(t, func(*settings.Settings) {})
+	g.insertUser(t, auth.AdminName, "")
+	g.login(t, "app", auth.AdminName)
+	g.apply(t, persistence.AddRole{Role: auth.AdminRole, User: "renamed"})
+	closed := g.call(http.MethodGet, "/nacos/v1/core/cluster/nodes", nil).Code == http.StatusForbidden
+	st.Equal(t, "the management API is closed", closed, false)
+	state := g.call(http.MethodGet, "/nacos/v3/console/ext/capabilities", withHeaders()).Body.String()
+	if !strings.Contains(state, `"setupNeeded":true,"setupHere":false`) || !strings.Contains(state, `"setupReplaces":true`) {
+		t.Errorf("capabilities: %s", state)
 	}
+
+	const setup = "/nacos/v1/auth/users/admin?password=a-new-password&code="
+	st.Equal(t, "without the code", g.call(http.MethodPost, setup, withHeaders()).Code, http.StatusForbidden)
+	st.Equal(t, "from another site", g.call(http.MethodPost, setup+g.auth.setupCode, withHeaders("Sec-Fetch-Site", "cross-site")).Code, http.StatusForbidden)
+	if w := g.call(http.MethodPost, setup+g.auth.setupCode, nil); !strings.Contains(w.Body.String(), "replaced the password") {
+		t.Fatalf("with the code: %d %s", w.Code, w.Body)
+	}
+	s, err := g.auth.service.Login(t.Context(), auth.AdminName, "a-new-password", "")
+	st.Must(t, err)
+	st.Equal(t, "administrator", s.Admin, true)
+	if _, err := g.auth.service.Token(g.tokens["app"]); err == nil {
+		t.Error("a token for the replaced password is still valid")
+	}
+	if err := g.auth.service.RemoveRole(t.Context(), auth.AdminRole, auth.AdminName); err == nil {
+		t.Error("removed the only administrator who can log in")
+	}
+	st.Must(t, g.auth.service.RemoveRole(t.Context(), auth.AdminRole, "renamed"))
 }
 
 func TestPasswordSettingPromotesOnlyIfItMatches(t *testing.T) {

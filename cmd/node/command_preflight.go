@@ -60,10 +60,10 @@ func Rehearse(ctx context.Context, l *settings.Loaded, o RehearsalOptions) Rehea
 	}
 	if checkNacosSettings(l) == nil {
 		addNacosSettingFindings(l, "", &p.findings)
-		addSigns(&p.findings, "settings_ambiguous", "", l.Kept) // a note, which does not change the exit status
 	}
 	ctx, cancel := context.WithTimeout(ctx, planTimeout)
 	defer cancel()
+	p.inspectUnmigratedData(ctx)
 	if db := p.startup.mainDB; db != nil {
 		first := len(p.findings)
 		if err := persistence.RehearseCopyTables(ctx, db); errors.Is(err, persistence.ErrUnsupported) {
@@ -98,6 +98,22 @@ func (p *preflight) inspectMachine() {
 		m.Certificates = append(m.Certificates, doctor.Certificate{File: t.CertFile, KeyFile: t.KeyFile})
 	}
 	p.findings.Machine(m)
+}
+
+// inspectUnmigratedData adds a finding if the settings select an external database, so that the server
+// would no longer serve the data in its embedded database.
+func (p *preflight) inspectUnmigratedData(ctx context.Context) {
+	embeddedDB, mainDB := p.startup.embeddedDB, p.startup.mainDB
+	if embeddedDB == nil || mainDB == nil || mainDB == embeddedDB {
+		return
+	}
+	contents, err := embeddedDB.Contents(ctx)
+	if err != nil || contents.Empty() {
+		return
+	}
+	if moved, _ := persistence.WasMoved(ctx, embeddedDB, mainDB); !moved { // after an error, report the data
+		addUnmigratedFinding(&p.findings, "", contents)
+	}
 }
 
 // inspectHosts adds a finding for each host of the external database that rejects a login, even if

@@ -89,7 +89,7 @@ func (p *preflight) describeStorage() []string {
 func (p *preflight) mayReplaceNacos() bool {
 	set, db := &p.startup.env.settings, p.startup.mainDB
 	hasTables := set.Storage.External() && (db == nil || db.Shared())
-	return isNewDataDir(set.Data.Dir) && (hasNacosNamingFiles(set.Data.Dir) || (hasTables && !set.Origin.Upgrade))
+	return isNewDataDir(set.Data.Dir) && (hasNacosNamingFiles(set.Data.Dir) || hasTables)
 }
 
 func (p *preflight) describeMounts() []string {
@@ -183,7 +183,7 @@ func (p *preflight) describeTokens() (lines []string) {
 	if set.Auth.Client() != settings.AuthEnforce || set.Auth.TokenSecret != "" {
 		return nil
 	}
-	if !set.Origin.Upgrade && isNewDataDir(set.Data.Dir) {
+	if isNewDataDir(set.Data.Dir) {
 		lines = []string{
 			"The server would sign tokens with its own key, and reject the tokens that Nacos issued. Running Go, Python and older Java clients keep a rejected token, which can last over four hours.",
 			"If you are replacing Nacos, first shorten the token lifetime on Nacos (NACOS_AUTH_TOKEN_EXPIRE_SECONDS, or the setting that ends in token.expire.seconds), " +
@@ -205,7 +205,7 @@ func (p *preflight) describeAccounts(ctx context.Context) (lines []string) {
 	if p.startup.auth == nil {
 		return nil
 	}
-	a, err := auth.InspectAccounts(ctx, p.startup.mainDB, auth.InspectOptions{LDAP: in.ldap != nil, OIDC: in.oidc != nil, Upgraded: set.Origin.Upgrade})
+	a, err := auth.InspectAccounts(ctx, p.startup.mainDB, auth.InspectOptions{LDAP: in.ldap != nil, OIDC: in.oidc != nil})
 	if err != nil {
 		return []string{"unknown: " + err.Error()}
 	}

@@ -63,7 +63,7 @@ func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 			return nil, err
 		}
 	}
-	if err := errors.Join(a.Image.BeginGeneration(ctx), markTakeover(r.Settings)); err != nil {
+	if err := a.Image.BeginGeneration(ctx); err != nil {
 		return nil, err
 	}
 	if err := errors.Join(os.RemoveAll(filepath.Join(dir, raftMarkFile)), os.RemoveAll(filepath.Join(dir, rejoinMarker))); err != nil {

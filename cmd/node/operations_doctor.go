@@ -281,8 +281,8 @@ func (lc *localChecker) checkStorage(ctx context.Context, found *doctor.Findings
 	}
 	if lc.storage.mainDB != lc.storage.embeddedDB {
 		lc.deps.copier.addFindings(lc.self, found)
-		if unmigrated, err := lc.storage.countUnmigrated(ctx); err == nil && !unmigrated.Empty() {
-			found.Add("rows_left_behind", lc.self, "configs", strconv.FormatInt(unmigrated.Configs, 10), "users", strconv.FormatInt(unmigrated.Users, 10))
+		if unmigrated, err := lc.storage.countUnmigrated(ctx); err == nil {
+			addUnmigratedFinding(found, lc.self, unmigrated)
 		}
 	}
 }

@@ -64,6 +64,7 @@ type startup struct {
 	nacosHolds bool // accept ports that are in use
 
 	problems []problem
+	embeddedDB *persistence.DB // a rehearsal of the embedded database, or nil
 	// mainDB is a rehearsal of the main database. It is nil if that database would not open, or if
 	// the server is about to open it.
 	mainDB *persistence.DB

@@ -64,7 +64,7 @@ func checkNotMember(dataDir string) error {
 }
 
 // checkDatabaseNotDropped keeps a server that has used an external database from starting on empty
-// embedded storage, where its clients would lose their configs. An upgraded server only warns.
+// embedded storage, where its clients would lose their configs.
 func (s *startup) checkDatabaseNotDropped(ctx context.Context) {
 	set := s.env.settings
 	cache, err := os.Stat(filepath.Join(set.Data.Dir, readCacheFile))
@@ -81,12 +81,8 @@ func (s *startup) checkDatabaseNotDropped(ctx context.Context) {
 	if errors.Join(err, release()) != nil || !contents.Empty() {
 		return
 	}
-	const fix = "restore the database settings, or set EMBEDDED_STORAGE=embedded (embeddedStorage) to start without the configs"
-	if set.Origin.Upgrade {
-		s.env.log.Warn("starting on empty embedded storage, although this server has used an external database", "data", set.Data.Dir, "hint", fix)
-		return
-	}
-	s.add(fmt.Errorf("the server in %s has used an external database, but the settings no longer name one; %s", set.Data.Dir, fix))
+	s.add(fmt.Errorf("the server in %s has used an external database, but the settings no longer name one; "+
+		"restore the database settings, or set EMBEDDED_STORAGE=embedded (embeddedStorage) to start without the configs", set.Data.Dir))
 }
 
 // checkLogFiles checks that the logs can be opened, in the order in which the server opens them:
@@ -198,7 +194,7 @@ func (s *startup) rehearseStorage(ctx context.Context) {
 	default:
 		s.add(err)
 	}
-	s.mainDB = embeddedDB
+	s.embeddedDB, s.mainDB = embeddedDB, embeddedDB
 	if set.Storage.External() {
 		s.mainDB = s.rehearseExternal(ctx, embeddedDB)
 	}
@@ -242,7 +238,7 @@ func (s *startup) rehearseAdmin(ctx context.Context) {
 	quiet := &env{settings: s.env.settings, log: slog.New(slog.DiscardHandler)}
 	in := &s.env.inputs
 	service, err := auth.New(ctx, auth.Options{
-		Store: s.mainDB, Write: s.mainDB.Apply, Second: in.ldap, OIDC: in.oidc, Log: quiet.log, Upgraded: s.env.settings.Origin.Upgrade,
+		Store: s.mainDB, Write: s.mainDB.Apply, Second: in.ldap, OIDC: in.oidc, Log: quiet.log,
 	})
 	if s.add(err) {
 		return

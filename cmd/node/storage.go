@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync/atomic"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
@@ -18,6 +19,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	"github.com/pharos-registry/pharos/persistence/seal"
+	"github.com/pharos-registry/pharos/service/doctor"
 )
 
 // databaseFile is the name of the embedded database in the data directory.
@@ -75,9 +77,6 @@ func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, 
 	}
 	path := filepath.Join(set.Data.Dir, databaseFile)
 	if err = recoverMisplacedDatabase(set.Data.Dir, path, log); err != nil {
-		return nil, nil, err
-	}
-	if err = markTakeover(&set); err != nil {
 		return nil, nil, err
 	}
 	if restoresFromCopy(&set) {
@@ -140,11 +139,6 @@ func (p *storagePart) openMainDB(ctx context.Context) error {
 	return restrictPermissions(o.Mirror)
 }
 
-// MySQL returns the connection options for the configured external database.
-//
-// Deprecated: use [External].
-func MySQL(cfg settings.Settings) (persistence.ExternalOptions, error) { return External(cfg) }
-
 // External returns the connection options for the configured external database. The Log and Mirror
 // (read cache) fields are left unset.
 func External(cfg settings.Settings) (persistence.ExternalOptions, error) {
@@ -152,13 +146,11 @@ func External(cfg settings.Settings) (persistence.ExternalOptions, error) {
 	keys, err := Keys(cfg.Config)
 	o := persistence.ExternalOptions{
 		Keys: keys, OneGrayModel: !cfg.Config.GrayCompatible, Layout: set.Layout, Zone: set.Zone, Hold: set.Hold,
+		Nacos: cfg.NacosVersion, Takeover: true,
 		Pool: persistence.Pool{
 			Max: set.Pool.Max, Idle: set.Pool.MinIdle, IdleTime: set.Pool.IdleTimeout, Lifetime: set.Pool.MaxLifetime,
 			Wait: set.Pool.ConnectionTimeout, Test: set.Pool.ValidationTimeout,
 		},
-	}
-	if !cfg.Origin.Upgrade {
-		o.Nacos, o.Takeover = cfg.Origin.Nacos, true
 	}
 	for _, s := range set.Sources {
 		o.Sources = append(o.Sources, jdbc.Source{URL: s.URL, User: s.User, Password: s.Password})
@@ -220,6 +212,13 @@ func (p *storagePart) countUnmigrated(ctx context.Context) (none persistence.Con
 	return unmigrated, nil
 }
 
+// addUnmigratedFinding reports the result of countUnmigrated.
+func addUnmigratedFinding(found *doctor.Findings, self string, unmigrated persistence.Contents) {
+	if !unmigrated.Empty() {
+		found.Add("rows_left_behind", self, "configs", strconv.FormatInt(unmigrated.Configs, 10), "users", strconv.FormatInt(unmigrated.Users, 10))
+	}
+}
+
 func (p *storagePart) warnOfUnmigratedData(ctx context.Context) error {
 	unmigrated, err := p.countUnmigrated(ctx)
 	if err != nil || unmigrated.Empty() {
@@ -227,7 +226,8 @@ func (p *storagePart) warnOfUnmigratedData(ctx context.Context) error {
 	}
 	p.env.log.Warn("ignoring data in the embedded database because an external database is configured",
 		"configs", unmigrated.Configs, "gray", unmigrated.Grays, "namespaces", unmigrated.Tenants, "users", unmigrated.Users, "data", p.env.settings.Data.Dir,
-		"hint", "to migrate this data, stop the server and run pharos storage migrate with the same settings (in a cluster, on one node only)")
+		"hint", "to migrate this data, stop the server and run pharos storage migrate with the same settings (in a cluster, on one node only); "+
+			"to serve it from the embedded database again, remove the database platform from the settings and set EMBEDDED_STORAGE=embedded (embeddedStorage)")
 	return nil
 }
 

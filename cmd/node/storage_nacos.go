@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -24,6 +25,18 @@ func checkNacosSettings(l *settings.Loaded) error {
 		all = append(all, s.What+": "+s.Cure)
 	}
 	return fmt.Errorf("the settings do not match the Nacos server that this server replaces: %s", strings.Join(all, "; "))
+}
+
+// resolveNacosVersion completes the settings with the Nacos version of the external database. Call
+// it before any part reads the authentication modes.
+func (e *env) resolveNacosVersion(db *persistence.DB) {
+	if e.loaded == nil { // only loaded settings get the defaults of Nacos
+		return
+	}
+	e.loaded.ResolveNacosVersion(db.Nacos3())
+	from, a := &e.loaded.Settings, &e.settings.Auth
+	a.Admin, a.Console = cmp.Or(a.Admin, from.Auth.Admin), cmp.Or(a.Console, from.Auth.Console)
+	e.settings.NacosVersion = from.NacosVersion
 }
 
 // warnOfNacosDifferences logs each difference from the Nacos server that this server replaces. On
@@ -51,7 +64,6 @@ func hasNacosNamingFiles(dir string) bool {
 func (p *storagePart) checkNacosDifferences(ctx context.Context, self string, found *doctor.Findings) {
 	if p.env.loaded != nil {
 		addNacosSettingFindings(p.env.loaded, self, found)
-		addSigns(found, "former_nacos", self, p.env.loaded.Kept)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()

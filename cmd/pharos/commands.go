@@ -154,16 +154,7 @@ func serverArgs(c *cli.Call) []string { return cli.Flag[[]string](c, "set") }
 
 // loadSettings loads the server settings. An invalid flag is reported as a usage error.
 func loadSettings(c *cli.Call) (*settings.Loaded, error) {
-	return asUsageError(settings.Load(serverArgs(c), c.Env))
-}
-
-// loadStartupSettings is like loadSettings, for the commands that open the server's storage. It can
-// query the external database; see [node.LoadSettings].
-func loadStartupSettings(ctx context.Context, c *cli.Call) (*settings.Loaded, error) {
-	return asUsageError(node.LoadSettings(ctx, serverArgs(c), c.Env))
-}
-
-func asUsageError(l *settings.Loaded, err error) (*settings.Loaded, error) {
+	l, err := settings.Load(serverArgs(c), c.Env)
 	if e, ok := errors.AsType[*settings.Error](err); (ok && strings.HasPrefix(e.Source, "flag ")) || errors.Is(err, settings.ErrCommandLine) {
 		return nil, cli.Usagef("%w", err)
 	}

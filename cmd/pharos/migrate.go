@@ -20,7 +20,7 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 	if cli.Flag[bool](c, "again") {
 		move = persistence.MoveAgain
 	}
-	l, err := loadStartupSettings(ctx, c)
+	l, err := loadSettings(c)
 	if err != nil {
 		return err
 	}

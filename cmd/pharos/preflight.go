@@ -13,7 +13,7 @@ import (
 // preflight rehearses the start of a server. It accepts the server's flags.
 func preflight(ctx context.Context, c *cli.Call) error {
 	var r node.Rehearsal
-	if l, err := loadStartupSettings(ctx, c); err != nil {
+	if l, err := loadSettings(c); err != nil {
 		r.Err = err
 		for line := range strings.SplitSeq(err.Error(), "\n") { // one line for each invalid value
 			r.Findings.Add("settings_invalid", "", "error", line)

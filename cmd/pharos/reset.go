@@ -14,7 +14,7 @@ import (
 // resetPassword resets an administrator's password while the server is stopped. Standard output
 // receives only the generated password, so that a script can capture it.
 func resetPassword(ctx context.Context, c *cli.Call) (err error) {
-	l, err := loadStartupSettings(ctx, c)
+	l, err := loadSettings(c)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 // restore restores a backup into the empty storage of a new server.
 func restore(ctx context.Context, c *cli.Call) (err error) {
 	r := node.Restore{KeepMySQL: cli.Flag[bool](c, "keep-database") || cli.Flag[bool](c, "keep-mysql"), WithoutKeys: cli.Flag[bool](c, "without-keys")}
-	l, err := loadStartupSettings(ctx, c)
+	l, err := loadSettings(c)
 	if err != nil {
 		return err
 	}

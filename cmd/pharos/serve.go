@@ -17,7 +17,7 @@ import (
 
 // serve runs the server until ctx is canceled.
 func serve(ctx context.Context, c *cli.Call) (err error) {
-	l, err := loadStartupSettings(ctx, c)
+	l, err := loadSettings(c)
 	if err != nil {
 		return err
 	}

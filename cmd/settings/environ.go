@@ -84,14 +84,6 @@ func (e environ) hasMySQL(prefix string) bool {
 	return e[prefix+"HOST"] != "" && e[prefix+"DB_NAME"] != ""
 }
 
-// lookupMySQL looks up a key in the Nacos image's variables for the first database.
-func (e environ) lookupMySQL(k settingDef) (entry, bool) {
-	if !e.hasMySQL("MYSQL_SERVICE_") {
-		return entry{}, false
-	}
-	return e.mysqlVariable(k.name, "MYSQL_SERVICE_", "useSSL=false")
-}
-
 // mysqlVariable returns a setting of the first database from the variables with the given prefix.
 func (e environ) mysqlVariable(name, prefix, tls string) (entry, bool) {
 	source := "environment " + prefix

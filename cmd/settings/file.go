@@ -34,30 +34,6 @@ func searchDirs(configPath, dataDir string) []string {
 	return dirs
 }
 
-// loadPropertiesFile reads the properties file at configPath, which names the file or its
-// directory. If configPath is empty, it reads the first application.properties found in dirs, and
-// returns an empty file if there is none.
-func (c fileCache) loadPropertiesFile(configPath string, dirs []string) (*propertiesFile, error) {
-	paths := []string{configPath}
-	if st, err := os.Stat(configPath); err == nil && st.IsDir() {
-		paths[0] = filepath.Join(configPath, "application.properties")
-	}
-	if configPath == "" {
-		paths = nil
-		for _, d := range dirs {
-			paths = append(paths, filepath.Join(d, "application.properties"))
-		}
-	}
-	for _, p := range paths {
-		docs, err := c.readDocuments(p, ".properties")
-		if configPath == "" && isMissing(err) {
-			continue
-		}
-		return newFile(p, slices.Concat(docs...)), err
-	}
-	return &propertiesFile{}, nil
-}
-
 func isMissing(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
@@ -156,7 +132,7 @@ func (f *propertiesFile) lookupSpelling(spelling string, k settingDef) (property
 
 // unknownKeys returns the unrecognized keys with their line numbers. The keys of the stock Nacos
 // files are returned separately.
-func (f *propertiesFile) unknownKeys(keys []settingDef, rules rules) (unknown, stock []string) {
+func (f *propertiesFile) unknownKeys(keys []settingDef) (unknown, stock []string) {
 	for _, p := range f.props {
 		base, _, _ := strings.Cut(p.key, "[")
 		_, isSetting := findKey(p.key, keys)
@@ -169,7 +145,7 @@ func (f *propertiesFile) unknownKeys(keys []settingDef, rules rules) (unknown, s
 			where = "line " + strconv.Itoa(p.line)
 		}
 		switch name := oneLine(p.key) + " (" + where + ")"; {
-		case isSetting, isListElement, isLoaderProperty(p.key) && rules != releasedRules: // the key is recognized
+		case isSetting, isListElement, isLoaderProperty(p.key): // the key is recognized
 		case isStockProperty(p.key, p.value):
 			stock = append(stock, name)
 		default:
@@ -208,7 +184,7 @@ func findClusterConf(dirs []string) (found, crOnly string) {
 
 // findMisnamedFiles lists the files that were probably meant as a missing application.properties or
 // cluster.conf, each with a note of the correct name. It looks for a .txt suffix, which Windows
-// hides, and for the YAML files that an upgraded server does not read.
+// hides, and for YAML files that were not read.
 func findMisnamedFiles(dirs []string, props *propertiesFile, clusterConf string) []string {
 	var all []string
 	check := func(right string, wrong ...string) {

@@ -12,7 +12,7 @@ import (
 type settingDef struct {
 	name           string   // the Nacos property name, or pharos.* if Nacos has none
 	aliases        []string // other spellings in a file; the name takes precedence
-	newNames       []string // spellings that apply only if the settings are read as Nacos does
+	newNames       []string // spellings that take precedence over the name; see newNamesOf
 	env            []string // variables of the Nacos container image
 	flag           string   // long flag, without its dashes
 	short          string   // one-letter flag

@@ -36,8 +36,7 @@ type Loaded struct {
 	File     string   // the main settings file, "" if none
 	Ignored  []string // unknown keys and PHAROS_ variables, settings without effect, and misnamed files
 	Former   []Sign   // warnings about a former Nacos setup; fatal only on the first startup
-	Skipped  []Sign   // settings that Spring would read and Pharos does not; never fatal
-	Kept     []Sign   // differences from Nacos that an upgraded server keeps; never fatal
+	Skipped  []Sign   // settings and defaults that Nacos would apply and Pharos does not; never fatal
 	Warnings []Sign   // warnings that the Nacos version is ambiguous; never fatal
 
 	// Plugins lists the Nacos plugins that are enabled, although Pharos does not run them. It maps
@@ -51,14 +50,20 @@ type Loaded struct {
 
 // Load reads the settings from command-line arguments and an environment of "NAME=value" strings.
 // The sources, from lowest to highest precedence, are the defaults, the settings files, the Nacos
-// image's variables, Spring-style variables, JVM options, PHAROS_ variables and flags. A server that
-// a release before 0.5.0 ran reads only the sources that this release read; see [Origin].
+// image's variables, Spring-style variables, JVM options, PHAROS_ variables and flags.
 //
 // If help is requested, the error is flag.ErrHelp. Any other error has one line for each problem,
 // which states the allowed values. If only values are invalid, the result is not nil, and has the
 // defaults in their place.
 func Load(args, environment []string) (*Loaded, error) {
-	return LoadWithDatabase(args, environment, func(*Settings) bool { return false })
+	defaults := Default()
+	f, err := parseFlags(args, allKeys(defaults.sections()))
+	if err != nil {
+		return nil, err
+	}
+	in := &inputs{flags: f, env: newEnviron(environment), files: fileCache{}}
+	in.cleared = in.env.clearIneffective()
+	return in.load(false)
 }
 
 // inputs holds the command line, the environment and the files.
@@ -70,20 +75,12 @@ type inputs struct {
 	cleared []string // notes on the variables that count as unset
 }
 
-// rules selects which sources, names and defaults apply.
-type rules uint8
-
-const (
-	releasedRules   rules = iota // as in the releases before 0.5.0
-	nacosRules                   // as in Nacos
-	nacosImageRules              // as in the Nacos images up to 2.1.0, where conf/custom.properties wins
-)
-
-// load reads the settings under the given rules.
-func (in *inputs) load(rules rules) (*Loaded, error) {
+// load reads the settings. If customWins is true, conf/custom.properties overrides the main file, as
+// in the Nacos images up to 2.1.0.
+func (in *inputs) load(customWins bool) (*Loaded, error) {
 	l := &Loaded{Settings: Default(), sources: map[string]string{}}
 	l.sections = l.Settings.sections()
-	r := newSourceReader(in, rules, allKeys(l.sections))
+	r := newSourceReader(in, customWins, allKeys(l.sections))
 	// Read the data directory first, because it determines where settings files are searched for.
 	if dir, found := findKey("pharos.data.dir", r.keys); found {
 		if err := l.read(r, dir); err != nil {
@@ -107,10 +104,8 @@ func (in *inputs) load(rules rules) (*Loaded, error) {
 		delete(invalid, "pharos.mode")
 		l.Ignored = append(l.Ignored, r.env.describeIneffective("MODE", "standalone or cluster"))
 	}
-	if rules != releasedRules {
-		l.applyNacosDefaults(r)
-	}
-	l.ignorePublicSecrets(rules)
+	l.applyNacosDefaults(r)
+	l.ignorePublicSecrets()
 	errs := l.relevantErrors(r.keys, invalid)
 	errs = append(errs, l.finalize(errs)...)
 	l.checkNacosEnvironment(r)
@@ -152,7 +147,7 @@ func (l *Loaded) relevantErrors(keys []settingDef, invalid map[string]error) (er
 
 // listIgnored adds to l.Ignored. Possible typing errors come first, because the doctor shortens the list.
 func (l *Loaded) listIgnored(r *sourceReader) {
-	unknown, stock := r.file.unknownKeys(r.keys, r.rules)
+	unknown, stock := r.file.unknownKeys(r.keys)
 	l.stock = slices.Clone(stock)
 	l.Ignored = slices.Concat(l.Ignored, unknown, r.env.unknownVariables(r.keys), r.cleared)
 	for _, k := range r.keys {

@@ -44,7 +44,7 @@ func (l *Loaded) checkNacosEnvironment(r *sourceReader) {
 	if !l.Settings.Storage.External() {
 		c.checkDerby()
 	}
-	if r.rules == nacosRules {
+	if !r.customWins {
 		c.checkDatabase()
 		c.checkCustomFile()
 		c.checkKeyStore()
@@ -70,7 +70,7 @@ func (c *nacosChecker) checkCustomFile() {
 	if !pathExists(filepath.Join(c.reader.confDir(), "custom.properties")) {
 		return
 	}
-	other, _ := c.reader.load(nacosImageRules) // an invalid value also differs
+	other, _ := c.reader.load(true) // an invalid value also differs
 	if other == nil {
 		return
 	}
@@ -217,4 +217,36 @@ func (c *nacosChecker) checkDerby() {
 func pathExists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
+}
+
+// differingKeys returns the names of the effective settings whose values differ in other.
+func (l *Loaded) differingKeys(other *Loaded) (names []string) {
+	otherKeys := allKeys(other.sections)
+	for i, k := range allKeys(l.sections) {
+		isUnusedDB := strings.HasPrefix(k.name, "db.") && !l.Settings.Storage.External() && !other.Settings.Storage.External()
+		if !k.inert && !isUnusedDB && k.value.String() != otherKeys[i].value.String() {
+			names = append(names, k.name)
+		}
+	}
+	return names
+}
+
+// isCritical reports whether a setting that differs between a and b changes the server's data or
+// its authentication.
+func isCritical(name string, a, b *Loaded) bool {
+	x, y := &a.Settings, &b.Settings
+	switch {
+	case name == "nacos.standalone", name == "nacos.member.list":
+		return x.Cluster.Standalone != y.Cluster.Standalone
+	case name == authPrefix+"enabled":
+		return (x.Auth.Client() == AuthEnforce) != (y.Auth.Client() == AuthEnforce)
+	case name == authPrefix+"admin.enabled":
+		return x.Auth.AdminAPI() != y.Auth.AdminAPI()
+	case name == authPrefix+"console.enabled":
+		return x.Auth.ConsoleAPI() != y.Auth.ConsoleAPI()
+	case strings.HasPrefix(name, "db.pool."):
+		return false
+	default:
+		return name == platformKey || hasAnyPrefix(name, "db.", authPrefix, "nacos.remote.server.rpc.tls.", "pharos.tls.")
+	}
 }

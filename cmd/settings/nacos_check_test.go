@@ -61,11 +61,11 @@ func TestNacosMigrationWarnings(t *testing.T) {
 		{env: "NACOS_AUTH_ENABLED=true", ignored: "NACOS_AUTH_ENABLED"},
 		{env: "NACOS_EXT_PLUGIN_DIRS=/plugins", ignored: "NACOS_EXT_PLUGIN_DIRS"},
 		{env: "JVM_XMS=1g;NACOS_DEBUG=y;BASE_DIR=/home/nacos;NACOS_USER=nacos"},
-		{env: "PHAROS_TAKEOVER=false;JAVA_OPT=-Dserver.port=8858", ignored: "JAVA_OPT"},
+		{env: "PHAROS_TAKEOVER=false", ignored: "PHAROS_TAKEOVER"},
 		{files: files{"init.d/custom.properties": "management.endpoints.web.exposure.include=*\nserver.prot=1"}, ignored: "server.prot (init.d/custom.properties:2)\nmanagement."},
 	} {
 		t.Run(fmt.Sprint(tt.env, tt.files), func(t *testing.T) {
-			l := setup{tt.env, tt.files}.mustLoad(t, false)
+			l := setup{tt.env, tt.files}.mustLoad(t)
 			if got := join(l.Former); (got == "") != (tt.sign == "") || !strings.Contains(got, tt.sign) || strings.Contains(got, "hush") {
 				t.Errorf("signs %q, want %q", got, tt.sign)
 			}

@@ -7,7 +7,7 @@ import (
 
 // applyNacosDefaults gives unset settings the values that the replaced Nacos server would use.
 func (l *Loaded) applyNacosDefaults(r *sourceReader) {
-	l.Settings.Origin.Nacos = r.versionHint()
+	l.Settings.NacosVersion = r.versionHint()
 	l.applyMode(r)
 	l.applyDatabase(r)
 	l.applyAuthDefaults(r)
@@ -111,7 +111,7 @@ func (l *Loaded) applyAuthDefaults(r *sourceReader) {
 	if a.Mode == "" && r.isNacos33() {
 		l.requireLogin(&a.Enabled, "enabled", "default of Nacos 3.3")
 	}
-	if l.Settings.Origin.Nacos == 3 {
+	if l.Settings.NacosVersion == 3 {
 		l.requireManagementLogin()
 	}
 }
@@ -132,7 +132,7 @@ func (l *Loaded) requireLogin(c *Choice, name, source string) {
 	}
 }
 
-// ResolveNacosVersion completes Origin.Nacos and its defaults once the external database is open.
+// ResolveNacosVersion completes NacosVersion and its defaults once the external database is open.
 // detected means that the database is a Nacos 3 database. recorded means that Pharos has a record of taking it
 // over as a Nacos 3 database. A server that has run without that record keeps its authentication settings, and
 // gets a warning if Nacos 3 would require a login where this server does not.
@@ -146,18 +146,18 @@ func (l *Loaded) ResolveNacosVersion(detected, recorded bool) {
 	adminOpenByDefault := a.Admin == Unsaid && a.AdminAPI() == AuthOff
 	consoleOpenByDefault := a.Console == Unsaid && a.ConsoleAPI() == AuthOff
 	losesLogin := a.Mode == "" && (adminOpenByDefault || consoleOpenByDefault)
-	kept := Sign{
+	staysOpen := Sign{
 		"the database is from Nacos 3, which requires a login for the console and the admin API, but this server keeps its earlier default and requires none",
 		setManagementSwitches,
 	}
 	switch {
 	case recorded:
-		l.Settings.Origin.Nacos = 3
+		l.Settings.NacosVersion = 3
 		if losesLogin {
 			l.requireManagementLogin()
 		}
-	case losesLogin && l.Settings.Origin.Takeover != No && !slices.Contains(l.Kept, kept):
-		l.Kept = append(l.Kept, kept)
+	case losesLogin && !slices.Contains(l.Skipped, staysOpen):
+		l.Skipped = append(l.Skipped, staysOpen)
 	}
 }
 

@@ -12,7 +12,7 @@ const (
 	pluginPlatform = "nacos.plugin.datasource-dialect.type"
 )
 
-// newNamesOf returns the names of a setting that the releases before 0.5.0 did not read: its name
+// newNamesOf returns the spellings that take precedence over the name of a setting: its name
 // in Nacos 3.3, and db.url without an index.
 func newNamesOf(k settingDef) (names []string) {
 	if item, found := strings.CutPrefix(k.name, authPrefix+"plugin.nacos."); found {

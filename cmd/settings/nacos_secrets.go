@@ -17,36 +17,22 @@ const (
 	identityKey    = authPrefix + "server.identity"
 )
 
-// identitySuffix returns the suffix that turns a name in Auth.PublicSecrets into a setting.
-func identitySuffix(name string) string {
-	if name == identityKey {
-		return ".value"
-	}
-	return ""
-}
-
 func (a *Auth) publicSecrets() []string { return splitNames(a.PublicSecrets) }
 
 // ignorePublicSecrets clears a token secret or a server identity that is publicly known, is a
-// placeholder or is unusable, so that the server neither trusts it nor derives a key from it. Under
-// releasedRules it clears only the values with which the earlier releases refused to start.
-func (l *Loaded) ignorePublicSecrets(rules rules) {
+// placeholder or is unusable, so that the server neither trusts it nor derives a key from it.
+func (l *Loaded) ignorePublicSecrets() {
 	a := &l.Settings.Auth
 	var names []string
 	if secret := a.TokenSecret; secret != "" {
 		_, err := auth.NewSigner(secret, a.TokenExpire)
-		rejected := err != nil || auth.CheckSecret(secret) != nil
-		if rejected || (rules != releasedRules && isPublicTokenSecret(secret)) {
+		if err != nil || auth.CheckSecret(secret) != nil || isPublicTokenSecret(secret) {
 			a.TokenSecret = ""
 			names = append(names, tokenSecretKey)
 		}
 	}
 	if key, value := a.IdentityKey, a.IdentityValue; key+value != "" {
-		rejected := auth.CheckIdentity(key, value) != nil
-		if !rejected && rules != releasedRules {
-			rejected = isExample(value) || auth.CheckClusterSecret(value) != nil
-		}
-		if rejected {
+		if auth.CheckIdentity(key, value) != nil || isExample(value) || auth.CheckClusterSecret(value) != nil {
 			a.IdentityKey, a.IdentityValue = "", ""
 			names = append(names, identityKey)
 		}

@@ -28,7 +28,9 @@ type Settings struct {
 	Metrics Metrics
 	Doctor  Doctor
 
-	Origin Origin
+	// NacosVersion is the major version of Nacos that this server replaces: 3, 2 for Nacos 1 and 2, or 0 if
+	// the version is ambiguous. It reflects only the settings until [Loaded.ResolveNacosVersion] is called.
+	NacosVersion int
 }
 
 // Default returns the default settings.
@@ -72,7 +74,7 @@ func (s *Settings) sections() []section {
 		{"gRPC", s.GRPC.keys()},
 		{"TLS", s.TLS.keys()},
 		{"Limits", append(s.Limits.keys(), s.RateLimit.keys()...)},
-		{"Data directory", append(s.Data.keys(), s.Origin.keys()...)},
+		{"Data directory", s.Data.keys()},
 		{"Database", s.Storage.keys()},
 		{"Backups", s.Backup.keys()},
 		{"Cluster", s.Cluster.keys()},

@@ -11,7 +11,8 @@ import (
 type sourceReader struct {
 	*inputs
 
-	rules  rules
+	customWins bool // see inputs.load
+
 	keys   []settingDef
 	config string   // the path in --config or PHAROS_CONFIG
 	dirs   []string // the directories with Nacos files, in order of precedence
@@ -24,26 +25,17 @@ type sourceReader struct {
 	missingProfiles []string // active profiles that select no file or document
 }
 
-func newSourceReader(in *inputs, rules rules, keys []settingDef) *sourceReader {
-	if rules == releasedRules {
-		for i := range keys {
-			keys[i].newNames = nil
-		}
-	}
+func newSourceReader(in *inputs, customWins bool, keys []settingDef) *sourceReader {
 	return &sourceReader{
-		inputs: in, rules: rules, keys: keys, config: cmp.Or(in.flags.config, in.env[pharosPrefix+"CONFIG"]),
+		inputs: in, customWins: customWins, keys: keys, config: cmp.Or(in.flags.config, in.env[pharosPrefix+"CONFIG"]),
 		options: &propertiesFile{}, file: &propertiesFile{},
 	}
 }
 
 // openFiles reads the JVM options and the settings files.
-func (r *sourceReader) openFiles(dataDir string) (err error) {
+func (r *sourceReader) openFiles(dataDir string) error {
 	r.dirs = searchDirs(r.config, dataDir)
 	r.options = r.env.options(r.keys)
-	if r.rules == releasedRules {
-		r.file, err = r.files.loadPropertiesFile(r.config, r.dirs)
-		return err
-	}
 	if base := r.env["BASE_DIR"]; base != "" {
 		r.dirs = append(r.dirs, filepath.Join(base, "conf"))
 	}
@@ -58,15 +50,7 @@ func (r *sourceReader) lookup(k settingDef) (entry, bool, error) {
 	if e, found := r.env.lookupPharos(k); found {
 		return e, true, nil
 	}
-	if r.rules != releasedRules {
-		return r.lookupAsNacos(k)
-	}
-	for _, layer := range []func(settingDef) (entry, bool){r.env.lookupSpring, r.env.lookupImage, r.env.lookupMySQL} {
-		if e, found := layer(k); found {
-			return e, true, nil
-		}
-	}
-	return r.lookupExpanded(r.file, k)
+	return r.lookupAsNacos(k)
 }
 
 // lookupAsNacos returns a key's value from the sources that Nacos reads. The database variables of
@@ -119,7 +103,7 @@ func (r *sourceReader) lookupExpanded(f *propertiesFile, k settingDef) (entry, b
 // resolvePlaceholder resolves the name in a ${} placeholder. It tries the JVM options, the
 // environment by exact and Spring-style name, and then the files.
 func (r *sourceReader) resolvePlaceholder(name string) (string, bool) {
-	if p, found := r.options.byKey[name]; found && r.rules != releasedRules {
+	if p, found := r.options.byKey[name]; found {
 		return p.value, true
 	}
 	for _, v := range []string{name, envName(name, ""), envName(name, "_")} {
@@ -130,7 +114,7 @@ func (r *sourceReader) resolvePlaceholder(name string) (string, bool) {
 	if p, found := r.file.byKey[name]; found {
 		return p.value, true
 	}
-	if name == "nacos.home" && r.rules != releasedRules { // the start script sets it
+	if name == "nacos.home" { // the start script sets it
 		return filepath.Dir(r.confDir()), true
 	}
 	return "", false
@@ -174,4 +158,8 @@ func (r *sourceReader) hasProperty(prefixes ...string) bool {
 	return slices.ContainsFunc(slices.Concat(r.options.props, r.file.props), func(p property) bool {
 		return hasAnyPrefix(normalizeName(p.key), prefixes...)
 	})
+}
+
+func hasAnyPrefix(s string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(s, p) })
 }

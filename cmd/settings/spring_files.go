@@ -97,7 +97,7 @@ func (s *springLoader) loadAll(main string) error {
 	}
 	custom := location{filepath.Join(conf, "custom"), extensions}
 	group := []location{{filepath.Join(initd, "application"), extensions}, {filepath.Join(initd, "custom"), extensions}, custom, mainLocation}
-	if r.rules == nacosImageRules { // the custom file overrides the main file
+	if r.customWins {
 		group[2], group[3] = mainLocation, custom
 	}
 	if r.config != "" { // the operator has replaced the locations and names of Nacos

@@ -34,13 +34,9 @@ func TestSkippedSettingsAreNamed(t *testing.T) {
 		{env: "SPRING_CONFIG_LOCATION=conf/", files: files{mainFile: "", other: loginOn}},
 	} {
 		t.Run(fmt.Sprint(tt.env, tt.files), func(t *testing.T) {
-			s := setup{tt.env, tt.files}
-			l := s.mustLoad(t, false)
+			l := setup{tt.env, tt.files}.mustLoad(t)
 			if got := filepath.ToSlash(join(l.Skipped)); (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) || len(l.Former) > 0 {
 				t.Errorf("warnings %q, want %q; fatal: %v", got, tt.want, l.Former)
-			}
-			if got := filepath.ToSlash(join(s.mustLoad(t, true).Kept)); !strings.Contains(got, tt.want) {
-				t.Errorf("warnings after an upgrade %q, want %q", got, tt.want)
 			}
 		})
 	}

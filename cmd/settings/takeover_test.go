@@ -28,24 +28,20 @@ type setup struct {
 	files files
 }
 
-// load reads the setup in a new directory. If upgraded is true, the data directory looks as if an
-// earlier release had created it.
-func (s setup) load(t *testing.T, upgraded bool) (*settings.Loaded, error) {
+// load reads the setup in a new directory.
+func (s setup) load(t *testing.T) (*settings.Loaded, error) {
 	t.Helper()
 	dir := t.TempDir()
 	t.Chdir(dir)
 	for name, content := range s.files {
 		write(t, dir, name, content)
 	}
-	if upgraded {
-		write(t, dir, "data/pharos.db", "")
-	}
 	return settings.Load(nil, strings.Split(s.env, ";"))
 }
 
-func (s setup) mustLoad(t *testing.T, upgraded bool) *settings.Loaded {
+func (s setup) mustLoad(t *testing.T) *settings.Loaded {
 	t.Helper()
-	l, err := s.load(t, upgraded)
+	l, err := s.load(t)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,10 +83,9 @@ func join(signs ...[]settings.Sign) string {
 	return strings.Join(all, "\n")
 }
 
-// A takeover uses the storage and the authentication that Nacos would use. An upgraded server keeps
-// what the earlier releases used, and warns of the difference. The rows follow the start scripts and
-// settings files of Nacos and its images from 1.1 to 3.3.
-func TestTakeoverAndUpgrade(t *testing.T) {
+// A server uses the storage and the authentication that Nacos would use, whether or not it has run
+// before. The rows follow the start scripts and settings files of Nacos and its images from 1.1 to 3.3.
+func TestTakeover(t *testing.T) {
 	const (
 		db      = "mysql://db/nacos"
 		imageDB = "mysql://db:3306/nacos"
@@ -99,113 +94,103 @@ func TestTakeoverAndUpgrade(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		setup
-		takeover, upgrade string // the results of describe; upgrade is empty if it is the same
+		want string // the result of describe
 	}{
-		{"cluster without a platform", setup{env: mysqlEnv + clusterEnv}, imageDB + ", cluster", "embedded, cluster"},
-		{"default mode of the image", setup{env: mysqlEnv}, imageDB, "embedded"},
-		{"standalone without a platform", setup{env: mysqlEnv + "MODE=standalone"}, "embedded", ""},
-		{"embedded cluster", setup{env: mysqlEnv + clusterEnv + "EMBEDDED_STORAGE=embedded"}, "embedded, cluster", ""},
-		{"Kubernetes service named mysql", setup{env: clusterEnv + "MYSQL_SERVICE_HOST=10.96.0.12"}, "embedded, cluster", ""},
-		{"cluster.conf", setup{files: files{mainFile: databaseURL, "conf/cluster.conf": "a\nb\n"}}, db + ", cluster", "embedded, cluster"},
-		{"undefined placeholder", setup{clusterEnv, files{mainFile: "db.url.0=jdbc:mysql://${MYSQL_SERVICE_HOST}/x"}}, "embedded, cluster", ""},
-		{"quoted empty platform", setup{files: files{mainFile: `spring.datasource.platform=${SPRING_DATASOURCE_PLATFORM:""}`}}, "embedded", ""},
+		{"cluster without a platform", setup{env: mysqlEnv + clusterEnv}, imageDB + ", cluster"},
+		{"default mode of the image", setup{env: mysqlEnv}, imageDB},
+		{"standalone without a platform", setup{env: mysqlEnv + "MODE=standalone"}, "embedded"},
+		{"embedded cluster", setup{env: mysqlEnv + clusterEnv + "EMBEDDED_STORAGE=embedded"}, "embedded, cluster"},
+		{"Kubernetes service named mysql", setup{env: clusterEnv + "MYSQL_SERVICE_HOST=10.96.0.12"}, "embedded, cluster"},
+		{"cluster.conf", setup{files: files{mainFile: databaseURL, "conf/cluster.conf": "a\nb\n"}}, db + ", cluster"},
+		{"undefined placeholder", setup{clusterEnv, files{mainFile: "db.url.0=jdbc:mysql://${MYSQL_SERVICE_HOST}/x"}}, "embedded, cluster"},
+		{"quoted empty platform", setup{files: files{mainFile: `spring.datasource.platform=${SPRING_DATASOURCE_PLATFORM:""}`}}, "embedded"},
 		{
 			"image 1.1",
 			setup{env: clusterEnv + "MYSQL_DATABASE_NUM=2;MYSQL_MASTER_SERVICE_HOST=db;MYSQL_MASTER_SERVICE_DB_NAME=nacos;MYSQL_MASTER_SERVICE_USER=u;MYSQL_SLAVE_SERVICE_HOST=copy"},
-			imageDB + " u, mysql://copy:3306/nacos u, cluster", "embedded, cluster",
+			imageDB + " u, mysql://copy:3306/nacos u, cluster",
 		},
-		{"image 2.0.3 repeats its URL", setup{env: mysqlEnv + "MYSQL_DATABASE_NUM=2"}, imageDB + ", " + imageDB, "embedded"},
-		{"image with a platform", setup{env: mysqlEnv + "SPRING_DATASOURCE_PLATFORM=mysql;MYSQL_SERVICE_USER=u;MYSQL_DATABASE_NUM=1"}, imageDB + " u", ""},
-		{"mounted file replaces the image's", setup{"MYSQL_SERVICE_HOST=unused;MYSQL_SERVICE_DB_NAME=x", files{mainFile: databaseKeys}}, db, "mysql://unused:3306/x"},
-		{"empty platform variable", setup{"SPRING_DATASOURCE_PLATFORM=", files{mainFile: databaseKeys}}, db, "embedded"},
+		{"image 2.0.3 repeats its URL", setup{env: mysqlEnv + "MYSQL_DATABASE_NUM=2"}, imageDB + ", " + imageDB},
+		{"image with a platform", setup{env: mysqlEnv + "SPRING_DATASOURCE_PLATFORM=mysql;MYSQL_SERVICE_USER=u;MYSQL_DATABASE_NUM=1"}, imageDB + " u"},
+		{"mounted file replaces the image's", setup{"MYSQL_SERVICE_HOST=unused;MYSQL_SERVICE_DB_NAME=x", files{mainFile: databaseKeys}}, db},
+		{"empty platform variable", setup{"SPRING_DATASOURCE_PLATFORM=", files{mainFile: databaseKeys}}, db},
 		{
 			"empty placeholder before the older name",
 			setup{files: files{mainFile: "spring.sql.init.platform=${PLATFORM:}\nspring.datasource.platform=mysql\n" + databaseURL}},
-			db, "embedded",
+			db,
 		},
-		{"PostgreSQL plugin", setup{env: "SPRING_DATASOURCE_PLATFORM=postgres;DB_URL_0=jdbc:postgresql://db/n"}, "postgresql://db/n", ""},
-		{"URL without an index", setup{env: clusterEnv + "DB_URL=jdbc:postgresql://db/n;DB_USER=u"}, "postgresql://db/n u, cluster", "embedded, cluster"},
-		{"list of URLs", setup{clusterEnv, files{mainFile: "db.num=2\ndb.url=jdbc:mysql://a,b/n,jdbc:mysql://c/n"}}, "mysql://a,b/n, mysql://c/n, cluster", "embedded, cluster"},
+		{"PostgreSQL plugin", setup{env: "SPRING_DATASOURCE_PLATFORM=postgres;DB_URL_0=jdbc:postgresql://db/n"}, "postgresql://db/n"},
+		{"URL without an index", setup{env: clusterEnv + "DB_URL=jdbc:postgresql://db/n;DB_USER=u"}, "postgresql://db/n u, cluster"},
+		{"list of URLs", setup{clusterEnv, files{mainFile: "db.num=2\ndb.url=jdbc:mysql://a,b/n,jdbc:mysql://c/n"}}, "mysql://a,b/n, mysql://c/n, cluster"},
 		{
 			"names of Nacos 3.3",
 			setup{files: files{mainFile: "nacos.plugin.datasource-dialect.type=mysql\nnacos.plugin.datasource." + databaseURL + "\nnacos.plugin.datasource.db.user=u\ndb.user=old\n" +
 				"nacos.plugin.auth.type=ldap\nnacos.plugin.auth.ldap.user-dn=cn=x"}},
-			db + " u, clients, console, ldap cn=x", "embedded",
+			db + " u, clients, console, ldap cn=x",
 		},
 
-		{"profile in the file", setup{files: files{mainFile: "spring.profiles.active=a,b", "conf/application-a.properties": databaseKeys + "db.user=a", "conf/application-b.yml": "db.user: b"}}, db + " b", "embedded"},
-		{"profile in a variable", setup{"SPRING_PROFILES_ACTIVE=prod", files{"conf/application-prod.properties": loginOn}}, logins, "embedded"},
-		{"profile without a file", setup{env: "SPRING_PROFILES_ACTIVE=prod"}, "embedded", ""},
-		{"profile group", setup{files: files{mainFile: "spring.profiles.active=${ENV:prod}\nspring.profiles.group.prod=db", "conf/application-db.properties": databaseKeys}}, db, "embedded"},
-		{"profile of standalone mode", setup{"MODE=standalone", files{"conf/application-standalone.properties": databaseKeys}}, db, "embedded"},
+		{"profile in the file", setup{files: files{mainFile: "spring.profiles.active=a,b", "conf/application-a.properties": databaseKeys + "db.user=a", "conf/application-b.yml": "db.user: b"}}, db + " b"},
+		{"profile in a variable", setup{"SPRING_PROFILES_ACTIVE=prod", files{"conf/application-prod.properties": loginOn}}, logins},
+		{"profile without a file", setup{env: "SPRING_PROFILES_ACTIVE=prod"}, "embedded"},
+		{"profile group", setup{files: files{mainFile: "spring.profiles.active=${ENV:prod}\nspring.profiles.group.prod=db", "conf/application-db.properties": databaseKeys}}, db},
+		{"profile of standalone mode", setup{"MODE=standalone", files{"conf/application-standalone.properties": databaseKeys}}, db},
 		{
 			"documents",
 			setup{files: files{mainFile: "spring.profiles.active=prod\n#---\nspring.config.activate.on-profile=prod & !(eu | us)\n" + databaseKeys +
 				"#---\nspring.config.activate.on-profile=test\ndb.url.0=jdbc:mysql://test/nacos"}},
-			db, "mysql://test/nacos",
+			db,
 		},
 		{
 			"YAML",
 			setup{files: files{"conf/application.yml": "spring:\n  application:\n    name: @artifactId@\n  sql.init.platform: mysql\nshared: &shared\n  user: u\n  password: other\n" +
 				"db:\n  <<: *shared\n  password: 007\n  url:\n    - jdbc:mysql://db/nacos\n---\nspring.profiles: test\ndb.user: test"}},
-			db + " u 007", "embedded",
+			db + " u 007",
 		},
-		{"quoted index", setup{files: files{mainFile: "spring.config.import=db.properties", "conf/db.properties": "spring.sql.init.platform=mysql\ndb.url.'0'=jdbc:mysql://db/nacos"}}, db, "embedded"},
+		{"quoted index", setup{files: files{mainFile: "spring.config.import=db.properties", "conf/db.properties": "spring.sql.init.platform=mysql\ndb.url.'0'=jdbc:mysql://db/nacos"}}, db},
 		{
 			"a list is replaced as a whole",
 			setup{files: files{mainFile: databaseKeys + "db.user.0=main\nspring.config.import=optional:file:absent.yml,file:./site[.yaml]", "site": "db.user: site"}},
-			db + " site", db + " main",
+			db + " site",
 		},
-		{"circular imports", setup{files: files{mainFile: "spring.config.import=classpath:b.properties", "conf/b.properties": "spring.config.import=application.properties\n" + loginOn}}, logins, "embedded"},
-		{"configuration tree", setup{files: files{mainFile: databaseKeys + "db.user=u\nspring.config.import=configtree:secrets/", "secrets/db/password": "p\n"}}, db + " u p", db + " u"},
-		{"other name", setup{"JAVA_OPT_EXT=--spring.config.name=prod", files{"conf/prod.properties": loginOn}}, logins, "embedded"},
-		{"other location", setup{"SPRING_CONFIG_ADDITIONAL_LOCATION=file:etc/", files{"etc/application.properties": loginOn, mainFile: "nacos.core.auth.enabled=false"}}, logins, "embedded"},
-		{"--config replaces the location", setup{"PHAROS_CONFIG=my.conf;SPRING_CONFIG_LOCATION=/absent/", files{"my.conf": loginOn}}, logins, ""},
-		{"BASE_DIR", setup{"BASE_DIR=old", files{"old/conf/application.properties": loginOn}}, logins, "embedded"},
-		{"init.d", setup{files: files{"init.d/custom.properties": loginOn}}, logins, "embedded"},
-		{"custom.properties", setup{files: files{"conf/custom.properties": loginOn}}, logins, "embedded"},
+		{"circular imports", setup{files: files{mainFile: "spring.config.import=classpath:b.properties", "conf/b.properties": "spring.config.import=application.properties\n" + loginOn}}, logins},
+		{"configuration tree", setup{files: files{mainFile: databaseKeys + "db.user=u\nspring.config.import=configtree:secrets/", "secrets/db/password": "p\n"}}, db + " u p"},
+		{"other name", setup{"JAVA_OPT_EXT=--spring.config.name=prod", files{"conf/prod.properties": loginOn}}, logins},
+		{"other location", setup{"SPRING_CONFIG_ADDITIONAL_LOCATION=file:etc/", files{"etc/application.properties": loginOn, mainFile: "nacos.core.auth.enabled=false"}}, logins},
+		{"--config replaces the location", setup{"PHAROS_CONFIG=my.conf;SPRING_CONFIG_LOCATION=/absent/", files{"my.conf": loginOn}}, logins},
+		{"BASE_DIR", setup{"BASE_DIR=old", files{"old/conf/application.properties": loginOn}}, logins},
+		{"init.d", setup{files: files{"init.d/custom.properties": loginOn}}, logins},
+		{"custom.properties", setup{files: files{"conf/custom.properties": loginOn}}, logins},
 
-		{"JAVA_OPT", setup{"JAVA_OPT=-Xss1m -D -- -D" + loginOn, files{mainFile: "nacos.core.auth.enabled=false"}}, logins, "embedded"},
-		{"JAVA_OPT_EXT", setup{env: "JAVA_OPT_EXT=--" + loginOn + ";JAVA_OPT=-Dnacos.core.auth.enabled=false"}, logins, "embedded"},
-		{"JDK_JAVA_OPTIONS", setup{env: "JDK_JAVA_OPTIONS='-D" + loginOn + "'"}, logins, "embedded"},
-		{"JSON", setup{env: `SPRING_APPLICATION_JSON={"nacos":{"core.auth":{"enabled":true}}}`}, logins, "embedded"},
-		{"variable named like a property", setup{env: loginOn}, logins, "embedded"},
-		{"lower-case variable", setup{env: "nacos_core_auth_enabled=true"}, logins, "embedded"},
-		{"the start script's option is last", setup{env: "NACOS_AUTH_ENABLE=true;JAVA_OPT=-Dnacos.core.auth.enabled=false"}, logins, ""},
-		{"PHAROS_ variables win", setup{env: "PHAROS_NACOS_CORE_AUTH_ENABLED=false;JAVA_OPT=-D" + loginOn}, "embedded", ""},
-		{"standalone as an option", setup{env: clusterEnv + "JAVA_OPT=-Dnacos.standalone=true"}, "embedded", "embedded, cluster"},
-		{"members as an option", setup{env: "JAVA_OPT=-Dnacos.member.list=a,b,c"}, "embedded, cluster", "embedded"},
+		{"JAVA_OPT", setup{"JAVA_OPT=-Xss1m -D -- -D" + loginOn, files{mainFile: "nacos.core.auth.enabled=false"}}, logins},
+		{"JAVA_OPT_EXT", setup{env: "JAVA_OPT_EXT=--" + loginOn + ";JAVA_OPT=-Dnacos.core.auth.enabled=false"}, logins},
+		{"JDK_JAVA_OPTIONS", setup{env: "JDK_JAVA_OPTIONS='-D" + loginOn + "'"}, logins},
+		{"JSON", setup{env: `SPRING_APPLICATION_JSON={"nacos":{"core.auth":{"enabled":true}}}`}, logins},
+		{"variable named like a property", setup{env: loginOn}, logins},
+		{"lower-case variable", setup{env: "nacos_core_auth_enabled=true"}, logins},
+		{"the start script's option is last", setup{env: "NACOS_AUTH_ENABLE=true;JAVA_OPT=-Dnacos.core.auth.enabled=false"}, logins},
+		{"PHAROS_ variables win", setup{env: "PHAROS_NACOS_CORE_AUTH_ENABLED=false;JAVA_OPT=-D" + loginOn}, "embedded"},
+		{"standalone as an option", setup{env: clusterEnv + "JAVA_OPT=-Dnacos.standalone=true"}, "embedded"},
+		{"members as an option", setup{env: "JAVA_OPT=-Dnacos.member.list=a,b,c"}, "embedded, cluster"},
 
-		{"Nacos 3 protects its console", setup{files: files{mainFile: "nacos.server.main.port=8848\nnacos.core.auth.enabled=false"}}, "embedded, console", "embedded"},
-		{"variables of Nacos 3", setup{env: "FUNCTION_MODE=microservice;NACOS_AUTH_ENABLE=false"}, "embedded, console", "embedded"},
-		{"Nacos 3 with its console open", setup{env: "NACOS_AUTH_CONSOLE_ENABLE=false;NACOS_AUTH_ADMIN_ENABLE=false"}, "embedded", ""},
-		{"Nacos 2", setup{files: files{mainFile: "server.servlet.contextPath=/nacos\nnacos.core.auth.enabled=false"}}, "embedded", ""},
+		{"Nacos 3 protects its console", setup{files: files{mainFile: "nacos.server.main.port=8848\nnacos.core.auth.enabled=false"}}, "embedded, console"},
+		{"variables of Nacos 3", setup{env: "FUNCTION_MODE=microservice;NACOS_AUTH_ENABLE=false"}, "embedded, console"},
+		{"Nacos 3 with its console open", setup{env: "NACOS_AUTH_CONSOLE_ENABLE=false;NACOS_AUTH_ADMIN_ENABLE=false"}, "embedded"},
+		{"Nacos 2", setup{files: files{mainFile: "server.servlet.contextPath=/nacos\nnacos.core.auth.enabled=false"}}, "embedded"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			l := tt.mustLoad(t, false)
-			if got := describe(l); got != tt.takeover || join(l.Former, l.Warnings) != "" || l.Settings.Origin.Upgrade {
-				t.Errorf("takeover: got %q, want %q; warnings: %s", got, tt.takeover, join(l.Former, l.Kept, l.Warnings))
+			l := tt.mustLoad(t)
+			if got := describe(l); got != tt.want || join(l.Former, l.Warnings) != "" {
+				t.Errorf("got %q, want %q; warnings: %s", got, tt.want, join(l.Former, l.Warnings))
 			}
-			differs := tt.upgrade != ""
-			if !differs {
-				tt.upgrade = tt.takeover
-			}
-			l = tt.mustLoad(t, true)
-			if got := describe(l); got != tt.upgrade || strings.Contains(join(l.Kept), "pharos.takeover=true") != differs || !l.Settings.Origin.Upgrade {
-				t.Errorf("upgrade: got %q, want %q; warnings: %s", got, tt.upgrade, join(l.Kept))
-			}
-			for choice, want := range map[string]string{"true": tt.takeover, "false": tt.upgrade} {
-				l = setup{tt.env + ";PHAROS_TAKEOVER=" + choice, tt.files}.mustLoad(t, choice == "true")
-				if got := describe(l); got != want || len(l.Kept) > 0 {
-					t.Errorf("pharos.takeover=%s: got %q, want %q; warnings: %s", choice, got, want, join(l.Kept))
-				}
+			write(t, ".", "data/pharos.db", "")
+			l, err := settings.Load(nil, strings.Split(tt.env+";PHAROS_TAKEOVER=false", ";"))
+			if err != nil || describe(l) != tt.want {
+				t.Errorf("with existing data: got %q, want %q; error: %v", describe(l), tt.want, err)
 			}
 		})
 	}
 }
 
-// Settings that stop a takeover must not stop a server that an earlier release ran with them.
-func TestUpgradeOnlyWarnsOfNewErrors(t *testing.T) {
+func TestInvalidNacosSourcesAreRejected(t *testing.T) {
 	for want, s := range map[string]setup{
 		"nacos.core.auth.system.type": {files: files{mainFile: "nacos.plugin.auth.type=kerberos"}},
 		"spring.sql.init.platform":    {files: files{mainFile: "nacos.plugin.datasource-dialect.type=oracle"}},
@@ -214,11 +199,8 @@ func TestUpgradeOnlyWarnsOfNewErrors(t *testing.T) {
 		"YAML nodes":                  {files: files{"conf/application.yml": "a: &a [*a]"}},
 		"undefined placeholder":       {files: files{mainFile: "spring.config.import=${SITE}"}},
 	} {
-		if _, err := s.load(t, false); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("takeover: got %v, want an error about %s", err, want)
-		}
-		if got := join(s.mustLoad(t, true).Kept); !strings.Contains(got, want) {
-			t.Errorf("upgrade: got %q, want a warning about %s", got, want)
+		if _, err := s.load(t); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error about %s", err, want)
 		}
 	}
 }
@@ -231,7 +213,7 @@ func TestAmbiguousVersionWarns(t *testing.T) {
 		image + "NACOS_AUTH_ENABLE=true":  "",
 		image + "PHAROS_AUTH_MODE=off":    "",
 	} {
-		l := setup{env, files{mainFile: "nacos.core.auth.enable.userAgentAuthWhite=false"}}.mustLoad(t, false)
+		l := setup{env, files{mainFile: "nacos.core.auth.enable.userAgentAuthWhite=false"}}.mustLoad(t)
 		if got := join(l.Warnings); (got == "") != (want == "") || !strings.Contains(got, want) || len(l.Former) > 0 {
 			t.Errorf("%s: got %q, want %q", env, got, want)
 		}
@@ -243,8 +225,8 @@ func TestPublicSecretsAreIgnored(t *testing.T) {
 	stock := "SecretKey" + strings.Repeat("0123456789", 6)
 	encode := func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 	for _, tt := range []struct {
-		env             string
-		isPublic, isNew bool // isNew means that the earlier releases accepted the value
+		env      string
+		isPublic bool
 	}{
 		{env: token + privateSecret},
 		{env: token + "SecretKey" + strings.Repeat("8351902746", 6)},
@@ -252,22 +234,19 @@ func TestPublicSecretsAreIgnored(t *testing.T) {
 		{env: token + stock, isPublic: true},
 		{env: token + "your_auth_token", isPublic: true},
 		{env: token + "c2hvcnQ=", isPublic: true},
-		{env: token + stock[:59], isPublic: true, isNew: true},
-		{env: token + encode(stock[:39]), isPublic: true, isNew: true},
-		{env: token + encode(strings.Repeat("a", 32)), isPublic: true, isNew: true},
+		{env: token + stock[:59], isPublic: true},
+		{env: token + encode(stock[:39]), isPublic: true},
+		{env: token + encode(strings.Repeat("a", 32)), isPublic: true},
 		{env: "NACOS_AUTH_IDENTITY_KEY=serverIdentity;" + value + "security", isPublic: true},
 		{env: key, isPublic: true},
-		{env: key + value + "security", isPublic: true, isNew: true},
-		{env: key + value + "your_identity_value", isPublic: true, isNew: true},
-		{env: key + value + "2xxx", isPublic: true, isNew: true},
+		{env: key + value + "security", isPublic: true},
+		{env: key + value + "your_identity_value", isPublic: true},
+		{env: key + value + "2xxx", isPublic: true},
 	} {
-		for _, upgraded := range []bool{false, true} {
-			l := setup{env: tt.env}.mustLoad(t, upgraded)
-			a, isKept := l.Settings.Auth, upgraded && tt.isNew
-			ignored := a.TokenSecret+a.IdentityKey+a.IdentityValue == ""
-			if ignored != (tt.isPublic && !isKept) || ignored != (a.PublicSecrets != "") || strings.Contains(join(l.Kept), "publicly known") != isKept {
-				t.Errorf("%s, upgraded %t: ignored %t, reported %q, warnings %q", tt.env, upgraded, ignored, a.PublicSecrets, join(l.Kept))
-			}
+		a := setup{env: tt.env}.mustLoad(t).Settings.Auth
+		ignored := a.TokenSecret+a.IdentityKey+a.IdentityValue == ""
+		if ignored != tt.isPublic || ignored != (a.PublicSecrets != "") {
+			t.Errorf("%s: ignored %t, reported %q", tt.env, ignored, a.PublicSecrets)
 		}
 	}
 	// The settings file of some images has this placeholder without a default.
@@ -287,21 +266,20 @@ func TestNacos3Database(t *testing.T) {
 	const off = "NACOS_AUTH_ENABLE=false;"
 	for env, want := range map[string]settings.AuthMode{
 		off:                          settings.AuthEnforce,
-		off + "PHAROS_TAKEOVER=true": settings.AuthEnforce,
 		off + "PHAROS_AUTH_MODE=off": settings.AuthOff,
 		off + "NACOS_AUTH_CONSOLE_ENABLE=false;NACOS_AUTH_ADMIN_ENABLE=false": settings.AuthOff,
-		"": settings.AuthObserve,
+		"PHAROS_AUTH_MODE=observe": settings.AuthObserve,
 	} {
-		l := setup{env: env}.mustLoad(t, false)
+		l := setup{env: env}.mustLoad(t)
 		before := l.Settings.Auth.ConsoleAPI()
 		l.ResolveNacosVersion(true, false)
-		if l.Settings.Auth.ConsoleAPI() != before || (len(l.Kept) > 0) != (before != want) {
-			t.Errorf("%s, upgraded: the console has mode %s; warnings: %s", env, l.Settings.Auth.ConsoleAPI(), join(l.Kept))
+		if l.Settings.Auth.ConsoleAPI() != before || (len(l.Skipped) > 0) != (before != want) {
+			t.Errorf("%s, upgraded: the console has mode %s; warnings: %s", env, l.Settings.Auth.ConsoleAPI(), join(l.Skipped))
 		}
-		l = setup{env: env}.mustLoad(t, false)
+		l = setup{env: env}.mustLoad(t)
 		l.ResolveNacosVersion(true, true)
-		if l.Settings.Auth.ConsoleAPI() != want || l.Settings.Auth.AdminAPI() != want || len(l.Kept) > 0 {
-			t.Errorf("%s, taken over: the console has mode %s, want %s; warnings: %s", env, l.Settings.Auth.ConsoleAPI(), want, join(l.Kept))
+		if l.Settings.Auth.ConsoleAPI() != want || l.Settings.Auth.AdminAPI() != want || len(l.Skipped) > 0 {
+			t.Errorf("%s, taken over: the console has mode %s, want %s; warnings: %s", env, l.Settings.Auth.ConsoleAPI(), want, join(l.Skipped))
 		}
 	}
 }

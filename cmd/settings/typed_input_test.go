@@ -30,7 +30,7 @@ func TestSettingsAsPeopleTypeThem(t *testing.T) {
 		{"trailing spaces in a placeholder", setup{"HOST=db ", files{mainFile: "spring.sql.init.platform=mysql\ndb.url.0=jdbc:mysql://${HOST}:3306/nacos"}}, db, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			l := tt.mustLoad(t, false)
+			l := tt.mustLoad(t)
 			if got := describe(l); got != tt.want || len(l.Former) > 0 {
 				t.Errorf("got %q, want %q; fatal: %v", got, tt.want, l.Former)
 			}
@@ -43,21 +43,20 @@ func TestSettingsAsPeopleTypeThem(t *testing.T) {
 
 // Releases up to 0.5.0 read this file as one comment.
 func TestClusterConfWithCRKeepsTheMembersOfAnExistingServer(t *testing.T) {
-	const db, marker = "data/pharos.db", "data/pharos.takeover"
+	const db = "data/pharos.db"
 	for _, tt := range []struct {
 		name string
 		setup
 		standalone, applied bool
 	}{
-		{"standalone data of 0.4.0", setup{files: files{db: ""}}, true, false},
-		{"standalone data of 0.5.0", setup{files: files{db: "", marker: ""}}, true, false},
+		{"standalone data", setup{files: files{db: ""}}, true, false},
 		{"members in the settings file", setup{files: files{mainFile: "nacos.member.list=x,y"}}, false, false},
-		{"conversion to a cluster", setup{"MODE=cluster", files{db: "", marker: ""}}, false, true},
-		{"restart of a cluster node", setup{files: files{db: "", marker: "", "data/raft/log": ""}}, false, true},
+		{"conversion to a cluster", setup{"MODE=cluster", files{db: ""}}, false, true},
+		{"restart of a cluster node", setup{files: files{db: "", "data/raft/log": ""}}, false, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.files["conf/cluster.conf"] = "# nodes\ra\rb\r"
-			l := tt.mustLoad(t, false)
+			l := tt.mustLoad(t)
 			c, noted := l.Settings.Cluster, strings.Contains(strings.Join(l.Ignored, "\n"), "CR line ends")
 			if c.Standalone != tt.standalone || (c.ConfFile != "") != tt.applied || noted == tt.applied {
 				t.Errorf("standalone %t, cluster.conf %q, notes %q", c.Standalone, c.ConfFile, l.Ignored)

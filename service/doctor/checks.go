@@ -135,7 +135,8 @@ var checks = [...]Check{
 	},
 	{
 		"rows_left_behind", Warn, "The embedded database contains {configs} configs and {users} users, which are not served because the server uses an external database.",
-		"To copy them to the external database, stop the server and run `pharos storage migrate` with the same settings. In a cluster, run it on one node only.",
+		"To copy them to the external database, stop the server and run `pharos storage migrate` with the same settings. In a cluster, run it on one node only. " +
+			"To serve them from the embedded database again, remove the database platform from the settings and set `EMBEDDED_STORAGE=embedded`.",
 		"The server uses an external database, but the embedded database still contains configs or users.",
 	},
 	{
@@ -196,7 +197,7 @@ var checks = [...]Check{
 	{
 		"settings_ambiguous", Note, "Pharos may read these settings differently than Nacos did: {sign}.",
 		"To decide, {cure}.",
-		"The settings fit several Nacos versions that authenticate differently, or an upgraded server keeps values that Nacos would not use.",
+		"The settings fit several Nacos versions that authenticate differently.",
 	},
 	{ID: "public_secret"},
 	{

@@ -15,8 +15,8 @@ import (
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
 
-// nacos3Settings writes a settings file that release 0.4.0 and Nacos 3 read differently: Nacos
-// requires a login for its console. The identity is a placeholder that 0.4.0 accepted.
+// nacos3Settings writes a settings file of Nacos 3, which requires a login for its console. The
+// identity is a placeholder, which release 0.4.0 accepted.
 func nacos3Settings(t *testing.T) []string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "application.properties")
@@ -45,7 +45,7 @@ func restart(s *server.Server, change func(*server.Options)) {
 	s.WaitReady(wait.Limit)
 }
 
-func TestUpgradeIsNotATakeover(t *testing.T) {
+func TestNewAndUpgradedServersReadSettingsAsNacosDoes(t *testing.T) {
 	t.Parallel()
 	server.OneNode(t, "restarts the server")
 	db := mariadb.Start(t)
@@ -63,25 +63,11 @@ func TestUpgradeIsNotATakeover(t *testing.T) {
 	t.Run("upgrade", func(t *testing.T) {
 		s := server.Start(t, server.Options{Binary: server.Release(t, "0250c2ae"), Settings: db.Settings(db.Create("upgraded")), Args: nacos3Settings(t)})
 		st.Equal(t, "0.4.0", consoleStatus(t, s), http.StatusOK)
-		persistent := s.URL("/v1/ns/instance?serviceName=a&ip=127.0.0.1&port=1&ephemeral=false") // makes the server write a recovery copy
-		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, persistent, nil)
-		st.Must(t, err)
-		resp, err := http.DefaultClient.Do(req)
-		st.Must(t, err)
-		st.Must(t, resp.Body.Close())
-		conn := db.DB("upgraded")
-		wait.True(t, "the recovery copy", func() bool {
-			return conn.QueryRowContext(t.Context(), "SELECT 1 FROM pharos_copy").Scan(new(int)) == nil
-		})
-		restart(s, func(o *server.Options) { o.Binary = "" })
-		st.Equal(t, "after the upgrade", consoleStatus(t, s), http.StatusOK)
-		for _, want := range []string{"nacos.core.auth.console.enabled (default of Nacos 3)", "is publicly known", "pharos.takeover=true"} {
+		restart(s, func(o *server.Options) { o.Binary, o.Env = "", []string{"PHAROS_TAKEOVER=false"} })
+		st.Equal(t, "after the upgrade", consoleStatus(t, s), http.StatusForbidden)
+		for _, want := range []string{"public_secret", "PHAROS_TAKEOVER"} {
 			st.Equal(t, "the log has "+want, strings.Contains(s.Log(), want), true)
 		}
-		replaceDataDir(s)
-		st.Equal(t, "with a new data directory", consoleStatus(t, s), http.StatusOK)
-		restart(s, func(o *server.Options) { o.Settings["pharos.takeover"] = "true" })
-		st.Equal(t, "with pharos.takeover=true", consoleStatus(t, s), http.StatusForbidden)
 	})
 }
 

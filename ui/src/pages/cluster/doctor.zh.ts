@@ -46,7 +46,7 @@ export const checks: Record<string, [string, string]> = {
   ],
   rows_left_behind: [
     '内置数据库中有 {configs} 个配置和 {users} 个用户，使用外部数据库时不会生效。',
-    '停止服务，并以相同的服务端配置项运行 `pharos storage migrate`；集群中只需在一个节点上运行。',
+    '停止服务，并以相同的服务端配置项运行 `pharos storage migrate`；集群中只需在一个节点上运行。若要改回内置数据库，请删除数据库类型的配置项，并设置 `EMBEDDED_STORAGE=embedded`。',
   ],
   copy_failing: [
     '审批策略、调用授权、接收方、DNS 区域和持久实例未复制到外部数据库，会随数据目录一起丢失：{error}。',

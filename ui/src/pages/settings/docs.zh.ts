@@ -96,7 +96,6 @@ export const docs: Record<string, string> = {
   'pharos.rate-limit.by': '如何区分客户端：address 表示每个账号在每个地址上单独限流，account 表示同一账号的所有地址共用限额；未认证的请求始终按地址限流',
   'pharos.rate-limit.trusted-proxies': '负载均衡器所在的网段；对来自这些网段的连接，限流使用 X-Forwarded-For 中的最后一个地址或 gRPC 客户端上报的地址',
   'pharos.data.ignore-derby': '即使存在 Nacos 的 derby-data（不会读取）也启动',
-  'pharos.takeover': '按 Nacos 的方式（true）或按 Pharos 0.4.0 的方式（false）读取配置项。未设置时，最初由 0.4.0 或更早版本启动的服务端为 false，其余为 true',
   'pharos.data.dir': '存放所有持久数据的目录：数据库、密钥、锁、集群日志',
   'spring.sql.init.platform': 'mysql 或 postgresql 表示使用 db.* 指定的数据库；为空时，设置了 db.url.0 的集群使用该数据库，其余使用内嵌数据库',
   'pharos.db.layout': '外部数据库中的公共命名空间按 Nacos 1、2 还是按 3 的方式存储；为空则自动判断',
