@@ -128,29 +128,41 @@ func (p *preflight) describeRecoveryCopy(ctx context.Context) (lines []string) {
 // requiresLogin reports whether a management API in the given mode would require a login.
 func (p *preflight) requiresLogin(mode settings.AuthMode) bool {
 	a := p.startup.auth
-	return mode == settings.AuthEnforce || (mode == settings.AuthObserve && a != nil && (a.service.Settled() || p.startup.createsAdmin))
+	hasAdmin := a != nil && (a.service.Settled() || p.startup.createsAdmin)
+	return mode == settings.AuthEnforce || (mode != settings.AuthOff && hasAdmin)
+}
+
+// clientsLogIn reports whether clients would have to log in.
+func (p *preflight) clientsLogIn() bool {
+	mode := p.startup.env.settings.Auth.Client()
+	return mode != settings.AuthObserve && p.requiresLogin(mode)
 }
 
 func (p *preflight) describeLogin() []string {
-	a := &p.startup.env.settings.Auth
-	management := func(mode settings.AuthMode) string {
+	set := &p.startup.env.settings
+	a := &set.Auth
+	describe := func(mode settings.AuthMode) string {
 		switch {
+		case mode == settings.AuthLocal && set.NeedsAuthChoice():
+			return "not chosen"
 		case p.requiresLogin(mode):
 			return "required"
-		case mode == settings.AuthObserve:
-			return "required only once an administrator exists"
-		default:
+		case mode == settings.AuthOff:
 			return "not required"
+		default:
+			return "required only once an administrator exists; until then, other machines are denied"
 		}
 	}
-	clients := "not required. The Nacos 3.3 image requires it by default; to require it, set nacos.core.auth.enabled=true."
-	switch {
-	case a.Client() == settings.AuthEnforce:
-		clients = "required"
+	var clients string
+	switch mode := a.Client(); {
+	case mode == settings.AuthEnforce, mode == settings.AuthLocal:
+		clients = describe(mode)
 	case a.Mode != "":
-		clients = "not required, because pharos.auth.mode is " + string(a.Client())
+		clients = "not required, because pharos.auth.mode is " + a.Mode
+	default:
+		clients = "not required, because nacos.core.auth.enabled is false"
 	}
-	return []string{"clients: " + clients, "admin API: " + management(a.AdminAPI()), "console: " + management(a.ConsoleAPI())}
+	return []string{"clients: " + clients, "admin API: " + describe(a.AdminAPI()), "console: " + describe(a.ConsoleAPI())}
 }
 
 // describeKeyChange says what happens to the current login tokens if the signing key changes.
@@ -180,7 +192,7 @@ func (p *preflight) describeKeyChange() []string {
 // after the loss of its data directory.
 func (p *preflight) describeTokens() (lines []string) {
 	set := &p.startup.env.settings
-	if set.Auth.Client() != settings.AuthEnforce || set.Auth.TokenSecret != "" {
+	if !p.clientsLogIn() || set.Auth.TokenSecret != "" {
 		return nil
 	}
 	if isNewDataDir(set.Data.Dir) {
@@ -228,7 +240,7 @@ func (p *preflight) describeAccounts(ctx context.Context) (lines []string) {
 	add("administrators", a.Admins, nil)
 	add("cannot log in, although they have the administrator role", a.LockedAdmins, nil)
 	add("cannot log in, because the password is not a bcrypt hash", a.WithoutPassword, a.LockedAdmins)
-	if set.Auth.Client() == settings.AuthEnforce || p.requiresLogin(set.Auth.AdminAPI()) || p.requiresLogin(set.Auth.ConsoleAPI()) {
+	if p.clientsLogIn() || p.requiresLogin(set.Auth.AdminAPI()) || p.requiresLogin(set.Auth.ConsoleAPI()) {
 		add("lose access where a login is required, because they have no permission", a.WithoutPermission, nil)
 		add("limited to their permissions where a login is required", a.NonAdmins, a.WithoutPermission)
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -63,7 +64,7 @@ type startup struct {
 	ports      bool // check the ports
 	nacosHolds bool // accept ports that are in use
 
-	problems []problem
+	problems   []problem
 	embeddedDB *persistence.DB // a rehearsal of the embedded database, or nil
 	// mainDB is a rehearsal of the main database. It is nil if that database would not open, or if
 	// the server is about to open it.
@@ -86,9 +87,10 @@ type problem struct {
 // check runs all startup checks. The caller must close s.env.
 func (s *startup) check(ctx context.Context) {
 	s.add(checkNacosSettings(s.env.loaded))
+	s.checkAuthChoice()
 	usable := s.checkDataDir()
 	open := OpenEmbedded // migrates an older schema, without which the data cannot be counted
-	if s.preflight || !usable {
+	if s.preflight || len(s.problems) > 0 {
 		open = rehearseEmbedded
 	}
 	s.add(s.env.preserveStandaloneMode(ctx, open))
@@ -106,6 +108,13 @@ func (s *startup) check(ctx context.Context) {
 	// rehearsal.
 	if s.preflight || len(s.problems) > 0 {
 		s.rehearseStorage(ctx)
+	}
+}
+
+// checkAuthChoice stops a production server whose settings do not select a client mode.
+func (s *startup) checkAuthChoice() {
+	if set := &s.env.settings; set.NeedsAuthChoice() {
+		s.add(cmp.Or(s.env.loaded, &settings.Loaded{Settings: *set}).AuthChoiceError())
 	}
 }
 

@@ -156,7 +156,7 @@ func serverArgs(c *cli.Call) []string { return cli.Flag[[]string](c, "set") }
 func loadSettings(c *cli.Call) (*settings.Loaded, error) {
 	l, err := settings.Load(serverArgs(c), c.Env)
 	if e, ok := errors.AsType[*settings.Error](err); (ok && strings.HasPrefix(e.Source, "flag ")) || errors.Is(err, settings.ErrCommandLine) {
-		return nil, cli.Usagef("%w", err)
+		return l, cli.Usagef("%w", err)
 	}
 	return l, err
 }

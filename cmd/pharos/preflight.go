@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -14,6 +15,9 @@ import (
 func preflight(ctx context.Context, c *cli.Call) error {
 	var r node.Rehearsal
 	if l, err := loadSettings(c); err != nil {
+		if l != nil && l.Settings.NeedsAuthChoice() {
+			err = errors.Join(err, l.AuthChoiceError())
+		}
 		r.Err = err
 		for line := range strings.SplitSeq(err.Error(), "\n") { // one line for each invalid value
 			r.Findings.Add("settings_invalid", "", "error", line)

@@ -10,7 +10,7 @@ func (l *Loaded) applyNacosDefaults(r *sourceReader) {
 	l.Settings.NacosVersion = r.versionHint()
 	l.applyMode(r)
 	l.applyDatabase(r)
-	l.applyAuthDefaults(r)
+	l.applyAuthDefaults()
 }
 
 // versionHint returns 3 if the settings have a name that only Nacos 3 reads, 2 if they have a name that only
@@ -100,35 +100,28 @@ func (l *Loaded) isExplicitlyStandalone() bool {
 	return c.Standalone && (c.Mode == ModeStandalone || c.Said == Yes)
 }
 
-// applyAuthDefaults requires the logins that Nacos requires by default: for the admin API and the console in
-// Nacos 3, and also for clients in Nacos 3.3. It does nothing if the operator has set pharos.auth.mode=off.
-// If the version is ambiguous, warnOfAmbiguousVersion warns instead.
-func (l *Loaded) applyAuthDefaults(r *sourceReader) {
-	a := &l.Settings.Auth
-	if a.Mode == string(AuthOff) {
-		return
-	}
-	if a.Mode == "" && r.isNacos33() {
-		l.requireLogin(&a.Enabled, "enabled", "default of Nacos 3.3")
-	}
-	if l.Settings.NacosVersion == 3 {
+// applyAuthDefaults requires a login for the admin API and the console, as Nacos 3 does by default. It does
+// nothing if the operator has set pharos.auth.mode=off. If the version is ambiguous, warnOfAmbiguousVersion
+// warns instead.
+func (l *Loaded) applyAuthDefaults() {
+	if l.Settings.NacosVersion == 3 && l.Settings.Auth.Mode != string(AuthOff) {
 		l.requireManagementLogin()
 	}
 }
 
 func (l *Loaded) requireManagementLogin() {
-	l.requireLogin(&l.Settings.Auth.Admin, "admin.enabled", "default of Nacos 3")
-	l.requireLogin(&l.Settings.Auth.Console, "console.enabled", "default of Nacos 3")
+	l.requireLogin(&l.Settings.Auth.Admin, "admin.enabled")
+	l.requireLogin(&l.Settings.Auth.Console, "console.enabled")
 }
 
 // requireLogin turns on an authentication switch, unless it is set.
-func (l *Loaded) requireLogin(c *Choice, name, source string) {
+func (l *Loaded) requireLogin(c *Choice, name string) {
 	if *c != Unsaid {
 		return
 	}
 	*c = Yes
 	if l.sources != nil {
-		l.sources[authPrefix+name] = source
+		l.sources[authPrefix+name] = "default of Nacos 3"
 	}
 }
 
@@ -169,12 +162,6 @@ func (l *Loaded) warnOfAmbiguousVersion(r *sourceReader) {
 	a := &l.Settings.Auth
 	if r.env["NACOS_AUTH_TOKEN"] == "" || a.Mode != "" {
 		return
-	}
-	if a.Enabled == Unsaid {
-		l.Warnings = append(l.Warnings, Sign{
-			"NACOS_AUTH_ENABLE is unset, so clients need no authentication; the Nacos 3.3 image would require it, and earlier images would not",
-			"set NACOS_AUTH_ENABLE to true or false",
-		})
 	}
 	if a.Console == Unsaid && a.ConsoleAPI() == AuthOff {
 		l.Warnings = append(l.Warnings, Sign{

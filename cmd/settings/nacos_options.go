@@ -26,7 +26,7 @@ func (e environ) options(keys []settingDef) *propertiesFile {
 			}
 		}
 	}
-	for _, name := range []string{"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JAVA_OPT", "CUSTOM_NACOS_MEMORY", "_JAVA_OPTIONS", "JAVA_OPT_EXT"} {
+	for _, name := range optionsVariables() {
 		for word := range strings.FieldsSeq(e[name]) {
 			option, value, _ := strings.Cut(strings.Trim(word, `"'`), "=")
 			key := option[min(2, len(option)):] // without the leading "-D" or "--"
@@ -48,6 +48,11 @@ func (e environ) options(keys []settingDef) *propertiesFile {
 		return p.value == "" || strings.HasPrefix(p.key, "pharos.")
 	})
 	return mergeDocuments("", [][]property{all})
+}
+
+// optionsVariables returns the variables that hold JVM options, from lowest to highest precedence.
+func optionsVariables() []string {
+	return []string{"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JAVA_OPT", "CUSTOM_NACOS_MEMORY", "_JAVA_OPTIONS", "JAVA_OPT_EXT"}
 }
 
 // flattenJSON appends the values in a JSON tree to all, under their property names.

@@ -125,7 +125,7 @@ func TestTakeover(t *testing.T) {
 			"names of Nacos 3.3",
 			setup{files: files{mainFile: "nacos.plugin.datasource-dialect.type=mysql\nnacos.plugin.datasource." + databaseURL + "\nnacos.plugin.datasource.db.user=u\ndb.user=old\n" +
 				"nacos.plugin.auth.type=ldap\nnacos.plugin.auth.ldap.user-dn=cn=x"}},
-			db + " u, clients, console, ldap cn=x",
+			db + " u, console, ldap cn=x",
 		},
 
 		{"profile in the file", setup{files: files{mainFile: "spring.profiles.active=a,b", "conf/application-a.properties": databaseKeys + "db.user=a", "conf/application-b.yml": "db.user: b"}}, db + " b"},
@@ -208,7 +208,7 @@ func TestInvalidNacosSourcesAreRejected(t *testing.T) {
 func TestAmbiguousVersionWarns(t *testing.T) {
 	const image = "NACOS_AUTH_TOKEN=" + privateSecret + ";"
 	for env, want := range map[string]string{
-		image:                             "NACOS_AUTH_ENABLE is unset",
+		image:                             "",
 		image + "NACOS_AUTH_ENABLE=false": "NACOS_AUTH_CONSOLE_ENABLE",
 		image + "NACOS_AUTH_ENABLE=true":  "",
 		image + "PHAROS_AUTH_MODE=off":    "",

@@ -123,7 +123,7 @@ func (b *bench) openCluster(ctx context.Context) (nodes []*target, stop func(), 
 		args := append([]string{
 			"--mode", "cluster", "--bind", "127.0.0.1", "--port", strconv.Itoa(ports[i]), "--data", filepath.Join(dir, strconv.Itoa(i)),
 			"--set", "nacos.member.list=" + members, "--set", "pharos.cluster.secret=" + secret, "--set", "nacos.console.port=0",
-		}, strings.Fields(b.args)...)
+		}, b.serverArgs()...)
 		return launch(ctx, "node "+strconv.Itoa(i+1), ports[i], filepath.Join(dir, strconv.Itoa(i)+".log"), b.pharos, args...)
 	})
 	if err != nil {

@@ -40,14 +40,15 @@ func (b *bench) startOnMySQL(ctx context.Context, p serverKind) (*deployment, er
 	return c, nil
 }
 
-// nginxConfig is a bare proxy_pass in one process, with enough connections for a fleet.
+// nginxConfig is a bare proxy_pass in one process, with enough connections for a fleet. It logs no
+// requests, because they contain tokens.
 const nginxConfig = `daemon off; master_process off; pid nginx.pid; error_log stderr;
 events { worker_connections 65536; }
 http {
 	access_log off;
 	client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
 	upstream nodes { server %s; }
-	server { listen 127.0.0.1:%d backlog=4096; location / { proxy_pass http://nodes; %s } }
+	server { listen 127.0.0.1:%d backlog=4096; error_log /dev/null; location / { proxy_pass http://nodes; %s } }
 }`
 
 // startBehindNginx is like startOnMySQL, with nginx in front of the nodes.

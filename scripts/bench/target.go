@@ -96,8 +96,16 @@ func (b *bench) openOn(ctx context.Context, dir string) (*target, error) {
 
 // openAt is openOn with a given port.
 func (b *bench) openAt(ctx context.Context, dir string, port int) (*target, error) {
-	args := append([]string{"--bind", "127.0.0.1", "--port", strconv.Itoa(port), "--data", filepath.Join(dir, "data")}, strings.Fields(b.args)...)
+	args := append([]string{"--bind", "127.0.0.1", "--port", strconv.Itoa(port), "--data", filepath.Join(dir, "data")}, b.serverArgs()...)
 	return launch(ctx, "pharos", port, filepath.Join(dir, "log"), b.pharos, args...)
+}
+
+// serverArgs returns the extra arguments of a Pharos server. Unless they choose a client mode, it is observe.
+func (b *bench) serverArgs() []string {
+	if strings.Contains(b.args, "nacos.core.auth.enabled=") {
+		return strings.Fields(b.args)
+	}
+	return strings.Fields("--set pharos.auth.mode=observe " + b.args) // a later flag wins
 }
 
 // openBaseline starts the baseline server, by running this program with the bare argument.

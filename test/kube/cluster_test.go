@@ -36,9 +36,9 @@ func newScenario(t *testing.T) shell {
 }
 
 // withHelmFlags adds flags to the "helm install" in commands. It also lowers the CPU request, so that
-// the pods of all tests fit on a small node.
+// the pods of all tests fit on a small node. Clients need no login, unless flags set env.PHAROS_AUTH_MODE.
 func withHelmFlags(commands, flags string) string {
-	return strings.Replace(commands, "helm install ", "helm install --set resources.requests.cpu=10m "+flags+" ", 1)
+	return strings.Replace(commands, "helm install ", "helm install --set resources.requests.cpu=10m,env.PHAROS_AUTH_MODE=observe "+flags+" ", 1)
 }
 
 // install runs the manual's installation with extra Helm flags, and returns the administrator's

@@ -58,7 +58,7 @@ func TestNacosStatefulSet(t *testing.T) {
 	sh.run("kubectl apply -f '" + server.Root() + "/test/kube/testdata/nacos.yaml'")
 	sh.await("kubectl wait pod/nacos-0 --for 'jsonpath={.status.phase}=Running'")
 
-	sh.run(sh.manual("Replace the image in a Nacos StatefulSet", 1)[0])
+	sh.withEnv("AUTH_MODE=observe").run(sh.manual("Replace the image in a Nacos StatefulSet", 1)[0])
 	ips := sh.awaitCluster("nacos", 3)
 	wait.Eventually(t, func() error { return publish(ips[0], "after-the-move", "hello") })
 	checkStored(t, db.DB("nacos"), "after-the-move", "hello")

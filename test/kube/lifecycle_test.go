@@ -69,7 +69,7 @@ func TestScale(t *testing.T) {
 // The test is not parallel, because a write waits only half a second for the other pods.
 func TestRestartIsInvisible(t *testing.T) {
 	sh := newNamespace(t).withRelease(currentRelease(t))
-	password := sh.install("--set env.NACOS_AUTH_ENABLE=true")
+	password := sh.install("--set env.PHAROS_AUTH_MODE=") // leaves the manual's own choice
 	sh.awaitCluster("pharos", 3)
 	checker, err := oneserver.Start(t.Context(), "http://"+sh.serviceIP("pharos")+":8848/nacos", "nacos", password)
 	must(t, err)

@@ -71,6 +71,10 @@ func TestChartObjects(t *testing.T) {
 			job + ".containers[0].args[3:]", `["--keep-database"]`,
 		},
 		{
+			"ingress-nginx logs no tokens", "--set ingress.enabled=true,ingress.host=a.test",
+			`.Ingress.metadata.annotations["nginx.ingress.kubernetes.io/enable-access-log"]`, "false",
+		},
+		{
 			"pod labels do not replace the selector", `--set-json 'podLabels={"app.kubernetes.io/name":"other"}'`,
 			".StatefulSet.spec | .template.metadata.labels == .selector.matchLabels", "true",
 		},
@@ -84,11 +88,23 @@ func TestChartObjects(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", tt.name, got, tt.want)
 		}
 	}
-	sh.checkFails("helm template *.tgz --set ingress.enabled=true", "ingress.host is required")
+	sh.checkFails("helm template *.tgz --set ingress.enabled=true"+chooseAuth, "ingress.host is required")
 
 	// Only the headless Service has this label, so every pod is scraped once, even if it is unready.
 	const label = "app.kubernetes.io/component: nodes"
-	sh.checkOutput("helm template *.tgz --set serviceMonitor.enabled=true | grep -oF -e '"+label+"' -e 'clusterIP: None' | xargs", label+" clusterIP: None "+label)
+	sh.checkOutput("helm template *.tgz"+chooseAuth+" --set serviceMonitor.enabled=true | grep -oF -e '"+label+"' -e 'clusterIP: None' | xargs", label+" clusterIP: None "+label)
+}
+
+func TestChartRequiresAnAuthChoice(t *testing.T) {
+	sh := chartShell(t).packChart(sourceChart)
+	for _, values := range []string{"dns=false", "env=null", "env.NACOS_AUTH_ENABLE=", "env.NACOS_AUTH_CONSOLE_ENABLE=true", "envFrom[0].secretRef.name=own"} {
+		for _, choice := range []string{"env.NACOS_AUTH_ENABLE=true", "env.PHAROS_AUTH_MODE=observe"} {
+			sh.checkFails("helm template *.tgz --set '"+values+"'", "--set "+choice)
+		}
+	}
+	for _, values := range []string{"env.NACOS_AUTH_ENABLE=true", "env.NACOS_AUTH_ENABLE=false", "env.NACOS_CORE_AUTH_ENABLED=true", "env.PHAROS_AUTH_MODE=observe"} {
+		sh.run("helm template *.tgz --set " + values)
+	}
 }
 
 func TestChartShipsTheMonitoringFiles(t *testing.T) {
@@ -199,7 +215,7 @@ func TestChartUpgradeChecks(t *testing.T) {
 		{installed{"storage.size=10Gi", 3}, "storage.size=10G", []string{"cannot shrink"}},
 		{installed{"storage.size=1536Mi", 3}, "storage.size=1.5Gi", nil},
 	} {
-		out, err := sh.withCluster(tt.from).try("helm template pharos *.tgz --dry-run=server --disable-openapi-validation --is-upgrade --set existingSecret=own," + tt.values + " 2>&1 >/dev/null")
+		out, err := sh.withCluster(tt.from).try("helm template pharos *.tgz --dry-run=server --disable-openapi-validation --is-upgrade --set existingSecret=own," + tt.values + chooseAuth + " 2>&1 >/dev/null")
 		if (err != nil) != (tt.want != nil) {
 			t.Errorf("from %v to %s: got %q, want %q", tt.from, tt.values, out, tt.want)
 			continue

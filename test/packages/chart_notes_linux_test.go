@@ -10,12 +10,11 @@ func TestChartNotesSayWhenClientsNeedNoLogin(t *testing.T) {
 	sh, chart := chartShell(t), t.TempDir()+"/chart"
 	sh.run("cp -rL " + sourceChart + " '" + chart + "'; cd '" + chart + "/templates'; { echo 'notes: |'; sed 's/^/  /' NOTES.txt; } >notes.yaml")
 	for _, tt := range []struct{ values, want string }{
-		{"dns=false", "Clients need no login."},
+		{"env.PHAROS_AUTH_MODE=observe", "Clients need no login."},
 		{"env.NACOS_AUTH_ENABLE=false", "Clients need no login."},
 		{"env.NACOS_AUTH_ENABLE=true,env.PHAROS_AUTH_MODE=observe", "Clients need no login."},
-		{"envFrom[0].secretRef.name=own", "unless envFrom enables authentication"},
-		{"ingress.enabled=true,ingress.host=config.example", "The Ingress exposes this API outside the cluster, at config.example."},
-		{"service.type=LoadBalancer", "The LoadBalancer Service exposes"},
+		{"env.PHAROS_AUTH_MODE=observe,ingress.enabled=true,ingress.host=config.example", "The Ingress exposes this API outside the cluster, at config.example."},
+		{"env.PHAROS_AUTH_MODE=observe,service.type=LoadBalancer", "The LoadBalancer Service exposes"},
 		{"service.type=NodePort,env.NACOS_AUTH_ENABLE=true", ""},
 		{"env.PHAROS_AUTH_MODE=enforce", ""},
 	} {

@@ -100,7 +100,10 @@ func testDocker(t *testing.T, n *network, file string, last, next release) {
 	page := manualTranscripts(t, "Run with Docker", 2)
 	if file != "" {
 		page = manualTranscripts(t, "Run with Docker Compose", 2)
-		hostShell(t).forRelease(next).checkFails("PHAROS_PASSWORD= docker-compose -f "+file+" config", "set it to a ")
+		sh, config := hostShell(t).forRelease(next).withEnv("PHAROS_CLUSTER_SECRET=a"), "docker-compose -f "+file+" config"
+		sh.checkFails("NACOS_AUTH_ENABLE=true PHAROS_PASSWORD= "+config, "set it to a ")
+		sh.checkFails(config, "PHAROS_AUTH_MODE=observe")
+		sh.run("NACOS_AUTH_ENABLE=true PHAROS_AUTH_MODE=observe " + config + " | grep 'PHAROS_AUTH_MODE: observe'")
 	}
 	e := &fakeDocker{t: t, net: n, files: map[string]image{}, images: map[string]image{}, volumes: t.TempDir()}
 	defer e.down()
@@ -117,7 +120,7 @@ func testDocker(t *testing.T, n *network, file string, last, next release) {
 			sh.checkVersion(c.pid, r)
 			sh.checkOutput("stat -c %u /proc/"+c.pid, "65532")
 			sh.checkFails("touch /proc/"+c.pid+"/root/probe", "Read-only")
-			sh.await("curl -fsS -m 30 '" + c.ip + ":8848/nacos/v1/cs/configs?dataId=app&group=DEFAULT_GROUP'")
+			sh.logIn().await(`curl -fsS -m 30 --oauth2-bearer "$TOKEN" '` + c.ip + ":8848/nacos/v1/cs/configs?dataId=app&group=DEFAULT_GROUP'")
 			if i > 0 {
 				sh.await(c.exec + strings.Join(c.image.Check, " "))
 			}

@@ -11,18 +11,21 @@ import (
 	"github.com/pharos-registry/pharos/test/support/server"
 )
 
+// chooseAuth is the flag without which the chart does not render.
+const chooseAuth = " --set env.NACOS_AUTH_ENABLE=true"
+
 func allValues() string { return " -f '" + server.Root() + "/test/packages/testdata/values.yaml'" }
 
 func testValues(t *testing.T, r release) {
 	t.Helper()
 	sh := hostShell(t).forRelease(r)
-	sh.run("helm lint --strict *.tgz")
+	sh.run("helm lint --strict *.tgz" + chooseAuth)
 	sh.run("helm template *.tgz" + allValues() + ` | grep '"20000000"'`)
 	sh.checkFails("helm template *.tgz --set replicaCount=5", "replicaCount")
 	const ports = ` | grep -oP 'nodePort: \K\d+' | xargs`
-	sh.checkOutput("helm template *.tgz --set service.type=NodePort"+ports, "30848 31848")
+	sh.checkOutput("helm template *.tgz --set service.type=NodePort"+chooseAuth+ports, "30848 31848")
 	sh.checkOutput("helm template *.tgz"+allValues()+ports, "30100 31100")
-	sh.run("helm template *.tgz --set maintenance.enabled=true,maintenance.serve=true,maintenance.pod=2 | grep -F 'ordinals: {start: 2}'")
+	sh.run("helm template *.tgz" + chooseAuth + " --set maintenance.enabled=true,maintenance.serve=true,maintenance.pod=2 | grep -F 'ordinals: {start: 2}'")
 	sh.run("helm template *.tgz" + allValues() + " --set 'maintenance.enabled=true,maintenance.args={recover,--last-index,7}' | grep -F '\"--last-index\", \"7\"'")
 }
 
@@ -60,7 +63,7 @@ func testValueEffects(t *testing.T, r release) {
 func (s shell) renderObjects(flags string) string {
 	s.t.Helper()
 	all := map[string]any{}
-	for doc := range strings.SplitSeq(s.run("helm template pharos *.tgz "+flags), "\n---\n") {
+	for doc := range strings.SplitSeq(s.run("helm template pharos *.tgz "+flags+chooseAuth), "\n---\n") {
 		var object map[string]any
 		must(s.t, yaml.Unmarshal([]byte(doc), &object))
 		if !strings.Contains(doc, "clusterIP: None") {

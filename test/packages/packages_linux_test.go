@@ -152,21 +152,21 @@ func (s shell) decode(line string, into any) {
 }
 
 // runTranscript runs the commands of a transcript and checks any output that the transcript shows.
-// It returns the output of the last command.
-func (s shell) runTranscript(transcript string) (out string) {
+// It returns a shell with the variables that the commands exported.
+func (s shell) runTranscript(transcript string) shell {
 	s.t.Helper()
 	for _, command := range strings.Split("\n"+strings.ReplaceAll(transcript, "\\\n", ""), "\n$ ")[1:] {
 		line, want, _ := strings.Cut(strings.TrimSpace(command), "\n")
 		if args, ok := strings.CutPrefix(line, "docker "); ok {
 			s.docker(s, strings.Split(s.run(`printf '%s\n' `+args), "\n"))
-		} else {
-			out = s.run(line)
-			if want != "" && out != want {
-				s.t.Fatalf("$ %s\n%s\nwant\n%s", line, out, want)
-			}
+		} else if assignment, ok := strings.CutPrefix(line, "export "); ok {
+			name, _, _ := strings.Cut(assignment, "=")
+			s = s.withEnv(name + "=" + s.run(line+"; printenv "+name))
+		} else if out := s.run(line); want != "" && out != want {
+			s.t.Fatalf("$ %s\n%s\nwant\n%s", line, out, want)
 		}
 	}
-	return out
+	return s
 }
 
 // manualTranscripts returns the transcripts in a section of docs/install.md. It checks their count,
@@ -188,21 +188,28 @@ func manualTranscripts(t *testing.T, heading string, count int) (blocks []string
 
 const (
 	curl     = "curl -fsS -m 120 127.0.0.1:8848/nacos"
-	instance = "/v1/ns/instance -d 'serviceName=orders&ip=127.0.0.1&port=8848&ephemeral=false'"
+	instance = `/v1/ns/instance --oauth2-bearer "$TOKEN" -d 'serviceName=orders&ip=127.0.0.1&port=8848&ephemeral=false'`
 )
+
+// logIn returns a shell with the administrator's token in TOKEN.
+func (s shell) logIn() shell {
+	s.t.Helper()
+	return s.runTranscript(manualTranscripts(s.t, "Verify the installation", 3)[0])
+}
 
 // writeTestData stores a config and a persistent instance.
 func (s shell) writeTestData() {
 	s.t.Helper()
-	s.runTranscript(manualTranscripts(s.t, "Verify the installation", 2)[0])
+	s = s.logIn().runTranscript(manualTranscripts(s.t, "Verify the installation", 3)[1])
 	s.await(curl + instance)
 }
 
 // checkTestData checks that the data from writeTestData exists, that the administrator can log in,
-// and that the console is served.
+// that other callers are denied, and that the console is served.
 func (s shell) checkTestData() {
 	s.t.Helper()
-	s.runTranscript(manualTranscripts(s.t, "Verify the installation", 2)[1])
+	s = s.logIn().runTranscript(manualTranscripts(s.t, "Verify the installation", 3)[2])
+	s.checkFails(curl+"/v1/cs/configs -G -d 'dataId=app&group=DEFAULT_GROUP'", "403")
 	s.await(curl + instance + " -G | grep orders")
 	s.await(curl + `/v1/auth/login -d username=nacos --data-urlencode "password=$PHAROS_PASSWORD" | grep accessToken`)
 	s.run(curl + "/ | grep '<script'")

@@ -2,6 +2,7 @@ package packages
 
 import (
 	"os/exec"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -79,6 +80,13 @@ func testService(t *testing.T, format int, last, next release) {
 	sh.runTranscript(start)
 	sh.writeTestData()
 	sh.checkVersion(pid, last)
+
+	const settings = " /etc/pharos/application.properties"
+	running := sh.run("echo " + pid)
+	sh.run("sed -i 's/^nacos.core.auth.enabled/#&/'" + settings)
+	sh.checkFails(strings.TrimPrefix(install, "$ "), "pharos.auth.mode=observe")
+	sh.checkOutput("echo "+pid, running)
+	sh.run("sed -i 's/^#nacos.core.auth.enabled/nacos.core.auth.enabled/'" + settings)
 
 	sh.run("echo PHAROS_DNS_PORT=53 >/etc/pharos/environment")
 	sh.runTranscript(install)

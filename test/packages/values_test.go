@@ -70,7 +70,7 @@ var effects = map[string]valueEffect{
 	"ingress.host":        {value: `"a.test"`}, // has an effect only with ingress.enabled
 	"ingress.className":   {value: `"nginx"`, filter: ".Ingress.spec.ingressClassName", requires: withIngress},
 	"ingress.tlsSecret":   {value: `"tls"`, filter: ".Ingress.spec.tls", want: `[{"hosts":["a.test"],"secretName":"tls"}]`, requires: withIngress},
-	"ingress.annotations": {value: `{"a":"b"}`, filter: ".Ingress.metadata.annotations", requires: withIngress},
+	"ingress.annotations": {value: `{"a":"b"}`, filter: ".Ingress.metadata.annotations | {a}", requires: withIngress},
 
 	"serviceMonitor.enabled":   {value: `true`, filter: ".ServiceMonitor.spec.endpoints[0].path", want: `"/nacos/actuator/prometheus"`},
 	"serviceMonitor.labels":    {value: `{"a":"b"}`, filter: ".ServiceMonitor.metadata.labels | {a}", requires: withMonitor},

@@ -40,7 +40,7 @@ type setup struct {
 
 func newSetup(t *testing.T) *setup {
 	t.Helper()
-	return &setup{t: t, root: t.TempDir(), port: server.FreePort(t), settings: map[string]string{"pharos.doctor.min-free-disk": "0"}}
+	return &setup{t: t, root: t.TempDir(), port: server.FreePort(t), settings: map[string]string{"pharos.doctor.min-free-disk": "0", authMode: "observe"}}
 }
 
 // useDatabase creates the database, and loads a dump of persistence/testdata unless dump is "".
@@ -54,9 +54,13 @@ func (s *setup) useDatabase(db database.Server, dump string) {
 
 func (s *setup) dir() string { return filepath.Join(s.root, "data") }
 
+// set adds settings, given as alternating keys and values.
 func (s *setup) set(pairs ...string) {
 	for pair := range slices.Chunk(pairs, 2) {
 		s.settings[pair[0]] = pair[1]
+		if pair[0] == "nacos.core.auth.enabled" {
+			delete(s.settings, authMode) // it would take precedence
+		}
 	}
 }
 
@@ -85,15 +89,21 @@ func (s *setup) occupy(port int) {
 
 func loopback(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
 
-// preflight runs the command, and checks that it changes no file and no table.
-func (s *setup) preflight(flags ...string) (code int, output string) {
+// run runs a command that accepts the server's flags.
+func (s *setup) run(command string, flags ...string) (code int, output string) {
 	s.t.Helper()
-	args := []string{"preflight", "--bind", "127.0.0.1", "--port", strconv.Itoa(s.port), "--data", s.dir()}
+	args := append(strings.Fields(command), "--bind", "127.0.0.1", "--port", strconv.Itoa(s.port), "--data", s.dir())
 	for key, value := range s.settings {
 		args = append(args, "--set", key+"="+value)
 	}
+	return server.Run(s.t, nil, append(args, flags...)...)
+}
+
+// preflight runs the command, and checks that it changes no file and no table.
+func (s *setup) preflight(flags ...string) (code int, output string) {
+	s.t.Helper()
 	before := s.snapshot()
-	code, output = server.Run(s.t, nil, append(args, flags...)...)
+	code, output = s.run("preflight", flags...)
 	if diff := cmp.Diff(before, s.snapshot()); diff != "" {
 		s.t.Errorf("preflight changed the installation (-before +after):\n%s", diff)
 	}

@@ -58,7 +58,8 @@ export async function startNginx(ports, directives = '') {
   const directory = mkdtempSync(path.join(scratch, 'nginx-'));
   const address = `${outsideAddress()}:${(await freePorts(1))[0]}`;
   const remaining = [...ports];
-  const site = firstBlock('docs/production.md', 'nginx').replace(/server \S+;/g, () => `server 127.0.0.1:${remaining.shift()};`).replace(/listen \d+/, `listen ${address}`);
+  const site = firstBlock('docs/production.md', 'nginx').replace(/server \S+;/g, () => `server 127.0.0.1:${remaining.shift()};`).replace(/listen \d+/, `listen ${address}`)
+    .replace(/access_log .*/, ''); // the tests read the access log of the http block
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path tmp;`).join(' ');
   writeFileSync(path.join(directory, 'nginx.conf'), `daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
     http { ${paths} log_format upstreams '$upstream_addr $status $uri $sent_http_content_encoding'; access_log access.log upstreams; ${directives} ${site} }`);

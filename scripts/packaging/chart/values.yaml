@@ -19,7 +19,9 @@ clusterDomain: cluster.local
 # Set this if you render the chart without cluster access, as Argo CD does. Otherwise, every render generates new secrets.
 existingSecret: ""
 
-# Pharos settings as environment variables, such as NACOS_AUTH_ENABLE: true.
+# Pharos settings as environment variables. One of these two is required:
+#   NACOS_AUTH_ENABLE: true     Clients must log in.
+#   PHAROS_AUTH_MODE: observe   Applications without credentials keep working.
 # To use an external database, set SPRING_DATASOURCE_PLATFORM (mysql or postgresql), DB_URL_0 and DB_USER here,
 # and provide DB_PASSWORD through envFrom.
 env: {}
@@ -41,7 +43,7 @@ service:
   nodePort: 0
   annotations: {}
 
-# An Ingress for the console and the HTTP API. It does not forward gRPC. Enable authentication first.
+# An Ingress for the console and the HTTP API. It does not forward gRPC.
 ingress:
   enabled: false
   # Required if the Ingress is enabled.
@@ -50,6 +52,7 @@ ingress:
   className: ""
   # Name of a Secret with the TLS certificate for the host.
   tlsSecret: ""
+  # The chart turns off the access log of ingress-nginx, because SDKs put tokens in the query string.
   annotations: {}
 
 # A ServiceMonitor for the Prometheus Operator. It scrapes every pod, with the job name NAMESPACE/NAME.

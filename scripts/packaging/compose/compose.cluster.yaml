@@ -12,6 +12,8 @@ x-node: &node
     MODE: cluster
     PREFER_HOST_MODE: hostname
     NACOS_SERVERS: pharos1:8848 pharos2:8848 pharos3:8848
+    NACOS_AUTH_ENABLE: ${NACOS_AUTH_ENABLE:?set it to true, so that clients must log in; to keep applications without credentials working, also set PHAROS_AUTH_MODE=observe}
+    PHAROS_AUTH_MODE: ${PHAROS_AUTH_MODE:-}
     NACOS_AUTH_ADMIN_PASSWORD: ${PHAROS_PASSWORD:?set it to a password for the nacos administrator account}
     PHAROS_CLUSTER_SECRET: ${PHAROS_CLUSTER_SECRET:?set it to a long random secret that the nodes use to authenticate each other}
 services:

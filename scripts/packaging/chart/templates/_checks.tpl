@@ -77,3 +77,15 @@ then lose quorum also requires confirmation.
 {{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
 {{- mulf $number (get $units (trimPrefix $number .) | default 0) | int64 }}
 {{- end }}
+
+{{/* The pods do not start without a client mode. Helm cannot read envFrom, so the choice must be in env. */}}
+{{- define "pharos.checkAuthChoice" -}}
+{{- $env := .Values.env | default dict }}
+{{- $choice := "" }}
+{{- range list "PHAROS_AUTH_MODE" "NACOS_AUTH_ENABLE" "NACOS_CORE_AUTH_ENABLED" "PHAROS_NACOS_CORE_AUTH_ENABLED" }}
+{{- $choice = print $choice (get $env . | toString | trimPrefix "<nil>") }}
+{{- end }}
+{{- if not $choice }}
+{{- fail "no value says whether clients must log in. To require a login, add --set env.NACOS_AUTH_ENABLE=true. To keep applications without credentials working, add --set env.PHAROS_AUTH_MODE=observe." }}
+{{- end }}
+{{- end }}

@@ -6,7 +6,7 @@ kind: Ingress
 metadata:
   name: {{ include "pharos.name" . }}
   {{- include "pharos.metadata" . | nindent 2 }}
-  annotations: {{ $ingress.annotations | default dict | toJson }}
+  annotations: {{ merge dict ($ingress.annotations | default dict) (dict "nginx.ingress.kubernetes.io/enable-access-log" "false") | toJson }}
 spec:
   {{- with $ingress.className }}
   ingressClassName: {{ quote . }}

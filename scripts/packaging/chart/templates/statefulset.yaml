@@ -1,3 +1,4 @@
+{{- include "pharos.checkAuthChoice" . }}
 {{- include "pharos.checkUpgrade" . }}
 {{- $name := include "pharos.name" . }}
 {{- $health := print (trimSuffix "/" .Values.contextPath) "/v1/console/health" }}
