@@ -30,12 +30,6 @@ type Rehearsal struct {
 	Plan     []PlanSection   // what the server would do
 }
 
-// Preflight reports problems that would prevent a server with the given settings from starting or
-// working. It does not modify any data.
-func Preflight(ctx context.Context, l *settings.Loaded) doctor.Findings {
-	return Rehearse(ctx, l, RehearsalOptions{}).Findings
-}
-
 // Rehearse runs the server's startup checks without writing anything.
 func Rehearse(ctx context.Context, l *settings.Loaded, o RehearsalOptions) Rehearsal {
 	e := newEnv(&l.Settings, &Options{Loaded: l, Log: slog.New(slog.DiscardHandler)})

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
-	"github.com/pharos-registry/pharos/cmd/node"
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 

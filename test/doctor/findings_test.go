@@ -294,7 +294,7 @@ func TestClusterThatNeverForms(t *testing.T) {
 
 func preflight(t *testing.T, more settingMap) string {
 	t.Helper()
-	set := baseSettings(settingMap{"server.port": strconv.Itoa(server.FreePort(t)), "pharos.server.bind": "127.0.0.1"})
+	set := baseSettings(settingMap{"server.port": strconv.Itoa(server.FreePort(t)), "pharos.server.bind": "127.0.0.1", "pharos.auth.mode": "observe"})
 	maps.Copy(set, more)
 	args := []string{"preflight"}
 	for k, v := range set {

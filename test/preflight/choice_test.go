@@ -31,7 +31,7 @@ func TestProductionHasToChoose(t *testing.T) {
 			t.Parallel()
 			s := newSetup(t)
 			prepare(s)
-			s.set(authMode, "")
+			delete(s.settings, authMode)
 			advice := []string{needChoice, "--set nacos.core.auth.enabled=true", "--set pharos.auth.mode=observe"}
 
 			before := s.snapshot()
@@ -57,7 +57,7 @@ func TestOfflineCommandsNeedNoChoice(t *testing.T) {
 	s := newSetup(t)
 	s.set("nacos.member.list", loopback(s.port), "pharos.cluster.secret", ownSecret)
 	srv := s.launch()
-	s.set(authMode, "")
+	delete(s.settings, authMode)
 	code, output := s.run("cluster status")
 	st.Equal(t, "exit status of "+output, code, 0)
 	srv.Stop()
@@ -69,7 +69,7 @@ func TestOfflineCommandsNeedNoChoice(t *testing.T) {
 func TestLoginPlanOfAStandaloneServerWithoutAChoice(t *testing.T) {
 	t.Parallel()
 	s := newSetup(t)
-	s.set(authMode, "")
+	delete(s.settings, authMode)
 	code, output := s.preflight()
 	st.Equal(t, "exit status of "+output, code, 0)
 	const local = "required only once an administrator exists; until then, other machines are denied\n"
@@ -109,7 +109,8 @@ func TestEmbeddedConfigsThatAreNoLongerServed(t *testing.T) {
 	st.Equal(t, "on embedded storage again", status(http.Get(srv.URL(config))), http.StatusOK)
 	srv.Stop()
 
-	s.set("spring.datasource.platform", platform, authMode, "") // the command needs no choice
+	s.set("spring.datasource.platform", platform)
+	delete(s.settings, authMode) // the command needs no choice
 	code, output = s.run("storage migrate")
 	st.Equal(t, "exit status of "+output, code, 0)
 	s.set(authMode, "observe")

@@ -123,7 +123,7 @@ func TestTimeZonesInEmptyRoot(t *testing.T) {
 	t.Parallel()
 	root := mountEmptyRoot(t)
 	cmd := exec.CommandContext(t.Context(), "/pharos", "--bind", "127.0.0.1", "--port", strconv.Itoa(server.FreePort(t)), "--data", "/data/zones",
-		"--set", "spring.sql.init.platform=mysql", "--set", "db.num=1", "--set", "db.user.0=nacos",
+		"--set", "spring.sql.init.platform=mysql", "--set", "db.num=1", "--set", "db.user.0=nacos", "--set", "nacos.core.auth.enabled=true",
 		"--set", "db.url.0=jdbc:mysql://127.0.0.1:1/nacos?serverTimezone=Asia/Shanghai")
 	cmd.Dir, cmd.SysProcAttr = "/", &syscall.SysProcAttr{Chroot: root}
 	cmd.Env = []string{"TZ=Asia/Shanghai", "PHAROS_NOTHING=is logged"}
