@@ -76,8 +76,7 @@ func TestSetupTakesOverAnAccountOnlyWithTheCode(t *testing.T) {
 	g.insertUser(t, auth.AdminName, "")
 	g.login(t, "app", auth.AdminName)
 	g.apply(t, persistence.AddRole{Role: auth.AdminRole, User: "renamed"})
-	closed := g.call(http.MethodGet, "/nacos/v1/core/cluster/nodes", nil).Code == http.StatusForbidden
-	st.Equal(t, "the management API is closed", closed, false)
+	st.Equal(t, "management from this machine", g.call(http.MethodGet, "/nacos/v1/core/cluster/nodes", withHeaders()).Code, http.StatusOK)
 	state := g.call(http.MethodGet, "/nacos/v3/console/ext/capabilities", withHeaders()).Body.String()
 	if !strings.Contains(state, `"setupNeeded":true,"setupHere":false`) || !strings.Contains(state, `"setupReplaces":true`) {
 		t.Errorf("capabilities: %s", state)
