@@ -114,13 +114,13 @@ func TestAuthModes(t *testing.T) {
 		file               string
 		client, management settings.AuthMode
 	}{
-		{"", settings.AuthObserve, settings.AuthEnforce},
-		{"nacos.core.auth.enabled=", settings.AuthObserve, settings.AuthEnforce},
+		{"", settings.AuthLocal, settings.AuthEnforce},
+		{"nacos.core.auth.enabled=", settings.AuthLocal, settings.AuthEnforce},
 		{"nacos.core.auth.enabled=true", settings.AuthEnforce, settings.AuthEnforce},
 		{"nacos.core.auth.enabled=false", settings.AuthOff, settings.AuthOff},
 		{"nacos.core.auth.enabled=false\nnacos.core.auth.admin.enabled=true", settings.AuthOff, settings.AuthEnforce},
-		{"nacos.core.auth.console.enabled=false", settings.AuthObserve, settings.AuthEnforce},
-		{"nacos.core.auth.console.enabled=false\nnacos.core.auth.admin.enabled=false", settings.AuthObserve, settings.AuthOff},
+		{"nacos.core.auth.console.enabled=false", settings.AuthLocal, settings.AuthEnforce},
+		{"nacos.core.auth.console.enabled=false\nnacos.core.auth.admin.enabled=false", settings.AuthLocal, settings.AuthOff},
 		{"nacos.core.auth.enabled=false\npharos.auth.mode=observe", settings.AuthObserve, settings.AuthEnforce},
 	} {
 		a := mustLoad(t, tt.file, nil, nil).Settings.Auth
