@@ -16,12 +16,12 @@ import (
 
 // prometheusTargets returns the Prometheus service discovery targets that each caller receives
 // under the given auth setting. A denied caller maps to nil.
-func prometheusTargets(t *testing.T, enabled settings.Choice) map[string][]string {
+func prometheusTargets(t *testing.T, mode settings.AuthMode) map[string][]string {
 	t.Helper()
 	set := settings.Default()
 	set.Data.Dir = t.TempDir()
 	set.Cluster.Standalone = true
-	set.Auth.Enabled, set.Auth.TokenSecret = enabled, testSecret
+	set.Auth.Mode, set.Auth.TokenSecret = string(mode), testSecret
 	set.Metrics.Discovery = true
 	n, err := New(set, Options{Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -99,20 +99,19 @@ func TestPrometheusTargetsAreFilteredByPermission(t *testing.T) {
 		everybody[caller] = all
 	}
 	for _, c := range []struct {
-		name    string
-		enabled settings.Choice
-		want    map[string][]string
+		mode settings.AuthMode
+		want map[string][]string
 	}{
-		{"enforce", settings.Yes, map[string][]string{
+		{settings.AuthEnforce, map[string][]string{
 			"anonymous": nil, "admin": all, "one service": {"192.0.2.1:1"}, "one group": {"192.0.2.1:1", "192.0.2.2:1"},
 			"one namespace": {"192.0.2.4:1"}, "configs": {}, "no role": {},
 		}},
-		{"observe", settings.Unsaid, everybody},
-		{"off", settings.No, everybody},
+		{settings.AuthObserve, everybody},
+		{settings.AuthOff, everybody},
 	} {
-		t.Run(c.name, func(t *testing.T) {
+		t.Run(string(c.mode), func(t *testing.T) {
 			t.Parallel()
-			if d := cmp.Diff(c.want, prometheusTargets(t, c.enabled)); d != "" {
+			if d := cmp.Diff(c.want, prometheusTargets(t, c.mode)); d != "" {
 				t.Error(d)
 			}
 		})
@@ -167,13 +166,14 @@ func TestManagementModes(t *testing.T) {
 		before, after int // status of an unauthenticated config search
 		client        int // status of an unauthenticated read of a missing config
 	}{
-		{"nothing said", func(*settings.Auth) {}, 200, 403, 404},
+		{"nothing said", func(*settings.Auth) {}, 403, 403, 403},
+		{"observe", func(a *settings.Auth) { a.Mode = "observe" }, 403, 403, 404},
 		{"off", func(a *settings.Auth) { a.Enabled = settings.No }, 200, 200, 404},
 		{"on", func(a *settings.Auth) { a.Enabled = settings.Yes }, 403, 403, 403},
-		{"3.x: admin on", func(a *settings.Auth) { a.Admin = settings.Yes }, 403, 403, 404},
-		{"3.x: admin off", func(a *settings.Auth) { a.Admin = settings.No }, 200, 200, 404},
-		{"3.x: console on", func(a *settings.Auth) { a.Console = settings.Yes }, 403, 403, 404},
-		{"3.x: admin off, console on", func(a *settings.Auth) { a.Admin, a.Console = settings.No, settings.Yes }, 200, 200, 404},
+		{"3.x: admin on", func(a *settings.Auth) { a.Admin = settings.Yes }, 403, 403, 403},
+		{"3.x: admin off", func(a *settings.Auth) { a.Admin = settings.No }, 200, 200, 403},
+		{"3.x: console on", func(a *settings.Auth) { a.Console = settings.Yes }, 403, 403, 403},
+		{"3.x: admin off, console on", func(a *settings.Auth) { a.Admin, a.Console = settings.No, settings.Yes }, 200, 200, 403},
 		{"3.x: clients off, admin on", func(a *settings.Auth) { a.Enabled, a.Admin = settings.No, settings.Yes }, 403, 403, 404},
 		{"3.x: clients on, admin off", func(a *settings.Auth) { a.Enabled, a.Admin = settings.Yes, settings.No }, 200, 200, 403},
 		{"mode enforce", func(a *settings.Auth) { a.Mode = "enforce" }, 403, 403, 403},

@@ -27,6 +27,11 @@ func newNode(t *testing.T, change func(*settings.Settings)) testNode {
 	return testNode{Node: n, tokens: map[string]string{}}
 }
 
+// withoutAuth opens a node to the test's requests, which appear to come from another machine.
+func withoutAuth(s *settings.Settings) { s.Auth.Enabled = settings.No }
+
+func inObserveMode(s *settings.Settings) { s.Auth.Mode = string(settings.AuthObserve) }
+
 // Only a direct request from localhost can create the first administrator without the setup code.
 // Remote, proxied and cross-origin requests need the code.
 func TestFirstAdministratorSetupCode(t *testing.T) {
@@ -76,15 +81,15 @@ func TestFirstAdministratorSetupCode(t *testing.T) {
 	}
 }
 
-// Until an administrator exists, the management API is open, except for changes to users, roles and
-// permissions. Afterward, it requires authentication.
+// In observe mode, the management API is open to the server's machine until an administrator exists,
+// except for changes to users, roles and permissions. Afterward, it requires authentication.
 func TestBeforeTheFirstAdministrator(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, inObserveMode)
 	base := g.env.settings.Server.ContextPath
 	checkDenied := func(method, path string, want bool) {
 		t.Helper()
-		if w := g.call(method, base+path, nil); (w.Code == http.StatusForbidden) != want {
+		if w := g.call(method, base+path, fromLocalhost); (w.Code == http.StatusForbidden) != want {
 			t.Errorf("%s %s: %d %s, want refused %v", method, path, w.Code, w.Body, want)
 		}
 	}
@@ -114,7 +119,8 @@ func TestAuthModes(t *testing.T) {
 		login         string // login_page_enabled with an administrator
 		request       string // auth_admin_request without an administrator
 	}{
-		"nothing said": {func(*settings.Auth) {}, seen{true, true}, seen{true, false}, "false", "true", "false"},
+		"nothing said": {func(*settings.Auth) {}, seen{false, false}, seen{false, false}, "true", "true", "false"},
+		"only observe": {func(a *settings.Auth) { a.Mode = "observe" }, seen{true, false}, seen{true, false}, "false", "true", "false"},
 		"false":        {func(a *settings.Auth) { a.Enabled = settings.No }, seen{true, true}, seen{true, true}, "false", "false", "false"},
 		"true":         {func(a *settings.Auth) { a.Enabled = settings.Yes }, seen{false, false}, seen{false, false}, "true", "true", "true"},
 		"mode off":     {func(a *settings.Auth) { a.Mode = "off" }, seen{true, true}, seen{true, true}, "false", "false", "false"},
@@ -127,7 +133,7 @@ func TestAuthModes(t *testing.T) {
 			func(a *settings.Auth) { a.Enabled, a.Admin = settings.Yes, settings.No }, seen{false, true}, seen{false, true}, "true", "true", "true",
 		},
 		"3.x: console true": {
-			func(a *settings.Auth) { a.Console = settings.Yes }, seen{true, false}, seen{true, false}, "false", "true", "false",
+			func(a *settings.Auth) { a.Console = settings.Yes }, seen{false, false}, seen{false, false}, "true", "true", "false",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

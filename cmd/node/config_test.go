@@ -38,6 +38,7 @@ func newHTTPNodeWith(tb testing.TB, set settings.Settings) *httpNode {
 	tb.Helper()
 	set.Data.Dir = tb.TempDir()
 	set.Cluster.Standalone = true
+	inObserveMode(&set)
 	n, err := New(set, Options{Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		tb.Fatal(err)

@@ -19,6 +19,7 @@ import (
 // in 10,000 services.
 func BenchmarkConsole(b *testing.B) {
 	set := settings.Default()
+	withoutAuth(&set)
 	set.Data.Dir, set.Cluster.Standalone = b.TempDir(), true
 	n, err := New(set, Options{Log: slog.New(slog.DiscardHandler)})
 	if err != nil {

@@ -74,7 +74,7 @@ func TestBulkPlanPermissions(t *testing.T) {
 
 func TestInvalidBulkPlans(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	many := func(n int) string {
 		names := []string{}
 		for i := range n {

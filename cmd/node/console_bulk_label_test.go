@@ -14,7 +14,7 @@ import (
 // after planning, and it can be undone.
 func TestBulkLabelConfigs(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	g.publish(t, "public", "a.yaml", "a: 1", "type", "yaml", "desc", "why", "appName", "shop", "tags", "x,y")
 	g.publish(t, "public", "b.txt", "b", "type", "text", "appName", "till", "tags", "y,new")
 	g.publish(t, "public", "c.txt", "c", "type", "text")
@@ -59,7 +59,7 @@ func TestBulkLabelConfigs(t *testing.T) {
 // Filter parameters, such as tags, must not be confused with the values to set, such as setTags.
 func TestBulkLabelByFilter(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	g.publish(t, "public", "a", "a: 1", "type", "text", "tags", "x")
 	g.publish(t, "public", "b", "b: 1", "type", "text", "tags", "x,y")
 	g.publish(t, "public", "c", "c: 1", "type", "text", "tags", "y")
@@ -115,7 +115,7 @@ func TestBulkLabelPermissions(t *testing.T) {
 // requires them.
 func TestBulkLabelObeysNamespacePolicy(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	g.publish(t, "public", "a", "a: 1")
 	g.setPolicy(t, "public", "protected", "true", "noteRequired", "true")
 	p := g.mustBulk(t, "", "/plan", form("action", "config.label", "setDesc", "new", "selection", configSelection("a")))

@@ -124,7 +124,7 @@ func configSelection(names ...string) string {
 // configs that changed after planning, and can be undone.
 func TestBulkDeleteConfigs(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	g.publish(t, "public", "a.yaml", "a: 1", "type", "yaml", "desc", "why", "appName", "shop", "tags", "x,y")
 	g.publish(t, "public", "b.json", "{}", "type", "json")
 	g.publish(t, "public", "c.txt", "first")
@@ -200,7 +200,7 @@ func checkBulkAuditRecords(t *testing.T, g testNode) {
 // overwritten configs.
 func TestBulkCloneConfigs(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	g.seedTwoNamespaces(t, map[string]string{"new.yaml": "n: 1", "same.yaml": "s: 1", "old.yaml": "o: 2"}, map[string]string{"same.yaml": "s: 1", "old.yaml": "o: 1"})
 	original := g.getConfig(t, "dev", "old.yaml")
 	chosen := configSelection("new.yaml", "same.yaml", "old.yaml")
@@ -243,7 +243,7 @@ func TestBulkCloneConfigs(t *testing.T) {
 // restores the exact previous overrides.
 func TestBulkUpdateInstances(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	register(t, g, "order", "192.0.2.1", "&weight=3")
 	register(t, g, "pay", "192.0.2.1", "&enabled=false")
 	register(t, g, "stock", "192.0.2.1", "")
@@ -303,7 +303,7 @@ func TestBulkUpdateInstances(t *testing.T) {
 // them.
 func TestBulkDeleteServices(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	for _, name := range []string{"empty", "filled", "soon"} {
 		if w := g.call(http.MethodPost, "/nacos/v1/ns/service?protectThreshold=0.5&metadata=a%3Db&serviceName="+name, nil); w.Code != http.StatusOK {
 			t.Fatal(w.Body)

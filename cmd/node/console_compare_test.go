@@ -44,7 +44,7 @@ func (tn testNode) seedTwoNamespaces(t *testing.T, left, right map[string]string
 
 func TestCompareNamespaces(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	many := strings.Builder{}
 	for i := range 60 {
 		many.WriteString("k" + strconv.Itoa(i) + "=1\n")

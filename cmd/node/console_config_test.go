@@ -55,7 +55,7 @@ type conflictResponse struct {
 // current content, for a merge.
 func TestPublishCompareAndSet(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	var first, second struct{ MD5, ID, Version string }
 	if status, _ := g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 1", "expect", "absent", "type", "yaml", "tags", "x,y", "desc", "why"), &first); status != 200 || first.MD5 == "" || first.Version == "" {
 		t.Fatalf("%d %+v", status, first)
@@ -98,7 +98,7 @@ type versionRow struct {
 // TestConfigVersions lists a config's versions with various page sizes and restores one of them.
 func TestConfigVersions(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	md5s := []string{}
 	for i := range 4 {
 		var p struct{ MD5 string }
@@ -157,7 +157,7 @@ func TestConfigVersions(t *testing.T) {
 
 func TestRestoreFromRecycleBin(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 1", "expect", "absent"), nil)
 	g.callConsole(t, http.MethodDelete, "/config", configForm("expect", "any"), nil)
 	var bin, all struct{ Items []versionRow }
@@ -180,7 +180,7 @@ func TestRestoreFromRecycleBin(t *testing.T) {
 
 func TestPromoteRollout(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	var formal, gray struct{ MD5 string }
 	g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 1", "expect", "absent"), &formal)
 	if status, _ := g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 2", "expect", "absent", "betaIps", "192.0.2.1"), &gray); status != 200 || gray.MD5 == formal.MD5 {
@@ -214,7 +214,7 @@ func TestPromoteRollout(t *testing.T) {
 // list.
 func TestConfigList(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	for i := range 30 {
 		f := form("groupName", fmt.Sprint("G", i%3), "dataId", fmt.Sprintf("c%02d.yaml", i), "content", strings.Repeat("x", i+1)+"needle"+strconv.Itoa(i%2), "expect", "absent",
 			"type", []string{"yaml", "json"}[i%2], "appName", fmt.Sprint("app", i%5), "tags", fmt.Sprint("t", i%4))

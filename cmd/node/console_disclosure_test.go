@@ -104,14 +104,14 @@ func TestConsolePortMasksSecrets(t *testing.T) {
 // off.
 func TestConsolePortMasksSecretsWithoutClientAuth(t *testing.T) {
 	t.Parallel()
-	for _, clients := range []settings.Choice{settings.Unsaid, settings.No} {
+	for _, clients := range []settings.AuthMode{settings.AuthObserve, settings.AuthOff} {
 		g := newNode(t, func(s *settings.Settings) {
-			s.Console.Mask, s.Auth.Enabled, s.Auth.Console = true, clients, settings.Yes
+			s.Console.Mask, s.Auth.Mode, s.Auth.Console = true, string(clients), settings.Yes
 		})
 		const target = "/v1/cs/configs?dataId=a&group=G"
 		g.call(http.MethodPost, "/nacos"+target+"&content=password=Hunter", nil)
 		if got := g.callConsolePort(t, "", http.MethodGet, target, ""); got.Body != "password="+mask.Token {
-			t.Errorf("with nacos.core.auth.enabled=%s: %+v", clients, got)
+			t.Errorf("in %s mode: %+v", clients, got)
 		}
 	}
 }
@@ -187,7 +187,7 @@ func TestEventStreamOmitsHiddenNamespaces(t *testing.T) {
 
 func TestUnauthenticatedEventStreamClosesAfterSetup(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	feed := g.openEventStream(t, "")
 	g.insertUser(t, auth.AdminName, auth.AdminRole)
 	g.announceChange(t, live.Topic{Kind: live.Configs, Namespace: "hall"})

@@ -268,7 +268,7 @@ func TestReveal(t *testing.T) {
 	if r := g.lastAuditRecord(t, path); r.User != "reader" || r.Outcome != audit.Denied {
 		t.Errorf("a refusal is written down as %+v", r)
 	}
-	open := newNode(t, nil)
+	open := newNode(t, withoutAuth)
 	if status, key := open.callConsole(t, http.MethodPost, "/config/reveal", configForm(), nil); status != http.StatusNotImplemented || key != "unsupported" {
 		t.Errorf("where nothing is hidden: %d %s", status, key)
 	}

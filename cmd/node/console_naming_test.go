@@ -52,7 +52,7 @@ func (tn testNode) instances(t *testing.T, more ...string) []instanceRow {
 func TestInstanceOverrides(t *testing.T) {
 	t.Parallel()
 	began := time.Now().UnixMilli()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	register(t, g, "order", "192.0.2.1", "&weight=3&metadata=zone%3Da")
 	register(t, g, "order", "192.0.2.2", "")
 	register(t, g, "pay", "192.0.2.1", "")
@@ -108,7 +108,7 @@ func TestInstanceOverrides(t *testing.T) {
 // 3,000 services.
 func TestServiceList(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	const n = 3000
 	for i := range n {
 		register(t, g, fmt.Sprintf("s%04d", i), "192.0.2.1", "")
@@ -227,7 +227,7 @@ func TestConfigConvergence(t *testing.T) {
 func TestUnhealthyInstanceCauses(t *testing.T) {
 	t.Parallel()
 	began := time.Now().UnixMilli()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() { done <- g.naming.service.Run(ctx) }()
@@ -260,7 +260,7 @@ func TestUnhealthyInstanceCauses(t *testing.T) {
 // disables the last instance carries a warning.
 func TestFullyDisabledServiceIsReported(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	register(t, g, "pay", "192.0.2.1", "&namespaceId=prod")
 	register(t, g, "pay", "192.0.2.2", "&namespaceId=prod")
 	off := func(ip string) string {

@@ -13,7 +13,7 @@ import (
 // TestOverview checks the overview's verdict, counts, problems and namespace filter.
 func TestOverview(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	register(t, g, "well", "192.0.2.1", "")
 	register(t, g, "sick", "192.0.2.1", "&healthy=false")
 	g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 1", "expect", "absent"), nil)
@@ -85,7 +85,7 @@ func TestConsoleListsAreFilteredByPermission(t *testing.T) {
 
 func TestSearch(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	register(t, g, "order", "192.0.2.33", "")
 	g.callConsole(t, http.MethodPost, "/config/publish", configForm("content", "a: 1\nhost: redis.internal\n", "expect", "absent", "desc", "of orders"), nil)
 	for query, want := range map[string][]string{
@@ -165,7 +165,7 @@ func TestConsoleMetrics(t *testing.T) {
 // sample and settings endpoints.
 func TestConsoleAdminEndpoints(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	var cl struct {
 		Mode  string
 		Nodes []struct {
@@ -240,7 +240,7 @@ func TestConsoleAdminEndpoints(t *testing.T) {
 
 func TestSamplesOnTheConsolePortNameTheAPIPort(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	r := g.callConsolePort(t, "", http.MethodGet, "http://registry.test:8080/v3/console/ext/samples?dataId=a", "")
 	if want := "registry.test:" + strconv.Itoa(g.env.settings.Server.Port); !strings.Contains(r.Body, want) || strings.Contains(r.Body, ":8080") {
 		t.Errorf("want samples with %s, got %s", want, r.Body)

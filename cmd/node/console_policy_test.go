@@ -30,7 +30,7 @@ func (tn testNode) setPolicy(t *testing.T, ns string, more ...string) (out []pol
 // TestNamespacePolicies checks that a policy is validated, stored, and deleted with its namespace.
 func TestNamespacePolicies(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	g.seedTwoNamespaces(t, nil, nil)
 	g.setPolicy(t, "dev", "color", "green")
 	got := g.setPolicy(t, "public", "protected", "true", "noteRequired", "true", "color", "red", "label", " Prod 一 ")
@@ -67,7 +67,7 @@ func TestNamespacePolicies(t *testing.T) {
 // client APIs are unaffected.
 func TestProtectedNamespace(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	g.seedTwoNamespaces(t, map[string]string{"a.yaml": "a: 1", "b.yaml": "b: 1"}, map[string]string{"a.yaml": "a: 2"})
 	gone := g.mustBulk(t, "", "/plan", form("action", "config.delete", "selection", configSelection("b.yaml")))
 	copied := g.mustBulk(t, "", "/plan", form("action", "config.clone", "namespaceId", "dev", "targetNamespaceId", "public", "policy", "OVERWRITE", "selection", configSelection("a.yaml")))
@@ -130,7 +130,7 @@ func (tn testNode) configVersions(t *testing.T) []noteRow {
 // A change note is required if the namespace policy says so, and appears in the version list.
 func TestChangeNotes(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	publish := func(content string, more ...string) (int, string) {
 		t.Helper()
 		return g.callConsole(t, http.MethodPost, "/config/publish", configForm(append([]string{"content", content, "expect", "any"}, more...)...), nil)

@@ -66,7 +66,7 @@ func TestPreferences(t *testing.T) {
 	if w := g.call(http.MethodGet, consoleAPI+"/prefs", asConsole(withCookie(g.openSession(t, "no+role")))); !strings.Contains(w.Body.String(), `"data":{}`) {
 		t.Errorf("who has the name of one who was removed inherits %s", w.Body)
 	}
-	open := newNode(t, nil)
+	open := newNode(t, withoutAuth)
 	if w := open.call(http.MethodGet, "/nacos/v3/console/ext/prefs", asConsole()); w.Code != http.StatusUnauthorized {
 		t.Errorf("without authentication: %d %s", w.Code, w.Body)
 	}

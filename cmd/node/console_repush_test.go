@@ -43,7 +43,7 @@ func (tn testNode) addListeners(t *testing.T, addresses ...string) map[string]*c
 // A repush notifies only the selected clients.
 func TestRepush(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	clients := g.addListeners(t, "192.0.2.1:5", "192.0.2.1:6", "192.0.2.2:5")
 	var out struct {
 		Told    int
@@ -96,7 +96,7 @@ func TestRepush(t *testing.T) {
 // another rollout takes precedence.
 func TestRolloutRulePreview(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	g.addListeners(t, "192.0.2.1:5", "192.0.2.1:6/blue", "192.0.2.2:5/blue", "192.0.2.3:5/green", "192.0.2.4:5")
 	type match struct {
 		Address string

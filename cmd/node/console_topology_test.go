@@ -51,7 +51,7 @@ func subscribeUDP(t *testing.T, g testNode, service, ip, app string) {
 
 func TestTopology(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	register(t, g, "order", "192.0.2.1", "")
 	register(t, g, "stock", "192.0.2.2", "")
 	register(t, g, "stock", "192.0.2.3", "&healthy=false")
@@ -111,7 +111,7 @@ func TestTopology(t *testing.T) {
 // nodes.
 func TestTopologyIsBounded(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	for i := range 200 {
 		register(t, g, fmt.Sprint("s", i), fmt.Sprint("192.0.2.", i), "")
 	}
@@ -142,7 +142,7 @@ func TestTopologyIsBounded(t *testing.T) {
 // Twenty applications each register 8 services, and subscribe to the same 100 others.
 func TestTopologyCountsEveryDependent(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, nil)
+	g := newNode(t, withoutAuth)
 	registry := g.naming.service
 	for ns, x := range map[string]struct {
 		prefix  string

@@ -30,9 +30,10 @@ func (w *benchWriter) SetReadDeadline(time.Time) error { return nil }
 func (w *benchWriter) WriteHeader(code int) { w.status = code }
 
 // BenchmarkHot measures the most frequent requests without a socket. It covers routing, parsing,
-// authorization with default settings, the handler and response encoding.
+// authorization in observe mode, the handler and response encoding.
 func BenchmarkHot(b *testing.B) {
 	set := settings.Default()
+	inObserveMode(&set)
 	set.Data.Dir = b.TempDir()
 	set.Cluster.Standalone = true
 	n, err := New(set, Options{Log: slog.New(slog.DiscardHandler)})

@@ -17,6 +17,7 @@ import (
 func namingAPI(tb testing.TB) (*controller.API, *naming.Service) {
 	tb.Helper()
 	set := settings.Default()
+	withoutAuth(&set)
 	set.Data.Dir = tb.TempDir()
 	n, err := New(set, Options{Log: slog.New(slog.DiscardHandler)})
 	if err != nil {

@@ -47,7 +47,7 @@ func newConfigItem(r *config.Row) configItem {
 func newConfigDetail(r *config.Row) configDetail {
 	d := configDetail{
 		configItem: newConfigItem(r), CreateTime: r.Modified.UnixMilli(), ModifyTime: r.Modified.UnixMilli(),
-		CreateUser: r.SrcUser, CreateIP: r.SrcIP, Desc: r.Desc, Use: r.Use, Effect: r.Effect, Schema: r.Schema, ConfigTags: r.Tags,
+		CreateUser: nacosAuthor(r.SrcUser), CreateIP: r.SrcIP, Desc: r.Desc, Use: r.Use, Effect: r.Effect, Schema: r.Schema, ConfigTags: r.Tags,
 	}
 	d.MD5 = &r.MD5
 	return d
@@ -72,7 +72,7 @@ func newConfigCatalog(r *config.Row) *configCatalog {
 		return nil
 	}
 	at := r.Modified.UnixMilli()
-	return &configCatalog{at, at, r.SrcUser, r.SrcIP, r.Desc, r.Use, r.Effect, r.Type, r.Schema, r.Tags}
+	return &configCatalog{at, at, nacosAuthor(r.SrcUser), r.SrcIP, r.Desc, r.Use, r.Effect, r.Type, r.Schema, r.Tags}
 }
 
 // betaDetail is a beta version and the addresses that receive it.
@@ -120,7 +120,7 @@ type historyItem struct {
 func newHistoryItem(h *config.HistoryRow) historyItem {
 	return historyItem{
 		ID: strconv.FormatInt(h.NID, 10), LastID: -1, DataID: h.DataID, Group: h.Group, Tenant: h.Tenant, AppName: h.AppName,
-		SrcIP: h.SrcIP, SrcUser: h.SrcUser, OpType: h.Op, PublishType: h.PublishType, GrayName: h.GrayName, ExtInfo: h.ExtInfo,
+		SrcIP: h.SrcIP, SrcUser: nacosAuthor(h.SrcUser), OpType: h.Op, PublishType: h.PublishType, GrayName: h.GrayName, ExtInfo: nacosExtInfo(h.ExtInfo),
 		CreatedTime: stamp(h.Created), LastModifiedTime: stamp(h.Modified),
 	}
 }
@@ -160,18 +160,18 @@ type historyDetail struct {
 func newHistoryDetail(h *config.HistoryRow, after *config.After) historyDetail {
 	d := historyDetail{
 		ID: h.NID, LastID: -1, DataID: h.DataID, Group: h.Group, Tenant: h.Tenant, OpType: h.Op, PublishType: h.PublishType,
-		GrayName: h.GrayName, AppName: h.AppName, SrcIP: h.SrcIP, SrcUser: h.SrcUser,
+		GrayName: h.GrayName, AppName: h.AppName, SrcIP: h.SrcIP, SrcUser: nacosAuthor(h.SrcUser),
 		CreatedTime: stamp(h.Created), LastModifiedTime: stamp(h.Modified),
 	}
 	var empty string
 	if h.Op == "I" {
 		d.OriginalMD5, d.OriginalContent, d.OriginalEncryptedDataKey, d.OriginalExtInfo = &empty, &empty, &empty, &empty
-		d.UpdatedMD5, d.UpdatedContent, d.UpdatedEncryptedDataKey, d.UpdateExtInfo = &h.MD5, &h.Content, &h.EncryptedDataKey, h.ExtInfo
+		d.UpdatedMD5, d.UpdatedContent, d.UpdatedEncryptedDataKey, d.UpdateExtInfo = &h.MD5, &h.Content, &h.EncryptedDataKey, nacosExtInfo(h.ExtInfo)
 		return d
 	}
-	d.OriginalMD5, d.OriginalContent, d.OriginalEncryptedDataKey, d.OriginalExtInfo = &h.MD5, &h.Content, &h.EncryptedDataKey, h.ExtInfo
+	d.OriginalMD5, d.OriginalContent, d.OriginalEncryptedDataKey, d.OriginalExtInfo = &h.MD5, &h.Content, &h.EncryptedDataKey, nacosExtInfo(h.ExtInfo)
 	if after != nil {
-		d.UpdatedMD5, d.UpdatedContent, d.UpdatedEncryptedDataKey, d.UpdateExtInfo = &after.MD5, &after.Content, &after.EncryptedKey, after.ExtInfo
+		d.UpdatedMD5, d.UpdatedContent, d.UpdatedEncryptedDataKey, d.UpdateExtInfo = &after.MD5, &after.Content, &after.EncryptedKey, nacosExtInfo(after.ExtInfo)
 	}
 	return d
 }

@@ -48,7 +48,7 @@ type configFull struct {
 func newConfigFull(r *config.Row) configFull {
 	b := newConfigBasic(r)
 	b.Created, b.Modified = r.Modified.UnixMilli(), r.Modified.UnixMilli()
-	return configFull{b, r.Content, r.Desc, &r.EncryptedDataKey, r.SrcUser, r.SrcIP, r.Tags, *cmp.Or(r.Schema, new(""))}
+	return configFull{b, r.Content, r.Desc, &r.EncryptedDataKey, nacosAuthor(r.SrcUser), r.SrcIP, r.Tags, *cmp.Or(r.Schema, new(""))}
 }
 
 func (a *configAPI) getV3(q *middleware.Request) (any, error) {

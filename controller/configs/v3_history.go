@@ -36,12 +36,12 @@ func newVersionBasic(h *config.HistoryRow) versionBasic {
 			ID: strconv.FormatInt(h.NID, 10), Namespace: service.NamespaceID(h.Tenant), Group: h.Group, DataID: h.DataID, AppName: h.AppName,
 			Created: h.Created.UnixMilli(), Modified: h.Modified.UnixMilli(),
 		},
-		h.SrcIP, h.SrcUser, h.Op, h.PublishType,
+		h.SrcIP, nacosAuthor(h.SrcUser), h.Op, h.PublishType,
 	}
 }
 
 func newVersionFull(h *config.HistoryRow) versionFull {
-	v := versionFull{newVersionBasic(h), h.Content, h.EncryptedDataKey, h.GrayName, h.ExtInfo, config.ReleaseOf(h).Note, config.SchemaOf(h)}
+	v := versionFull{newVersionBasic(h), h.Content, h.EncryptedDataKey, h.GrayName, nacosExtInfo(h.ExtInfo), config.ReleaseOf(h).Note, config.SchemaOf(h)}
 	v.MD5 = &h.MD5
 	return v
 }

@@ -29,18 +29,10 @@ func Agent(q *middleware.Request) string {
 	return q.Header("Client-Version")
 }
 
-// Author returns the author to record for a write. userParam is the name of a parameter that may
-// override the author. If authentication is enforced, only an administrator may use it. Without an
-// override, the author is the logged-in user, or else the "username" parameter.
+// Author returns the author to record for a write. userParam is the name of the parameter in which
+// the request can claim an author.
 func Author(q *middleware.Request, userParam string) config.Author {
-	a := config.Author{User: q.Viewer().Author(q.Params.Get(userParam)), IP: ClientIP(q)}
-	if strings.TrimSpace(a.User) == "" {
-		a.User = q.User
-	}
-	if a.User == "" {
-		a.User = q.Params.Get("username")
-	}
-	return a
+	return config.Author{User: q.Author(q.Params.Get(userParam)), IP: ClientIP(q)}
 }
 
 // Signed returns the author of a console write, including the change note. No cryptographic

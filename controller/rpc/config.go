@@ -226,10 +226,7 @@ func (s *Configs) handlePublish(ctx context.Context, c *Call, r *configPublishRe
 // author returns the author to record for a write. requestedUser is the user name given in the
 // request.
 func (s *Configs) author(c *Call, requestedUser string) config.Author {
-	a := config.Author{User: s.guard.Viewer(&c.Type.Access, c.User).Author(requestedUser), IP: c.Conn.ClientIP}
-	if a.User == "" {
-		a.User = c.User
-	}
+	a := config.Author{User: s.guard.Author(&c.Type.Access, c.User, requestedUser), IP: c.Conn.ClientIP}
 	if a.IP == "" {
 		a.IP = hostOf(c.Conn.Remote)
 	}

@@ -2,12 +2,21 @@ package auth
 
 import "strings"
 
-// Author returns the username under which to record a change, given the name that the request
-// claims. Only an administrator, or any caller if login is disabled, can claim another name.
-// Migrations rely on this.
-func (v Viewer) Author(claimed string) string {
-	if v.User != nil && (strings.TrimSpace(claimed) == "" || !v.auth.IsAdmin(*v.User)) {
-		return *v.User
+// ClaimMark follows the name of an author that a request has claimed without proof. It is stored with
+// the name, because the tables of Nacos have no other place for it in every version.
+const ClaimMark = " (unverified)"
+
+// Author returns the author to record for a change. user is the authenticated user, if any, and
+// claimed is the name that the request gives. An administrator can name any author, which migrations
+// rely on. Another caller's claim is ignored if enforced is true, and marked otherwise.
+func (s *Service) Author(user, claimed string, enforced bool) string {
+	switch {
+	case strings.TrimSpace(claimed) == "", claimed == user:
+		return user
+	case user != "" && s.IsAdmin(user):
+		return claimed
+	case enforced:
+		return user
 	}
-	return claimed
+	return claimed + ClaimMark
 }
