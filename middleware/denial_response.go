@@ -22,7 +22,7 @@ const loginAdvice = "Login required. POST a valid username and password to /v1/a
 const (
 	msgOwnMachineOnly = "until an administrator exists, only the server's own machine may send this request"
 	msgLoginRequired  = "this server requires a login, because it has an administrator; send a valid username and password, or a token"
-	msgAlwaysLogin    = "this operation changes accounts or handles credentials, so it requires a login in every mode; " +
+	msgAlwaysLogin    = "this operation changes accounts or handles credentials, so it requires a login even when other requests do not; " +
 		"log in, or create the first administrator if none exists"
 	adviceSetup = "; create the first administrator with the one-time code from the server's log, " +
 		"in the console or with pharos login --create-admin --code CODE, and log in"

@@ -187,7 +187,7 @@ func TestEventStreamOmitsHiddenNamespaces(t *testing.T) {
 
 func TestUnauthenticatedEventStreamClosesAfterSetup(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, withoutAuth)
+	g := newNode(t, nil)
 	feed := g.openEventStream(t, "")
 	g.insertUser(t, auth.AdminName, auth.AdminRole)
 	g.announceChange(t, live.Topic{Kind: live.Configs, Namespace: "hall"})

@@ -45,7 +45,7 @@ func TestGovernanceRequests(t *testing.T) {
 
 func TestUnusedConfigsWithoutNaming(t *testing.T) {
 	t.Parallel()
-	g := newNode(t, func(s *settings.Settings) { s.Server.Function = settings.FunctionConfig })
+	g := newNode(t, func(s *settings.Settings) { s.Server.Function, s.Auth.Enabled = settings.FunctionConfig, settings.No })
 	for _, step := range [][2]string{{"POST", `"unused":{"total":1,`}, {"GET", `"unused":{"total":0,`}} {
 		g.call(step[0], "/nacos/v1/cs/configs?dataId=d&group=G&content=a", nil)
 		w := g.call("GET", governanceAPI+"/findings", fromLocalhost)

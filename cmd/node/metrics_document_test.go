@@ -147,6 +147,7 @@ func registeredMetrics(t *testing.T, tune func(*settings.Settings)) metricDocs {
 	t.Helper()
 	set := settings.Default()
 	set.Data.Dir, set.Server.Bind, set.Cluster.SelfIP = t.TempDir(), "10.0.0.1", "10.0.0.1"
+	inObserveMode(&set)
 	tune(&set)
 	n, err := New(set, Options{Log: slog.New(slog.DiscardHandler), Network: peertest.NewNetwork().Host("10.0.0.1:7848")})
 	if err != nil {

@@ -46,6 +46,9 @@ func (n *Node) printBanner() {
 		lines = append(lines, "This node will be ready when more than half of the cluster's nodes are running.")
 	case n.auth.setupCode != "":
 		lines = append(lines, "There is no administrator yet. Create one in the console. From another machine, you also need the code "+n.auth.setupCode+".")
+		if n.auth.guard.MayEnforceClients() && !n.auth.guard.EnforcesClients() {
+			lines = append(lines, "Until then, only this machine can use the server. Afterward, every caller logs in.")
+		}
 	}
 	_, _ = fmt.Fprintf(n.terminal, "\n%s\n\n", strings.Join(append(lines, "Press Ctrl-C to stop."), "\n")) // the log has the same information
 }

@@ -9,28 +9,25 @@ import (
 	"github.com/pharos-registry/pharos/test/support/server"
 )
 
-// The commands must work before and after the first login. test/usual runs the README's settings.
-func TestReadmeCurlCommands(t *testing.T) {
-	need.Program(t, "curl")
-	script := strings.ReplaceAll(manual.Blocks(t, "../README.md", "sh")[1], "curl ", `curl -sS -w '\n' `)
-	const want = "ok\n" + `{…"ip":"127.0.0.1","port":9090,…}` + "\ntrue\na: 1"
-	for name, sh := range map[string]*manual.Shell{
-		"without an administrator": manual.NewShell(t, server.Start(t, server.Options{})),
-		"with an administrator":    manual.AfterQuickStart(t, server.Start(t, server.Options{})),
-	} {
-		if got := sh.Output(script); !manual.Matches(want, got) {
-			t.Errorf("%s, the commands print\n%s\nwant\n%s", name, got, want)
-		}
-	}
-}
-
-func TestReadmeLoginCommands(t *testing.T) {
+// The commands run in the README's order, on a server without settings. test/usual runs the README's settings.
+func TestReadmeCommands(t *testing.T) {
 	need.Program(t, "curl")
 	need.Program(t, "jq")
+	server.OneNode(t, "starts a server without settings")
 	blocks := manual.Blocks(t, "../README.md", "sh")
+	sh := manual.NewShell(t, server.Start(t, server.Options{DefaultAuth: true}))
+	run := func(script string) string { return sh.Output(strings.ReplaceAll(script, "curl ", `curl -sS -w '\n' `)) }
+	const want = "ok\n" + `{…"ip":"127.0.0.1","port":9090,…}` + "\ntrue\na: 1"
+	if got := run(blocks[1]); !manual.Matches(want, got) {
+		t.Errorf("the first commands print\n%s\nwant\n%s", got, want)
+	}
+
 	setAPI, _, _ := strings.Cut(blocks[1], "\n")
-	srv := server.Start(t, server.Options{Settings: map[string]string{"nacos.core.auth.enabled": "true", "pharos.auth.admin.password": "your-console-password"}})
-	if got := manual.NewShell(t, srv).Output(setAPI + "\n" + strings.ReplaceAll(blocks[2], "curl ", "curl -sS ")); got != "true" {
-		t.Errorf("the commands print %q, want true", got)
+	run(setAPI + "\n" + `curl "$API/auth/users/admin" -d password=your-console-password`)
+	if got := run(blocks[1]); strings.Count(got, "requires a login") != 4 {
+		t.Errorf("with an administrator, the first commands print\n%s\nwant four denials", got)
+	}
+	if got := run(setAPI + "\n" + blocks[2]); got != "true" {
+		t.Errorf("the commands with a token print %q, want true", got)
 	}
 }
