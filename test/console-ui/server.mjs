@@ -159,6 +159,7 @@ export async function startNode(settings = {}, known = {}) {
   const page = process.env.PHAROS_CONSOLE_DIR ? { 'pharos.console.dir': process.env.PHAROS_CONSOLE_DIR } : {};
   const mode = 'nacos.core.auth.enabled' in settings ? {} : { 'pharos.auth.mode': 'observe' };
   const all = { 'nacos.console.port': consolePort, ...page, ...mode, ...settings };
+  if (all['pharos.auth.mode'] === '') delete all['pharos.auth.mode'];
   const args = ['--port', String(port), '--data', directory, ...(known.args ?? []), ...Object.entries(all).flatMap(([key, value]) => ['--set', `${key}=${value}`])];
   const { child, log, end } = run(port, args, known);
   const host = known.host ?? '127.0.0.1';
