@@ -95,7 +95,7 @@ func (r Refusal) Error() string {
 // LogVersion tells other nodes which ops this build supports. It increases with each release that
 // adds an op. A new op may be proposed only when all members support it, because a node must stop
 // if it finds an unknown op in the Raft log.
-const LogVersion = 8
+const LogVersion = 9
 
 // minLogVersions maps each op added after version 1 to the LogVersion that introduced it. To add an
 // op, update decoders, this table and LogVersion together.
@@ -115,6 +115,8 @@ var minLogVersions = map[opCode]int{ //nolint:gochecknoglobals // a table
 	opCorrectDigests:        7,
 	opShortenLock:           7,
 	opFollowCopy:            8,
+	opCreateDisabledUser:    9,
+	opUpdateUser:            9,
 }
 
 // Since returns the minimum LogVersion that supports op.
@@ -180,16 +182,18 @@ var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals //
 	opRemoveTenant: decode[RemoveTenant],
 	opPutPolicy:    decode[PutPolicy],
 
-	opCreateUser:       decode[CreateUser],
-	opUpdatePassword:   decode[UpdatePassword],
-	opRemoveUser:       decode[RemoveUser],
-	opAddRole:          decode[AddRole],
-	opRemoveRole:       decode[RemoveRole],
-	opAddPermission:    decode[AddPermission],
-	opRemovePermission: decode[RemovePermission],
-	opRevokeTokens:     decode[RevokeTokens],
-	opEndSession:       decode[EndSession],
-	opPutPreference:    decode[PutPreference],
+	opCreateUser:         decode[CreateUser],
+	opUpdatePassword:     decode[UpdatePassword],
+	opCreateDisabledUser: decode[CreateUser],
+	opUpdateUser:         decode[UpdatePassword],
+	opRemoveUser:         decode[RemoveUser],
+	opAddRole:            decode[AddRole],
+	opRemoveRole:         decode[RemoveRole],
+	opAddPermission:      decode[AddPermission],
+	opRemovePermission:   decode[RemovePermission],
+	opRevokeTokens:       decode[RevokeTokens],
+	opEndSession:         decode[EndSession],
+	opPutPreference:      decode[PutPreference],
 
 	opPutZone: decode[PutZone],
 

@@ -56,6 +56,8 @@ func sampleOps() []persistence.Op {
 		persistence.RemoveTenant{ID: "dev"},
 		persistence.CreateUser{Name: "u", Password: "hash", First: "ROLE_ADMIN"},
 		persistence.UpdatePassword{Name: "u", Password: "hash"},
+		persistence.CreateUser{Name: "off", Password: "hash", Disabled: true},
+		persistence.UpdatePassword{Name: "off", Password: "hash", Enabled: new(true)},
 		persistence.RemoveUser{Name: "u", Roles: true},
 		persistence.AddRole{Role: "r", User: "u"},
 		persistence.RemoveRole{Role: "r", User: "u"},
@@ -82,12 +84,13 @@ func sampleOps() []persistence.Op {
 // Every op encoding that was ever released must still decode to the same op and apply. Golden files
 // must never change.
 func TestGoldenOps(t *testing.T) {
-	db := open(t)
+	db, seen := open(t), map[string]bool{}
 	for _, op := range sampleOps() {
 		name := reflect.TypeOf(op).Name()
-		if old, ok := op.(interface{ Earlier() persistence.Op }); ok && persistence.Since(op) > persistence.Since(old.Earlier()) {
+		if old, ok := op.(interface{ Earlier() persistence.Op }); seen[name] || (ok && persistence.Since(op) > persistence.Since(old.Earlier())) {
 			name += "2" // this variant has its own op code
 		}
+		seen[name] = true
 		path := filepath.Join("testdata", "ops", name+".golden")
 		b := must(persistence.Marshal(op))(t)
 		if _, err := os.Stat(path); os.IsNotExist(err) && *update {

@@ -113,6 +113,7 @@ type Tenant struct {
 type User struct {
 	Name     string
 	Password string // a bcrypt hash
+	Disabled bool   `json:",omitempty"` // the column enabled is false
 }
 
 // Role is a row of roles, which assigns a role to a user.

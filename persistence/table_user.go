@@ -7,14 +7,16 @@ import (
 
 // Op codes for users, roles and permissions. They are stored in the Raft log and must never change.
 const (
-	opCreateUser       opCode = 400
-	opUpdatePassword   opCode = 401
-	opRemoveUser       opCode = 402
-	opAddRole          opCode = 410
-	opRemoveRole       opCode = 411
-	opAddPermission    opCode = 420
-	opRemovePermission opCode = 421
-	opRevokeTokens     opCode = 430
+	opCreateUser         opCode = 400
+	opUpdatePassword     opCode = 401
+	opRemoveUser         opCode = 402
+	opCreateDisabledUser opCode = 403
+	opUpdateUser         opCode = 404
+	opAddRole            opCode = 410
+	opRemoveRole         opCode = 411
+	opAddPermission      opCode = 420
+	opRemovePermission   opCode = 421
+	opRevokeTokens       opCode = 430
 )
 
 // columnValue is a name in a column of an account table.
@@ -41,9 +43,17 @@ type CreateUser struct {
 	// First is an optional role to grant to the new user. The op fails with ErrConflict if any user
 	// already has that role, which ensures that the first administrator is created only once.
 	First string `json:",omitempty"`
+
+	Disabled bool `json:",omitempty"` // requires log version 9
 }
 
-func (CreateUser) code() opCode  { return opCreateUser }
+func (u CreateUser) code() opCode {
+	if u.Disabled {
+		return opCreateDisabledUser
+	}
+	return opCreateUser
+}
+
 func (CreateUser) rejectsEarly() {}
 
 func (u CreateUser) run(tx *txn) (Result, error) {
@@ -62,7 +72,7 @@ func (u CreateUser) run(tx *txn) (Result, error) {
 	if _, err := tx.queryRow("SELECT COUNT(*) FROM users WHERE username = ?", []any{u.Name}, &n); err != nil || n > 0 {
 		return Result{}, firstErr(err, ErrExists)
 	}
-	if _, err := tx.exec("INSERT INTO users (username, password, enabled) VALUES (?,?,?)", u.Name, u.Password, true); err != nil {
+	if _, err := tx.exec("INSERT INTO users (username, password, enabled) VALUES (?,?,?)", u.Name, u.Password, !u.Disabled); err != nil {
 		return Result{}, err
 	}
 	if u.First != "" {
@@ -77,16 +87,28 @@ func (u CreateUser) run(tx *txn) (Result, error) {
 type UpdatePassword struct {
 	Name     string
 	Password string // a bcrypt hash
+
+	Enabled *bool `json:",omitempty"` // if not nil, also enables or disables the user; requires log version 9
 }
 
-func (UpdatePassword) code() opCode  { return opUpdatePassword }
+func (p UpdatePassword) code() opCode {
+	if p.Enabled != nil {
+		return opUpdateUser
+	}
+	return opUpdatePassword
+}
+
 func (UpdatePassword) rejectsEarly() {}
 
 func (p UpdatePassword) run(tx *txn) (Result, error) {
 	if !fitsWidth(p.Password, 500) {
 		return Result{}, ErrValue
 	}
-	n, err := tx.execOnNames("UPDATE users SET password = ?", []any{p.Password}, columnValue{"username", p.Name})
+	statement, args := "UPDATE users SET password = ?", []any{p.Password}
+	if p.Enabled != nil {
+		statement, args = statement+", enabled = ?", append(args, *p.Enabled)
+	}
+	n, err := tx.execOnNames(statement, args, columnValue{"username", p.Name})
 	return Result{N: n}, err
 }
 

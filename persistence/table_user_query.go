@@ -32,6 +32,25 @@ func whereClause(clauses []string) string {
 	return " WHERE " + strings.Join(clauses, " AND ")
 }
 
+const userColumns = "username, password, enabled"
+
+// scanners returns the scan destinations for userColumns.
+func (u *User) scanners() []any {
+	return []any{stringScanner{&u.Name}, stringScanner{&u.Password}, disabledScanner{&u.Disabled}}
+}
+
+// disabledScanner reads the column enabled, which is a number in MySQL, a boolean in PostgreSQL, and
+// the text of either in the read cache. NULL counts as enabled.
+type disabledScanner struct{ disabled *bool }
+
+// Scan implements sql.Scanner.
+func (s disabledScanner) Scan(v any) error {
+	var text string
+	err := stringScanner{&text}.Scan(v)
+	*s.disabled = text == "0" || text == "false"
+	return err
+}
+
 // User returns a user, or nil if it does not exist.
 func (d *DB) User(ctx context.Context, name string) (*User, error) {
 	s, err := d.tableQuerier(usersTable)
@@ -39,7 +58,7 @@ func (d *DB) User(ctx context.Context, name string) (*User, error) {
 		return nil, err
 	}
 	var u User
-	ok, err := s.queryRow(ctx, "SELECT username, password FROM users WHERE username = ?", []any{name}, stringScanner{&u.Name}, stringScanner{&u.Password})
+	ok, err := s.queryRow(ctx, "SELECT "+userColumns+" FROM users WHERE username = ?", []any{name}, u.scanners()...)
 	if !ok {
 		return nil, err
 	}
@@ -53,8 +72,8 @@ func (d *DB) Users(ctx context.Context, name Match, pageNo, size int) (Page[User
 		return Page[User]{}, err
 	}
 	w, args := name.where(s.layout, "username", nil, nil)
-	return queryPage(ctx, s, "username, password", " FROM users"+whereClause(w), args, " ORDER BY username", pageNo, size,
-		func(r *sql.Rows, u *User) error { return r.Scan(stringScanner{&u.Name}, stringScanner{&u.Password}) })
+	return queryPage(ctx, s, userColumns, " FROM users"+whereClause(w), args, " ORDER BY username", pageNo, size,
+		func(r *sql.Rows, u *User) error { return r.Scan(u.scanners()...) })
 }
 
 // Usernames lists the user names that contain substring.

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/auth"
 )
 
 // The exit statuses. Scripts rely on their numbers.
@@ -178,6 +179,8 @@ func withCommandHint(ctx context.Context, c *Call, err error) error {
 		return fmt.Errorf(`preset %q not found; run "pharos rule presets" to list them`, Flag[string](c, "preset"))
 	case isNoEndpoint(e) && c.Client != nil:
 		return explainNoEndpoint(ctx, c, err)
+	case strings.HasPrefix(e.Msg, auth.ErrPublicPassword.Msg): // the message names the fix
+		return hintedError{err}
 	case needsApproval(e), !errors.Is(e, client.ErrDenied), c.Client == nil:
 		return err
 	}

@@ -187,6 +187,9 @@ func authenticate(ctx context.Context, c *Call, p *profile) (err error) {
 	if auth.IsNamed(token) {
 		return Usagef("an access token cannot be saved in a profile; set PHAROS_PASSWORD to the token and run commands without logging in")
 	}
+	if token == auth.AnonymousToken {
+		return Exitf(ExitDenied, "%s", auth.ErrPublicPassword.Msg)
+	}
 	if token != "" {
 		p.Token, p.Expires = token, expires.Format(time.RFC3339)
 	}

@@ -10,13 +10,11 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// firstAdmin is the name that a server gives its first administrator.
-const firstAdmin = "nacos"
-
 func setupFlags(f *flag.FlagSet) {
-	f.Bool("create-admin", false, "create the administrator "+firstAdmin+" if the server has no administrator yet")
+	f.Bool("create-admin", false, "create the administrator if the server has none yet; --user sets its name (default nacos, or admin if nacos has the public password)")
 	f.Bool("sso", false, "log in with single sign-on (the default if the server has an identity provider and no user is specified)")
 	f.String("code", "", "one-time `code` from the server log, required to create the administrator from another machine")
 }
@@ -37,16 +35,10 @@ func promptLine(ctx context.Context, c *Call, question string) (string, error) {
 }
 
 // setUpAdmin creates the first administrator if the server has none and the user agrees, and sets
-// that administrator as the profile's user. It creates nothing if the profile has another user. It
-// returns the login password, or "" if the password is not known yet.
+// that administrator as the profile's user. Without --create-admin, it creates nothing if the profile
+// has another user than the default one. It returns the login password, or "" if that is not known yet.
 func setUpAdmin(ctx context.Context, c *Call, p *profile) (password string, err error) {
 	password, wanted := c.Getenv("PHAROS_PASSWORD"), Flag[bool](c, "create-admin")
-	if cmp.Or(p.User, firstAdmin) != firstAdmin {
-		if wanted {
-			err = Usagef("the first administrator must be named %s, not %s; add --user %[1]s", firstAdmin, p.User)
-		}
-		return password, err
-	}
 	if err := createClient(c, *p, ""); err != nil {
 		return "", err
 	}
@@ -54,35 +46,51 @@ func setUpAdmin(ctx context.Context, c *Call, p *profile) (password string, err 
 	if err != nil && (wanted || ExitCode(err) == ExitUnavailable) { // the login reports any other failure
 		return "", err
 	}
-	if state.Needed && !wanted {
-		if wanted, err = offerAdmin(ctx, c, p); err != nil {
+	state.User = cmp.Or(state.User, auth.AdminName)
+	if state.Needed && !wanted && cmp.Or(p.User, state.User) == state.User {
+		if wanted, err = offerAdmin(ctx, c, p, state); err != nil {
 			return "", err
 		}
 	}
-	if wanted {
-		p.User = firstAdmin
-	}
-	if !wanted || !state.Needed {
+	if !wanted {
 		return password, nil
 	}
-	return createAdmin(ctx, c, state, password)
+	// The user of a saved profile is no choice of a name. It may be nacos, whose public password applications still send.
+	named := c.flagGiven("user") || c.Getenv("PHAROS_USER") != ""
+	if p.User == "" || (state.Needed && !named) {
+		p.User = state.User
+	}
+	if !state.Needed {
+		return password, nil
+	}
+	return createAdmin(ctx, c, state, p.User, password)
 }
 
-func offerAdmin(ctx context.Context, c *Call, p *profile) (bool, error) {
+func offerAdmin(ctx context.Context, c *Call, p *profile, state client.Setup) (bool, error) {
 	if _, interactive := stdinTerminal(c); !interactive {
 		if p.User == "" { // otherwise the login error includes this note
 			c.Notef("Note: %s", noAdminMessage(c))
 		}
 		return false, nil
 	}
-	answer, err := promptLine(ctx, c, c.Server+" has no administrator yet. Create "+firstAdmin+" now? Managing the server will then require a login. [y/N]")
+	effect := "Managing the server will then require a login."
+	if state.Closes {
+		effect = "Every caller, including applications, will then need credentials."
+	}
+	answer, err := promptLine(ctx, c, c.Server+" has no administrator yet. Create "+state.User+" now? "+effect+" [y/N]")
 	return strings.EqualFold(answer, "y") || strings.EqualFold(answer, "yes"), err
 }
 
-func createAdmin(ctx context.Context, c *Call, state client.Setup, password string) (_ string, err error) {
+func createAdmin(ctx context.Context, c *Call, state client.Setup, name, password string) (_ string, err error) {
 	code := Flag[string](c, "code")
-	if state.Replaces {
-		c.Notef("The user %s already exists. This replaces its password, which applications may use; enter its current password to keep it.", firstAdmin)
+	if state.Closes && Flag[bool](c, "create-admin") { // otherwise offerAdmin has said so
+		c.Notef("Once the administrator exists, every caller needs credentials, including applications.")
+	}
+	switch {
+	case state.Replaces && name == state.User:
+		c.Notef("The user %s already exists. This replaces its password, which applications may use; enter its current password to keep it.", name)
+	case name == auth.AdminName && name != state.User:
+		c.Notef("The user %s already exists. This replaces its password, so applications that still send the old one can no longer log in.", name)
 	}
 	if !state.Here && code == "" {
 		if _, interactive := stdinTerminal(c); !interactive {
@@ -98,12 +106,15 @@ func createAdmin(ctx context.Context, c *Call, state client.Setup, password stri
 	if strings.TrimSpace(password) == "" || err != nil { // the server would generate a password for an empty one
 		return "", cmp.Or(err, Usagef("the password cannot be empty"))
 	}
-	created, err := c.Client.Users().CreateAdmin(ctx, password, code)
+	created, err := c.Client.Users().CreateAdmin(ctx, name, password, code)
+	if errors.Is(err, client.ErrDenied) && code == "" {
+		return "", Exitf(ExitDenied, "making the existing user %s the administrator requires --code with the one-time code from the server log", name)
+	}
 	if errors.Is(err, client.ErrDenied) {
 		return "", Exitf(ExitDenied, "incorrect one-time code; copy it from the log of the node at %s", c.Client.Server(ctx))
 	}
 	if created {
-		c.Notef("Created the administrator %s.", firstAdmin)
+		c.Notef("Created the administrator %s.", name)
 	}
 	return password, err
 }

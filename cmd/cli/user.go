@@ -37,7 +37,12 @@ func listUsers(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	return Table(c, rows, "NAME\tROLES", func(u client.User) []any { return []any{u.Name, strings.Join(u.Roles, ",")} })
+	return Table(c, rows, "NAME\tROLES", func(u client.User) []any {
+		if u.Disabled {
+			u.Name += " (disabled)"
+		}
+		return []any{u.Name, strings.Join(u.Roles, ",")}
+	})
 }
 
 type userSpec struct {

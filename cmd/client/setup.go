@@ -14,7 +14,11 @@ type Setup struct {
 
 	System string `json:"system"` // authentication system: nacos, ldap or oidc
 
-	// Replaces is true if the user "nacos" exists, so that CreateAdmin replaces its password.
+	// User is the default name of the first administrator. Servers before 0.9.0 omit it, and always use "nacos".
+	User string `json:"setupUser,omitempty"`
+	// Closes is true if clients must log in once the administrator exists.
+	Closes bool `json:"closes,omitempty"`
+	// Replaces is true if User exists, so that CreateAdmin replaces its password.
 	Replaces bool `json:"setupReplaces,omitempty"`
 	// Lockout is true if failed logins can lock an account.
 	Lockout bool `json:"lockout,omitempty"`
@@ -34,12 +38,13 @@ func (u Users) Setup(ctx context.Context) (Setup, error) {
 	return out.Data.Auth, err
 }
 
-// CreateAdmin creates the first administrator, "nacos". The password must not be empty. Unless
+// CreateAdmin creates the first administrator with the given name. The password must not be empty. Unless
 // [Setup.Here] is true, pass the setup code from the server's log. If an administrator already
 // exists, CreateAdmin changes nothing, does not check the password, and returns false.
-func (u Users) CreateAdmin(ctx context.Context, password, code string) (created bool, _ error) {
+func (u Users) CreateAdmin(ctx context.Context, name, password, code string) (created bool, _ error) {
 	var out responseEnvelope
-	b, err := u.c.send(ctx, &request{method: http.MethodPost, path: userPath + "/admin", params: url.Values{"password": {password}, "code": {code}}}, "")
+	params := url.Values{"username": {name}, "password": {password}, "code": {code}}
+	b, err := u.c.send(ctx, &request{method: http.MethodPost, path: userPath + "/admin", params: params}, "")
 	if err == nil {
 		err = json.Unmarshal(b, &out)
 	}

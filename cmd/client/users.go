@@ -23,6 +23,8 @@ func (c *Client) Users() Users { return Users{c} }
 type User struct {
 	Name  string   `json:"username"`
 	Roles []string `json:"roles"`
+
+	Disabled bool `json:"disabled,omitempty"` // the user cannot log in, because its row has enabled=0
 }
 
 // List lists the users with their roles.

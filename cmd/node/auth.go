@@ -59,6 +59,9 @@ func (p *authPart) open(ctx context.Context) error {
 	}
 	p.env.closers = append(p.env.closers, p.service.Close)
 	p.env.loops = append(p.env.loops, p.service.Run)
+	if err := p.checkPublicAdmin(); err != nil { // a cluster node reaches bootstrapAdmin only with a quorum
+		return err
+	}
 	if o.OIDC != nil {
 		p.env.loops = append(p.env.loops, p.service.FollowProvider)
 	}

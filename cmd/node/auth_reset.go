@@ -35,10 +35,11 @@ type ResetResult struct {
 
 	Promoted bool // the user was not an administrator, or did not exist
 	Replaced bool // the user had another password
+	Enabled  bool // the user was disabled
 }
 
 func newResetResult(r auth.PasswordReset, pending bool) ResetResult {
-	return ResetResult{User: r.User, Pending: pending, Promoted: r.Promote, Replaced: r.ReplacesPassword()}
+	return ResetResult{User: r.User, Pending: pending, Promoted: r.Promote, Replaced: r.ReplacesPassword(), Enabled: r.Enable}
 }
 
 // ResetPassword sets the password of a local administrator while the server is stopped. An empty
@@ -54,8 +55,7 @@ func ResetPassword(ctx context.Context, set *settings.Settings, log *slog.Logger
 		return ResetResult{}, err
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	// With Upgraded, a role applies only to the exact user name. A role row with that name works on every server.
-	users, err := auth.New(ctx, auth.Options{Store: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler), Upgraded: true})
+	users, err := auth.New(ctx, auth.Options{Store: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return ResetResult{}, err
 	}

@@ -21,14 +21,19 @@ func (p *authPart) bootstrapAdmin(ctx context.Context) error {
 		p.logIgnoredPassword()
 		return nil
 	}
+	if err := p.checkPublicAdmin(); err != nil {
+		return err
+	}
 	if password := p.env.settings.Auth.AdminPassword; password != "" {
-		switch _, err := p.service.CreateAdmin(ctx, password); {
+		switch admin, err := p.service.CreateAdmin(ctx, password); {
 		case err == nil:
-			p.env.log.Info("created the first administrator from pharos.auth.admin.password", "user", auth.AdminName)
+			p.env.log.Info("created the first administrator from pharos.auth.admin.password", "user", admin.User)
 			return nil
 		case errors.Is(err, auth.ErrAdminExists):
 			p.logIgnoredPassword() // another node created the administrator first
 			return nil
+		case errors.Is(err, auth.ErrPublicPasswordChosen):
+			p.env.log.Warn("pharos.auth.admin.password is ignored because it is the public default password of Nacos; choose another password")
 		case errors.Is(err, persistence.ErrUnavailable) && p.env.settings.Storage.External() && p.env.settings.Auth.Client() == settings.AuthEnforce:
 			// The local copy may lack an administrator that another node has just created.
 			p.env.log.Warn("failed to check for an administrator, because the database is unavailable", "error", err)
@@ -39,6 +44,21 @@ func (p *authPart) bootstrapAdmin(ctx context.Context) error {
 		}
 	}
 	p.setupCode = p.service.IssueSetupCode()
+	return nil
+}
+
+var errPublicAdmin = errors.New("authentication is enforced, but the database's only administrator, nacos, has the public default password, which grants no access; " +
+	"start with pharos.auth.mode=observe (PHAROS_AUTH_MODE), create an administrator with pharos login --create-admin, " +
+	"issue credentials to the applications, and then set pharos.auth.mode=enforce")
+
+// checkPublicAdmin fails if the server would enforce authentication on an external database whose only
+// administrator has the public password. Applications probably log in with it, and would all be denied.
+func (p *authPart) checkPublicAdmin() error {
+	set := &p.env.settings
+	hasProvider := set.Auth.SystemType == "oidc" || (set.Auth.SystemType == "ldap" && set.Auth.LDAP.AdminGroup != "")
+	if set.Auth.Client() == settings.AuthEnforce && set.Storage.External() && !hasProvider && p.service.HasOnlyPublicAdmin() {
+		return errPublicAdmin
+	}
 	return nil
 }
 
@@ -58,11 +78,11 @@ func (p *authPart) logSetupCode() {
 	case p.setupCode == "":
 	case state.Replaces:
 		p.env.log.Warn("no administrator can log in; create one with this one-time code, which replaces the password of an existing user that applications may use",
-			"call", call, "code", p.setupCode, "user", auth.AdminName)
+			"call", call, "code", p.setupCode, "user", state.User)
 	case state.NeedsCode:
-		p.env.log.Warn("no administrator can log in; create one with this one-time code", "call", call, "code", p.setupCode)
+		p.env.log.Warn("no administrator can log in; create one with this one-time code", "call", call, "code", p.setupCode, "user", state.User)
 	default:
-		p.env.log.Info("no administrator exists yet; create one from this machine, or from another machine with this one-time code", "call", call, "code", p.setupCode)
+		p.env.log.Info("no administrator exists yet; create one from this machine, or from another machine with this one-time code", "call", call, "code", p.setupCode, "user", state.User)
 	}
 }
 

@@ -224,12 +224,15 @@ func (p *preflight) describeAccounts(ctx context.Context) (lines []string) {
 	var promoted []string
 	switch {
 	case p.startup.createsAdmin:
-		promoted = []string{auth.AdminName}
-		lines = append(lines, "pharos.auth.admin.password would make "+auth.AdminName+" the first administrator.")
+		promoted = []string{p.startup.auth.service.SetupState().User}
+		lines = append(lines, "pharos.auth.admin.password would make "+promoted[0]+" the first administrator.")
 	case p.startup.auth.setupCode != "":
 		lines = append(lines, "No administrator can log in. The server would log a one-time code that creates one.")
 	case set.Auth.AdminPassword != "" && p.startup.auth.service.HasAdmin():
 		lines = append(lines, "pharos.auth.admin.password would be ignored, because an administrator exists. Log in with the existing password.")
+	}
+	if p.startup.auth.service.HasPublicPassword() {
+		lines = append(lines, "The user nacos has the public default password, and therefore no permissions. Clients that send it are anonymous, and are denied where a login is required.")
 	}
 	add := func(text string, names, except []string) {
 		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(except, name) || slices.Contains(promoted, name) })
@@ -239,6 +242,7 @@ func (p *preflight) describeAccounts(ctx context.Context) (lines []string) {
 	}
 	add("administrators", a.Admins, nil)
 	add("cannot log in, although they have the administrator role", a.LockedAdmins, nil)
+	add("cannot log in, because they are disabled (enabled=0), which Nacos ignores", a.Disabled, nil)
 	add("cannot log in, because the password is not a bcrypt hash", a.WithoutPassword, a.LockedAdmins)
 	if p.clientsLogIn() || p.requiresLogin(set.Auth.AdminAPI()) || p.requiresLogin(set.Auth.ConsoleAPI()) {
 		add("lose access where a login is required, because they have no permission", a.WithoutPermission, nil)

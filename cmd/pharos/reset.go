@@ -49,6 +49,9 @@ func resetPassword(ctx context.Context, c *cli.Call) (err error) {
 	if result.Promoted && result.Replaced {
 		c.Notef("This replaces the previous password of %s. Update the applications that log in as this user.", result.User)
 	}
+	if result.Enabled {
+		c.Notef("The user %s was disabled, and the reset enables it.", result.User)
+	}
 	if generated {
 		c.Notef("The new password is shown only once:")
 		err = errors.Join(err, c.Printf("%s\n", password))

@@ -150,7 +150,7 @@ func (a account) key(kind transfer.Kind) transfer.Key {
 
 func (a account) record(kind transfer.Kind) transfer.Record {
 	if kind == transfer.User {
-		return transfer.UserRecord(a.Password)
+		return transfer.UserRecord(a.Password, false) // the Nacos API does not report the column enabled
 	}
 	return transfer.Record{}
 }

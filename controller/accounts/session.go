@@ -156,7 +156,7 @@ func (h *sessionHandlers) login(q *middleware.Request) (any, error) {
 }
 
 func loginError(err error) error {
-	if service.Is(err, service.Unauthorized) {
+	if service.Is(err, service.Unauthorized) && !errors.Is(err, auth.ErrPublicPassword) {
 		return errors.Join(wrongPasswordError(), err) // the audit log reads the reason from err
 	}
 	if !service.Is(err, service.TooMany) {

@@ -37,13 +37,16 @@ func (h *userHandlers) login(q *middleware.Request) (any, error) {
 			h.Auth.NoteFailedLogin(user, form.Agent(q))
 		}
 	}
-	if err == nil && isBrowserLogin(q) {
+	switch {
+	case err == nil && isBrowserLogin(q):
 		s, err = h.Auth.AdmitBrowser(s)
+	case errors.Is(err, auth.ErrPublicPassword) && !isBrowserLogin(q) && h.Guard.AdmitsAnonymous(q):
+		s, err = h.Auth.AnonymousLogin(), nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	if r := q.HTTP(); h.Auth.ShouldAuditLogin(s.User, form.Agent(q)) {
+	if r := q.HTTP(); s.Token != auth.AnonymousToken && h.Auth.ShouldAuditLogin(s.User, form.Agent(q)) {
 		// A full disk must not block logins. The next audited request logs the failure.
 		_ = h.Audit.Append(audit.Record{Time: q.Arrived, User: s.User, Address: q.Address(), Outcome: audit.Done, Method: r.Method, Path: r.URL.Path})
 	}
@@ -69,7 +72,7 @@ var errRemoteSetup = service.Errorf(service.Forbidden, "creating the first admin
 // setupCodeHolder locates the node that issued the request's setup code, unless this node can decide
 // the request by itself.
 func (d *Deps) setupCodeHolder(q *middleware.Request) (string, error) {
-	if d.Auth.HasAdmin() || d.SetUp(q) {
+	if d.Auth.HasAdmin() || d.Auth.IsSetupCode(q.Params.Get("code")) {
 		return "", nil
 	}
 	return d.Auth.SetupCodeHolder(q.Context(), q.Params.Get("code")), nil
@@ -78,12 +81,12 @@ func (d *Deps) setupCodeHolder(q *middleware.Request) (string, error) {
 // setUpAdmin creates the first administrator if the caller may do so. A denial is a
 // service.Forbidden error.
 func (d *Deps) setUpAdmin(q *middleware.Request, password string) (auth.FirstAdmin, error) {
-	switch needsCode := d.Auth.SetupState().NeedsCode; {
+	switch {
 	case d.Auth.HasAdmin():
 		return auth.FirstAdmin{}, auth.ErrAdminExists
-	case d.SetUp(q): // if the code is needed, SetUp has verified it
-		return d.Auth.SetUpAdmin(q.Context(), password, needsCode)
-	case needsCode:
+	case d.SetUp(q):
+		return d.Auth.SetUpAdmin(q.Context(), q.Params.Get("username"), password, d.Auth.IsSetupCode(q.Params.Get("code")))
+	case d.Auth.SetupState().NeedsCode:
 		return auth.FirstAdmin{}, auth.ErrSetupCode
 	}
 	return auth.FirstAdmin{}, errRemoteSetup
@@ -184,8 +187,9 @@ const maskedHash = "******"
 type userView struct {
 	Name     string   `json:"username"`
 	Password string   `json:"password"`
-	Groups   []string `json:"groups,omitempty"` // identity provider groups; set only for external users
-	Admin    bool     `json:"admin,omitempty"`  // set for an external administrator, because no role binding shows that status
+	Groups   []string `json:"groups,omitempty"`   // identity provider groups; set only for external users
+	Admin    bool     `json:"admin,omitempty"`    // set for an external administrator, because no role binding shows that status
+	Disabled bool     `json:"disabled,omitempty"` // the user's row has enabled=0
 }
 
 func (h *userHandlers) list(q *middleware.Request) (any, error) {
@@ -195,7 +199,7 @@ func (h *userHandlers) list(q *middleware.Request) (any, error) {
 	}
 	return paginate(q, h.Auth.Users(q.Params.Get("username"), blur), func(n string) userView {
 		groups := h.Auth.GroupsOf(n)
-		return userView{n, maskedHash, groups, groups != nil && h.Auth.IsAdmin(n)}
+		return userView{n, maskedHash, groups, groups != nil && h.Auth.IsAdmin(n), h.Auth.IsDisabled(n)}
 	})
 }
 

@@ -28,8 +28,9 @@ type authState struct {
 	SetupHere bool   `json:"setupHere"` // this caller may create the first administrator
 	System    string `json:"system"`
 
-	Closes        bool `json:"closes,omitempty"`        // clients will have to log in once an administrator exists
-	SetupReplaces bool `json:"setupReplaces,omitempty"` // setup replaces the password of an existing user
+	Closes        bool   `json:"closes,omitempty"`        // clients will have to log in once an administrator exists
+	SetupUser     string `json:"setupUser,omitempty"`     // the default name of the first administrator
+	SetupReplaces bool   `json:"setupReplaces,omitempty"` // setup replaces the password of an existing user
 
 	// The parts of the login policy that the login and password forms need.
 	MinLength   int  `json:"minLength,omitempty"`
@@ -54,7 +55,10 @@ func (h *pageHandlers) capabilities(q *middleware.Request) (any, error) {
 	}
 	c.Auth.SetupHere = c.Auth.Setup && h.SetUp(q)
 	c.Auth.Closes = h.Guard.MayEnforceClients() && !c.Auth.Enforced
-	c.Auth.SetupReplaces = c.Auth.Setup && h.Auth.SetupState().Replaces
+	if c.Auth.Setup {
+		state := h.Auth.SetupState()
+		c.Auth.SetupUser, c.Auth.SetupReplaces = state.User, state.Replaces
+	}
 	r := h.Auth.LoginRules()
 	c.Auth.MinLength, c.Auth.MinClasses, c.Auth.IdleSeconds = r.MinLength, r.MinClasses, r.IdleSeconds
 	c.Auth.Lockout, c.Auth.SSOOnly = r.MaxFailures > 0, r.SSOOnly || r.RejectPasswords

@@ -21,6 +21,8 @@
 //   - Access tokens are not stored. Revoking them raises the cutoff of the user, which is checked
 //     on every use, even if the token is cached.
 //   - A named token never has more permissions than its creator currently has.
+//   - A suspended account has no permissions, and none of its credentials is valid. An account is
+//     suspended while it is disabled, or while it is AdminName with the public password.
 //   - A new local user does not inherit the login tokens or named tokens of a deleted user.
 //
 // # Locks

@@ -94,21 +94,45 @@ type passwordCheck struct {
 	localOnly bool // the password of an LDAP user with the same name does not match
 }
 
-// checkPassword verifies a password, and that the login policy lets its account use one. Every route
+// checkPassword verifies a password, and that its account may use one. Every route
 // that accepts a password calls it. It ignores password expiry.
 func (s *Service) checkPassword(ctx context.Context, a passwordCheck) (string, error) {
-	name, err := s.matchPassword(ctx, a)
-	if err != nil || !s.rejectsPasswordOf(name) {
-		return name, err
+	isPublicPair := a.user == AdminName && a.password == publicPassword
+	if isPublicPair && s.HasPublicPassword() { // there is nothing to guess, so neither throttling nor a lockout applies
+		return "", ErrPublicPassword
 	}
-	if a.mayWait { // another node may have just marked the account
+	name, err := s.matchPassword(ctx, a)
+	switch {
+	case err != nil:
+		return name, err
+	case isPublicPair && name == AdminName: // the hash is too expensive for publicHashCheck, or has just changed
+		return "", ErrPublicPassword
+	}
+	if s.admitPassword(name) != nil && a.mayWait { // another node may have just marked or enabled the account
+		hash := s.hashOf(name)
 		blocking.Begin(ctx)
 		s.Fresh(ctx, 0)
-		if !s.rejectsPasswordOf(name) {
-			return name, nil
+		if s.hashOf(name) != hash { // the password that matched has been replaced
+			return "", ErrAnonymous
 		}
 	}
-	return "", errPasswordsRejected
+	if err := s.admitPassword(name); err != nil {
+		return "", err
+	}
+	return name, nil
+}
+
+// admitPassword returns an error if even the correct password of a user grants no access.
+func (s *Service) admitPassword(user string) error {
+	switch {
+	case user == AdminName && s.HasPublicPassword():
+		return ErrPublicPassword
+	case s.IsDisabled(user):
+		return errDisabled
+	case s.rejectsPasswordOf(user):
+		return errPasswordsRejected
+	}
+	return nil
 }
 
 // matchPassword verifies a password, subject to throttling and lockout.
@@ -174,7 +198,7 @@ func (s *Service) loginHash(user, password string) string {
 
 // isLDAPPlaceholder reports whether password could match only the row that Nacos creates for an LDAP user.
 func (s *Service) isLDAPPlaceholder(user, password string) bool {
-	return strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || (s.o.Second != nil && password == "nacos"))
+	return strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || (s.o.Second != nil && password == publicPassword))
 }
 
 // hashOf returns the user's stored password hash, or "".

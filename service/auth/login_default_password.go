@@ -31,8 +31,8 @@ type scanResult struct {
 	isDefault bool
 }
 
-// HasShippedPassword reports whether any user still has the default password that Nacos 1.x ships
-// with. If many passwords are unchecked, Run checks the rest, and a later call includes them.
+// HasShippedPassword reports whether a user other than AdminName can log in with the default password
+// of Nacos. If many passwords are unchecked, Run checks the rest, and a later call includes them.
 func (s *Service) HasShippedPassword() bool {
 	start := time.Now()
 	return s.scanPasswords(func() bool {
@@ -59,7 +59,7 @@ func (s *Service) finishPasswordScans(ctx context.Context) {
 // scanPasswords reports whether a user is known to have the default password. It checks new hashes
 // while mayCompare returns true, starting with the administrators.
 func (s *Service) scanPasswords(mayCompare func() bool) (found bool) {
-	names := []string{AdminName}
+	var names []string
 	for _, a := range s.snapshots.Load().admins {
 		names = append(names, a.name)
 	}
@@ -70,9 +70,11 @@ func (s *Service) scanPasswords(mayCompare func() bool) (found bool) {
 }
 
 func (s *Service) hasDefaultPassword(user string, mayCompare func() bool) bool {
-	const password = "nacos"
+	if s.snapshots.Load().users[user].isSuspended() {
+		return false
+	}
 	hash := s.hashOf(user)
-	if cost, err := bcrypt.Cost([]byte(hash)); err != nil || cost > maxScanCost || s.isLDAPPlaceholder(user, password) {
+	if cost, err := bcrypt.Cost([]byte(hash)); err != nil || cost > maxScanCost || s.isLDAPPlaceholder(user, publicPassword) {
 		return false
 	}
 	if hash == defaultPasswordHash { // tableLoader has logged it
@@ -84,7 +86,7 @@ func (s *Service) hasDefaultPassword(user string, mayCompare func() bool) bool {
 	if !mayCompare() {
 		return false
 	}
-	isDefault := bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) == nil
+	isDefault := bcrypt.CompareHashAndPassword([]byte(hash), []byte(publicPassword)) == nil
 	s.scan.results.Store(user, scanResult{hash, isDefault})
 	if isDefault {
 		s.tables.logDefaultPassword(user)

@@ -19,6 +19,8 @@ import (
 
 const (
 	bcryptCost = 10 // the same as in Nacos
+	// maxHashCost limits the cost of imported hashes. Each increment doubles the time of a login.
+	maxHashCost = 14
 	// maxPasswordBytes is the input limit of bcrypt, which would silently ignore the rest.
 	maxPasswordBytes = 72
 	// Verified passwords are cached, because a client that sends its password with every request

@@ -84,7 +84,8 @@ func TestFirstAdmin(t *testing.T) {
 	if s.HasAdmin() {
 		t.Fatal("a fresh database has an administrator")
 	}
-	p, err := s.CreateAdmin(t.Context(), "")
+	admin, err := s.CreateAdmin(t.Context(), "")
+	p := admin.Password
 	if err != nil || len(p) != generatedPasswordLength {
 		t.Fatalf("%q, %v", p, err)
 	}

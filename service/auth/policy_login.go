@@ -17,6 +17,7 @@ var (
 	errApplication     = service.Errorf(service.Forbidden, "an application cannot use the console; log in with a personal account").Keyed("application_account")
 	errSSOOnly         = service.Errorf(service.Forbidden, "the login policy allows only single sign-on in the console").Keyed("sso_only")
 
+	errDisabled          = service.Errorf(service.Forbidden, "the account is disabled in the users table (enabled=0); contact an administrator").Keyed("account_disabled")
 	errPasswordsRejected = service.Errorf(service.Forbidden, "the login policy accepts passwords only from applications; use single sign-on or a token").Keyed("sso_only")
 )
 

@@ -47,7 +47,7 @@ func TestPasswordRules(t *testing.T) {
 	requireNoError(t, setRules(t, s, LoginRules{MinLength: 8, MinClasses: 3}))
 	for _, weak := range []string{"Short-1", "lowercase123", "密码密码aB1"} {
 		_, errTeam := s.CheckMember(t.Context(), "new", weak)
-		_, errSetup := s.SetUpAdmin(t.Context(), weak, true)
+		_, errSetup := s.SetUpAdmin(t.Context(), "", weak, true)
 		for i, err := range []error{
 			errTeam, errSetup, s.CreateUser(t.Context(), "new", weak), s.ChangePassword(t.Context(), "li", weak), s.ReplacePassword(t.Context(), "li", password, weak, ""),
 		} {

@@ -111,7 +111,7 @@ func (s *Service) Grantees(r Resource, assumed map[string][]Grant) (all []Grante
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		u := d.account(name)
-		if u == nil || !s.mayHaveRoles(name) {
+		if u == nil || u.isSuspended() || !s.mayHaveRoles(name) {
 			continue
 		}
 		trial := account{admin: u.admin}

@@ -73,9 +73,6 @@ type Options struct {
 	OIDC    *OIDCOptions // nil disables single sign-on
 	// MaxTokenLifetime limits the lifetime of named tokens, including existing ones. Zero means ten years.
 	MaxTokenLifetime time.Duration
-	// Upgraded is true if a release before 0.5.0 ran this server. No one then gains access: any holder
-	// of AdminRole closes the management APIs, and roles apply only to the exact username.
-	Upgraded bool
 
 	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 
@@ -256,6 +253,9 @@ func (s *Service) deferRejection(err error) error {
 // validateToken verifies a token, using and filling the token cache, and checks that it is neither
 // expired nor revoked.
 func (s *Service) validateToken(token string) (Token, error) {
+	if token == AnonymousToken {
+		return Token{}, s.snapshots.Load().rejectionOf(AdminName)
+	}
 	now := time.Now()
 	t, isCached := s.tokens.GetIfPresent(token)
 	// A cached Pharos token counts only while the signer accepts its key. A provider's token has no signedWith.
@@ -270,7 +270,7 @@ func (s *Service) validateToken(token string) (Token, error) {
 	case !t.isValidAt(now):
 		return Token{}, ErrExpired
 	case s.isInvalidated(t):
-		return Token{}, ErrExpired
+		return Token{}, s.snapshots.Load().rejectionOf(t.User)
 	}
 	if !useCached {
 		s.tokens.Set(strings.Clone(token), t) // do not keep the request body in memory
@@ -278,7 +278,7 @@ func (s *Service) validateToken(token string) (Token, error) {
 	return t, nil
 }
 
-// isInvalidated reports whether a token was revoked or its user no longer exists.
+// isInvalidated reports whether a token was revoked or its user can no longer log in.
 func (s *Service) isInvalidated(t Token) bool {
 	d := s.snapshots.Load()
 	return !s.canLogIn(d, t.User) || d.isRevoked(t)

@@ -20,7 +20,7 @@ type snapshot struct {
 	roles            map[string][]rule // the permissions of each role, including roles that have none
 	cutoffs          map[string]time.Time
 	revokedSessions  revokedSessions
-	hasAdminRole     bool       // some name has AdminRole, even if no one can log in with that name
+	hasAdminRole     bool       // some name has AdminRole, even if no one can log in with it; the public password does not count
 	hasProviderAdmin bool       // a user or group of LDAP or an identity provider has AdminRole
 	admins           []*account // the holders of AdminRole who can log in
 
@@ -40,6 +40,8 @@ type account struct {
 	rules              [][]rule // permissions: one list per role, or one list with a token's scope
 	admin              bool
 	stored             bool          // the account has a row in the users table
+	disabled           bool          // the row has enabled=0
+	publicPassword     bool          // the account is AdminName, and has the password of the Nacos schema
 	spellings          []*account    // other spellings of the name, whose roles apply; see linkSpellings
 	external           *externalUser // the record of an external user; otherwise nil
 	linkedNames        []string      // all names of an external user
@@ -84,12 +86,11 @@ func newSnapshot(users []persistence.User, roles []persistence.Role, perms []per
 	d := &snapshot{users: map[string]*account{}, roles: map[string][]rule{}, cutoffs: map[string]time.Time{}}
 	for _, u := range users {
 		if first := d.users[u.Name]; u.Name != "" && (first == nil || !isUsableHash(first.passwordHash)) { // a table without a key can repeat a name
-			d.users[u.Name] = &account{name: u.Name, passwordHash: u.Password, stored: true}
+			d.users[u.Name] = &account{name: u.Name, passwordHash: u.Password, stored: true, disabled: u.Disabled}
 		}
 	}
 	for _, r := range roles {
 		d.roles[r.Role] = nil
-		d.hasAdminRole = d.hasAdminRole || r.Role == AdminRole
 		d.hasProviderAdmin = d.hasProviderAdmin || (r.Role == AdminRole && hasExternalPrefix(r.User))
 		if r.User == "" { // the empty name stands for an unauthenticated caller
 			continue
@@ -140,6 +141,10 @@ func (a *account) decide(r Resource, action Action) Decision {
 	switch {
 	case a == nil:
 		return Decision{Reason: "the user does not exist or has no role"}
+	case a.disabled:
+		return Decision{Reason: "the user is disabled"}
+	case a.publicPassword:
+		return Decision{Reason: "the user has the public default password"}
 	case a.admin:
 		return Decision{Allowed: true, Reason: "the user is an administrator", Role: AdminRole}
 	case len(a.rules) == 0:

@@ -9,7 +9,7 @@ import (
 )
 
 // readAccounts reads the users, roles and permissions into a new snapshot.
-func readAccounts(ctx context.Context, store Store, methods loginMethods) (*snapshot, error) {
+func readAccounts(ctx context.Context, store Store, methods loginMethods, public *publicHashCheck) (*snapshot, error) {
 	users, err := store.Users(ctx, persistence.Match{}, 1, wholeTablePageSize)
 	if err != nil {
 		return nil, err
@@ -23,12 +23,20 @@ func readAccounts(ctx context.Context, store Store, methods loginMethods) (*snap
 		return nil, err
 	}
 	d := newSnapshot(users.Items, roles.Items, perms.Items)
-	if !methods.upgraded {
-		if err := d.linkSpellings(ctx, store); err != nil {
-			return nil, err
-		}
+	if err := d.linkSpellings(ctx, store); err != nil {
+		return nil, err
 	}
+	var publicNames []*account
+	if u := d.users[AdminName]; u != nil && public.matches(u.passwordHash) {
+		u.publicPassword, publicNames = true, u.roleSources()
+	}
+	d.hasAdminRole = slices.ContainsFunc(roles.Items, func(r persistence.Role) bool {
+		return r.Role == AdminRole && !slices.Contains(publicNames, d.users[r.User])
+	})
 	for _, u := range d.users {
+		if u.isSuspended() {
+			u.admin, u.rules = false, nil
+		}
 		if u.admin && methods.admits(u) {
 			d.admins = append(d.admins, u)
 		}
@@ -70,6 +78,14 @@ func (s *snapshot) linkSpellings(ctx context.Context, store Store) error {
 
 // roleSources returns the accounts whose rows in the roles table apply to a.
 func (a *account) roleSources() []*account { return append([]*account{a}, a.spellings...) }
+
+// holdsAdminRole reports whether the roles table gives a AdminRole, even if a is suspended.
+func (a *account) holdsAdminRole() bool {
+	return slices.ContainsFunc(a.roleSources(), func(r *account) bool { return slices.Contains(r.roles, AdminRole) })
+}
+
+// isSuspended reports whether the account's rows grant nothing for now. a may be nil.
+func (a *account) isSuspended() bool { return a != nil && (a.disabled || a.publicPassword) }
 
 // hasExternalPrefix reports whether name belongs to an external user or a group, which have roles
 // but need no row in the users table.

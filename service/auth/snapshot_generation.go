@@ -53,6 +53,9 @@ func (a *account) listGrants(name string, add func(fact ...string)) {
 	for _, other := range a.spellings {
 		add("spelling", name, other.name)
 	}
+	if a.isSuspended() {
+		add("suspended", name)
+	}
 	if a.admin {
 		add("admin", name)
 	}
@@ -89,8 +92,11 @@ func (v Viewer) Generation() uint64 {
 	return v.auth.snapshots.Load().permissionGeneration
 }
 
-// Exists reports whether name is a user who can log in, or a named token.
+// Exists reports whether name is a user who can log in, or a named token of such a user.
 func (s *Service) Exists(name string) bool {
 	d := s.snapshots.Load()
-	return d.recordAccounts[name] != nil || s.canLogIn(d, name)
+	if u := d.recordAccounts[name]; u != nil {
+		return !u.isSuspended() && !u.creator.isSuspended()
+	}
+	return s.canLogIn(d, name)
 }

@@ -25,6 +25,7 @@ type tableLoader struct {
 	methods   loginMethods
 	log       *slog.Logger
 	snapshots *snapshotStore
+	public    publicHashCheck
 
 	loaded   atomic.Bool // the tables have been read at least once
 	hadAdmin atomic.Bool // an administrator has existed at some time since startup
@@ -35,7 +36,7 @@ type tableLoader struct {
 
 	reloadCount         atomic.Uint64      // counts the reloads that have started
 	catchUp             singleflight.Group // merges concurrent calls to reloadIfStale
-	warnDefaultPassword sync.Once          // logs the warning about the Nacos 1.x default password
+	warnDefaultPassword sync.Once          // logs the warning about other users with the default password
 
 	mu              sync.Mutex // guards installedReload; not held while reading the tables
 	installedReload uint64     // the number of the reload whose result is in use
@@ -115,7 +116,7 @@ func (l *tableLoader) readOnPrimary(ctx context.Context) (d *snapshot, _ error) 
 }
 
 func (l *tableLoader) read(ctx context.Context, store Store) (*snapshot, error) {
-	d, err := readAccounts(ctx, store, l.methods)
+	d, err := readAccounts(ctx, store, l.methods, &l.public)
 	if err != nil {
 		return nil, err
 	}
@@ -144,22 +145,25 @@ func (l *tableLoader) install(d *snapshot, reload, changes uint64) {
 		return
 	}
 	l.installedReload = reload
+	if d.hasPublicPassword() && !l.snapshots.Load().hasPublicPassword() {
+		l.log.Warn("user has the public default password of Nacos, and therefore no permissions; clients that send it are anonymous", "user", AdminName)
+	}
 	l.snapshots.Store(d)
 	l.loadedChanges.Store(changes)
 	// Turning off a provider must not open the management APIs that its administrators closed.
-	if len(d.admins) > 0 || d.hasProviderAdmin || (d.hasAdminRole && l.methods.upgraded) {
+	if len(d.admins) > 0 || d.hasProviderAdmin {
 		l.hadAdmin.Store(true)
 	}
 	l.loaded.Store(true)
 	for _, u := range d.users {
-		if u.passwordHash == defaultPasswordHash {
+		if u.passwordHash == defaultPasswordHash && !u.isSuspended() {
 			l.warnDefaultPassword.Do(func() { l.logDefaultPassword(u.name) })
 		}
 	}
 }
 
 func (l *tableLoader) logDefaultPassword(user string) {
-	l.log.Warn("user still has the publicly known default password of Nacos 1.x; change it", "user", user)
+	l.log.Warn("user still has the publicly known default password of Nacos; change it", "user", user)
 }
 
 // markStale records that the tables may have changed, and requests a background reload.

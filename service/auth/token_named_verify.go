@@ -78,8 +78,11 @@ func (s *Service) useNamedToken(secret string) (*activeToken, error) {
 	copy(text[:], secret)
 	d, now := s.snapshots.Load(), time.Now().UnixMilli()
 	p := d.tokens[sha256.Sum256(text[:])]
-	if p == nil || now >= s.expiryOf(&p.NamedToken) || !s.canLogIn(d, p.Maker) {
+	if p == nil || now >= s.expiryOf(&p.NamedToken) {
 		return nil, ErrExpired
+	}
+	if !s.canLogIn(d, p.Maker) {
+		return nil, d.rejectionOf(p.Maker)
 	}
 	if now-p.lastUsed.Load() >= time.Second.Milliseconds() { // write rarely, to avoid contention between cores
 		p.lastUsed.Store(now)

@@ -61,6 +61,8 @@ func checkUser(name, password string) error {
 		return service.Errorf(service.BadParam, "username is limited to %d characters", maxNameLength)
 	case IsNamed(password):
 		return service.Errorf(service.BadParam, "the password must not have the same format as a named token; choose another password")
+	case name == AdminName && password == publicPassword:
+		return ErrPublicPasswordChosen
 	case password == "":
 		return service.Errorf(service.BadParam, "password is blank")
 	case utf8.RuneCountInString(password) > maxPasswordBytes: // the message of Nacos
@@ -129,7 +131,7 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 	if err != nil {
 		return err
 	}
-	return s.setPassword(ctx, name, hash)
+	return s.setPassword(ctx, name, hash, false)
 }
 
 // ReplacePassword changes a local user's password after verifying the old one, which may have
@@ -142,14 +144,25 @@ func (s *Service) ReplacePassword(ctx context.Context, name, old, password, addr
 	return s.ChangePassword(ctx, name, password)
 }
 
-// setPassword revokes a user's login tokens and sessions, and stores a new password hash.
-func (s *Service) setPassword(ctx context.Context, name, hash string) error {
+// setPassword revokes a user's login tokens and sessions, and stores a new password hash. If enable is
+// true, it also enables a disabled user.
+func (s *Service) setPassword(ctx context.Context, name, hash string, enable bool) error {
 	// Revoke first. If the second write fails, the caller retries, and no old token is valid in the
 	// meantime.
 	if err := s.revokeTokens(ctx, name); err != nil {
 		return err
 	}
-	return translateDBError(s.commit(ctx, persistence.UpdatePassword{Name: name, Password: hash}))
+	op := persistence.UpdatePassword{Name: name, Password: hash}
+	if enable && s.IsDisabled(name) {
+		op.Enabled = new(true)
+	}
+	return translateDBError(s.commit(ctx, op))
+}
+
+// IsDisabled reports whether the user's row has enabled=0.
+func (s *Service) IsDisabled(name string) bool {
+	u := s.snapshots.Load().users[name]
+	return u != nil && u.disabled
 }
 
 // Logout revokes all login tokens of a user. It returns service.Unsupported if the revocation table
@@ -202,7 +215,7 @@ func (s *Service) AddRole(ctx context.Context, role, user string) error {
 
 // mayHaveRoles reports whether user exists, or is a possible name of an external user or group.
 func (s *Service) mayHaveRoles(user string) bool {
-	return s.canLogIn(s.snapshots.Load(), user) || (s.supportsGroups() && strings.HasPrefix(user, groupPrefix)) ||
+	return s.isUser(s.snapshots.Load(), user) || (s.supportsGroups() && strings.HasPrefix(user, groupPrefix)) ||
 		(s.provider != nil && strings.HasPrefix(user, oidcPrefix) && Person(user) == user)
 }
 

@@ -1,16 +1,18 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 )
 
-// AdminName is the username of the first administrator, which initial setup creates.
+// AdminName is the usual username of the first administrator; see [SetupState].
 const AdminName = "nacos"
 
 // ErrAdminExists is returned by CreateAdmin and SetUpAdmin if an administrator already exists.
@@ -23,15 +25,17 @@ var ErrSetupCode = service.Errorf(service.Forbidden, "the database already has a
 // loginMethods decides which rows of the auth tables stand for someone who can log in.
 type loginMethods struct {
 	ldap, oidc bool // the provider is configured
-	upgraded   bool // see Options.Upgraded
 }
 
 func newLoginMethods(o *Options) loginMethods {
-	return loginMethods{ldap: o.Second != nil, oidc: o.OIDC != nil, upgraded: o.Upgraded}
+	return loginMethods{ldap: o.Second != nil, oidc: o.OIDC != nil}
 }
 
 // admits reports whether someone can log in as a, or as a member of the group a.
 func (p loginMethods) admits(a *account) bool {
+	if a.isSuspended() {
+		return false
+	}
 	if isUsableHash(a.passwordHash) {
 		return true
 	}
@@ -54,95 +58,118 @@ func (s *Service) isLastAdmin(user string) bool {
 
 // SetupState describes what creating the first administrator involves.
 type SetupState struct {
+	// User is the default name of the first administrator. It is AdminName unless that account is
+	// suspended: applications may still send its public password, or an operator has disabled it.
+	User string
 	// NeedsCode is true if even a caller on the server's machine must present the setup code,
 	// because setup would take over an account or override an earlier choice of administrator.
 	NeedsCode bool
-	// Replaces is true if the user AdminName exists, so that setup replaces its password.
+	// Replaces is true if User exists, so that setup replaces its password.
 	Replaces bool
 }
 
 // SetupState returns the state of initial setup. It is meaningful only while HasAdmin is false.
-func (s *Service) SetupState() (state SetupState) {
+func (s *Service) SetupState() SetupState {
 	d := s.snapshots.Load()
+	taken := map[string]bool{}
 	for name, u := range d.users {
-		state.Replaces = state.Replaces || (u.stored && foldName(name) == foldName(AdminName))
+		if u.stored {
+			taken[foldName(name)] = true
+		}
 	}
+	state := SetupState{User: AdminName}
+	if d.users[AdminName].isSuspended() {
+		state.User = "admin"
+		for n := 2; taken[foldName(state.User)]; n++ {
+			state.User = "admin" + strconv.Itoa(n)
+		}
+	}
+	state.Replaces = taken[foldName(state.User)]
 	lostAdmins := len(d.admins) == 0 && s.tables.hadAdmin.Load() // for example, a restore has emptied the tables
-	state.NeedsCode = state.Replaces || d.hasAdminRole || lostAdmins
+	state.NeedsCode = (taken[foldName(AdminName)] && !d.hasPublicPassword()) || d.hasAdminRole || lostAdmins
 	return state
 }
 
-// FirstAdmin is the outcome of SetUpAdmin.
+// FirstAdmin is the outcome of CreateAdmin and SetUpAdmin.
 type FirstAdmin struct {
-	User     string // AdminName, as the users table spells it
+	User     string // as the users table spells it
 	Password string
 	Replaced bool // the user existed with another password
 }
 
-// CreateAdmin creates the first administrator and returns the password, which is generated if it is
+// CreateAdmin creates the first administrator under the default name. The password is generated if it is
 // empty. If the user already exists, it becomes the administrator only if password is its password;
 // otherwise the error is a service.BadParam. CreateAdmin returns ErrAdminExists if an administrator
 // exists, including one that was created concurrently.
-func (s *Service) CreateAdmin(ctx context.Context, password string) (string, error) {
-	admin, err := s.setUpAdmin(ctx, password, func(replaces bool) error {
-		if replaces {
+func (s *Service) CreateAdmin(ctx context.Context, password string) (FirstAdmin, error) {
+	return s.setUpAdmin(ctx, "", password, func(admin FirstAdmin, _ bool) error {
+		if admin.Replaced {
 			return service.Errorf(service.BadParam, "user %s exists with another password, which applications may use; "+
-				"set that password to make the user an administrator, or replace it with the setup code", AdminName)
+				"set that password to make the user an administrator, or replace it with the setup code", admin.User)
 		}
 		return nil
 	})
-	return admin.Password, err
 }
 
-// SetUpAdmin creates the first administrator for a caller of the setup endpoints. The password is
-// generated if it is empty. If the user already exists, its password is replaced. hasCode reports
-// whether the caller presented the setup code; see [SetupState].
-func (s *Service) SetUpAdmin(ctx context.Context, password string, hasCode bool) (FirstAdmin, error) {
+// SetUpAdmin creates the first administrator for a caller of the setup endpoints. An empty user selects
+// the default name, and an empty password is generated. If the user already exists, its password is
+// replaced, and it is enabled. hasCode reports whether the caller presented the setup code; see [SetupState].
+func (s *Service) SetUpAdmin(ctx context.Context, user, password string, hasCode bool) (FirstAdmin, error) {
 	if err := s.policy.CheckPassword(password); err != nil && password != "" {
 		return FirstAdmin{}, err
 	}
-	return s.setUpAdmin(ctx, password, func(replaces bool) error {
-		if !hasCode && (replaces || s.SetupState().NeedsCode) {
+	return s.setUpAdmin(ctx, user, password, func(admin FirstAdmin, exists bool) error {
+		takesOver := exists && (admin.User != AdminName || !s.HasPublicPassword())
+		if !hasCode && (takesOver || s.SetupState().NeedsCode) {
 			return ErrSetupCode
 		}
 		return nil
 	})
 }
 
-// setUpAdmin makes AdminName the first administrator, unless allow returns an error. The argument
-// of allow reports whether an existing password would be replaced.
-func (s *Service) setUpAdmin(ctx context.Context, password string, allow func(replaces bool) error) (FirstAdmin, error) {
-	if password == "" {
-		password = randomPassword()
-	}
-	if err := checkUser(AdminName, password); err != nil {
+// setUpAdmin makes user the first administrator, unless allow returns an error. The second argument of
+// allow reports whether the user exists.
+func (s *Service) setUpAdmin(ctx context.Context, user, password string, allow func(FirstAdmin, bool) error) (FirstAdmin, error) {
+	s.Fresh(ctx, 0)
+	admin := FirstAdmin{User: cmp.Or(user, s.SetupState().User), Password: cmp.Or(password, randomPassword())}
+	if err := cmp.Or(checkAdmin(admin.User, admin.Password), s.checkLocalName(admin.User)); err != nil {
 		return FirstAdmin{}, err
 	}
-	s.Fresh(ctx, 0)
-	existing, err := s.storedUser(ctx, AdminName)
+	existing, err := s.storedUser(ctx, admin.User)
 	if err == nil {
 		err = s.requireNoAdmin(ctx) // after the lookup, so that a user who was just created is seen with its role
 	}
 	if err != nil {
 		return FirstAdmin{}, err
 	}
-	admin := FirstAdmin{User: AdminName, Password: password}
-	matches := false // the user exists and already has this password
 	if existing != nil {
-		if matches, err = s.passwords.check(ctx, existing.Name, existing.Password, password); err != nil {
+		matches, err := s.passwords.check(ctx, existing.Name, existing.Password, admin.Password)
+		if err != nil {
 			return FirstAdmin{}, err
 		}
 		admin.User, admin.Replaced = existing.Name, !matches
 	}
-	if err := allow(admin.Replaced); err != nil {
+	if err := allow(admin, existing != nil); err != nil {
 		return FirstAdmin{}, err
 	}
-	if !matches {
-		if err := s.storeAdminPassword(ctx, admin); err != nil {
+	if existing == nil || existing.Disabled || admin.Replaced {
+		if err := s.storeAdminPassword(ctx, admin, existing != nil); err != nil {
 			return FirstAdmin{}, err
 		}
 	}
+	if admin.Replaced {
+		s.o.Log.Warn("setup replaced the password of an existing user; update the applications that log in as this user", "user", admin.User)
+	}
 	return admin, s.grantAdminRole(ctx, admin.User)
+}
+
+// checkAdmin validates the credentials that setup or a reset gives an administrator. It rejects the
+// public password under any name, because the default names are public too.
+func checkAdmin(name, password string) error {
+	if password == publicPassword {
+		return ErrPublicPasswordChosen
+	}
+	return checkUser(name, password)
 }
 
 // requireNoAdmin reloads the tables, and returns ErrAdminExists if an administrator can log in.
@@ -158,20 +185,26 @@ func (s *Service) requireNoAdmin(ctx context.Context) error {
 
 // storeAdminPassword replaces the password of the first administrator, or creates the user. If
 // several callers create the user concurrently, all but one get ErrAdminExists.
-func (s *Service) storeAdminPassword(ctx context.Context, admin FirstAdmin) error {
+func (s *Service) storeAdminPassword(ctx context.Context, admin FirstAdmin, exists bool) error {
 	hash, err := hashPassword(admin.Password)
 	if err != nil {
 		return err
 	}
-	if admin.Replaced {
-		if err = s.setPassword(ctx, admin.User, hash); err == nil {
-			s.o.Log.Warn("setup replaced the password of an existing user; update the applications that log in as this user", "user", admin.User)
+	if exists {
+		return s.setPassword(ctx, admin.User, hash, true)
+	}
+	if admin.User != AdminName { // unlike the reserved name, it may have belonged to an ordinary user
+		if err := cmp.Or(s.revokeTokens(ctx, admin.User), s.removeUserRecords(ctx, admin.User)); err != nil {
+			return err
 		}
-		return err
 	}
 	err = s.commit(ctx, persistence.CreateUser{Name: admin.User, Password: hash, First: AdminRole})
 	if errors.Is(err, persistence.ErrConflict) { // the role has a holder, who may be unable to log in
 		if err := s.requireNoAdmin(ctx); err != nil {
+			return err
+		}
+		// The role comes first. A node that saw the user without it would choose the next unused name.
+		if err := s.grantAdminRole(ctx, admin.User); err != nil {
 			return err
 		}
 		err = s.commit(ctx, persistence.CreateUser{Name: admin.User, Password: hash})

@@ -76,6 +76,9 @@ func (s *snapshot) addExternalUser(names []string, o *externalUser) {
 		u.roles = append(u.roles, holder.roles...)
 		u.admin = u.admin || holder.admin
 	}
+	if s.users[names[0]].isSuspended() { // the row that Nacos creates for an LDAP user
+		u.disabled, u.admin, u.roles = true, false, nil
+	}
 	slices.Sort(u.roles)
 	u.roles = slices.Compact(u.roles)
 	u.rules = s.rulesOf(u.roles)
@@ -244,9 +247,14 @@ func (s *Service) removeUserRecords(ctx context.Context, name string) error {
 	return s.snapshots.externalUsers.Update(ctx, name, func(*externalUser) (none *externalUser, _ error) { return none, nil })
 }
 
-// canLogIn reports whether name is a local user or a known single sign-on user. If LDAP is enabled,
-// it also accepts every LDAP name.
+// canLogIn reports whether name is a user who is not suspended.
 func (s *Service) canLogIn(d *snapshot, name string) bool {
+	return s.isUser(d, name) && !d.users[name].isSuspended()
+}
+
+// isUser reports whether name is a local user or a known single sign-on user. If LDAP is enabled,
+// it also accepts every LDAP name.
+func (s *Service) isUser(d *snapshot, name string) bool {
 	if u := d.users[name]; u != nil && u.passwordHash != "" {
 		return true
 	}

@@ -13,12 +13,17 @@ import (
 // Importer writes users, roles and permissions that are migrated from another server.
 type Importer struct{ To *Service }
 
-// User creates a user with a bcrypt password hash or, if replace is set, updates the user's hash.
-// It revokes the user's login tokens.
+// User is like Row for a user who is not disabled.
 func (i Importer) User(ctx context.Context, name, hash string, replace bool) error {
-	const maxCost = 14 // each increment doubles the time of a login
-	if cost, err := bcrypt.Cost([]byte(hash)); err != nil || cost > maxCost {
-		return service.Errorf(service.BadParam, "the password must be a bcrypt hash with a cost of at most %d; create this user manually", maxCost)
+	return i.Row(ctx, persistence.User{Name: name, Password: hash}, replace)
+}
+
+// Row creates a user with a bcrypt password hash or, if replace is set, updates the user's row.
+// It revokes the user's login tokens.
+func (i Importer) Row(ctx context.Context, u persistence.User, replace bool) error {
+	name, hash := u.Name, u.Password
+	if cost, err := bcrypt.Cost([]byte(hash)); err != nil || cost > maxHashCost {
+		return service.Errorf(service.BadParam, "the password must be a bcrypt hash with a cost of at most %d; create this user manually", maxHashCost)
 	}
 	if err := checkUser(name, hash); err != nil {
 		return err
@@ -27,7 +32,11 @@ func (i Importer) User(ctx context.Context, name, hash string, replace bool) err
 		return err
 	}
 	if replace {
-		return translateDBError(i.To.commit(ctx, persistence.UpdatePassword{Name: name, Password: hash}))
+		op := persistence.UpdatePassword{Name: name, Password: hash}
+		if u.Disabled != i.To.IsDisabled(name) {
+			op.Enabled = new(!u.Disabled)
+		}
+		return translateDBError(i.To.commit(ctx, op))
 	}
 	if i.To.hashOf(name) == "" { // a new user must not inherit the records of a deleted user
 		if err := i.To.removeUserRecords(ctx, name); err != nil {
@@ -37,7 +46,7 @@ func (i Importer) User(ctx context.Context, name, hash string, replace bool) err
 			return err
 		}
 	}
-	return i.commitIfAbsent(ctx, persistence.CreateUser{Name: name, Password: hash})
+	return i.commitIfAbsent(ctx, persistence.CreateUser{Name: name, Password: hash, Disabled: u.Disabled})
 }
 
 // Role assigns a role to a user. Unlike [Service.AddRole], it accepts AdminRole.

@@ -14,24 +14,29 @@ type Accounts struct {
 	NonAdmins         []string // local users who can log in, but are not administrators
 	WithoutPermission []string // the NonAdmins who have no permission that can match a request
 	WithoutPassword   []string // local users whose password is not a bcrypt hash, so that they cannot log in
+	Disabled          []string // users whose row has enabled=0
 }
 
 // InspectOptions holds the settings that decide who can log in.
 type InspectOptions struct {
 	LDAP, OIDC bool // the provider is configured
-	Upgraded   bool // see [Options]
 }
 
 // InspectAccounts reads the users, roles and permissions in store as a Service would. It writes
 // nothing.
 func InspectAccounts(ctx context.Context, store Store, o InspectOptions) (a Accounts, _ error) {
-	methods := loginMethods{ldap: o.LDAP, oidc: o.OIDC, upgraded: o.Upgraded}
-	d, err := readAccounts(ctx, store, methods)
+	methods := loginMethods{ldap: o.LDAP, oidc: o.OIDC}
+	d, err := readAccounts(ctx, store, methods, &publicHashCheck{})
 	if err != nil {
 		return a, err
 	}
 	for name, u := range d.users {
 		switch {
+		case u.publicPassword: // see Service.HasPublicPassword
+			continue
+		case u.disabled:
+			a.Disabled = append(a.Disabled, name)
+			continue
 		case u.admin && methods.admits(u):
 			a.Admins = append(a.Admins, name)
 		case u.admin:
@@ -48,7 +53,7 @@ func InspectAccounts(ctx context.Context, store Store, o InspectOptions) (a Acco
 			}
 		}
 	}
-	for _, names := range [][]string{a.Admins, a.LockedAdmins, a.NonAdmins, a.WithoutPermission, a.WithoutPassword} {
+	for _, names := range [][]string{a.Admins, a.LockedAdmins, a.NonAdmins, a.WithoutPermission, a.WithoutPassword, a.Disabled} {
 		slices.Sort(names)
 	}
 	return a, nil

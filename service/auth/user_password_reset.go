@@ -24,6 +24,8 @@ type PasswordReset struct {
 	// Promote is set if no local administrator could log in. The reset then assigns AdminRole to
 	// the user, whom it creates if necessary.
 	Promote bool `json:"promote,omitempty"`
+	// Enable is set if the user is disabled. The reset then enables it.
+	Enable bool `json:"enable,omitempty"`
 }
 
 // ReplacesPassword reports whether the reset changes a password that the user had.
@@ -32,28 +34,31 @@ func (r PasswordReset) ReplacesPassword() bool {
 }
 
 // PreparePasswordReset validates a reset of a local administrator's password, and writes nothing.
-// An empty user selects [AdminName], or else the only local administrator. If no local
-// administrator can log in, user may also be AdminName or any local user, and becomes an administrator.
+// An empty user selects the only local administrator, or else the default name of [SetupState]. If no local
+// administrator can log in, user may also be that name or any local user, and becomes an administrator.
+// A suspended holder of AdminRole can always be named.
 func (s *Service) PreparePasswordReset(user, password string) (PasswordReset, error) {
 	admins := s.localAdmins()
 	if user == "" && len(admins) == 1 {
 		user = admins[0]
 	}
-	user = cmp.Or(user, AdminName)
+	d, defaultName := s.snapshots.Load(), s.SetupState().User
+	user = cmp.Or(user, defaultName)
 	current := s.hashOf(user)
-	promote := !slices.Contains(admins, user)
+	isSuspendedAdmin := d.isLocalUser(user) && d.users[user].holdsAdminRole()
+	promote := !slices.Contains(admins, user) && !isSuspendedAdmin
 	// The errors do not quote user, in case that argument is a misplaced password.
 	switch {
 	case !promote: // the user is already a local administrator
 	case slices.ContainsFunc(admins, func(name string) bool { return isUsableHash(s.hashOf(name)) }):
 		return PasswordReset{}, service.Errorf(service.NotFound, "the user must be one of the local administrators: %s", strings.Join(admins, ", "))
-	case user != AdminName && !s.snapshots.Load().isLocalUser(user):
-		return PasswordReset{}, service.Errorf(service.NotFound, "no local administrator can log in, and the user does not exist; name a local user, or %s to create that user", AdminName)
+	case user != defaultName && !d.isLocalUser(user):
+		return PasswordReset{}, service.Errorf(service.NotFound, "no local administrator can log in, and the user does not exist; name a local user, or %s to create that user", defaultName)
 	}
-	if err := checkUser(user, password); err != nil {
+	if err := checkAdmin(user, password); err != nil {
 		return PasswordReset{}, err
 	}
-	r := PasswordReset{User: user, Hash: current, Replaces: sha256Hex(current), Promote: promote}
+	r := PasswordReset{User: user, Hash: current, Replaces: sha256Hex(current), Promote: promote, Enable: s.IsDisabled(user)}
 	var err error
 	// A promoted user who already has this password keeps the stored hash, and thus the tokens and sessions.
 	if !promote || bcrypt.CompareHashAndPassword([]byte(current), []byte(password)) != nil {
@@ -82,8 +87,8 @@ func (s *Service) ResetPassword(ctx context.Context, r PasswordReset) error {
 		return service.Errorf(service.Conflict, "user %s was changed or deleted after the reset was prepared", r.User)
 	case row == nil:
 		err = Importer{To: s}.User(ctx, r.User, r.Hash, false)
-	case current != r.Hash:
-		err = s.setPassword(ctx, r.User, r.Hash)
+	case current != r.Hash, r.Enable && row.Disabled:
+		err = s.setPassword(ctx, r.User, r.Hash, r.Enable)
 	}
 	if err == nil {
 		err = s.policy.Recover(ctx, r.User)

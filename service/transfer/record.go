@@ -119,7 +119,13 @@ func (r Record) MD5() string {
 // UserRecord returns the record of a user with the given password hash. Users are compared by a
 // fingerprint of the hash. The fingerprint hides the salt, so it cannot be used to guess the
 // password.
-func UserRecord(hash string) Record { return Record{"hash": hash, "fingerprint": Sum(hash)} }
+func UserRecord(hash string, disabled bool) Record {
+	r := Record{"hash": hash, "fingerprint": Sum(hash)}
+	if disabled {
+		r["disabled"] = "true"
+	}
+	return r
+}
 
 // JSON encodes plain data as JSON, with map keys sorted.
 func JSON(v any) string {

@@ -106,7 +106,7 @@ func (r Rows) Get(ctx context.Context, k Key) (Record, error) {
 		if u == nil {
 			return nil, err
 		}
-		return UserRecord(u.Password), err
+		return UserRecord(u.Password, u.Disabled), err
 	case Role:
 		p, err := r.DB.Roles(ctx, persistence.Match{Text: k.Part}, persistence.Match{}, 1, math.MaxInt32)
 		return presenceRecord(p.Items, persistence.Role{Role: k.Name, User: k.Part}), err

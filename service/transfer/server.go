@@ -182,7 +182,7 @@ func (s *Server) Put(ctx context.Context, c Change, author config.Author) error 
 	case k.Kind == Namespace:
 		return s.Spaces.Update(ctx, k.Namespace, r["namespaceName"], new(r["namespaceDesc"]))
 	case k.Kind == User:
-		return auth.Importer{To: s.Auth}.User(ctx, k.Name, r["hash"], c.Expect != "")
+		return auth.Importer{To: s.Auth}.Row(ctx, persistence.User{Name: k.Name, Password: r["hash"], Disabled: r["disabled"] != ""}, c.Expect != "")
 	case k.Kind == Role:
 		return auth.Importer{To: s.Auth}.Role(ctx, k.Name, k.Part)
 	}

@@ -27,6 +27,8 @@ func TestDatabases(t *testing.T) {
 			suffix := strings.ReplaceAll(version, ".", "")
 			old, moved := db.Create("old"+suffix), db.Create("moved"+suffix)
 			db.Load(old, filepath.Join(server.Root(), "persistence/testdata/mysql/nacos-"+version+".sql"))
+			_, err := db.DB(old).ExecContext(t.Context(), "UPDATE users SET enabled = 0 WHERE username <> 'nacos' ORDER BY username LIMIT 1")
+			must(t, err)
 			source, target := db.Settings(old), db.Settings(moved)
 			maps.Copy(target, longHistory())
 			fresh := start(t, target).withAdmin()
@@ -39,7 +41,7 @@ func TestDatabases(t *testing.T) {
 				key + ", op_type, gmt_modified, src_user) FROM his_config_info WHERE (tenant_id, group_id, data_id) IN" +
 					" (SELECT tenant_id, group_id, data_id FROM config_info WHERE tenant_id <> '' OR DATABASE() NOT LIKE '%old303%')",
 				"data_id, tag_name) FROM config_tags_relation", "tenant_id, tenant_name) FROM tenant_info",
-				"username, password) FROM users WHERE username <> 'nacos'", "username, role) FROM roles", "role, resource, action) FROM permissions",
+				"username, password, enabled) FROM users WHERE username <> 'nacos'", "username, role) FROM roles", "role, resource, action) FROM permissions",
 			} {
 				want, got := queryRows(t, db, old, query), queryRows(t, db, moved, query)
 				if lost := slices.DeleteFunc(slices.Clone(want), func(row string) bool { return slices.Contains(got, row) }); len(lost) > 0 || len(want) == 0 {

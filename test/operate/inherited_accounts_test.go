@@ -30,7 +30,7 @@ func loadEditedAccounts(t *testing.T, db database.Server, name string) {
 		"DROP TABLE users", "DROP TABLE roles",
 		"CREATE TABLE users (username varchar(50), password varchar(500), enabled boolean)" + options,
 		"CREATE TABLE roles (username varchar(50), role varchar(50))" + options,
-		"INSERT INTO users VALUES ('nacos', '" + string(hash) + "', NULL), ('app', '" + string(hash) + "', false), ('root', NULL, true)",
+		"INSERT INTO users VALUES ('nacos', '" + string(hash) + "', NULL), ('app', '" + string(hash) + "', true), ('root', NULL, true)",
 		"INSERT INTO roles VALUES ('gone', 'ROLE_ADMIN'), ('nacos', 'role_admin'), ('App', 'reader'), ('App', 'reader'), (NULL, 'reader')",
 		"INSERT INTO permissions VALUES ('reader', ':*:*', 'r')",
 	} {

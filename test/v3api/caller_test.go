@@ -21,14 +21,16 @@ type caller struct {
 	token string
 }
 
+const adminPassword = "v3-admin-password"
+
 // start starts a server that enforces authorization, and returns its logged-in administrator.
 func start(t *testing.T, settings map[string]string) caller {
 	t.Helper()
 	all := map[string]string{"nacos.core.auth.enabled": "true"}
 	maps.Copy(all, settings)
 	c := caller{t: t, base: server.Start(t, server.Options{Settings: all}).URL("")}
-	c.expectOK("POST /v3/auth/user/admin?password=nacos")
-	return c.logInAs("nacos", "nacos")
+	c.expectOK("POST /v3/auth/user/admin?password=" + adminPassword)
+	return c.logInAs("nacos", adminPassword)
 }
 
 func (c caller) logInAs(user, password string) caller {

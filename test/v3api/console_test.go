@@ -85,7 +85,7 @@ func loadRecording(t *testing.T, token string) (all []recordedRequest) {
 	if err != nil || len(b) == 0 {
 		t.Fatal("no requests:", err)
 	}
-	for line := range strings.Lines(strings.ReplaceAll(string(b), "<JWT>", token)) {
+	for line := range strings.Lines(strings.NewReplacer("<JWT>", token, "password=nacos", "password="+adminPassword).Replace(string(b))) {
 		var s recordedRequest
 		if err := json.Unmarshal([]byte(line), &s); err != nil {
 			t.Fatal(err)
