@@ -104,7 +104,7 @@ func (g *Guard) checkWithRefresh(ctx context.Context, mode Mode, check func() er
 	if err == nil || mode != Enforce {
 		return err
 	}
-	maybeStale := service.Is(err, service.Forbidden) || errors.Is(err, auth.ErrExpired)
+	maybeStale := service.Is(err, service.Forbidden) || errors.Is(err, auth.ErrExpired) || errors.Is(err, auth.ErrPublicPassword)
 	if maybeStale && g.opts.Auth.Fresh(ctx, version) {
 		return check()
 	}

@@ -217,6 +217,9 @@ func (lc *localChecker) checkAll(ctx context.Context) doctor.Findings {
 			found.Add("no_admin", "")
 		}
 	}
+	if lc.auth.service.HasPublicPassword() {
+		found.Add("public_password", "")
+	}
 	if lc.auth.service.HasShippedPassword() {
 		found.Add("default_password", "")
 	}

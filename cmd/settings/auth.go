@@ -161,7 +161,7 @@ func (a *Auth) keys() []settingDef {
 			name: "pharos.auth.token.max-lifetime", doc: "Maximum lifetime of a named token, in seconds or as a duration such as `720h`. The limit also applies to existing tokens, counted from their creation.",
 			value: seconds(&a.MaxTokenLifetime, time.Second, maxTokenLifetime),
 		},
-		{name: "pharos.auth.admin.password", env: []string{"NACOS_AUTH_ADMIN_PASSWORD"}, secret: true, doc: "Password of the first administrator, `nacos`. Ignored once an administrator can log in. If the user `nacos` exists, it becomes the administrator only if this is its password. To replace a lost password, run `pharos storage reset-password`.", value: text(&a.AdminPassword)},
+		{name: "pharos.auth.admin.password", env: []string{"NACOS_AUTH_ADMIN_PASSWORD"}, secret: true, doc: "Password of the first administrator: `nacos`, or `admin` if `nacos` has the public password or is disabled. Ignored once an administrator can log in, and if the value is `nacos`. Any other existing user `nacos` becomes the administrator only if this is its password. To replace a lost password, run `pharos storage reset-password`.", value: text(&a.AdminPassword)},
 		{name: "pharos.audit.file", doc: "Path of the audit log. Defaults to `audit.log` in the data directory.", value: text(&a.Audit.File)},
 		{name: "pharos.audit.max-size", doc: "Size at which the audit log is rotated.", value: size(&a.Audit.MaxSize, 1<<20, 1<<40)},
 		{name: "pharos.audit.max-total", doc: "Maximum total size of the rotated audit files, for changes and for denials separately. With the defaults, all audit files use up to 2.2 GB. The oldest files are deleted first.", value: size(&a.Audit.MaxTotal, 1<<20, 1<<50)},

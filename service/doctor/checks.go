@@ -269,9 +269,14 @@ var checks = [...]Check{
 	// Checks of access control, server switches and clients.
 	{ID: "no_admin"},
 	{
-		"default_password", Bad, "A user still has the default password of Nacos 1.x.",
+		"public_password", Warn, "The user nacos has the public default password, so it has no permissions, and its tokens are invalid.",
+		"Applications that send this password are anonymous, so give them tokens. Then run `pharos user delete nacos`, or change the password with `pharos user password nacos`, which restores the user's roles and named tokens.",
+		"The user `nacos` has the password `nacos`.",
+	},
+	{
+		"default_password", Bad, "A user can log in with the default password of Nacos.",
 		"Change the password with `pharos user password NAME`, or under Access › Users in the console. Applications that use the old password lose access, so give them tokens first. The server log names the user.",
-		"A user has the well-known default password of Nacos 1.x.",
+		"A user other than `nacos` has the password `nacos`.",
 	},
 	{
 		"audit_log_has_passwords", Bad, "An earlier release wrote passwords to the audit log in plain text: {files}.",

@@ -264,9 +264,11 @@ func testDatabase(t *testing.T, db database.Server) {
 	st.Must(t, err)
 	_, err = embedded.Apply(t.Context(), persistence.CreateUser{Name: "nacos", Password: "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu"})
 	st.Must(t, err)
+	_, err = embedded.Apply(t.Context(), persistence.CreateUser{Name: "app", Password: "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu"})
+	st.Must(t, err)
 	st.Must(t, embedded.Close())
 	s := server.Start(t, server.Options{Dir: dir, Settings: baseSettings(nil)})
-	awaitFindings(t, s.URL(""), "default_password", "pharos user password")
+	awaitFindings(t, s.URL(""), "default_password public_password", "pharos user password NAME")
 
 	set := baseSettings(db.Settings(db.Create("doctor")))
 	checkContains(t, preflight(t, set), "No findings.")

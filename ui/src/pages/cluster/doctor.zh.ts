@@ -124,8 +124,12 @@ export const checks: Record<string, [string, string]> = {
     '只有 Nacos 才使用的配置项可以保留或删除；拼写有误的请更正。`pharos settings` 会列出当前生效的配置项。',
   ],
   debug_log: ['日志级别为 debug。', '设置 pharos.log.level=info。'],
+  public_password: [
+    '用户 nacos 仍在使用公开的默认密码，因此没有任何权限，它创建的令牌也无效。',
+    '发送该密码的应用按匿名调用方处理，请为它们分配令牌。然后用 `pharos user delete nacos` 删除该用户，或用 `pharos user password nacos` 修改密码；修改密码会恢复它的角色和命名令牌。',
+  ],
   default_password: [
-    '有用户仍在使用 Nacos 1.x 的默认密码。',
+    '有用户可以用 Nacos 的默认密码登录。',
     '用 `pharos user password NAME` 或在控制台的“权限控制 › 用户”中修改密码。使用旧密码的应用会失去访问权限，请先为它们分配令牌。用户名见服务日志。',
   ],
   audit_log_has_passwords: [

@@ -237,7 +237,7 @@ export const docs: Record<string, string> = {
   'nacos.core.auth.plugin.nacos.token.cache.enable': '不生效。Pharos 始终缓存已验证的令牌',
   'pharos.auth.token.max-lifetime': '命名令牌的最长有效期，如 720h；已有令牌也会按创建时间相应缩短',
   'pharos.auth.admin.password':
-    '首个管理员 nacos 的密码；已有可登录的管理员时忽略；若用户 nacos 已存在，仅当密码一致时才成为管理员（参见 pharos storage reset-password）',
+    '首个管理员的密码，用户名为 nacos；若 nacos 仍用公开密码或已禁用，则为 admin。已有可登录的管理员或值为 nacos 时忽略；其他情况下已有的用户 nacos 仅当密码一致时才成为管理员（参见 pharos storage reset-password）',
   'pharos.audit.file': '审计日志；为空即数据目录中的 audit.log',
   'pharos.audit.max-size': '审计日志达到此大小时轮转',
   'pharos.audit.max-total': '审计日志轮转文件的总大小，变更和拒绝记录分别计算；默认共占用最多 2.2 GB，最旧的会被删除',
