@@ -14,7 +14,11 @@ export interface Capabilities {
     loginRequired: boolean;
     setupNeeded: boolean;
     setupHere: boolean;
+    /** The default name of the first administrator. */
+    setupUser?: string;
     setupReplaces?: boolean;
+    /** True if clients must log in once the first administrator exists. */
+    closes?: boolean;
     system: string;
     // The parts of the login policy that are turned on.
     minLength?: number;
@@ -63,7 +67,8 @@ export const logIn = (username: string, password: string) => quiet<Me>({ method:
 
 export const logOut = () => del<boolean>(`${root}/session`, {});
 
-export const setUp = (password: string, code: string) => quiet<Me>({ method: 'POST', path: `${root}/setup`, form: { password, code: code || undefined } });
+export const setUp = (username: string, password: string, code: string) =>
+  quiet<Me>({ method: 'POST', path: `${root}/setup`, form: { username, password, code: code || undefined } });
 
 export const changePassword = (old: string, next: string) => quiet<boolean>({ method: 'PUT', path: `${root}/me/password`, form: { old, new: next } });
 

@@ -74,6 +74,8 @@ export interface UserRow {
   groups?: string[];
   /** True if the external user is an administrator, which the user's roles do not show. */
   admin?: boolean;
+  /** True if the user's row has enabled=0. */
+  disabled?: boolean;
 }
 
 export interface RoleRow {

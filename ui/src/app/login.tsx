@@ -1,6 +1,8 @@
+import { useQuery } from '@tanstack/react-query';
 import { KeyRound } from 'lucide-react';
 import { useEffect, useState, type ReactNode } from 'react';
 import { ApiError } from '../api/errors';
+import { fleetQuery } from '../api/fleet';
 import { changeExpiredPassword, getMe, logIn, setUp, type Me } from '../api/session';
 import { useT } from '../i18n';
 import { errorText } from '../i18n/errors';
@@ -13,7 +15,7 @@ import { Field, Input, Password } from '../ui/field';
 import { Logo } from './header';
 import { useAct } from './mutate';
 import { usePasswordRules } from './password';
-import { server, useServer } from './server';
+import { caller, server, useServer } from './server';
 import { hasProvider, leaveToLogIn, logInBeside, ofProvider, onLoginBeside, outcome } from './sso';
 
 /** The card layout of the login and setup pages. */
@@ -247,29 +249,64 @@ function invent(length = 20): string {
   return text;
 }
 
+/** The name that Nacos reserves for the first administrator. */
+const reservedName = 'nacos';
+const maxNamedClients = 10;
+
+/** Says that applications will need credentials, and names the connected ones if the caller may list them. */
+function ClosingNotice() {
+  const t = useT();
+  const mayList = useStore(caller) !== undefined;
+  const clients = useQuery({ ...fleetQuery('', '', 1, maxNamedClients), enabled: mayList }).data;
+  const more = clients ? clients.totalCount - clients.pageItems.length : 0;
+  return (
+    <div role="note" className="flex flex-col gap-2 rounded-md bg-warn-soft px-3 py-2 text-sm text-warn">
+      <p>{t.login.setupCloses}</p>
+      {clients && clients.pageItems.length > 0 && (
+        <div>
+          <p className="font-medium">{t.login.setupClients}</p>
+          <ul aria-label={t.login.setupClients} className="list-inside list-disc wrap-anywhere">
+            {clients.pageItems.map(({ name, app, ip }) => (
+              <li key={`${app} ${ip}`}>{name || app ? `${name || app} (${ip})` : ip}</li>
+            ))}
+          </ul>
+          {more > 0 && <p>{t.login.setupMoreClients(more)}</p>}
+        </div>
+      )}
+    </div>
+  );
+}
+
 /** The form that creates the first administrator. */
 export function SetupForm({ onDone }: { onDone: (me: Me) => void }) {
   const t = useT();
   const has = useServer();
   const { hint, weak } = usePasswordRules();
+  const suggested = has.auth.setupUser ?? reservedName;
+  const [username, setUsername] = useState(suggested);
   const [password, setPassword] = useState('');
   const [again, setAgain] = useState('');
   const [code, setCode] = useState('');
+  const [needsCode, setNeedsCode] = useState(!has.auth.setupHere);
   const [invented, setInvented] = useState('');
   const [stored, setStored] = useState(false);
   const [problem, setProblem] = useState('');
   const [busy, setBusy] = useState(false);
+  const reservedWarning = suggested === reservedName ? has.auth.setupReplaces && t.login.setupReplaces : t.login.setupOverwrites;
+  const warning = username === reservedName && reservedWarning;
   const why =
+    (!username.trim() && t.login.userMissing) ||
     weak(password) ||
     (password !== again && t.login.differ) ||
     (invented && !stored && t.login.storeFirst) ||
-    (!has.auth.setupHere && !code && t.login.codeMissing);
+    (needsCode && !code && t.login.codeMissing);
   const submit = async () => {
     if (why || busy) return;
     setBusy(true);
     try {
-      onDone(await setUp(password, code));
+      onDone(await setUp(username.trim(), password, code));
     } catch (error) {
+      if (error instanceof ApiError && error.key === 'setup') setNeedsCode(true); // the name belongs to an existing user
       setProblem(errorText(error));
     } finally {
       setBusy(false);
@@ -290,8 +327,11 @@ export function SetupForm({ onDone }: { onDone: (me: Me) => void }) {
         void submit();
       }}
     >
-      {has.auth.setupReplaces && <p className="rounded-md bg-warn-soft px-3 py-2 text-sm text-warn">{t.login.setupReplaces}</p>}
-      <Field label={t.login.user}>{(props) => <Input {...props} readOnly value="nacos" autoComplete="username" />}</Field>
+      {has.auth.closes && <ClosingNotice />}
+      <Field label={t.login.user} hint={suggested !== reservedName && !warning ? t.login.setupKeeps : undefined}>
+        {(props) => <Input {...props} autoComplete="username" autoCapitalize="none" value={username} onChange={(event) => setUsername(event.target.value)} />}
+      </Field>
+      {warning && <p className="rounded-md bg-warn-soft px-3 py-2 text-sm text-warn">{warning}</p>}
       <Field label={t.login.next} hint={hint}>
         {(props) => (
           <Password
@@ -308,7 +348,7 @@ export function SetupForm({ onDone }: { onDone: (me: Me) => void }) {
       <Field label={t.login.again} error={again !== '' && password !== again && t.login.differ}>
         {(props) => <Password {...props} autoComplete="new-password" value={again} onChange={(event) => setAgain(event.target.value)} />}
       </Field>
-      {!has.auth.setupHere && (
+      {needsCode && (
         <Field label={t.login.code} hint={t.login.codeText}>
           {(props) => <Input {...props} value={code} onChange={(event) => setCode(event.target.value)} />}
         </Field>

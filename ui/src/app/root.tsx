@@ -23,7 +23,7 @@ async function whoIsIt(): Promise<Me | undefined> {
   try {
     return await getMe();
   } catch (error) {
-    if (!(error instanceof ApiError) || !error.expired) throw error;
+    if (!(error instanceof ApiError) || !(error.expired || error.needsAdmin)) throw error;
     return undefined;
   }
 }

@@ -296,6 +296,7 @@ export const admin = {
     rolesOf: 'View roles',
     permissionsOf: 'View permissions',
     findUser: 'Find a user',
+    disabled: 'Disabled',
     groups: (names: string) => `Inherits roles from ${names}`,
     login: {
       title: 'Last login and claims',

@@ -162,6 +162,10 @@ export const common = {
     password: 'Incorrect username or password.',
     password_expired: 'Your password has expired. Choose a new password.',
     password_unchanged: 'The new password must differ from the current password.',
+    public_password:
+      'The user nacos has the public default password, which grants no access. Log in as another user, or ask an administrator to change that password.',
+    password_is_public: 'This password is the public default of Nacos. Choose another password.',
+    account_disabled: 'This account is disabled. Contact an administrator.',
     application_account: 'An application account cannot use the console. Log in with a personal account.',
     sso_only: 'The login policy allows only single sign-on in the console.',
     policy_undecided: 'SDKs use accounts that are not marked yet. Mark each as a person or an application.',

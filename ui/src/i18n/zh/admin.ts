@@ -293,6 +293,7 @@ export const admin: Pick<
     rolesOf: '查看角色',
     permissionsOf: '查看权限',
     findUser: '查找用户',
+    disabled: '已禁用',
     groups: (names) => `继承以下组的角色：${names}`,
     login: {
       title: '最近一次登录及其声明',

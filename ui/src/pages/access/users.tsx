@@ -21,6 +21,7 @@ import { linkLook } from '../../ui/link';
 import { Listing } from '../../ui/listing';
 import { Card } from '../../ui/page';
 import { Blank } from '../../ui/states';
+import { Badge } from '../../ui/status';
 import { UserRights } from './explain';
 import { useLoginReport } from './login';
 import { AccountBadge, AccountTypeDialog, LockedAccounts, PolicyDialog } from './policy';
@@ -69,6 +70,7 @@ function UserName({ user, account, now }: { user: UserRow; account: LoginAccount
   return (
     <span className="block min-w-32 font-medium wrap-anywhere">
       {user.username} <AccountBadge account={account} now={now} />
+      {user.disabled && <Badge level="warn">{t.access.disabled}</Badge>}
       {user.groups && (
         <span className="line-clamp-3 text-xs font-normal text-fg-2">{t.access.groups(user.groups.map((group) => `GROUP_${group}`).join(', '))}</span>
       )}
