@@ -157,6 +157,24 @@ func TestPasswordSettingBesideThePublicPassword(t *testing.T) {
 	requireDenial(t, "login", readAs(t, s, client.Options{User: "nacos", Password: "nacos"}), publicReason)
 }
 
+// Every node applies the password setting, and none may take the next unused name.
+func TestClusterCreatesOneAdministratorBesideThePublicPassword(t *testing.T) {
+	t.Parallel()
+	server.OneNode(t, "starts its own cluster")
+	db := database.MariaDB.Start(t)
+	name := db.Create("public_cluster")
+	server.Start(t, server.Options{Settings: db.Settings(name)}).Stop() // creates the tables
+	execSQL(t, db, name, "INSERT INTO users VALUES ('nacos', '"+hashOf(t, "nacos")+"', true)", "INSERT INTO roles VALUES ('nacos', 'ROLE_ADMIN')")
+	settings := db.Settings(name)
+	settings["pharos.auth.admin.password"] = lostPassword
+	server.StartCluster(t, 3, server.ClusterOptions{Settings: settings})
+	var admins string
+	must(t, db.DB(name).QueryRowContext(t.Context(), "SELECT GROUP_CONCAT(username ORDER BY username) FROM roles JOIN users USING (username)").Scan(&admins))
+	if admins != "admin,nacos" {
+		t.Errorf("holders of ROLE_ADMIN: got %s, want admin,nacos", admins)
+	}
+}
+
 func TestDisabledUser(t *testing.T) {
 	t.Parallel()
 	server.OneNode(t, "restarts the server")
