@@ -189,7 +189,7 @@ func withCommandHint(ctx context.Context, c *Call, err error) error {
 	state, _ := c.Client.Users().Setup(ctx) // on failure, the original error is reported
 	state.Needed = state.Needed && !state.Provider()
 	switch {
-	case state.Needed && (e.Msg == msgUserNotFound || e.Key == "login" || e.Status == http.StatusUnauthorized || strings.Contains(e.Msg, "requires a login in every mode")):
+	case state.Needed && (e.Msg == msgUserNotFound || e.Key == "login" || e.Status == http.StatusUnauthorized || strings.Contains(e.Msg, "or create the first administrator if none exists")):
 		return Exitf(ExitDenied, "%s", noAdminMessage(c))
 	case state.Needed:
 		return hintedError{fmt.Errorf("%w (%s)", err, noAdminMessage(c))}

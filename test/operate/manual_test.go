@@ -65,7 +65,7 @@ func TestCommandManual(t *testing.T) {
 func TestSecurityPage(t *testing.T) {
 	t.Parallel()
 	examples := manual.Blocks(t, "secure.md", "console")
-	manual.NewShell(t, server.Start(t, server.Options{})).Run(examples[0])
+	manual.NewShell(t, server.Start(t, server.Options{DefaultAuth: true})).Run(examples[0])
 	manual.AfterQuickStart(t, server.Start(t, server.Options{})).Run(strings.Join(examples[1:], ""))
 }
 
