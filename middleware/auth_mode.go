@@ -119,6 +119,11 @@ func (g *Guard) EnforcesConsole() bool {
 	return g.enforces(g.accessMode(g.consoleMode(), &Access{Class: Management}))
 }
 
+// IsConsoleLocalOnly reports whether the console currently admits only this machine without a login.
+func (g *Guard) IsConsoleLocalOnly() bool {
+	return g.accessMode(g.consoleMode(), &Access{Class: Management}) == Local && !g.EnforcesConsole()
+}
+
 // EnforcesAdminAPI reports whether the admin API currently requires a login of every caller.
 func (g *Guard) EnforcesAdminAPI() bool {
 	return g.enforces(g.accessMode(g.opts.Management, &Access{Class: Management}))

@@ -29,6 +29,7 @@ type authState struct {
 	System    string `json:"system"`
 
 	Closes        bool   `json:"closes,omitempty"`        // clients will have to log in once an administrator exists
+	LocalOnly     bool   `json:"localOnly,omitempty"`     // only the server's own machine can use the console without a login
 	SetupUser     string `json:"setupUser,omitempty"`     // the default name of the first administrator
 	SetupReplaces bool   `json:"setupReplaces,omitempty"` // setup replaces the password of an existing user
 
@@ -54,6 +55,7 @@ func (h *pageHandlers) capabilities(q *middleware.Request) (any, error) {
 		Limits: map[string]int64{"maxContent": about.MaxContent, "maxImport": about.MaxImport, "maxPage": form.MaxRows, "maxTokenLifetime": h.Auth.MaxTokenLifetime().Milliseconds()},
 	}
 	c.Auth.SetupHere = c.Auth.Setup && h.SetUp(q)
+	c.Auth.LocalOnly = h.Guard.IsConsoleLocalOnly()
 	c.Auth.Closes = h.Guard.MayEnforceClients() && !c.Auth.Enforced
 	if c.Auth.Setup {
 		state := h.Auth.SetupState()

@@ -19,6 +19,8 @@ export interface Capabilities {
     setupReplaces?: boolean;
     /** True if clients must log in once the first administrator exists. */
     closes?: boolean;
+    /** True if only the server's own machine can use the console without a login. */
+    localOnly?: boolean;
     system: string;
     // The parts of the login policy that are turned on.
     minLength?: number;

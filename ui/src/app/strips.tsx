@@ -66,7 +66,7 @@ export function Strips({ onOverview }: { onOverview: boolean }) {
             </span>
           }
         >
-          {t.states.noAuth}
+          {has.auth.localOnly ? t.states.localOnly : t.states.noAuth}
         </Strip>
       )}
     </div>

@@ -24,6 +24,7 @@ export const admin = {
       summary: 'Anyone can view and change configs and services in the console without authentication',
       advice: 'Set `nacos.core.auth.console.enabled=true`. Clients are not affected.',
     },
+    localOnly: 'The console works only on the server’s own machine, without authentication',
     noLocalAdmin: 'Create a local administrator so that you can log in when the identity provider is down.',
     trend: (series: string) => `${series}, up to the last hour`,
     trends: { services: 'Services', healthyInstances: 'Healthy instances', clients: 'Clients', listeners: 'Config listeners', requests: 'Requests per second' },

@@ -96,6 +96,7 @@ export const common = {
     partial: (silent: string) => `No response from ${silent}, so these counts may be incomplete.`,
     sampleData: 'Sample data. These services are simulated, and all changes are discarded when the server stops.',
     noAuth: 'Anyone can view and change configs and services in the console without authentication.',
+    localOnly: 'Until an administrator exists, the console works only on the server’s own machine, without authentication.',
     remedy: 'Set up authentication',
     progress: (done: string, of: string) => `${done} of ${of}`,
     uploaded: (done: string, of: string) => `Uploaded ${done} of ${of}`,

@@ -25,6 +25,7 @@ export const admin: Pick<
       summary: '任何人无需登录即可在控制台中读取和修改配置与服务',
       advice: '设置 `nacos.core.auth.console.enabled=true`。客户端不受影响。',
     },
+    localOnly: '控制台只能在服务端本机使用，且无需登录',
     noLocalAdmin: '请创建本地管理员，以便身份提供商故障时仍能登录。',
     trend: (series) => `${series}（最近一小时内）`,
     trends: { services: '服务数', healthyInstances: '健康实例数', clients: '客户端数', listeners: '配置监听者数', requests: '每秒请求数' },

@@ -97,6 +97,7 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     partial: (silent) => `${silent} 没有响应，以下数量可能不完整。`,
     sampleData: '示例数据。这些服务是模拟的，服务端停止后所有修改都会丢弃。',
     noAuth: '任何人无需登录即可在控制台中读取和修改配置与服务。',
+    localOnly: '创建管理员之前，控制台只能在服务端本机使用，且无需登录。',
     remedy: '如何启用登录',
     progress: (done, of) => `${done} / ${of}`,
     uploaded: (done, of) => `已上传 ${done} / ${of}`,

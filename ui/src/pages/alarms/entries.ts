@@ -31,12 +31,17 @@ function entryOf({ id, kind, severity, since, target, params }: Problem, me: Me,
     severity: severities[severity],
     subject: target ?? wholeServer,
     title,
-    summary: setup && !me.loginRequired ? t.overview.consoleOpen.summary : summary,
+    summary: setup && !me.loginRequired ? openSummary(t) : summary,
     advice: setup && hasProvider() ? t.overview.noLocalAdmin : advice,
     since,
     silenced: Boolean(silenced),
     ...(condition && { state: 'firing' as const }),
   };
+}
+
+/** Says who can use the console while it needs no login. */
+function openSummary(t: Dictionary): string {
+  return server.get()?.auth.localOnly ? t.overview.localOnly : t.overview.consoleOpen.summary;
 }
 
 /** The current alarms, worst first, with at most one about disabled authentication, for users who can enable it. */
