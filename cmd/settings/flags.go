@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"strings"
 )
 
@@ -16,12 +17,14 @@ var ErrCommandLine = errors.New("command line")
 type flags struct {
 	config string           // --config
 	values map[string]entry // by key name
+
+	byAlias map[string]bool // by key name: whether --set gave the value under an alias
 }
 
 // parseFlags parses the command line. The values are validated later, with those from other
 // sources.
 func parseFlags(args []string, keys []settingDef) (flags, error) {
-	f := flags{values: map[string]entry{}}
+	f := flags{values: map[string]entry{}, byAlias: map[string]bool{}}
 	set := flag.NewFlagSet("pharos", flag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	set.StringVar(&f.config, "config", "", "")
@@ -64,7 +67,20 @@ func (f flags) set(kv string, keys []settingDef) error {
 		return errors.New(`unknown setting; run "pharos settings" to list all settings`)
 	}
 	f.values[k.name] = entry{value: v, source: "flag --set"}
+	f.byAlias[k.name] = normalizeName(strings.TrimSpace(name)) != normalizeName(k.name)
 	return nil
+}
+
+// withoutAliasFlag returns a reader that ignores the flag of a key, if the flag used an alias.
+func (r *sourceReader) withoutAliasFlag(key string) *sourceReader {
+	if !r.flags.byAlias[key] {
+		return r
+	}
+	reader, in := *r, *r.inputs
+	in.flags.values = maps.Clone(in.flags.values)
+	delete(in.flags.values, key)
+	reader.inputs = &in
+	return &reader
 }
 
 // findKey returns the key with the given name or alias.

@@ -98,6 +98,7 @@ func (in *inputs) load(customWins bool) (*Loaded, error) {
 	l.applyClusterConf(r.dirs)
 	l.Settings.Cluster.Pods = l.source("pharos.cluster.dns") == sourcePods
 	l.Settings.Cluster.resolveMode()
+	l.applyTLSDefault(r)
 	l.listIgnored(r)
 	// The image runs a cluster for any unknown MODE. Without members, the value is a typing error.
 	if e, ok := errors.AsType[*Error](invalid["pharos.mode"]); ok && e.Source == "environment MODE" && !l.Settings.Cluster.Standalone {

@@ -20,19 +20,39 @@ type PeerTLS struct {
 	CAFile   string // nacos.remote.peer.rpc.tls.trustCollectionCertFile: CA certificates for verifying peers
 }
 
+const (
+	tlsKey          = "pharos.tls.enabled"
+	tlsAlsoPlainKey = "nacos.remote.server.rpc.tls.compatibility"
+)
+
 func defaultTLS() TLS { return TLS{AlsoPlain: true} }
+
+// applyTLSDefault makes gRPC require TLS if pharos.tls.enabled is true, unless the compatibility
+// setting is given. The alias server.ssl.enabled does not, because SDKs of a Nacos server with that
+// setting use plaintext gRPC.
+func (l *Loaded) applyTLSDefault(r *sourceReader) {
+	t := &l.Settings.TLS
+	if !t.Enabled || l.source(tlsAlsoPlainKey) != sourceDefault {
+		return
+	}
+	var byOwnName bool
+	own := settingDef{name: tlsKey, value: boolean(&byOwnName)}
+	if e, found, err := r.withoutAliasFlag(tlsKey).lookup(own); found && err == nil && own.value.Set(e.value) == nil {
+		t.AlsoPlain = !byOwnName
+	}
+}
 
 func (t *TLS) keys() []settingDef {
 	const p = "nacos.remote.server.rpc.tls."
 	return []settingDef{
-		{name: "pharos.tls.enabled", aliases: []string{"server.ssl.enabled"}, doc: "Enable TLS on the HTTP, console and gRPC ports. The gRPC port still accepts plaintext unless `nacos.remote.server.rpc.tls.compatibility` is `false`.", value: boolean(&t.Enabled)},
+		{name: tlsKey, aliases: []string{"server.ssl.enabled"}, doc: "Enable TLS on the HTTP, console and gRPC ports. The gRPC port then rejects plaintext, unless `nacos.remote.server.rpc.tls.compatibility` is `true`. With the Nacos name `server.ssl.enabled`, it accepts plaintext by default.", value: boolean(&t.Enabled)},
 		{name: p + "enableTls", doc: "Enable TLS on the gRPC port only.", value: boolean(&t.GRPC)},
 		{name: p + "certChainFile", aliases: []string{"pharos.tls.cert"}, doc: "PEM file of the server's TLS certificate chain. If empty, Pharos generates a certificate in the data directory.", value: text(&t.CertFile)},
 		{name: p + "certPrivateKey", aliases: []string{"pharos.tls.key"}, doc: "PEM file of the private key for the server's TLS certificate.", value: text(&t.KeyFile)},
 		{name: p + "certPrivateKeyPassword", aliases: []string{"pharos.tls.key-password"}, secret: true, doc: "Not supported: with TLS enabled, the server does not start if this is set. Decrypt the private key instead.", value: text(&t.KeyPass)},
 		{name: p + "trustCollectionCertFile", aliases: []string{"pharos.tls.client-ca"}, doc: "PEM file of the CA certificates used to verify client certificates.", value: text(&t.ClientCA)},
 		{name: p + "mutualAuthEnable", aliases: []string{"pharos.tls.client-cert"}, doc: "Require clients to present a TLS certificate (mutual TLS).", value: boolean(&t.ClientCert)},
-		{name: p + "compatibility", doc: "Also accept plaintext connections on the gRPC port when TLS is enabled. Set it to `false` once every client uses TLS.", value: boolean(&t.AlsoPlain)},
+		{name: tlsAlsoPlainKey, doc: "Also accept plaintext connections on the gRPC port when TLS is enabled. Defaults to `false` if `pharos.tls.enabled` is `true`.", value: boolean(&t.AlsoPlain)},
 	}
 }
 

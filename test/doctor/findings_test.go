@@ -141,7 +141,7 @@ func TestPlaintextGRPC(t *testing.T) {
 func TestCertificates(t *testing.T) {
 	t.Parallel()
 	file := writeCertificate(t, 5)
-	s := server.New(t, server.Options{Settings: baseSettings(settingMap{"pharos.tls.enabled": "true", "pharos.tls.cert": file, "pharos.tls.key": file, allowPlaintext: "false"})})
+	s := server.New(t, server.Options{Settings: baseSettings(settingMap{"pharos.tls.enabled": "true", "pharos.tls.cert": file, "pharos.tls.key": file})})
 	s.Launch()
 	awaitFindings(t, s.URL(""), "wrong_scheme", "https://")
 	awaitFindings(t, "https://"+s.Addr()+"/nacos", "tls_refused", "--ca", "SSL_CERT_FILE="+writeCertificate(t, 5), "SSL_CERT_DIR="+t.TempDir())

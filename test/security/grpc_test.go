@@ -58,8 +58,8 @@ func TestGRPCOverTLS(t *testing.T) {
 		keys          map[string]string
 		plain, nobody bool // whether clients without TLS, or without a certificate, are accepted
 	}{
-		"as it is":              {nil, true, true},
-		"TLS alone":             {map[string]string{"nacos.remote.server.rpc.tls.compatibility": "false"}, false, true},
+		"by default":            {nil, false, true},
+		"with compatibility":    {map[string]string{"nacos.remote.server.rpc.tls.compatibility": "true"}, true, true},
 		"certificates required": {map[string]string{"pharos.tls.client-cert": "true"}, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
