@@ -20,6 +20,20 @@ func (q *Request) Reveals(r auth.Resource, action auth.Action) bool {
 	return q.Allows(r, action)
 }
 
+// MayManage reports whether the management endpoints would let the caller perform action on r.
+// Unlike [Request.Allows], it also applies their mode to a request for a client endpoint, which may
+// be open while they are closed.
+func (q *Request) MayManage(r auth.Resource, action auth.Action) bool {
+	g := q.guard
+	if g == nil { // The request has the server identity, or a peer forwarded it without its mode.
+		return !q.FromPeer
+	}
+	if g.requestMode(q, q.configuredMode, &Access{Class: Management}) != Enforce {
+		return true
+	}
+	return q.User != "" && g.opts.Auth.Authorize(q.User, r, action) == nil
+}
+
 // secretAccess lists the secrets of one config that a response reveals.
 type secretAccess struct {
 	resource auth.Resource

@@ -8,6 +8,10 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
+// Masked is the placeholder for a masked secret. It is a valid bare word in all config formats, and
+// is unlikely to occur by chance.
+const Masked = "___MASKED___"
+
 // DecodeText converts a text file to UTF-8 with \n line endings. It accepts UTF-8, and UTF-16 with
 // a byte order mark. Its error reports the line of the first invalid byte, NUL or U+FFFD.
 func DecodeText(file []byte) (string, error) {

@@ -54,7 +54,7 @@ func (h *serviceHandlers) catalogService(q *middleware.Request) (any, error) {
 	}
 	clusters := []catalogCluster{}
 	for _, name := range v.Clusters() {
-		c, _ := v.Meta.Cluster(name)
+		c := shownCluster(q, v, name)
 		clusters = append(clusters, catalogCluster{v.Grouped, name, c.Checker, 80, c.CheckPort, c.UseInstancePort, dialect.Metadata(c.Metadata)})
 	}
 	return map[string]any{

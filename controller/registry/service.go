@@ -9,6 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -81,6 +82,16 @@ func (h *serviceHandlers) requireService(k naming.Key) (*naming.View, error) {
 	return v, nil
 }
 
+// shownCluster returns a cluster's settings for a response. The health check's secrets are masked
+// unless the caller may change the check.
+func shownCluster(q *middleware.Request, v *naming.View, name string) naming.Cluster {
+	c, _ := v.Meta.Cluster(name)
+	if !q.MayManage(v.Key.Resource(), auth.Write) {
+		c.Checker = c.Checker.Masked()
+	}
+	return c
+}
+
 func (h *serviceHandlers) service(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.DeclaredServiceKey()
@@ -93,7 +104,7 @@ func (h *serviceHandlers) service(q *middleware.Request) (any, error) {
 	}
 	out := serviceV1{k.Namespace, k.Group, k.Service, service.Float(v.Threshold()), dialect.Metadata(v.Metadata()), v.Selector(), []clusterV1{}}
 	for _, name := range v.Clusters() {
-		c, _ := v.Meta.Cluster(name)
+		c := shownCluster(q, v, name)
 		out.Clusters = append(out.Clusters, clusterV1{name, c.Checker, dialect.Metadata(c.Metadata)})
 	}
 	return out, nil

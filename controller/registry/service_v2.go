@@ -73,7 +73,7 @@ func (h *serviceHandlers) serviceV2(q *middleware.Request) (any, error) {
 		service.Float(v.Threshold()), v.Selector(), v.Ephemeral,
 	}
 	for _, name := range v.Clusters() {
-		c, _ := v.Meta.Cluster(name)
+		c := shownCluster(q, v, name)
 		out.Clusters[name] = clusterDetail{Name: name, Checker: c.Checker, Metadata: dialect.Metadata(c.Metadata)}
 	}
 	return out, nil

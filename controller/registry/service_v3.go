@@ -81,7 +81,7 @@ func (h *serviceHandlers) serviceV3(find func(naming.Key) (*naming.View, error))
 			k.Namespace, k.Service, k.Group, map[string]clusterDetailV3{}, dialect.Metadata(v.Metadata()), service.Float(v.Threshold()), v.Selector(), v.Ephemeral,
 		}
 		for _, name := range v.Clusters() {
-			c, _ := v.Meta.Cluster(name)
+			c := shownCluster(q, v, name)
 			out.Clusters[name] = clusterDetailV3{Name: name, Checker: c.Checker, CheckPort: c.CheckPort, UseInstancePort: c.UseInstancePort, Metadata: dialect.Metadata(c.Metadata)}
 		}
 		return out, nil

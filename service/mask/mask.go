@@ -10,11 +10,12 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/pharos-registry/pharos/service"
 )
 
-// Token is the placeholder for a masked secret. It is a valid bare word in all formats, and is
-// unlikely to occur by chance.
-const Token = "___MASKED___"
+// Token is the placeholder for a masked secret.
+const Token = service.Masked
 
 // Holds reports whether text contains the mask Token, which suggests that it was copied from masked
 // content.

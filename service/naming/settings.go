@@ -148,7 +148,12 @@ func (s *settingsService) UpdateCluster(ctx context.Context, r *ClusterSpec) err
 	if !v.Exists {
 		return service.Errorf(service.BadParam, "service not found:%s", v.Grouped)
 	}
-	text, err := checker.MarshalJSON()
+	next := Cluster{CheckPort: r.CheckPort, UseInstancePort: r.UseInstancePort, Checker: checker}
+	stored, _ := v.Meta.Cluster(r.Cluster)
+	if err := next.restoreSecrets(&stored); err != nil {
+		return err
+	}
+	text, err := next.Checker.MarshalJSON()
 	if err != nil {
 		return service.Wrap(service.Internal, err, "failed to encode health check settings")
 	}

@@ -85,7 +85,7 @@ type checkerJSON struct {
 }
 
 // ParseChecker parses a healthChecker parameter. A missing or unknown type becomes NONE, and
-// unknown fields are ignored.
+// fields that are unknown or do not apply to the type are ignored.
 func ParseChecker(raw string) (Checker, error) {
 	in := checkerJSON{}
 	if err := json.Unmarshal([]byte(raw), &in); err != nil {
@@ -99,6 +99,14 @@ func ParseChecker(raw string) (Checker, error) {
 	case CheckTCP, CheckHTTP, CheckMySQL, checkPing, CheckRedis, CheckGRPC, CheckCustom:
 	default:
 		c.Type = CheckNone
+	}
+	switch c.Type { // a form may still hold the fields of the previous type
+	case CheckHTTP:
+		c.User, c.Pwd, c.Cmd = "", "", ""
+	case CheckTCP, checkPing, CheckNone:
+		c = Checker{Type: c.Type, Expect: c.Expect}
+	default:
+		c.Path, c.Headers = "", ""
 	}
 	return c, nil
 }

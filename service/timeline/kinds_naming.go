@@ -12,7 +12,6 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/internal/instanceplan"
-	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -155,12 +154,7 @@ func (s *Service) readCluster(ctx context.Context, x *Subject) (v *clusterSettin
 		return v, err
 	}
 	v = &clusterSettings{CheckPort: r.CheckPort, UseInstancePort: r.UseInstancePort, Metadata: r.Metadata}
-	err = json.Unmarshal([]byte(r.Checker), &v.Checker)
-	for _, name := range []string{"pwd", "headers"} {
-		if secret, _ := v.Checker[name].(string); secret != "" {
-			v.Checker[name] = mask.Token
-		}
-	}
+	err = json.Unmarshal([]byte(naming.MaskChecker(r.Checker)), &v.Checker)
 	return v, err
 }
 

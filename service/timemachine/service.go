@@ -295,7 +295,7 @@ func (s *Service) Item(ctx context.Context, q *Query, kind, part string, maskCon
 	version := func(it item, db *persistence.DB) (out *Version, _ error) {
 		content, err := it.content(ctx, db)
 		if it.row != nil {
-			out = &Version{Attributes: maskPassword(attributes(it.row)), Content: maskContent(config.Key{Tenant: q.Tenant, Group: q.Group, DataID: q.Name}, content)}
+			out = &Version{Attributes: shownAttributes(it.row), Content: maskContent(config.Key{Tenant: q.Tenant, Group: q.Group, DataID: q.Name}, content)}
 		}
 		if c, ok := it.row.(*persistence.ConfigInfo); ok {
 			out.Type = derefString(c.Type)

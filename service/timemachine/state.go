@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/naming"
 )
 
 // Built-in item kinds. kindGray is a canary version (Nacos: gray). Each portable record kind is an
@@ -117,9 +117,14 @@ func attributes(row any) string {
 	return ""
 }
 
-// maskPassword masks the password of a health checker in s.
-func maskPassword(s string) string {
-	return regexp.MustCompile(`"pwd":"(\\.|[^"\\])*"`).ReplaceAllString(s, `"pwd":"******"`)
+// shownAttributes is like attributes, but masks the secrets of a health check.
+func shownAttributes(row any) string {
+	if c, ok := row.(*persistence.Cluster); ok {
+		masked := *c
+		masked.Checker = naming.MaskChecker(c.Checker)
+		row = &masked
+	}
+	return attributes(row)
 }
 
 // formatFields formats name-value pairs, one per line. It omits blank values and trims spaces,

@@ -73,7 +73,7 @@ func damageAndRestore(t *testing.T, s *adminSession) {
 		"DELETE"+configPath+"cipher-aes-db", "PUT"+instancePath+"&weight=9", "POST"+instancePath+"2", "PUT /v1/ns/service"+ordersQuery+"&protectThreshold=1",
 		"PUT /v3/admin/governance/intention"+ordersQuery+"&allow=app:other&confirm=shop", "POST /v1/cs/configs?group=G&dataId=app&content=stays")
 	s.do("PUT /v1/ns/cluster" + ordersQuery + `&clusterName=DEFAULT&checkPort=9&useInstancePort4Check=false&healthChecker={"type":"REDIS","pwd":"a\"b"}`)
-	checkContains(t, s.do(strings.NewReplacer("POST", "GET", "restore", "item").Replace(undo)+"&kind=cluster&groupName=DEFAULT_GROUP&name=orders&part=DEFAULT"), `\"******\"}`)
+	checkContains(t, s.do(strings.NewReplacer("POST", "GET", "restore", "item").Replace(undo)+"&kind=cluster&groupName=DEFAULT_GROUP&name=orders&part=DEFAULT"), `\"___MASKED___\"}`)
 	_, rejection := s.try(undo)
 	checkContains(t, rejection, "protected")
 	_, rejection = s.try(undo + "&confirm=shop&expect=stale")

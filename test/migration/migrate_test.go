@@ -162,3 +162,13 @@ func TestMigrationErrors(t *testing.T) {
 	d.write("link.yaml", manualBlocks(t, "replication.md", "yaml", "east:8848", old.Addr(), "west:8848", fresh.Addr(), ", shop]", "]")[0])
 	d.run("replicate link.yaml --check", 0, "differences: 0")
 }
+
+func TestMigrationCopiesAHealthCheckPassword(t *testing.T) {
+	t.Parallel()
+	old, fresh := start(t, nil).withAdmin(), start(t, nil).withAdmin()
+	old.do("POST" + instancePath + "db&ip=127.0.0.3&ephemeral=false")
+	old.do(`PUT /v1/ns/cluster?serviceName=db&clusterName=DEFAULT&checkPort=81&useInstancePort4Check=false&healthChecker={"type":"REDIS","pwd":"hush"}`)
+	d := newWorkspace(t, "PHAROS_FROM_PASSWORD="+password, "PHAROS_PASSWORD="+password)
+	d.run("migrate --from "+old.URL("")+" --server "+fresh.URL(""), 0)
+	checkContains(t, fresh.do("GET /v1/ns/catalog/service?serviceName=db"), `"pwd":"hush"`)
+}
