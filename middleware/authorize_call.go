@@ -5,7 +5,6 @@ import (
 	"context"
 	"strings"
 
-	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
@@ -68,17 +67,7 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 		}
 		return user, nil
 	}
-	var account string // Omit a name that failed authentication; it may be a misplaced password.
-	if service.Is(err, service.Forbidden) {
-		account = user
-	}
-	switch {
-	case !shouldRecordDenial(c.Access, mode, err): // nothing to record
-	case account == "" && c.token() != "": // the caller sent a token, but it identified no user
-		g.denials.RecordRejectedToken(c.newAttempt(mode))
-	default:
-		g.denials.Record(c.newAttempt(mode), account)
-	}
+	g.recordCallDenial(c, mode, user, err)
 	return user, g.denyCall(ctx, c, mode, user, err)
 }
 

@@ -40,13 +40,13 @@ func (q *Request) checkPermission(r auth.Resource, action auth.Action, requested
 	r = q.access.narrow(r)
 	err := q.guard.opts.Auth.Authorize(q.User, r, q.access.required(action))
 	if err == nil {
-		if q.access.Class == Client && q.guard.mayHaveDenied(q.HTTP().RemoteAddr) {
+		if q.guard.mayHaveDenied(q.HTTP().RemoteAddr) {
 			q.guard.denials.Clear(q.newAttempt(r, action))
 		}
 		return nil
 	}
-	if shouldRecordDenial(q.access, q.mode, err) && !q.isInteractive() {
-		q.recordDenial(q.newAttempt(r, action))
+	if q.User != "" && q.shouldRecordDenial(err) { // Authorize has already recorded a failed authentication.
+		q.guard.denials.Record(q.newAttempt(r, action), q.User, fleet.MissingPermission)
 	}
 	err = q.guard.denyRequest(q, err)
 	if page, ok := errors.AsType[*PageError](err); ok {
@@ -75,70 +75,6 @@ func (g *Guard) describeRouteDenial(q *Request, err error) error {
 		page.Denial.Message = "This operation requires an administrator or a namespace owner."
 	}
 	return err
-}
-
-// Denials returns the client requests that were recently denied, or would have been denied.
-func (g *Guard) Denials() *fleet.Denials { return g.denials }
-
-// shouldRecordDenial reports whether the failed check err belongs in Guard.denials: it must deny a
-// client access to a config, a service or a lock.
-func shouldRecordDenial(a *Access, mode Mode, err error) bool {
-	return denialOf(mode, err) != nil && a.Class == Client && (a.Resource == ConfigResource || a.Resource == NamingResource || a.Resource == auth.Lock)
-}
-
-// isInteractive reports whether q comes from the console or a browser instead of an application.
-func (q *Request) isInteractive() bool {
-	return q.Header(consoleHeader) == "1" || strings.HasPrefix(q.Header("User-Agent"), "Mozilla/")
-}
-
-// mayHaveDenied reports whether a denial may be recorded for the socket address remote. It neither
-// locks nor allocates, so every allowed request can call it.
-func (g *Guard) mayHaveDenied(remote string) bool {
-	return g.denials.Any() && g.denials.MayHave(hostOf(remote))
-}
-
-func (q *Request) newAttempt(r auth.Resource, action auth.Action) *fleet.Attempt {
-	return &fleet.Attempt{Host: q.Address(), IP: q.ClientIP(), App: q.Caller().App, Resource: q.access.narrow(r), Action: action, Observed: q.mode == Observe}
-}
-
-func (c *Call) newAttempt(mode Mode) *fleet.Attempt {
-	return &fleet.Attempt{Host: hostOf(c.Remote), Connection: c.Remote, Resource: c.Access.narrow(c.Resource), Action: authAction(c.Access.Action), Observed: mode == Observe}
-}
-
-// recordRouteDenial adds a denied request to the recent denials, under the first of its resources
-// that the caller cannot access. It ignores management requests, and requests from the console or a
-// browser.
-func (g *Guard) recordRouteDenial(q *Request, err error) {
-	if !shouldRecordDenial(q.access, q.mode, err) || q.isInteractive() {
-		return
-	}
-	_ = eachResource(q, q.access, func(r auth.Resource) error { // stops at the first denied resource
-		a := q.newAttempt(r, authAction(q.access.Action))
-		if q.User != "" && g.opts.Auth.Authorize(q.User, a.Resource, a.Action) == nil {
-			return nil
-		}
-		q.recordDenial(a)
-		return err
-	})
-}
-
-func (q *Request) recordDenial(a *fleet.Attempt) {
-	if q.User == "" && q.hasToken() {
-		q.guard.denials.RecordRejectedToken(a)
-	} else {
-		q.guard.denials.Record(a, q.User)
-	}
-}
-
-// clearRouteDenial forgets earlier denials of a request that is now allowed.
-func (g *Guard) clearRouteDenial(q *Request) {
-	if q.access.Class != Client || !g.mayHaveDenied(q.HTTP().RemoteAddr) {
-		return
-	}
-	_ = eachResource(q, q.access, func(r auth.Resource) error { // never fails
-		g.denials.Clear(q.newAttempt(r, authAction(q.access.Action)))
-		return nil
-	})
 }
 
 // setDeniedHeader reports the missing permission or login in a response header if err is a denial. It returns err.

@@ -202,6 +202,8 @@ type Route struct {
 	// returns the address of that node, to which the request is then relayed, or "" to serve the
 	// request locally. The route's parameters must be in its path, its query or a form without files.
 	Holder func(*Request) (string, error)
+	// ListsDenials marks the route that lists would-be denials, so that a look at the list does not add to it.
+	ListsDenials bool
 	// OneNode marks a probe, or a route that describes or controls the node that receives the request.
 	// A node that is not ready relays the requests of all other routes.
 	OneNode bool

@@ -70,6 +70,7 @@
 //	  servicedoc   deprecated: see doctable
 //
 //	operations: base naming config dns cluster governance
+//	  fleet        clients, by application and address, and their rate limit
 //	  doctor       pharos doctor
 //	  explain      pharos explain
 //	  drain        pharos drain
@@ -82,7 +83,6 @@
 //	views: base naming config dns cluster governance operations
 //	  live         the overview, search and live updates
 //	  catalog      queries for the console's tables, and access to the MCP registry
-//	  fleet        clients, by application and address, and their rate limit
 //	  timeline     change history and undo
 //	  bulk         bulk operations
 //	  bykey        find and replace, and copying keys between namespaces

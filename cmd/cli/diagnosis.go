@@ -26,7 +26,7 @@ const causeLookupTimeout = 10 * time.Second
 func diagnosisCommands() []*Command {
 	clientFlags := func(f *flag.FlagSet) {
 		f.String("client", "", "IP `address` of the client")
-		f.String("as", "", "`user` that the client logs in as")
+		f.String("as", "", "`name` of the user or token that the client logs in with")
 	}
 	return []*Command{
 		{Name: "doctor", Summary: "Diagnose cluster problems and suggest fixes", Run: runDoctor, Flags: func(f *flag.FlagSet) {

@@ -177,6 +177,8 @@ var examples = map[string]string{
 	"api": "pharos api /v3/admin/core/state\npharos api -X GET /v3/admin/cs/config -f dataId=app.yaml -f groupName=DEFAULT_GROUP\n" +
 		"pharos api /v3/admin/cs/config -f dataId=app.yaml -f groupName=DEFAULT_GROUP -F content=@app.yaml",
 
+	"client":           "pharos client list --denied",
+	"client list":      "pharos client list -n prod\npharos client list --denied  # must be empty before you enforce authentication\npharos client list --outdated -o json",
 	"doctor":           "pharos doctor --server 10.0.0.1:8848  # exit code 7 for any error or warning that is not in pharos.doctor.skip",
 	"explain":          "pharos explain instance orders 10.0.0.7:8080\npharos explain config app.yaml --client 10.0.0.9",
 	"explain instance": "pharos explain instance orders 10.0.0.7:8080 --client 10.0.0.9",

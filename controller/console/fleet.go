@@ -22,7 +22,7 @@ func FleetRoutes(f *fleet.Service) []middleware.Route {
 	a, each := &fleetHandlers{f}, middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(
 		dialect.ExtRows(middleware.Core, []middleware.Route{ // available with either module
-			{Method: get, Path: "/fleet", Access: each, Do: a.listClients},
+			{Method: get, Path: "/fleet", Access: each, ListsDenials: true, Do: a.listClients},
 			{Method: get, Path: "/fleet/client", Access: each, Do: a.getClient},
 			{Method: get, Path: "/fleet/loudest", Access: middleware.Manage(middleware.Read, "/v1/core/cluster"), Do: a.listLoudest},
 		}),
@@ -37,18 +37,24 @@ func (h *fleetHandlers) listClients(q *middleware.Request) (any, error) {
 	pageNo, size := f.Page()
 	f.Search("q") // only validates the length
 	f.Search("namespaceId")
+	filter := fleet.Filter{Namespace: f.Text("namespaceId"), Text: f.Text("q"), Denied: f.Flag("denied", false), Outdated: f.Flag("outdated", false)}
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	_, end := dialect.Window(math.MaxInt32, pageNo, size)
-	found := h.fleet.First(q.Context(), f.Text("namespaceId"), f.Text("q"), end, q.Viewer())
+	found := h.fleet.List(q.Context(), filter, end, q.Viewer())
 	from, to := dialect.Window(len(found.Clients), pageNo, size)
 	return struct {
 		dialect.Page[*fleet.Client]
 
-		Truncated bool           `json:"truncated"`
-		Nodes     []peers.Answer `json:"nodes"`
-	}{dialect.NewPage(len(found.Clients)+found.More, pageNo, size, append([]*fleet.Client{}, found.Clients[from:to]...)), found.Truncated, found.Nodes}, nil
+		Truncated     bool           `json:"truncated"`
+		Nodes         []peers.Answer `json:"nodes"`
+		ObservedSince int64          `json:"observedSince"`
+		Restricted    bool           `json:"restricted"`
+	}{
+		dialect.NewPage(len(found.Clients)+found.More, pageNo, size, append([]*fleet.Client{}, found.Clients[from:to]...)),
+		found.Truncated, found.Nodes, found.ObservedSince, !q.Viewer().Admin(),
+	}, nil
 }
 
 func (h *fleetHandlers) getClient(q *middleware.Request) (any, error) {

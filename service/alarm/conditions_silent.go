@@ -51,13 +51,14 @@ var silentConditions = []Condition{
 		Meaning: "Some voting nodes are down, and one more failure would lose the quorum.",
 	},
 	{
-		ID: AccessDenied, Severity: Warn, Silent: true, Outage: true,
+		ID: AccessDenied, Severity: Warn, Silent: true, Outage: true, doctorChecks: AccessDenied,
 		Title: Words{"Access denied", "访问被拒绝"},
 		Text:  Words{"Requests from these clients are denied: {clients}", "以下客户端的请求被拒绝：{clients}"},
 		Cure: Words{
-			"The Clients page shows the account and the missing permission. Grant the permission, or correct the client's credentials or namespace ID.",
-			"“客户端”页面会显示所用账号和缺少的权限。请授予该权限，或更正客户端的凭据或命名空间 ID。",
+			"The Clients page and `pharos client list --denied` show the account and the missing permission. Grant the permission, or correct the client's credentials or namespace ID.",
+			"“客户端”页面和 `pharos client list --denied` 会显示所用账号和缺少的权限。请授予该权限，或更正客户端的凭据或命名空间 ID。",
 		},
+		Meaning: "A client's requests are being denied. Requests that would only be denied do not count.",
 	},
 	{
 		ID: SubscribersLagging, Severity: Warn, Silent: true,
@@ -110,8 +111,8 @@ var silentConditions = []Condition{
 		Title: Words{"Client authentication off", "客户端鉴权未开启"},
 		Text:  Words{"Clients can read and write without authentication", "客户端无需鉴权即可读写"},
 		Cure: Words{
-			"Give each client an account or a token from `pharos token create`, then set nacos.core.auth.enabled=true.",
-			"先为每个客户端分配账号或用 `pharos token create` 创建令牌，再设置 nacos.core.auth.enabled=true。",
+			"Give each client that `pharos client list --denied` shows an account or a token from `pharos token create`. When the list is empty, set nacos.core.auth.enabled=true.",
+			"为 `pharos client list --denied` 列出的每个客户端分配账号，或用 `pharos token create` 创建令牌。列表为空后，再设置 nacos.core.auth.enabled=true。",
 		},
 		Meaning: "Authentication is not enforced for clients.",
 	},

@@ -64,6 +64,16 @@ type tokenRecord struct {
 
 func principalName(creator, name string) string { return creator + tokenSeparator + name + ")" }
 
+// TokenPrincipals returns the principal names of the tokens with the given name, sorted by creator.
+func (s *Service) TokenPrincipals(name string) (all []string) {
+	for _, t := range s.NamedTokens(nil) {
+		if t.Name == name {
+			all = append(all, principalName(t.Maker, t.Name))
+		}
+	}
+	return all
+}
+
 // Person returns the user behind a principal name: the creator for a named token, and the name
 // itself otherwise.
 func Person(user string) string {

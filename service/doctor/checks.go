@@ -238,7 +238,7 @@ var checks = [...]Check{
 	{
 		"grpc_plaintext", Warn, "TLS is enabled, but the gRPC port {port} still accepts plaintext connections. SDKs send tokens and configs unencrypted by default, even with an https:// address.",
 		"Enable gRPC TLS in every client (Java: -Dnacos.remote.client.rpc.tls.enable=true), then set nacos.remote.server.rpc.tls.compatibility=false and restart the node.",
-		"TLS is enabled, but the gRPC port also accepts plaintext connections.",
+		"TLS is enabled, but the gRPC port also accepts plaintext connections, because the compatibility setting is `true` or only a Nacos setting enables TLS.",
 	},
 	{
 		"open_files", Warn, "The server's open file limit is only {limit}, and each client connection uses one file descriptor.",
@@ -313,6 +313,7 @@ var checks = [...]Check{
 		"`pharos user permissions` and `pharos token list` show why. Grant the corrected permission or create a new token, then revoke the old one.",
 		"A role or an unexpired token has a permission that can never match, for example because of a typo.",
 	},
+	{ID: "access_denied"},
 	{ID: "auth_open"},
 	{
 		"management_open", Note, "The console and the admin API do not require authentication.",

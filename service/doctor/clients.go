@@ -9,6 +9,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -51,6 +52,27 @@ func forEachPoller(cache *config.Cache, viewer auth.Viewer, fn func(ip, agent st
 				fn(c.IP, c.Agent)
 			}
 		}
+	}
+}
+
+// deniedClients describes this node's clients that are being denied.
+func (s *Service) deniedClients(viewer auth.Viewer) (names []string) {
+	if s.o.Fleet == nil {
+		return nil
+	}
+	for _, c := range s.o.Fleet.DeniedClients("", viewer) {
+		names = append(names, strings.TrimPrefix(c.App+"@"+c.IP, "@")+" ("+c.Denial.Describe()+")")
+	}
+	return names
+}
+
+func (list *Findings) checkDeniedClients(reports []nodeReport) {
+	var clients []string
+	for i := range reports {
+		clients = append(clients, reports[i].Denied...)
+	}
+	if len(clients) > 0 {
+		list.Add(alarm.AccessDenied, "", "clients", abbreviateList(clients))
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/review"
@@ -54,6 +55,7 @@ type Options struct {
 
 	Namespaces *namespace.Service // optional
 	Approvals  *review.Gate       // optional
+	Fleet      *fleet.Service     // optional
 
 	Follower    *shared.Follower // nil without an external database
 	Unsupported *Unsupported     // optional
@@ -107,6 +109,7 @@ type nodeReport struct {
 
 	Unclaimed   []int64  `json:"unclaimed"`   // config history rows that the node did not write
 	AIClients   []string `json:"aiClients"`   // clients that sent unsupported AI requests
+	Denied      []string `json:"denied"`      // clients that are being denied
 	Unsupported []string `json:"unsupported"` // requests for other missing features
 }
 
@@ -143,6 +146,7 @@ func (s *Service) Examine(ctx context.Context, viewer auth.Viewer) Report {
 	if len(legacyClients) > 0 {
 		found.Add("old_clients", "", "clients", abbreviateList(legacyClients))
 	}
+	found.checkDeniedClients(reports)
 	found.checkUnsupported(reports)
 	s.checkOtherWriter(&found, reports, viewer)
 	found.checkOverprivilegedAccounts(reports)
@@ -207,6 +211,7 @@ func (s *Service) localReport(ctx context.Context, viewer auth.Viewer) nodeRepor
 	}
 	e.Findings = s.o.Local(ctx)
 	e.Old = s.legacyClients(viewer)
+	e.Denied = s.deniedClients(viewer)
 	e.Wide = s.overprivilegedAccounts(viewer)
 	if s.canListUsers(viewer) {
 		e.Holders = s.o.Auth.Holders()

@@ -9,8 +9,8 @@ import (
 
 func TestEveryMessageIsTranslated(t *testing.T) {
 	t.Parallel()
-	formats := regexp.MustCompile(`e\.sprintf\("([^"]+)"|e\.add\(\w+, [^,]+, (?:[\w.]+|\S+\(.*?\)), "([^"]+)"`)
-	for _, name := range []string{"explain.go", "config.go", "instances.go", "target.go"} {
+	formats := regexp.MustCompile(`[eb]\.sprintf\("([^"]+)"|e\.add\(\w+, [^,]+, (?:[\w.]+|\S+\(.*?\)), "([^"]+)"`)
+	for _, name := range []string{"explain.go", "config.go", "instances.go", "permission.go", "target.go"} {
 		source, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)

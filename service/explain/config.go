@@ -30,8 +30,8 @@ type ConfigQuestion struct {
 // the viewer may see them, and never includes content.
 func (s *Service) Config(ctx context.Context, q ConfigQuestion, viewer auth.Viewer) (Explanation, error) {
 	e := builder{language: q.Language}
-	if !s.checkPermission(&e, q.User, config.Resource(q.Key)) {
-		return e.Explanation, nil
+	if allowed, err := s.checkAccess(ctx, &e, &q.Client, config.Resource(q.Key), viewer); !allowed {
+		return e.Explanation, err
 	}
 	it := s.o.Config.Cache().Get(q.Key)
 	known := s.addListenerSteps(ctx, &e, &q, it)

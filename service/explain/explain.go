@@ -4,12 +4,14 @@ package explain
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/causes"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
@@ -25,6 +27,9 @@ type Options struct {
 	Peers    *peers.Nodes
 
 	Intentions *intention.Gate
+
+	// Denials returns the recorded denials of the clients at an IP address. It may be nil.
+	Denials func(ctx context.Context, ip string, viewer auth.Viewer) []fleet.Denial
 }
 
 // Service builds explanations.
@@ -42,7 +47,7 @@ func New(o Options) *Service {
 // Client identifies the client that a query is about. An empty field is unknown.
 type Client struct {
 	IP   string
-	User string // the user that the client logs in as
+	User string // the user or token that the client logs in with
 }
 
 // Explanation is a verdict with the steps that lead to it.
@@ -91,26 +96,6 @@ func (b *builder) sprintf(format string, args ...any) string {
 
 func (b *builder) add(outcome, reason, subject, format string, args ...any) {
 	b.Steps = append(b.Steps, Step{outcome, reason, subject, b.sprintf(format, args...)})
-}
-
-// checkPermission reports whether the client may read r. If authentication is enforced, it adds a
-// step with the result. An empty user is not checked, and counts as allowed.
-func (s *Service) checkPermission(e *builder, user string, r auth.Resource) bool {
-	if !s.o.Enforced {
-		return true
-	}
-	if user == "" {
-		e.add(outcomeNote, "login", e.sprintf("permission"), "not checked; specify the user that the client logs in as")
-		return true
-	}
-	d := s.o.Auth.Explain(user, r, auth.Read)
-	if d.Allowed {
-		e.add(outcomeYes, "permitted", e.sprintf("permission"), "%s has read permission through the role %s", user, d.Role)
-	} else {
-		e.add(outcomeNo, "forbidden", e.sprintf("permission"), "%s has no read permission: %s", user, d.Reason)
-		e.Summary = e.sprintf("The client is denied access.")
-	}
-	return d.Allowed
 }
 
 // suggestNames adds a step that lists similar names, because a wrong namespace, group or letter

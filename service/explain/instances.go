@@ -30,8 +30,10 @@ type InstanceQuestion struct {
 // only if the viewer may see them.
 func (s *Service) Instances(ctx context.Context, q InstanceQuestion, viewer auth.Viewer) (Explanation, error) {
 	e := builder{language: q.Language}
-	if !s.checkPermission(&e, q.User, q.Key.Resource()) {
-		return e.Explanation, nil
+	lookup := q.Key.Resource()
+	lookup.Kind = auth.Discovery // all that an SDK needs; a naming permission includes it
+	if allowed, err := s.checkAccess(ctx, &e, &q.Client, lookup, viewer); !allowed {
+		return e.Explanation, err
 	}
 	if err := s.o.Naming.Known(q.Key); err != nil {
 		return e.Explanation, err

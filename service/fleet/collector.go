@@ -261,6 +261,7 @@ func (c *collector) addConfigs() {
 func (c *collector) addListener(id clientIdentity, l *listeners.Line) *Client {
 	p := c.partFor(id)
 	c.recordActivity(p, l.Namespace, listenerState(l))
+	p.Outdated = p.Outdated || l.State == listeners.Behind
 	p.Agent = cmp.Or(p.Agent, l.Agent)
 	if p.Detail != nil {
 		p.Detail.Configs = append(p.Detail.Configs, listeners.Row{Line: *l})

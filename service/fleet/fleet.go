@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -39,7 +38,7 @@ type Options struct {
 	Intentions *intention.Gate
 	Peers      *peers.Nodes
 	Auth       *auth.Service
-	Denials    *Denials           // nil if client authorization is not enforced
+	Denials    *Denials           // may be nil
 	Namespaces *namespace.Service // may be nil
 	Limiter    *Limiter           // counts this node's requests; may be nil
 
@@ -56,18 +55,10 @@ type Service struct {
 // serving.
 func New(o Options) *Service {
 	s := &Service{o, new(missingConfigCache)}
-	peers.Handle(o.Peers, rpcClients, func(q clientsRequest) peers.Rows[peerClient] {
-		text := service.SearchFor(q.Text)
-		all, more := s.localClients(&q, naming.Roll{Scope: naming.Scope{Who: o.Auth.Viewer(q.User)}, First: peers.MaxRows, Text: text})
-		mismatchRank := func(c *Client) int { // clients that do not match the search are truncated first
-			if c.matches(text) {
-				return 0
-			}
-			return 1
-		}
-		first := service.Window(all, 0, peers.MaxRows, func(a, b *Client) int { return cmp.Or(mismatchRank(a)-mismatchRank(b), compareClients(a, b)) })
-		return forPeer(first, len(all)+more)
-	})
+	if o.Denials != nil {
+		o.Denials.connections = o.Connections
+	}
+	peers.Handle(o.Peers, rpcClients, s.respondToPeer)
 	peers.Handle(o.Peers, rpcUsers, func(q usersRequest) Users { return s.localUsers(q.Key, o.Auth.Viewer(q.User)) })
 	peers.Handle(o.Peers, rpcLoudest, func(struct{}) []LoudClient { return o.Limiter.loudest(time.Now()) })
 	return s
@@ -104,13 +95,17 @@ type Client struct {
 	Listens    int      `json:"listens"`    // number of configs listened to
 	Reads      int      `json:"reads"`      // number of configs read without listening
 
-	Denial     *Denial `json:"denial,omitempty"`
+	Outdated bool     `json:"outdated,omitempty"` // it has not fetched a change to a config
+	Denials  []Denial `json:"denials,omitempty"`  // all denials and would-be denials that the viewer can see
+
+	Denial     *Denial `json:"denial,omitempty"`     // the latest real denial
 	Hidden     bool    `json:"hidden,omitempty"`     // peer RPC only: the client has only denials that the viewer cannot see
 	Within     bool    `json:"within,omitempty"`     // peer RPC only: the client uses the requested namespace
 	Persistent bool    `json:"persistent,omitempty"` // peer RPC only: this partial record has only persistent instances
 	Detail     *Detail `json:"detail,omitempty"`
 
-	shared sharedUses
+	shared       sharedUses
+	onlyObserved bool // the client is known only from its would-be denials
 }
 
 // Detail lists a client's connections, instances, subscriptions and configs.
@@ -152,6 +147,8 @@ func (c *Client) matches(text service.Search) bool {
 func (c *Client) mergeFrom(x *Client) {
 	c.escalateState(x.State)
 	c.mergeDenial(x.Denial)
+	c.Denials = append(c.Denials, x.Denials...)
+	c.Outdated = c.Outdated || x.Outdated
 	c.Hidden = c.Hidden && x.Hidden
 	c.Service = cmp.Or(c.Service, x.Service)
 	c.Agent = cmp.Or(c.Agent, x.Agent)
@@ -212,76 +209,13 @@ func mergeParts(parts []*Client) []*Client {
 	return slices.SortedFunc(maps.Values(all), compareClients)
 }
 
-// clientsRequest requests a node's partial client records.
-type clientsRequest struct {
-	User      *string `json:"user,omitempty"`      // the viewer; nil sees everything
-	Namespace string  `json:"namespace,omitempty"` // "" means all
-	Text      string  `json:"text,omitempty"`
-	Only      string  `json:"only,omitempty"` // an IP address or a registry client ID; requests details
-
-	NamespaceIDs map[string]string `json:"namespaceIds,omitempty"` // keyed by display name
-}
-
-// Found is the result of a client query. Clients in the worst state come first.
-type Found struct {
-	Clients   []*Client
-	More      int            // number of clients omitted beyond the requested count
-	Truncated bool           // a node exceeded its response limit
-	Nodes     []peers.Answer // response status of each node
-}
-
-// collectClients queries all nodes and merges the results. Of this node's plain addresses, whose
-// clients only register fault-free instances, it loads the first n and counts the rest.
-func (s *Service) collectClients(ctx context.Context, q clientsRequest, n int, viewer auth.Viewer) (f Found) {
-	q.User, q.NamespaceIDs = viewer.User, s.namespaceIDs(ctx, viewer)
-	roll := naming.Roll{Scope: naming.Scope{Namespace: q.Namespace, Who: viewer}, First: n, Text: service.SearchFor(q.Text)}
-	var remote []*Client
-	f.Nodes = peers.Ask(ctx, s.o.Peers, rpcClients, q, func(more peers.Rows[peerClient]) {
-		for i := range more.Rows {
-			remote = append(remote, more.Rows[i].part())
-		}
-		f.Truncated = f.Truncated || more.Total > len(more.Rows)
-	})
-	for _, c := range remote {
-		roll.Also = append(roll.Also, c.IP)
-	}
-	parts, more := s.localClients(&q, roll)
-	parts = append(parts, remote...)
-	if roll.Text.Blank() { // with a search, the omitted clients do not match
-		f.More = more
-	}
-	f.Clients = slices.DeleteFunc(mergeParts(separateDenials(parts)), func(c *Client) bool { return c.Hidden })
-	return f
-}
-
-// List returns the clients that use a namespace and whose address, application or service matches
-// text. An empty namespace means all. Each client includes its visible activity in every namespace,
-// because using the wrong namespace is a common mistake.
-func (s *Service) List(ctx context.Context, namespace, text string, viewer auth.Viewer) Found {
-	return s.First(ctx, namespace, text, math.MaxInt, viewer)
-}
-
-// First returns the clients that use a namespace and whose address, application or service matches
-// text. An empty namespace means all. Only the first n clients in sort order are guaranteed; later
-// ones may be omitted and counted in Found.More.
-func (s *Service) First(ctx context.Context, namespace, text string, n int, viewer auth.Viewer) Found {
-	f := s.collectClients(ctx, clientsRequest{Namespace: namespace, Text: text}, n, viewer)
-	search := service.SearchFor(text)
-	f.Clients = slices.DeleteFunc(f.Clients, func(c *Client) bool { return !c.Within || !c.matches(search) })
-	for _, c := range f.Clients {
-		c.Within = false // the field is only for peers, so omit it from the response
-	}
-	s.setNames(viewer, f.Clients...)
-	return f
-}
-
 // setNames sets the display names of clients. A client with no other name is named after the service
 // of its only instance. Several instances can belong to unrelated applications on one host, so they
 // provide no name. A denied client that registers nothing is named only after its application.
 func (s *Service) setNames(viewer auth.Viewer, clients ...*Client) {
 	name := s.o.Usage.Namer(viewer)
 	for _, c := range clients {
-		if c.Denial != nil && c.Registers == 0 { // a service at the same address may be unrelated
+		if (c.Denial != nil && c.Registers == 0) || c.onlyObserved { // a service at the same address may be unrelated
 			c.Name = c.App
 			continue
 		}
@@ -301,6 +235,9 @@ func (s *Service) One(ctx context.Context, name, app string, viewer auth.Viewer)
 		f = s.collectClients(ctx, clientsRequest{Only: f.Clients[0].IP}, 0, viewer)
 	}
 	app = newClientIdentity("", app).app
+	if !slices.ContainsFunc(f.Clients, func(c *Client) bool { return app == "" || c.App == app }) {
+		f.Clients = append(f.Clients, f.scripts...)
+	}
 	at := slices.IndexFunc(f.Clients, func(c *Client) bool {
 		return slices.ContainsFunc(c.Detail.Connections, func(x Connection) bool { return x.ID == name })
 	})

@@ -3,6 +3,7 @@ package fleet_test
 import (
 	"fmt"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"path/filepath"
 	"testing"
@@ -57,7 +58,7 @@ func TestOneRowForEachApplicationAndAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, s := startCluster(t)
 		list := func(namespace, text string, viewer auth.Viewer) string {
-			return st.Join(s.List(t.Context(), namespace, text, viewer).Clients, func(c *fleet.Client) string { return c.App + "@" + c.IP + " " + c.State })
+			return st.Join(s.List(t.Context(), fleet.Filter{Namespace: namespace, Text: text}, math.MaxInt, viewer).Clients, func(c *fleet.Client) string { return c.App + "@" + c.IP + " " + c.State })
 		}
 		st.Equal(t, "all", list("prod", "", auth.Viewer{}), "cart@10.1.0.1 behind, @10.1.0.2 missing, @10.1.0.3 ok, report@10.1.0.4 reads")
 		st.Equal(t, "by its name", list("", "CART", auth.Viewer{}), "cart@10.1.0.1 behind")
@@ -83,7 +84,7 @@ func TestSharedHostIsNotNamedAfterOneOfItsServices(t *testing.T) {
 		c.Nodes[0].Register(st.Service("dev", "orders"), "10.2.0.1")
 		c.Nodes[0].Register(st.Service("dev", "orders"), "10.2.0.2")
 		c.Nodes[0].Register(st.Service("dev", "stock"), "10.2.0.2")
-		clients := s.List(t.Context(), "dev", "", auth.Viewer{}).Clients
+		clients := s.List(t.Context(), fleet.Filter{Namespace: "dev"}, math.MaxInt, auth.Viewer{}).Clients
 		st.Equal(t, "names", st.Join(clients, func(c *fleet.Client) string { return c.Name + "@" + c.IP }), "orders@10.2.0.1, @10.2.0.2")
 	})
 }
@@ -99,7 +100,7 @@ func TestConfigCountsOnceAcrossNodes(t *testing.T) {
 		}
 		c.Nodes[0].Listen(cart, "10.1.0.4").Client().Transport = "grpc" // both nodes have recorded a read from this address
 		for _, ip := range []string{"10.1.0.4", "10.1.0.5"} {
-			counts := st.Join(s.List(t.Context(), "", ip, auth.Viewer{}).Clients, func(c *fleet.Client) string { return fmt.Sprint(c.Listens, c.Reads) })
+			counts := st.Join(s.List(t.Context(), fleet.Filter{Text: ip}, math.MaxInt, auth.Viewer{}).Clients, func(c *fleet.Client) string { return fmt.Sprint(c.Listens, c.Reads) })
 			st.Equal(t, "listened and read configs of "+ip, counts, "1 0")
 		}
 	})
@@ -131,16 +132,16 @@ func TestFirstMatchesPrefixOfFullList(t *testing.T) {
 			synctest.Wait()
 			namespace := []string{"", "a"}[round%2]
 			for name, viewer := range viewers {
-				what, all := fmt.Sprint(round, name), s.List(t.Context(), namespace, "", viewer).Clients
+				what, all := fmt.Sprint(round, name), s.List(t.Context(), fleet.Filter{Namespace: namespace}, math.MaxInt, viewer).Clients
 				st.Equal(t, what+": addresses", addressesOf(all), addressesUsing(c, namespace, viewer))
 				for _, n := range []int{1, len(all) / 2, len(all) * 3 / 4} {
-					first := s.First(t.Context(), namespace, "", n, viewer)
+					first := s.List(t.Context(), fleet.Filter{Namespace: namespace}, n, viewer)
 					st.Equal(t, what+": total", len(first.Clients)+first.More, len(all))
 					st.Equal(t, what, st.Join(first.Clients[:min(n, len(first.Clients))], row), st.Join(all[:min(n, len(all))], row))
 					omitted += first.More
 				}
 				for _, text := range []string{"s1", "10.0"} {
-					st.Equal(t, what+text, st.Join(s.First(t.Context(), namespace, text, 1, viewer).Clients, row), st.Join(s.List(t.Context(), namespace, text, viewer).Clients, row))
+					st.Equal(t, what+text, st.Join(s.List(t.Context(), fleet.Filter{Namespace: namespace, Text: text}, 1, viewer).Clients, row), st.Join(s.List(t.Context(), fleet.Filter{Namespace: namespace, Text: text}, math.MaxInt, viewer).Clients, row))
 				}
 			}
 		}

@@ -29,6 +29,8 @@ type DeniedClient struct {
 	IP    string `json:"ip"`
 	App   string `json:"app,omitempty"`
 	Since int64  `json:"since"` // time of the first denial, in Unix ms
+
+	Denial *Denial `json:"-"` // the latest denial
 }
 
 // ConfigProblem is a config and its listeners that are outdated or, if the config is missing,
@@ -42,7 +44,7 @@ type ConfigProblem struct {
 // LocalProblems returns the problems of this node's clients that a user may see, in one namespace
 // or, if namespace is "", in all.
 func (s *Service) LocalProblems(namespace string, viewer auth.Viewer) Problems {
-	p := Problems{Denied: s.deniedClients(namespace, viewer)}
+	p := Problems{Denied: s.DeniedClients(namespace, viewer)}
 	if s.o.Listeners == nil {
 		return p
 	}
@@ -56,15 +58,17 @@ func (s *Service) LocalProblems(namespace string, viewer auth.Viewer) Problems {
 	return p
 }
 
-func (s *Service) deniedClients(namespace string, viewer auth.Viewer) (all []DeniedClient) {
+// DeniedClients returns this node's clients that are being denied, in one namespace or, if namespace
+// is "", in all. Would-be denials do not count.
+func (s *Service) DeniedClients(namespace string, viewer auth.Viewer) (all []DeniedClient) {
 	if !s.o.Denials.Any() {
 		return nil
 	}
-	c := s.newCollector(&clientsRequest{Namespace: namespace}, viewer)
+	c := s.newCollector(&clientsRequest{Filter: Filter{Namespace: namespace}}, viewer)
 	c.addDenials(nil)
 	for _, p := range c.parts {
 		if p.Within && p.Denial.isOngoing() {
-			all = append(all, DeniedClient{p.IP, p.App, p.Denial.since})
+			all = append(all, DeniedClient{p.IP, p.App, p.Denial.since, p.Denial})
 		}
 	}
 	return all

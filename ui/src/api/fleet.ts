@@ -6,13 +6,18 @@ import type { Answering, Page } from './types';
 export type UseState = 'denied' | 'empty' | 'unhealthy' | 'off' | 'ok';
 export type ClientState = UseState | 'behind' | 'missing' | 'gray' | 'reads';
 
-/** A client's latest denied request. user and resource are both empty if the viewer cannot read the resource. */
+/** An access that was denied to a client, or would have been. user and resource are both empty if the viewer cannot read the resource. */
 export interface Denial {
   /** Empty if authentication failed. */
   user: string;
   resource: string;
   action: string;
   at: number;
+  /** missing_permission, no_credentials, rejected_token, rejected_password or public_password. */
+  reason?: string;
+  /** The request was allowed, because it needed no login. */
+  observed?: boolean;
+  agent?: string;
   /** Set if the client sent a namespace's display name instead of its ID. */
   namespaceName?: string;
   namespaceId?: string;
@@ -29,7 +34,10 @@ export interface Client {
   nodes: string[];
   lastSeen: number;
   state: ClientState;
+  /** The latest real denial. */
   denial?: Denial;
+  /** All denials and would-be denials. */
+  denials?: Denial[];
   registers: number;
   subscribes: number;
   listens: number;
@@ -90,9 +98,18 @@ export interface LoudClient {
 const ext = 'v3/console/ext';
 const named = (c: ConfigName) => ({ namespaceId: c.ns, groupName: c.group, dataId: c.dataId });
 
-export const fleetQuery = (namespaceId: string, q: string, pageNo: number, pageSize: number) => ({
-  queryKey: ['clients', namespaceId, q, pageNo, pageSize],
-  queryFn: () => get<Page<Client> & { truncated: boolean; nodes: Answering[] }>(`${ext}/fleet`, { namespaceId, q, pageNo, pageSize }),
+/** The query for a page of clients. only is 'denied' or 'outdated'; any other value selects all clients. */
+export const fleetQuery = (namespaceId: string, q: string, only: string, pageNo: number, pageSize: number) => ({
+  queryKey: ['clients', namespaceId, q, only, pageNo, pageSize],
+  queryFn: () =>
+    get<Page<Client> & { truncated: boolean; nodes: Answering[]; observedSince: number }>(`${ext}/fleet`, {
+      namespaceId,
+      q,
+      denied: only === 'denied' ? 'true' : undefined,
+      outdated: only === 'outdated' ? 'true' : undefined,
+      pageNo,
+      pageSize,
+    }),
 });
 
 /** The query for one client, selected by address and application or by client ID. */

@@ -10,7 +10,7 @@ import { may, mayGlobal, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
 import { Button } from '../../ui/button';
-import { SearchInput } from '../../ui/field';
+import { SearchInput, Select } from '../../ui/field';
 import { linkLook, ServiceLink } from '../../ui/link';
 import { Listing } from '../../ui/listing';
 import { Card, Facts, PageHead } from '../../ui/page';
@@ -19,7 +19,7 @@ import { Badge } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { Partial } from '../config/listenerstab';
-import { DenialAnswer } from '../why/denial';
+import { DenialAnswer, ObservedDenials, observedOf } from '../why/denial';
 import { Listeners } from '../why/listeners';
 import { addressOf, ClientLink, ConfigCell, levels } from '../why/parts';
 import { ClientState, ListenerState, UseState } from '../why/why';
@@ -35,7 +35,8 @@ function Clients() {
   const [search, change] = useAddress();
   const { page, size } = usePaging();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));
-  const query = useQuery({ ...fleetQuery(within(ns, search), search.q ?? '', page, size), placeholderData: keepPreviousData, refetchInterval: 10_000 });
+  const only = search.state === 'denied' || search.state === 'outdated' ? search.state : '';
+  const query = useQuery({ ...fleetQuery(within(ns, search), search.q ?? '', only, page, size), placeholderData: keepPreviousData, refetchInterval: 10_000 });
   const many = (query.data?.nodes.length ?? 0) > 1;
   const columns: Column<Client>[] = [
     { key: 'client', title: t.listeners.client, cell: (row) => <ClientLink client={row} /> },
@@ -70,6 +71,21 @@ function Clients() {
       <Card flush>
         <div className="flex flex-wrap items-center gap-2 gutter border-b border-line py-3">
           <SearchInput data-filter label={t.why.findClient} value={q} onChange={setQ} className="w-full sm:w-80" />
+          <Select
+            aria-label={t.common.state}
+            value={only}
+            onChange={(event) => change({ state: event.target.value || undefined, page: undefined })}
+            className="w-auto"
+          >
+            <option value="">{t.listeners.allStates}</option>
+            <option value="denied">{t.why.denial.filter}</option>
+            <option value="outdated">{t.why.states.behind}</option>
+          </Select>
+          {only === 'denied' && query.data && query.data.observedSince > 0 && (
+            <span className="text-xs text-fg-3">
+              {t.why.denial.recordedSince} <Time at={query.data.observedSince} />
+            </span>
+          )}
         </div>
         <Listing
           label={t.nav.clients}
@@ -77,9 +93,9 @@ function Clients() {
           needs={may(me, ns, 'naming', 'r') ? 'naming' : 'config'}
           rowKey={(row) => `${row.ip} ${row.app}`}
           columns={columns}
-          filtered={Boolean(search.q)}
+          filtered={Boolean(search.q || only)}
           elsewhere={<LookEverywhere />}
-          onClear={() => change({ q: undefined, page: undefined })}
+          onClear={() => change({ q: undefined, state: undefined, page: undefined })}
           empty={
             <Blank icon={Cable} title={t.clients.none} text={t.why.noClients}>
               <LookEverywhere />
@@ -182,6 +198,11 @@ function Body({ client }: { client: ClientFull }) {
         {client.denial && (
           <Card>
             <DenialAnswer denial={client.denial} />
+          </Card>
+        )}
+        {observedOf(client).length > 0 && (
+          <Card>
+            <ObservedDenials denials={observedOf(client)} />
           </Card>
         )}
         <Card>

@@ -1,7 +1,43 @@
-import type { Denial } from '../../api/fleet';
+import type { Client, Denial } from '../../api/fleet';
 import { useT } from '../../i18n';
 import { Facts } from '../../ui/page';
 import { Time } from '../../ui/time';
+
+type Words = ReturnType<typeof useT>['why']['denial'];
+
+/** Says what a client lacks. */
+function describe(words: Words, { user, action, resource, reason }: Denial) {
+  const reasons: Record<string, string | undefined> = words.reasons;
+  return user ? words.lacks(user, words.permission(action, resource)) : (reasons[reason ?? ''] ?? words.unauthenticated);
+}
+
+/** Returns a client's would-be denials. */
+export const observedOf = (client: Client) => client.denials?.filter((one) => one.observed) ?? [];
+
+/** Says that a client would be denied, for a table row. It is not styled as a problem, because the server may be open on purpose. */
+export function ObservedLine({ client }: { client: Client }) {
+  const words = useT().why.denial;
+  const reasons = [...new Set(observedOf(client).map((one) => describe(words, one)))];
+  if (!reasons.length) return null;
+  return <span className="line-clamp-3 text-xs wrap-anywhere text-fg-3">{words.wouldBe(reasons.join('; '))}</span>;
+}
+
+/** Lists everything that a client would be denied. */
+export function ObservedDenials({ denials }: { denials: Denial[] }) {
+  const words = useT().why.denial;
+  return (
+    <div className="flex flex-col gap-2 wrap-anywhere">
+      <p className="font-medium">{words.wouldBeTitle}</p>
+      <ul className="flex flex-col gap-1 text-sm text-fg-2">
+        {denials.map((one) => (
+          <li key={[one.user, one.reason, one.resource, one.action, one.agent].join(' ')}>
+            {[describe(words, one), !one.user && words.permission(one.action, one.resource), one.agent].filter(Boolean).join(' · ')} · <Time at={one.at} />
+          </li>
+        ))}
+      </ul>
+    </div>
+  );
+}
 
 /** The account and the missing permission, for a table row. */
 export function DenialLine({ denial }: { denial: Denial }) {
@@ -9,7 +45,7 @@ export function DenialLine({ denial }: { denial: Denial }) {
   if (!denial.resource) return null;
   return (
     <span className="line-clamp-3 text-xs wrap-anywhere text-fg-2">
-      {denial.user ? words.lacks(denial.user, words.permission(denial.action, denial.resource)) : words.unauthenticated}
+      {denial.user || denial.reason === 'public_password' ? describe(words, denial) : words.unauthenticated}
     </span>
   );
 }

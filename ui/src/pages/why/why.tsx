@@ -9,7 +9,7 @@ import { Dialog } from '../../ui/dialog';
 import { buttonLink, linkLook } from '../../ui/link';
 import { Loaded } from '../../ui/states';
 import { ConfigAnswer, ServiceAnswer } from './answers';
-import { DenialAnswer, DenialLine } from './denial';
+import { DenialAnswer, DenialLine, ObservedLine } from './denial';
 import { addressOf, clientName, StateOf } from './parts';
 
 /**
@@ -151,7 +151,7 @@ export function ClientState({ client }: { client: Client }) {
           <ClientAnswers client={client} />
         </Why>
       </Asked>
-      {client.denial && <DenialLine denial={client.denial} />}
+      {client.denial ? <DenialLine denial={client.denial} /> : <ObservedLine client={client} />}
     </>
   );
 }

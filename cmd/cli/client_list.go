@@ -1,0 +1,160 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+const clientPageSize = 500 // the server's maximum
+
+func clientCommands() []*Command {
+	return []*Command{{
+		Name: "client list", Args: "[TEXT]", Run: listClients,
+		Summary: "List the clients of all nodes and namespaces; -n and TEXT filter the list",
+		Flags: func(f *flag.FlagSet) {
+			f.Bool("denied", false, "list the clients that are denied, or would be if authentication were enforced, and why")
+			f.Bool("outdated", false, "list the clients that have not fetched a config change")
+			f.Bool(allNamespacesFlagName, false, "list across all namespaces (the default without -n)")
+		},
+	}}
+}
+
+// clientList is the console's client list, or one page of it.
+type clientList struct {
+	PageItems      []*fleet.Client
+	PagesAvailable int
+	Truncated      bool
+	Nodes          []peers.Answer
+	ObservedSince  int64
+	Restricted     bool
+}
+
+// fetchClients returns all pages. A node counts as unreachable if it was for any page.
+func fetchClients(ctx context.Context, c *Call) (all clientList, _ error) {
+	params := url.Values{
+		"q": {c.Arg(0)}, "pageSize": {strconv.Itoa(clientPageSize)},
+		"denied": {strconv.FormatBool(Flag[bool](c, "denied"))}, "outdated": {strconv.FormatBool(Flag[bool](c, "outdated"))},
+	}
+	if c.flagGiven("namespace") && !Flag[bool](c, allNamespacesFlagName) {
+		if err := checkNamespaceInUse(ctx, c, c.Namespace); err != nil { // otherwise a typo would look like success
+			return all, err
+		}
+		params.Set("namespaceId", cmp.Or(c.Namespace, publicNamespace))
+	}
+	for pageNo := 1; ; pageNo++ {
+		params.Set("pageNo", strconv.Itoa(pageNo))
+		page, err := client.Do[clientList](ctx, c.Client, http.MethodGet, "/v3/console/ext/fleet", params)
+		if err != nil {
+			return all, err
+		}
+		page.PageItems, page.Nodes = append(all.PageItems, page.PageItems...), append(all.Nodes, page.Nodes...)
+		page.Truncated = page.Truncated || all.Truncated
+		all = page
+		if pageNo >= page.PagesAvailable {
+			return all, nil
+		}
+	}
+}
+
+func listClients(ctx context.Context, c *Call) error {
+	list, err := fetchClients(ctx, c)
+	if err != nil {
+		return err
+	}
+	denied := Flag[bool](c, "denied")
+	if denied {
+		err = Table(c, list.PageItems, "CLIENT\tAPP\tAGENT\tACCESS\tLAST\tREASON", deniedColumns)
+		list.noteCoverage(c)
+	} else {
+		err = Table(c, list.PageItems, "CLIENT\tAPP\tAGENT\tSTATE\tACCESS\tINSTANCES\tSUBSCRIBES\tCONFIGS", func(x *fleet.Client) []any {
+			return []any{x.IP, cmp.Or(x.App, x.Name, "-"), cmp.Or(x.Agent, "-"), clientState(x), clientAccess(x), x.Registers, x.Subscribes, x.Listens + x.Reads}
+		})
+	}
+	return cmp.Or(err, list.checkComplete(denied))
+}
+
+func clientState(x *fleet.Client) string {
+	names := map[string]string{"behind": "outdated", "gray": "canary", "off": "disabled", "missing": "config missing", "empty": "no instances", "reads": "not listening"}
+	return cmp.Or(names[x.State], x.State)
+}
+
+func clientAccess(x *fleet.Client) string {
+	switch {
+	case x.Denial != nil:
+		return "denied"
+	case len(x.Denials) > 0:
+		return "would be denied"
+	}
+	return "-"
+}
+
+// deniedColumns describes everything that a client lacks. A permission has the syntax of "pharos
+// token create".
+func deniedColumns(x *fleet.Client) []any {
+	denials := x.Denials
+	if len(denials) == 0 && x.Denial != nil {
+		denials = []fleet.Denial{*x.Denial}
+	}
+	var agents, reasons []string
+	var last int64
+	for i := range denials {
+		d := &denials[i]
+		last = max(last, d.At)
+		agents = append(agents, cmp.Or(d.Agent, x.Agent, "-"))
+		switch reason, permission := d.Describe(), d.Resource+"="+d.Action; {
+		case i == 0 || d.User == "" || d.User != denials[i-1].User:
+			if !slices.Contains(reasons, reason) {
+				reasons = append(reasons, reason)
+			}
+		case d.Resource != denials[i-1].Resource || d.Action != denials[i-1].Action:
+			reasons[len(reasons)-1] += " " + permission
+		}
+	}
+	if x.Outdated {
+		reasons = append(reasons, "outdated")
+	}
+	slices.Sort(agents)
+	return []any{
+		x.IP, cmp.Or(x.App, x.Name, "-"), cmp.Or(strings.Join(slices.Compact(agents), ", "), x.Agent, "-"),
+		clientAccess(x), localTime(cmp.Or(last, x.Seen)), strings.Join(reasons, "; "),
+	}
+}
+
+// noteCoverage says which denied clients the list cannot show.
+func (l *clientList) noteCoverage(c *Call) {
+	if l.Restricted {
+		c.Notef("The list covers only the resources that you can read. Log in as an administrator to see all clients.")
+	}
+	if age := time.Since(time.UnixMilli(l.ObservedSince)); l.ObservedSince != 0 && age < fleet.ObservedTTL {
+		c.Notef("The list covers only the last %s, since a node started. A client that has sent no request in that time is missing.", max(age, 0).Round(time.Second))
+	}
+}
+
+// checkComplete returns an error if clients are missing, so that a script does not trust an empty list.
+func (l *clientList) checkComplete(denied bool) error {
+	if at := slices.IndexFunc(l.Nodes, func(n peers.Answer) bool { return !n.OK }); at >= 0 {
+		return fmt.Errorf("the list is incomplete, because node %s is unreachable; try again when it is back", l.Nodes[at].Address)
+	}
+	switch {
+	case denied && l.ObservedSince == 0:
+		return errors.New("the list is incomplete, because a node runs a release that records no would-be denials; upgrade all nodes first")
+	case l.Truncated && denied:
+		return errors.New("the list is incomplete, because a node has reached its limit of recorded denials; fix the listed clients, restart the nodes one at a time, and check again")
+	case l.Truncated:
+		return errors.New("the list is incomplete, because a node has too many clients to list them all; add TEXT to search for specific clients")
+	}
+	return nil
+}
