@@ -18,7 +18,7 @@ type DNS struct {
 	Suffix     string   // lowercase, without the final dot
 	Group      string   // default group
 	Namespace  string   // default namespace; empty means public
-	Namespaces []string // other resolvable namespaces; "*" is all; empty is all unless clients must authenticate
+	Namespaces []string // other resolvable namespaces; "*" is all; empty is all if Auth.IsOpen
 	TTL        int      // record TTL in seconds
 	Answers    int      // maximum instances per answer; 0 means no limit
 	ZoneLabel  string   // label that identifies an availability zone
@@ -53,7 +53,7 @@ func (d *DNS) keys() []settingDef {
 		{name: nacos + "domain-suffix", doc: "Domain suffix of service names in DNS. With the default suffix, the service `orders` is `orders.nacos`.", value: domainSuffix(&d.Suffix)},
 		{name: nacos + "default-group", doc: "Group to use when a DNS name does not specify a group.", value: nonEmptyText(&d.Group)},
 		{name: nacos + "namespace", doc: "ID of the namespace to use when a DNS name does not specify a namespace. Defaults to the public namespace.", value: text(&d.Namespace)},
-		{name: own + "namespaces", doc: "Additional namespaces whose services are resolvable through DNS, or `*` for all. If empty, all namespaces are resolvable, unless clients must authenticate; in that case only the default DNS namespace is.", value: list(&d.Namespaces)},
+		{name: own + "namespaces", doc: "Additional namespaces whose services are resolvable through DNS, or `*` for all. If empty, only the default DNS namespace is resolvable, except in the `observe` and `off` modes, where all namespaces are.", value: list(&d.Namespaces)},
 		{name: nacos + "ttl", doc: "TTL of DNS records for services, in seconds. The default in Nacos is 60.", value: number(&d.TTL, 0, zones.MaxTTL)},
 		{name: own + "answers", doc: "Maximum number of instances in a DNS answer, selected by weight. 0 means no limit.", value: number(&d.Answers, 0, 65535)},
 		{name: own + "zone-label", doc: "Name of the label that identifies an availability zone. DNS answers list instances in the client's zone first. If empty, zones do not affect the order.", value: text(&d.ZoneLabel)},

@@ -264,7 +264,7 @@ func describePermission(a *middleware.Access) string {
 		text += ", or ownership of the namespace"
 	}
 	if a.Class == middleware.Client {
-		return text + ", if `nacos.core.auth.enabled` is true"
+		return text + ", unless the client mode is `observe` or `off`"
 	}
 	return text + ", once an administrator exists"
 }

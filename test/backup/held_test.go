@@ -21,7 +21,8 @@ type editedDatabase struct {
 
 func startEditedDatabase(t *testing.T, db database.Server) editedDatabase {
 	t.Helper()
-	e := editedDatabase{manual.AfterQuickStart(t, server.Start(t, server.Options{Settings: db.Settings(db.Create("nacos"))})), t, db}
+	s := server.Start(t, server.Options{Settings: db.Settings(db.Create("nacos")), Args: []string{"--set", "nacos.core.auth.enabled=true"}})
+	e := editedDatabase{manual.AfterQuickStart(t, s), t, db}
 	e.Run(`$ mkdir -p t/{G,H}; echo 1 | tee t/G/{1..12} >t/H/a; pharos config apply t -y &>/dev/null; date -u +%FT%TZ >before`)
 	e.Await(`$ [ $(date -u +%FT%TZ) != $(cat before) ] && date -u +%FT%TZ >at && echo later
 later
@@ -61,7 +62,7 @@ func (e editedDatabase) awaitHistoryRead() {
 	} {
 		e.exec(fmt.Sprintf("BEGIN; %s; INSERT INTO his_config_info (id, data_id, group_id, tenant_id, op_type, content, md5, gmt_modified) "+
 			"VALUES (0, 'marker', 'M', '', '%s', '%s', MD5('%[3]s'), '2020-01-01 00:00:00'); COMMIT", step.change, step.op, step.replaced))
-		e.Await(`$ curl -s "$PHAROS_SERVER/v1/cs/configs?dataId=marker&group=M"` + "\n" + step.served)
+		e.Await(`$ curl -s --oauth2-bearer "$TOKEN" "$PHAROS_SERVER/v1/cs/configs?dataId=marker&group=M"` + "\n" + step.served)
 	}
 }
 
@@ -168,7 +169,7 @@ $ pharos doctor -o json | grep other_writer | wc -l
 
 func TestNothingIsMissingFromEmbeddedStorage(t *testing.T) {
 	t.Parallel()
-	manual.AfterQuickStart(t, server.Start(t, server.Options{})).Run(`$ for verb in accept write-back dismiss; do pharos database $verb || echo failed; done
+	manual.AfterQuickStart(t, server.Start(t, server.Options{DefaultAuth: true})).Run(`$ for verb in accept write-back dismiss; do pharos database $verb || echo failed; done
 No data is held.
 No data is held.
 No lost changes are reported.

@@ -34,7 +34,7 @@ audited`
 func TestManual(t *testing.T) {
 	t.Parallel()
 	server.OneNode(t, "restores into the data directory of a stopped server")
-	s := server.Start(t, server.Options{Settings: settingMap{"nacos.functionMode": "config"}})
+	s := server.Start(t, server.Options{Settings: settingMap{"nacos.functionMode": "config"}, DefaultAuth: true})
 	manual.NewShell(t, s).Run("$ pharos backup save anonymous.zip\n…\nexit status 5")
 	sh := manual.AfterQuickStart(t, s)
 	sh.Env = append(sh.Env, "DATA="+s.Dir)

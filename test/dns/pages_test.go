@@ -10,7 +10,7 @@ import (
 // afterQuickStart starts a server on the default port, which the pages show in their output.
 func afterQuickStart(t *testing.T) *manual.Shell {
 	t.Helper()
-	return manual.AfterQuickStart(t, server.Start(t, server.Options{Port: 8848}))
+	return manual.AfterQuickStart(t, server.Start(t, server.Options{Port: 8848, DefaultAuth: true}))
 }
 
 func TestServicesPage(t *testing.T) {

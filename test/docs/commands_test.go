@@ -80,7 +80,7 @@ func TestCurlExamplesSucceed(t *testing.T) {
 			if len(calls) == 0 {
 				t.Fatal("the page has no requests")
 			}
-			sh := manual.AfterQuickStart(t, server.Start(t, server.Options{}))
+			sh := manual.AfterQuickStart(t, server.Start(t, server.Options{DefaultAuth: true}))
 			script := strings.ReplaceAll(strings.Join(calls, "\n"), "curl ", "curl -fsS ")
 			if out := sh.Output("set -exo pipefail\n" + script + "\necho succeeded"); !strings.HasSuffix(out, "succeeded") {
 				t.Error(out)

@@ -43,19 +43,18 @@ func fetch(t *testing.T, method, address string) string {
 
 func TestManual(t *testing.T) {
 	t.Parallel()
-	need.Program(t, "curl")
 	cert := writeCertificate(t, 100)
 	c := server.StartCluster(t, 3, server.ClusterOptions{Settings: settingMap{
 		minFreeDiskKey: "0", "nacos.remote.server.rpc.tls.enableTls": "true", "pharos.tls.cert": cert, "pharos.tls.key": cert,
-		"nacos.remote.server.rpc.tls.compatibility": "false",
+		"nacos.remote.server.rpc.tls.compatibility": "false", "pharos.auth.mode": "observe", // as for the report in monitoring.md
 	}})
 	slices.SortFunc(c.Nodes, func(a, b *server.Server) int { return strings.Compare(a.Addr(), b.Addr()) })
 	first := c.Nodes[0]
 	sh := manual.AfterQuickStart(t, first)
 	// The drain comes last, because it takes a node out of service.
-	examples := manual.Code(t, "monitoring.md#Doctor", "console") + manual.Code(t, "troubleshooting.md", "console") + manual.Code(t, "cluster.md#Drain a node", "console")
-	page := strings.NewReplacer(loopback(8858), c.Nodes[1].Addr(), loopback(8868), c.Nodes[2].Addr(),
-		"&port=80", `&port=80&metadata={"preserved.heart.beat.timeout":"900000","preserved.ip.delete.timeout":"900000"}`).Replace(examples)
+	examples := manual.Code(t, "monitoring.md#Doctor", "console") + manual.Code(t, "troubleshooting.md#Collect a support bundle", "console") +
+		manual.Code(t, "cluster.md#Drain a node", "console")
+	page := strings.NewReplacer(loopback(8858), c.Nodes[1].Addr(), loopback(8868), c.Nodes[2].Addr()).Replace(examples)
 	sh.Await(page) // a busy machine can cause an election at any time
 	checkContains(t, readFile(t, filepath.Join(sh.Home, "support.zip")), "doctor.json")
 	t.Run("monitoring", func(t *testing.T) {
@@ -66,6 +65,14 @@ func TestManual(t *testing.T) {
 		connectWithDialer(t, dial, loopback(first.Port+1000), "naming").request("HealthCheckRequest", "{}")
 		checkQueriesHaveData(t, fetch(t, http.MethodGet, first.URL("/actuator/prometheus")))
 	})
+}
+
+func TestTroubleshootingPage(t *testing.T) {
+	t.Parallel()
+	need.Program(t, "curl")
+	sh := manual.AfterQuickStart(t, server.Start(t, server.Options{DefaultAuth: true}))
+	const lasting = `&port=80&metadata={"preserved.heart.beat.timeout":"900000","preserved.ip.delete.timeout":"900000"}`
+	sh.Await(strings.ReplaceAll(manual.Code(t, "troubleshooting.md", "console"), "&port=80", lasting))
 }
 
 func dialTCP(t *testing.T, s *server.Server) *sdkClient {

@@ -57,7 +57,7 @@ func (d *workspace) runTranscript(transcript string) {
 
 func TestCommandManual(t *testing.T) {
 	t.Parallel()
-	manual.AfterQuickStart(t, server.Start(t, server.Options{})).Run(manual.Code(t, "cli.md", "console"))
+	manual.AfterQuickStart(t, server.Start(t, server.Options{DefaultAuth: true})).Run(manual.Code(t, "cli.md", "console"))
 }
 
 // The first example creates the administrator, so a reader of the quick start skips it. The TLS
@@ -66,12 +66,12 @@ func TestSecurityPage(t *testing.T) {
 	t.Parallel()
 	examples := manual.Blocks(t, "secure.md", "console")
 	manual.NewShell(t, server.Start(t, server.Options{DefaultAuth: true})).Run(examples[0])
-	manual.AfterQuickStart(t, server.Start(t, server.Options{})).Run(strings.Join(examples[1:], ""))
+	manual.AfterQuickStart(t, server.Start(t, server.Options{DefaultAuth: true})).Run(strings.Join(examples[1:], ""))
 }
 
 func TestRulePresetExample(t *testing.T) {
 	t.Parallel()
-	manual.AfterQuickStart(t, server.Start(t, server.Options{})).Run(manual.Code(t, "reference/traffic-behavior.md", "console"))
+	manual.AfterQuickStart(t, server.Start(t, server.Options{DefaultAuth: true})).Run(manual.Code(t, "reference/traffic-behavior.md", "console"))
 }
 
 func TestCommandTasks(t *testing.T) {

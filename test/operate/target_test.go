@@ -15,7 +15,7 @@ func TestCommandsActWhereIntended(t *testing.T) {
 			t.Parallel()
 			transcript, err := os.ReadFile("testdata/" + name + ".txt")
 			must(t, err)
-			manual.AfterQuickStart(t, server.Start(t, server.Options{})).Run(string(transcript))
+			manual.AfterQuickStart(t, server.Start(t, server.Options{DefaultAuth: true})).Run(string(transcript))
 		})
 	}
 }

@@ -43,7 +43,7 @@ func TestDocumentedExamples(t *testing.T) {
 	const alarms = "monitoring.md#Alarms" // continues from the outage in the previous section
 	need.Program(t, "curl")
 	b, hook := startWebhook(t)
-	s := server.Start(t, server.Options{})
+	s := server.Start(t, server.Options{DefaultAuth: true})
 	sh := manual.AfterQuickStart(t, s)
 	commands := manual.Code(t, "monitoring.md#Availability objectives", "console") + manual.Code(t, alarms, "console")
 	const list = "$ pharos alarm list"

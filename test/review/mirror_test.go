@@ -15,7 +15,8 @@ import (
 
 func TestManual(t *testing.T) {
 	t.Parallel()
-	d := workspaceOf(t, manual.AfterQuickStart(t, startWithMasking(t)))
+	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.console.mask": "true"}, DefaultAuth: true})
+	d := workspaceOf(t, manual.AfterQuickStart(t, s))
 	d.runTranscript(manual.Code(t, "configs.md", "console") + manual.Code(t, "change-control.md", "console"))
 	d.runTranscript(readRepoFile(t, "test/review/testdata/drafts.txt"))
 }

@@ -20,7 +20,7 @@ import (
 
 // startSlowApp runs an application that follows app.yaml as a 1.x SDK does. Its health endpoint takes
 // 0.7 seconds, as Spring's can, and fails while the limit is 0.
-func startSlowApp(t *testing.T, s *server.Server, healthPath string) {
+func startSlowApp(t *testing.T, s *server.Server, token, healthPath string) {
 	t.Helper()
 	var broken atomic.Bool
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -34,16 +34,17 @@ func startSlowApp(t *testing.T, s *server.Server, healthPath string) {
 	t.Cleanup(app.Close)
 	_, port, _ := net.SplitHostPort(app.Listener.Addr().String())
 	_, err := call(t.Context(), http.DefaultClient, http.MethodPost, s.URL("/v1/ns/instance"),
-		url.Values{"serviceName": {"app"}, "ephemeral": {"false"}, "ip": {"127.0.0.1"}, "port": {port}})
+		url.Values{"serviceName": {"app"}, "ephemeral": {"false"}, "ip": {"127.0.0.1"}, "port": {port}, "accessToken": {token}})
 	st.Must(t, err)
 	var listening sync.WaitGroup
 	t.Cleanup(listening.Wait)
 	listening.Go(func() {
 		for t.Context().Err() == nil { // a failed request is repeated
-			content, _ := call(t.Context(), http.DefaultClient, http.MethodGet, s.URL("/v1/cs/configs"), url.Values{"dataId": {"app.yaml"}, "group": {"DEFAULT_GROUP"}})
+			content, _ := call(t.Context(), http.DefaultClient, http.MethodGet, s.URL("/v1/cs/configs"),
+				url.Values{"dataId": {"app.yaml"}, "group": {"DEFAULT_GROUP"}, "accessToken": {token}})
 			broken.Store(strings.Contains(content, "limit: 0"))
 			_, _ = call(t.Context(), http.DefaultClient, http.MethodPost, s.URL("/v1/cs/configs/listener"),
-				url.Values{"Listening-Configs": {"app.yaml\x02DEFAULT_GROUP\x02" + config.Digest(content) + "\x01"}})
+				url.Values{"Listening-Configs": {"app.yaml\x02DEFAULT_GROUP\x02" + config.Digest(content) + "\x01"}, "accessToken": {token}})
 		}
 	})
 }
@@ -65,9 +66,9 @@ func TestPipelineStep(t *testing.T) {
 			if tt.long {
 				need.Long(t)
 			}
-			sh := manual.AfterQuickStart(t, server.Start(t, server.Options{}))
+			sh := manual.AfterQuickStart(t, server.Start(t, server.Options{DefaultAuth: true}))
 			sh.Run("$ echo 'limit: 5' | pharos config set app.yaml -\n… published\n$ echo '" + tt.content + "' >app.yaml")
-			startSlowApp(t, sh.Server, tt.healthPath)
+			startSlowApp(t, sh.Server, sh.Getenv("TOKEN"), tt.healthPath)
 			sh.Await("$ pharos config listeners app.yaml | grep -c '^127.0.0.1 '\n1")
 			out := sh.Output(step + "echo exit code $?")
 			t.Log(out)

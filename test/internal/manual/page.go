@@ -1,6 +1,6 @@
 // Package manual reads the examples in docs and runs them as a reader would.
 //
-//	sh := manual.AfterQuickStart(t, server.Start(t, server.Options{}))
+//	sh := manual.AfterQuickStart(t, server.Start(t, server.Options{DefaultAuth: true}))
 //	sh.Run(manual.Code(t, "configs.md", "console"))
 package manual
 

@@ -37,18 +37,35 @@ func NewShell(tb testing.TB, s *server.Server, env ...string) *Shell {
 	return sh
 }
 
-// AfterQuickStart runs the quick start's login command against s, and returns the logged-in shell.
-// PASSWORD holds the administrator's password. A server without an administrator accepts every
-// request, so it would hide an example that lacks credentials.
+// AfterQuickStart runs the quick start's login and token commands against s, and returns the
+// logged-in shell. PASSWORD holds the administrator's password, and TOKEN the token.
+//
+// An open server would hide an example that lacks credentials. The options of s must therefore set
+// DefaultAuth, or the mode that the page selects.
 func AfterQuickStart(tb testing.TB, s *server.Server) *Shell {
 	tb.Helper()
-	login := regexp.MustCompile(`echo '([^']+)' \| pharos login --create-admin`).FindStringSubmatch(Text(tb, "quickstart.md"))
-	if login == nil {
-		tb.Fatal("docs/quickstart.md does not create the administrator")
+	if s.ObservesByDefault() {
+		tb.Fatal("the server admits callers without credentials, unlike a reader's server; set DefaultAuth in its options")
+	}
+	page := Text(tb, "quickstart.md#Create the administrator")
+	login := regexp.MustCompile(`echo '([^']+)' \| pharos login --create-admin`).FindStringSubmatch(page)
+	token := regexp.MustCompile(`\$ export TOKEN=.*\n.*`).FindString(page)
+	if login == nil || token == "" {
+		tb.Fatal("docs/quickstart.md does not create the administrator and a token")
 	}
 	sh := NewShell(tb, s, "PASSWORD="+login[1])
-	sh.Await("$ " + login[0] + "\nCreated the administrator nacos.\nlogged in as …")
+	sh.Await("$ " + login[0] + " 2>&1 | tail -n 2\nCreated the administrator nacos.\nlogged in as …\n" + token)
 	return sh
+}
+
+// Getenv returns the value of a variable in Env.
+func (sh *Shell) Getenv(name string) string {
+	for _, variable := range slices.Backward(sh.Env) {
+		if value, ok := strings.CutPrefix(variable, name+"="); ok {
+			return value
+		}
+	}
+	return ""
 }
 
 // Environ returns the complete environment of the shell's commands.
@@ -91,6 +108,7 @@ func (sh *Shell) replaceAddress(text string) string {
 
 // Run runs each "$ " command of a transcript once. Its Output must match the lines that follow it.
 // Lines that start with # are comments. A command that ends with & runs until the test ends.
+// A command of the form export NAME=$(…) sets the variable for all later commands.
 func (sh *Shell) Run(transcript string) {
 	sh.tb.Helper()
 	for _, step := range sh.steps(transcript) {
@@ -118,14 +136,29 @@ func (sh *Shell) steps(transcript string) []string {
 	return steps
 }
 
+// exportCommand matches a command that only stores the output of another command in a variable.
+var exportCommand = regexp.MustCompile(`^export (\w+)=\$\([^()]*\)$`)
+
 func (sh *Shell) runStep(step string) error {
 	line, want, _ := strings.Cut(strings.TrimSpace(sh.replaceAddress(step)), "\n")
 	if background, ok := strings.CutSuffix(line, " &"); ok {
-		server.Spawn(sh.tb, sh.Home, "env", slices.Concat([]string{"-i"}, sh.Environ(), []string{"bash", "-c", "exec " + background})...)
+		server.Spawn(sh.tb, sh.Home, "env", slices.Concat([]string{"-i"}, sh.Environ(), []string{"bash", "-c", "exec env " + background})...)
 		return nil
 	}
-	if got := sh.Output(line); !Matches(want, got) {
+	script, saved := line, filepath.Join(sh.Home, ".exported")
+	export := exportCommand.FindStringSubmatch(line)
+	if export != nil {
+		script += fmt.Sprintf(`; printf %%s "$%s" >%q`, export[1], saved)
+	}
+	if got := sh.Output(script); !Matches(want, got) {
 		return fmt.Errorf("$ %s\n%s\nwant\n%s", line, got, want)
+	}
+	if export != nil {
+		value, err := os.ReadFile(saved)
+		if err != nil {
+			return fmt.Errorf("read the exported variable: %w", err)
+		}
+		sh.Env = append(sh.Env, export[1]+"="+string(value))
 	}
 	return nil
 }

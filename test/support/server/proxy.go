@@ -107,6 +107,9 @@ func startBehindProxy(tb testing.TB, o Options) *Server {
 
 	// The default election timeout of Nacos tolerates a leader that stalls on a busy machine.
 	settings := map[string]string{"nacos.core.protocol.raft.data.election_timeout_ms": "5000"}
+	if o.DefaultAuth { // a cluster has no default; this mode equals it once an administrator exists
+		settings["nacos.core.auth.enabled"] = "true"
+	}
 	maps.Copy(settings, o.Settings)
 	// Separate addresses let all nodes open the same DNS port. The first node receives the queries.
 	hosts := [ProxyNodes]string{"127.0.0.1", "127.0.200.2", "127.0.200.3"}

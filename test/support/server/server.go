@@ -118,6 +118,9 @@ func newServer(tb testing.TB, o Options) *Server {
 	return s
 }
 
+// ObservesByDefault reports whether the server runs in observe mode because its options select no mode.
+func (s *Server) ObservesByDefault() bool { return !s.opts.choosesAuth() }
+
 // Base returns the server's URL without a path, such as http://127.0.0.1:8848.
 func (s *Server) Base() string { return "http://" + s.Addr() }
 
