@@ -81,18 +81,25 @@ func (g *Guard) Authorize() Middleware {
 			if q.local == localCaller && !machine.IsLocalhost(q.HTTP().Host) {
 				machine.ForbidEmbedding(q.Gin.Writer)
 			}
-			if err := g.checkWithRefresh(q.Context(), q.mode, func() error { return g.checkRequest(q) }); err == nil {
-				g.clearRouteDenial(q)
-			} else {
-				g.recordRouteDenial(q, err)
-				if err = g.denyRequest(q, err); err != nil { // In Observe mode, a denial yields nil.
-					return nil, q.setDeniedHeader(g.describeRouteDenial(q, err))
-				}
+			if err := g.admit(q); err != nil {
+				return nil, q.setDeniedHeader(g.describeRouteDenial(q, err))
 			}
 			v, err := next(q)
 			return v, q.setDeniedHeader(err)
 		}
 	}
+}
+
+// admit checks a request and records the result. In an open mode, it returns nil even if the check
+// fails.
+func (g *Guard) admit(q *Request) error {
+	err := g.checkWithRefresh(q.Context(), q.mode, func() error { return g.checkRequest(q) })
+	if err == nil {
+		g.clearRouteDenial(q)
+		return nil
+	}
+	g.recordRouteDenial(q, err)
+	return g.denyRequest(q, err)
 }
 
 // checkWithRefresh returns the result of check. In Enforce mode, a missing permission or an expired

@@ -3,7 +3,7 @@ package explain
 // chineseTranslations maps English format strings to their translations. A string without an entry is not
 // translated.
 //
-//nolint:gochecknoglobals // read-only table
+//nolint:gochecknoglobals,gosec // read-only table of messages
 var chineseTranslations = map[string]string{
 	"permission":      "权限",
 	"name":            "名称",

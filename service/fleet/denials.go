@@ -42,7 +42,7 @@ type Reason string
 // Values of Reason. All except MissingPermission mean that authentication failed.
 const (
 	MissingPermission Reason = "missing_permission"
-	NoCredentials     Reason = "no_credentials" //nolint:gosec // not a credential
+	NoCredentials     Reason = "no_credentials"
 	RejectedToken     Reason = "rejected_token"
 	RejectedPassword  Reason = "rejected_password"
 	PublicPassword    Reason = "public_password"

@@ -2,7 +2,6 @@ package preflight
 
 import (
 	"net/http"
-	"net/url"
 	"strings"
 	"testing"
 
@@ -10,6 +9,7 @@ import (
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/database"
+	"github.com/pharos-registry/pharos/test/support/server"
 )
 
 const (
@@ -82,15 +82,18 @@ func TestLoginPlanOfAStandaloneServerWithoutAChoice(t *testing.T) {
 
 func TestEmbeddedConfigsThatAreNoLongerServed(t *testing.T) {
 	t.Parallel()
-	const config = "/v1/cs/configs?group=G&dataId=app"
-	status := func(resp *http.Response, err error) int {
+	const config = "/v1/cs/configs?group=G&dataId=app&content=a"
+	status := func(srv *server.Server, method string) int {
+		req, err := http.NewRequest(method, srv.URL(config), http.NoBody)
+		st.Must(t, err)
+		resp, err := http.DefaultClient.Do(req)
 		st.Must(t, err)
 		st.Must(t, resp.Body.Close())
 		return resp.StatusCode
 	}
 	s := newSetup(t)
 	srv := s.launch()
-	st.Equal(t, "publish", status(http.PostForm(srv.URL(config), url.Values{"content": {"a"}})), http.StatusOK)
+	st.Equal(t, "publish", status(srv, http.MethodPost), http.StatusOK)
 	srv.Stop()
 
 	s.useDatabase(database.MariaDB.Start(t), "")
@@ -100,13 +103,13 @@ func TestEmbeddedConfigsThatAreNoLongerServed(t *testing.T) {
 	checkContains(t, output, append(ways, "rows_left_behind", "contains 1 configs")...)
 	srv = s.launch()
 	checkContains(t, srv.Log(), append(ways, "ignoring data in the embedded database")...)
-	st.Equal(t, "on the external database", status(http.Get(srv.URL(config))), http.StatusNotFound)
+	st.Equal(t, "on the external database", status(srv, http.MethodGet), http.StatusNotFound)
 	srv.Stop()
 
 	platform := s.settings["spring.datasource.platform"]
 	s.set("spring.datasource.platform", "", "embeddedStorage", "true")
 	srv = s.launch()
-	st.Equal(t, "on embedded storage again", status(http.Get(srv.URL(config))), http.StatusOK)
+	st.Equal(t, "on embedded storage again", status(srv, http.MethodGet), http.StatusOK)
 	srv.Stop()
 
 	s.set("spring.datasource.platform", platform)
@@ -116,5 +119,5 @@ func TestEmbeddedConfigsThatAreNoLongerServed(t *testing.T) {
 	s.set(authMode, "observe")
 	_, output = s.preflight()
 	st.Equal(t, "rows_left_behind in "+output, strings.Contains(output, "rows_left_behind"), false)
-	st.Equal(t, "after the migration", status(http.Get(s.launch().URL(config))), http.StatusOK)
+	st.Equal(t, "after the migration", status(s.launch(), http.MethodGet), http.StatusOK)
 }

@@ -77,15 +77,16 @@ func TestNginxOfTheManualLogsNoToken(t *testing.T) {
 				st.Must(t, resp.Body.Close())
 				return resp.StatusCode
 			}
-			readLogs := func() (all string) {
+			readLogs := func() string {
 				files, err := filepath.Glob(filepath.Join(dir, "*.log"))
 				st.Must(t, err)
+				var all strings.Builder
 				for _, file := range files {
 					text, err := os.ReadFile(file)
 					st.Must(t, err)
-					all += string(text)
+					all.Write(text)
 				}
-				return all
+				return all.String()
 			}
 
 			wait.True(t, "nginx forwards requests", func() bool { return post(1) == http.StatusOK })

@@ -257,7 +257,7 @@ const maxNamedClients = 10;
 function ClosingNotice() {
   const t = useT();
   const mayList = useStore(caller) !== undefined;
-  const clients = useQuery({ ...fleetQuery('', '', 1, maxNamedClients), enabled: mayList }).data;
+  const clients = useQuery({ ...fleetQuery('', '', '', 1, maxNamedClients), enabled: mayList }).data;
   const more = clients ? clients.totalCount - clients.pageItems.length : 0;
   return (
     <div role="note" className="flex flex-col gap-2 rounded-md bg-warn-soft px-3 py-2 text-sm text-warn">
