@@ -2,12 +2,8 @@ package middleware
 
 import "cmp"
 
-// Author returns the author to record for a change, given the name that the request claims. Without
-// a claim or an authenticated user, the "username" parameter counts as the claim, as in Nacos.
+// Author returns the author to record for a change, given the name that the request claims.
 func (q *Request) Author(claimed string) string {
-	if q.User == "" {
-		claimed = cmp.Or(claimed, q.Params.Get("username"))
-	}
 	if q.guard == nil { // a peer or a caller with the server identity
 		return claimed
 	}

@@ -76,7 +76,11 @@ func listClients(ctx context.Context, c *Call) error {
 	}
 	denied := Flag[bool](c, "denied")
 	if denied {
-		err = Table(c, list.PageItems, "CLIENT\tAPP\tAGENT\tACCESS\tLAST\tREASON", deniedColumns)
+		rows := list.PageItems
+		if Flag[string](c, "o") == "" {
+			rows = splitBySender(rows)
+		}
+		err = Table(c, rows, "CLIENT\tAPP\tAGENT\tACCESS\tLAST\tREASON", deniedColumns)
 		list.noteCoverage(c)
 	} else {
 		err = Table(c, list.PageItems, "CLIENT\tAPP\tAGENT\tSTATE\tACCESS\tINSTANCES\tSUBSCRIBES\tCONFIGS", func(x *fleet.Client) []any {
@@ -101,36 +105,52 @@ func clientAccess(x *fleet.Client) string {
 	return "-"
 }
 
-// deniedColumns describes everything that a client lacks. A permission has the syntax of "pharos
+// splitBySender returns a row for each agent and account of a client, because several applications
+// can share an address.
+func splitBySender(clients []*fleet.Client) (rows []*fleet.Client) {
+	for _, x := range clients {
+		denials := x.Denials
+		if len(denials) == 0 && x.Denial != nil {
+			denials = []fleet.Denial{*x.Denial}
+		}
+		bySender := map[[2]string]*fleet.Client{}
+		for _, d := range denials {
+			sender := [2]string{d.Agent, d.User}
+			if bySender[sender] == nil {
+				bySender[sender] = &fleet.Client{IP: x.IP, App: cmp.Or(x.App, x.Name), Agent: cmp.Or(d.Agent, x.Agent), Outdated: x.Outdated}
+				rows = append(rows, bySender[sender])
+			}
+			row := bySender[sender]
+			row.Denials, row.Seen = append(row.Denials, d), max(row.Seen, d.At)
+			if !d.Observed {
+				row.Denial = &d
+			}
+		}
+		if len(denials) == 0 {
+			rows = append(rows, x)
+		}
+	}
+	return rows
+}
+
+// deniedColumns describes everything that a sender lacks. A permission has the syntax of "pharos
 // token create".
 func deniedColumns(x *fleet.Client) []any {
-	denials := x.Denials
-	if len(denials) == 0 && x.Denial != nil {
-		denials = []fleet.Denial{*x.Denial}
-	}
-	var agents, reasons []string
-	var last int64
-	for i := range denials {
-		d := &denials[i]
-		last = max(last, d.At)
-		agents = append(agents, cmp.Or(d.Agent, x.Agent, "-"))
-		switch reason, permission := d.Describe(), d.Resource+"="+d.Action; {
-		case i == 0 || d.User == "" || d.User != denials[i-1].User:
-			if !slices.Contains(reasons, reason) {
-				reasons = append(reasons, reason)
-			}
-		case d.Resource != denials[i-1].Resource || d.Action != denials[i-1].Action:
-			reasons[len(reasons)-1] += " " + permission
+	var reasons []string
+	for i := range x.Denials {
+		d := &x.Denials[i]
+		reason := d.Describe()
+		if i > 0 && d.User != "" {
+			reason = d.Resource + "=" + d.Action
+		}
+		if !slices.Contains(reasons, reason) {
+			reasons = append(reasons, reason)
 		}
 	}
 	if x.Outdated {
 		reasons = append(reasons, "outdated")
 	}
-	slices.Sort(agents)
-	return []any{
-		x.IP, cmp.Or(x.App, x.Name, "-"), cmp.Or(strings.Join(slices.Compact(agents), ", "), x.Agent, "-"),
-		clientAccess(x), localTime(cmp.Or(last, x.Seen)), strings.Join(reasons, "; "),
-	}
+	return []any{x.IP, cmp.Or(x.App, x.Name, "-"), cmp.Or(x.Agent, "-"), clientAccess(x), localTime(x.Seen), strings.Join(reasons, ", ")}
 }
 
 // noteCoverage says which denied clients the list cannot show.

@@ -223,7 +223,7 @@ func TestMemberJoinsAndChangesAddress(t *testing.T) {
 // A request sees the effect of a write just made on another node, even if replication lags.
 func TestRequestsSeeWritesOfOtherNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := nodetest.Cluster(t, 3)
+		l, admin := startObserving(t, 3)
 		for _, from := range l.Nodes { // delay replication
 			for _, to := range l.Nodes {
 				l.Net.Delay(from.PeerAddr(), to.PeerAddr(), 40*time.Millisecond)
@@ -249,7 +249,7 @@ func TestRequestsSeeWritesOfOtherNodes(t *testing.T) {
 		} {
 			m := l.Nodes[0] // send each step to the next node
 			l.Nodes = append(l.Nodes[1:], m)
-			if status, body := m.Call(step.method, step.path, step.form); !strings.Contains(body, step.want) {
+			if status, body := m.Call(step.method, step.path, step.form, "Authorization", "Bearer "+admin); !strings.Contains(body, step.want) {
 				t.Errorf("%s %s on %s: %d %s, want %s", step.method, step.path, m.Addr(), status, body, step.want)
 			}
 		}

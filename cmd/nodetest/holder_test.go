@@ -215,7 +215,7 @@ func TestLocalCallerStaysLocalWhenRelayed(t *testing.T) {
 			"forwarding proxy": func(r *http.Request) { r.Header.Set("X-Forwarded-For", callerAddress) },
 			"web page":         func(r *http.Request) { r.Header.Set("Origin", "http://example.com") },
 			"forged relay header": func(r *http.Request) {
-				r.RemoteAddr = callerAddress + ":1"
+				r.RemoteAddr = "198.51.100.1:1" // scripts/alone gives callerAddress to this machine
 				r.Header.Set("Pharos-Relayed-Conn", "remote=127.0.0.1:1&host=localhost&proto=HTTP/1.1")
 			},
 		} {

@@ -30,9 +30,14 @@ func Agent(q *middleware.Request) string {
 }
 
 // Author returns the author to record for a write. userParam is the name of the parameter in which
-// the request can claim an author.
+// the request can claim an author. Without that claim or an authenticated user, the "username"
+// parameter counts as the claim, as in Nacos.
 func Author(q *middleware.Request, userParam string) config.Author {
-	return config.Author{User: q.Author(q.Params.Get(userParam)), IP: ClientIP(q)}
+	claimed := q.Params.Get(userParam)
+	if claimed == "" && q.User == "" {
+		claimed = q.Params.Get("username")
+	}
+	return config.Author{User: q.Author(claimed), IP: ClientIP(q)}
 }
 
 // Signed returns the author of a console write, including the change note. No cryptographic

@@ -270,7 +270,7 @@ var checks = [...]Check{
 	{ID: "no_admin"},
 	{
 		"public_password", Warn, "The user nacos has the public default password, so it has no permissions, and its tokens are invalid.",
-		"Applications that send this password are anonymous, so give them tokens. Then run `pharos user delete nacos`, or change the password with `pharos user password nacos`, which restores the user's roles and named tokens.",
+		"Applications that send this password are anonymous, so give them tokens. Then delete the user with `pharos user delete`, or change the password with `pharos user password nacos`, which restores the user's roles and named tokens.",
 		"The user `nacos` has the password `nacos`.",
 	},
 	{
@@ -314,6 +314,11 @@ var checks = [...]Check{
 		"A role or an unexpired token has a permission that can never match, for example because of a typo.",
 	},
 	{ID: "access_denied"},
+	{
+		"permission_missing", Note, "These clients log in, but would be denied if authentication were enforced: {clients}.",
+		"Grant the permissions that `pharos client list --denied` shows. For a token, create a new one that has them.",
+		"Authentication is not enforced, and a client's account or token lacks a permission that the client uses.",
+	},
 	{ID: "auth_open"},
 	{
 		"management_open", Note, "The console and the admin API do not require authentication.",

@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -55,24 +56,23 @@ func forEachPoller(cache *config.Cache, viewer auth.Viewer, fn func(ip, agent st
 	}
 }
 
-// deniedClients describes this node's clients that are being denied.
-func (s *Service) deniedClients(viewer auth.Viewer) (names []string) {
-	if s.o.Fleet == nil {
-		return nil
-	}
-	for _, c := range s.o.Fleet.DeniedClients("", viewer) {
+func describeDenied(clients []fleet.DeniedClient) (names []string) {
+	for _, c := range clients {
 		names = append(names, strings.TrimPrefix(c.App+"@"+c.IP, "@")+" ("+c.Denial.Describe()+")")
 	}
 	return names
 }
 
 func (list *Findings) checkDeniedClients(reports []nodeReport) {
-	var clients []string
+	var denied, lacking []string
 	for i := range reports {
-		clients = append(clients, reports[i].Denied...)
+		denied, lacking = append(denied, reports[i].Denied...), append(lacking, reports[i].Lacking...)
 	}
-	if len(clients) > 0 {
-		list.Add(alarm.AccessDenied, "", "clients", abbreviateList(clients))
+	if len(denied) > 0 {
+		list.Add(alarm.AccessDenied, "", "clients", abbreviateList(denied))
+	}
+	if len(lacking) > 0 {
+		list.Add("permission_missing", "", "clients", abbreviateList(lacking))
 	}
 }
 

@@ -110,6 +110,7 @@ type nodeReport struct {
 	Unclaimed   []int64  `json:"unclaimed"`   // config history rows that the node did not write
 	AIClients   []string `json:"aiClients"`   // clients that sent unsupported AI requests
 	Denied      []string `json:"denied"`      // clients that are being denied
+	Lacking     []string `json:"lacking"`     // clients that would be denied for a missing permission
 	Unsupported []string `json:"unsupported"` // requests for other missing features
 }
 
@@ -211,7 +212,9 @@ func (s *Service) localReport(ctx context.Context, viewer auth.Viewer) nodeRepor
 	}
 	e.Findings = s.o.Local(ctx)
 	e.Old = s.legacyClients(viewer)
-	e.Denied = s.deniedClients(viewer)
+	if s.o.Fleet != nil {
+		e.Denied, e.Lacking = describeDenied(s.o.Fleet.DeniedClients("", viewer)), describeDenied(s.o.Fleet.MissingPermissions(viewer))
+	}
 	e.Wide = s.overprivilegedAccounts(viewer)
 	if s.canListUsers(viewer) {
 		e.Holders = s.o.Auth.Holders()

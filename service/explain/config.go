@@ -3,6 +3,7 @@ package explain
 import (
 	"cmp"
 	"context"
+	"net"
 	"slices"
 	"strings"
 
@@ -175,6 +176,9 @@ func (s *Service) addListenerSteps(ctx context.Context, e *builder, q *ConfigQue
 	}
 	slices.SortFunc(all, func(a, b listener) int { return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(a.Node, b.Node)) })
 	for _, l := range all {
+		if host, _, _ := net.SplitHostPort(l.Address); !service.SameIP(host, q.IP) { // the socket is a proxy's
+			l.Address = q.IP
+		}
 		if l.Behind {
 			e.add(outcomeNote, "behind", l.Address, "was notified by the node %s, but has not fetched the change; it still has %s", l.Node, cmp.Or(l.MD5, e.sprintf("nothing")))
 		} else {

@@ -68,3 +68,14 @@ func attachObserved(clients, observed []*Client, sending map[string]bool, extend
 	}
 	return mergeParts(others)
 }
+
+// MissingPermissions returns this node's clients that log in, but would be denied for a missing
+// permission.
+func (s *Service) MissingPermissions(viewer auth.Viewer) (all []DeniedClient) {
+	for _, c := range s.observedClients(&clientsRequest{}, viewer) {
+		if i := slices.IndexFunc(c.Denials, func(d Denial) bool { return d.Reason == MissingPermission }); i >= 0 {
+			all = append(all, DeniedClient{c.IP, c.App, c.Denials[i].since, &c.Denials[i]})
+		}
+	}
+	return all
+}

@@ -290,12 +290,12 @@ func (s suite) start(t *testing.T) (srv *server.Server, consolePort int) {
 // prepareSettings starts the suite's database, if any, and returns the server settings.
 func (s suite) prepareSettings(t *testing.T) map[string]string {
 	t.Helper()
-	settings := maps.Clone(s.settings)
+	settings := map[string]string{"nacos.core.auth.enabled": "false"} // as in the stock settings of Nacos
 	if s.database != "" {
 		db := s.database.Start(t)
-		settings = db.Settings(db.Create("nacos"))
-		maps.Copy(settings, s.settings)
+		maps.Copy(settings, db.Settings(db.Create("nacos")))
 	}
+	maps.Copy(settings, s.settings)
 	return settings
 }
 

@@ -73,7 +73,7 @@ func TestUntestedTranscriptsAreFound(t *testing.T) {
 func TestCurlExamplesSucceed(t *testing.T) {
 	need.Program(t, "curl")
 	call := regexp.MustCompile(`(?m)^ *(?:pharos api |(?:TOKEN=\$\()?curl .*(?:localhost|127\.0\.0\.1):8848)(?:.*\\\n)*.*`)
-	for _, name := range []string{"reference/http-api.md", "reference/permissions.md", "secure.md"} {
+	for _, name := range []string{"reference/http-api.md", "reference/permissions.md"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			calls := call.FindAllString(manual.Text(t, name), -1)

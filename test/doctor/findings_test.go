@@ -93,7 +93,9 @@ func listen(t *testing.T, port int) net.Listener {
 func TestConnectivityFindings(t *testing.T) {
 	t.Parallel()
 	server.OneNode(t, "kills the server")
-	s := server.Start(t, server.Options{Settings: baseSettings(nil)})
+	s := server.Start(t, server.Options{Settings: baseSettings(settingMap{
+		"pharos.auth.mode": "off", "pharos.doctor.skip": "auth_open,no_admin,management_open," + productionChecks, // the proxy below is not local
+	})})
 	st.Equal(t, "exit status", awaitFindings(t, s.URL(""), "", ""), 0)
 	st.Equal(t, "exit status", awaitFindings(t, s.Base()+"/other", "wrong_path", "context path"), 7)
 	awaitFindings(t, "https://"+s.Addr()+"/nacos", "wrong_scheme", "http://")

@@ -151,7 +151,8 @@ func importForm(t *testing.T, n int) (body, contentType string) {
 func TestNginx(t *testing.T) {
 	t.Parallel()
 	need.Program(t, "nginx")
-	nodes := server.StartCluster(t, 3, server.ClusterOptions{Settings: map[string]string{"nacos.core.protocol.raft.data.election_timeout_ms": "2000"}}).Nodes
+	settings := map[string]string{"nacos.core.auth.enabled": "false", "nacos.core.protocol.raft.data.election_timeout_ms": "2000"}
+	nodes := server.StartCluster(t, 3, server.ClusterOptions{Settings: settings}).Nodes
 	port := server.FreePort(t)
 	startNginx(t, port, []int{nodes[0].Port, nodes[1].Port, nodes[2].Port}, "")
 	client := proxyClient{port, "127.0.0.9"}

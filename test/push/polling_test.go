@@ -112,7 +112,7 @@ func TestCompressionAndKeepAliveFollowTheSettings(t *testing.T) {
 func TestKeepAliveIsAnnounced(t *testing.T) {
 	t.Parallel()
 	server.OneNode(t, "stops the server")
-	srv := server.Start(t, server.Options{})
+	srv := server.Start(t, server.Options{Settings: map[string]string{"nacos.core.auth.enabled": "false"}}) // HTTP/1.0 is a sign of a proxy
 	const announced, silent, closed = "[keep-alive] [timeout=60] false", "[] [] false", "[] [] true"
 	check := func(what string, read func() rawResponse, want string) {
 		r := read()

@@ -67,7 +67,7 @@ func wantLimited(t *testing.T, responses []string, success, rejection string) in
 func TestLoudClientDoesNotStarveAQuietOne(t *testing.T) {
 	t.Parallel()
 	server.OneNode(t, "exceeds the rate limit of one node")
-	s := startLimited(t, nil)
+	s := startLimited(t, map[string]string{"pharos.auth.mode": "off"}) // a caller with X-Forwarded-For reads the console's list
 	loudHTTP, loudGRPC := newClient(t, s, "127.0.0.2"), newClient(t, s, "127.0.0.4").connectGRPC()
 	quiet := newClient(t, s, "127.0.0.3").connectGRPC()
 	loudHTTP.header["X-Forwarded-For"] = "127.0.0.3" // ignored, like the address that loudGRPC reports

@@ -41,8 +41,8 @@ func TestStartWithDefaults(t *testing.T) {
 	}
 	for key, want := range map[string]any{
 		"level": "INFO", "msg": "server started", "url": "http://localhost:8848/nacos", "bind": "all addresses",
-		"mode": "standalone", "function": "all", "data": "data", "storage": "embedded", "auth": "observe",
-		"auth_admin_api": "observe", "auth_console": "observe",
+		"mode": "standalone", "function": "all", "data": "data", "storage": "embedded", "auth": "local",
+		"auth_admin_api": "local", "auth_console": "local",
 	} {
 		if record[key] != want {
 			t.Errorf("the start line says %s=%v, want %v", key, record[key], want)

@@ -126,7 +126,7 @@ export const checks: Record<string, [string, string]> = {
   debug_log: ['日志级别为 debug。', '设置 pharos.log.level=info。'],
   public_password: [
     '用户 nacos 仍在使用公开的默认密码，因此没有任何权限，它创建的令牌也无效。',
-    '发送该密码的应用按匿名调用方处理，请为它们分配令牌。然后用 `pharos user delete nacos` 删除该用户，或用 `pharos user password nacos` 修改密码；修改密码会恢复它的角色和命名令牌。',
+    '发送该密码的应用按匿名调用方处理，请为它们分配令牌。然后用 `pharos user delete` 删除该用户，或用 `pharos user password nacos` 修改密码；修改密码会恢复它的角色和命名令牌。',
   ],
   default_password: [
     '有用户可以用 Nacos 的默认密码登录。',
@@ -153,6 +153,10 @@ export const checks: Record<string, [string, string]> = {
   permission_never_matches: [
     '以下权限不会匹配任何请求：{permissions}。',
     '用 `pharos user permissions` 和 `pharos token list` 查看原因。授予正确的权限或创建新令牌，然后撤销原有的。',
+  ],
+  permission_missing: [
+    '这些客户端已登录，但开启鉴权后会被拒绝：{clients}。',
+    '请授予 `pharos client list --denied` 列出的权限。如果使用的是令牌，请新建一个具备这些权限的令牌。',
   ],
   management_open: ['控制台和管理 API 无需登录。', '设置 nacos.core.auth.admin.enabled=true 和 nacos.core.auth.console.enabled=true。客户端不受影响。'],
   admin_api_open: ['任何人无需登录即可通过管理 API 读取和修改配置与服务。', '先为调用它的脚本分配账号或令牌，再删除 nacos.core.auth.admin.enabled=false。'],
