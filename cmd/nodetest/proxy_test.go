@@ -50,6 +50,8 @@ func TestSamplesNameTheAddressOfThePage(t *testing.T) {
 		} {
 			_, body := m.Get("/v3/console/ext/samples", query("dataId", "a"), "X-Console", "1", "X-Forwarded-Host", c.page, "X-Forwarded-Proto", c.scheme)
 			expectPhrases(t, body, `server-addr: \"`+c.want+`\"`, c.scheme+"://"+c.want+"/nacos/v1/cs/configs")
+			_, byOrigin := m.Get("/v3/console/ext/samples", query("dataId", "a", "origin", c.scheme+"://"+c.page), "X-Console", "1")
+			expectPhrases(t, byOrigin, c.scheme+"://"+c.want+"/nacos/v1/cs/configs")
 		}
 	})
 }

@@ -21,15 +21,20 @@ type sample struct {
 	Code     string `json:"code"`
 }
 
-// sampleAddress returns the address that the user reached, from the request or its X-Forwarded
-// headers. It may belong to a proxy, so this node's port cannot replace its port.
-func sampleAddress(r *http.Request) (scheme, host, port string) {
+// sampleAddress returns the address that the user reached, from the origin of the console's page,
+// the request or its X-Forwarded headers. It may belong to a proxy, so this node's port cannot replace
+// its port.
+func sampleAddress(r *http.Request, origin string) (scheme, host, port string) {
 	host = r.Host
 	if forwarded, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Host"), ","); forwarded != "" {
 		host = strings.TrimSpace(forwarded)
 	}
+	secure := r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https"
+	if page, err := url.Parse(origin); err == nil && page.Host != "" {
+		host, secure = page.Host, page.Scheme == "https"
+	}
 	scheme, port = "http", "80"
-	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
+	if secure {
 		scheme, port = "https", "443"
 	}
 	reached := url.URL{Host: host}
@@ -51,7 +56,7 @@ func (h *pageHandlers) samples(q *middleware.Request) (any, error) {
 	if name == "" {
 		return nil, service.Errorf(service.ParamMissing, "Required parameter 'dataId' or 'serviceName' is not present")
 	}
-	scheme, host, port := sampleAddress(q.HTTP())
+	scheme, host, port := sampleAddress(q.HTTP(), f.Text("origin"))
 	if q.OnConsolePort() { // SDKs use the API port
 		port = strconv.Itoa(h.About.Port)
 	}

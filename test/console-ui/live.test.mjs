@@ -6,7 +6,7 @@ import { startProgram } from './sdk.mjs';
 import { prefixProxy } from './server.mjs';
 import { done, stage, write } from './stage.mjs';
 
-const on = stage();
+const on = stage({ settings: { 'nacos.core.auth.enabled': 'false' } }); // some tests use a proxy without a login
 const { skip, at } = on;
 
 test('an SDK client appears as a listener, a subscriber and an instance, and receives changes made in the console', { skip }, async () => {

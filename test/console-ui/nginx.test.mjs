@@ -116,7 +116,7 @@ for (const [name, headers, want] of [['a bare proxy_pass', '', 'blocked'], ['a p
 }
 
 test('on a new server, a page of another origin can neither write nor create the first administrator', { skip }, async (t) => {
-  const server = await startServer({});
+  const server = await startServer({ 'nacos.core.auth.enabled': 'false' });
   t.after(server.stop);
   const [bare, permissive] = [await startNginx(t, { headers: '', server }), await startNginx(t, { headers: permissiveCORS, server })];
   const page = await on.open();

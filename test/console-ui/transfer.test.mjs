@@ -11,6 +11,7 @@ import { eventually } from './wait.mjs';
 
 const many = 1500;
 const on = stage({
+  settings: { 'nacos.core.auth.enabled': 'false' }, // some tests use a proxy without a login
   fill: async (server) => {
     const { seed, api } = await import('./seed.mjs');
     const to = await seed(server.local);

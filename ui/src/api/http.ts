@@ -96,8 +96,8 @@ async function data<T>(call: Call): Promise<T> {
   return (answer as { data: T }).data;
 }
 
-export const get = <T>(path: string, query?: Params, signal?: AbortSignal, headers: Record<string, string> = {}) =>
-  data<T>({ method: 'GET', path, headers, ...(query ? { query } : {}), ...(signal ? { signal } : {}) });
+export const get = <T>(path: string, query?: Params, signal?: AbortSignal) =>
+  data<T>({ method: 'GET', path, ...(query ? { query } : {}), ...(signal ? { signal } : {}) });
 
 export const post = <T>(path: string, form: Params, more: Partial<Call> = {}) => data<T>({ method: 'POST', path, form, ...more });
 

@@ -160,7 +160,7 @@ export interface Sample {
 
 /** Returns code samples for the page's address, which a proxy may not pass on to the server. */
 export const getSamples = (query: { namespaceId: string; groupName: string; dataId?: string; serviceName?: string }) =>
-  get<Sample[]>(`${root}/samples`, query, undefined, { 'X-Forwarded-Host': location.host, 'X-Forwarded-Proto': location.protocol.replace(':', '') });
+  get<Sample[]>(`${root}/samples`, { ...query, origin: location.origin });
 
 export interface Found {
   kind: 'config' | 'service' | 'instance' | 'namespace' | 'user' | 'content' | 'deleted' | 'client';
