@@ -249,7 +249,10 @@ func TestRequestsSeeWritesOfOtherNodes(t *testing.T) {
 		} {
 			m := l.Nodes[0] // send each step to the next node
 			l.Nodes = append(l.Nodes[1:], m)
-			if status, body := m.Call(step.method, step.path, step.form, "Authorization", "Bearer "+admin); !strings.Contains(body, step.want) {
+			if step.path != "/v1/auth/users/login" { // a login with a token would only renew that token
+				step.form.Set("accessToken", admin)
+			}
+			if status, body := m.Call(step.method, step.path, step.form); !strings.Contains(body, step.want) {
 				t.Errorf("%s %s on %s: %d %s, want %s", step.method, step.path, m.Addr(), status, body, step.want)
 			}
 		}
