@@ -42,6 +42,7 @@
 //	  internal/merge       the three-way merge of config content
 //	  internal/properties  the .properties scanner
 //	  mask         secret masking
+//	  apply        publishing from files: masks, and conflicts with changes made elsewhere
 //	  review       change requests and approvals
 //	  shared       changes that others make to an external database, and data that it has lost
 //

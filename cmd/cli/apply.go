@@ -22,9 +22,11 @@ import (
 )
 
 func applyFlags(f *flag.FlagSet) {
-	f.String("git", "", "read DIR from this Git `revision` instead of the working tree")
+	f.String("git", "", "read DIR from this Git `revision` instead of the working tree, and name the commit in the note")
 	f.Bool("prune", false, "delete configs that have no matching file")
 	f.Bool("dry-run", false, "print and validate the plan without applying it; exit code 7 if there are changes")
+	f.Bool("force", false, "overwrite the changes that were made on the server since the last apply")
+	f.Bool(allNamespacesFlagName, false, "apply each directory DIR/NAMESPACE to that namespace")
 	yesFlag(f)
 	changeRequestFlags(f)
 	skipCheckFlag(f)
@@ -82,7 +84,8 @@ type applyPlan struct {
 
 	Preview *service.Preview `json:"preview,omitempty"`
 
-	ignored int // how many of Kept match an ignore rule; --prune preserves these too
+	unchanged []client.Change // the configs that match their files
+	ignored   int             // how many of Kept match an ignore rule; --prune preserves these too
 }
 
 // keepReason is why --prune preserves a config that has no file.
@@ -149,41 +152,47 @@ type planStep struct {
 
 // newPlan compares want with the namespace's configs and returns the steps that make them match. A
 // config without a file is deleted only with --prune, and only if keep does not preserve it.
-func newPlan(ctx context.Context, c *Call, want fileTree, keep keepRule) (*applyPlan, error) {
+func newPlan(ctx context.Context, c *Call, source *treeSource, want fileTree, keep keepRule) (*applyPlan, error) {
 	prune := Flag[bool](c, "prune")
-	// differs reports whether an existing config must be updated or deleted. fetchConfigs first calls it
-	// without the content, to select the configs to download.
-	differs := func(x *client.Config) bool {
-		if content, ok := want[pathOf(x.ConfigKey)]; ok {
-			return md5Hex(content) != x.MD5 && content != x.Content // masked copies can be equal although the stored MD5 differs
+	have, err := fetchConfigs(ctx, c, c.Namespace, func(x *client.Config) bool {
+		if file, ok := want[pathOf(x.ConfigKey)]; ok {
+			return md5Hex(file) != x.MD5
 		}
 		return prune && keep(pathOf(x.ConfigKey)) == notKept
-	}
-	have, err := fetchConfigs(ctx, c, c.Namespace, differs)
+	})
 	if err != nil {
 		return nil, err
 	}
+	masker, err := serverMasker(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	d, _ := newDiffer(ctx, c) // the masker is cached
 	p := &applyPlan{Steps: []planStep{}}
 	for _, name := range sortedKeys(have, want) {
-		s := planStep{Path: name, change: client.Change{Content: want[name]}}
+		current, file := cmp.Or(have[name], &client.Config{MD5: client.Absent}), want[name]
+		s := planStep{Path: name, change: client.Change{Expect: current.MD5}}
 		s.change.Group, s.change.DataID, _ = strings.Cut(name, "/")
-		current := cmp.Or(have[name], &client.Config{MD5: client.Absent})
-		hasFile := want[name] != ""
+		content := file
+		if md5Hex(file) != current.MD5 {
+			content, err = fillMasks(masker, current, name, file)
+		}
 		switch {
+		case source.recordError(name, err):
+			err = nil
 		case have[name] == nil:
 			s.Action, s.change.Type = "create", inferType(name)
-		case differs(current) && !hasFile:
+		case file == "" && prune && keep(name) == notKept:
 			s.Action, s.change.Remove = "delete", true
-		case differs(current):
-			s.Action = "update"
-		case !hasFile:
+		case file == "":
 			p.countKept(name, keep(name))
+		case md5Hex(file) == current.MD5 || content == current.Content:
+			p.Unchanged, p.unchanged = p.Unchanged+1, append(p.unchanged, s.change)
 		default:
-			p.Unchanged++
+			s.Action = "update"
 		}
 		if s.Action != "" {
-			s.Diff = unifiedDiff(name, current.Content, want[name])
-			s.change.Expect = current.MD5
+			s.Diff, s.change.Content = d.diff(name, current.Content, content), file // the server fills the masks itself
 			p.Steps = append(p.Steps, s)
 		}
 	}
@@ -241,10 +250,10 @@ func (p *applyPlan) print(c *Call) error {
 	return c.Print(p, func() error { return c.Printf("%s", p) })
 }
 
-// planTree returns the plan for applying the directory or Git revision that the arguments name. If
-// files are invalid, the error lists all of them.
-func planTree(ctx context.Context, c *Call) (*applyPlan, error) {
-	source, err := readTree(ctx, c)
+// planTree returns the plan for applying a directory, or its Git revision. If files are invalid, the
+// error lists all of them.
+func planTree(ctx context.Context, c *Call, dir string) (*applyPlan, error) {
+	source, err := readTree(ctx, c, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -267,7 +276,7 @@ func warnOfHold(ctx context.Context, c *Call) {
 
 // checkedPlan is like newPlan, but its error also lists all invalid files of source.
 func checkedPlan(ctx context.Context, c *Call, source *treeSource, want fileTree, keep keepRule) (*applyPlan, error) {
-	p, err := newPlan(ctx, c, want, keep)
+	p, err := newPlan(ctx, c, source, want, keep)
 	if err != nil {
 		return nil, errors.Join(source.faults.Err(), err)
 	}
@@ -284,48 +293,10 @@ func checkedPlan(ctx context.Context, c *Call, source *treeSource, want fileTree
 	}
 	if err = source.faults.Err(); err != nil && len(valid) > 0 {
 		// The plan has already failed. Have the server validate the other files, so that one run reports all errors.
-		checkErr := c.Client.Check(ctx, c.Namespace, valid, skipsValidation(c))
+		checkErr := c.Client.Check(ctx, c.Namespace, valid, writeOptions(c))
 		if e, ok := errors.AsType[*client.Error](checkErr); ok && (e.Key == invalidContentKey || e.Key == "invalid") {
 			err = errors.Join(err, withSkipHint(e))
 		}
 	}
 	return p, err
-}
-
-func apply(ctx context.Context, c *Call) error {
-	p, err := planTree(ctx, c)
-	if err != nil {
-		return err
-	}
-	if len(p.Steps) == 0 {
-		return p.print(c)
-	}
-	changes := p.changes()
-	p.Preview, err = optionalPreview(ctx, c, func(opts client.Consent) error {
-		_, err := c.Client.Apply(ctx, c.Namespace, changes, opts)
-		return err
-	})
-	if p.Preview == nil && err == nil { // no preview ran, so validate the changes separately
-		err = c.Client.Check(ctx, c.Namespace, changes, skipsValidation(c))
-	}
-	if err = cmp.Or(p.print(c), withSkipHint(err)); err != nil {
-		return err
-	}
-	warnAboutContent(c, changes...)
-	if Flag[bool](c, "dry-run") {
-		return ErrFindings
-	}
-	if err := promptToConfirm(ctx, c, "Apply to namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
-		return err
-	}
-	skipped, err := c.Client.Apply(ctx, c.Namespace, changes, writeOptions(c))
-	switch {
-	case ExitCode(err) == ExitUnavailable, err != nil && ctx.Err() != nil:
-		c.Notef("The outcome is unknown: the server applies either all changes or none. Run the command with --dry-run to check.")
-	case len(skipped) > 0:
-		return Exitf(ExitConflict, "some changes were applied, but these were skipped: %s", strings.Join(skipped, "; "))
-	case err == nil:
-		c.Notef("Applied.")
-	}
-	return err
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/mask"
 )
 
 const (
@@ -29,6 +30,7 @@ type Call struct {
 	command *Command
 	flags   *flag.FlagSet
 	warned  map[string]bool // warnings already shown
+	masker  *mask.Masker    // caches serverMasker
 	lines   *bufio.Scanner  // buffers Stdin between calls to readLine
 
 	displayNames     []string // inputs that were reported as display names of namespaces

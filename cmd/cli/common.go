@@ -13,12 +13,12 @@ import (
 )
 
 // withCommonBehavior adds the behavior that commands share: days in durations, --yes on destructive
-// commands, GROUP/NAME arguments, namespace checks and display names, and error hints. It returns
+// commands, --secrets, GROUP/NAME arguments, namespace checks and display names, and error hints. It returns
 // copies, so that a command that runs another, as watch does, applies this behavior only once.
 func withCommonBehavior(all []*Command) []*Command {
 	return mapSlice(all, func(plain *Command) *Command {
 		cmd := *plain
-		cmd.Flags = combineFlags(plain.Flags, allowDays)
+		cmd.Flags = combineFlags(plain.Flags, allowDays, plain.secretsFlag)
 		if plain.isDestructive() {
 			cmd.Flags = combineFlags(cmd.Flags, AcceptYes)
 		}

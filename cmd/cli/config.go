@@ -19,8 +19,10 @@ import (
 func configCommands() []*Command {
 	n := resourceKind{name: "config", args: "NAME", description: "a config", writeFlags: combineFlags(changeRequestFlags, skipCheckFlag), open: openConfig}
 	list := &Command{Name: "config list", Args: "[NAME]", Summary: "List configs, optionally filtered by name (* is a wildcard)", Flags: allNamespacesFlag, Run: listConfigs}
+	get := n.getCommand()
+	get.Flags = maskedFlag
 	return []*Command{
-		list, n.getCommand(),
+		list, get,
 		{Name: "config search", Args: "TEXT", Summary: "List the configs whose content contains TEXT", Flags: allNamespacesFlag, Run: searchConfigs},
 		{Name: "config listeners", Args: "NAME", Summary: "List the clients that listen to a config", Run: listConfigListeners},
 		{Name: "config set", Args: "NAME FILE", Summary: "Publish a file as a config", Run: setConfig, Flags: func(f *flag.FlagSet) {
@@ -42,6 +44,7 @@ func configCommands() []*Command {
 		watchCommand("config", n.getCommand(), list),
 		{Name: "config export", Args: "DIR|FILE.zip", Summary: "Export configs to a new directory or a ZIP archive", Run: exportConfigs, Flags: func(f *flag.FlagSet) {
 			f.Bool(allNamespacesFlagName, false, "export all namespaces, each to the directory DIR/NAMESPACE")
+			maskedFlag(f)
 		}},
 		{Name: "config import", Args: "FILE.zip", Summary: "Import configs from a ZIP archive", Run: importConfigs, Flags: combineFlags(changeRequestFlags, dryRunFlag, func(f *flag.FlagSet) {
 			f.Bool("overwrite", false, "replace existing configs instead of skipping them")
@@ -150,6 +153,13 @@ func openConfig(ctx context.Context, c *Call) (*document, error) {
 	} else if err != nil {
 		return nil, err
 	}
+	if c.isOn("masked") {
+		m, err := serverMasker(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		current.Content = m.Hide(current.Content).Shown
+	}
 	publish := func(ctx context.Context, text string) writeFunc {
 		next.Content = text
 		return func(opts client.Consent) error { return c.Client.ReplaceConfig(ctx, next, current.MD5, opts) }
@@ -157,7 +167,11 @@ func openConfig(ctx context.Context, c *Call) (*document, error) {
 	return &document{
 		text: current.Content, value: current, missing: err, suffix: "." + inferType(cmp.Or(path.Ext(next.DataID), "."+current.Type)),
 		parse: func(ctx context.Context, text string) (string, error) {
-			if err := checkContent(text); err != nil || c.flags.Lookup("skip-check") == nil { // "config diff" has no --skip-check and needs no validation
+			if err := checkContent(text); err != nil {
+				return text, err
+			}
+			text, err := fillFromServer(ctx, c, current, next.DataID, text)
+			if err != nil || c.flags.Lookup("skip-check") == nil { // "config diff" has no --skip-check and needs no validation
 				return text, err
 			}
 			return text, validateOnServer(ctx, c, &client.Config{ConfigKey: next.ConfigKey, Content: text})
@@ -211,16 +225,7 @@ func publishConfig(ctx context.Context, c *Call, next client.Config, md5 string)
 	if c.isOn("dry-run") {
 		return runDryRun(c, write)
 	}
-	err := printWriteWarnings(ctx, c, write)
-	if err != nil {
-		return err
-	}
-	if needsExtendedAPI(c) {
-		err = write(writeOptions(c))
-	} else {
-		err = c.Client.PublishConfig(ctx, next, md5)
-	}
-	return c.reportSuccess(err, "config %q published", next.DataID)
+	return c.reportSuccess(warnAndWrite(ctx, c, write), "config %q published", next.DataID)
 }
 
 // typeIfNew returns the type implied by the name of a config that does not exist yet. It returns
@@ -238,13 +243,6 @@ func typeIfNew(ctx context.Context, c *Call, k client.ConfigKey) (string, error)
 	default:
 		return "", err
 	}
-}
-
-// needsExtendedAPI reports whether the flags set write options that the Nacos endpoints do not
-// accept.
-func needsExtendedAPI(c *Call) bool {
-	opts := writeOptions(c)
-	return opts.Draft || opts.Note != "" || opts.Confirm != ""
 }
 
 func deleteConfigs(ctx context.Context, c *Call) error {
@@ -292,8 +290,8 @@ func explainCanaryOnly(ctx context.Context, c *Call, k client.ConfigKey, err err
 	return err
 }
 
-// removeConfigs deletes configs one by one through the Nacos API. With --propose, --note or
-// --confirm, which that API does not accept, it calls write instead.
+// removeConfigs deletes configs one by one, which works without a quorum and in a namespace that was never
+// created. With --propose, --note or --confirm, it calls write instead, so that they cover one change.
 func removeConfigs(ctx context.Context, c *Call, changes []client.Change, write writeFunc) error {
 	if err := printWriteWarnings(ctx, c, write); err != nil {
 		return err
@@ -302,11 +300,11 @@ func removeConfigs(ctx context.Context, c *Call, changes []client.Change, write 
 	if len(changes) == 1 {
 		subject = fmt.Sprintf("config %q", changes[0].DataID)
 	}
-	if needsExtendedAPI(c) {
-		return c.reportSuccess(write(writeOptions(c)), "%s deleted", subject)
+	if opts := writeOptions(c); opts.Draft || opts.Note != "" || opts.Confirm != "" {
+		return c.reportSuccess(write(opts), "%s deleted", subject)
 	}
 	for _, x := range withProgress(c, "Deleted", changes) {
-		if err := c.Client.RemoveConfig(ctx, client.ConfigKey{Namespace: c.Namespace, Group: x.Group, DataID: x.DataID}); err != nil {
+		if err := c.Client.DeleteConfig(ctx, client.ConfigKey{Namespace: c.Namespace, Group: x.Group, DataID: x.DataID}, cmp.Or(x.Expect, "any"), client.Consent{}); err != nil {
 			return err
 		}
 	}
@@ -323,8 +321,10 @@ func exportConfigs(ctx context.Context, c *Call) error {
 		return c.reportSuccess(exportAllNamespaces(ctx, c, to), "configs exported to %q", to)
 	case all:
 		return Usagef("a ZIP archive holds only one namespace; specify a directory with --all-namespaces")
+	case !isDir && c.isOn("masked"):
+		return Usagef("an archive with masks could not be imported; specify a directory with --masked")
 	case isDir:
-		t, err := readNamespace(ctx, c, c.Namespace)
+		t, err := exportTree(ctx, c)
 		if err != nil {
 			return err
 		}
@@ -340,11 +340,27 @@ func exportConfigs(ctx context.Context, c *Call) error {
 	return c.reportSuccess(atomicfile.Write(to, zip), "configs exported to %q", to)
 }
 
+// exportTree reads the configs of the namespace, and masks their secrets with --masked.
+func exportTree(ctx context.Context, c *Call) (fileTree, error) {
+	t, err := readNamespace(ctx, c, c.Namespace)
+	if err != nil || !c.isOn("masked") {
+		return t, err
+	}
+	m, err := serverMasker(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	for name, content := range t {
+		t[name] = m.Hide(content).Shown
+	}
+	return t, nil
+}
+
 // exportAllNamespaces creates dir, with a subdirectory for each namespace that the user may read.
 func exportAllNamespaces(ctx context.Context, c *Call, dir string) error {
 	return createDir(dir, func(temp string) error {
 		trees, err := findInAllNamespaces(ctx, c, func(ctx context.Context, c *Call) ([]fileTree, error) {
-			t, err := readNamespace(ctx, c, c.Namespace)
+			t, err := exportTree(ctx, c)
 			if errors.Is(err, client.ErrDenied) {
 				c.Notef("Warning: skipped namespace %q: %v", c.Namespace, err)
 			}

@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/aymanbagabas/go-udiff"
-
 	"github.com/pharos-registry/pharos/cmd/client"
 )
 
@@ -67,11 +65,15 @@ func compareConfigs(ctx context.Context, c *Call) error {
 	}
 	var sides [2]configVersions
 	for i, k := range []client.ConfigKey{first, second} {
-		if sides[i], err = readConfigVersions(ctx, c, k, true); err != nil {
+		if sides[i], err = readConfigVersions(ctx, c, k, !c.isOn(secretsFlagName)); err != nil {
 			return err
 		}
 	}
-	keys, diff := []comparedKey{}, udiff.Unified(qualifiedName(first), qualifiedName(second), sides[0].Content, sides[1].Content)
+	d, err := newDiffer(ctx, c)
+	if err != nil {
+		return err
+	}
+	keys, diff := []comparedKey{}, d.between(qualifiedName(first), qualifiedName(second), sides[0].Content, sides[1].Content)
 	differs := diff != "" || sides[0].MD5 != sides[1].MD5
 	if differs {
 		if keys, err = compareKeys(ctx, c, first, second, sides[0].MD5); err != nil {

@@ -178,6 +178,7 @@ func createClient(c *Call, p profile, password string) (err error) {
 			o.User = cmp.Or(o.User, "token")
 		}
 	}
+	o.ShowSecrets = c.isOn(secretsFlagName)
 	c.Server, c.Namespace = p.Server, p.Namespace
 	if c.Client, err = client.New(o); err != nil {
 		return Usagef("%w", err)

@@ -137,7 +137,11 @@ func diffZone(ctx context.Context, c *Call, d *document) error {
 	if before == after && r.Added+r.Changed+r.Removed > 0 { // older servers return only counts
 		before, after = d.text, in.File
 	}
-	return reportDiff(c, unifiedDiff(c.Args[0], before, after))
+	diff, err := maskedDiff(ctx, c, c.Args[0], before, after)
+	if err != nil {
+		return err
+	}
+	return reportDiff(c, diff)
 }
 
 func importZone(ctx context.Context, c *Call) error {

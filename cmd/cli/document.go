@@ -154,7 +154,11 @@ func (k resourceKind) diffCommand() *Command {
 		if err != nil {
 			return err
 		}
-		return reportDiff(c, unifiedDiff(c.Args[0], d.stored(), text))
+		diff, err := maskedDiff(ctx, c, c.Args[0], d.stored(), text)
+		if err != nil {
+			return err
+		}
+		return reportDiff(c, diff)
 	})
 }
 
@@ -207,7 +211,11 @@ func saveEdits(ctx context.Context, c *Call, d *document, name, text string) (er
 			return err
 		}
 	}
-	if err := printBeforePrompt(c, p, unifiedDiff(c.Args[0], d.stored(), text)); err != nil {
+	diff, err := maskedDiff(ctx, c, c.Args[0], d.stored(), text)
+	if err != nil {
+		return err
+	}
+	if err := printBeforePrompt(c, p, diff); err != nil {
 		return err
 	}
 	if err := promptToConfirm(ctx, c, "Save these changes to "+c.Server+"?"); err != nil {
@@ -232,7 +240,8 @@ func runEditor(ctx context.Context, c *Call, file string) error {
 	return nil
 }
 
-// unifiedDiff returns a unified diff, or "" if the texts are equal.
+// unifiedDiff returns a unified diff, or "" if the texts are equal. For texts that can have
+// unmasked secrets, use a differ instead.
 func unifiedDiff(name, before, after string) string {
 	return udiff.Unified("a/"+name, "b/"+name, before, after)
 }

@@ -100,7 +100,11 @@ func showVersion(ctx context.Context, c *Call, all []client.Version) error {
 		return err
 	}
 	if Flag[bool](c, "diff") {
-		return printDiff(c, unifiedDiff(pathOf(v.ConfigKey), v.Previous, v.Content))
+		diff, err := maskedDiff(ctx, c, pathOf(v.ConfigKey), v.Previous, v.Content)
+		if err != nil {
+			return err
+		}
+		return printDiff(c, diff)
 	}
 	return c.Print(v, func() error { return c.Printf("%s", content) })
 }
@@ -111,6 +115,10 @@ func showDiffs(ctx context.Context, c *Call, all []client.Version) error {
 
 		Diff string `json:"diff"`
 	}
+	d, err := newDiffer(ctx, c)
+	if err != nil {
+		return err
+	}
 	var text strings.Builder
 	rows := make([]row, len(all))
 	for i, v := range withProgress(c, "Read", all) {
@@ -120,7 +128,7 @@ func showDiffs(ctx context.Context, c *Call, all []client.Version) error {
 		}
 		rows[i].Version = v
 		if _, _, lost := versionText(&full); lost == nil {
-			rows[i].Diff = unifiedDiff(pathOf(v.ConfigKey), full.Previous, full.Content)
+			rows[i].Diff = d.diff(pathOf(v.ConfigKey), full.Previous, full.Content)
 		}
 		head := strings.Join([]string{v.Name, localTime(v.At), cmp.Or(v.User, "-"), changeLabel(&v), v.Note}, "  ")
 		fmt.Fprintf(&text, "# %s\n%s", strings.TrimSpace(Printable(head)), rows[i].Diff)
@@ -213,7 +221,11 @@ func restoreVersion(ctx context.Context, c *Call) error {
 	if content == current.Content && (p == nil || !isInteractiveReview(c)) { // a printed preview includes this note
 		c.Notef(hiddenSecretsNote)
 	}
-	if err := printBeforePrompt(c, p, unifiedDiff(pathOf(v.ConfigKey), current.Content, content)); err != nil {
+	diff, err := maskedDiff(ctx, c, pathOf(v.ConfigKey), current.Content, content)
+	if err != nil {
+		return err
+	}
+	if err := printBeforePrompt(c, p, diff); err != nil {
 		return err
 	}
 	if err := promptToConfirm(ctx, c, "Restore version "+v.Name+" in namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {

@@ -186,7 +186,7 @@ func validateOnServer(ctx context.Context, c *Call, x *client.Config) error {
 	if skipsValidation(c) {
 		return nil
 	}
-	if e, ok := errors.AsType[*client.Error](c.Client.Check(ctx, c.Namespace, []client.Change{change}, false)); ok && e.Key == invalidContentKey {
+	if e, ok := errors.AsType[*client.Error](c.Client.Check(ctx, c.Namespace, []client.Change{change}, client.Consent{})); ok && e.Key == invalidContentKey {
 		return withSkipHint(e)
 	}
 	warnAboutContent(c, change)

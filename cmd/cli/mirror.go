@@ -30,6 +30,7 @@ func mirrorFlags(f *flag.FlagSet) {
 	f.Bool("prune", false, "with --two-way, delete a config when its file is deleted")
 	f.String("accept-loss", "", "after data loss on the server, delete the files of the lost configs if the branch is at this `commit`")
 	f.Bool("secrets", false, "commit secrets in plain text instead of masking them")
+	f.Bool("masked", false, "mask secrets although the branch has them in plain text; its earlier commits keep them")
 	f.String("mail-domain", "pharos.invalid", "`domain` for the email addresses of commit authors")
 	f.String("confirm", "", "with --two-way, confirm writes to a protected namespace by repeating its `id`")
 	skipCheckFlag(f)
@@ -40,15 +41,20 @@ type gitMirror struct {
 	c         *Call
 	branch    *gitBranch
 	timeline  client.Timeline
+	secrets   differ                   // masks what is committed
 	configs   map[string]client.Config // the server's configs as last read, by path
 	skipped   map[string]bool          // paths already reported as skipped
 	rejection string                   // why the last round did not publish the pushed changes
+
+	checkedTip string // the last tip that passed checkPlainSecrets
 }
 
 func runMirror(ctx context.Context, c *Call) error {
 	switch {
 	case c.Group != "":
 		return Usagef("--group is not supported, because all groups in the namespace are mirrored")
+	case c.isOn(secretsFlagName) && c.isOn("masked"):
+		return Usagef("specify either --secrets or --masked, but not both")
 	case c.Getenv("GIT_DIR") != "": // set inside Git hooks, for example
 		return Usagef("GIT_DIR must not be set, because the mirror uses its own temporary repository")
 	case strings.ContainsAny(Flag[string](c, "mail-domain"), "<>@ \n"):
@@ -71,6 +77,9 @@ func runMirror(ctx context.Context, c *Call) error {
 	}
 	m := &gitMirror{c: c, branch: b, skipped: map[string]bool{}}
 	m.timeline = client.Timeline{Client: c.Client, Namespace: b.namespace, Masked: !Flag[bool](c, "secrets")}
+	if m.secrets, err = newDiffer(ctx, c); err != nil {
+		return err
+	}
 	if !Flag[bool](c, "once") {
 		return m.follow(ctx)
 	}
@@ -132,6 +141,9 @@ func (m *gitMirror) syncRound(ctx context.Context) error {
 		return err
 	}
 	if err := b.fetch(ctx); err != nil {
+		return err
+	}
+	if err := m.checkPlainSecrets(); err != nil {
 		return err
 	}
 	m.reportSkipped()
@@ -272,9 +284,12 @@ func (m *gitMirror) readConfigs(ctx context.Context) error {
 			// The cached config matches both the server's digest and the branch's file.
 			now[name] = known
 		default:
-			if now[name], err = m.timeline.Current(ctx, group, dataID); err != nil {
+			current, err := m.timeline.Current(ctx, group, dataID)
+			if err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
+			current.Content = m.secrets.hide(current.Content)
+			now[name] = current
 		}
 	}
 	m.configs = now

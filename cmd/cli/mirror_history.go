@@ -33,7 +33,7 @@ func (m *gitMirror) commitPending(ctx context.Context, pending []client.Timeline
 			}
 			done++
 			if content != "" || e.Kind == "remove" { // empty content otherwise means that the entry has just expired
-				files[pathOf(e.ConfigKey)] = content
+				files[pathOf(e.ConfigKey)] = m.secrets.hide(content)
 			}
 		}
 		if err := m.commitBatch(ctx, batch, files); err != nil {

@@ -44,10 +44,10 @@ func (m *gitMirror) publishPushed(ctx context.Context, pending []client.Timeline
 		if publishedByMirror { // published by an earlier round that then failed to push
 			base = now.Content
 		}
-		if want == base || want == now.Content || md5Hex(want) == now.MD5 {
+		if want == base || want == now.Content || md5Hex(want) == now.MD5 || (publishedByMirror && noteNamesCommit(last[name].Note, b.tip)) {
 			continue
 		}
-		changedOnServer := now.Content != base || (last[name] != nil && !publishedByMirror)
+		changedOnServer := (now.Content != base && now.Content != m.secrets.hide(base)) || (last[name] != nil && !publishedByMirror && !m.keepsSecrets(want))
 		faults = append(faults, fileErrors(name, m.checkPublishable(name, changedOnServer))...)
 		c := client.Change{Expect: cmp.Or(now.MD5, client.Absent), Content: want, Type: inferType(name), Remove: want == ""}
 		c.Group, c.DataID, _ = strings.Cut(name, "/")
@@ -98,12 +98,7 @@ func (m *gitMirror) publish(ctx context.Context, changes []client.Change) (rejec
 	if len(changes) == 0 {
 		return "", nil
 	}
-	meta, err := m.branch.git(ctx, "log", "-1", "--format=%an%n%s", m.branch.tip, "--")
-	if err != nil {
-		return "", err
-	}
-	author, subject, _ := strings.Cut(strings.ToValidUTF8(meta, "?"), "\n")
-	note := fmt.Sprintf("%.300s%s%.12s by %.100s)", cmp.Or(subject, "Commit"), gitNotePrefix, m.branch.tip, author)
+	note := commitNote(ctx, m.branch.dir, m.branch.tip, "")
 	skipped, err := m.c.Client.Apply(ctx, m.c.Namespace, changes, client.Consent{Confirm: Flag[string](m.c, "confirm"), Note: note, Unchecked: skipsValidation(m.c)})
 	// Only errors in the files cause a revert. After any other failure, the next round tries again.
 	e, rejected := errors.AsType[*client.Error](err)

@@ -155,7 +155,11 @@ func diffNamespaces(ctx context.Context, c *Call) (err error) {
 			return err
 		}
 	}
-	diffs := mapSlice(sortedKeys(sides[0], sides[1]), func(name string) string { return unifiedDiff(name, sides[0][name], sides[1][name]) })
+	d, err := newDiffer(ctx, c)
+	if err != nil {
+		return err
+	}
+	diffs := mapSlice(sortedKeys(sides[0], sides[1]), func(name string) string { return d.diff(name, sides[0][name], sides[1][name]) })
 	return reportDiff(c, strings.Join(diffs, ""))
 }
 

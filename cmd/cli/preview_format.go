@@ -11,7 +11,7 @@ import (
 
 const (
 	configKind        = "config"
-	hiddenSecretsNote = "This change modifies secrets that you do not have permission to view."
+	hiddenSecretsNote = "This change modifies masked secrets."
 	defaultRollout    = "beta" // the name of the config rollout that "pharos rollout" manages
 )
 

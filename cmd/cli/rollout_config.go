@@ -223,7 +223,7 @@ func startConfigRollout(ctx context.Context, c *Call, name string) error {
 	case now.Name != "":
 		return Exitf(ExitConflict, "%s already has a rollout; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout rollback\"", c.Args[0])
 	}
-	if err := validateRolloutContent(ctx, c, base, text); err != nil {
+	if text, err = prepareRolloutContent(ctx, c, base, text); err != nil {
 		return err
 	}
 	err = runConfigRolloutStep(ctx, c, &now, md5Hex(text), to, func(opts client.Consent) error {
@@ -235,11 +235,16 @@ func startConfigRollout(ctx context.Context, c *Call, name string) error {
 	return err
 }
 
-func validateRolloutContent(ctx context.Context, c *Call, base *client.Config, text string) error {
+// prepareRolloutContent validates a file, and returns it with its masks filled from the main version.
+func prepareRolloutContent(ctx context.Context, c *Call, base *client.Config, file string) (string, error) {
 	if base.DataKey != "" {
-		return errors.New("this config uses client-side encryption; publish it with the client that encrypted it")
+		return "", errors.New("this config uses client-side encryption; publish it with the client that encrypted it")
 	}
-	return validateOnServer(ctx, c, &client.Config{ConfigKey: base.ConfigKey, Content: text})
+	text, err := fillFromServer(ctx, c, base, base.DataID, file)
+	if err != nil {
+		return "", err
+	}
+	return text, validateOnServer(ctx, c, &client.Config{ConfigKey: base.ConfigKey, Content: text})
 }
 
 // replaceRolloutContent publishes the FILE argument to the clients of a running rollout, and to any
@@ -263,7 +268,7 @@ func replaceRolloutContent(ctx context.Context, c *Call, name string) error {
 	case c.flagGiven("over"): // new content starts again from the canaries
 		to = nil
 	}
-	if err := validateRolloutContent(ctx, c, base, text); err != nil {
+	if text, err = prepareRolloutContent(ctx, c, base, text); err != nil {
 		return err
 	}
 	return runConfigRolloutStep(ctx, c, &now, md5Hex(text), to, func(opts client.Consent) error { return guardedRollouts(c).UpdateConfig(ctx, now, text, to, opts) })

@@ -27,8 +27,7 @@ func describeAndWrite(ctx context.Context, c *Call, byCount bool, write writeFun
 	return write(writeOptions(c))
 }
 
-// noteChange prints the changed values and the reach of a preview, which may be nil. It omits the diff,
-// because only the values have their secrets masked for every user.
+// noteChange prints the changed values and the reach of a preview, which may be nil.
 func noteChange(c *Call, p *service.Preview) {
 	effects := cmp.Or(p, &service.Preview{}).Effects
 	for i := range effects {

@@ -183,20 +183,22 @@ func (s *treeSource) reportSkipped(c *Call) {
 	}
 }
 
-// readTree reads the directory or the commit that the arguments name.
-func readTree(ctx context.Context, c *Call) (s *treeSource, err error) {
+var errNoConfigFiles = errors.New("no config files found")
+
+// readTree reads a directory, from the working tree or from the revision in --git.
+func readTree(ctx context.Context, c *Call, dir string) (s *treeSource, err error) {
 	s = newTreeSource(c.Group)
 	if c.flagGiven("git") {
-		err = s.readGit(ctx, c.Args[0], Flag[string](c, "git"))
+		err = s.readGit(ctx, dir, Flag[string](c, "git"))
 	} else {
-		err = s.readDir(ctx, c.Args[0])
+		err = s.readDir(ctx, dir)
 	}
 	if err != nil {
 		return nil, err
 	}
 	s.reportSkipped(c)
 	if len(s.files) == 0 && len(s.faults) == 0 { // with --prune, a wrong path would empty the namespace
-		return nil, fmt.Errorf("no config files found in %s", c.Args[0])
+		return nil, fmt.Errorf("%w in %s", errNoConfigFiles, dir)
 	}
 	return s, nil
 }

@@ -38,6 +38,12 @@ func watchCommand(kind string, itemCmd, listCmd *Command) *Command {
 		if kind != "" && !flagOrZero[bool](c, allNamespacesFlagName) {
 			w.topic = kind + "/" + url.PathEscape(cmp.Or(c.Namespace, publicNamespace)) + "/*"
 		}
+		if w.command.Name == "config get" {
+			var err error
+			if w.differ, err = newDiffer(ctx, c); err != nil {
+				return err
+			}
+		}
 		if err := w.run(ctx); ctx.Err() == nil {
 			return err
 		}
@@ -51,6 +57,7 @@ func watchCommand(kind string, itemCmd, listCmd *Command) *Command {
 type watcher struct {
 	c            *Call
 	command      *Command
+	differ       differ
 	topic        string
 	cursor       client.Cursor
 	lastOutput   string
@@ -119,7 +126,7 @@ func (w *watcher) print(state string) error {
 	case format == "yaml":
 		return w.c.Printf("---\n%s", cmp.Or(state, "null\n"))
 	case w.printedCount == 0:
-		return w.c.Printf("%s\n", escapeControls(strings.TrimSuffix(state, "\n")))
+		return w.c.Printf("%s\n", escapeControls(strings.TrimSuffix(w.differ.hide(state), "\n")))
 	}
-	return w.c.Printf("# %s\n%s", time.Now().Format(time.RFC3339), escapeControls(unifiedDiff(cmp.Or(w.c.Arg(0), "list"), w.lastOutput, state)))
+	return w.c.Printf("# %s\n%s", time.Now().Format(time.RFC3339), escapeControls(w.differ.diff(cmp.Or(w.c.Arg(0), "list"), w.lastOutput, state)))
 }

@@ -91,7 +91,7 @@ func (d Drafts) List(ctx context.Context, namespace string, includeClosed bool) 
 
 // Get returns a change request with its changes.
 func (d Drafts) Get(ctx context.Context, id string) (Draft, error) {
-	return Do[Draft](ctx, d.c, http.MethodGet, draftPath, url.Values{"draftId": {id}})
+	return Do[Draft](ctx, d.c, http.MethodGet, draftPath, d.c.maskSecrets(url.Values{"draftId": {id}}))
 }
 
 // Decide closes a change request. verb is "approve", "reject" or "withdraw".

@@ -23,6 +23,8 @@ type Consent struct {
 	Draft   bool   // submit a change request; the call returns a *DraftedError
 
 	Unchecked bool // makes Apply publish content that fails validation
+	Track     bool // makes Apply record its result, and reject changes that undo what was changed since the last record
+	Force     bool // overrides the rejection of a write that is known to do harm
 
 	// DryRun previews the write instead of applying it; the call then returns a *DryRunError. It
 	// takes precedence over Draft.
@@ -69,14 +71,28 @@ func (c *Client) Apply(ctx context.Context, namespace string, changes []Change, 
 }
 
 // Check validates changes without writing them. It returns the error that Apply would return,
-// except that a required approval is not an error. If unchecked is true, invalid content is
-// accepted. Check returns nil if the server does not support validation.
-func (c *Client) Check(ctx context.Context, namespace string, changes []Change, unchecked bool) error {
-	_, err := c.sendChanges(ctx, "/config/apply/check", namespace, changes, Consent{Unchecked: unchecked})
-	if e, ok := errors.AsType[*Error](err); ok && e.Key == "" && (e.Status == http.StatusNotFound || e.Status == http.StatusNotImplemented) {
-		return nil
-	}
+// except that a required approval or confirmation is not an error.
+func (c *Client) Check(ctx context.Context, namespace string, changes []Change, consent Consent) error {
+	_, err := c.sendChanges(ctx, "/config/apply/check", namespace, changes, Consent{Unchecked: consent.Unchecked, Track: consent.Track, Force: consent.Force})
 	return err
+}
+
+// RecordUnchanged records configs that have the MD5 in Expect, as if Apply had written them with Track.
+// With prune, it also forgets the configs that no longer exist.
+func (c *Client) RecordUnchanged(ctx context.Context, namespace string, configs []Change, prune bool) error {
+	b, err := json.Marshal(configs)
+	if err != nil {
+		return err
+	}
+	params := url.Values{"namespaceId": {namespace}, "content": {string(b)}, "prune": {strconv.FormatBool(prune)}}
+	return c.write(ctx, http.MethodPost, extPath+"/config/apply/unchanged", params)
+}
+
+// DeleteConfig deletes a config if its current MD5 is expect, and otherwise returns ErrConflict.
+func (c *Client) DeleteConfig(ctx context.Context, k ConfigKey, expect string, consent Consent) error {
+	params := consent.addTo(k.params())
+	params.Set("expect", expect)
+	return c.write(ctx, http.MethodDelete, extPath+"/config", params)
 }
 
 func (c *Client) sendChanges(ctx context.Context, path, namespace string, changes []Change, consent Consent) (skipped []string, err error) {
@@ -85,6 +101,8 @@ func (c *Client) sendChanges(ctx context.Context, path, namespace string, change
 		return nil, err
 	}
 	params := consent.addTo(url.Values{"namespaceId": {namespace}, "content": {string(b)}, "skipCheck": {strconv.FormatBool(consent.Unchecked)}})
+	params.Set("track", strconv.FormatBool(consent.Track))
+	params.Set("force", strconv.FormatBool(consent.Force))
 	out, err := Do[struct{ Skipped []string }](ctx, c, http.MethodPost, extPath+path, params)
 	return out.Skipped, err
 }

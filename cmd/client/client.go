@@ -33,6 +33,8 @@ type Options struct {
 	LoginV1  bool         // use the v1 login endpoint, as required before Nacos 3
 	HTTP     *http.Client // if nil, a client with the default Timeout is used
 
+	ShowSecrets bool // previews and change requests include the secrets that the user may see
+
 	// LoginPause is how long a login result is reused, so that an application that retries denied
 	// requests does not make the server hash its password each time.
 	LoginPause time.Duration

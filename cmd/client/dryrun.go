@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"net/http"
+	"net/url"
 )
 
 // dryRunParam is an internal marker that routes a write to the dryRun function, and is not sent. It
@@ -21,7 +23,7 @@ func (*DryRunError) Error() string { return "dry run: nothing was written" }
 // without dry runs rejects the request instead of applying it.
 func dryRun(ctx context.Context, c *Client, r request) error {
 	r.params.Del(dryRunParam)
-	r.params.Set("masked", "true") // previews end up in logs, and must not count as a request to see secrets
+	c.maskSecrets(r.params)
 	r.path += "/dry-run"
 	r.idempotent = true
 	preview, err := call[json.RawMessage](ctx, c, r)
@@ -29,6 +31,20 @@ func dryRun(ctx context.Context, c *Client, r request) error {
 		return err
 	}
 	return &DryRunError{preview}
+}
+
+// maskSecrets asks the server to mask the secrets in its response, which may end up in a log.
+func (c *Client) maskSecrets(params url.Values) url.Values {
+	if !c.opts.ShowSecrets {
+		params.Set("masked", "always")
+	}
+	return params
+}
+
+// MaskKeys returns the words that mark a key in a config as secret on this server.
+func (c *Client) MaskKeys(ctx context.Context) ([]string, error) {
+	out, err := Do[struct{ MaskKeys []string }](ctx, c, http.MethodGet, extPath+"/capabilities", url.Values{})
+	return out.MaskKeys, err
 }
 
 // Warning is a consequence of a write or of a rollout that a user may not expect.

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/pharos-registry/pharos/service/apply"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/catalog"
@@ -42,6 +43,7 @@ type governancePart struct {
 	usage          *usage.Service
 	listeners      *listeners.Service
 	changeRequests *review.Service
+	files          *apply.Service
 	catalog        *card.Service
 	rollouts       *rollout.Service
 	configGuards   *rollout.Configs
@@ -94,6 +96,9 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 		return nil, err
 	}
 	if err = p.openTrafficControl(ctx); err != nil {
+		return nil, err
+	}
+	if p.files, err = apply.New(ctx, p.store.recordStore(), p.deps.config, p.env.inputs.masker); err != nil {
 		return nil, err
 	}
 	if err = p.openChangeRequests(ctx); err != nil {

@@ -75,7 +75,7 @@ type Node struct {
 	queries       *usage.Queries        // records client lookups for all protocols
 	tombstones    *namespace.Tombstones // records deleted namespaces
 	requests      *middleware.Metrics
-	masker        *mask.Masker                 // nil if secrets are not masked
+	masker        *mask.Masker
 	connBudget    *conn.Budget                 // limits connections across all client ports
 	httpConnCount atomic.Pointer[func() int64] // counts HTTP connections; nil until the port is open
 	terminal      io.Writer

@@ -37,7 +37,7 @@ import (
 // objects from here, so that no constructor can reject a setting that preflight accepted.
 type inputs struct {
 	keys    *seal.Keyring
-	masker  *mask.Masker // nil if secrets are not masked
+	masker  *mask.Masker
 	ldap    auth.Authenticator
 	oidc    *auth.OIDCOptions
 	tls     *tlsPart
@@ -161,10 +161,10 @@ func (s *startup) buildInputs() {
 		in.dns, err = dnsOptions(e)
 		s.add(err)
 	}
-	if set.Console.Mask {
-		if in.masker, err = mask.New(set.Console.MaskKeys); err != nil {
-			s.add(fmt.Errorf("pharos.console.mask.keys: %w", err))
-		}
+	if in.masker, err = mask.New(set.Console.MaskKeys); err != nil {
+		s.add(fmt.Errorf("pharos.console.mask.keys: %w", err))
+	} else if !set.Console.Mask {
+		in.masker = in.masker.OnRequest()
 	}
 }
 

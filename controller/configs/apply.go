@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/apply"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 )
@@ -29,14 +30,12 @@ func ApplyRoutes(d Deps, applier *config.Applier) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Config, []middleware.Route{
 		{Method: http.MethodPost, Path: "/config/apply", Access: writeEach, MaxBody: encoded, Proposes: true, Action: "apply", Do: a.apply},
 		{Method: http.MethodPost, Path: "/config/apply/check", Access: readEach, MaxBody: encoded, Do: a.check},
+		{Method: http.MethodPost, Path: "/config/apply/unchanged", Access: writeEach, MaxBody: encoded, Do: a.recordUnchanged},
 	}))
 }
 
-// parseChangeSet parses the steps in the "content" parameter. The audit log records only the digest
-// of that parameter.
-func (a *changeSetAPI) parseChangeSet(q *middleware.Request) (*config.ChangeSet, error) {
-	f := form.Of(q)
-	set := &config.ChangeSet{Tenant: form.Tenant(q), By: form.Signed(q), Unchecked: f.Flag("skipCheck", false)}
+// parseSteps parses the "content" parameter. The audit log records only the digest of that parameter.
+func (a *changeSetAPI) parseSteps(f *form.Form, tenant string) (all []config.Step) {
 	content := f.FullText("content")
 	// Decoding into an array limits how many steps are decoded. The extra element detects too many steps.
 	var steps [config.MaxSteps + 1]*config.Step
@@ -52,14 +51,36 @@ func (a *changeSetAPI) parseChangeSet(q *middleware.Request) (*config.ChangeSet,
 		if s == nil {
 			continue
 		}
-		set.Steps = append(set.Steps, *s)
-		k := config.Key{Tenant: set.Tenant, Group: s.Group, DataID: s.DataID}
-		f.Keep(rejectMasked(s.Content))
+		all = append(all, *s)
+		k := config.Key{Tenant: tenant, Group: s.Group, DataID: s.DataID}
 		if !a.NoParamCheck && a.Config.UnlessStored(k, legal.ConfigKey("", k.DataID, k.Group)) != nil {
 			f.Fail(service.BadParam, "config name %.400q is too long or contains characters other than letters, digits and _-.:", s.Group+"/"+s.DataID)
 		}
 	}
+	return all
+}
+
+func (a *changeSetAPI) parseChangeSet(q *middleware.Request) (*config.ChangeSet, error) {
+	f := form.Of(q)
+	set := &config.ChangeSet{Tenant: form.Tenant(q), By: form.Signed(q), Unchecked: f.Flag("skipCheck", false)}
+	set.Resolver = a.Files.Resolver(apply.Options{Track: f.Flag("track", false), Force: f.Flag("force", false)})
+	set.Steps = a.parseSteps(&f, set.Tenant)
 	return set, f.Err
+}
+
+// recordUnchanged records the configs that already match their files.
+func (a *changeSetAPI) recordUnchanged(q *middleware.Request) (any, error) {
+	f, tenant := form.Of(q), form.Tenant(q)
+	steps, prune := a.parseSteps(&f, tenant), f.Flag("prune", false)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	versions := make([]apply.Version, len(steps))
+	for i := range steps {
+		versions[i] = apply.Version{Group: steps[i].Group, DataID: steps[i].DataID, MD5: steps[i].Expect}
+	}
+	mayChange := func(k config.Key) bool { return q.Viewer().Allows(config.Resource(k), auth.Propose) }
+	return true, a.Files.Record(q.Context(), tenant, versions, prune, mayChange)
 }
 
 // check performs a dry run. It requires only read permission, which is all that a pull request's CI

@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/mask"
 )
 
 // archiveAPI handles config export, import and cloning.
@@ -75,15 +76,6 @@ func (a *archiveAPI) exportFiltered(q *middleware.Request) (any, error) {
 
 // importFile publishes the configs in an uploaded archive.
 func (a *archiveAPI) importFile(q *middleware.Request) (any, error) {
-	if a.masksAPIRoutes(q) {
-		return a.importValidated(q, rejectMasked)
-	}
-	return a.importValidated(q, nil)
-}
-
-// importValidated publishes the configs in an uploaded archive. If validate is not nil, it is
-// called with the content of each config.
-func (a *archiveAPI) importValidated(q *middleware.Request, validate func(content string) error) (any, error) {
 	f := form.Of(q)
 	policy := parsePolicy(q, &f)
 	if f.Err != nil {
@@ -96,7 +88,7 @@ func (a *archiveAPI) importValidated(q *middleware.Request, validate func(conten
 	tenant := q.Params.Get("namespace")
 	t := a.Config.Touched()
 	out, err := a.Config.Import(q.Context(), config.Namespace(tenant), file, config.Importing{
-		Policy: policy, By: form.Author(q, "src_user"), May: t.Watch(form.PermitRequested(q, auth.Write)), Look: validate,
+		Policy: policy, By: form.Author(q, "src_user"), May: t.Watch(form.PermitRequested(q, auth.Write)), Look: mask.Reject,
 	})
 	q.Before, q.After = t.Before(), t.After()
 	return importResult(out, err, "import success")

@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/mask"
 )
 
 // configAPI handles the Nacos-compatible requests that read, write and search configs.
@@ -150,10 +151,8 @@ func (a *configAPI) publishV2(q *middleware.Request) (any, error) {
 
 // finishPublish adds the parameters that all API versions share to p, and publishes the config.
 func (a *configAPI) finishPublish(q *middleware.Request, f *form.Form, p config.Publish) (any, error) {
-	if a.masksAPIRoutes(q) {
-		if err := rejectMasked(p.Content); err != nil {
-			return nil, err
-		}
+	if err := mask.Reject(p.Content); err != nil {
+		return nil, err
 	}
 	p.Tag = f.Text("tag")
 	p.BetaIPs = q.Header("Betaips")

@@ -74,8 +74,14 @@ func (a *consoleWriteAPI) publish(q *middleware.Request) (any, error) {
 	p := config.Publish{Key: k, Content: f.FullText("content"), BetaIPs: f.Text("betaIps"), Tag: f.Text("tag"), BaseMD5: f.Text("baseMd5"), By: form.Signed(q)}
 	p.AppName, p.Desc, p.Type, p.Tags = f.TextOrNil("appName"), f.TextOrNil("desc"), f.TextOrNil("type"), f.TextOrNil("tags")
 	expect := parseExpect(&f)
-	f.Keep(rejectMasked(p.Content))
-	return a.publishGuarded(q, &f, k, p.Tag, &p.BetaIPs, func(ctx context.Context) (*config.Published, error) { return a.Config.PublishExpecting(ctx, p, expect) })
+	return a.publishGuarded(q, &f, k, p.Tag, &p.BetaIPs, func(ctx context.Context) (*config.Published, error) {
+		filled := p
+		expect, err := a.Files.FillPublish(ctx, &filled, expect)
+		if err != nil {
+			return nil, err
+		}
+		return a.Config.PublishExpecting(ctx, filled, expect)
+	})
 }
 
 // remove deletes a config if it matches the precondition.

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/review"
 )
 
@@ -94,7 +95,7 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 // addPreview runs the import as a dry run, and adds its effects and warnings to the plan.
 func (a *consoleWriteAPI) addPreview(q *middleware.Request, file config.Source, plan *importPlan) {
 	actor := review.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, a.Masker), Address: q.Address()}
-	p, err := a.Previews.PreviewImport(q.Context(), actor, form.Tenant(q), file, rejectMasked)
+	p, err := a.Previews.PreviewImport(q.Context(), actor, form.Tenant(q), file, mask.Reject)
 	if err != nil {
 		plan.PreviewError = err.Error()
 		if e, ok := errors.AsType[*service.Error](err); ok {
@@ -179,7 +180,7 @@ func (a *consoleWriteAPI) importFile(q *middleware.Request) (any, error) {
 	}
 	t, p := a.Config.Touched(), progressWriter{q: q, last: q.Arrived}
 	out, err := a.Config.Import(q.Context(), form.Tenant(q), file, config.Importing{
-		Policy: policy, By: form.Signed(q), May: t.Watch(form.PermitRequested(q, auth.Write)), Look: rejectMasked, Tell: p.report,
+		Policy: policy, By: form.Signed(q), May: t.Watch(form.PermitRequested(q, auth.Write)), Look: mask.Reject, Tell: p.report,
 	})
 	q.Before, q.After = t.Before(), t.After()
 	switch {

@@ -20,6 +20,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/controller/park"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/apply"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/mask"
@@ -37,8 +38,9 @@ type Deps struct {
 	Namespaces *namespace.Service
 	Peers      *peers.Nodes
 	Previews   *review.Service // adds the dry run to an import preview; may be nil
-	Masker     *mask.Masker    // masks secrets in the console; nil disables masking
-	Lot        *park.Lot       // holds the connections of waiting long polls
+	Masker     *mask.Masker    // masks secrets in the console
+	Files      *apply.Service
+	Lot        *park.Lot // holds the connections of waiting long polls
 	Log        *slog.Logger
 	Queries    *usage.Queries // records config reads for dependency tracking
 
@@ -48,9 +50,9 @@ type Deps struct {
 // safeParams lists the parameters of this package's routes whose values may be logged.
 const safeParams = `
 	all appName baseMd5 beta betaIps changeMessage changedAfter clone configTags config_tags connections delType desc effect
-	expect expectBetaIps expectGray export exportV2 facets from grayMatchRuleExp grayName grayPriority grayRuleExp grayType
+	expect expectBetaIps expectGray export exportV2 facets force from grayMatchRuleExp grayName grayPriority grayRuleExp grayType
 	grayVersion guard healthPort id ids import ip kind labels left line Listening-Configs logLevel logName maxAggrCount maxAggrSize maxSize
-	md5 name nid path policy query quota right schema search seconds show skipCheck state tag tags targetNamespaceId to type types
+	md5 name nid path policy prune query quota right schema search seconds show skipCheck state tag tags targetNamespaceId to track type types
 	use user withStore`
 
 // Routes returns the Nacos-compatible config routes.

@@ -1,30 +1,20 @@
 package configs
 
 import (
-	"net/http"
 	"strings"
 
-	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/mask"
 )
-
-// rejectMasked returns an error if content contains mask placeholders. Publishing it would
-// overwrite the real secrets.
-func rejectMasked(content string) error {
-	if mask.Holds(content) {
-		return dialect.Refuse(http.StatusBadRequest, service.BadParam, "masked", "the content contains the placeholder "+mask.Token+" instead of secret values; replace each placeholder with the real value")
-	}
-	return nil
-}
 
 // masksAPIRoutes reports whether secrets are masked for q even on the routes meant for
 // applications. That is the case on the console port, unless masking is disabled.
-func (d Deps) masksAPIRoutes(q *middleware.Request) bool { return d.Masker != nil && q.OnConsolePort() }
+func (d Deps) masksAPIRoutes(q *middleware.Request) bool {
+	return d.Masker.Restricts() && q.OnConsolePort()
+}
 
 // maskContent masks the secrets in content that the caller may not see.
 func (d Deps) maskContent(q *middleware.Request, k config.Key, content string) string {
@@ -66,7 +56,7 @@ func (a *consoleWriteAPI) reveal(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if a.Masker == nil {
+	if !a.Masker.Restricts() {
 		return nil, service.Errorf(service.Unsupported, "secret masking is disabled (pharos.console.mask=false), so there is nothing to reveal")
 	}
 	gray := f.Text("name")

@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/mask"
 )
 
 // configBasic is a config in a v3 list response.
@@ -72,7 +73,7 @@ func (a *configAPI) publishV3(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := rejectMasked(p.Content); err != nil {
+	if err := mask.Reject(p.Content); err != nil {
 		return nil, err
 	}
 	p.Tags, p.By = parseTagsV3(&f), form.Author(q, "srcUser")

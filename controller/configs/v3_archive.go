@@ -23,7 +23,7 @@ func (a *archiveAPI) importV3(q *middleware.Request) (any, error) {
 	if ns, ok := q.Params.Lookup("namespaceId"); ok {
 		q.Params.Set("namespace", ns)
 	}
-	return toImportResultV3(a.importValidated(q, rejectMasked))
+	return toImportResultV3(a.importFile(q))
 }
 
 // importAdmin imports an archive for the v3 admin API. As in Nacos, it translates the reasons for

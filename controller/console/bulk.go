@@ -26,7 +26,7 @@ type BulkDeps struct {
 	Listeners  *listeners.Service
 	Naming     *naming.Service
 	Namespaces *namespace.Service
-	Masker     *mask.Masker // nil if masking is disabled
+	Masker     *mask.Masker
 	Audit      *audit.Log
 }
 

@@ -19,6 +19,7 @@ type capabilities struct {
 	Features map[string]bool  `json:"features"`
 	Auth     authState        `json:"auth"`
 	Limits   map[string]int64 `json:"limits"`
+	MaskKeys []string         `json:"maskKeys"` // the words that mark a key as secret
 }
 
 type authState struct {
@@ -54,6 +55,7 @@ func (h *pageHandlers) capabilities(q *middleware.Request) (any, error) {
 		Auth:   authState{Enforced: h.Guard.EnforcesClients(), Login: h.Guard.RequiresConsoleLogin(q), Setup: !h.Auth.HasAdmin(), System: about.AuthSystem},
 		Limits: map[string]int64{"maxContent": about.MaxContent, "maxImport": about.MaxImport, "maxPage": form.MaxRows, "maxTokenLifetime": h.Auth.MaxTokenLifetime().Milliseconds()},
 	}
+	c.MaskKeys = about.MaskKeys
 	c.Auth.SetupHere = c.Auth.Setup && h.SetUp(q)
 	c.Auth.LocalOnly = h.Guard.IsConsoleLocalOnly()
 	c.Auth.Closes = h.Guard.MayEnforceClients() && !c.Auth.Enforced

@@ -21,7 +21,7 @@ import (
 type keyHandlers struct {
 	keys       *bykey.Service
 	namespaces *namespace.Service
-	masker     *mask.Masker // nil if masking is disabled
+	masker     *mask.Masker
 }
 
 // KeyRoutes returns the routes that find, replace and copy config values. A value may be a secret,

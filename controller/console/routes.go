@@ -37,6 +37,8 @@ type About struct {
 	SampleData bool   // the server runs the sample fleet
 	DNS        bool   // the server responds to DNS queries
 
+	MaskKeys []string // the words that mark a key in a config as secret
+
 	// Build returns the digest of the console files, or "" if they can change at any time. The
 	// first call reads the files.
 	Build func() string

@@ -17,7 +17,7 @@ type Deps struct {
 	Drafts     *review.Service // manages change requests
 	Gate       *review.Gate    // holds the approval policies
 	Namespaces *namespace.Service
-	Masker     *mask.Masker    // nil if masking is disabled
+	Masker     *mask.Masker
 	Doctor     *doctor.Service // warns of references that match nothing; may be nil
 }
 

@@ -68,13 +68,17 @@ func PermitRequested(q *middleware.Request, action auth.Action) config.Permit {
 }
 
 // Secrets returns the viewer that masks secrets for the caller. Secrets that it shows are recorded
-// in the audit log. Nothing is masked if m is nil, or if the route is Unmasked and the request did
-// not arrive on the console port.
+// in the audit log. Unless the request sets masked=always, nothing is masked if masking is disabled, or
+// if the route is Unmasked and the request did not arrive on the console port.
 func Secrets(q *middleware.Request, m *mask.Masker) mask.Viewer {
+	masked := q.Params.Get("masked")
+	if masked == "always" {
+		return m.Viewer(q.Reveals, true).Forced()
+	}
 	if q.Route.Unmasked && !q.OnConsolePort() {
 		m = nil
 	}
-	return m.Viewer(q.Reveals, q.Params.Get("masked") == "true").Telling(q.Shows)
+	return m.Viewer(q.Reveals, masked == "true").Telling(q.Shows)
 }
 
 // Actor describes the caller for bulk operations on configs, instances and services.

@@ -19,7 +19,7 @@ import (
 type Deps struct {
 	Transfer *transfer.Server // server side of data migration
 	MaxBody  int64            // maximum body size of a config publish, in bytes
-	Masker   *mask.Masker     // nil if masking is disabled
+	Masker   *mask.Masker
 }
 
 type handlers struct{ Deps }

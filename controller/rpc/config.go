@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/mask"
 )
 
 // codeNoConfig is the errorCode of a query for a missing config. In other responses, the same
@@ -211,7 +213,7 @@ func (s *Configs) handlePublish(ctx context.Context, c *Call, r *configPublishRe
 		AppName: r.extraOrNil("appName"), Tags: r.extraOrNil("config_tags"), Type: r.extraOrNil("type"), Desc: r.extraOrNil("desc"), Use: r.extraOrNil("use"),
 		Effect: r.extraOrNil("effect"), Schema: r.extraOrNil("schema"), EncryptedKey: r.extra("encryptedDataKey"), By: s.author(c, r.extra("src_user")),
 	}
-	if err := s.config.CheckNamed(p.Key, p.Content); err != nil {
+	if err := cmp.Or(s.config.CheckNamed(p.Key, p.Content), mask.Reject(p.Content)); err != nil {
 		return nil, s.toRefusal(codeInvalidParam, err)
 	}
 	gray := config.GrayName(p.Tag, p.BetaIPs)

@@ -23,7 +23,7 @@ type mcpHandlers struct {
 	masker     *mask.Masker
 }
 
-// MCPRoutes returns the routes of the MCP registry. masker is nil if masking is disabled.
+// MCPRoutes returns the routes of the MCP registry.
 func MCPRoutes(registry *catalog.MCP, intentions *intention.Gate, masker *mask.Masker) []middleware.Route {
 	const admin, console = "/v3/admin/ai/mcp", "/v3/console/ai/mcp"
 	const maxBody = 7 << 20 // all specifications at their limits, percent-encoded

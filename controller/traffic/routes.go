@@ -18,7 +18,7 @@ type Deps struct {
 	Rules        *rules.Service
 	Config       *config.Service
 	Namespaces   *namespace.Service
-	Masker       *mask.Masker // nil if masking is disabled
+	Masker       *mask.Masker
 	NoParamCheck bool
 }
 

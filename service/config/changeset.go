@@ -69,6 +69,8 @@ type Extra struct {
 	// Repeatable means that Data depends on no earlier state, so its author can submit it again.
 	// If the content of a rollout changes on resubmission, its MD5 is replaced wherever Data has it.
 	Repeatable bool `json:",omitempty"`
+	// Bookkeeping means that the extra only describes the config writes, so a resubmission drops it.
+	Bookkeeping bool `json:",omitempty"`
 }
 
 // Finisher is the handler for one kind of Extra. It runs on the node that completes the set: Before

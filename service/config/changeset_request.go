@@ -35,7 +35,16 @@ type ChangeSet struct {
 	Steps  []Step
 	By     Author
 
-	Unchecked bool // skip content validation
+	Unchecked bool         // skip content validation
+	Resolver  StepResolver `json:"-"` // may be nil
+}
+
+// StepResolver completes the steps of one ChangeSet from the current configs.
+type StepResolver interface {
+	// Resolve may change the content and the precondition of a step. current is nil for a new config.
+	Resolve(ctx context.Context, k Key, step *Step, current *Row) error
+	// Finish is called after the last step, and may add extras to the set. An error cancels the set.
+	Finish(set *Set) error
 }
 
 func (c *ChangeSet) key(s *Step) Key { return Key{Tenant: c.Tenant, Group: s.Group, DataID: s.DataID} }
@@ -59,7 +68,12 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*A
 	var faults []string
 	for i := range c.Steps {
 		s := &c.Steps[i]
-		typ, err := a.checkStep(ctx, c, s)
+		current, err := a.checkStep(ctx, c, s)
+		if err == nil && c.Resolver != nil {
+			if err := c.Resolver.Resolve(ctx, c.key(s), s, current); err != nil {
+				return nil, err
+			}
+		}
 		if err == nil {
 			err = a.writeStep(set.Plan(ctx), c, s)
 		}
@@ -67,7 +81,12 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*A
 			return nil, service.Wrap(service.CodeOf(err), err, fmt.Sprintf("%s/%s: %s; nothing was written", s.Group, s.DataID, service.Text(err)))
 		}
 		if !s.Remove && !c.Unchecked && len(faults) < maxContentErrors {
-			faults = append(faults, a.s.contentErrors(c.key(s), typ, s.Content)...)
+			faults = append(faults, a.s.contentErrors(c.key(s), cmp.Or(s.Type, deref(cmp.Or(current, &Row{}).Type)), s.Content)...)
+		}
+	}
+	if c.Resolver != nil {
+		if err := c.Resolver.Finish(set); err != nil {
+			return nil, err
 		}
 	}
 	if len(faults) > 0 {
@@ -118,29 +137,21 @@ func (a *Applier) checkRequest(ctx context.Context, c *ChangeSet, authorize Perm
 	return err
 }
 
-// checkStep verifies a step's precondition and returns the config type with which to validate its
-// content. It rejects a publish to a config that uses client-side encryption.
-func (a *Applier) checkStep(ctx context.Context, c *ChangeSet, s *Step) (typ string, _ error) {
+// checkStep verifies a step's precondition, and returns the config, or nil if it does not exist. It
+// rejects a publish to a config that uses client-side encryption.
+func (a *Applier) checkStep(ctx context.Context, c *ChangeSet, s *Step) (*Row, error) {
 	current, err := a.s.Detail(ctx, c.key(s))
-	if err != nil {
-		return "", err
-	}
-	if current == nil {
-		mustExist := s.Remove || (s.Expect != ExpectAbsent && s.Expect != ExpectAny)
-		if mustExist {
-			return "", &OvertakenError{}
-		}
-		return s.Type, nil
-	}
 	switch {
+	case err != nil:
+	case current == nil && (s.Remove || (s.Expect != ExpectAbsent && s.Expect != ExpectAny)):
+		err = &OvertakenError{}
+	case current == nil:
 	case current.MD5 != s.Expect && s.Expect != ExpectAny:
-		return "", &OvertakenError{}
-	case s.Remove:
-		return s.Type, nil
-	case current.EncryptedDataKey != "":
-		return "", badParamf("the config uses client-side encryption; publish it with the client that encrypted it")
+		err = &OvertakenError{}
+	case !s.Remove && current.EncryptedDataKey != "":
+		err = badParamf("the config uses client-side encryption; publish it with the client that encrypted it")
 	}
-	return cmp.Or(s.Type, deref(current.Type)), nil
+	return current, err
 }
 
 // readChangeSet plans the remaining steps of a ChangeSet that release 66254ba left in its journal.

@@ -46,6 +46,8 @@ type Kind struct {
 	// Secret means that a record may contain credentials. Only the kind's own endpoints return its
 	// value.
 	Secret bool
+	// Bookkeeping means that the server maintains the records by itself, so the change history omits them.
+	Bookkeeping bool
 	// EndsWithService means that a record is removed when an operator deletes its service.
 	EndsWithService bool
 	// Keeps is the reason why a record of this kind blocks the deletion of its namespace. The text

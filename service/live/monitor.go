@@ -34,8 +34,8 @@ type Options struct {
 	Listeners  *listeners.Service // if nil, clients are not searched
 	Fleet      *fleet.Service     // if nil, client problems are not reported
 	Pushes     *push.Stats
-	Hub        *push.Hub         // if nil, push problems are not reported
-	Masker     *mask.Masker      // nil if secret masking is disabled
+	Hub        *push.Hub // if nil, push problems are not reported
+	Masker     *mask.Masker
 	Leader     func() Leadership // nil if the server does not use Raft
 	Enforced   bool              // clients on other machines must authenticate
 	Dev        bool              // this is a development server, which is open by design

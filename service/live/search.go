@@ -173,11 +173,11 @@ func configHit(x config.Found) Hit {
 
 func (m *Monitor) searchContent(f *hitCollector, x config.Found, gray string, content []byte) {
 	line, text, ok := findLine(content, f.Text)
-	if ok && m.o.Masker != nil { // search hides secrets from all users
+	if ok && m.o.Masker.Restricts() { // search hides secrets from all users
 		line, text, ok = findLine([]byte(m.o.Masker.Hide(string(content)).Shown), f.Text)
 	}
 	snippet := text
-	if ok && m.o.Masker == nil {
+	if ok && !m.o.Masker.Restricts() {
 		snippet = redactSnippet(string(content), line, text)
 	}
 	if ok {

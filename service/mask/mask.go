@@ -17,9 +17,21 @@ import (
 // Token is the placeholder for a masked secret.
 const Token = service.Masked
 
+// NewToken masks a secret that a write adds or changes, so that its line appears in a diff.
+const NewToken = Token + "(new)"
+
 // Holds reports whether text contains the mask Token, which suggests that it was copied from masked
 // content.
 func Holds(text string) bool { return strings.Contains(text, Token) }
+
+// Reject returns an error if content contains the Token. Storing it would overwrite a secret.
+func Reject(content string) error {
+	if Holds(content) {
+		return service.Errorf(service.BadParam, "the content contains the placeholder %s instead of secret values; "+
+			"replace each placeholder with the real value, or publish the file with pharos config set or pharos config apply", Token).Keyed("masked")
+	}
+	return nil
+}
 
 // Limits on the keywords: their number, and the letters and digits in each.
 const (
@@ -48,7 +60,19 @@ type Masker struct {
 	namingTag   *regexp.Regexp // a tag with a secret name as an attribute value
 
 	addedKeyword *regexp.Regexp // any keyword that is not a default; nil if there is none
+
+	onRequest bool
 }
+
+// OnRequest returns a copy of m whose viewers mask secrets only if they are [Viewer.Forced].
+func (m *Masker) OnRequest() *Masker {
+	optional := *m
+	optional.onRequest = true
+	return &optional
+}
+
+// Restricts reports whether users need a permission to see secrets. m may be nil.
+func (m *Masker) Restricts() bool { return m != nil && !m.onRequest }
 
 // New returns a Masker for the given keywords.
 func New(keys []string) (*Masker, error) {
@@ -109,6 +133,29 @@ type Text struct {
 	Places []Place // the secrets, in text order
 }
 
+// MarkChanges returns t.Shown with NewToken in place of each secret that is new or has a different
+// value than in before.
+func (t Text) MarkChanges(before Text) string {
+	parts := strings.Split(t.Shown, Token)
+	if len(parts) != len(t.Places)+1 { // the content itself contains the token
+		return t.Shown
+	}
+	old := map[[2]string]bool{}
+	for _, p := range before.Places {
+		old[[2]string{p.Path, p.Value}] = true
+	}
+	var b strings.Builder
+	for i, p := range t.Places {
+		b.WriteString(parts[i])
+		if old[[2]string{p.Path, p.Value}] {
+			b.WriteString(Token)
+		} else {
+			b.WriteString(NewToken)
+		}
+	}
+	return b.String() + parts[len(parts)-1]
+}
+
 // span is the byte range of a secret.
 type span struct {
 	from, to int
@@ -122,6 +169,11 @@ func (m *Masker) Hide(text string) Text {
 		return Text{Shown: text}
 	}
 	return replaceSpans(text, m.findSecrets(text))
+}
+
+// IsMasked reports whether a Token stands for each secret of text.
+func (m *Masker) IsMasked(text string) bool {
+	return !slices.ContainsFunc(m.Hide(text).Places, func(p Place) bool { return !Holds(p.Value) })
 }
 
 // Spans returns the byte ranges of the secrets in text, in order.

@@ -15,8 +15,9 @@ import (
 // Viewer shows configs to one user. It masks their secrets unless the user has permission to reveal
 // them.
 type Viewer struct {
-	masker     *Masker // nil if masking is disabled
-	alwaysMask bool    // mask secrets even if the user may reveal them
+	masker     *Masker // nil for the default keywords
+	alwaysMask bool    // if masking is enabled, mask secrets even if the user may reveal them
+	forced     bool    // mask secrets even if masking is disabled
 	isAllowed  func(auth.Resource, auth.Action) bool
 	onReveal   func(secrets auth.Resource, paths []string) // called when secrets are revealed; may be nil
 }
@@ -34,22 +35,30 @@ func (v Viewer) Telling(onReveal func(secrets auth.Resource, paths []string)) Vi
 	return v
 }
 
-// Masks reports whether masking is enabled.
-func (v Viewer) Masks() bool { return v.masker != nil }
+// Forced returns a copy of v that masks all secrets, even if masking is disabled.
+func (v Viewer) Forced() Viewer {
+	v.forced = true
+	return v
+}
+
+// Masks reports whether masking is enabled, so that users need a permission to see secrets.
+func (v Viewer) Masks() bool { return v.masker.Restricts() }
 
 // MayReveal reports whether the user may see the secrets of a config.
 func (v Viewer) MayReveal(k config.Key) bool { return v.isAllowed(config.Secrets(k), auth.Read) }
 
 // Hides reports whether the config's secrets are masked for this user.
-func (v Viewer) Hides(k config.Key) bool { return v.masker != nil && (v.alwaysMask || !v.MayReveal(k)) }
+func (v Viewer) Hides(k config.Key) bool {
+	return v.forced || (v.Masks() && (v.alwaysMask || !v.MayReveal(k)))
+}
 
 // Show returns a config's content, with its secrets masked if they are hidden from this user. If it
 // reveals any secrets, it passes their key paths to the onReveal callback.
 func (v Viewer) Show(k config.Key, content string) string {
-	if content == "" || v.masker == nil {
+	if content == "" || (!v.Masks() && !v.forced) {
 		return content
 	}
-	t := v.masker.Hide(content)
+	t := v.Text(content)
 	if v.Hides(k) {
 		return t.Shown
 	}
@@ -74,8 +83,8 @@ func (v Viewer) ShowAny(k config.Key, content *string) *string {
 }
 
 // Text masks content regardless of the user's permissions, and returns the locations of its
-// secrets. Masking must be enabled.
-func (v Viewer) Text(content string) Text { return v.masker.Hide(content) }
+// secrets.
+func (v Viewer) Text(content string) Text { return v.maskerOrDefault().Hide(content) }
 
 //nolint:gochecknoglobals // immutable, and expensive to compile
 var defaultMasker = sync.OnceValue(func() *Masker {
@@ -83,8 +92,7 @@ var defaultMasker = sync.OnceValue(func() *Masker {
 	return m
 })
 
-// Spans returns the byte ranges of the secrets in content, regardless of the user's permissions. If
-// masking is disabled, it uses the default keywords.
+// Spans returns the byte ranges of the secrets in content, regardless of the user's permissions.
 func (v Viewer) Spans(content string) [][2]int { return v.maskerOrDefault().Spans(content) }
 
 func (v Viewer) maskerOrDefault() *Masker {
@@ -98,7 +106,15 @@ func (v Viewer) maskerOrDefault() *Masker {
 // values for every user. The keys of a secret object can be secrets too, as in a map of tokens. If
 // the object is masked for this user, the result therefore names only options and keywords.
 func (v Viewer) ChangedValues(k config.Key, format, before, after string) *service.ValueChanges {
-	m, masked := v.maskerOrDefault(), v.Hides(k)
+	return v.maskerOrDefault().keySecrets(v.Hides(k)).ChangedValues(format, before, after)
+}
+
+// Values returns the values of a config as [keypaths.Secrets.Values] does. Their labels contain no secret.
+func (m *Masker) Values(format, text string) map[string]keypaths.Value {
+	return m.keySecrets(true).Values(format, text)
+}
+
+func (m *Masker) keySecrets(masked bool) keypaths.Secrets {
 	shows := func(path, key, value string) (showName, showValue bool) {
 		if !isWordName(key) {
 			return false, false
@@ -106,21 +122,21 @@ func (v Viewer) ChangedValues(k config.Key, format, before, after string) *servi
 		option := m.isOption(path, value)
 		return !masked || option || m.keyword.FindString(key) == key, option
 	}
-	return keypaths.Secrets{Spans: m.Spans, Shows: shows}.ChangedValues(format, before, after)
+	return keypaths.Secrets{Spans: m.Spans, Shows: shows}
 }
 
 // Finds reports whether content contains the search text in a part that the user may see. A search
 // must not reveal a secret.
 func (v Viewer) Finds(k config.Key, content, text []byte) bool {
 	return bytes.Contains(content, text) &&
-		(v.masker == nil || v.MayReveal(k) || strings.Contains(v.masker.Hide(string(content)).Shown, string(text)))
+		(!v.Masks() || v.MayReveal(k) || strings.Contains(v.masker.Hide(string(content)).Shown, string(text)))
 }
 
 // MayCopy returns nil if the user may copy a config, which requires read permission. If masking is
 // enabled, a config with secrets also requires the permission to reveal them, because the user may
 // be able to read the copy's secrets. The authorize function checks one permission.
 func (v Viewer) MayCopy(ctx context.Context, configs *config.Service, k config.Key, authorize func(auth.Resource, auth.Action) error) error {
-	if err := authorize(config.Resource(k), auth.Read); err != nil || v.masker == nil || v.MayReveal(k) {
+	if err := authorize(config.Resource(k), auth.Read); err != nil || !v.Masks() || v.MayReveal(k) {
 		return err
 	}
 	c, err := configs.Text(ctx, k, "")

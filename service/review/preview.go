@@ -24,10 +24,6 @@ const (
 	maxPreviewBytes  = 16 << 20        // bytes of content in one preview; further effects omit their content
 	listenersTimeout = 5 * time.Second // for finding the listeners of all configs in a preview
 	listenerQueries  = 16              // concurrent queries to the other nodes
-
-	// changedToken masks a secret that a write adds or changes, so that its line appears in a diff.
-	// It contains the usual token, so content that is copied from a preview cannot be published.
-	changedToken = mask.Token + "(new)"
 )
 
 // Preview calls the write function as a dry run and describes what it would do. As in a real
@@ -317,12 +313,12 @@ func (a Actor) maskEffect(k config.Key, e *service.Effect, secrets []string) {
 	before, after := a.Secrets.Text(stringOrEmpty(e.Before)), a.Secrets.Text(stringOrEmpty(e.After))
 	e.SecretsDiffer = !slices.EqualFunc(before.Places, after.Places, func(x, y mask.Place) bool { return x.Value == y.Value })
 	if e.Before != nil {
-		after.Shown = markChangedSecrets(before, after)
+		after.Shown = after.MarkChanges(before)
 	}
 	for i, secret := range secrets {
 		token := mask.Token
 		if i > 0 { // the new value
-			token = changedToken
+			token = mask.NewToken
 		}
 		if secret != "" {
 			before.Shown, after.Shown = hideValue(before.Shown, secret, token), hideValue(after.Shown, secret, token)
@@ -336,32 +332,9 @@ func (a Actor) maskEffect(k config.Key, e *service.Effect, secrets []string) {
 	}
 }
 
-// markChangedSecrets returns after.Shown with changedToken in place of each masked secret that is
-// new or has a different value than in before.
-func markChangedSecrets(before, after mask.Text) string {
-	parts := strings.Split(after.Shown, mask.Token)
-	if len(parts) != len(after.Places)+1 { // the content itself contains the token
-		return after.Shown
-	}
-	old := map[[2]string]bool{}
-	for _, p := range before.Places {
-		old[[2]string{p.Path, p.Value}] = true
-	}
-	var b strings.Builder
-	for i, p := range after.Places {
-		b.WriteString(parts[i])
-		if old[[2]string{p.Path, p.Value}] {
-			b.WriteString(mask.Token)
-		} else {
-			b.WriteString(changedToken)
-		}
-	}
-	return b.String() + parts[len(parts)-1]
-}
-
 // hideValue replaces each occurrence of value in masked content by token, and leaves existing tokens intact.
 func hideValue(content, value, token string) string {
-	return strings.NewReplacer(changedToken, changedToken, mask.Token, mask.Token, value, token).Replace(content)
+	return strings.NewReplacer(mask.NewToken, mask.NewToken, mask.Token, mask.Token, value, token).Replace(content)
 }
 
 // rollbackWarnings returns a warning if the config's latest change was a rollback, and c would

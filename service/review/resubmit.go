@@ -46,7 +46,7 @@ func (a Actor) checkResubmit(d *Draft, body draftBody) error {
 	switch {
 	case !d.State.Closed() || d.State == Applied:
 		return service.Errorf(service.Conflict, "only a rejected, outdated, withdrawn or failed change request can be resubmitted (state: %s)", d.State)
-	case slices.ContainsFunc(body.Extras, func(x config.Extra) bool { return !x.Repeatable || a.name() != d.Author }):
+	case slices.ContainsFunc(body.Extras, func(x config.Extra) bool { return !x.Bookkeeping && (!x.Repeatable || a.name() != d.Author) }):
 		return service.Errorf(service.BadParam, "this change request cannot be resubmitted because it changes more than configs; repeat the original operation instead")
 	case !a.hasPermission(d, auth.Propose):
 		return service.Errorf(service.Forbidden, "resubmitting a change request requires write permission on all of its configs, or permission to propose changes to them")
@@ -195,6 +195,7 @@ func (s *Service) Resubmit(ctx context.Context, actor Actor, r Resubmission) (*D
 
 // rebaseExtras updates extras in place, so that they refer to the resubmitted content of each rollout.
 func rebaseExtras(extras []config.Extra, changes []mergedChange) []config.Extra {
+	extras = slices.DeleteFunc(extras, func(x config.Extra) bool { return x.Bookkeeping })
 	for i := range changes {
 		if c := &changes[i]; c.isRolloutWrite() && c.proposed.MD5 != "" {
 			for j, x := range extras {

@@ -186,7 +186,7 @@ func (s *Service) trackChanges(ctx context.Context, subjects ...Subject) eventsF
 
 func (s *Service) prepareRecord(o *persistence.PutDocument) eventsFunc {
 	t := s.o.Records.Find(o.Kind)
-	if t == nil { // a journal entry or the content of a change request
+	if t == nil || t.Kind().Bookkeeping { // nil for a journal entry or the content of a change request
 		return nil
 	}
 	k := t.Kind().Parse(o.Key)

@@ -1,0 +1,30 @@
+package cli
+
+import "github.com/pharos-registry/pharos/service/mask"
+
+// checkPlainSecrets fails if the mirror would replace the secrets on the branch with masks, and no flag asks
+// for that. The branch may be someone's backup.
+func (m *gitMirror) checkPlainSecrets() error {
+	b := m.branch
+	if m.secrets.masker == nil || m.c.isOn("masked") || b.tip == m.checkedTip {
+		return nil
+	}
+	files := b.base
+	if b.lastMirrorCommit == "" {
+		files = b.files
+	}
+	for _, name := range sortedKeys(files, fileTree{}) {
+		if !m.secrets.masker.IsMasked(files[name]) {
+			return Usagef("the branch has secrets in plain text, for example in %s; add --secrets to keep committing them, "+
+				"or --masked to replace them with masks", name)
+		}
+	}
+	m.checkedTip = b.tip
+	return nil
+}
+
+// keepsSecrets reports whether a file leaves all secrets to the server, so that a rotation cannot conflict
+// with it.
+func (m *gitMirror) keepsSecrets(file string) bool {
+	return m.secrets.masker != nil && mask.Holds(file) && m.secrets.masker.IsMasked(file)
+}
