@@ -29,7 +29,7 @@ func changeCommands() []*Command {
 			Flags: combineFlags(allNamespacesFlag, limitFlag, func(f *flag.FlagSet) {
 				f.String("since", "", "show only changes after this `time`: '2006-01-02 15:04', or an age such as 2h or 2d")
 				f.String("kind", "", "show only these comma-separated `kinds`, such as config,instance,zone")
-				f.String("by", "", "show only changes made by this `user`")
+				f.String("by", "", "show only changes made by the user or token with this `name`")
 			}),
 		},
 		{Name: "changes undo", Args: "ID...", Summary: "Undo changes by ID; fails if they conflict with later changes", Run: undoChanges, Flags: combineFlags(changeRequestFlags, dryRunFlag, yesFlag)},

@@ -83,6 +83,11 @@ func Person(user string) string {
 	return user
 }
 
+// TokenName returns the name of the token in a principal name, or "" if the principal is a user.
+func TokenName(user string) string {
+	return strings.TrimSuffix(strings.TrimPrefix(user[len(Person(user)):], tokenSeparator), ")")
+}
+
 var errNotAllowedWithToken = service.Errorf(service.Forbidden, "this operation is not allowed with a named token; log in as a user")
 
 // CreateToken creates a named token with the Name, Admin and Scope of t. It returns the secret,

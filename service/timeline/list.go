@@ -25,7 +25,7 @@ type Query struct {
 	Without   []string // subject kinds to exclude
 	Group     string
 	Name      string // a config or service name; also matches its parts, such as instances
-	User      string
+	User      string // the author as recorded, or the name of the author's token
 	Cursor    string // the value of Page.Next in the previous response; empty for the first page
 	Limit     int    // the maximum number of events on the page
 }
@@ -69,7 +69,8 @@ func (q *Query) matches(e *Event) bool {
 	named := matchesFilter(q.Group, x.Group) && matchesFilter(q.Name, x.Name)
 	inNamespace := matchesFilter(q.Namespace, x.Namespace) || slices.Contains(affectedNamespaces(e), q.Namespace) ||
 		x.Kind == "login policy" || x.Kind == "account" // the policy governs access to every namespace
-	return named && inNamespace && matchesFilter(q.User, e.User) && q.includesKind(x.Kind) && !at.Before(q.From) && (q.To.IsZero() || !at.After(q.To))
+	byAuthor := matchesFilter(q.User, e.User) || q.User == auth.TokenName(e.User)
+	return named && inNamespace && byAuthor && q.includesKind(x.Kind) && !at.Before(q.From) && (q.To.IsZero() || !at.After(q.To))
 }
 
 // canView reports whether a user may see an event. For a change set, the user must be able to read
