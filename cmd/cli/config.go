@@ -111,32 +111,6 @@ func searchConfigs(ctx context.Context, c *Call) error {
 	})
 }
 
-func listConfigListeners(ctx context.Context, c *Call) error {
-	k := configKey(c, c.Args[0])
-	x, err := c.Client.Rollouts().Config(ctx, k)
-	if err == nil && len(x.Clients) == 0 { // otherwise a typo would look like an unused config
-		_, err = c.Client.Config(ctx, k)
-	}
-	if err != nil {
-		return err
-	}
-	if x.Partial {
-		c.Notef(partialNote)
-	}
-	return Table(c, x.Clients, "CLIENT\tAPP\tVERSION\tSTATE", func(l client.RolloutListener) []any {
-		version := "current"
-		if l.Gets != "" {
-			version = "new"
-		}
-		return []any{l.IP, cmp.Or(l.App, "-"), version, listenerState(l)}
-	})
-}
-
-// listenerState says whether a client has fetched the version that it should have.
-func listenerState(l client.RolloutListener) string {
-	return cmp.Or(map[string]string{"gray": "canary", "behind": "outdated"}[l.State], l.State, "-")
-}
-
 func printConfigs(ctx context.Context, c *Call, find func(context.Context, *Call) ([]client.Config, error)) error {
 	return printList(ctx, c, find, "NAME\tGROUP\tTYPE\tMD5", func(x client.Config) []any { return []any{x.DataID, x.Group, x.Type, x.MD5} })
 }

@@ -38,6 +38,27 @@ func (t Timeline) Version(ctx context.Context, e TimelineEntry) (Version, error)
 	return Do[Version](ctx, t.Client, http.MethodGet, extPath+"/config/version", params)
 }
 
+// HeldVersion is the history version whose content a listener holds.
+type HeldVersion struct {
+	Version   string `json:"version,omitempty"`   // empty if the history has no such content
+	VersionAt int64  `json:"versionAt,omitempty"` // time of publication in Unix milliseconds; 0 if unknown
+}
+
+// HeldVersions returns the versions that a config's listeners hold, by the MD5 of their content.
+func (c *Client) HeldVersions(ctx context.Context, k ConfigKey) (map[string]HeldVersion, error) {
+	type listener struct {
+		HeldVersion
+
+		MD5 string
+	}
+	out, err := Do[struct{ Clients []listener }](ctx, c, http.MethodGet, extPath+"/config/convergence", k.params())
+	held := map[string]HeldVersion{}
+	for _, l := range out.Clients {
+		held[l.MD5] = l.HeldVersion
+	}
+	return held, err
+}
+
 // Restore republishes the content that a history entry published or removed, if the config's
 // current MD5 is expect.
 func (t Timeline) Restore(ctx context.Context, e TimelineEntry, expect string, consent Consent) error {

@@ -178,6 +178,7 @@ type RolloutListener struct {
 	App  string `json:"app"`
 	Gets string `json:"gets"` // canary version that it should receive; empty for the main version
 	Has  string `json:"has"`  // canary version that it holds; empty for the main version
+	MD5  string `json:"md5"`  // digest of the content that it holds; empty if it has none
 
 	// State is "current", "gray" (has a canary version), "behind" (outdated) or "missing" (no such config).
 	State string `json:"state,omitempty"`

@@ -41,7 +41,7 @@ const maxVersionLookups = 100
 // fillVersionNames sets the name of the config version that each listener holds. It looks up at
 // most maxVersionLookups configs, and leaves the name empty for listeners of the others.
 func (a *consoleReadAPI) fillVersionNames(ctx context.Context, lines []listeners.Line) error {
-	names := map[config.Key]map[string]string{}
+	names := map[config.Key]map[string]config.NamedVersion{}
 	for i := range lines {
 		l := &lines[i]
 		k := l.Key()
@@ -53,7 +53,7 @@ func (a *consoleReadAPI) fillVersionNames(ctx context.Context, lines []listeners
 			}
 			names[k] = known
 		}
-		l.Version = known[l.MD5]
+		l.SetVersion(known)
 	}
 	return nil
 }
@@ -109,10 +109,10 @@ func (a *consoleReadAPI) getConvergence(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	if it != nil && it.Formal != nil {
-		out.Target = &targetVersion{it.Formal.MD5, names[it.Formal.MD5], it.Formal.Modified}
+		out.Target = &targetVersion{it.Formal.MD5, names[it.Formal.MD5].Name, it.Formal.Modified}
 	}
 	for i := range out.Clients {
-		out.Clients[i].Version = names[out.Clients[i].MD5]
+		out.Clients[i].SetVersion(names)
 	}
 	if out.Clients == nil {
 		out.Clients = []listeners.Line{}

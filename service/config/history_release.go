@@ -204,14 +204,24 @@ func (s *Service) replacedAfter(ctx context.Context, k Key, n int, rows []Releas
 // releaseSearchDepth is the number of a config's releases that are searched for an MD5.
 const releaseSearchDepth = 200
 
-// ReleaseNames maps the MD5 of each recent release of a config to its version name. If releases
-// share an MD5, the newest wins.
-func (s *Service) ReleaseNames(ctx context.Context, k Key) (map[string]string, error) {
+// NamedVersion identifies a release for a person.
+type NamedVersion struct {
+	Name string
+	At   int64 // the time of publication in Unix milliseconds; 0 if the history does not record it
+}
+
+// ReleaseNames maps the MD5 of each recent release of a config to its version. If releases share an
+// MD5, the newest wins.
+func (s *Service) ReleaseNames(ctx context.Context, k Key) (map[string]NamedVersion, error) {
 	_, rows, err := s.Releases(ctx, k, 1, releaseSearchDepth)
-	names := map[string]string{}
+	names := map[string]NamedVersion{}
 	for i := range rows {
-		if md5 := rows[i].MD5; md5 != "" && names[md5] == "" {
-			names[md5] = rows[i].Version
+		r := &rows[i]
+		if r.Kind == releaseBaseline { // its time is that of the change that replaced it
+			r.At = 0
+		}
+		if r.MD5 != "" && names[r.MD5].Name == "" {
+			names[r.MD5] = NamedVersion{r.Version, r.At}
 		}
 	}
 	return names, err

@@ -76,7 +76,7 @@ func TestReleases(t *testing.T) {
 	}
 	names, err := s.ReleaseNames(ctx, app)
 	servicetest.Must(t, err)
-	servicetest.Equal(t, "names", names, map[string]string{md5A: "h3", md5B: "h4"})
+	servicetest.Equal(t, "names", []any{len(names), names[md5A].Name, names[md5B].Name}, []any{2, "h3", "h4"})
 	newest, err := s.NewestRelease(ctx, app)
 	servicetest.Must(t, err)
 	servicetest.Equal(t, "newest formal release", newest, "h3")

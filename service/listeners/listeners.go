@@ -106,7 +106,7 @@ type Line struct {
 	Transport string `json:"transport"`
 	Node      string `json:"node"`
 	MD5       string `json:"md5"`
-	Version   string `json:"version"` // name of the version with that MD5; set by the caller
+	Version   string `json:"version"` // name of the version with that MD5; set by SetVersion
 	State     string `json:"state"`
 	Since     int64  `json:"since"` // Unix ms at which the client fell behind or, if it is up to date, its version was published
 
@@ -118,6 +118,14 @@ type Line struct {
 	// Disconnected marks an outdated client whose connection has closed. It is listed for a while,
 	// because it may be frozen, but it receives no further change.
 	Disconnected bool `json:"disconnected,omitempty"`
+	// VersionAt is the time at which Version was published, in Unix ms, if the history records it.
+	VersionAt int64 `json:"versionAt,omitempty"`
+}
+
+// SetVersion names the version that the client holds. names is the result of
+// [config.Service.ReleaseNames].
+func (l *Line) SetVersion(names map[string]config.NamedVersion) {
+	l.Version, l.VersionAt = names[l.MD5].Name, names[l.MD5].At
 }
 
 // Key returns the key of the line's config.

@@ -36,7 +36,9 @@ test('a publish reaches the running listeners, and a paused listener is outdated
   for (const name of ['first', 'second']) await rowOf(page, name).getByText('Current').waitFor();
   const late = rowOf(page, 'frozen');
   await late.getByText('Outdated').waitFor();
-  const since = await late.locator('time').getAttribute('datetime');
+  const held = late.getByRole('cell', { name: /^h\d+.*View diff$/ });
+  assert.ok(Date.parse(await held.locator('time').getAttribute('datetime')) <= stopped);
+  const since = await late.locator('time').first().getAttribute('datetime');
   assert.ok(Date.parse(since) >= stopped - 1000 && Date.parse(since) <= Date.now(), `behind since ${since}`);
   await settled(page);
   assert.deepEqual(await accessibilityInThemes(page), []);

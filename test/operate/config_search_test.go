@@ -40,7 +40,30 @@ func TestListenerThatHasNotFetchedIsOutdated(t *testing.T) {
 	st.Must(t, err)
 	shell.Run(`$ echo new | pharos config set G/a - 2>/dev/null; until pharos config listeners G/a >out; grep -q outdated out; do ((SECONDS < 25)) || break; sleep 0.1; done; cat out
 CLIENT … VERSION  STATE
-127.0.0.1 … current  outdated
+127.0.0.1 … none … outdated
+`)
+}
+
+func TestOutdatedListenerNamesItsVersion(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	shell := manual.NewShell(t, s)
+	shell.Run(`$ for name in a b; do printf one | pharos config set G/$name - 2>/dev/null; done`)
+	c, _ := grpcclient.Connect(t, "127.0.0.1:"+strconv.Itoa(s.Port+1000), grpcclient.Options{IP: "127.0.0.1"}, grpcclient.Setup{Module: "config"})
+	const md5OfOne = "f97c5d29941bfb1b2fdab0874906ab82"
+	_, err := c.Call(t.Context(), "ConfigBatchListenRequest",
+		`{"listen":true,"configListenContexts":[{"group":"G","dataId":"a","md5":"`+md5OfOne+`"},{"group":"G","dataId":"b","md5":"`+md5OfOne+`"}]}`, nil)
+	st.Must(t, err)
+	shell.Run(`$ for name in b a; do printf two | pharos config set G/$name - 2>/dev/null; done
+$ read -r version day time _ < <(pharos config history G/a | tail -1); until pharos config listeners G/a >out; grep -q outdated out; do ((SECONDS < 25)) || break; sleep 0.1; done; sed "s|$version ($day $time)|FIRST|" out
+CLIENT … VERSION … STATE
+127.0.0.1 … FIRST  outdated
+`)
+	shell.Run(`$ pharos config listeners G/a -o json | grep -c "\"version\": \"$(pharos config history G/a | tail -1 | cut -d' ' -f1)\""
+1
+$ curl -s -X POST "$PHAROS_SERVER/v1/cs/configs?dataId=b&group=G&content=[1-200]" >/dev/null; pharos config listeners G/b
+CLIENT … VERSION … STATE
+127.0.0.1 … not in the history  outdated
 `)
 }
 

@@ -274,6 +274,7 @@ export interface Listener {
   node: string;
   md5: string;
   version: string;
+  versionAt?: number;
   state: 'current' | 'gray' | 'behind' | 'missing';
   since: number;
   namespaceId: string;

@@ -156,6 +156,7 @@ export const configs = {
     clients: 'Clients',
     config: 'Config',
     has: 'Version',
+    notInHistory: 'Not in the history',
     since: 'Since',
     node: 'Node',
     transports: { poll: 'long poll', grpc: 'gRPC' },

@@ -174,6 +174,7 @@ export const configs: Pick<Dictionary, Part> = {
     clients: '客户端',
     config: '配置',
     has: '当前版本',
+    notInHistory: '不在历史记录中',
     since: '起始时间',
     node: '节点',
     transports: { poll: '长轮询', grpc: 'gRPC' },

@@ -62,25 +62,37 @@ export function listenerColumns(t: Dictionary, over = false): Column<Listener>[]
   ];
 }
 
-// Shows a listener's version. For an outdated listener, it links to the changes that the listener is missing.
+// Shows a listener's version. For an outdated listener, it names the history version and links to the changes that the listener is missing.
 function Held({ row }: { row: Listener }) {
   const t = useT();
   const nid = /^h(\d+)$/.exec(row.version)?.[1];
-  if (row.state !== 'behind' || !nid)
+  if (row.state !== 'behind' || !row.md5)
     return (
       <span className="font-mono text-xs text-fg-2" title={row.md5}>
         {row.md5.slice(0, 8) || t.common.none}
       </span>
     );
   return (
-    <Link
-      to="/ns/$ns/configs/$group/$name"
-      params={{ ns: row.namespaceId, group: row.groupName, name: row.dataId }}
-      search={{ tab: 'history', v: nid, to: 'current' }}
-      className={linkLook}
-    >
-      {t.why.lacks}
-    </Link>
+    <>
+      <span title={row.md5}>{row.version || t.listeners.notInHistory}</span>
+      {row.versionAt && (
+        <span className="ml-2 text-xs text-fg-2">
+          <Time at={row.versionAt} />
+        </span>
+      )}
+      {nid && (
+        <span className="block text-xs">
+          <Link
+            to="/ns/$ns/configs/$group/$name"
+            params={{ ns: row.namespaceId, group: row.groupName, name: row.dataId }}
+            search={{ tab: 'history', v: nid, to: 'current' }}
+            className={linkLook}
+          >
+            {t.why.lacks}
+          </Link>
+        </span>
+      )}
+    </>
   );
 }
 
@@ -149,7 +161,7 @@ export function ListenersTab({ config }: { config: ConfigFull }) {
   const why = !config.may.includes('w') && t.configs.mayNot;
   const columns: Column<Listener>[] = [
     ...listenerColumns(t).toSpliced(1, 0, healthColumn(t, health)),
-    { key: 'version', title: t.listeners.has, wide: true, width: '8.5rem', cell: (row) => <Held row={row} /> },
+    { key: 'version', title: t.listeners.has, wide: true, width: '10rem', cell: (row) => <Held row={row} /> },
     {
       key: 'acts',
       title: t.common.actions,
