@@ -11,6 +11,7 @@ func commands() []*Command {
 		profileCommands(),
 		completionCommands(),
 		configCommands(),
+		[]*Command{replaceCommand(), copyCommand()},
 		changeCommands(),
 		draftCommands(),
 		serviceCommands(),

@@ -54,7 +54,7 @@ func (cmd *Command) runWithChecks(ctx context.Context, c *Call) error {
 // traffic.
 func (cmd *Command) isDestructive() bool {
 	return slices.Contains(strings.Fields("delete set import password revoke logout reject withdraw lift undo rollback promote pause end "+
-		"disable weight drain silence unsilence mirror migrate replicate repair api"), cmd.verb())
+		"disable weight drain silence unsilence mirror migrate replicate repair replace copy api"), cmd.verb())
 }
 
 // AcceptYes declares --yes for a command that does not prompt, so that scripts can pass it to any
@@ -90,7 +90,7 @@ func extractGroup(c *Call, command string) error {
 	prefix := "" // the text that precedes GROUP/NAME in the argument
 	switch command {
 	case "config list", "config get", "config set", "config edit", "config diff", "config compare", "config watch", "config history", "config restore",
-		"config listeners", "config repair", "rule get", "rule set", "rule edit", "rule diff", "rule delete", "rule watch", "change-request submit", "explain config", "backup show":
+		"config copy", "config listeners", "config repair", "rule get", "rule set", "rule edit", "rule diff", "rule delete", "rule watch", "change-request submit", "explain config", "backup show":
 		// The argument of these commands always names a config.
 	default:
 		// The argument of a rollout command names a config only if it starts with configPrefix.

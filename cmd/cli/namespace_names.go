@@ -33,7 +33,7 @@ func intendedIDs(all []client.Namespace, text string) string {
 
 // namespaceInputs returns the values that the command treats as namespace IDs.
 func namespaceInputs(c *Call) []string {
-	inputs := append(service.Items(flagOrZero[string](c, "namespaces")), flagOrZero[string](c, "with-namespace"))
+	inputs := append(service.Items(flagOrZero[string](c, "namespaces")), flagOrZero[string](c, "with-namespace"), flagOrZero[string](c, "from-namespace"))
 	if (strings.HasPrefix(c.command.Name, "namespace ") && strings.HasPrefix(c.command.Args, "ID")) || c.command.Args == "NAMESPACE" {
 		inputs = append(inputs, c.Arg(0))
 	}
