@@ -47,7 +47,7 @@ func (m *gitMirror) publishPushed(ctx context.Context, pending []client.Timeline
 		if want == base || want == now.Content || md5Hex(want) == now.MD5 || (publishedByMirror && noteNamesCommit(last[name].Note, b.tip)) {
 			continue
 		}
-		changedOnServer := (now.Content != base && now.Content != m.secrets.hide(base)) || (last[name] != nil && !publishedByMirror && !m.keepsSecrets(want))
+		changedOnServer := !m.hasContent(&now, base) || (last[name] != nil && !publishedByMirror && !m.keepsSecrets(want))
 		faults = append(faults, fileErrors(name, m.checkPublishable(name, changedOnServer))...)
 		c := client.Change{Expect: cmp.Or(now.MD5, client.Absent), Content: want, Type: inferType(name), Remove: want == ""}
 		c.Group, c.DataID, _ = strings.Cut(name, "/")

@@ -1,6 +1,9 @@
 package cli
 
-import "github.com/pharos-registry/pharos/service/mask"
+import (
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/mask"
+)
 
 // checkPlainSecrets fails if the mirror would replace the secrets on the branch with masks, and no flag asks
 // for that. The branch may be someone's backup.
@@ -27,4 +30,14 @@ func (m *gitMirror) checkPlainSecrets() error {
 // with it.
 func (m *gitMirror) keepsSecrets(file string) bool {
 	return m.secrets.masker != nil && mask.Holds(file) && m.secrets.masker.IsMasked(file)
+}
+
+// hasContent reports whether a config, as the mirror has read it, differs from a file at most in its masked
+// secrets and their quotes.
+func (m *gitMirror) hasContent(x *client.Config, file string) bool {
+	if x.Content == file || m.secrets.masker == nil {
+		return x.Content == file
+	}
+	filled, _ := m.secrets.masker.Fill(x.Type, x.DataID, m.secrets.hide(file), x.Content) // empty after an error
+	return filled != "" && filled == x.Content
 }
