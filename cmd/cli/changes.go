@@ -17,7 +17,7 @@ import (
 
 // The change history subject kinds, for namespaces and for the server.
 const (
-	namespaceKinds = "config,change set,description,draft,service,instance,health,cluster,card,intentions,split,plans,objective,silence," +
+	namespaceKinds = "config,change set,description,draft,service,instance,health,cluster,card,intentions,split,plans,kept drain,objective,silence," +
 		"namespace,protection,reviewed namespace"
 	serverKinds = "zone,user,password,role,permission,token,login,login policy,account,lockout,switch,receiver,server"
 )
@@ -254,6 +254,10 @@ func describeAction(e *client.Event) string {
 		return "revoked " + x.Part + " on " + x.Name + " from role " + x.Group
 	case x.Kind == "permission":
 		return "granted " + x.Part + " on " + x.Name + " to role " + x.Group
+	case x.Kind == "kept drain" && deleted:
+		return "ended the kept drain of " + x.Name
+	case x.Kind == "kept drain":
+		return "started a kept drain of " + x.Name
 	case x.Kind == "lockout" && deleted:
 		return "unlocked " + x.Name
 	case x.Kind == "login policy":

@@ -74,7 +74,8 @@ var examples = map[string]string{
 	"instance watch":   "pharos instance watch orders",
 	"instance enable":  "pharos instance enable orders 10.0.0.7:8080",
 	"instance disable": "pharos instance disable orders 10.0.0.7:8080",
-	"instance drain":   "pharos instance drain 10.0.0.7\npharos instance drain 10.0.0.7:8080,20880 --grace 10s\npharos instance drain 10.0.0.7 --undo",
+	"instance drain":   "pharos instance drain 10.0.0.7\npharos instance drain 10.0.0.7:8080,20880 --grace 10s\npharos instance drain 10.0.0.7 --keep\npharos instance drain 10.0.0.7 --undo",
+	"instance drains":  "pharos instance drains\npharos instance drains -A",
 	"instance weight":  "pharos instance weight orders 10.0.0.7:8080 0.5",
 
 	"rollout":          "pharos rollout start service/orders --to version=2 --share 10 --guard back\npharos rollout promote service/orders --dry-run",

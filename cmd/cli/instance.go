@@ -33,7 +33,7 @@ func instanceCommands() []*Command {
 		{Name: "instance enable", Args: n.args, Summary: "Enable an instance, so that it receives traffic", Flags: cluster, Run: enabled(true, "enabled")},
 		{Name: "instance disable", Args: n.args, Summary: "Disable an instance, so that it receives no traffic", Flags: cluster, Run: enabled(false, "disabled")},
 		{Name: "instance weight", Args: n.args + " WEIGHT", Summary: "Set the traffic weight of an instance", Flags: cluster, Run: setInstanceWeight},
-		drainAddressCommand(),
+		drainAddressCommand(), listKeptDrainsCommand(),
 	}
 }
 
@@ -46,6 +46,7 @@ func listInstances(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
+	defer noteKeptDrains(ctx, c, rows)
 	return Table(c, rows, "ADDRESS\tCLUSTER\tHEALTHY\tENABLED\tWEIGHT\tEPHEMERAL", func(in client.Instance) []any {
 		return []any{addressOf(in), in.Cluster, in.Healthy, in.Enabled, in.Weight, in.Ephemeral}
 	})

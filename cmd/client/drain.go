@@ -10,7 +10,10 @@ import (
 	"time"
 )
 
-const drainAddressPath = "/v3/client/ns/instance/drain"
+const (
+	drainAddressPath = "/v3/client/ns/instance/drain"
+	keptDrainPath    = "/v3/admin/governance/drain"
+)
 
 // DrainTarget selects the instances of one process, in all services that the user may write.
 type DrainTarget struct {
@@ -34,11 +37,13 @@ type DrainOptions struct {
 	Grace   time.Duration // the wait after the acknowledgments, for callers that cache or poll
 	Timeout time.Duration // the limit for the whole drain; it must exceed Grace
 	Force   bool          // also drain the last serving instance of a service or a subscribed cluster
+	Keep    bool          // drain all instances at the address, including later ones, until [Client.EndKeptDrain]
 }
 
 // DrainResult lists the services in which an address was drained or restored.
 type DrainResult struct {
 	Services []DrainedService `json:"services"`
+	Expires  int64            `json:"expires,omitempty"` // when an ordinary drain ends at the latest, in Unix milliseconds
 	Warnings []Warning        `json:"warnings,omitempty"`
 }
 
@@ -57,10 +62,44 @@ func (c *Client) DrainAddress(ctx context.Context, t DrainTarget, o DrainOptions
 	params.Set("grace", seconds(o.Grace))
 	params.Set("timeout", seconds(o.Timeout))
 	params.Set("force", strconv.FormatBool(o.Force))
-	return call[DrainResult](ctx, c, request{method: http.MethodPost, path: drainAddressPath, params: params, idempotent: true, wait: o.Timeout})
+	path := drainAddressPath
+	if o.Keep {
+		path = keptDrainPath
+	}
+	return call[DrainResult](ctx, c, request{method: http.MethodPost, path: path, params: params, idempotent: true, wait: o.Timeout})
 }
 
-// UndrainAddress restores the instances that DrainAddress has disabled.
+// UndrainAddress restores the instances that DrainAddress has disabled. A kept drain stays in
+// effect, and causes the warning "drain_kept".
 func (c *Client) UndrainAddress(ctx context.Context, t DrainTarget) (DrainResult, error) {
 	return call[DrainResult](ctx, c, request{method: http.MethodDelete, path: drainAddressPath, params: t.params(), idempotent: true})
+}
+
+// PreviewDrain returns the services that an ordinary drain would cover. The warning "drain_last"
+// means that the drain would wait for a replacement.
+func (c *Client) PreviewDrain(ctx context.Context, t DrainTarget) (DrainResult, error) {
+	return call[DrainResult](ctx, c, request{method: http.MethodGet, path: drainAddressPath + "/preview", params: t.params()})
+}
+
+// EndKeptDrain ends the kept and ordinary drains at an address. It returns [ErrNotFound] if the
+// address has no kept drain.
+func (c *Client) EndKeptDrain(ctx context.Context, t DrainTarget) (DrainResult, error) {
+	return call[DrainResult](ctx, c, request{method: http.MethodDelete, path: keptDrainPath, params: t.params()})
+}
+
+// KeptDrain is a drain that lasts until it is ended.
+type KeptDrain struct {
+	Namespace string           `json:"namespaceId"`
+	Address   string           `json:"address"` // IP or IP:PORT
+	IP        string           `json:"ip"`
+	Port      int              `json:"port"` // 0 means all ports
+	Author    string           `json:"author"`
+	Started   int64            `json:"started"`  // in Unix milliseconds
+	Services  []DrainedService `json:"services"` // the services that have an instance at the address now
+}
+
+// KeptDrains lists the kept drains of a namespace, or of all namespaces.
+func (c *Client) KeptDrains(ctx context.Context, namespace string, allNamespaces bool) ([]KeptDrain, error) {
+	params := url.Values{"namespaceId": {namespace}, "all": {strconv.FormatBool(allNamespaces)}}
+	return call[[]KeptDrain](ctx, c, request{method: http.MethodGet, path: keptDrainPath + "/list", params: params})
 }

@@ -13,11 +13,12 @@ import (
 
 // Every release stores records of any kind, but ignores unknown kinds. That is unsafe for some
 // kinds: a node that ignores a service rollout ("split") returns the wrong instances, and a node
-// that ignores a token denies its holder. A node that ignores the login policy does not enforce it.
+// that ignores a token denies its holder. A node that ignores the login policy or a kept drain does
+// not enforce it.
 
 // gatedKinds lists the record kinds that cannot be created until every member supports them. Each
 // value is the first LogVersion at which all builds support the kind.
-var gatedKinds = map[string]int{"split": 6, "token": 6, "login policy": 7, "account": 7} //nolint:gochecknoglobals // read-only table
+var gatedKinds = map[string]int{"split": 6, "token": 6, "login policy": 7, "account": 7, "kept drain": 9} //nolint:gochecknoglobals // read-only table
 
 // Releases 66254ba and 9ade551c both have LogVersion 5, but only 9ade551c supports service rollouts
 // and tokens. Calling a peer method that 66254ba lacks distinguishes the two.

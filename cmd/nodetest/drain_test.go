@@ -279,7 +279,7 @@ func TestDrainNeedsOnlyTheApplicationsPermissions(t *testing.T) {
 		expectListed(t, l, admin, "orders"+inProd, bothIPs)
 
 		(<-startDrain(t, m, orders, "all=true&grace=0")).expect(t, http.StatusOK,
-			`"data":{"services":[{"namespaceId":"prod","groupName":"DEFAULT_GROUP","serviceName":"orders"}]}`, 0)
+			`"data":{"services":[{"namespaceId":"prod","groupName":"DEFAULT_GROUP","serviceName":"orders"}],"expires":`, 0)
 		if status, body := callAs(t, m, otherTeam, "DELETE "+drainRoute+"?all=true&ip="+leavingIP); status != http.StatusNotFound {
 			t.Errorf("undo by another team: %d %s", status, body)
 		}

@@ -22,17 +22,28 @@ type drainHandlers struct {
 	closing  <-chan struct{}
 }
 
-// DrainRoutes returns the routes that drain an address. They are client routes, so they need the
-// same permission as a deregistration, and no confirmation in a protected namespace. closing is
-// closed when the server stops.
+// DrainRoutes returns the routes that drain an address. An ordinary drain has client routes, which
+// need the same permission as a deregistration. A kept drain has management routes. Neither needs a
+// confirmation in a protected namespace. closing is closed when the server stops.
 func DrainRoutes(rollouts *rollout.Service, closing <-chan struct{}) []middleware.Route {
-	const path = "/v3/client/ns/instance/drain"
+	const path, keptPath = "/v3/client/ns/instance/drain", "/v3/admin/governance/drain"
 	h := &drainHandlers{rollouts, closing}
 	access := middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: middleware.NamingResource, Discovery: true, Each: true}
-	return middleware.DeclareSafe(safeParams, dialect.ProgramRows(middleware.Naming, []middleware.Route{
-		{Method: http.MethodPost, Path: path, Access: access, Interrupted: middleware.TryAgain, Do: h.drain},
-		{Method: http.MethodDelete, Path: path, Access: access, Do: h.undrain},
-	}))
+	preview := access
+	preview.Action = middleware.Read
+	manage := middleware.ManageEach(middleware.Write, middleware.NamingResource)
+	return middleware.DeclareSafe(safeParams, slices.Concat(
+		dialect.ProgramRows(middleware.Naming, []middleware.Route{
+			{Method: http.MethodPost, Path: path, Access: access, Interrupted: middleware.TryAgain, Do: h.drain},
+			{Method: http.MethodDelete, Path: path, Access: access, Do: h.undrain},
+			{Method: http.MethodGet, Path: path + "/preview", Access: preview, Do: h.preview},
+		}),
+		dialect.V3Rows(middleware.Naming, []middleware.Route{
+			{Method: http.MethodPost, Path: keptPath, Access: manage, Do: h.keep},
+			{Method: http.MethodDelete, Path: keptPath, Access: manage, Do: h.endKept},
+			{Method: http.MethodGet, Path: keptPath + "/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource), Do: h.listKept},
+		}),
+	))
 }
 
 // parseDrainPorts reads the port parameter, which may be repeated or a comma-separated list. It
@@ -67,18 +78,17 @@ func parseDrainTarget(q *middleware.Request, f *form.Form) rollout.DrainTarget {
 	return t
 }
 
-func (h *drainHandlers) drain(q *middleware.Request) (any, error) {
-	f := form.Of(q)
-	r := rollout.DrainRequest{
-		DrainTarget: parseDrainTarget(q, &f), Force: f.Strict("force"),
+func parseDrainRequest(q *middleware.Request, f *form.Form) rollout.DrainRequest {
+	return rollout.DrainRequest{
+		DrainTarget: parseDrainTarget(q, f), Force: f.Strict("force"),
 		Grace: f.Int("grace", rollout.DefaultDrainGrace), Timeout: f.Int("timeout", rollout.DefaultDrainTimeout),
 	}
-	if f.Err != nil {
-		return nil, f.Err
-	}
+}
+
+// hold marks q as a long-running request, and returns a context that also ends when the server stops.
+func (h *drainHandlers) hold(q *middleware.Request) (context.Context, context.CancelFunc) {
 	q.LongPoll = true
 	ctx, cancel := context.WithCancel(q.Context())
-	defer cancel()
 	go func() {
 		select {
 		case <-h.closing:
@@ -86,6 +96,17 @@ func (h *drainHandlers) drain(q *middleware.Request) (any, error) {
 		case <-ctx.Done():
 		}
 	}()
+	return ctx, cancel
+}
+
+func (h *drainHandlers) drain(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	r := parseDrainRequest(q, &f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	ctx, cancel := h.hold(q)
+	defer cancel()
 	result, err := h.rollouts.DrainAddress(ctx, r)
 	if service.Is(err, service.Conflict) { // not 408 or 504, which clients and proxies would retry
 		w := dialect.Wire{Status: http.StatusConflict, Code: dialect.WireOf(service.Conflict).Code, Text: "drain timed out"}
@@ -101,4 +122,53 @@ func (h *drainHandlers) undrain(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	return h.rollouts.UndrainAddress(q.Context(), t)
+}
+
+func (h *drainHandlers) preview(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	t := parseDrainTarget(q, &f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return h.rollouts.PreviewDrain(q.Context(), t)
+}
+
+// permitAllServices returns the permission check of a kept drain. A denial may name the namespace,
+// because the caller has either requested it or may write a service in it.
+func permitAllServices(q *middleware.Request) rollout.Permit {
+	return func(namespace string) error {
+		return q.MayRequested(naming.Key{Namespace: namespace}.Resource(), auth.Write)
+	}
+}
+
+func (h *drainHandlers) keep(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	r := parseDrainRequest(q, &f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	ctx, cancel := h.hold(q)
+	defer cancel()
+	return h.rollouts.KeepDrain(ctx, r, permitAllServices(q))
+}
+
+func (h *drainHandlers) endKept(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	t := parseDrainTarget(q, &f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return h.rollouts.EndKeptDrain(q.Context(), t, permitAllServices(q))
+}
+
+func (h *drainHandlers) listKept(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	namespace := f.Namespace()
+	if f.AllNamespaces() {
+		namespace = ""
+	}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return h.rollouts.KeptDrains(q.Context(), namespace, func(k naming.Key) bool { return q.Sees(k.Resource()) }), nil
 }

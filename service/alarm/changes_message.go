@@ -107,6 +107,7 @@ var subjectNouns = map[string][3]string{
 	"objective":          {"the objective of", "objectives", "可用性目标"},
 	"intentions":         {"the intentions of", "intentions", "调用授权"},
 	"plans":              {"the rollout plans of", "rollout plans", "流量计划"},
+	"kept drain":         {"the kept drain of", "kept drains", "持续摘流"},
 	"draft":              {"change request", "change requests", "变更申请"},
 	"reviewed namespace": {"the approval policy of", "approval policies", "审批策略"},
 	"zone":               {"DNS zone", "DNS zones", "DNS 区域"},

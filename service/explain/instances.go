@@ -175,9 +175,10 @@ func (s *Service) addInstanceSteps(ctx context.Context, e *builder, q *InstanceQ
 
 func (s *Service) addInstanceStep(e *builder, q *InstanceQuestion, v *naming.View, in *naming.Instance, omission naming.Omission, protected bool) {
 	switch at, reason := naming.Address(in.IP, in.Port), string(omission); {
+	case omission == naming.IsDisabled && in.Kept():
+		e.add(outcomeNo, reason, at, "is out for maintenance because of a kept drain, which does not expire; to end the drain, run %s", s.o.Naming.UndrainCommand(v.Key.Namespace, in))
 	case omission == naming.IsDisabled && in.Drained():
-		e.add(outcomeNo, reason, at, "is disabled by a drain; to end the drain, run pharos instance drain %s --undo -n %s",
-			service.ShellWord(at, "IP:PORT"), service.ShellWord(v.Key.Namespace, "NAMESPACE"))
+		e.add(outcomeNo, reason, at, "is disabled by a drain; to end the drain, run %s", s.o.Naming.UndrainCommand(v.Key.Namespace, in))
 	case omission == naming.IsDisabled:
 		e.add(outcomeNo, reason, at, "is disabled")
 	case omission == naming.NoShare:

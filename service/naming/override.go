@@ -163,8 +163,7 @@ func (s *overrideService) updateOverlay(ctx context.Context, k Key, at overlayKe
 	}
 	v := s.View(k)
 	if in := v.find(at); in != nil && in.Drained() && c.enabled != nil && *c.enabled {
-		return service.Errorf(service.BadInstance, `cannot enable a drained instance; if its process keeps running, run "pharos instance drain %s --undo -n %s"`,
-			service.ShellWord(Address(in.IP, in.Port), "IP:PORT"), service.ShellWord(k.Namespace, "NAMESPACE"))
+		return service.Errorf(service.BadInstance, `cannot enable a drained instance; if its process keeps running, run "%s"`, s.UndrainCommand(k.Namespace, in))
 	}
 	c.inRollout = v.served != nil // served is nil unless the service has a rollout
 	return s.putOverlays(ctx, k, []overlayKey{at}, c.apply)

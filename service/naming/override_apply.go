@@ -67,7 +67,7 @@ func (s *overrideService) refreshInstances(e *entry, rows []persistence.Overlay)
 			continue
 		}
 		before := reg.effective.Load()
-		e.refreshInstance(reg)
+		s.refreshInstance(reg)
 		if !before.equal(reg.effective.Load()) {
 			changed = append(changed, reg.client.id)
 		}

@@ -27,6 +27,7 @@ type Registry struct {
 	orphanCount  atomic.Int64
 	ids          snowflakeGenerator
 	drains       drainTable
+	kept         keptTable
 	synced       sync.Map      // the set of each *entry that may have instances with MetaSyncCurrent
 	rankCounter  atomic.Uint64 // the last rank issued in standalone mode
 	servingSince int64         // lease timestamp; used only by Run
@@ -202,7 +203,7 @@ func (r *Registry) addRegistration(reg *registration, e *entry, now int64) {
 	e.insert(reg)
 	r.trackSync(reg)
 	e.reviveOverlay(reg.overlayKey(), now)
-	e.refreshInstance(reg)
+	r.refreshInstance(reg)
 	r.wheel.schedule(reg)
 	if reg.reported.Drained() {
 		r.drains.scheduleExpiry(reg, true)
@@ -238,7 +239,7 @@ func (r *Registry) replaceInstance(reg *registration, inst *Instance, now int64)
 		r.expireOverlay(reg.entry, overlayKeyOf(old), old, now)
 		reg.entry.reviveOverlay(reg.overlayKey(), now)
 	}
-	reg.entry.refreshInstance(reg)
+	r.refreshInstance(reg)
 	r.wheel.schedule(reg)
 }
 

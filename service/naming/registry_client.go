@@ -286,10 +286,11 @@ func (e *entry) removeRegistration(reg *registration) {
 	}
 }
 
-// refreshInstance recomputes the effective instance of reg and invalidates the View. e.mu must be
-// held.
-func (e *entry) refreshInstance(reg *registration) {
-	reg.effective.Store(e.effectiveInstance(reg, e.split))
+// refreshInstance recomputes the effective instance of reg and invalidates the View. entry.mu
+// must be held.
+func (r *Registry) refreshInstance(reg *registration) {
+	e := reg.entry
+	reg.effective.Store(e.split.apply(r.kept.apply(e.key.Namespace, reg.reported), e.overlay(reg.overlayKey())))
 	e.view.Store(nil)
 	e.markChanged()
 }

@@ -22,8 +22,8 @@ import (
 const (
 	// drainLeaseTTL ends a lease if the node that runs the drain fails.
 	drainLeaseTTL = 3 * time.Second
-	// drainTTL is how long an instance stays drained if its process does not stop.
-	drainTTL = 10 * time.Minute
+	// DrainTTL is how long an instance stays drained if its process does not stop.
+	DrainTTL = 10 * time.Minute
 )
 
 // drainState records whether an instance is drained, and how to undo the drain.
@@ -33,9 +33,10 @@ const (
 	notDrained      drainState = iota
 	drainedEnabled             // its client registered it as enabled
 	drainedDisabled            // its client registered it as disabled
+	drainedKept                // by a kept drain; only an effective instance has this state
 )
 
-// Drained reports whether the instance is disabled by [Registry.Drain].
+// Drained reports whether the instance is disabled by [Registry.Drain] or by a kept drain.
 func (i *Instance) Drained() bool { return i.drain != notDrained }
 
 // Drainable reports whether [Registry.Drain] applies to the instance. A persistent instance
@@ -69,7 +70,7 @@ func (i *Instance) undrained() *Instance {
 
 // UndrainedView previews the View of a service after the drain of the selected instances has ended.
 // A drain is temporary, so an operator's change must be compared with this View. selects is called
-// with the service locked.
+// with each effective instance, and with the service locked.
 func (r *Registry) UndrainedView(k Key, selects func(*Instance) bool) *View {
 	e := r.entry(k)
 	if e == nil {
@@ -78,8 +79,8 @@ func (r *Registry) UndrainedView(k Key, selects func(*Instance) bool) *View {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.buildView(e.split, e.overlay, func(reg *registration) *Instance {
-		if !selects(reg.reported) {
-			return reg.effective.Load()
+		if in := reg.effective.Load(); !selects(in) {
+			return in
 		}
 		return e.split.apply(reg.reported.undrained(), e.overlay(reg.overlayKey()))
 	})
@@ -147,7 +148,7 @@ func (t *drainTable) isLeased(k Key, in *Instance) bool {
 	return now.Before(t.leases[newDrainLease(k, in.IP, 0)]) || now.Before(t.leases[newDrainLease(k, in.IP, in.Port)])
 }
 
-// scheduleExpiry makes the drain of reg expire after drainTTL. Unless renew is set, it preserves an
+// scheduleExpiry makes the drain of reg expire after DrainTTL. Unless renew is set, it preserves an
 // earlier expiry time.
 func (t *drainTable) scheduleExpiry(reg *registration, renew bool) {
 	t.mu.Lock()
@@ -156,7 +157,7 @@ func (t *drainTable) scheduleExpiry(reg *registration, renew bool) {
 		t.drained = map[*registration]time.Time{}
 	}
 	if _, scheduled := t.drained[reg]; renew || !scheduled {
-		t.drained[reg] = time.Now().Add(drainTTL)
+		t.drained[reg] = time.Now().Add(DrainTTL)
 	}
 }
 
@@ -269,7 +270,7 @@ func (r *Registry) setDrained(reg *registration, h Host, drained bool, user stri
 	r.notify(c.id, e.key)
 }
 
-// expireDrains restores the instances that have been drained for drainTTL.
+// expireDrains restores the instances that have been drained for DrainTTL.
 func (r *Registry) expireDrains(now time.Time) {
 	for _, reg := range r.drains.takeExpired(now) {
 		h := Host{IP: reg.effective.Load().IP}

@@ -49,7 +49,7 @@ func (s *Service) ViewAfter(k Key, writes []persistence.Op) *View {
 	var off []bool
 	for i := range p.reported {
 		o := p.overlays[overlayKeyOf(&p.reported[i])]
-		if in := p.split.apply(&p.reported[i], o); !v.containsEqual(in) {
+		if in := p.split.apply(s.kept.apply(k.Namespace, &p.reported[i]), o); !v.containsEqual(in) {
 			v.add(in)
 			off = append(off, in.Drained() || o.isSwitchedOff())
 		}

@@ -21,7 +21,7 @@ func (r *Registry) SetSplit(k Key, split *Split) {
 	e := r.lockEntry(k)
 	e.split = split
 	for _, reg := range e.regs {
-		e.refreshInstance(reg)
+		r.refreshInstance(reg)
 	}
 	e.view.Store(nil)
 	r.releaseEntry(e)
@@ -48,13 +48,9 @@ func (r *Registry) ViewWithOverlays(k Key, split *Split, edit func(At, *Overlay)
 		edit(At{IP: key.ip, Port: key.port, Cluster: key.cluster}, &o)
 		return &o
 	}
-	return e.buildView(split, overlay, func(reg *registration) *Instance { return split.apply(reg.reported, overlay(reg.overlayKey())) })
-}
-
-// effectiveInstance returns reg's instance with the split and its overlay applied. e.mu must be
-// held.
-func (e *entry) effectiveInstance(reg *registration, split *Split) *Instance {
-	return split.apply(reg.reported, e.overlay(reg.overlayKey()))
+	return e.buildView(split, overlay, func(reg *registration) *Instance {
+		return split.apply(r.kept.apply(k.Namespace, reg.reported), overlay(reg.overlayKey()))
+	})
 }
 
 // apply returns the reported instance with the split s and the overlay o applied. Either s or o may

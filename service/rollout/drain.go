@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -41,6 +42,8 @@ type DrainTarget struct {
 	// MayWrite reports whether the user may register instances of a service. Other services are
 	// neither changed nor reported.
 	MayWrite func(naming.Key) bool
+
+	kept []KeptDrain // the stored drains whose effect the request waits for; nil in an ordinary drain
 }
 
 // DrainRequest specifies an address drain.
@@ -62,6 +65,7 @@ type DrainedService struct {
 // DrainResult describes a completed address drain, or its undo.
 type DrainResult struct {
 	Services []DrainedService  `json:"services"`
+	Expires  int64             `json:"expires,omitempty"` // when an ordinary drain ends at the latest, in Unix milliseconds
 	Warnings []service.Warning `json:"warnings,omitempty"`
 }
 
@@ -109,27 +113,40 @@ func sortedKeys(keys []naming.Key) []naming.Key {
 	return slices.Compact(keys)
 }
 
-// findServices returns the services in which the target has drainable instances, and a warning if
-// it has other instances. A missing permission looks the same as a missing instance.
-func (s *Service) findServices(t *DrainTarget) (keys []naming.Key, skipped *service.Warning, err error) {
-	var others []naming.Key
+// scanServices returns the services that the user may write and in which the target has drainable
+// instances, and those in which it has other instances.
+func (s *Service) scanServices(t *DrainTarget) (keys, others []naming.Key) {
 	for _, h := range t.hosts() {
 		drainable, rest := s.o.Naming.ServicesAt(h, func(k naming.Key) bool { return t.Namespace == "" || k.Namespace == t.Namespace })
 		keys, others = append(keys, drainable...), append(others, rest...)
 	}
 	denied := func(k naming.Key) bool { return !t.MayWrite(k) }
-	keys, others = slices.DeleteFunc(sortedKeys(keys), denied), slices.DeleteFunc(sortedKeys(others), denied)
+	return slices.DeleteFunc(sortedKeys(keys), denied), slices.DeleteFunc(sortedKeys(others), denied)
+}
+
+func tooManyServicesError() error {
+	return service.Errorf(service.TooLarge, "a drain is limited to %d services; select one namespace or port", maxDrainServices)
+}
+
+func tooManyDrainsError() error {
+	return service.Errorf(service.TooMany, "a node is limited to %d concurrent drains; try again", maxDrains)
+}
+
+// findServices returns the services in which the target has drainable instances, and a warning if
+// it has other instances. A missing permission looks the same as a missing instance.
+func (s *Service) findServices(t *DrainTarget) (keys []naming.Key, skipped *service.Warning, err error) {
+	keys, others := s.scanServices(t)
 	if len(others) > 0 {
 		names := formatServices(others)
 		skipped = &service.Warning{
 			Key:     "drain_skipped",
-			Message: "persistent and replicated instances are not drained (in " + names + "); disable them, or use a drain plan",
+			Message: "persistent and replicated instances are not drained (in " + names + "); use a kept drain or a drain plan",
 			Params:  map[string]string{"services": names},
 		}
 	}
 	switch {
 	case len(keys) > maxDrainServices:
-		err = service.Errorf(service.TooLarge, "a drain is limited to %d services; select one namespace or port", maxDrainServices)
+		err = tooManyServicesError()
 	case len(keys) > 0: // there is something to drain
 	case skipped != nil:
 		err = service.Errorf(service.BadParam, "%s", skipped.Message)
@@ -148,11 +165,37 @@ func formatServices(keys []naming.Key) string {
 }
 
 func newDrainResult(keys []naming.Key, skipped *service.Warning) DrainResult {
-	r := DrainResult{Warnings: nonNilWarnings(skipped)}
+	return DrainResult{Services: drainedServices(keys), Warnings: nonNilWarnings(skipped)}
+}
+
+func drainedServices(keys []naming.Key) []DrainedService {
+	all := []DrainedService{}
 	for _, k := range sortedKeys(keys) {
-		r.Services = append(r.Services, DrainedService{k.Namespace, k.Group, k.Service})
+		all = append(all, DrainedService{k.Namespace, k.Group, k.Service})
 	}
-	return r
+	return all
+}
+
+// PreviewDrain returns the services that DrainAddress would cover, and a warning if it would have to
+// wait for a replacement. It changes nothing.
+func (s *Service) PreviewDrain(ctx context.Context, t DrainTarget) (DrainResult, error) {
+	if err := t.validate(); err != nil {
+		return DrainResult{}, err
+	}
+	keys, skipped, err := s.findServices(&t)
+	if err != nil {
+		return DrainResult{}, err
+	}
+	d, result := &addressDrain{s: s, hosts: t.hosts()}, newDrainResult(keys, skipped)
+	last := slices.DeleteFunc(keysWithImpact(d.impacts(ctx, keys), impactOutage), d.isDrained)
+	if len(last) > 0 {
+		names := formatServices(last)
+		result.Warnings = append(result.Warnings, service.Warning{
+			Key: "drain_last", Params: map[string]string{"services": names},
+			Message: t.IP + " cannot be drained now, because no other instance can take over in " + names + "; start one in the same cluster, or force the drain",
+		})
+	}
+	return result, nil
 }
 
 // DrainAddress disables the ephemeral instances of a process in all its services, waits until the
@@ -171,7 +214,7 @@ func (s *Service) DrainAddress(ctx context.Context, r DrainRequest) (DrainResult
 	}
 	defer s.drains.Add(-1)
 	if s.drains.Add(1) > maxDrains {
-		return DrainResult{}, service.Errorf(service.TooMany, "a node is limited to %d concurrent drains; try again", maxDrains)
+		return DrainResult{}, tooManyDrainsError()
 	}
 	keys, skipped, err := s.findServices(&r.DrainTarget)
 	if err != nil {
@@ -180,9 +223,22 @@ func (s *Service) DrainAddress(ctx context.Context, r DrainRequest) (DrainResult
 	d := &addressDrain{s: s, r: r, hosts: r.hosts(), services: map[naming.Key]*serviceDrain{}}
 	d.addServices(keys)
 	defer func() { d.send(context.WithoutCancel(ctx), drainEnd) }()
-	timeout := time.NewTimer(time.Duration(r.Timeout) * time.Second)
+	result, err := d.run(ctx, skipped)
+	if err == nil {
+		result.Expires = time.Now().Add(naming.DrainTTL).UnixMilli()
+		result.Warnings = append(result.Warnings, s.keptWarnings(&r.DrainTarget, keys)...)
+	}
+	return result, err
+}
+
+// run performs rounds until the drain has finished or failed.
+func (d *addressDrain) run(ctx context.Context, skipped *service.Warning) (DrainResult, error) {
+	timeout := time.NewTimer(time.Duration(d.r.Timeout) * time.Second)
 	defer timeout.Stop()
 	for {
+		if !d.s.areKept(d.r.kept) {
+			return DrainResult{}, service.Errorf(service.Conflict, "another request has ended the kept drain of %s; the change history shows who sent it", d.r.IP)
+		}
 		delay, done := d.advance(ctx)
 		d.checkLosses(ctx)
 		if done {
@@ -200,7 +256,7 @@ func (s *Service) DrainAddress(ctx context.Context, r DrainRequest) (DrainResult
 	}
 }
 
-// UndrainAddress restores the instances that DrainAddress has drained.
+// UndrainAddress restores the instances that DrainAddress has drained. It does not end a kept drain.
 func (s *Service) UndrainAddress(ctx context.Context, t DrainTarget) (DrainResult, error) {
 	if err := t.validate(); err != nil {
 		return DrainResult{}, err
@@ -217,7 +273,8 @@ func (s *Service) UndrainAddress(ctx context.Context, t DrainTarget) (DrainResul
 		return DrainResult{}, service.Errorf(service.Unavailable, "some instances may still be drained, because a node did not respond; try again")
 	}
 	s.onDrain(ctx, changes)
-	return newDrainResult(keys, nil), nil
+	catchUp(ctx, s.kept, doctable.Key{})
+	return DrainResult{Services: drainedServices(keys), Warnings: s.keptWarnings(&t, keys)}, nil
 }
 
 // drainStage is the progress of an addressDrain.
@@ -230,7 +287,7 @@ const (
 	stageSettling                     // waiting for the grace period
 )
 
-// addressDrain is the state of one DrainAddress call.
+// addressDrain is the state of one DrainAddress or KeepDrain call.
 type addressDrain struct {
 	s *Service
 	r DrainRequest
@@ -277,6 +334,9 @@ func (d *addressDrain) advance(ctx context.Context) (delay time.Duration, done b
 	if remaining := time.Until(d.graceEnd); remaining > 0 {
 		return min(remaining, leaseRenewalInterval), false
 	}
+	if d.r.kept != nil { // a service that the process has joined never listed it
+		return 0, true
+	}
 	keys, _, _ := d.s.findServices(&d.r.DrainTarget) // the process may have joined services, or left all of them
 	return 0, !d.addServices(keys)
 }
@@ -313,6 +373,9 @@ func (d *addressDrain) timeoutError() error {
 		reason = "subscriptions without an acknowledgment: " + strconv.Itoa(d.status.Pending)
 	default:
 		reason = "the change has not reached all nodes"
+	}
+	if d.r.kept != nil {
+		reason += "; the kept drain remains in effect"
 	}
 	return service.Errorf(service.Conflict, "timed out after %d seconds, so callers may still use %s: %s", d.r.Timeout, d.r.IP, reason)
 }

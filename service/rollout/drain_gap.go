@@ -67,6 +67,16 @@ const (
 	impactOutage            // the service, or a subscriber on some node, has no serving instance
 )
 
+// keysWithImpact returns the sorted services that have the given impact.
+func keysWithImpact(impacts map[naming.Key]gapImpact, want gapImpact) (keys []naming.Key) {
+	for k, impact := range impacts {
+		if impact == want {
+			keys = append(keys, k)
+		}
+	}
+	return sortedKeys(keys)
+}
+
 // queryImpact evaluates gaps with at most one request to each node. It ignores the subscribers of
 // older nodes that lack the request, so that drains still finish during an upgrade.
 func (s *Service) queryImpact(ctx context.Context, gaps ...gap) map[naming.Key]gapImpact {

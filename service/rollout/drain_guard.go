@@ -49,9 +49,27 @@ func (d *addressDrain) keysIn(phases ...servicePhase) (keys []naming.Key) {
 func (d *addressDrain) active() []naming.Key { return d.keysIn(phaseDraining, phaseForced) }
 func (d *addressDrain) held() []naming.Key   { return d.keysIn(phaseHeld, phaseRestoring) }
 
-// selects reports whether the drain applies to an instance.
+func (d *addressDrain) isAtAddress(in *naming.Instance) bool {
+	return slices.ContainsFunc(d.hosts, func(h naming.Host) bool { return h.Has(in) })
+}
+
+// selects reports whether an ordinary drain decides if callers get an instance.
 func (d *addressDrain) selects(in *naming.Instance) bool {
-	return slices.ContainsFunc(d.hosts, func(h naming.Host) bool { return h.Has(in) }) && in.Drainable()
+	return d.isAtAddress(in) && in.Drainable() && !in.Kept()
+}
+
+// isDrained reports whether the drain selects instances of k, and all of them are drained.
+func (d *addressDrain) isDrained(k naming.Key) bool {
+	return d.hasInstance(k, true) && !d.hasInstance(k, false)
+}
+
+// impacts returns the effect of the drain on the callers of each service.
+func (d *addressDrain) impacts(ctx context.Context, keys []naming.Key) map[naming.Key]gapImpact {
+	n, gaps := d.s.o.Naming, make([]gap, len(keys))
+	for i, k := range keys {
+		gaps[i] = findGap(n.View(k), d.selects, func() *naming.View { return n.UndrainedView(k, d.selects) })
+	}
+	return d.s.queryImpact(ctx, gaps...)
 }
 
 // hasInstance reports whether the drain selects an instance of k with the given drain state.
@@ -62,12 +80,8 @@ func (d *addressDrain) hasInstance(k naming.Key, drained bool) bool {
 // checkReplacements decides in which services the instances are drained during this round. A
 // service stays in its phase while the impact is unknown.
 func (d *addressDrain) checkReplacements(ctx context.Context) {
-	n, keys := d.s.o.Naming, d.keysIn(phaseHeld, phaseDraining)
-	gaps := make([]gap, len(keys))
-	for i, k := range keys {
-		gaps[i] = findGap(n.View(k), d.selects, func() *naming.View { return n.UndrainedView(k, d.selects) })
-	}
-	impacts := d.s.queryImpact(ctx, gaps...)
+	keys := d.keysIn(phaseHeld, phaseDraining)
+	impacts := d.impacts(ctx, keys)
 	for _, k := range keys {
 		switch x, impact := d.services[k], impacts[k]; {
 		case x.phase == phaseDraining && impact == impactOutage:
@@ -75,7 +89,7 @@ func (d *addressDrain) checkReplacements(ctx context.Context) {
 		case x.phase == phaseDraining, time.Now().Before(x.retryAt):
 		case impact == impactNone:
 			x.phase, d.stage = phaseDraining, stageDisabling
-		case impact == impactOutage && d.hasInstance(k, true) && !d.hasInstance(k, false): // drained by another request, perhaps with force
+		case impact == impactOutage && d.isDrained(k): // drained by another request, perhaps with force
 			x.phase, d.stage = phaseForced, stageDisabling
 		}
 	}

@@ -35,7 +35,7 @@ func (d *addressDrain) pendingChange(k naming.Key, undo bool) DrainChange {
 // checkLosses finds the services that a forced drain has left with little or no capacity. It checks
 // the result instead of a prediction, because simultaneous drains can cause a loss together.
 func (d *addressDrain) checkLosses(ctx context.Context) {
-	if !d.r.Force || d.stage == stageSettling {
+	if !d.r.Force || d.r.kept != nil || d.stage == stageSettling {
 		return
 	}
 	var changes []DrainChange

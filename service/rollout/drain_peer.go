@@ -28,6 +28,7 @@ type drainMessage struct {
 	Host   naming.Host
 	Keys   []naming.Key
 	User   string
+	Kept   bool `json:",omitempty"` // a kept drain disables the instances, so the message must not drain them
 }
 
 // drainStatus is the response of one node to a drainMessage, or the sum for all nodes.
@@ -46,7 +47,7 @@ func (s *Service) queryDrain(ctx context.Context, t *DrainTarget, action string,
 	all := make([]drainStatus, len(hosts))
 	var wg sync.WaitGroup
 	for i, h := range hosts {
-		wg.Go(func() { all[i] = s.broadcastDrain(ctx, drainMessage{action, h, keys, t.User}) })
+		wg.Go(func() { all[i] = s.broadcastDrain(ctx, drainMessage{action, h, keys, t.User, t.kept != nil}) })
 	}
 	wg.Wait()
 	for _, x := range all {
@@ -70,7 +71,12 @@ func (s *Service) broadcastDrain(ctx context.Context, m drainMessage) drainStatu
 }
 
 func (s *Service) localDrain(m drainMessage) (status drainStatus) {
-	isListed := func(in *naming.Instance) bool { return m.Host.Has(in) && in.Drainable() && !in.Drained() }
+	isListed := func(in *naming.Instance) bool {
+		if m.Kept {
+			return m.Host.Has(in) && !in.Kept()
+		}
+		return m.Host.Has(in) && in.Drainable() && !in.Drained()
+	}
 	for _, k := range m.Keys {
 		switch m.Action {
 		case drainEnd:
@@ -87,7 +93,9 @@ func (s *Service) localDrain(m drainMessage) (status drainStatus) {
 			if slices.ContainsFunc(s.o.Naming.View(k).Instances, isListed) {
 				status.Listed++
 			}
-			s.o.Naming.Drain(k, m.Host, m.User)
+			if !m.Kept {
+				s.o.Naming.Drain(k, m.Host, m.User)
+			}
 		}
 	}
 	return status

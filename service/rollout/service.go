@@ -46,8 +46,9 @@ type Service struct {
 	o      Options
 	plans  tables.Table[[]Plan] // each service's plans, newest first
 	splits tables.Table[Split]
+	kept   tables.Table[keptRecord]
 	wake   service.Signal
-	drains atomic.Int64 // the number of DrainAddress calls in progress
+	drains atomic.Int64 // the number of address drains in progress
 
 	onDrain func(context.Context, []DrainChange)
 }
@@ -73,15 +74,18 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if err = s.openKeptDrains(ctx); err != nil {
+		return nil, err
+	}
 	s.plans, err = doctable.Open(ctx, doctable.Store(o.Store), doctable.Kind{
 		Name: "plans", Plural: "services with rollout plans", Of: doctable.OfService, Limit: 2000, Total: 20_000, EndsWithService: true,
 	}, doctable.Hooks[[]Plan]{Changed: func(doctable.Key, *[]Plan) { s.wake.Notify() }})
 	return s, err
 }
 
-// Reload reloads the plans and splits from the database.
+// Reload reloads the plans, splits and kept drains from the database.
 func (s *Service) Reload(ctx context.Context) error {
-	return errors.Join(s.splits.Reload(ctx), s.plans.Reload(ctx))
+	return errors.Join(s.splits.Reload(ctx), s.plans.Reload(ctx), s.kept.Reload(ctx))
 }
 
 // catchUp waits briefly for the acknowledged writes to a record, and reports whether this node has them.

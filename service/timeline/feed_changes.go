@@ -33,7 +33,7 @@ func changeKind(e *Event) string {
 		return "instances"
 	case kindService, kindCluster, "card", "objective":
 		return "services"
-	case "split", "plans", "intentions":
+	case "split", "plans", "intentions", "kept drain":
 		return "traffic"
 	case "draft", "reviewed namespace":
 		return "approvals"

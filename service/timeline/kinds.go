@@ -13,6 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/rollout"
 )
 
 // subjectKind defines how to read and write the subjects of one kind, and which permission guards
@@ -104,6 +106,8 @@ func (s *Service) resource(x *Subject) auth.Resource {
 	switch t := s.o.Records.Find(x.Kind); {
 	case t != nil && t.Kind().Resource != "":
 		return auth.Resource{Fixed: t.Kind().Resource}
+	case x.Kind == rollout.KeptDrainKind:
+		return naming.Key{Namespace: x.Namespace}.Resource()
 	case t != nil && t.Kind().Of == doctable.OfService:
 		return serviceResource(x)
 	case x.Namespace != "" && (t == nil || !t.Kind().Secret): // requires access to all configs of the namespace, because a change request names configs

@@ -245,3 +245,27 @@ test('editing the weight of a drained instance does not disable it', { skip }, a
   assert.deepEqual((await instances('leaving')).map((one) => one.weight), [3]);
   await done(page);
 });
+
+test('a kept drain is started, stays visible without an instance, and is ended', { skip }, async () => {
+  await on.to.register('serviced', '10.0.9.9', 80, lasting);
+  const page = await on.open({ allow: [/^409 POST .*governance\/drain$/] });
+  await page.goto(at('/ns/public/services/DEFAULT_GROUP/serviced?tab=instances'));
+  const [row, dialog, drains] = [page.getByRole('row', { name: /10\.0\.9\.9:80/ }), page.getByRole('dialog'), page.getByRole('region', { name: 'Kept drains' })];
+  await row.getByRole('checkbox').click();
+  await page.getByRole('button', { name: 'Drain for maintenance' }).click();
+  await dialog.getByRole('button', { name: 'Drain', exact: true }).click();
+  await dialog.getByText('No other instance can take over in serviced').waitFor();
+  await dialog.getByLabel('Drain anyway').click();
+  await dialog.getByRole('button', { name: 'Drain', exact: true }).click();
+  await row.getByText('In maintenance').waitFor();
+  assert.deepEqual(await instances('serviced'), []);
+  await on.to.delete('v1/ns/instance', { serviceName: 'serviced', ip: '10.0.9.9', port: 80 });
+  await page.goto(at('/ns/public/instances'));
+  await drains.getByText('No instance is registered now').waitFor();
+  await drains.getByRole('button', { name: 'End drain' }).click();
+  await dialog.getByRole('button', { name: 'End drain' }).click();
+  await drains.waitFor({ state: 'detached' });
+  await on.to.register('serviced', '10.0.9.9', 80, lasting);
+  assert.equal((await instances('serviced')).length, 1);
+  await done(page);
+});

@@ -84,6 +84,7 @@ func TestDrainRecipes(t *testing.T) {
 	registerLongLived(t, admin, "orders", leavingIP)
 	expect(curl+" -d grace=0 -d timeout=1", 22, "409")
 	expect(command+" --grace 0s --wait 2s --timeout 1500ms", 7, "timed out after 2 seconds")
+	expect(command+" --grace 0s --wait 1s", 7, "no other instance can take over in orders")
 	expect(command+":http", 2, "invalid port")
 	expect(command+":", 2, "invalid port")
 	expect(command+":80,", 2, "invalid port")
@@ -145,6 +146,48 @@ func TestForcedDrainIsExplained(t *testing.T) {
 	})
 	run(undo)
 	awaitListed(t, admin, "orders", leavingIP)
+}
+
+func TestKeptDrainCommands(t *testing.T) {
+	t.Parallel()
+	d := newAuthWorkspace(t)
+	admin, err := client.New(client.Options{Server: d.server.URL(""), User: "nacos", Password: password})
+	must(t, err)
+	env := []string{"PHAROS_SERVER=" + d.server.URL(""), "PHAROS_USER=nacos", "PHAROS_PASSWORD=" + password}
+	expect := func(line string, exitCode int, text string) string {
+		t.Helper()
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", line)
+		cmd.Env = append(d.env(), env...)
+		out, _ := cmd.CombinedOutput() // the exit code reports any error
+		if got := cmd.ProcessState.ExitCode(); got != exitCode || !strings.Contains(string(out), text) {
+			t.Errorf("$ %s\nexit code %d: %s\nwant exit code %d with %q", line, got, out, exitCode, text)
+		}
+		return string(out)
+	}
+	const drain, undo = "pharos instance drain " + leavingIP, "pharos instance drain " + leavingIP + " --undo -n public"
+	token := regexp.MustCompile(`(?m)^\S{30,}$`).FindString(expect("pharos token create orders ':DEFAULT_GROUP:discovery/*=rw'", 0, ""))
+	asApp := "PHAROS_USER=orders PHAROS_PASSWORD=" + token + " "
+
+	registerLongLived(t, admin, "orders", leavingIP)
+	expect(drain+" --keep", 7, "no other instance can take over in orders")
+	registerLongLived(t, admin, "orders", stayingIP)
+	expect(asApp+drain+" --grace 0s", 0, "The drain expires at 2")
+	expect(asApp+drain+" --grace 0s --keep", 5, "public:*:naming/*")
+	expect(drain+" --grace 0s --keep", 0, undo)
+	expect(asApp+drain+" --grace 0s", 0, "because of a kept drain")
+	expect(asApp+undo, 5, "public:*:naming/*")
+	awaitListed(t, admin, "orders", stayingIP)
+	expect("pharos instance list orders", 0, undo)
+	expect("pharos explain instance orders "+leavingIP+":80", 7, undo)
+	expect(undo, 0, "restored")
+	awaitListed(t, admin, "orders", leavingIP, stayingIP)
+	expect("pharos changes", 0, "started a kept drain of "+leavingIP)
+	expect("pharos changes", 0, "ended the kept drain of "+leavingIP)
+
+	expect("pharos instance drain [::1]:80 --keep --force --grace 0s", 0, "drained")
+	expect("pharos instance drains -A", 0, "[::1]:80")
+	expect("pharos instance drain ::1 --undo", 0, "restored")
+	expect("pharos instance drain ::1 --undo", 3, "no instance at")
 }
 
 // A node of 0.3.0 stops listing a drained instance, but cannot confirm the drain.

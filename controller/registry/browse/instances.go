@@ -28,6 +28,7 @@ type instanceLine struct {
 	ID        *string          `json:"instanceId"`
 	Healthy   bool             `json:"healthy"`
 	Enabled   bool             `json:"enabled"`
+	Kept      bool             `json:"kept,omitempty"` // disabled by a kept drain
 	Weight    service.Double   `json:"weight"`
 	Effective *float64         `json:"effectiveWeight,omitempty"` // weight sent to callers during a rollout
 	Ephemeral bool             `json:"ephemeral"`
@@ -61,7 +62,7 @@ func newInstanceLine(k naming.Key, d *naming.Detail) instanceLine {
 	in := d.Shown
 	l := instanceLine{
 		Namespace: k.Namespace, Group: k.Group, Service: k.Service, Cluster: in.Cluster, IP: in.IP, Port: in.Port, ID: dialect.InstanceID(in, k),
-		Healthy: in.Healthy, Enabled: in.Enabled, Weight: service.Double(in.Weight), Ephemeral: in.Ephemeral, Metadata: dialect.Metadata(in.Metadata),
+		Healthy: in.Healthy, Enabled: in.Enabled, Kept: in.Kept(), Weight: service.Double(in.Weight), Ephemeral: in.Ephemeral, Metadata: dialect.Metadata(in.Metadata),
 		Client: d.ClientID, Beat: d.Heard, Operator: operatorSet{Metadata: []string{}},
 		Sent: sentValues{service.Double(d.Sent.Weight), d.Sent.Enabled, dialect.Metadata(d.Sent.Metadata)}, key: k,
 	}

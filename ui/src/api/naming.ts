@@ -135,6 +135,8 @@ export interface InstanceRow {
   instanceId: string;
   healthy: boolean;
   enabled: boolean;
+  /** A kept drain disables the instance. */
+  kept?: boolean;
   weight: number;
   /** The weight that callers receive, if a rollout overrides it. */
   effectiveWeight?: number;

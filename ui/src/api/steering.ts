@@ -1,5 +1,5 @@
 import type { CardRef, Coverage, Edge, Party } from './cards';
-import { del, get, put, type Params } from './http';
+import { del, get, post, put, type Params } from './http';
 import type { Warning, Write } from './preview';
 import type { Answering, Page } from './types';
 
@@ -70,6 +70,19 @@ export interface Denial {
   lastSeen: number;
 }
 
+/** A drain of an address that lasts until it is ended. */
+export interface KeptDrain {
+  namespaceId: string;
+  address: string;
+  ip: string;
+  /** 0 means all ports. */
+  port: number;
+  author: string;
+  started: number;
+  /** The services that have an instance at the address now. */
+  services: { groupName: string; serviceName: string }[];
+}
+
 const root = 'v3/admin/governance';
 
 export const steeringKeys = { all: ['steering'] as const, of: (what: string, asked: Params) => ['steering', what, asked] as const };
@@ -78,6 +91,9 @@ export const listPlans = (ref: CardRef) => get<Plan[]>(`${root}/plan/list`, ref)
 export const previewPlan = (asked: Params) => get<Plan>(`${root}/plan/preview`, asked);
 export const startPlan = (params: Params): Write => ({ method: 'POST', path: `${root}/plan`, params });
 export const undoPlan = (params: Params): Write => ({ method: 'POST', path: `${root}/plan/undo`, params });
+export const listKeptDrains = (asked: Params) => get<KeptDrain[]>(`${root}/drain/list`, asked);
+export const startKeptDrain = (asked: Params) => post(`${root}/drain`, asked);
+export const endKeptDrain = (asked: Params) => del(`${root}/drain`, asked);
 export const getIntentions = (ref: CardRef) => get<Intentions>(`${root}/intention`, ref);
 export const saveIntentions = (asked: Params) => put(`${root}/intention`, asked);
 export const deleteIntentions = (asked: Params) => del(`${root}/intention`, asked);

@@ -18,7 +18,7 @@ const families = {
   configs: 'config',
   instances: 'instance,health',
   services: 'service,cluster,card,objective',
-  traffic: 'intentions,plans,split',
+  traffic: 'intentions,plans,split,kept drain',
   approvals: 'draft,reviewed namespace',
   dns: 'zone',
   access: 'user,password,role,permission,namespace,protection',

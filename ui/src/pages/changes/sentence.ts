@@ -141,6 +141,7 @@ const tellers: Record<string, Teller> = {
       .map(({ field }) => field)
       .join() === 'protected' && (event.after?.protected ? words.did.protect : words.did.unprotect)(namespaceName(event.subject.namespaceId, words)),
   password: (_, words, name) => words.did.password(name),
+  'kept drain': ({ action }, words, name) => (action === 'delete' ? words.did.endKeptDrain : words.did.keepDrain)(name),
   plans: plan,
   split,
   draft: request,

@@ -1,4 +1,4 @@
-import { Power, PowerOff, RotateCcw, Scale, ServerOff, Unplug } from 'lucide-react';
+import { Power, PowerOff, RotateCcw, Scale, ServerOff, Unplug, Wrench } from 'lucide-react';
 import { useState } from 'react';
 import type { InstanceRow } from '../../api/naming';
 import { useTyped } from '../../app/query';
@@ -6,11 +6,12 @@ import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Field, Input } from '../../ui/field';
 import { PlanDialog } from '../bulk/plan';
+import { KeepForm } from './keptdrains';
 
 type InstanceAct = 'enable' | 'disable' | 'weight' | 'reset' | 'deregister';
 
 /** A bulk action on the given instances, or a request to disable all instances on a host. */
-export type InstanceAsk = { act: InstanceAct; rows: InstanceRow[] } | { host: string };
+export type InstanceAsk = { act: InstanceAct | 'keep'; rows: InstanceRow[] } | { host: string };
 
 interface AskProps {
   ns: string;
@@ -55,6 +56,11 @@ export function InstanceActs({ ns, ask, onClose, onDone }: AskProps) {
     );
   }
   const { act, rows } = ask;
+  if (act === 'keep') {
+    const { ip, port } = rows[0]!;
+    const address = rows.some((row) => row.port !== port) ? ip : `${ip.includes(':') && !ip.startsWith('[') ? `[${ip}]` : ip}:${port}`;
+    return <KeepForm ns={ns} address={address} onClose={onClose} onDone={onDone} />;
+  }
   const weighs = act === 'weight';
   const bad = weighs && !(Number(typed) >= 0 && Number(typed) <= 10_000 && typed !== '');
   return (
@@ -111,6 +117,11 @@ export function InstanceBar({ rows, onAsk }: { rows: InstanceRow[]; onAsk: (ask:
           {t.instances.acts[act]}
         </Button>
       ))}
+      {hosts.size === 1 && (
+        <Button icon={Wrench} why={why} onClick={() => onAsk({ act: 'keep', rows })}>
+          {t.instances.kept.start}
+        </Button>
+      )}
       {hosts.size === 1 && (
         <Button icon={ServerOff} why={why} onClick={() => onAsk({ host: rows[0]!.ip })}>
           {t.bulk.host(rows[0]!.ip)}

@@ -23,6 +23,7 @@ import { WhyInstance } from '../why/why';
 import { InstanceActs, InstanceBar, type InstanceAsk } from './instancebar';
 import { InstanceForm } from './instanceform';
 import { useInstanceWrite } from './instancewrite';
+import { KeptDrains } from './keptdrains';
 
 const instanceKey = (row: InstanceRow) => `${row.groupName}/${row.serviceName}/${row.clusterName}/${row.ip}:${row.port}/${row.ephemeral}`;
 
@@ -38,7 +39,7 @@ function OnOff({ row }: { row: InstanceRow }) {
   };
   return (
     <>
-      <Switch checked={row.enabled} disabled={change.busy || !row.may.includes('w')} onChange={toggle} label={t.instances.onOff(address(row))} />
+      <Switch checked={row.enabled} disabled={change.busy || row.kept || !row.may.includes('w')} onChange={toggle} label={t.instances.onOff(address(row))} />
       {change.dialog}
     </>
   );
@@ -47,7 +48,7 @@ function OnOff({ row }: { row: InstanceRow }) {
 // Shows an instance's state and, if it is unhealthy, the cause.
 function InstanceState({ row }: { row: InstanceRow }) {
   const t = useT();
-  const excluded = row.enabled ? row.weight <= 0 && t.instances.zeroWeight : t.instances.off;
+  const excluded = row.enabled ? row.weight <= 0 && t.instances.zeroWeight : row.kept ? t.instances.kept.state : t.instances.off;
   const state = (
     <span className="flex flex-wrap items-center gap-x-2.5">
       {!row.healthy && <State level="bad">{t.instances.unhealthy}</State>}
@@ -217,6 +218,7 @@ export function InstanceTable({ ns, of, clusters = [] }: Props) {
   const names = ['q', 'meta', 'cluster', 'health', 'enabled'];
   return (
     <>
+      <KeptDrains ns={asked.namespaceId} of={of} />
       <div className="flex flex-wrap items-center gap-2 gutter border-b border-line py-3">
         <SearchInput data-filter label={of ? t.instances.findAddress : t.instances.find} value={q} onChange={setQ} className="w-full sm:w-64" />
         <SearchInput label={t.services.findMeta} value={meta} onChange={setMeta} className="w-full sm:w-52" />
