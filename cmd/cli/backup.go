@@ -44,7 +44,7 @@ func backupCommands() []*Command {
 		{
 			Name: "backup restore", Args: "[NAME]", Summary: "Restore a namespace, config or service from a backup", Run: restoreBackup,
 			Flags: combineFlags(past, yesFlag, changeRequestFlags, func(f *flag.FlagSet) {
-				f.Bool("prune", false, "also delete items that were created after the restore point")
+				f.Bool("prune", false, "also delete items that were created after the restore point, except Dubbo metadata and MCP servers")
 				f.Bool("dry-run", false, "print the changes without restoring; exit code 7 if there are changes")
 			}),
 		},
@@ -202,7 +202,11 @@ func restoreBackup(ctx context.Context, c *Call) error {
 	if len(all) == 0 && p.Group != "" {
 		return Exitf(ExitNotFound, "no config or service has this group and name, either now or at the restore point")
 	}
-	prune := Flag[bool](c, "prune")
+	prune, listed := Flag[bool](c, "prune"), len(all)
+	all = slices.DeleteFunc(all, func(e client.PastEntry) bool { return e.SelfPublished })
+	if prune && len(all) < listed {
+		c.Notef(`Not deleted: %s that applications publish by themselves, such as Dubbo metadata; use "pharos config delete" for those.`, pluralize(int64(listed-len(all)), "config"))
+	}
 	if !prune && slices.ContainsFunc(all, func(e client.PastEntry) bool { return e.Since == "added" }) {
 		c.Notef("Items created after the restore point are kept; add --prune to delete them.")
 	}

@@ -32,9 +32,9 @@ func draftCommands() []*Command {
 		{Name: "change-request approve", Args: "ID", Summary: "Approve and publish another user's change request", Run: approveDraft, Flags: combineFlags(comment, yesFlag)},
 		{Name: "change-request reject", Args: "ID", Summary: "Reject another user's change request", Run: decisionHandler("reject", "rejected"), Flags: comment},
 		{Name: "change-request withdraw", Args: "ID", Summary: "Withdraw your own change request", Run: decisionHandler("withdraw", "withdrawn"), Flags: comment},
-		{Name: "change-request require", Args: "NAMESPACE", Summary: "Require approval in a namespace, replacing its approvers and exemptions", Run: setApprovalPolicy, Flags: func(f *flag.FlagSet) {
-			f.String("approvers", "", "comma-separated `names` of the users, groups (GROUP_name) and teams (team:name) that can approve (default: everyone with write permission)")
-			f.String("exempt", "", "comma-separated GROUP/NAME `patterns` of configs that need no approval; the keyword dubbo exempts Dubbo metadata, and mcp exempts MCP servers")
+		{Name: "change-request require", Args: "NAMESPACE", Summary: "Require approval in a namespace; omitted flags keep their current values", Run: setApprovalPolicy, Flags: func(f *flag.FlagSet) {
+			f.String("approvers", "", "comma-separated `names` of the users, groups (GROUP_name) and teams (team:name) that can approve; an empty value, the default for a new policy, allows everyone with write permission")
+			f.String("exempt", "", "comma-separated GROUP/NAME `patterns` of configs that need no approval; the keyword dubbo exempts Dubbo metadata, and mcp exempts MCP servers; an empty value exempts none")
 		}},
 		{Name: "change-request lift", Args: "NAMESPACE", Summary: "Stop requiring approval in a namespace", Run: removeApprovalPolicy},
 		{Name: "change-request policies", Summary: "List the namespaces that require approval", Run: listApprovalPolicies},
@@ -249,45 +249,25 @@ func setApprovalPolicy(ctx context.Context, c *Call) error {
 	if err := checkNamespaceExists(ctx, c, c.Args[0]); err != nil {
 		return err
 	}
-	previous, _ := c.Client.Drafts().Policies(ctx) // only for a warning
-	warnings, err := c.Client.Drafts().RequireWithWarnings(ctx, client.ReviewPolicy{
-		Namespace: c.Args[0], Approvers: strings.Split(Flag[string](c, "approvers"), ","), Exempt: strings.Split(Flag[string](c, "exempt"), ","),
-	})
+	list := func(name string) []string {
+		if !c.flagGiven(name) {
+			return nil
+		}
+		return strings.Split(Flag[string](c, name), ",")
+	}
+	warnings, err := c.Client.Drafts().RequireWithWarnings(ctx, client.ReviewPolicy{Namespace: c.Args[0], Approvers: list("approvers"), Exempt: list("exempt")})
 	printWarnings(c, warnings)
 	if err != nil {
 		return err
 	}
 	c.Notef("namespace %q now requires approval", c.Args[0])
-	namespace := cmp.Or(c.Args[0], publicNamespace)
-	noteParticipants(ctx, c, namespace)
-	for _, p := range previous {
-		if p.Namespace == namespace {
-			warnOfDroppedLists(c, p)
+	saved, _ := c.Client.Drafts().Policies(ctx) // only for a note
+	for _, p := range saved {
+		if p.Namespace == cmp.Or(c.Args[0], publicNamespace) {
+			noteParticipants(ctx, c, p)
 		}
 	}
 	return nil
-}
-
-// warnOfDroppedLists warns if an omitted flag has emptied a list of the replaced policy, and prints
-// the command that also keeps that list.
-func warnOfDroppedLists(c *Call, old client.ReviewPolicy) {
-	var dropped []string
-	argument := func(name string, previous []string) string {
-		value := Flag[string](c, name)
-		if !c.flagGiven(name) && len(previous) > 0 {
-			value = strings.Join(previous, ",")
-			dropped = append(dropped, fmt.Sprintf("--%s %q", name, value))
-		}
-		if value == "" {
-			return ""
-		}
-		return " --" + name + " " + service.ShellWord(value, strings.ToUpper(name))
-	}
-	flags := argument("approvers", old.Approvers) + argument("exempt", old.Exempt) + serverFlags(c)
-	if len(dropped) > 0 {
-		c.Notef("Warning: this replaced the whole policy, and dropped %s. To add the entries back, run:", strings.Join(dropped, " and "))
-		c.Notef("  pharos change-request require %s%s", service.ShellWord(old.Namespace, "NAMESPACE"), flags)
-	}
 }
 
 type participantList struct {
@@ -324,8 +304,8 @@ func warnOfMissingApprovers(ctx context.Context, c *Call) {
 }
 
 // noteParticipants prints who can submit and approve under the policy that the command has saved.
-func noteParticipants(ctx context.Context, c *Call, namespace string) {
-	all, err := fetchParticipants(ctx, c, namespace, Flag[string](c, "approvers"))
+func noteParticipants(ctx context.Context, c *Call, policy client.ReviewPolicy) {
+	all, err := fetchParticipants(ctx, c, policy.Namespace, strings.Join(policy.Approvers, ","))
 	if err != nil {
 		return
 	}

@@ -111,16 +111,6 @@ func requirePreview(c *Call, option string, write writeFunc) (*service.Preview, 
 	return p, err
 }
 
-// previewAndWrite prints the warnings of a write, and applies it only if requirePreview succeeded.
-func previewAndWrite(c *Call, option string, write writeFunc) error {
-	p, err := requirePreview(c, option, write)
-	if err != nil {
-		return err
-	}
-	noteWarnings(c, p)
-	return write(writeOptions(c))
-}
-
 // hasAllDiffs reports whether a preview has at least one effect, and no effect's content is
 // omitted.
 func hasAllDiffs(p *service.Preview) bool {

@@ -202,8 +202,6 @@ func warningHint(c *Call, s service.Subject, w service.Warning) string {
 		return undoRolloutHint(c, s)
 	case w.Key == "undoes_rollback" && c.command.Name == "config restore":
 		return fmt.Sprintf(`To go further back, find a version with "pharos config history %s", and run "pharos config restore %[1]s VERSION --dry-run".`, commandTarget(c, s))
-	case w.Key == "rolled_back_gets_traffic" && c.command.verb() == "end":
-		return "To reject this step while rolled-back instances would get traffic, add --safe."
 	}
 	return ""
 }

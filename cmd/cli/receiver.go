@@ -25,7 +25,8 @@ func receiverCommands() []*Command {
 		{Name: "receiver list", Summary: "List receivers and the result of their last delivery", Run: listReceivers},
 		{Name: "receiver set", Args: "NAME", Summary: "Create or update a receiver; omitted flags keep their current values", Run: setReceiver, Flags: func(f *flag.FlagSet) {
 			f.String("type", "", "receiver `type`: "+receiverTypes+" (default for a new receiver: webhook)")
-			f.String("url", "", "destination `URL`; for mail, smtps://HOST:465 or smtp://HOST:587; setting it discards the stored secret")
+			f.String("url", "", "destination `URL`; for mail, smtps://HOST:465 or smtp://HOST:587; changing it requires the secret again")
+			f.Bool("force", false, "with --url, discard the stored secret")
 			f.Bool("secret-stdin", false, "read the signing secret or SMTP password from standard input, or prompt for it")
 			f.String("language", "", "`language` of the notifications: en or zh (default for a new receiver: en)")
 			f.String("time-zone", "", "time `zone` of the notifications, such as Asia/Shanghai (default for a new receiver: UTC)")
@@ -66,8 +67,7 @@ func listReceivers(ctx context.Context, c *Call) error {
 	})
 }
 
-// setReceiver creates or updates a receiver. It sends the current values of omitted flags, because
-// the API replaces the whole receiver.
+// setReceiver creates or updates a receiver. It sends only the given flags, so the others keep their values.
 func setReceiver(ctx context.Context, c *Call) error {
 	if c.flagGiven("namespace") {
 		return Usagef("--namespace does not apply to this command; use --namespaces to filter the receiver's alarms")
@@ -81,22 +81,17 @@ func setReceiver(ctx context.Context, c *Call) error {
 	if i := slices.IndexFunc(all, func(r alarm.ReceiverView) bool { return r.Name == name }); i >= 0 {
 		old, outcome = all[i], "updated"
 	}
-	value := func(flagName string, current ...string) []string {
+	params := url.Values{"name": {name}, "type": {cmp.Or(old.Type, "webhook")}}
+	for flagName, param := range map[string]string{
+		"type": "type", "url": "secretUrl", "language": "language", "time-zone": "timeZone", "conditions": "conditions", "changes": "changes",
+		"namespaces": "namespaces", "teams": "teams", "from": "from", "to": "to", "smtp-user": "user",
+	} {
 		if c.flagGiven(flagName) {
-			return []string{Flag[string](c, flagName)}
+			params.Set(param, Flag[string](c, flagName))
 		}
-		return []string{strings.Join(current, ",")}
 	}
-	params := url.Values{
-		"name": {name}, "type": value("type", cmp.Or(old.Type, "webhook")), "secretUrl": value("url"), "language": value("language", old.Language),
-		"conditions": value("conditions", old.Conditions...), "namespaces": value("namespaces", old.Namespaces...), "teams": value("teams", old.Teams...),
-		"from": value("from", old.From), "to": value("to", old.To...), "user": value("smtp-user", old.User),
-	}
-	if c.flagGiven("changes") {
-		params["changes"] = value("changes")
-	}
-	if c.flagGiven("time-zone") {
-		params["timeZone"] = value("time-zone")
+	if c.isOn("force") {
+		params.Set("secret", "")
 	}
 	if c.flagGiven("alarms") {
 		params.Set("alarms", strconv.FormatBool(Flag[bool](c, "alarms")))
@@ -113,9 +108,6 @@ func setReceiver(ctx context.Context, c *Call) error {
 	}
 	_, warnings, err := client.DoWithWarnings[bool](ctx, c.Client, http.MethodPut, receiverPath, params)
 	printWarnings(c, warnings)
-	if err == nil && old.HasSecret && params.Get("secretUrl") != "" && !params.Has("secret") {
-		c.Notef("Warning: setting --url discarded the stored secret; add --secret-stdin to set it again.")
-	}
 	return c.reportSuccess(err, "receiver %q %s", name, outcome)
 }
 

@@ -22,12 +22,9 @@ type rolloutHandler func(ctx context.Context, c *Call, name string) error
 
 func rolloutCommands() []*Command {
 	force := func(f *flag.FlagSet) {
-		f.Bool("force", false, "continue with a failing version, or after a guard action or a rollback; for a service, also start before matching instances exist, or end even if the serving instances become disabled")
+		f.Bool("force", false, "continue with a failing version, or after a guard action or a rollback; for a service, also start before matching instances exist, or end even if rolled-back instances get traffic or the serving instances become disabled")
 	}
 	dryRun := func(f *flag.FlagSet) { f.Bool("dry-run", false, "preview this step without applying it") }
-	safe := func(f *flag.FlagSet) {
-		f.Bool("safe", false, "fail if instances that were rolled back would get traffic again")
-	}
 	wait := func(f *flag.FlagSet) {
 		f.Bool("wait", false, "configs only: follow an automatic rollout; exit code 0 if it is promoted, 4 if rolled back, 7 if paused or replaced")
 	}
@@ -54,7 +51,7 @@ func rolloutCommands() []*Command {
 		{Name: "rollout pause", Args: one, Summary: "Pause a service rollout or an automatic config rollout at its current percentage", Flags: combineFlags(consentFlags, dryRun), Run: dispatchByKind(stopServiceRollout("hold"), haltConfigRollout)},
 		{Name: "rollout promote", Args: one, Summary: "Send the new version to all clients", Flags: promoteFlags, Run: dispatchByKind(promoteServiceRollout, promoteConfigRollout)},
 		{Name: "rollout rollback", Args: one, Summary: "Roll back all clients to the current version", Flags: combineFlags(changeRequestFlags, dryRun), Run: dispatchByKind(stopServiceRollout("back"), rollBackConfigRollout)},
-		{Name: "rollout end", Args: one, Summary: "Remove a service rollout and its weights, or stop waiting for the canaries of a config to recover", Flags: combineFlags(consentFlags, force, safe, dryRun), Run: dispatchByKind(stopServiceRollout("end"), haltConfigRollout)},
+		{Name: "rollout end", Args: one, Summary: "Remove a service rollout and its weights, or stop waiting for the canaries of a config to recover", Flags: combineFlags(consentFlags, force, dryRun), Run: dispatchByKind(stopServiceRollout("end"), haltConfigRollout)},
 	}
 }
 

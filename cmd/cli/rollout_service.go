@@ -152,19 +152,12 @@ func setShare(ctx context.Context, c *Call, name string, current client.ServiceR
 // rollout.
 func stopServiceRollout(verb string) rolloutHandler {
 	return func(ctx context.Context, c *Call, name string) (err error) {
-		safe := c.isOn("safe") && !c.isOn("force")
 		write := func(opts client.Consent) error {
-			if safe {
-				return c.Client.Rollouts().EndServiceSafely(ctx, rolloutServiceKey(c, name), opts)
-			}
 			return c.Client.Rollouts().StopService(ctx, rolloutServiceKey(c, name), verb, c.isOn("force"), opts)
 		}
-		switch {
-		case c.isOn("dry-run"):
+		if c.isOn("dry-run") {
 			err = runDryRun(c, write)
-		case safe:
-			err = previewAndWrite(c, "--safe", write)
-		default:
+		} else {
 			err = warnAndWrite(ctx, c, write)
 		}
 		if ExitCode(err) == ExitNotFound {

@@ -6,7 +6,10 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"net/http"
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
@@ -19,9 +22,16 @@ func userCommands() []*Command {
 	return []*Command{
 		{Name: "user list", Summary: "List users and their roles", Run: listUsers},
 		n.getCommand(),
-		{Name: "user create", Args: "NAME", Summary: "Create a user; the password is prompted for or read from standard input", Run: withNewPassword(client.Users.Create, "user %q created")},
+		{Name: "user create", Args: "NAME", Summary: "Create a user; the password is prompted for or read from standard input", Run: createUser, Flags: func(f *flag.FlagSet) {
+			f.String("role", "", "comma-separated `roles` to assign")
+		}},
+		{Name: "user assign", Args: "NAME ROLE...", Summary: "Add roles to a user", Run: assignRoles},
+		{Name: "user unassign", Args: "NAME ROLE...", Summary: "Remove roles from a user", Run: unassignRoles},
 		n.setCommand(), n.editCommand(), n.diffCommand(),
-		{Name: "user delete", Args: "NAME", Summary: "Delete a user", Run: deleteUser},
+		{Name: "user delete", Args: "NAME", Summary: "Delete a user, unless the user's tokens are in use", Run: deleteUser, Flags: func(f *flag.FlagSet) {
+			f.Bool("transfer-tokens", false, "take over the tokens that are in use; they keep their secrets and gain no permissions")
+			f.Bool("force", false, "revoke the tokens that are in use")
+		}},
 		{Name: "user password", Args: "NAME", Summary: "Change a user's password", Run: changePassword, Flags: func(f *flag.FlagSet) {
 			f.Bool("expired", false, "do not log in; read the current password, and then the new one")
 		}},
@@ -73,6 +83,39 @@ func loadUserDocument(ctx context.Context, c *Call) (*document, error) {
 	return d, d.missing
 }
 
+func createUser(ctx context.Context, c *Call) error {
+	if err := withNewPassword(client.Users.Create, "user %q created")(ctx, c); err != nil {
+		return err
+	}
+	if err := replaceRoles(ctx, c, nil, service.Items(Flag[string](c, "role"))); err != nil {
+		return fmt.Errorf(`%w (the user was created without these roles; add roles with "pharos user assign")`, err)
+	}
+	return nil
+}
+
+func assignRoles(ctx context.Context, c *Call) error {
+	u, err := findUser(ctx, c)
+	if err != nil {
+		return err
+	}
+	return c.reportSuccess(replaceRoles(ctx, c, u.Roles, slices.Concat(u.Roles, c.Args[1:])), "user %q updated", c.Args[0])
+}
+
+// unassignRoles fails if the user lacks one of the roles, so that a typo does not look like success.
+func unassignRoles(ctx context.Context, c *Call) error {
+	u, err := findUser(ctx, c)
+	if err != nil {
+		return err
+	}
+	for _, role := range c.Args[1:] {
+		if !slices.Contains(u.Roles, role) {
+			return Exitf(ExitNotFound, `user %q does not have the role %q; run "pharos user list" to list the roles`, c.Args[0], role)
+		}
+	}
+	rest := slices.DeleteFunc(slices.Clone(u.Roles), func(role string) bool { return slices.Contains(c.Args[1:], role) })
+	return c.reportSuccess(replaceRoles(ctx, c, u.Roles, rest), "user %q updated", c.Args[0])
+}
+
 // replaceRoles changes a user's roles with one request for each role. If a request fails, it undoes
 // the earlier ones.
 func replaceRoles(ctx context.Context, c *Call, old, next []string) error {
@@ -105,12 +148,30 @@ func deleteUser(ctx context.Context, c *Call) error {
 	if _, err := findUser(ctx, c); err != nil {
 		return err
 	}
-	err := c.Client.Users().Remove(ctx, c.Args[0])
-	if e, ok := errors.AsType[*client.Error](err); ok && strings.Contains(e.Msg, "cannot delete admin: ") { // the Nacos response has no error key
-		return fmt.Errorf(`%w (first remove the role %s with "pharos user edit %s%s"; another administrator must remain)`,
-			err, auth.AdminRole, service.ShellWord(c.Args[0], "NAME"), serverFlags(c))
+	tokens, err := client.Do[[]auth.TransferredToken](ctx, c.Client, http.MethodDelete, "/v3/console/ext/user", url.Values{
+		"username": {c.Args[0]}, "transferTokens": {strconv.FormatBool(c.isOn("transfer-tokens"))}, "force": {strconv.FormatBool(c.isOn("force"))},
+	})
+	switch e, _ := errors.AsType[*client.Error](err); {
+	case e != nil && e.Param("reason") == "admin_delete":
+		return fmt.Errorf(`%w (first run "pharos user unassign %s %s%s"; another administrator must remain)`,
+			err, service.ShellWord(c.Args[0], "NAME"), auth.AdminRole, serverFlags(c))
+	case e != nil && e.Key == "tokens_in_use":
+		reason, _, _ := strings.Cut(e.Msg, "; take ")
+		return Exitf(ExitConflict, "%s; add --transfer-tokens to take the tokens over, or --force to revoke them", reason)
+	case err != nil:
+		return err
 	}
-	return c.reportSuccess(err, "user %q deleted", c.Args[0])
+	for _, t := range tokens {
+		c.Notef("token %q transferred to %q as %q", t.FormerName, t.Maker, t.Name)
+		if t.Narrowed {
+			c.Notef(`Warning: the scope of token %q was narrowed to the permissions of %q; run "pharos token list" to check it`, t.Name, c.Args[0])
+		}
+	}
+	if len(tokens) > 0 {
+		c.Notef("The deleted user may still know the secrets, so rotate these tokens soon.")
+	}
+	c.Notef("user %q deleted", c.Args[0])
+	return nil
 }
 
 // ReadNewPassword reads a password from standard input. On a terminal it prompts twice, without echo.

@@ -108,6 +108,8 @@ type PastEntry struct {
 	Name  string `json:"name"`
 	Part  string `json:"part"`
 	Since string `json:"since"` // change since the earlier state: same, changed, deleted, added or unknown
+
+	SelfPublished bool `json:"selfPublished,omitempty"` // an application has added this config, so pruning keeps it
 }
 
 // View compares an earlier state with the current state. Pass the digest to Restore to detect later

@@ -121,6 +121,7 @@ func (d Drafts) Policies(ctx context.Context) ([]ReviewPolicy, error) {
 }
 
 // Require sets a namespace's approval policy.
+// A nil list in p keeps the stored list.
 func (d Drafts) Require(ctx context.Context, p ReviewPolicy) error {
 	_, err := d.RequireWithWarnings(ctx, p)
 	return err
@@ -128,9 +129,13 @@ func (d Drafts) Require(ctx context.Context, p ReviewPolicy) error {
 
 // RequireWithWarnings is like Require, and also returns warnings, such as of an unknown approver.
 func (d Drafts) RequireWithWarnings(ctx context.Context, p ReviewPolicy) ([]string, error) {
-	_, warnings, err := DoWithWarnings[any](ctx, d.c, http.MethodPut, draftPath+"/policy", url.Values{
-		"namespaceId": {p.Namespace}, "approvers": {strings.Join(p.Approvers, ",")}, "exempt": {strings.Join(p.Exempt, ",")},
-	})
+	params := url.Values{"namespaceId": {p.Namespace}}
+	for name, list := range map[string][]string{"approvers": p.Approvers, "exempt": p.Exempt} {
+		if list != nil {
+			params.Set(name, strings.Join(list, ","))
+		}
+	}
+	_, warnings, err := DoWithWarnings[any](ctx, d.c, http.MethodPut, draftPath+"/policy", params)
 	return warnings, err
 }
 

@@ -264,14 +264,6 @@ func (r Rollouts) StopService(ctx context.Context, k ServiceKey, verb string, fo
 	return r.c.write(ctx, http.MethodDelete, splitPath, params)
 }
 
-// EndServiceSafely ends the rollout of a service, unless instances that were rolled back would get
-// traffic again. Servers before Pharos 0.4.0 do not check this; use a dry run to detect them.
-func (r Rollouts) EndServiceSafely(ctx context.Context, k ServiceKey, consent Consent) error {
-	params := consent.addTo(k.params())
-	params.Set("safe", "true")
-	return r.c.write(ctx, http.MethodDelete, splitPath, params)
-}
-
 // Configs lists a namespace's config rollouts, omitting their clients. partial is true if the list
 // is truncated or a node did not respond.
 func (r Rollouts) Configs(ctx context.Context, namespace string) (list []ConfigRollout, partial bool, err error) {

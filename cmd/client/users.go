@@ -55,11 +55,6 @@ func (u Users) SetPassword(ctx context.Context, name, password string) error {
 	return u.c.write(ctx, http.MethodPut, userPath, url.Values{"username": {name}, "newPassword": {password}})
 }
 
-// Remove removes a user.
-func (u Users) Remove(ctx context.Context, name string) error {
-	return u.c.write(ctx, http.MethodDelete, userPath, url.Values{"username": {name}})
-}
-
 // Logout revokes all of the caller's tokens.
 func (u Users) Logout(ctx context.Context) error {
 	return u.c.write(ctx, http.MethodPost, userPath+"/logout", nil)

@@ -50,7 +50,10 @@ func TestNamespacePolicies(t *testing.T) {
 			t.Errorf("%s: %d %s", name, status, key)
 		}
 	}
-	got = g.setPolicy(t, "public")
+	if d := cmp.Diff(want, g.setPolicy(t, "public", "color", "red")); d != "" {
+		t.Errorf("omitted options must keep their values: %s", d)
+	}
+	got = g.setPolicy(t, "public", "protected", "false", "noteRequired", "false", "color", "", "label", "")
 	if cmp.Diff(want[:1], got) != "" {
 		t.Errorf("what is off has no row: %+v", got)
 	}

@@ -151,7 +151,7 @@ func (n *Node) governanceRoutes() [][]middleware.Route {
 			Plans: n.governance.rollouts, Intentions: n.governance.intentions, Namespaces: n.operations.namespaces,
 		}),
 		governance.DrainRoutes(n.governance.rollouts, n.config.longPolls.Closing()),
-		governance.RecordRoutes(&n.store.records, n.operations.namespaces),
+		governance.RecordRoutes(&n.store.records, n.operations.namespaces, n.governance.rollouts),
 		reliability.Routes(reliability.Deps{SLA: n.governance.sla, Alarms: n.alarms.service, Doctor: n.operations.diagnosisDeps.Doctor}),
 		accounts.TeamRoutes(&team.Service{Auth: n.auth.service, Namespaces: n.operations.namespaces, Alarms: n.alarms.service}),
 		traffic.Routes(traffic.Deps{

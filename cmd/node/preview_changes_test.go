@@ -127,7 +127,7 @@ func (s *changeSchedule) randomServiceChange() (kind string, r request) {
 	case "service-abort":
 		return kind, request{line: "POST" + split + "/back" + key}
 	case "service-end":
-		return kind, request{line: "DELETE" + split + key + "&safe=" + s.pick("true", "false")}
+		return kind, request{line: "DELETE" + split + key + "&force=" + s.pick("true", "false")}
 	}
 	return kind, formRequest("PUT"+split+key, "instances", "version=2", "share", s.pick("1", "10", "33.3", "50", "100"))
 }

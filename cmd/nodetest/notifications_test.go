@@ -220,7 +220,7 @@ func TestChangeNotificationContent(t *testing.T) {
 		time.Sleep(45 * time.Second)
 		st.Equal(t, "alarms without a subscription", st.Join(hooks.take("pager"), func(n notification) string { return n.Alarms[0].Summary }),
 			"The guard rolled back the rollout of public/pay to version=2 at 10%, because the new version's instances failed")
-		sendAs(t, m, admin, "DELETE /v3/admin/governance/split?serviceName=pay")
+		sendAs(t, m, admin, "DELETE /v3/admin/governance/split?serviceName=pay&force=true")
 		l.Eventually(15*time.Second, func() bool { return !isFiring(t, m, admin, alarm.RolloutStopped) })
 		st.Equal(t, "notifications for another namespace", len(hooks.take("prod")), 0)
 	})

@@ -102,3 +102,67 @@ func TestTokenLastUseIsReplicated(t *testing.T) {
 		l.Eventually(20*time.Second, func() bool { return !unused() })
 	})
 }
+
+// TestDeletingAUserWhoseTokenIsInUse uses the token on one node, and deletes its creator on another.
+func TestDeletingAUserWhoseTokenIsInUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, admin := startAuthCluster(t)
+		sendAs(t, l.Nodes[0], admin, "POST /v3/auth/user?username=ann&password=another-long-one", "POST /v3/auth/role?username=ann&role=shop",
+			"POST /v3/auth/permission?role=shop&resource=:*:*&action=rw", "POST /v3/auth/permission?role=shop&resource=:*:naming/pay&action=rw")
+		ann := login(t, l.Nodes[0], "ann", "another-long-one")
+		secret, idle := createToken(t, l.Nodes[0], ann, "orders", "1h"), createToken(t, l.Nodes[0], ann, "idle", "1h")
+		createToken(t, l.Nodes[0], admin, "orders", "1h") // the name is taken
+		sendAs(t, l.Nodes[0], admin, "DELETE /v3/auth/permission?role=shop&resource=:*:*&action=rw")
+		time.Sleep(time.Second)
+		app := dial(t, l, l.Nodes[1], "naming")
+		defer app.close()
+		app.header = map[string]string{"accessToken": secret}
+		app.register("pay", "10.2.0.1")
+
+		remove := func(params url.Values) (int, string) {
+			params.Set("username", "ann")
+			return l.Nodes[2].Call(http.MethodDelete, consolePath+"/user", params, "accessToken", admin)
+		}
+		if status, body := remove(url.Values{}); status != http.StatusConflict || !strings.Contains(body, "in use: orders;") {
+			t.Fatalf("the deletion must name only the used token: %d %s", status, body)
+		}
+		if status, body := remove(url.Values{"transferTokens": {"true"}}); status != http.StatusOK || !strings.Contains(body, `"name":"orders-2"`) {
+			t.Fatalf("the transfer: %d %s", status, body)
+		}
+		time.Sleep(10 * time.Second)
+		if app.isClosed() {
+			t.Error("the transfer has closed the application's connection")
+		}
+		lookUp := func(m *nodetest.Member, token, name string) int {
+			status, _ := m.Get("/v1/ns/instance/list", url.Values{"serviceName": {name}}, "accessToken", token)
+			return status
+		}
+		for i, m := range l.Nodes {
+			got := [3]int{lookUp(m, secret, "pay"), lookUp(m, secret, "other"), lookUp(m, idle, "pay")}
+			if got != [3]int{http.StatusOK, http.StatusForbidden, http.StatusForbidden} {
+				t.Errorf("node %d: the permitted service, another service and the unused token get %v", i, got)
+			}
+		}
+		sendAs(t, l.Nodes[0], admin, "DELETE "+tokenRoute+"?name=orders-2")
+		l.Eventually(5*time.Second, app.isClosed)
+	})
+}
+
+func TestTokenUseIsUnknownWhileANodeIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, admin := startAuthCluster(t)
+		sendAs(t, l.Nodes[0], admin, "POST /v3/auth/user?username=ann&password=another-long-one", "POST /v3/auth/role?username=ann&role=shop",
+			"POST /v3/auth/permission?role=shop&resource=:*:*&action=rw")
+		secret := createToken(t, l.Nodes[0], login(t, l.Nodes[0], "ann", "another-long-one"), "orders", "1h")
+		l.Nodes[1].Stop()
+		time.Sleep(20 * time.Second)
+		status, body := l.Nodes[2].Call(http.MethodDelete, consolePath+"/user", url.Values{"username": {"ann"}}, "accessToken", admin)
+		if status != http.StatusConflict || !strings.Contains(body, "may be in use") {
+			t.Fatalf("the deletion: %d %s", status, body)
+		}
+		sendAs(t, l.Nodes[2], admin, "DELETE "+consolePath+"/user?username=ann&force=true")
+		if status, _ := l.Nodes[2].Get("/v1/ns/instance/list", url.Values{"serviceName": {"pay"}}, "accessToken", secret); status != http.StatusForbidden {
+			t.Errorf("the token gets %d after a forced deletion", status)
+		}
+	})
+}

@@ -59,7 +59,7 @@ func selfAccess(do middleware.Action, resource string) middleware.Access {
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
 	action admin cluster duration error error_description format from id join key leave name namespaces newNamespaces others outcome resource rights
-	role scope search tell to type untell user approvers levels
+	role scope search tell to type untell user approvers levels force transferTokens
 	applications expirySeconds idleSeconds lockoutSeconds maxFailures minClasses minLength newAdmin people rejectPasswords ssoOnly`
 
 // Routes returns the Nacos-compatible account routes.
@@ -153,6 +153,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 
 		{Method: get, Path: "/login-policy", Access: readUsers, Do: s.getLoginPolicy},
 		{Method: put, Path: "/login-policy", Access: writeUsers.Always(), Do: s.setLoginPolicy},
+		{Method: del, Path: "/user", Access: writeUsers, Do: (&userHandlers{d}).deleteUser},
 		{Method: post, Path: "/user/unlock", Access: writeUsers.Always(), Do: s.unlock},
 		{Method: post, Path: "/user/admin", Access: writeRoles.Always(), Do: (&userHandlers{d}).appointAdmin},
 

@@ -137,6 +137,17 @@ func (h *userHandlers) remove(q *middleware.Request) (any, error) {
 	return dialect.RestOK("delete user ok!"), h.Auth.RemoveUser(q.Context(), name)
 }
 
+// deleteUser deletes a user unless that would revoke tokens that are in use. It returns the tokens
+// that were transferred to the caller.
+func (h *userHandlers) deleteUser(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	x := auth.UserDeletion{User: f.Declared("username", "String"), Caller: q.User, Transfer: f.Strict("transferTokens"), Force: f.Strict("force")}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return h.Auth.DeleteUser(q.Context(), x)
+}
+
 // changePassword changes a password: administrators may change any, other users their own.
 func (h *userHandlers) changePassword(q *middleware.Request) (any, error) {
 	f := form.Of(q)

@@ -95,13 +95,21 @@ func (h *handlers) setPolicy(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	err = h.Gate.Require(q.Context(), h.actor(q), review.Policy{
-		Namespace: service.NamespaceID(space.ID), Approvers: form.SplitList(f.Text("approvers")), Exempt: form.SplitList(f.Text("exempt")),
+		Namespace: service.NamespaceID(space.ID), Approvers: optionalList(f.TextOrNil("approvers")), Exempt: optionalList(f.TextOrNil("exempt")),
 	})
 	if err == nil {
 		q.Warn(h.Doctor.ReferenceWarning(q.Context(), "approval policy", service.NamespaceID(space.ID), q.Viewer()))
 		q.Warn(h.Gate.LocalChangeWarning())
 	}
 	return true, err
+}
+
+// optionalList splits a comma-separated parameter. It returns nil only if the parameter was omitted.
+func optionalList(text *string) []string {
+	if text == nil {
+		return nil
+	}
+	return append([]string{}, form.SplitList(*text)...)
 }
 
 func (h *handlers) removePolicy(q *middleware.Request) (any, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/namespace"
+	"github.com/pharos-registry/pharos/service/rollout"
 )
 
 // maxRecordBytes limits the size of a record's JSON in a write request.
@@ -19,14 +20,15 @@ const maxRecordBytes = 16 << 10
 type recordHandlers struct {
 	registry   *doctable.Registry
 	namespaces *namespace.Service
+	rollouts   *rollout.Service
 }
 
 // RecordRoutes returns the generic routes for per-service records of any kind that is not secret.
 // They require permission on the service. Only kinds that validate their values can be written
 // through these routes.
-func RecordRoutes(registry *doctable.Registry, namespaces *namespace.Service) []middleware.Route {
+func RecordRoutes(registry *doctable.Registry, namespaces *namespace.Service, rollouts *rollout.Service) []middleware.Route {
 	const base = "/v3/admin/governance/record"
-	a := &recordHandlers{registry, namespaces}
+	a := &recordHandlers{registry, namespaces, rollouts}
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, dialect.V3Rows(middleware.Naming, []middleware.Route{
 		{Method: http.MethodGet, Path: base, Access: read, Do: a.get},
@@ -86,6 +88,9 @@ func (h *recordHandlers) put(q *middleware.Request) (any, error) {
 
 func (h *recordHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
+	if t, k := h.parseTableAndKey(&f, true); !f.Flag("force", false) && f.Err == nil {
+		f.Keep(h.rollouts.CheckRemoval(t.Kind().Name, k))
+	}
 	return h.write(q, &f, nil)
 }
 

@@ -88,12 +88,9 @@ func (h *trafficHandlers) rollBackSplit(q *middleware.Request) (any, error) {
 
 func (h *trafficHandlers) endSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref, force, safe := splitRef(q, &f), f.Flag("force", false), f.Flag("safe", false)
+	ref, force := splitRef(q, &f), f.Flag("force", false)
 	if err := h.checkWrite(q, &f); err != nil {
 		return nil, err
-	}
-	if safe && !force {
-		return true, h.Plans.EndSplitSafely(q.Context(), ref)
 	}
 	return true, h.Plans.EndSplit(q.Context(), ref, force)
 }

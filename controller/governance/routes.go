@@ -47,7 +47,7 @@ const querySubscriptions = "uses"
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
 	all allow client clusterName contacts criticality days default deny depth description dubbo focus force format grace groupBy
-	guard healthPort id instances ip kind lifecycle links mode others owner port revision safe seconds sentinelApp sentinelResources share
+	guard healthPort id instances ip kind lifecycle links mode others owner port revision seconds sentinelApp sentinelResources share
 	successor sunset tag tags team timeout to unowned weight`
 
 // Routes returns the catalog and dependency routes under /v3/admin/governance, and the console's

@@ -70,6 +70,11 @@ func (h *handlers) saveReceiver(q *middleware.Request) (any, error) {
 	if _, given := q.Params.Lookup("timeZone"); given {
 		subscription.TimeZone = new(text("timeZone"))
 	}
+	omitted := func(name string) bool { return f.OrNil(name) == nil }
+	subscription.Omitted = alarm.OmittedFields{
+		Type: omitted("type"), Language: omitted("language"), Conditions: omitted("conditions"), Namespaces: omitted("namespaces"), Teams: omitted("teams"),
+		Secret: omitted("secret"), User: omitted("user"), From: omitted("from"), To: omitted("to"),
+	}
 	if text("alarms") != "" {
 		subscription.Alarms = new(f.Strict("alarms"))
 	}

@@ -43,10 +43,16 @@ func (h *namespaceHandlers) setPolicy(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.FullText("namespaceId")
 	f.Keep(q.Viewer().MustOwn(form.Tenant(q)))
-	p := namespace.Policy{Protected: f.Strict("protected"), Note: f.Strict("noteRequired"), Color: f.Text("color"), Label: f.Text("label")}
+	option := func(name string) *bool {
+		if f.OrNil(name) == nil {
+			return nil
+		}
+		return new(f.Strict(name))
+	}
+	p := namespace.PolicyUpdate{Protected: option("protected"), Note: option("noteRequired"), Color: f.TextOrNil("color"), Label: f.TextOrNil("label")}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	err := h.Namespaces.SetPolicy(q.Context(), form.Tenant(q), p)
+	err := h.Namespaces.UpdatePolicy(q.Context(), form.Tenant(q), p)
 	return err == nil, err
 }

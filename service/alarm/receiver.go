@@ -115,12 +115,50 @@ func (s *Service) UpdateReceiver(ctx context.Context, r Receiver, u Subscription
 	}
 	return s.receivers.Update(ctx, r.Name, func(old *Receiver) (*Receiver, error) {
 		next := r
-		if old != nil && r.URL == "" && r.Type == old.Type {
+		if err := u.Omitted.keep(&next, old); err != nil {
+			return nil, err
+		}
+		if old != nil && r.URL == "" && next.Type == old.Type {
 			next.URL, next.Secret = old.URL, cmp.Or(r.Secret, old.Secret)
 		}
 		err := u.apply(&next, old, start)
 		return &next, cmp.Or(err, next.Check())
 	})
+}
+
+// OmittedFields marks the fields of a receiver that an update leaves out.
+type OmittedFields struct {
+	Type, Language, Conditions, Namespaces, Teams, Secret, User, From, To bool
+}
+
+// keep copies the omitted fields from old, which may be nil. A secret is never sent to a new
+// destination, so keep fails if the update would discard the secret without saying so.
+func (o OmittedFields) keep(next, old *Receiver) error {
+	if old == nil {
+		return nil
+	}
+	keepIf(o.Type, &next.Type, old.Type)
+	keepIf(o.Language, &next.Language, old.Language)
+	keepIf(o.Conditions, &next.Conditions, old.Conditions)
+	keepIf(o.Namespaces, &next.Namespaces, old.Namespaces)
+	keepIf(o.Teams, &next.Teams, old.Teams)
+	if next.Type != old.Type {
+		return nil
+	}
+	keepIf(o.User, &next.User, old.User)
+	keepIf(o.From, &next.From, old.From)
+	keepIf(o.To, &next.To, old.To)
+	keepIf(o.Secret && next.URL == old.URL, &next.Secret, old.Secret)
+	if o.Secret && old.Secret != "" && next.URL != "" && next.URL != old.URL {
+		return service.Errorf(service.BadParam, "changing the URL would discard the stored secret; set the secret again, or set an empty secret").Keyed("secret_discarded")
+	}
+	return nil
+}
+
+func keepIf[T any](omitted bool, field *T, stored T) {
+	if omitted {
+		*field = stored
+	}
 }
 
 // RemoveReceiver deletes a receiver.

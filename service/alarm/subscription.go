@@ -36,6 +36,8 @@ type ChangeBatch struct {
 
 // SubscriptionUpdate changes what a receiver subscribes to. A nil field keeps its stored value.
 type SubscriptionUpdate struct {
+	Omitted OmittedFields // the other fields of the receiver that keep their stored values
+
 	Changes *[]string   // kinds from ChangeKinds; an empty list unsubscribes
 	Alarms  *bool       // whether the receiver gets alarms
 	By      auth.Viewer // the user who makes the change

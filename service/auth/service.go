@@ -133,6 +133,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	}
 	peers.Handle(s.o.Peers, querySDKAccounts, s.localSDKAccounts)
 	peers.Handle(s.o.Peers, queryRejectsPasswords, func(struct{}) bool { return true })
+	peers.Handle(s.o.Peers, queryUsedTokens, s.localUsedTokens)
 	peers.Handle(s.o.Peers, queryGuesses, s.policy.Merge)
 	peers.Handle(s.o.Peers, rpcSetupCode, s.holdsSetupCode)
 	s.tables.watch()

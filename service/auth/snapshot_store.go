@@ -67,7 +67,7 @@ func (s *snapshotStore) openTables(ctx context.Context, store doctable.Store) (e
 // tokenChanged invalidates the snapshot, unless the token is already in it with the same scope, as
 // it is after an update of its last-used time.
 func (s *snapshotStore) tokenChanged(_ doctable.Key, t *tokenRecord) {
-	if d := s.current.Load(); t == nil || d == nil || !d.hasTokenWithSameScope(t) {
+	if d := s.current.Load(); t == nil || d == nil || !d.reflectsToken(t) {
 		s.invalidate()
 	}
 }
@@ -111,6 +111,7 @@ func (s *snapshotStore) rebuild(d snapshot) {
 		for k, r := range s.namedTokens.Records {
 			d.addToken(k.Name, r.Value, s.current.Load())
 		}
+		d.addFormerNames()
 	}
 	d.setGeneration(s.current.Load())
 	s.current.Store(&d)

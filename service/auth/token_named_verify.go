@@ -33,6 +33,7 @@ type activeToken struct {
 
 	account  *account
 	lastUsed *atomic.Int64 // last use on this node, in Unix milliseconds; shared across snapshots
+	names    []string      // the principal names that the secret has had on this node; see addFormerNames
 }
 
 func (t *tokenRecord) hash() (h [sha256.Size]byte) {
@@ -53,23 +54,49 @@ func (s *snapshot) addToken(name string, t *tokenRecord, previous *snapshot) {
 		creator = &account{name: t.Maker}
 	}
 	p := &activeToken{tokenRecord: t, account: &account{name: name, creator: creator, admin: t.Admin && creator.admin}}
-	if previous != nil && previous.hasTokenWithSameScope(t) {
-		known := previous.tokens[t.hash()]
-		p.lastUsed, p.account.rules = known.lastUsed, known.account.rules
-	} else {
-		scope := make([]rule, len(t.Scope))
-		for i, x := range t.Scope {
-			scope[i] = newRule("", x.Resource, x.Action)
+	p.lastUsed, p.names = new(atomic.Int64), []string{name}
+	known := s.tokens[t.hash()] // a secret has two records during a transfer
+	if known == nil && previous != nil {
+		known = previous.tokens[t.hash()]
+	}
+	if known != nil {
+		p.lastUsed, p.names = known.lastUsed, known.names
+		if !slices.Contains(p.names, name) {
+			p.names = append(slices.Clip(p.names), name)
 		}
-		p.lastUsed, p.account.rules = new(atomic.Int64), [][]rule{scope}
+	}
+	if known != nil && slices.Equal(known.Scope, t.Scope) {
+		p.account.rules = known.account.rules
+	} else {
+		p.account.rules = [][]rule{compileScope(t.Scope)}
 	}
 	s.recordAccounts[name], s.tokens[t.hash()] = p.account, p
 }
 
-// hasTokenWithSameScope reports whether s contains the token with the same scope.
-func (s *snapshot) hasTokenWithSameScope(t *tokenRecord) bool {
+func compileScope(scope []Permission) []rule {
+	rules := make([]rule, len(scope))
+	for i, x := range scope {
+		rules[i] = newRule("", x.Resource, x.Action)
+	}
+	return rules
+}
+
+// addFormerNames lets the earlier principal names of transferred tokens stand for those tokens. Open
+// connections and their listeners are authorized by the name under which they began.
+func (s *snapshot) addFormerNames() {
+	for _, p := range s.tokens {
+		for _, name := range p.names {
+			if s.account(name) == nil {
+				s.recordAccounts[name] = p.account
+			}
+		}
+	}
+}
+
+// reflectsToken reports whether s contains the token with the same name, creator and scope.
+func (s *snapshot) reflectsToken(t *tokenRecord) bool {
 	known := s.tokens[t.hash()]
-	return known != nil && slices.Equal(known.Scope, t.Scope)
+	return known != nil && known.Name == t.Name && known.Maker == t.Maker && slices.Equal(known.Scope, t.Scope)
 }
 
 // useNamedToken returns the valid token for a secret, and updates its last-used time.

@@ -85,10 +85,8 @@ func (s *Service) RemoveUser(ctx context.Context, name string) error {
 	}
 	// The given name comes last, so that a retry after a failure still finds the linked names.
 	names := append(slices.DeleteFunc(slices.Clone(d.linkedNames(name)), func(n string) bool { return n == name }), name)
-	for _, n := range names {
-		if u := d.users[n]; u != nil && u.admin { // an administrator whose status comes from a provider role can be deleted
-			return service.Errorf(service.BadParam, "cannot delete admin: %s", n).Keyed("invalid", "reason", "admin_delete")
-		}
+	if err := d.checkRemovable(name); err != nil {
+		return err
 	}
 	if err := s.revokeSubject(ctx, name); err != nil {
 		return err
@@ -96,6 +94,17 @@ func (s *Service) RemoveUser(ctx context.Context, name string) error {
 	for _, n := range names {
 		if err := s.removeName(ctx, n); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// checkRemovable returns an error if the user has AdminRole under any name. An administrator whose
+// status comes from a provider role can be deleted.
+func (s *snapshot) checkRemovable(name string) error {
+	for _, n := range s.linkedNames(name) {
+		if u := s.users[n]; u != nil && u.admin {
+			return service.Errorf(service.BadParam, "cannot delete admin: %s", n).Keyed("invalid", "reason", "admin_delete")
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package namespace
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -53,6 +54,30 @@ func (s *Service) Policies(ctx context.Context) (map[string]Policy, error) {
 		out[r.Tenant] = p
 	}
 	return out, nil
+}
+
+// PolicyUpdate is a change to a Policy. A nil field keeps its stored value.
+type PolicyUpdate struct {
+	Protected, Note *bool
+	Color, Label    *string
+}
+
+// UpdatePolicy changes the given fields of a namespace's policy.
+func (s *Service) UpdatePolicy(ctx context.Context, id string, u PolicyUpdate) error {
+	if s.waitCurrent != nil { // another node may have just changed the policy
+		if err := s.waitCurrent(ctx); err != nil {
+			return storageError(err)
+		}
+	}
+	all, err := s.Policies(ctx)
+	if err != nil {
+		return err
+	}
+	old := all[id]
+	return s.SetPolicy(ctx, id, Policy{
+		Protected: *cmp.Or(u.Protected, &old.Protected), Note: *cmp.Or(u.Note, &old.Note),
+		Color: *cmp.Or(u.Color, &old.Color), Label: *cmp.Or(u.Label, &old.Label),
+	})
 }
 
 // SetPolicy sets the policy of a namespace. The zero Policy removes it.

@@ -90,13 +90,23 @@ func (g *Gate) policyOf(tenant string) *Policy {
 // Policies returns all policies.
 func (g *Gate) Policies() []*Policy { return g.policies.All() }
 
-// Require sets the approval policy of a namespace.
+// Require sets the approval policy of a namespace. A nil list in p keeps the stored list, and an empty
+// list clears it.
 func (g *Gate) Require(ctx context.Context, actor Actor, p Policy) error {
 	if err := cmp.Or(actor.requireLogin(), p.validate()); err != nil {
 		return err
 	}
 	p.Approvers = actor.qualifyTeams(p.Approvers)
-	return g.policies.Update(ctx, p.Namespace, func(*Policy) (*Policy, error) { return &p, nil })
+	return g.policies.Update(ctx, p.Namespace, func(old *Policy) (*Policy, error) {
+		next := p
+		if old != nil && p.Approvers == nil {
+			next.Approvers = old.Approvers
+		}
+		if old != nil && p.Exempt == nil {
+			next.Exempt = old.Exempt
+		}
+		return &next, nil
+	})
 }
 
 // Lift removes the approval policy of a namespace, which allows direct writes again.

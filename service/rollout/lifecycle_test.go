@@ -84,18 +84,18 @@ func TestDryRunsMatchTheWrites(t *testing.T) {
 		st.Must(l.t, err)
 		st.Equal(l.t, "warnings of removing the record", warningKeys(e.Warnings), "rolled_back_gets_traffic")
 		st.Equal(l.t, "subscribers on both nodes", *e.Clients, service.AffectedClients{Affected: 1, Total: 1})
-		l.checkDryRun("rollout-end 0 to 50 [rolled_back_gets_traffic]", func(ctx context.Context) error { return s.EndSplit(ctx, ref(), false) })
+		l.checkDryRun("rollout-end 0 to 50 [rolled_back_gets_traffic]", func(ctx context.Context) error { return s.EndSplit(ctx, ref(), true) })
 	})
 }
 
-func TestSafeEndIsRejectedWhileRolledBackInstancesAreRegistered(t *testing.T) {
+func TestEndIsRejectedWhileRolledBackInstancesAreRegistered(t *testing.T) {
 	runWithVersions(t, func(l *fixture) {
 		l.register("green", version("2"), st.Unhealthy)
 		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
 		l.rollBack()
-		st.Refused(l.t, "ending before the instance is stopped", l.services[0].EndSplitSafely(l.t.Context(), ref()), service.BadParam)
+		st.Refused(l.t, "ending before the instance is stopped", l.services[0].EndSplit(l.t.Context(), ref(), false), service.BadParam)
 		l.deregister("green")
-		st.Must(l.t, l.services[0].EndSplitSafely(l.t.Context(), ref()))
+		st.Must(l.t, l.services[0].EndSplit(l.t.Context(), ref(), false))
 	})
 }
 

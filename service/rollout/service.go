@@ -67,7 +67,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	peers.Handle(o.Peers, rpcExits, s.localExits)
 	peers.Handle(o.Peers, rpcGaps, s.localOutages)
 	s.splits, err = doctable.Open(ctx, doctable.Store(o.Store), doctable.Kind{
-		Name: "split", Plural: "service rollouts", Of: doctable.OfService, Limit: 2000, Total: 20_000, History: 2 * maxSteps, Portable: true, EndsWithService: true,
+		Name: splitKind, Plural: "service rollouts", Of: doctable.OfService, Limit: 2000, Total: 20_000, History: 2 * maxSteps, Portable: true, EndsWithService: true,
 		OwnCluster: true, // if replicated, each cluster's leader would advance and guard it based on its own instances
 	}, doctable.Hooks[Split]{Check: (*Split).validate, Changed: func(k doctable.Key, x *Split) { o.Naming.SetSplit(naming.KeyOf(k), x.compile()) }})
 	if err != nil {

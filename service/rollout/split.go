@@ -305,44 +305,47 @@ func (s *Service) RollBackSplit(ctx context.Context, ref SplitRef) (int64, error
 	})
 }
 
+// splitKind is the record kind of splits.
+const splitKind = "split"
+
 // EndSplit removes a split, so that the instances get traffic by their own weights. Unless force is
-// set, it fails if that would leave no serving instance.
+// set, it fails if that would leave no serving instance, or could send traffic to instances that
+// were rolled back.
 func (s *Service) EndSplit(ctx context.Context, ref SplitRef, force bool) error {
-	return s.endSplit(ctx, ref, force, false)
-}
-
-// EndSplitSafely removes a split, so that the instances get traffic by their own weights. It fails
-// if that would leave no serving instance, or could send traffic to instances that were rolled
-// back.
-func (s *Service) EndSplitSafely(ctx context.Context, ref SplitRef) error {
-	return s.endSplit(ctx, ref, false, true)
-}
-
-// endSplit removes a split. force skips the check that an instance still serves, and safe adds the check for
-// rolled-back instances.
-func (s *Service) endSplit(ctx context.Context, ref SplitRef, force, safe bool) error {
 	_, err := s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (_ *Split, err error) {
 		switch {
 		case old.Value == nil:
 			err = noSplitError()
-		case !force && s.o.Naming.View(ref.Key).Serving() > 0 && s.o.Naming.ViewWith(ref.Key, nil).Serving() == 0:
-			err = service.Errorf(service.BadParam, "ending the rollout would leave no serving instance, because only the rollout enables them; register them as enabled first, or set force=true").Keyed("split_needed")
-		case safe:
-			err = s.checkRolledBack(ref.Key, old.Value)
+		case !force:
+			err = s.checkEnd(ref.Key, old.Value)
 		}
 		return nil, err
 	})
 	return err
 }
 
-// checkRolledBack returns an error if removing x could send traffic to rolled-back instances.
-func (s *Service) checkRolledBack(k naming.Key, x *Split) error {
+// CheckRemoval returns the error with which EndSplit would reject the removal of a record. It is for
+// callers that remove records of any kind, and returns nil for a record that is not a split.
+func (s *Service) CheckRemoval(kind string, k doctable.Key) error {
+	if x := s.splits.Read(k).Value; x != nil && kind == splitKind {
+		return s.checkEnd(naming.KeyOf(k), x)
+	}
+	return nil
+}
+
+// checkEnd returns an error if removing x would leave no serving instance, or could send traffic to
+// rolled-back instances.
+func (s *Service) checkEnd(k naming.Key, x *Split) error {
+	if s.o.Naming.View(k).Serving() > 0 && s.o.Naming.ViewWith(k, nil).Serving() == 0 {
+		return service.Errorf(service.BadParam, "ending the rollout would leave no serving instance, because only the rollout enables them; register them as enabled first, or set force=true").Keyed("split_needed")
+	}
 	if w := s.splitChange(k, x, nil).rolledBackWarning(); w != nil {
 		return service.Errorf(service.BadParam, "cannot end the rollout: %s; stop those instances first, or set force=true", w.Message).
 			Keyed(w.Key, "instances", w.Params["instances"], "share", w.Params["share"])
 	}
 	if x.rolledBackSelector() != "" && s.o.Naming.Incomplete() {
-		return service.Errorf(service.Unavailable, "cannot check for rolled-back instances, because a node is starting or unreachable; try again later, or set force=true")
+		return service.Errorf(service.Unavailable, "cannot check for rolled-back instances, because a node is starting or unreachable; try again later, or set force=true").
+			Keyed("rolled_back_unknown")
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ const (
 type Request struct {
 	Query
 
-	Prune  bool          // also delete items that were added later
+	Prune  bool          // also delete items that were added later; see Entry.SelfPublished
 	Expect string        // Digest of the View that the user previewed; empty skips the check
 	By     config.Author // the author of the restore
 }
@@ -107,6 +107,8 @@ func (s *Service) buildPlan(ctx context.Context, r *Request, chosen []Key) (p *r
 			if v.Entries, err = filterChosen(v.Entries, chosen); err != nil {
 				return err
 			}
+		} else {
+			v.Entries = slices.DeleteFunc(v.Entries, func(e Entry) bool { return e.SelfPublished })
 		}
 		p.Steps, skipped, err = c.planSteps(ctx, v.Entries, r.Prune, author)
 		return err

@@ -97,6 +97,10 @@ type Entry struct {
 
 	Since  string `json:"since"`  // change status: same, changed, deleted, added or unknown
 	Digest string `json:"digest"` // hash of both versions of the item; used by RestoreChosen
+
+	// SelfPublished marks an added config that applications publish by themselves. A restore deletes
+	// such a config only if the caller names it.
+	SelfPublished bool `json:"selfPublished,omitempty"`
 }
 
 // View compares a past state of a namespace with the present.
@@ -110,6 +114,7 @@ type comparison struct {
 	pastState, presentState state
 	pastDB                  *persistence.DB // the database that holds the config content of the past state
 	tenant                  string
+	named                   bool // the query selects items by name
 }
 
 // withComparison calls fn with the comparison that q describes. The comparison is valid only during
@@ -174,7 +179,7 @@ func (s *Service) checkQuery(ctx context.Context, q *Query) error {
 }
 
 func (s *Service) loadComparison(ctx context.Context, q *Query, past *persistence.DB) (c *comparison, err error) {
-	c = &comparison{pastDB: past, tenant: q.Tenant}
+	c = &comparison{pastDB: past, tenant: q.Tenant, named: q.Name != ""}
 	if c.presentState, err = s.readState(ctx, s.o.Embedded, s.o.Rows, q.Tenant); err != nil {
 		return nil, err
 	}
@@ -236,12 +241,20 @@ func (c *comparison) view() View {
 	entries := []Entry{}
 	var differences strings.Builder
 	for _, k := range slices.Compact(keys) {
-		entries = append(entries, Entry{k, c.statusOf(k), c.digestOf(k)})
+		entries = append(entries, Entry{k, c.statusOf(k), c.digestOf(k), c.isSpared(k)})
 		if c.statusOf(k) != statusSame {
 			fmt.Fprintln(&differences, k, c.pastState[k].digest, c.presentState[k].digest)
 		}
 	}
 	return View{entries, digest(differences.String())}
+}
+
+// isSpared reports whether k is an added config that applications publish by themselves, or a canary
+// version of one, and the query does not name it. Running applications would not publish it again.
+func (c *comparison) isSpared(k Key) bool {
+	isConfig := k.Kind == kindConfig || k.Kind == kindGray
+	return isConfig && !c.named && c.statusOf(Key{Kind: kindConfig, Group: k.Group, Name: k.Name}) == statusAdded &&
+		config.SelfPublisher(config.Key{Group: k.Group, DataID: k.Name}) != ""
 }
 
 // View lists the selected items of a namespace and how each has changed.

@@ -87,6 +87,28 @@ test('a user, a role and a permission are created, explained and deleted', { ski
   await done(page);
 });
 
+test('deleting a user names the tokens that are in use, and offers to transfer them', { skip }, async () => {
+  const loginAs = async (username) => JSON.parse(await api(on.server.local).post('v1/auth/users/login', { username, password })).accessToken;
+  const admin = api(on.server.local, await loginAs('nacos'));
+  await admin.post('v1/auth/users', { username: 'leaver', password });
+  await admin.post('v1/auth/roles', { username: 'leaver', role: 'leavers' });
+  await admin.post('v1/auth/permissions', { role: 'leavers', resource: 'prod:*:*', action: 'rw' });
+  const scope = JSON.stringify([{ resource: 'prod:*:config/*', action: 'rw' }]);
+  const { secret } = JSON.parse(await api(on.server.local, await loginAs('leaver')).post('v3/console/ext/token', { name: 'cart-app', scope })).data;
+  const publish = () => api(on.server.local, secret).publish('cart.txt', 'a', { tenant: 'prod' });
+  await publish();
+  const page = await enter('/access/users', { allow: [...allow, /^409 DELETE .*ext\/user/] });
+  await page.getByRole('button', { name: 'Delete user leaver?' }).click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByRole('button', { name: 'Delete' }).click();
+  await dialog.getByText('These tokens are in use: cart-app.').waitFor();
+  await dialog.getByRole('checkbox', { name: /^Transfer them to me/ }).check();
+  await dialog.getByRole('button', { name: 'Delete' }).click();
+  await page.getByText(/leaver deleted. These tokens are now yours/).waitFor();
+  await publish();
+  await done(page);
+});
+
 test("changing a password ends the user's other sessions", { skip }, async () => {
   await on.to.post('v1/auth/users', { username: 'eve', password });
   await on.to.post('v1/auth/roles', { role: 'readers', username: 'eve' });

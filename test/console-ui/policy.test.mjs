@@ -19,7 +19,7 @@ const ext = async (method, path, fields) => {
   const answer = await fetch(`${on.server.local}v3/console/ext/${path}`, { method, headers: { 'X-Console': '1' }, body: new URLSearchParams(fields) });
   return [answer.status, (await answer.json()).error?.key];
 };
-const rule = async (namespaceId, fields) => assert.deepEqual(await ext('PUT', 'namespace/policy', { namespaceId, ...fields }), [200, undefined]);
+const rule = async (namespaceId, fields) => assert.deepEqual(await ext('PUT', 'namespace/policy', { namespaceId, protected: false, noteRequired: false, color: '', label: '', ...fields }), [200, undefined]);
 const config = (dataId, tenant) => fetch(`${on.server.local}v1/cs/configs?${new URLSearchParams({ dataId, group: 'DEFAULT_GROUP', tenant })}`).then(async (answer) => (answer.ok ? answer.text() : answer.status));
 const disabled = (button) => button.getAttribute('aria-disabled');
 

@@ -18,7 +18,11 @@ export const createUser = (username: string, password: string) => post<string>('
 
 export const resetPassword = (username: string, newPassword: string) => put<string>('v3/auth/user', { username, newPassword });
 
-export const deleteUser = (username: string) => del<string>('v3/auth/user', { username });
+/** What happens to the tokens that are in use. Without a choice, the server rejects the deletion and names them. */
+export type TokenChoice = 'transfer' | 'revoke';
+
+export const deleteUser = (username: string, tokens?: TokenChoice) =>
+  del<{ name: string; narrowed: boolean }[]>('v3/console/ext/user', { username, transferTokens: tokens === 'transfer', force: tokens === 'revoke' });
 
 export const listRoles = (username: string, role: string, page: number, size: number) =>
   get<Page<RoleRow>>('v3/auth/role/list', { username: fuzzy(username), role: fuzzy(role), search: 'blur', pageNo: page, pageSize: size });

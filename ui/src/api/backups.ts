@@ -36,6 +36,8 @@ export type Entry = {
   part: string;
   since: 'same' | 'changed' | 'deleted' | 'added' | 'unknown';
   digest?: string;
+  /** An application has added this config, so a restore deletes it only if it is selected. */
+  selfPublished?: boolean;
 };
 
 export const keyOf = (entry: Entry) => [entry.kind, entry.groupName, entry.name, entry.part].join('\n');

@@ -207,6 +207,8 @@ export const common = {
     changed_since: 'This item was changed again later. Include the later change in the undo, or edit the item directly.',
     not_undoable: 'This change cannot be undone automatically.',
     resubmit_conflict: 'A config now conflicts with this change request. Reopen the dialog and resolve the conflict.',
+    rolled_back_unknown:
+      'A node is starting or unreachable, and may have instances of the rolled-back version. Try again later, or confirm that they may receive traffic.',
     rolled_back_gets_traffic:
       'Ending the rollout would send traffic to the rolled-back version. Stop its instances first, or confirm that they may receive traffic.',
     unconfirmed: 'This namespace is protected. Type its ID to confirm.',

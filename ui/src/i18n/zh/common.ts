@@ -203,6 +203,7 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     changed_since: '该对象此后又被修改过。请一并撤销此后的变更，或直接修改该对象。',
     not_undoable: '此变更无法自动撤销。',
     resubmit_conflict: '有配置与此变更申请产生了新的冲突。请重新打开对话框并解决冲突。',
+    rolled_back_unknown: '有节点正在启动或不可达，其上可能有已回滚版本的实例。请稍后重试，或确认允许它们接收流量。',
     rolled_back_gets_traffic: '结束灰度会使已回滚的版本收到流量。请先下线其实例，或确认允许它们接收流量。',
     unconfirmed: '命名空间受保护：请先输入其 ID。',
     last_caller: '这是白名单中唯一的调用方，而空名单会放行所有调用。请改为允许其他调用方。',

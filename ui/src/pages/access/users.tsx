@@ -2,7 +2,8 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { KeyRound, Plus, ShieldCheck, Trash2, UserCog, Users } from 'lucide-react';
 import { useState } from 'react';
-import { accessKeys, createUser, deleteUser, listUsers, resetPassword } from '../../api/access';
+import { accessKeys, createUser, deleteUser, listUsers, resetPassword, type TokenChoice } from '../../api/access';
+import { ApiError } from '../../api/errors';
 import { type LoginAccount, loginPolicyQuery } from '../../api/loginpolicy';
 import { isOutside } from '../../api/teams';
 import type { UserRow } from '../../api/types';
@@ -14,6 +15,7 @@ import { ofProvider } from '../../app/sso';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
 import { Button, IconButton } from '../../ui/button';
+import { Checkbox } from '../../ui/choice';
 import { Confirm } from '../../ui/confirm';
 import { FormDialog } from '../../ui/dialog';
 import { Field, Input, Password, SearchInput } from '../../ui/field';
@@ -25,6 +27,61 @@ import { Badge } from '../../ui/status';
 import { UserRights } from './explain';
 import { useLoginReport } from './login';
 import { AccountBadge, AccountTypeDialog, LockedAccounts, PolicyDialog } from './policy';
+
+function DeleteUser({ name, groups, onClose }: { name: string; groups: UserRow['groups']; onClose: () => void }) {
+  const t = useT();
+  const [inUse, setInUse] = useState<{ tokens: string; nodes: string }>();
+  const [choice, setChoice] = useState<TokenChoice>();
+  const remove = useAct({
+    run: () => deleteUser(name, choice),
+    done: (tokens) => {
+      const names = (all: typeof tokens) => all.map((token) => token.name).join(', ');
+      const narrowed = tokens.filter((token) => token.narrowed);
+      return [
+        t.access.userDeleted(name),
+        tokens.length && t.access.tokensTransferred(names(tokens)),
+        narrowed.length && t.access.tokensNarrowed(names(narrowed)),
+      ]
+        .filter(Boolean)
+        .join(' ');
+    },
+    stale: [accessKeys.all],
+    then: onClose,
+    fail: (error) => {
+      if (!(error instanceof ApiError && error.key === 'tokens_in_use')) return false;
+      setInUse({ tokens: String(error.params.tokens), nodes: String(error.params.nodes ?? '') });
+      return true;
+    },
+  });
+  const option = (value: TokenChoice, label: string) => (
+    <div>
+      <Checkbox label={label} checked={choice === value} onChange={(checked) => setChoice(checked ? value : undefined)} />
+    </div>
+  );
+  return (
+    <Confirm
+      open
+      onClose={onClose}
+      title={t.access.deleteUser(name)}
+      submit={t.common.delete}
+      busy={remove.isPending}
+      why={inUse && !choice && t.access.chooseForTokens}
+      onConfirm={() => remove.mutate()}
+    >
+      <p>{t.access.deleteUserText}</p>
+      <LinkedNames user={name} groups={groups} />
+      {inUse && (
+        <>
+          <p role="alert" className="font-medium text-bad">
+            {inUse.nodes ? t.access.tokensMayBeInUse(inUse.tokens, inUse.nodes) : t.access.tokensInUse(inUse.tokens)}
+          </p>
+          {option('transfer', t.access.transferTokens)}
+          {option('revoke', t.access.revokeTokens)}
+        </>
+      )}
+    </Confirm>
+  );
+}
 
 function UserForm({ name, onClose }: { name?: string; onClose: () => void }) {
   const t = useT();
@@ -102,7 +159,6 @@ export function UsersTab() {
     return policy.data?.accounts.find((account) => account.username === stored) ?? { username };
   };
   const close = () => setDialog(undefined);
-  const remove = useAct({ run: (name: string) => deleteUser(name), done: (_, name) => t.access.userDeleted(name), stale: [accessKeys.all], then: close });
   const why = !mayGlobal(me, 'users', 'w') && t.errors.forbidden;
   return (
     <Card flush>
@@ -191,17 +247,7 @@ export function UsersTab() {
       {dialog?.kind === 'create' && <UserForm onClose={close} />}
       {dialog?.kind === 'reset' && <UserForm name={dialog.name} onClose={close} />}
       {dialog?.kind === 'delete' && (
-        <Confirm
-          open
-          onClose={close}
-          title={t.access.deleteUser(dialog.name)}
-          submit={t.common.delete}
-          busy={remove.isPending}
-          onConfirm={() => remove.mutate(dialog.name)}
-        >
-          <p>{t.access.deleteUserText}</p>
-          <LinkedNames user={dialog.name} groups={query.data?.pageItems.find((row) => row.username === dialog.name)?.groups} />
-        </Confirm>
+        <DeleteUser name={dialog.name} groups={query.data?.pageItems.find((row) => row.username === dialog.name)?.groups} onClose={close} />
       )}
     </Card>
   );

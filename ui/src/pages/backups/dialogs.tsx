@@ -82,7 +82,7 @@ export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[]
   const plan = useQuery({ queryKey: ['restore', past], queryFn: () => viewPast(past), gcTime: 0, refetchOnWindowFocus: false });
   const keys = chosen && new Set(chosen.map(keyOf));
   const entries = plan.data?.entries.filter((entry) => !keys || keys.has(keyOf(entry))) ?? [];
-  const added = entries.filter((entry) => entry.since === 'added').length;
+  const added = entries.filter((entry) => entry.since === 'added' && (chosen || !entry.selfPublished)).length;
   const gone = Boolean(plan.data && chosen) && !entries.length;
   const request = plan.data && !gone ? restorePast(past, chosen && entries, plan.data.digest, prune) : undefined;
   const write = usePreviewedWrite<{ done: number; skipped: string[] }>(ns, request, {

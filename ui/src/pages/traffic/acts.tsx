@@ -30,11 +30,14 @@ function Confirm({ traffic, act, onClose }: { traffic: Traffic; act: Exclude<Act
   // Stopping is always allowed. The server rejects the other actions if the guard or another user has changed the
   // rollout.
   const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision);
-  const request = act === 'all' ? saveSplit({ ...ref, revision, share: 100 }) : act === 'end' ? endSplit({ ...ref, revision, force }) : stopSplit(act, ref);
-  // With safe=true, the dry run would fail instead of showing who gets the traffic.
-  const write = useSplitWrite(ref, request, onClose, act === 'end' ? { safe: true, force: force || accepted } : {});
-  const needed = [write.preview.error, write.act.error].some((error) => error instanceof ApiError && error.key === 'split_needed');
-  const revives = act === 'end' && write.effects.some((effect) => effect.warnings?.some((warning) => warning.key === 'rolled_back_gets_traffic'));
+  const request =
+    act === 'all' ? saveSplit({ ...ref, revision, share: 100 }) : act === 'end' ? endSplit({ ...ref, revision, force: true }) : stopSplit(act, ref);
+  // Only the dry run is always forced, so that it shows who gets the traffic instead of failing.
+  const write = useSplitWrite(ref, request, onClose, act === 'end' ? { force: force || accepted } : {});
+  const rejected = (key: string) => write.act.error instanceof ApiError && write.act.error.key === key;
+  const needed = rejected('split_needed');
+  const warned = write.effects.some((effect) => effect.warnings?.some((warning) => warning.key === 'rolled_back_gets_traffic'));
+  const revives = act === 'end' && (accepted || warned || rejected('rolled_back_gets_traffic') || rejected('rolled_back_unknown'));
   return (
     <PreviewDialog
       write={write}

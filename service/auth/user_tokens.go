@@ -1,0 +1,224 @@
+package auth
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+const (
+	// inUseWindow is how long a token counts as in use after its last use. It covers a monthly job.
+	inUseWindow = 35 * 24 * time.Hour
+
+	maxTokensInError = 20
+	queryUsedTokens  = "usedTokens"
+)
+
+// UserDeletion describes the deletion of a user, and what happens to the user's tokens that are in use.
+type UserDeletion struct {
+	User, Caller string
+	Transfer     bool // the tokens become the caller's
+	Force        bool // the tokens are revoked
+}
+
+// TransferredToken is a token that has a new creator.
+type TransferredToken struct {
+	NamedToken
+
+	FormerName string `json:"formerName"` // differs from Name if the new creator already had a token with this name
+	Narrowed   bool   `json:"narrowed"`   // the token had permissions that its former creator lacked, and they were removed
+}
+
+// DeleteUser deletes a user like RemoveUser, but fails if that would revoke a token that is in use,
+// unless x says what to do with such tokens.
+func (s *Service) DeleteUser(ctx context.Context, x UserDeletion) (transferred []TransferredToken, err error) {
+	if x.Transfer && x.Force {
+		return nil, service.Errorf(service.BadParam, "the tokens cannot be both transferred and revoked; choose one")
+	}
+	s.Fresh(ctx, 0) // the checks below use local data
+	if err := s.snapshots.Load().checkRemovable(x.User); err != nil {
+		return nil, err
+	}
+	transferred = []TransferredToken{}
+	if !x.Force {
+		used, unreachable := s.tokensInUse(ctx, x.User)
+		if len(used) > 0 && !x.Transfer {
+			return nil, tokensInUseError(x.User, used, unreachable)
+		}
+		if transferred, err = s.transferTokens(ctx, used, x); err != nil {
+			return nil, err
+		}
+	}
+	return transferred, s.RemoveUser(ctx, x.User)
+}
+
+// tokensInUse returns the valid tokens of a user that any node has recently accepted. If some nodes
+// are unreachable, it returns their addresses and all valid tokens.
+func (s *Service) tokensInUse(ctx context.Context, user string) (used []NamedToken, unreachable []string) {
+	d, now := s.snapshots.Load(), time.Now().UnixMilli()
+	valid := slices.DeleteFunc(s.NamedTokens(&user), func(t NamedToken) bool { return now >= t.Expires || !s.canLogIn(d, t.Maker) })
+	if len(valid) == 0 {
+		return nil, nil
+	}
+	names := s.localUsedTokens(user)
+	for _, node := range peers.Ask(ctx, s.o.Peers, queryUsedTokens, user, func(more []string) { names = append(names, more...) }) {
+		if !node.OK {
+			unreachable = append(unreachable, node.Address)
+		}
+	}
+	return slices.DeleteFunc(valid, func(t NamedToken) bool {
+		return len(unreachable) == 0 && !slices.Contains(names, principalName(t.Maker, t.Name))
+	}), unreachable
+}
+
+// localUsedTokens returns the principal names of a user's tokens whose recent use this node knows of.
+func (s *Service) localUsedTokens(user string) (names []string) {
+	for _, t := range s.NamedTokens(&user) {
+		if t.Used != 0 && time.Since(time.UnixMilli(t.Used)) < inUseWindow {
+			names = append(names, principalName(t.Maker, t.Name))
+		}
+	}
+	return names
+}
+
+func tokensInUseError(user string, used []NamedToken, unreachable []string) error {
+	var names []string
+	for _, t := range used[:min(len(used), maxTokensInError)] {
+		names = append(names, t.Name)
+	}
+	if more := len(used) - len(names); more > 0 {
+		names = append(names, "+"+strconv.Itoa(more))
+	}
+	tokens, nodes, state := strings.Join(names, ", "), strings.Join(unreachable, ", "), "are in use"
+	if nodes != "" {
+		state = "may be in use on unreachable nodes (" + nodes + ")"
+	}
+	return service.Errorf(service.Conflict, "deleting user %s would revoke tokens that %s: %s; take the tokens over with transferTokens=true, or revoke them with force=true", user, state, tokens).
+		Keyed("tokens_in_use", "tokens", tokens, "nodes", nodes)
+}
+
+// transferTokens makes the caller the creator of the tokens.
+func (s *Service) transferTokens(ctx context.Context, tokens []NamedToken, x UserDeletion) ([]TransferredToken, error) {
+	transferred := []TransferredToken{}
+	if len(tokens) == 0 {
+		return transferred, nil
+	}
+	if err := s.checkCreator(&NamedToken{Maker: x.Caller}); err != nil {
+		return nil, err
+	}
+	switch {
+	case s.snapshots.Load().samePerson(x.User, x.Caller):
+		return nil, service.Errorf(service.BadParam, "you cannot take over your own tokens; have another administrator delete your account")
+	case len(s.NamedTokens(&x.Caller))+len(tokens) > maxTokensPerUser:
+		return nil, service.Errorf(service.TooLarge, "each user is limited to %d tokens; revoke some of your tokens first", maxTokensPerUser)
+	}
+	for _, t := range tokens {
+		moved, err := s.transferToken(ctx, principalName(t.Maker, t.Name), x.Caller)
+		if err != nil {
+			return nil, err
+		}
+		transferred = append(transferred, moved)
+	}
+	return transferred, nil
+}
+
+// transferToken moves a token record to a new creator. The secret is valid throughout, because the
+// new record is written first. Repeating an interrupted transfer completes it.
+func (s *Service) transferToken(ctx context.Context, key, creator string) (TransferredToken, error) {
+	table := s.snapshots.namedTokens
+	changed := service.Errorf(service.Conflict, "another request changed %s during the transfer; try again", key)
+	old := table.Get(key)
+	if old == nil {
+		return TransferredToken{}, changed
+	}
+	next, former := *old, s.snapshots.Load().account(old.Maker)
+	next.Maker, next.Name = creator, s.freeTokenName(creator, old)
+	next.Admin, next.Scope = old.Admin && former != nil && former.admin, effectiveScope(old.Scope, former)
+	newKey := principalName(creator, next.Name)
+	_, err := table.Change(ctx, doctable.Ref{Key: doctable.Key{Name: newKey}, Author: creator}, func(r doctable.Record[tokenRecord]) (*tokenRecord, error) {
+		if r.Value != nil && r.Value.Hash != old.Hash {
+			return nil, changed
+		}
+		return &next, nil
+	})
+	if err != nil {
+		return TransferredToken{}, err
+	}
+	if err = table.Remove(ctx, key); service.Is(err, service.NotFound) { // the copy must not outlive a revocation
+		err = cmp.Or[error](table.Remove(ctx, newKey), changed)
+	}
+	return TransferredToken{s.withEffectiveExpiry(next.NamedToken), old.Name, next.Admin != old.Admin || !slices.Equal(next.Scope, old.Scope)}, err
+}
+
+// freeTokenName returns the name of t, with a numeric suffix if creator has another token with that name.
+func (s *Service) freeTokenName(creator string, t *tokenRecord) string {
+	name, runes := t.Name, []rune(t.Name)
+	for n := 2; ; n++ {
+		key := principalName(creator, name)
+		if other := s.snapshots.namedTokens.Get(key); (other == nil || other.Hash == t.Hash) && s.hashOf(key) == "" {
+			return name
+		}
+		suffix := fmt.Sprintf("-%d", n)
+		name = string(runes[:min(len(runes), maxTokenNameLength-len(suffix))]) + suffix
+	}
+}
+
+// effectiveScope returns a scope that allows only what both scope and creator allow, so that it
+// grants nothing new under a creator with more permissions. Where two patterns overlap and neither
+// contains the other, the overlap is omitted. creator may be nil.
+func effectiveScope(scope []Permission, creator *account) []Permission {
+	result := []Permission{}
+	if creator == nil {
+		return result
+	}
+	var candidates []Permission
+	for _, p := range scope {
+		if creator.coveredActions(p) == p.Action {
+			result = append(result, p)
+		} else {
+			candidates = append(candidates, p)
+		}
+	}
+	if len(candidates) == 0 {
+		return result
+	}
+	rest := &account{rules: [][]rule{compileScope(candidates)}}
+	for _, p := range slices.Concat(creator.rules...) {
+		candidates = append(candidates, Permission{p.resource, p.action})
+	}
+	for _, p := range candidates {
+		p.Action = creator.coveredActions(p)
+		p.Action = rest.coveredActions(p)
+		if p.Action != "" && !slices.Contains(result, p) && len(result) < maxScopePermissions {
+			result = append(result, p)
+		}
+	}
+	return result
+}
+
+// coveredActions returns the actions of p that the account may perform on everything that p matches.
+func (a *account) coveredActions(p Permission) string {
+	r := patternAsResource(p.Resource)
+	if strings.Contains(r.Kind, "*") && r.Name == "" { // the wildcard also spans the name, as in "*.yml"
+		r.Kind = "*"
+	}
+	direct := r
+	if r.Kind == proposeKind { // this kind also grants read access to the configs
+		direct.Kind = Config
+	}
+	var actions []byte
+	for _, action := range []Action{Read, Write} {
+		if strings.IndexByte(p.Action, byte(action)) >= 0 && a.decide(r, action).Allowed && a.decide(direct, action).Allowed {
+			actions = append(actions, byte(action))
+		}
+	}
+	return string(actions)
+}
