@@ -158,7 +158,7 @@ func withConflictHint(c *Call, err error) error {
 	name, _, _ := strings.Cut(e.Param("configs"), " ")
 	group, dataID, _ := strings.Cut(name, "/")
 	target := commandTarget(c, service.Subject{Namespace: c.Namespace, Group: group, Name: dataID})
-	return fmt.Errorf("%w; to keep such a change, commit it to the file too (\"pharos config get %s --masked\" prints the server's version); "+
+	return fmt.Errorf("%w; to keep such a change, make it in the file too (\"pharos config get %s --masked\" prints the server's version); "+
 		"to overwrite it, add --force", err, target)
 }
 

@@ -20,6 +20,7 @@ func copyCommand() *Command {
 		Name: "config copy", Args: "NAME KEY...", Summary: "Copy keys into a config from another namespace or config", Run: copyKeys,
 		Flags: combineFlags(changeRequestFlags, dryRunFlag, yesFlag, func(f *flag.FlagSet) {
 			f.String("from", "", "`name` of the source config (default: NAME)")
+			f.Bool("force", false, "also overwrite the secrets that no KEY names exactly")
 			f.String("from-namespace", "", "namespace `ID` of the source config (default: the namespace of NAME)")
 		}),
 	}
@@ -62,6 +63,9 @@ func copyKeys(ctx context.Context, c *Call) error {
 			return err
 		}
 	}
+	if err := checkCopiedSecrets(c, p); err != nil {
+		return err
+	}
 	if c.isOn("dry-run") {
 		return reportPreview(c, p)
 	}
@@ -76,6 +80,20 @@ func copyKeys(ctx context.Context, c *Call) error {
 		}
 	}
 	return c.Print(p, func() error { return nil }) // the text was printed before the prompt
+}
+
+// checkCopiedSecrets fails if a parent key or a wildcard would overwrite a secret, because environments
+// rarely share their passwords.
+func checkCopiedSecrets(c *Call, p *service.Preview) error {
+	for i := range p.Effects {
+		for _, v := range cmp.Or(p.Effects[i].Values, &service.ValueChanges{}).Keys {
+			isNamed := func(key string) bool { return !strings.Contains(key, "*") && matchesKey(key, v.Key) }
+			if v.Secret && v.Action == "update" && !c.isOn("force") && !slices.ContainsFunc(c.Args[1:], isNamed) {
+				return Exitf(ExitConflict, "nothing was written, because this would overwrite the secret %s; name only the keys to copy, or add --force", v.Key)
+			}
+		}
+	}
+	return nil
 }
 
 // confirmPreviews prints previews, and prompts for confirmation if they have effects. With -o or

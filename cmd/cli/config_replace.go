@@ -11,6 +11,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/mask"
 )
 
 const maxSuggestedKeys = 5
@@ -268,7 +269,7 @@ func (r *replacement) omitContent(e *service.Effect, matches []client.KeyMatch) 
 	var keys []service.ValueChange
 	if e.Values != nil { // unlike the hits, this includes the YAML aliases of a replaced value
 		for _, v := range e.Values.Keys {
-			keys = append(keys, service.ValueChange{Profile: r.conceal(v.Profile), Key: r.conceal(v.Key), Action: v.Action, Secret: true})
+			keys = append(keys, service.ValueChange{Profile: r.conceal(v.Profile), Key: r.conceal(v.Key), Action: v.Action, Before: mask.Token, After: mask.NewToken})
 		}
 	}
 	unlisted := cmp.Or(e.Values, &service.ValueChanges{}).Total - len(keys)
@@ -279,7 +280,7 @@ func (r *replacement) omitContent(e *service.Effect, matches []client.KeyMatch) 
 		}
 		for _, i := range m.Selected {
 			if h := m.Hits[i]; h.Path == "" || !hasValues {
-				keys = append(keys, service.ValueChange{Key: cmp.Or(r.conceal(h.Path), fmt.Sprint("line ", h.Line)), Action: "update", Secret: true})
+				keys = append(keys, service.ValueChange{Key: cmp.Or(r.conceal(h.Path), fmt.Sprint("line ", h.Line)), Action: "update", Before: mask.Token, After: mask.NewToken})
 			}
 		}
 	}

@@ -34,7 +34,7 @@ func maskedFlag(f *flag.FlagSet) {
 }
 
 // serverMasker returns a masker with the server's keywords.
-func serverMasker(ctx context.Context, c *Call) (_ *mask.Masker, err error) {
+func serverMasker(ctx context.Context, c *Call) (*mask.Masker, error) {
 	if c.masker == nil {
 		keys, err := c.Client.MaskKeys(ctx)
 		if err != nil {
@@ -43,8 +43,11 @@ func serverMasker(ctx context.Context, c *Call) (_ *mask.Masker, err error) {
 		if len(keys) == 0 {
 			keys = mask.DefaultKeys()
 		}
-		c.masker, err = mask.New(keys)
-		return c.masker, err
+		m, err := mask.New(keys)
+		if err != nil {
+			return nil, err
+		}
+		c.masker = m.ByKey()
 	}
 	return c.masker, nil
 }

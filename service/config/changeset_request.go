@@ -67,7 +67,7 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*A
 	set.Lock = WholeNamespace
 	var faults []string
 	for i := range c.Steps {
-		s := &c.Steps[i]
+		s, file := &c.Steps[i], c.Steps[i].Content
 		current, err := a.checkStep(ctx, c, s)
 		if err == nil && c.Resolver != nil {
 			if err := c.Resolver.Resolve(ctx, c.key(s), s, current); err != nil {
@@ -81,7 +81,7 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*A
 			return nil, service.Wrap(service.CodeOf(err), err, fmt.Sprintf("%s/%s: %s; nothing was written", s.Group, s.DataID, service.Text(err)))
 		}
 		if !s.Remove && !c.Unchecked && len(faults) < maxContentErrors {
-			faults = append(faults, a.s.contentErrors(c.key(s), cmp.Or(s.Type, deref(cmp.Or(current, &Row{}).Type)), s.Content)...)
+			faults = append(faults, a.s.fileErrors(c.key(s), cmp.Or(s.Type, deref(cmp.Or(current, &Row{}).Type)), file, s.Content)...)
 		}
 	}
 	if c.Resolver != nil {
@@ -191,6 +191,19 @@ func (s *Service) contentErrors(k Key, typ, content string) (texts []string) {
 		texts = append(texts, fmt.Sprintf("%s/%s:%d: %s", k.Group, k.DataID, max(f.Line, 1), f.Cause))
 	}
 	return texts
+}
+
+// fileErrors is like contentErrors for the content that a file resolves to. An error can quote the text, so
+// it describes only the file, which lacks the secrets that the resolver has added.
+func (s *Service) fileErrors(k Key, typ, file, content string) []string {
+	texts := s.contentErrors(k, typ, content)
+	if len(texts) == 0 || file == content {
+		return texts
+	}
+	if texts = s.contentErrors(k, typ, file); len(texts) > 0 {
+		return texts
+	}
+	return []string{k.Group + "/" + k.DataID + ": the content is invalid once its masks are replaced, so check the secrets on the server"}
 }
 
 // Readable reports whether content passes the validation that change sets apply.

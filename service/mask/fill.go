@@ -13,12 +13,11 @@ import (
 // FillError describes a mask that does not stand for exactly one value of the current content.
 type FillError struct {
 	Line  int
-	Key   string
 	cause string
 }
 
 // Error returns the cause and the remedy, without the line.
-func (e *FillError) Error() string { return fmt.Sprintf("the mask at %s %s", e.Key, e.cause) }
+func (e *FillError) Error() string { return e.cause }
 
 const (
 	setItFirst     = "; set a new secret on the server first, and then use the mask"
@@ -68,7 +67,24 @@ func (m *Masker) Fill(kind, name, file, current string) (string, error) {
 	if !Holds(file) {
 		return file, nil
 	}
-	f := filler{Masker: m, format: cmp.Or(keypaths.Format(kind, name), "json"), current: current}
+	format, whole := cmp.Or(keypaths.Format(kind, name), "json"), *m
+	whole.splitsObjects = false
+	content, err := m.ByKey().fill(format, file, current)
+	if err == nil {
+		return content, nil
+	}
+	if content, wholeErr := whole.fill(format, file, current); wholeErr == nil { // the console masks whole blocks
+		return content, nil
+	}
+	// In a file with a syntax error, the places of the masks are unknown.
+	if faults := keypaths.Check(kind, name, file); len(faults) > 0 && len(keypaths.Check(kind, name, m.Hide(current).Shown)) == 0 {
+		return "", &FillError{max(faults[0].Line, 1), faults[0].Cause}
+	}
+	return "", err
+}
+
+func (m *Masker) fill(format, file, current string) (string, error) {
+	f := filler{Masker: m, format: format, current: current}
 	f.secrets = mergeSpans(current, append(m.findSecrets(current), tokenSpans(current)...))
 	shown := replaceSpans(current, f.secrets).Shown
 	if file == shown {
@@ -98,11 +114,12 @@ func spanAt(spans []span, at int) span {
 	return span{}
 }
 
-func placeAt(places []keypaths.Place, at int) (keypaths.Place, bool) {
+// placeAt returns the place that contains an offset, or the zero Place.
+func placeAt(places []keypaths.Place, at int) keypaths.Place {
 	if i := sort.Search(len(places), func(i int) bool { return places[i].To > at }); i < len(places) && places[i].From <= at {
-		return places[i], true
+		return places[i]
 	}
-	return keypaths.Place{}, false
+	return keypaths.Place{}
 }
 
 func (m *Masker) findSlots(text string) maskedText {
@@ -126,10 +143,8 @@ func (f *filler) assignPlaces() {
 	fileLines, shownLines := keypaths.LinePlaces(f.file.text, f.shown.text)
 	assign := func(t *maskedText, keys, lines []keypaths.Place) {
 		for i := range t.slots {
-			s, found := &t.slots[i], false
-			if s.place, found = placeAt(keys, s.at); !found {
-				s.place, _ = placeAt(lines, s.at)
-			}
+			s := &t.slots[i]
+			s.place = cmp.Or(placeAt(keys, s.at), placeAt(lines, s.at))
 			t.byID[s.place.ID] = append(t.byID[s.place.ID], s)
 		}
 	}
@@ -178,7 +193,7 @@ func (f *filler) errorAt(s *slot, cause string) error {
 	if secret := spanAt(f.findSecrets(f.file.text), s.at); (key == "" || Holds(key)) && secret.path != "" {
 		key = secret.path
 	}
-	return &FillError{1 + strings.Count(f.file.text[:s.at], "\n"), fmt.Sprintf("%.200q", key), cause}
+	return &FillError{1 + strings.Count(f.file.text[:s.at], "\n"), fmt.Sprintf("the mask at %.200q %s", key, cause)}
 }
 
 // resolve returns the replacement for a slot of the file, or why there is none.
@@ -264,7 +279,7 @@ func (f *filler) findScalar(s *slot) (_ replacement, cause string) {
 			f.currentScalars[p.ID] = append(f.currentScalars[p.ID], p)
 		}
 	}
-	own, _ := placeAt(f.fileScalars, s.at)
+	own := placeAt(f.fileScalars, s.at)
 	switch theirs := f.currentScalars[own.ID]; {
 	case own.Value != Token || len(theirs) == 0 || theirs[0].From == theirs[0].To:
 		return replacement{}, causeMissing

@@ -48,6 +48,8 @@ func TestFill(t *testing.T) {
 			file: "spring.profiles: prod\npassword: §\na: 1\n---\nspring.profiles: dev\npassword: §\n", want: "spring.profiles: prod\npassword: y\na: 1\n---\nspring.profiles: dev\npassword: x\n",
 		},
 		{title: "documents without profiles", name: "a.yml", current: "s:\n  a: 1\n---\ns:\n  b: 1\n  password: x\n", file: "s:\n  b: 2\n  password: §\n", want: "s:\n  b: 2\n  password: x\n"},
+		{title: "a syntax error", name: "a.json", current: `{"url": "mysql://u:x@a"}`, file: "{\n  \"url\": \"mysql://u:§@a\",\n}", wantError: "invalid JSON"},
+		{title: "a block that is masked as a whole", name: "a.yml", current: "token:\n  secret: x\n", file: "token:\n  §\na: 1\n", want: "token:\n  secret: x\na: 1\n"},
 		{title: "a new key", name: "a.yml", current: "password: x\n", file: "password: §\ntoken: §\n", wantError: `"token" matches no secret`},
 		{title: "a new config", name: "a.yml", file: "password: §\n", wantError: "set a new secret on the server first"},
 		{title: "text added to a mask", name: "a.properties", current: "password=x\n", file: "password=§(new)\n", wantError: "matches no secret"},
@@ -61,6 +63,28 @@ func TestFill(t *testing.T) {
 				t.Errorf("got %q and the error %v, want %q and the error %q", got, err, c.want, c.wantError)
 			}
 		})
+	}
+}
+
+func TestByKeyKeepsSettingsEditable(t *testing.T) {
+	m := newDefaultMasker(t).ByKey()
+	for current, want := range map[string]string{
+		"sa-token:\n  # in seconds\n  timeout: 30\n  is-log: true\n  header: 'A'\n  jwt-secret-key: x\n  # password: y\nport: 80\n": "sa-token:\n  # in seconds\n  timeout: 30\n  is-log: true\n  header: '§'\n  jwt-secret-key: §\n  # password: §\nport: 80\n",
+
+		"credentials:\n  user: u\n  password: x\n  hosts:\n  - a\n": "credentials:\n  user: §\n  password: §\n  hosts:\n  - §\n",
+		"tokens:\n  opensesame: admin\n":                            "tokens:\n  §\n", // these keys may be secrets
+		"tokens:\n  timeout: 5\n  x7Gk29q1: admin\n":                "tokens:\n  §\n",
+	} {
+		shown := m.Hide(current).Shown
+		if shown != strings.ReplaceAll(want, "§", mask.Token) {
+			t.Errorf("got %q, want %q", shown, want)
+		}
+		addKey := func(text string) string {
+			return strings.Replace(text, "  is-log", "  is-share: false\n  is-log", 1) + "a: 1\n"
+		}
+		if got, err := m.Fill("", "a.yml", addKey(shown), current); got != addKey(current) {
+			t.Errorf("got %q and the error %v, want %q", got, err, addKey(current))
+		}
 	}
 }
 
@@ -90,6 +114,7 @@ func accountFormats() []accountFormat {
 		{name: "a.yaml", head: "db:\n", item: yamlItem},
 		{name: "crlf.yaml", head: "\ufeffdb:\r\n", item: strings.ReplaceAll(yamlItem, "\n", "\r\n")},
 		{name: "block.yaml", head: "db:\n", item: "- host: %[1]s\n  # password: %[4]s\n  privateKey: |\n    %[3]s\n    %[4]s\n  pool: %[2]d\n"},
+		{name: "settings.yaml", head: "db:\n", item: "- host: %[1]s\n  token:\n    timeout: %[2]d\n    secret: %[3]s\n    header: %[4]s\n"},
 		{name: "yaml-without-type", head: "db:\n", item: yamlItem},
 		{name: "a.json", head: "[\n", item: jsonItem, separator: ",\n", tail: "\n]\n"},
 		{name: "json-without-type", head: `{"db":[`, item: jsonItem, separator: ",", tail: "]}"},
@@ -114,7 +139,7 @@ func randomPassword(r *rand.Rand) string {
 
 // A repository holds the masked text, and the server's passwords may have been rotated since the export.
 func TestFillKeepsEverySecretOrFails(t *testing.T) {
-	m := newDefaultMasker(t)
+	m := newDefaultMasker(t).ByKey()
 	for _, format := range accountFormats() {
 		t.Run(format.name, func(t *testing.T) {
 			for seed := range uint64(100) {
@@ -152,7 +177,7 @@ func FuzzFill(f *testing.F) {
 	for _, format := range accountFormats() {
 		f.Add(format.name, format.write([]account{{"a", "one", "two", 1}, {"b", "three", "four", 2}}))
 	}
-	m := newDefaultMasker(f)
+	m := newDefaultMasker(f).ByKey()
 	f.Fuzz(func(t *testing.T, name, current string) {
 		const line = "# an edit\n"
 		if got, err := m.Fill("", name, line+m.Hide(current).Shown, current); err == nil && got != line+current && !mask.Holds(current) {

@@ -61,7 +61,7 @@ type Masker struct {
 
 	addedKeyword *regexp.Regexp // any keyword that is not a default; nil if there is none
 
-	onRequest bool
+	onRequest, splitsObjects bool
 }
 
 // OnRequest returns a copy of m whose viewers mask secrets only if they are [Viewer.Forced].
@@ -197,6 +197,9 @@ func (m *Masker) findSecrets(text string) []span {
 		passwords = slices.Concat(passwords, m.findInArguments(text), findHTTPCredentials(text))
 		spans = append(spans, withPaths(text, passwords)...)
 		spans = append(spans, m.findInProperties(text)...)
+		if m.splitsObjects {
+			return m.splitObjects(text, mergeSpans(text, spans))
+		}
 	}
 	return mergeSpans(text, spans)
 }

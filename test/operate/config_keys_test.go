@@ -22,8 +22,8 @@ Namespace: public
 update G/a.yaml
 Affected clients: 0 of 0
 Values:
-  pw: secret changed
-  url: secret changed
+  pw: ___MASKED___ -> ___MASKED___(new)
+  url: ___MASKED___ -> ___MASKED___(new)
 $ pharos config get G/a.yaml; pharos config history G/a.yaml | grep -c Rotate; pharos config get b.properties | grep pw
 pw: new/Lamp
 url: redis://u:new%2FLamp@h
@@ -123,10 +123,10 @@ Action: replace
 Namespace: public
 update G/a.yaml
 Values:
-  password: secret changed
+  password: ___MASKED___ -> ___MASKED___(new)
 update rollout of G/a.yaml
 Values:
-  password: secret changed
+  password: ___MASKED___ -> ___MASKED___(new)
 $ for g in G H; do pharos config get $g/a.yaml; done
 password: newLamp
 password: oldLamp
