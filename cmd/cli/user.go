@@ -153,8 +153,7 @@ func deleteUser(ctx context.Context, c *Call) error {
 	})
 	switch e, _ := errors.AsType[*client.Error](err); {
 	case e != nil && e.Param("reason") == "admin_delete":
-		return fmt.Errorf(`%w (first run "pharos user unassign %s %s%s"; another administrator must remain)`,
-			err, service.ShellWord(c.Args[0], "NAME"), auth.AdminRole, serverFlags(c))
+		return fmt.Errorf(`%w (first remove the role %s with "pharos user unassign"; another administrator must remain)`, err, auth.AdminRole)
 	case e != nil && e.Key == "tokens_in_use":
 		reason, _, _ := strings.Cut(e.Msg, "; take ")
 		return Exitf(ExitConflict, "%s; add --transfer-tokens to take the tokens over, or --force to revoke them", reason)

@@ -131,11 +131,12 @@ func (n *Node) configRoutes() [][]middleware.Route {
 	d := configs.Deps{
 		Config: n.config.service, Listeners: n.governance.listeners, Namespaces: n.operations.namespaces,
 		Peers: n.cluster.allNodes, Masker: n.masker, Lot: n.config.longPolls, Queries: n.queries,
-		Files: n.governance.files, Previews: n.governance.changeRequests, Log: n.env.log, NoParamCheck: !n.env.settings.Naming.ParamCheck,
+		Previews: n.governance.changeRequests, Log: n.env.log, NoParamCheck: !n.env.settings.Naming.ParamCheck,
 	}
 	keys := console.KeyRoutes(bykey.New(n.config.service, n.governance.usage, n.masker, n.config.checkDirectWrite), n.operations.namespaces, n.masker)
 	return [][]middleware.Route{
-		configs.Routes(d), configs.ApplyRoutes(d, n.config.journal), configs.GuardedConsoleRoutes(d, n.governance.configGuards),
+		configs.Routes(d), configs.ApplyRoutes(d, n.config.journal, n.governance.files),
+		configs.ConsoleRoutes(d, n.governance.configGuards, n.governance.files),
 		governance.ConfigGuardRoutes(n.config.service, n.governance.configGuards), keys,
 	}
 }

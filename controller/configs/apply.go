@@ -20,13 +20,14 @@ type changeSetAPI struct {
 	Deps
 
 	applier *config.Applier
+	files   *apply.Service
 }
 
 // ApplyRoutes returns the change set routes. The dry run has its own path because an older server
 // would ignore a dry-run parameter and publish.
-func ApplyRoutes(d Deps, applier *config.Applier) []middleware.Route {
+func ApplyRoutes(d Deps, applier *config.Applier, files *apply.Service) []middleware.Route {
 	const encoded = 3*config.MaxChangeSetLen + 16384 // each byte may be percent-encoded
-	a := &changeSetAPI{d, applier}
+	a := &changeSetAPI{d, applier, files}
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Config, []middleware.Route{
 		{Method: http.MethodPost, Path: "/config/apply", Access: writeEach, MaxBody: encoded, Proposes: true, Action: "apply", Do: a.apply},
 		{Method: http.MethodPost, Path: "/config/apply/check", Access: readEach, MaxBody: encoded, Do: a.check},
@@ -63,7 +64,7 @@ func (a *changeSetAPI) parseSteps(f *form.Form, tenant string) (all []config.Ste
 func (a *changeSetAPI) parseChangeSet(q *middleware.Request) (*config.ChangeSet, error) {
 	f := form.Of(q)
 	set := &config.ChangeSet{Tenant: form.Tenant(q), By: form.Signed(q), Unchecked: f.Flag("skipCheck", false)}
-	set.Resolver = a.Files.Resolver(apply.Options{Track: f.Flag("track", false), Force: f.Flag("force", false)})
+	set.Resolver = a.files.Resolver(apply.Options{Track: f.Flag("track", false), Force: f.Flag("force", false)})
 	set.Steps = a.parseSteps(&f, set.Tenant)
 	return set, f.Err
 }
@@ -80,7 +81,7 @@ func (a *changeSetAPI) recordUnchanged(q *middleware.Request) (any, error) {
 		versions[i] = apply.Version{Group: steps[i].Group, DataID: steps[i].DataID, MD5: steps[i].Expect}
 	}
 	mayChange := func(k config.Key) bool { return q.Viewer().Allows(config.Resource(k), auth.Propose) }
-	return true, a.Files.Record(q.Context(), tenant, versions, prune, mayChange)
+	return true, a.files.Record(q.Context(), tenant, versions, prune, mayChange)
 }
 
 // check performs a dry run. It requires only read permission, which is all that a pull request's CI

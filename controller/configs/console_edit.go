@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/apply"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/rollout"
 )
@@ -21,6 +22,7 @@ type consoleWriteAPI struct {
 	Deps
 
 	guards *rollout.Configs // may be nil
+	files  *apply.Service
 }
 
 // parseExpect returns the write's precondition from the "expect" parameter: the MD5 that the config
@@ -76,7 +78,7 @@ func (a *consoleWriteAPI) publish(q *middleware.Request) (any, error) {
 	expect := parseExpect(&f)
 	return a.publishGuarded(q, &f, k, p.Tag, &p.BetaIPs, func(ctx context.Context) (*config.Published, error) {
 		filled := p
-		expect, err := a.Files.FillPublish(ctx, &filled, expect)
+		expect, err := a.files.FillPublish(ctx, &filled, expect)
 		if err != nil {
 			return nil, err
 		}

@@ -39,8 +39,7 @@ type Deps struct {
 	Peers      *peers.Nodes
 	Previews   *review.Service // adds the dry run to an import preview; may be nil
 	Masker     *mask.Masker    // masks secrets in the console
-	Files      *apply.Service
-	Lot        *park.Lot // holds the connections of waiting long polls
+	Lot        *park.Lot       // holds the connections of waiting long polls
 	Log        *slog.Logger
 	Queries    *usage.Queries // records config reads for dependency tracking
 
@@ -277,13 +276,10 @@ func v3APIRoutes(d Deps) []middleware.Route {
 	}
 }
 
-// ConsoleRoutes returns the config routes of the Pharos console.
-func ConsoleRoutes(d Deps) []middleware.Route { return GuardedConsoleRoutes(d, nil) }
-
-// GuardedConsoleRoutes is like ConsoleRoutes, and also supports the guards of rollouts.
-func GuardedConsoleRoutes(d Deps, guards *rollout.Configs) []middleware.Route {
+// ConsoleRoutes returns the config routes of the Pharos console. guards may be nil.
+func ConsoleRoutes(d Deps, guards *rollout.Configs, files *apply.Service) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
-	b, e, ar := &consoleReadAPI{d}, &consoleWriteAPI{d, guards}, &archiveAPI{d}
+	b, e, ar := &consoleReadAPI{d}, &consoleWriteAPI{d, guards, files}, &archiveAPI{d}
 	reveal := middleware.Manage(middleware.Read, middleware.RevealResource)
 	rows := []middleware.Route{
 		{Method: get, Path: "/configs", Access: readEach, Do: b.listConfigs},

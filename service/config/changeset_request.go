@@ -200,8 +200,8 @@ func (s *Service) fileErrors(k Key, typ, file, content string) []string {
 	if len(texts) == 0 || file == content {
 		return texts
 	}
-	if texts = s.contentErrors(k, typ, file); len(texts) > 0 {
-		return texts
+	if inFile := s.contentErrors(k, typ, file); len(inFile) > 0 {
+		return inFile
 	}
 	return []string{k.Group + "/" + k.DataID + ": the content is invalid once its masks are replaced, so check the secrets on the server"}
 }

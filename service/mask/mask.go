@@ -28,7 +28,7 @@ func Holds(text string) bool { return strings.Contains(text, Token) }
 func Reject(content string) error {
 	if Holds(content) {
 		return service.Errorf(service.BadParam, "the content contains the placeholder %s instead of secret values; "+
-			"replace each placeholder with the real value, or publish the file with pharos config set or pharos config apply", Token).Keyed("masked")
+			"replace each placeholder with the real value, or publish the file with `pharos config set` or `pharos config apply`", Token).Keyed("masked")
 	}
 	return nil
 }

@@ -63,6 +63,7 @@ func TestManual(t *testing.T) {
 			return secure.DialContext(ctx, "tcp", address)
 		}
 		connectWithDialer(t, dial, loopback(first.Port+1000), "naming").request("HealthCheckRequest", "{}")
+		st.Equal(t, "registration", fetch(t, http.MethodPost, first.URL("/v1/ns/instance?serviceName=s&ip=127.0.0.1&port=1")), "ok")
 		checkQueriesHaveData(t, fetch(t, http.MethodGet, first.URL("/actuator/prometheus")))
 	})
 }

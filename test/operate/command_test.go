@@ -118,7 +118,7 @@ func TestCommandErrors(t *testing.T) {
 	}
 	for args, want := range map[string]string{
 		"config":                          "pharos.",                                               // still prints the settings
-		"config drop a":                   "available commands: apply, compare, delete",            // lists the subcommands
+		"config drop a":                   "available commands: apply, compare, copy",              // lists the subcommands
 		"config get":                      "missing argument NAME (usage: pharos config get NAME)", // shows the usage
 		"config get a --server localhost": "http://127.0.0.1:8848/nacos",
 		"service list":                    "refused",

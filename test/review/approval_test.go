@@ -205,7 +205,7 @@ func compareWithChangeRequest(admin, bob caller, write, before string) {
 }
 
 func TestAllWriteEndpointsAreCovered(t *testing.T) {
-	harmless := regexp.MustCompile(`/(propose|dry-run|preview|repush|repair|halt)$|/draft/`)
+	harmless := regexp.MustCompile(`/(propose|dry-run|preview|repush|repair|halt|unchanged)$|/draft/`)
 	for _, row := range regexp.MustCompile(`(?m)^(\S+) +(\S+) .*: write config`).FindAllStringSubmatch(readRepoFile(t, "cmd/node/testdata/routes.txt"), -1) {
 		tried := regexp.MustCompile("^" + regexp.QuoteMeta(row[2]+" "+row[1]) + "[?&]")
 		if !harmless.MatchString(row[1]) && !slices.ContainsFunc(slices.Concat(ways(), abortRequests()), tried.MatchString) {

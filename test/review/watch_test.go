@@ -31,6 +31,8 @@ func TestWatchDoesNotWaitAfterAFailedRead(t *testing.T) {
 				t.Error("it waits for a further event")
 			}
 			_, _ = io.WriteString(w, `{"data":{"epoch":"e","seq":1}}`)
+		} else if strings.HasSuffix(r.URL.Path, "/capabilities") {
+			_, _ = io.WriteString(w, `{"data":{}}`)
 		} else if n := reads.Add(1); n == 2 {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		} else {
