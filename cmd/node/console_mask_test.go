@@ -280,8 +280,11 @@ func TestMaskedContentIsRejected(t *testing.T) {
 	t.Parallel()
 	g := newMaskingNode(t)
 	masked := strings.ReplaceAll(secretContent, "newHunter", mask.Token)
-	for _, path := range []string{"/v3/console/ext/config/publish", "/v3/console/cs/config"} {
-		a := g.callAs("admin", http.MethodPost, path, configForm("content", masked, "expect", "any"))
+	for path, content := range map[string]string{
+		"/v3/console/ext/config/publish": "newPassword: " + mask.Token, // this endpoint fills a mask that has a stored value
+		"/v3/console/cs/config":          masked,
+	} {
+		a := g.callAs("admin", http.MethodPost, path, configForm("content", content, "expect", "any"))
 		if a.Code != http.StatusBadRequest || !strings.Contains(a.Body, `"key":"masked"`) {
 			t.Errorf("%s: %+v", path, a)
 		}
