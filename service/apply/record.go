@@ -55,9 +55,10 @@ func (r *record) digests() map[string]bool {
 
 func (s *Service) newRecord(k config.Key, kind, content string) *record {
 	r, pairs := &record{MD5: config.Digest(content)}, map[string]bool{}
+	unlabeled := keypaths.Secrets{Spans: func(string) [][2]int { return nil }} // a record needs no labels
 	for i, text := range slices.Compact([]string{content, s.masker.Hide(content).Shown}) {
 		pairs[valueDigest(wholeText, text)] = true
-		values := s.masker.Values(keypaths.Format(kind, k.DataID), text)
+		values := unlabeled.Values(keypaths.Format(kind, k.DataID), text)
 		r.Keyed = r.Keyed || (i == 0 && values != nil)
 		for key, v := range values {
 			pairs[valueDigest(key, v.Text)] = true

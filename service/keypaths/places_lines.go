@@ -85,7 +85,7 @@ func (o *outliner) addLine(text string, indent int, place *Place) {
 		text, indent = rest, indent+len(text)-len(rest)
 	}
 	parent, i := o.parentAt(2 * indent)
-	text = strings.NewReplacer(`"`, "", "'", "").Replace(text)
+	text = strings.ReplaceAll(strings.ReplaceAll(text, `"`, ""), "'", "")
 	line := parent.add(&part{key: lineKey.FindString(text), text: text, place: place})
 	place.Key = line.key
 	if !strings.HasPrefix(text, "#") { // a comment neither opens nor closes a block

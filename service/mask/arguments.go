@@ -35,6 +35,9 @@ func (m *Masker) isSecretFlag(arg string) bool {
 
 // findInArguments returns the values that follow secret flags in a command line or an argument list.
 func (m *Masker) findInArguments(text string) (spans []span) {
+	if !hasFlag(text) {
+		return nil
+	}
 	end := 0 // end of the last secret value
 	for _, at := range flagEntry.FindAllStringSubmatchIndex(text, -1) {
 		if at[0] < end || !m.isSecretFlag(text[at[2]:at[3]]) {
@@ -55,6 +58,17 @@ func (m *Masker) findInArguments(text string) (spans []span) {
 		}
 	}
 	return spans
+}
+
+// hasFlag returns false if flagEntry cannot match, because each dash is inside a word or marks a list item.
+func hasFlag(text string) bool {
+	isWord := func(c byte) bool { return c == '_' || ('0' <= c && c <= '9') || ('a' <= c|0x20 && c|0x20 <= 'z') }
+	for i := range len(text) - 1 {
+		if text[i] == '-' && !isSpace(text[i+1]) && (i == 0 || !isWord(text[i-1])) {
+			return true
+		}
+	}
+	return false
 }
 
 func hasHTTPScheme(text string) bool {

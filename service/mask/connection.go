@@ -71,7 +71,7 @@ func (c *connectionScanner) scanLine(from, to int) {
 		c.scanOracle()
 		c.scanAddresses()
 	}
-	if strings.Contains(c.line, "=") {
+	if strings.Contains(c.line, "=") && (suffixWord.MatchString(c.line) || c.masker.keyword.MatchString(c.line)) {
 		c.scanParameters()
 	}
 }

@@ -140,7 +140,13 @@ func (m *Masker) findSlots(text string) maskedText {
 // assignPlaces identifies each slot by its key or, in comments and in other formats, by its line.
 func (f *filler) assignPlaces() {
 	fileKeys, shownKeys, _ := keypaths.Places(f.format, f.file.text, f.shown.text) // without keys, the lines decide
-	fileLines, shownLines := keypaths.LinePlaces(f.file.text, f.shown.text)
+	var fileLines, shownLines []keypaths.Place
+	lacksKey := func(t *maskedText, keys []keypaths.Place) bool {
+		return slices.ContainsFunc(t.slots, func(s slot) bool { return placeAt(keys, s.at).ID == "" })
+	}
+	if lacksKey(&f.file, fileKeys) || lacksKey(&f.shown, shownKeys) {
+		fileLines, shownLines = keypaths.LinePlaces(f.file.text, f.shown.text)
+	}
 	assign := func(t *maskedText, keys, lines []keypaths.Place) {
 		for i := range t.slots {
 			s := &t.slots[i]

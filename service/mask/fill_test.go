@@ -185,3 +185,17 @@ func FuzzFill(f *testing.F) {
 		}
 	})
 }
+
+func BenchmarkFill(b *testing.B) {
+	var settings strings.Builder
+	for i := range 40 {
+		fmt.Fprintf(&settings, "max-pool-size%d: value-%[1]d\nurl%[1]d: http://host/%[1]d?a=b\n", i)
+	}
+	m, current := newDefaultMasker(b), "db:\n  password: x\n  pool: 1\n"+settings.String()
+	file := m.Hide(current).Shown + "a: 1\n"
+	for b.Loop() {
+		if _, err := m.Fill("", "a.yaml", file, current); err != nil {
+			b.Fatal(err)
+		}
+	}
+}

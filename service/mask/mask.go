@@ -50,7 +50,7 @@ var ErrKeys = errors.New("expected 1 to 64 keywords, each consisting of 3 to 64 
 // and "-", "_", "." and spaces between letters. Regardless of the keywords, it also hides private
 // keys, passwords in connection strings, and well-known names that end in "pass" or "key".
 type Masker struct {
-	keyword     *regexp.Regexp // any keyword
+	keyword     wordSet        // any keyword
 	key         *regexp.Regexp // a secret name and its separator
 	directive   *regexp.Regexp // a secret name that starts a line, followed by white space
 	nameEntry   *regexp.Regexp // an entry whose value is a secret name, as in "name: DB_PASSWORD"
@@ -106,7 +106,7 @@ func New(keys []string) (*Masker, error) {
 	word := `(?i:` + strings.Join(words, "|") + `)`
 	const rest = `[\pL\pN_.$@/*\[\]-]*` // the rest of a name after the keyword
 	return &Masker{
-		keyword:     regexp.MustCompile(word),
+		keyword:     newWordSet(word, keys...),
 		key:         regexp.MustCompile(word + rest + `(?:[ \t]*\([^()\n]*\))?[\\"'\x60]*[ \t]*(?:[:=]=?>?|[+?]=)`),
 		directive:   regexp.MustCompile(`^[ \t]*(?:-[ \t]+|export[ \t]+|set[ \t]+)*[^\s:=<>]*` + word + `[^\s:=<>]*[ \t]+`),
 		nameEntry:   regexp.MustCompile(`(?:^|[\s{,<"'-])(?i:name|key|id|property)["']?[ \t]*[:=][ \t]*["']?[^"'\s,:=]*` + word + `[^"'\s,]*["']?`),
