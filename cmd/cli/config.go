@@ -49,7 +49,7 @@ func configCommands() []*Command {
 		{Name: "config import", Args: "FILE.zip", Summary: "Import configs from a ZIP archive", Run: importConfigs, Flags: combineFlags(changeRequestFlags, dryRunFlag, func(f *flag.FlagSet) {
 			f.Bool("overwrite", false, "replace existing configs instead of skipping them")
 		})},
-		{Name: "config apply", Args: "DIR", Summary: "Update the configs of a namespace to match a directory or Git revision", Run: apply, Flags: applyFlags},
+		{Name: "config apply", Args: "DIR", Summary: "Update the configs of a namespace to match a directory or Git revision", Run: apply, Flags: combineFlags(applyFlags, longTimeoutFlag)},
 		{Name: "config mirror", Args: "REPOSITORY", Summary: "Commit every config change in a namespace to a Git repository", Run: runMirror, Flags: mirrorFlags},
 	}
 }
