@@ -16,6 +16,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/internal/panics"
 )
 
 // ldapPrefix is prepended to the names of LDAP users. As in Nacos, roles are bound to the prefixed
@@ -89,7 +90,8 @@ func (l *LDAP) Authenticate(ctx context.Context, user, password string) (string,
 
 // login verifies a password. If the user exists in the directory, admit receives the result and
 // decides whether the login proceeds.
-func (l *LDAP) login(ctx context.Context, user, password string, admit func(account string, correct bool) bool) (ldapUser, error) {
+func (l *LDAP) login(ctx context.Context, user, password string, admit func(account string, correct bool) bool) (_ ldapUser, err error) {
+	defer panics.AsError(&err)
 	if password == "" { // a bind with an empty password succeeds for any name (RFC 4513 §5.1.2)
 		return ldapUser{}, service.Errorf(service.Unauthorized, msgUserNotFound)
 	}

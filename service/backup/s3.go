@@ -19,6 +19,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/internal/panics"
 )
 
 const (
@@ -78,7 +79,8 @@ func NewStore(target string, o S3Options, rule egress.Rule) (Store, error) {
 
 func (s *s3Store) String() string { return s.target }
 
-func (s *s3Store) Put(ctx context.Context, name string, r *io.SectionReader, sum []byte) error {
+func (s *s3Store) Put(ctx context.Context, name string, r *io.SectionReader, sum []byte) (err error) {
+	defer panics.AsError(&err)
 	if r.Size() > maxObjectSize {
 		return errors.New("the backup exceeds the S3 upload limit of 5 GiB; back up to a directory or retain less config history")
 	}
@@ -86,21 +88,24 @@ func (s *s3Store) Put(ctx context.Context, name string, r *io.SectionReader, sum
 	if _, err := io.Copy(h, io.NewSectionReader(r, 0, r.Size())); err != nil {
 		return err
 	}
-	_, err := s.s3.PutObject(ctx, s.name, s.prefix+name, r, r.Size(), base64.StdEncoding.EncodeToString(h.Sum(nil)), hex.EncodeToString(sum),
+	_, err = s.s3.PutObject(ctx, s.name, s.prefix+name, r, r.Size(), base64.StdEncoding.EncodeToString(h.Sum(nil)), hex.EncodeToString(sum),
 		minio.PutObjectOptions{ContentType: "application/zip"})
 	return s.translateError(http.MethodPut, err)
 }
 
-func (s *s3Store) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+func (s *s3Store) Get(ctx context.Context, name string) (_ io.ReadCloser, err error) {
+	defer panics.AsError(&err)
 	body, _, _, err := s.s3.GetObject(ctx, s.name, s.prefix+name, minio.GetObjectOptions{})
 	return body, s.translateError(http.MethodGet, err)
 }
 
-func (s *s3Store) Delete(ctx context.Context, name string) error {
+func (s *s3Store) Delete(ctx context.Context, name string) (err error) {
+	defer panics.AsError(&err)
 	return s.translateError(http.MethodDelete, s.s3.RemoveObject(ctx, s.name, s.prefix+name, minio.RemoveObjectOptions{}))
 }
 
-func (s *s3Store) List(ctx context.Context) (all []File, _ error) {
+func (s *s3Store) List(ctx context.Context) (all []File, err error) {
+	defer panics.AsError(&err)
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	for o := range s.s3.ListObjectsIter(ctx, s.name, minio.ListObjectsOptions{Prefix: s.prefix}) {

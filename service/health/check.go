@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/internal/panics"
 )
 
 // The health check types. The first three come from Nacos; the rest are Pharos extensions.
@@ -76,6 +77,13 @@ type Result struct {
 
 // Probe checks a target once. It must return within seconds, and promptly when ctx is canceled.
 type Probe func(ctx context.Context, t *Target) Result
+
+// Run calls the probe. A panic, which any registered address can cause in a driver, is a failed check.
+func (p Probe) Run(ctx context.Context, t *Target) (r Result) {
+	r.Verdict = Hard
+	defer panics.AsError(&r.Err)
+	return p(ctx, t)
+}
 
 // probeTimeout applies separately to connecting and to reading. Nacos uses the same value.
 const probeTimeout = 500 * time.Millisecond

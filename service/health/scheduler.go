@@ -302,7 +302,7 @@ func (s *Scheduler) runCheck(ctx context.Context, c *check) {
 		return
 	}
 	began := time.Now()
-	r := s.o.Probes[t.Type](ctx, &t)
+	r := s.o.Probes[t.Type].Run(ctx, &t)
 	if denied := egress.Refused(r.Err); denied != nil {
 		r = Result{Unknown, denied} // the egress rule blocked the check
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/internal/panics"
 )
 
 // Values of Target.Type.
@@ -124,7 +125,8 @@ type Sender struct {
 // Send makes one delivery attempt. The returned error is safe to display and log: it contains no
 // secret from the URL, and no response data except numeric codes. It wraps ErrPartial if an email
 // reached only some recipients, and ErrContent if a retry of the same message cannot succeed.
-func (s Sender) Send(ctx context.Context, t *Target, m Message) error {
+func (s Sender) Send(ctx context.Context, t *Target, m Message) (err error) {
+	defer panics.AsError(&err)
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
 	send := s.post

@@ -145,7 +145,7 @@ func (s *Service) probe(ctx context.Context, ms members, g guardSettings, mayWri
 		default:
 			requests.Go(func() error {
 				address := health.Address(m.IP, cmp.Or(m.HealthPort, int(m.Port)))
-				m.setPathResult(s.o.Probe(ctx, &health.Target{Type: health.HTTP, Address: address, Path: g.HealthPath}))
+				m.setPathResult(s.o.Probe.Run(ctx, &health.Target{Type: health.HTTP, Address: address, Path: g.HealthPath}))
 				return nil
 			})
 		}

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/internal/panics"
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
@@ -176,7 +177,8 @@ func (f *Forwarder) exchange(ctx context.Context, q Question) (m *dns.Msg, err e
 
 // queryServer queries one server. Each query uses a new source port and ID, which makes responses
 // hard to forge.
-func (f *Forwarder) queryServer(ctx context.Context, server string, q Question) (*dns.Msg, error) {
+func (f *Forwarder) queryServer(ctx context.Context, server string, q Question) (_ *dns.Msg, err error) {
+	defer panics.AsError(&err)
 	query := new(dns.Msg).SetQuestion(strings.ToLower(q.Name), q.Type).SetEdns0(Payload, q.DNSSEC)
 	query.CheckingDisabled = q.CheckingDisabled
 	c := dns.Client{Timeout: f.o.Timeout}
