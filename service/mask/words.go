@@ -33,7 +33,7 @@ func appendFolded(b []byte, text string) []byte {
 		switch {
 		case strings.ContainsRune("-_. ", r):
 		case r < utf8.RuneSelf:
-			b = append(b, byte(unicode.ToUpper(r)))
+			b = utf8.AppendRune(b, unicode.ToUpper(r))
 		default:
 			smallest := r
 			for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
