@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
@@ -10,18 +11,25 @@ import (
 // linearizable is the only valid value of middleware.ReadHeader.
 const linearizable = "linearizable"
 
-// requireReady returns the middleware that makes the client routes of a module respond with 503
-// until the module is ready. The module's data may be incomplete until then, and SDKs retry a 503
-// on the next node. Requests forwarded by a peer are exempt. If a request asks for a linearizable
-// read, the middleware also waits until this node is up to date.
+// requireReady returns the middleware that responds with 503 while this node does not serve a route. The
+// client routes of a module wait for that module, whose data may be incomplete until then, and SDKs retry
+// a 503 on the next node. Probes and requests forwarded by a peer are exempt. If a client asks for a
+// linearizable read, the middleware also waits until this node is up to date.
 func (a *API) requireReady() middleware.Middleware {
 	return func(r *middleware.Route, next middleware.Handler) middleware.Handler {
-		if r.Module == middleware.Core || r.Access.Class != middleware.Client || a.o.Ready == nil {
+		if a.o.Ready == nil || (r.OneNode && r.Access.Class == middleware.Public) {
 			return next
 		}
+		module := r.Module
+		if r.Access.Class != middleware.Client {
+			module = middleware.Core
+		}
 		return func(q *middleware.Request) (any, error) {
-			if err := a.o.Ready(r.Module); err != nil && !q.FromPeer {
-				return nil, service.Wrap(service.Unavailable, err, "server is STARTING now, please try again later!")
+			if err := a.o.Ready(module); err != nil && !q.FromPeer {
+				return nil, toUnavailable(err)
+			}
+			if module == middleware.Core {
+				return next(q)
 			}
 			if level := q.Header(middleware.ReadHeader); level != "" {
 				if err := a.awaitConsistency(q.Context(), level); err != nil {
@@ -31,6 +39,13 @@ func (a *API) requireReady() middleware.Middleware {
 			return next(q)
 		}
 	}
+}
+
+func toUnavailable(reason error) error {
+	if _, ok := errors.AsType[middleware.StartingError](reason); ok {
+		return service.Wrap(service.Unavailable, reason, "server is STARTING now, please try again later!")
+	}
+	return service.Wrap(service.Unavailable, reason, "send the request to another node: "+reason.Error())
 }
 
 // awaitConsistency blocks until this node can serve a read at the requested consistency level.

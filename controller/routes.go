@@ -128,15 +128,17 @@ func (a *API) middlewares() []middleware.Middleware {
 		mw = append(mw, o.Distro.Arrive())
 	}
 	delayOverLimit, rejectOverLimit := middleware.LimitRate(o.Limiter)
+	limits := middleware.BodyLimits{MaxForm: o.MaxBody, MaxUpload: o.MaxUpload, Timeout: o.BodyTime, Dir: o.Uploads, Memory: o.Memory, Guard: o.Guard}
 	mw = append(mw,
-		o.Relay.WhileUnready(o.Closing),
+		o.Relay.WhileUnfit(o.Closing, &limits),
 		a.requireReady(),
 		delayOverLimit,
-		middleware.BodyLimits{MaxForm: o.MaxBody, MaxUpload: o.MaxUpload, Timeout: o.BodyTime, Dir: o.Uploads, Memory: o.Memory, Guard: o.Guard}.Parse(),
+		limits.Parse(),
 		perRoute(func(r *middleware.Route) middleware.Middleware { return r.Gate }),
 		middleware.Audit(o.Audit, o.Log),
 		middleware.Console(),
 		o.Guard.Authorize(),
+		o.Relay.ConfirmAccess(),
 		middleware.LeaveBacklog,
 		o.Guard.RejectCrossOrigin(),
 		rejectOverLimit,

@@ -10,13 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 )
 
-const (
-	// clientDeadline is how long after its arrival a client's request may wait for the other nodes. The
-	// shortest SDK timeout is 3 seconds.
-	clientDeadline = 2500 * time.Millisecond
-	// returnMargin is the part of a forwarded request's timeout that is reserved for the response.
-	returnMargin = 250 * time.Millisecond
-)
+// returnMargin is the part of a forwarded request's timeout that is reserved for the response.
+const returnMargin = 250 * time.Millisecond
 
 // WriteBarrier waits until the other nodes have applied this node's writes.
 type WriteBarrier interface {
@@ -65,7 +60,7 @@ func mayWrite(r *middleware.Route) bool {
 func timeLeft(q *middleware.Request) time.Duration {
 	left := time.Duration(math.MaxInt64)
 	if q.Route.Access.Class == middleware.Client {
-		left = clientDeadline - time.Since(q.Arrived)
+		left = q.HoldLeft()
 	}
 	if deadline, ok := q.Context().Deadline(); ok {
 		left = min(left, time.Until(deadline)-returnMargin)

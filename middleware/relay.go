@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/service"
@@ -27,6 +28,7 @@ type Relay struct {
 	members   *cluster.Membership
 	stream    *peer.Stream
 	readiness Readiness
+	backlog   *backlog.Backlog
 	log       *slog.Logger
 
 	active atomic.Int64 // requests from other nodes that are in progress
@@ -36,8 +38,8 @@ type Relay struct {
 }
 
 // NewRelay returns a Relay. Call it before p runs.
-func NewRelay(members *cluster.Membership, p *peer.Node, readiness Readiness, log *slog.Logger) *Relay {
-	return &Relay{members: members, stream: p.Stream(relayStream), readiness: readiness, log: log, links: map[string]*relayLink{}}
+func NewRelay(members *cluster.Membership, p *peer.Node, readiness Readiness, b *backlog.Backlog, log *slog.Logger) *Relay {
+	return &Relay{members: members, stream: p.Stream(relayStream), readiness: readiness, backlog: b, log: log, links: map[string]*relayLink{}}
 }
 
 // ToHolder returns the middleware that relays a request to the node that its route's Holder names.
@@ -67,13 +69,7 @@ func (rl *Relay) ToHolder() Middleware {
 // relayParsed relays a request whose body has already been parsed. Unless the request provably did
 // not leave this node, the holder writes its audit record.
 func (rl *Relay) relayParsed(q *Request, holder string) (any, error) {
-	out := q.cloneForPeer(q.Context(), "")
-	for name := range credentialHeaders {
-		if value, ok := q.HTTP().Header[name]; ok {
-			out.Header[name] = value
-		}
-	}
-	err := rl.send(q.Gin.Writer, out, envelope{clientConnOf(q.HTTP()), forHolder}, holder, holderAcceptTimeout)
+	err := rl.send(q.Gin.Writer, q.cloneWithCredentials(), newEnvelope(q, forHolder), holder, holderAcceptTimeout)
 	q.relayed = !errors.Is(err, errNotRelayed)
 	if err == nil {
 		return Answered{}, nil
@@ -84,6 +80,17 @@ func (rl *Relay) relayParsed(q *Request, holder string) (any, error) {
 	rl.logFailure(q, holder, err)
 	return nil, service.Wrap(service.Unavailable, err, "node "+holder+" must serve this request, but did not respond; try again").
 		Keyed("holder_unreachable", "nodes", holder)
+}
+
+// cloneWithCredentials returns a copy of a request whose body has already been parsed.
+func (q *Request) cloneWithCredentials() *http.Request {
+	out := q.cloneForPeer(q.Context(), "")
+	for name := range credentialHeaders {
+		if value, ok := q.HTTP().Header[name]; ok {
+			out.Header[name] = value
+		}
+	}
+	return out
 }
 
 // unconfirmed logs and returns the error for a write that may have reached a node.

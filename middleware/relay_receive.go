@@ -24,6 +24,9 @@ const (
 	// HTTP/2 does not preserve it, and some SDKs compare names exactly.
 	headerSpellings = "Pharos-Spellings"
 
+	// headerFitness carries the Fitness of a node that declines a request.
+	headerFitness = "Pharos-Fitness"
+
 	// maxRelayedRequests limits the requests in progress on one connection. Most of them are long polls.
 	maxRelayedRequests = 20_000
 	// acceptedBodyTimeout limits the wait for the first byte of the body of an accepted request.
@@ -35,18 +38,29 @@ type relayReason string
 
 const (
 	forHolder      relayReason = "holder"  // the receiver holds state that the request names
-	forUnreadyNode relayReason = "unready" // the sender is not ready, and started with a Raft log
-	forEmptyNode   relayReason = "empty"   // the sender is not ready, and started without a Raft log
+	forUnreadyNode relayReason = "unready" // the sender is unfit, and started with a Raft log
+	forEmptyNode   relayReason = "empty"   // the sender is unfit, and started without a Raft log
+	forAccessCheck relayReason = "access"  // the receiver only authorizes the request
 )
 
-// reasonKey is the context key of a relayed request's relayReason on its receiver.
-type reasonKey struct{}
+// receipt is what the receiver knows about a relayed request.
+type receipt struct {
+	reason  relayReason
+	needs   Fitness
+	arrived time.Time // at the first node
+}
+
+// receiptKey is the context key of a relayed request's receipt.
+type receiptKey struct{}
+
+// receiptOf returns the receipt of the request with ctx, which is zero unless it was relayed to this node.
+func receiptOf(ctx context.Context) receipt {
+	r, _ := ctx.Value(receiptKey{}).(receipt)
+	return r
+}
 
 // reasonOf returns why the request with ctx was relayed to this node, or "" if it was not.
-func reasonOf(ctx context.Context) relayReason {
-	reason, _ := ctx.Value(reasonKey{}).(relayReason)
-	return reason
-}
+func reasonOf(ctx context.Context) relayReason { return receiptOf(ctx).reason }
 
 // clientConn describes how a client reached the first node. It holds everything that the guards
 // inspect apart from the request's headers, so that both nodes make the same decisions.
@@ -65,14 +79,18 @@ func clientConnOf(r *http.Request) clientConn {
 // envelope is what the sender adds to a relayed request.
 type envelope struct {
 	clientConn
+	receipt
+}
 
-	reason relayReason
+func newEnvelope(q *Request, reason relayReason) envelope {
+	return envelope{clientConnOf(q.HTTP()), receipt{reason: reason, arrived: q.Arrived}}
 }
 
 func (e envelope) encode() string {
 	return url.Values{
 		"remote": {e.remote}, "host": {e.host}, "proto": {e.proto}, "reason": {string(e.reason)},
 		"tls": {strconv.FormatBool(e.tls)}, "consolePort": {strconv.FormatBool(e.consolePort)},
+		"needs": {strconv.Itoa(int(e.needs))}, "age": {time.Since(e.arrived).String()},
 	}.Encode()
 }
 
@@ -84,7 +102,9 @@ func openEnvelope(r *http.Request) (*http.Request, bool) {
 	if err != nil || !ok || e.Get("remote") == "" || e.Get("reason") == "" {
 		return nil, false
 	}
-	r = r.WithContext(context.WithValue(r.Context(), reasonKey{}, relayReason(e.Get("reason"))))
+	needs, _ := strconv.Atoi(e.Get("needs")) // Both are optional.
+	age, _ := time.ParseDuration(e.Get("age"))
+	r = r.WithContext(context.WithValue(r.Context(), receiptKey{}, receipt{relayReason(e.Get("reason")), Fitness(needs), time.Now().Add(-age)}))
 	r.Header.Del(headerEnvelope)
 	r.RemoteAddr, r.Host = e.Get("remote"), e.Get("host")
 	r.Proto, r.ProtoMajor, r.ProtoMinor = e.Get("proto"), major, minor
@@ -111,10 +131,16 @@ func (rl *Relay) receive(w http.ResponseWriter, r *http.Request, h http.Handler)
 		return
 	}
 	sender, _ := r.Context().Value(senderKey{}).(peer.Ident)
-	reason := reasonOf(r.Context())
-	if reason != forHolder && !rl.readiness.CanSubstitute(sender.ID, sender.Member, reason != forEmptyNode) {
-		w.WriteHeader(http.StatusMisdirectedRequest)
-		return
+	if offer := receiptOf(r.Context()); offer.reason != forHolder {
+		fitness := Unready
+		if rl.readiness.CanSubstitute(sender.ID, sender.Member, offer.reason != forEmptyNode) {
+			fitness = rl.readiness.Fitness()
+		}
+		if fitness == Unready || fitness < offer.needs {
+			w.Header().Set(headerFitness, strconv.Itoa(int(fitness)))
+			w.WriteHeader(http.StatusMisdirectedRequest)
+			return
+		}
 	}
 	if accept(w, r) == nil {
 		h.ServeHTTP(spellingWriter{w}, r)

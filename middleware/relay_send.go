@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -37,18 +38,33 @@ const (
 // errNotRelayed marks a failure after which the receiver cannot have executed the request.
 var errNotRelayed = errors.New("the request was not sent")
 
+// declinedError says that a node has declined a request, and how fit that node is.
+type declinedError struct{ fitness Fitness }
+
+func (declinedError) Error() string { return "the node declined the request" }
+
+// clientBodyError is a failure to read the body from the client.
+type clientBodyError struct{ error }
+
+// decline records that a node has not accepted an offer.
+type decline struct {
+	at      time.Time
+	fitness Fitness
+}
+
 // relayLink is the connection to one node, which all relayed requests share.
 type relayLink struct {
 	turn     chan struct{}    // holds a value while a goroutine uses conn
 	conn     *http.ClientConn // nil before the first request
-	declined atomic.Pointer[time.Time]
+	declined atomic.Pointer[decline]
 }
 
-func (l *relayLink) noteDeclined() { l.declined.Store(new(time.Now())) }
-
-func (l *relayLink) hasJustDeclined() bool {
-	at := l.declined.Load()
-	return at != nil && time.Since(*at) < declinePause
+// justDeclined returns the node's fitness, if the node has declined an offer within declinePause.
+func (l *relayLink) justDeclined() (Fitness, bool) {
+	if d := l.declined.Load(); d != nil && time.Since(d.at) < declinePause {
+		return d.fitness, true
+	}
+	return Unready, false
 }
 
 func (rl *Relay) linkTo(node string) *relayLink {
@@ -116,6 +132,7 @@ const (
 type offeredBody struct {
 	client io.Reader // nil if the request has no body
 	state  atomic.Int32
+	failed atomic.Pointer[clientBodyError]
 }
 
 // Read implements io.Reader.
@@ -130,9 +147,12 @@ func (b *offeredBody) Read(p []byte) (int, error) {
 		return 0, errNotRelayed
 	case b.client == nil:
 		return 0, io.EOF
-	default:
-		return b.client.Read(p)
 	}
+	n, err := b.client.Read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		b.failed.Store(&clientBodyError{err})
+	}
+	return n, err
 }
 
 // Close implements io.Closer. It leaves the client's body open for the next offer.
@@ -174,10 +194,16 @@ func (rl *Relay) send(w http.ResponseWriter, r *http.Request, e envelope, node s
 		defer func() { _ = resp.Body.Close() }()
 	}
 	if body.withdraw() {
+		if err == nil {
+			fitness, _ := strconv.Atoi(resp.Header.Get(headerFitness))
+			err = declinedError{Fitness(fitness)}
+		}
 		return errors.Join(errNotRelayed, err)
 	}
 	if err == nil {
 		copyResponse(w, resp)
+	} else if failed := body.failed.Load(); failed != nil {
+		return *failed
 	}
 	return err
 }

@@ -40,7 +40,7 @@ func TestRelayedRequestKeepsItsClientConnection(t *testing.T) {
 		original := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost:8848/", nil)
 		original.RemoteAddr = "127.0.0.1:5"
 		c.change(original)
-		restored, ok := openEnvelope(requestFromPeer(t, envelope{clientConnOf(original), forHolder}.encode()))
+		restored, ok := openEnvelope(requestFromPeer(t, envelope{clientConnOf(original), receipt{reason: forHolder}}.encode()))
 		if !ok || reasonOf(restored.Context()) != forHolder {
 			t.Fatalf("%s: the request was rejected, or is not marked as relayed", c.name)
 		}

@@ -1,11 +1,15 @@
 package middleware
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
+	"net/http"
+	"slices"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/service"
 )
@@ -13,17 +17,37 @@ import (
 const (
 	// substituteAcceptTimeout limits the wait for one node to accept a request that any node can serve.
 	substituteAcceptTimeout = time.Second
-	// maxHold is how long after its arrival a request may wait for a node that serves it. The shortest
-	// SDK timeout is 3 seconds.
+	// maxHold is how long after its arrival a request may wait for the cluster. The shortest SDK timeout is
+	// 3 seconds.
 	maxHold = 2500 * time.Millisecond
 	// holdInterval is how often a held request is reconsidered.
 	holdInterval = 20 * time.Millisecond
 )
 
+// Fitness says how well a node can serve clients. A node relays requests only to a fitter node. Nodes
+// exchange these values.
+type Fitness int
+
+// The levels of fitness, from worst to best.
+const (
+	Unready  Fitness = iota // the node rejects requests
+	Overdue                 // it has long been unable to apply a change
+	Behind                  // it is about to apply a change
+	Impaired                // it has all changes that it knows of, but its disk or its database fails
+	Healthy
+)
+
+// StartingError is the reason why a node that is starting does not serve a module yet.
+type StartingError string
+
+func (e StartingError) Error() string { return string(e) }
+
 // Readiness tells a Relay whether this node can serve clients. Its methods must be cheap.
 type Readiness interface {
-	// NeedsSubstitute reports whether another node should serve this node's clients.
+	// NeedsSubstitute reports whether a fitter node should serve this node's clients.
 	NeedsSubstitute() bool
+	// Fitness returns this node's fitness.
+	Fitness() Fitness
 	// IsAboutToServe reports whether this node rejects the requests of a module now, but is making
 	// progress in its startup.
 	IsAboutToServe(Module) bool
@@ -34,18 +58,34 @@ type Readiness interface {
 	CanSubstitute(id, addr string, hasLog bool) bool
 }
 
-// WhileUnready returns the middleware that relays requests to another node while this node cannot
-// serve them. It must run before the body is read. If no node accepts a request, this node handles it.
-// Once closing is closed, the relayed requests of routes with Interrupted end. If rl is nil, the
+// HoldLeft returns how much longer the response can wait for other nodes before an SDK may give up. For a
+// relayed request, the time counts from its arrival at the first node.
+func (q *Request) HoldLeft() time.Duration {
+	return maxHold - time.Since(cmp.Or(receiptOf(q.Context()).arrived, q.Arrived))
+}
+
+// WhileUnfit returns the middleware that relays requests to a fitter node while this node cannot serve
+// them, or is behind. It must run before the body is read. If no node accepts a request, this node handles
+// it. Once closing is closed, the relayed requests of routes with Interrupted end. If rl is nil, the
 // middleware does nothing.
-func (rl *Relay) WhileUnready(closing <-chan struct{}) Middleware {
+func (rl *Relay) WhileUnfit(closing <-chan struct{}, limits *BodyLimits) Middleware {
 	return func(r *Route, next Handler) Handler {
 		if rl == nil || r.OneNode {
 			return next
 		}
 		return func(q *Request) (any, error) {
-			if q.FromPeer || !rl.readiness.NeedsSubstitute() || reasonOf(q.Context()) != "" {
+			if q.FromPeer || !rl.readiness.NeedsSubstitute() {
 				return next(q)
+			}
+			if reasonOf(q.Context()) != "" { // A request is relayed only once.
+				rl.awaitBacklog(q, backlog.Limit)
+				return next(q)
+			}
+			if rl.readiness.Fitness() == Behind && rl.awaitBacklog(q, backlog.Patience) {
+				return next(q)
+			}
+			if body := q.HTTP().Body; body != nil && body != http.NoBody {
+				setBodyDeadline(q, limits)
 			}
 			out, err := rl.relayOrHold(q, closing)
 			if errors.Is(err, errNotRelayed) {
@@ -54,6 +94,13 @@ func (rl *Relay) WhileUnready(closing <-chan struct{}) Middleware {
 			return out, err
 		}
 	}
+}
+
+// awaitBacklog is [backlog.Backlog.Await] within the time that q has left.
+func (rl *Relay) awaitBacklog(q *Request, maxAge time.Duration) bool {
+	ctx, cancel := context.WithTimeout(q.Context(), q.HoldLeft())
+	defer cancel()
+	return rl.backlog.Await(ctx, maxAge)
 }
 
 // relayOrHold offers q to the other nodes, and repeats that while this node is about to serve q
@@ -71,11 +118,15 @@ func (rl *Relay) relayOrHold(q *Request, closing <-chan struct{}) (any, error) {
 		}()
 	}
 	for {
-		node, err := rl.offer(ctx, q)
+		own := rl.readiness.Fitness()
+		node, err := rl.offer(ctx, q, own)
+		_, isClientError := errors.AsType[clientBodyError](err)
 		switch {
 		case err == nil:
 			return Answered{}, nil
 		case errors.Is(err, errNotRelayed):
+		case isClientError:
+			return nil, service.Wrap(service.BadParam, err, "failed to read the request body")
 		case ctx.Err() != nil && q.Route.Interrupted != nil:
 			return q.Route.Interrupted(q)
 		case isAttributable(q.Route):
@@ -84,43 +135,80 @@ func (rl *Relay) relayOrHold(q *Request, closing <-chan struct{}) (any, error) {
 			rl.logFailure(q, node, err)
 			return nil, service.Wrap(service.Unavailable, err, "this node is not ready, and node "+node+" did not respond; try again")
 		}
-		if !rl.readiness.IsAboutToServe(q.Route.Module) || time.Since(q.Arrived) >= maxHold || ctx.Err() != nil {
-			return nil, errNotRelayed
-		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(holdInterval):
-		}
-		if !rl.readiness.NeedsSubstitute() {
+		if !rl.hold(ctx, q, own) {
 			return nil, errNotRelayed
 		}
 	}
 }
 
-// offer sends q to the first node that accepts it, and returns that node. It returns errNotRelayed if
-// there is none.
-func (rl *Relay) offer(ctx context.Context, q *Request) (node string, err error) {
-	e := envelope{clientConnOf(q.HTTP()), forEmptyNode}
+// hold waits for this node after no other node has accepted q, and reports whether to offer q again.
+func (rl *Relay) hold(ctx context.Context, q *Request, own Fitness) bool {
+	switch {
+	case q.HoldLeft() <= 0 || ctx.Err() != nil:
+		return false
+	case own == Behind:
+		return !rl.awaitBacklog(q, backlog.Limit)
+	case !rl.readiness.IsAboutToServe(q.Route.Module):
+		return false
+	}
+	select {
+	case <-ctx.Done():
+	case <-time.After(holdInterval):
+	}
+	return rl.readiness.NeedsSubstitute()
+}
+
+// offer sends q to a healthy node, or else to the fittest node that is fitter than own, and returns that
+// node. It returns errNotRelayed if there is none.
+func (rl *Relay) offer(ctx context.Context, q *Request, own Fitness) (node string, err error) {
+	e := newEnvelope(q, forEmptyNode)
 	if rl.readiness.HasLog() {
 		e.reason = forUnreadyNode
 	}
-	peers := rl.members.View().Peers()
-	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] }) //nolint:gosec // only spreads the load
-	for i := range peers {
-		m := &peers[i]
-		timeout := min(substituteAcceptTimeout, maxHold-time.Since(q.Arrived))
-		if m.State == cluster.Suspicious || timeout <= 0 || rl.linkTo(m.Addr).hasJustDeclined() {
-			continue
+	offerTo := func(node string, needs Fitness) error {
+		timeout := min(substituteAcceptTimeout, q.HoldLeft())
+		if timeout <= 0 {
+			return errNotRelayed
 		}
-		err := rl.send(q.Gin.Writer, q.HTTP().WithContext(ctx), e, m.Addr, timeout)
-		if !errors.Is(err, errNotRelayed) {
-			return m.Addr, err
+		e.needs = needs
+		err := rl.send(q.Gin.Writer, q.HTTP().WithContext(ctx), e, node, timeout)
+		if errors.Is(err, errNotRelayed) && ctx.Err() == nil {
+			declined, _ := errors.AsType[declinedError](err)
+			rl.linkTo(node).declined.Store(&decline{time.Now(), declined.fitness})
 		}
-		if ctx.Err() == nil {
-			rl.linkTo(m.Addr).noteDeclined()
+		return err
+	}
+	nodes, fitness := rl.responsivePeers(), map[string]Fitness{}
+	for _, node := range nodes {
+		if _, ok := rl.linkTo(node).justDeclined(); !ok {
+			if err := offerTo(node, Healthy); !errors.Is(err, errNotRelayed) {
+				return node, err
+			}
+		}
+		fitness[node], _ = rl.linkTo(node).justDeclined()
+	}
+	slices.SortStableFunc(nodes, func(a, b string) int { return cmp.Compare(fitness[b], fitness[a]) })
+	for _, node := range nodes {
+		if fitness[node] <= own {
+			break
+		}
+		if err := offerTo(node, own+1); !errors.Is(err, errNotRelayed) {
+			return node, err
 		}
 	}
 	return "", errNotRelayed
+}
+
+// responsivePeers returns the addresses of the peers that respond to pings, in random order.
+func (rl *Relay) responsivePeers() (nodes []string) {
+	peers := rl.members.View().Peers()
+	for i := range peers {
+		if peers[i].State != cluster.Suspicious {
+			nodes = append(nodes, peers[i].Addr)
+		}
+	}
+	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] }) //nolint:gosec // only spreads the load
+	return nodes
 }
 
 // TryAgain is the value of Route.Interrupted for a route whose clients repeat a failed request.

@@ -205,7 +205,7 @@ type Route struct {
 	// ListsDenials marks the route that lists would-be denials, so that a look at the list does not add to it.
 	ListsDenials bool
 	// OneNode marks a probe, or a route that describes or controls the node that receives the request.
-	// A node that is not ready relays the requests of all other routes.
+	// A node that is not ready or is behind relays the requests of all other routes.
 	OneNode bool
 	// Interrupted is set if Do can wait for a long time. It responds to a relayed request whose first
 	// node shuts down meanwhile.

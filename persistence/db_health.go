@@ -44,3 +44,16 @@ func (d *DB) Health(ctx context.Context) []SourceState {
 	}
 	return out
 }
+
+// IsUnreachable reports whether an external database has no primary that responds. It takes no lock.
+func (d *DB) IsUnreachable() bool {
+	if d.external == nil {
+		return false
+	}
+	primary := d.external.primary.Load()
+	if primary == nil {
+		return true
+	}
+	isStandby, down := primary.Down()
+	return down != nil && !isStandby
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/node/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/node/internal/stopdelay"
+	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
@@ -58,6 +59,7 @@ type clusterPart struct {
 	raft        *raftlog.Node
 	recovery    *clusterRecovery
 	writes      peerWrites
+	backlog     *backlog.Backlog
 	stopDelay   *stopdelay.Delay
 	stopReloads func()
 
@@ -80,6 +82,7 @@ type clusterPart struct {
 	awaitingPods      atomic.Bool // too few pods exist for a quorum
 	reloadFailing     atomic.Bool // a reload after a snapshot has failed and is being retried
 	drained           atomic.Bool // an operator has drained this node
+	hasHealthierPeer  atomic.Bool // another node would serve this node's clients better
 	evacuating        atomic.Bool // this node is moving its clients to healthier nodes
 }
 
@@ -105,7 +108,7 @@ func (p *clusterPart) open(ctx context.Context, recoveryCopy *persistence.Copy) 
 	if p.peer != nil {
 		p.allNodes = peers.New(p.ops.Address(), p.members, p.peer)
 		p.writes.open(p)
-		p.relay = middleware.NewRelay(p.members, p.peer, relayReadiness{p}, p.env.log)
+		p.relay = middleware.NewRelay(p.members, p.peer, relayReadiness{p}, p.backlog, p.env.log)
 		p.stopDelay = stopdelay.New(p.members, p.peer)
 	}
 	return nil
@@ -149,6 +152,8 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 	if err != nil {
 		return err
 	}
+	p.backlog = backlog.New()
+	p.env.loops = append(p.env.loops, p.backlog.Run)
 	p.states = p.memberStateTable()
 	p.starting.Store(&errCatchingUp)
 	peer.Handle(p.peer, rpcQuorum, p.handleQuorum)

@@ -9,14 +9,13 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/controller"
-	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/shared"
 )
 
 const (
-	// rpcAwaitLog returns once the peer serves the Raft log up to the index in the request.
+	// rpcAwaitLog returns once the peer serves the Raft log up to the index in the request, or knows that it is behind.
 	rpcAwaitLog = "node.await-log"
-	// rpcNotice returns once the peer sees the caller as reachable, so that the peer's writes wait for the caller.
+	// rpcNotice returns once the peer has announced its writes so far to the caller, and its next writes wait for the caller.
 	rpcNotice = "node.notice"
 
 	// enterTimeout limits each step in which a starting node enters the barrier.
@@ -31,6 +30,7 @@ type peerWrites struct {
 	barrier  *writebarrier.Barrier
 	log      *writebarrier.Source // the Raft log
 	external *writebarrier.Source // the external database
+	follower *shared.Follower
 }
 
 // open creates the barrier of a cluster member, with the Raft log as its first source.
@@ -38,10 +38,11 @@ func (w *peerWrites) open(p *clusterPart) {
 	w.barrier = writebarrier.New(p.members.View)
 	p.env.closers = append(p.env.closers, w.barrier.Close)
 	peer.Handle(p.peer, rpcNotice, func(ctx context.Context, _ struct{}) (struct{}, error) {
-		return struct{}{}, handleNotice(ctx, p.members)
+		return struct{}{}, w.handleNotice(ctx, p.members)
 	})
 	w.log = w.barrier.Add(writebarrier.Replication{
 		Position: p.raft.Applied,
+		Eager:    true,
 		Confirm: func(ctx context.Context, addr string, index uint64) error {
 			_, err := p.peer.Call(ctx, addr, rpcAwaitLog, binary.BigEndian.AppendUint64(nil, index))
 			return err
@@ -49,25 +50,32 @@ func (w *peerWrites) open(p *clusterPart) {
 	})
 }
 
-// announce waits until the responsive peers include this starting node in their writes. They would
-// otherwise notice it only at their next ping, which may be after it is ready.
+// announce waits until the responsive peers include this node in their writes. After a start or a pause,
+// they would otherwise notice it only at their next ping.
 func announce(ctx context.Context, p *clusterPart) {
 	ctx, cancel := context.WithTimeout(ctx, enterTimeout)
 	defer cancel()
 	cluster.Ask[struct{}, struct{}](ctx, p.members, p.peer, rpcNotice, struct{}{})
 }
 
-// handleNotice implements rpcNotice. It triggers a round of pings, and waits until the caller's state is
-// Starting or Up.
-func handleNotice(ctx context.Context, members *cluster.Membership) error {
+// handleNotice implements rpcNotice. It triggers a round of pings, and first waits until the caller's state
+// is Starting or Up.
+func (w *peerWrites) handleNotice(ctx context.Context, members *cluster.Membership) error {
 	caller, _ := peer.From(ctx)
 	ctx, cancel := context.WithTimeout(ctx, enterTimeout)
 	defer cancel()
 	members.Doubt()
-	_, err := members.Wait(ctx, func(v *cluster.View) bool {
+	v, err := members.Wait(ctx, func(v *cluster.View) bool {
 		m, ok := v.ByID(caller.ID)
 		return ok && m.State <= cluster.Up
 	})
+	if err != nil {
+		return err
+	}
+	m, _ := v.ByID(caller.ID)
+	if err = w.barrier.AwaitInclusion(ctx, m.Addr); err == nil && w.follower != nil {
+		err = w.follower.AwaitPeer(ctx, m.PeerAddr())
+	}
 	return err
 }
 
@@ -89,6 +97,7 @@ func keepUp(ctx context.Context, p *clusterPart) {
 // database.
 func (w *peerWrites) addExternal(f *shared.Follower) {
 	if w.barrier != nil {
+		w.follower = f
 		w.external = w.barrier.Add(writebarrier.Replication{
 			Confirm: func(ctx context.Context, addr string, _ uint64) error { return f.AwaitPeer(ctx, addr) },
 		})
@@ -101,25 +110,4 @@ func (w *peerWrites) forHTTP() controller.WriteBarrier {
 		return nil
 	}
 	return w.barrier
-}
-
-// serveAwaitLog registers the handler of rpcAwaitLog. Applying an entry updates all in-memory state
-// except the accounts, which are otherwise reloaded in the background.
-func serveAwaitLog(p *clusterPart, accounts *auth.Service) {
-	if p.peer == nil {
-		return
-	}
-	p.peer.Handle(rpcAwaitLog, func(ctx context.Context, index []byte) ([]byte, error) {
-		if len(index) != 8 {
-			return nil, peer.Errorf(peer.BadRequest, "invalid log index")
-		}
-		if !p.caughtUp.Load() { // a node that is still loading the log must not delay writes
-			return nil, nil
-		}
-		err := p.raft.AwaitApplied(ctx, binary.BigEndian.Uint64(index))
-		if err == nil && p.mainDB == p.embeddedDB {
-			err = accounts.Refresh(ctx)
-		}
-		return nil, err
-	})
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -143,11 +144,11 @@ func (p *clusterPart) replicate(ctx context.Context, op persistence.Op) (persist
 		return p.replicate(ctx, old.Earlier())
 	}
 	if err != nil {
-		return persistence.Result{}, toWriteError(err)
+		return persistence.Result{}, p.toWriteError(err)
 	}
 	var result persistence.Answer
 	if err := json.Unmarshal(a.Body, &result); err != nil { // no result: the database already contained the entry
-		return persistence.Result{}, toWriteError(errors.Join(raftlog.ErrUnknown, err))
+		return persistence.Result{}, p.toWriteError(errors.Join(raftlog.ErrUnknown, err))
 	}
 	return result.Result, result.Err
 }
@@ -180,7 +181,7 @@ func propose(ctx context.Context, raft *raftlog.Node, minVersion int, plainEntry
 }
 
 // toWriteError converts the error of a failed or unconfirmed Raft proposal to a service error.
-func toWriteError(err error) error {
+func (p *clusterPart) toWriteError(err error) error {
 	switch {
 	case errors.Is(err, raftlog.ErrTooLarge):
 		return service.Wrap(service.TooLarge, err, "the write is too large")
@@ -189,7 +190,7 @@ func toWriteError(err error) error {
 	case errors.Is(err, raftlog.ErrUnknown):
 		return service.Wrap(service.Unavailable, errors.Join(err, service.ErrUnconfirmed), "the cluster did not confirm the write in time, so it may or may not have taken effect; check the current state before you retry")
 	default:
-		return service.Wrap(service.Unavailable, err, "the cluster has no leader; nothing was written; try again later")
+		return service.Wrap(service.Unavailable, err, p.whyUnconfirmed()+"; nothing was written; try again later")
 	}
 }
 
@@ -201,10 +202,21 @@ func (p *clusterPart) awaitCurrent(ctx context.Context) error {
 		return nil
 	}
 	if err := p.raft.Read(ctx); err != nil {
-		if p.env.disk.Err() != nil {
-			return service.Wrap(service.Unavailable, err, "this node's disk is stalled, so it cannot confirm that its data is up to date; try again later")
-		}
-		return service.Wrap(service.Unavailable, err, "the cluster has no leader, so this node cannot confirm that its data is up to date; try again later")
+		return service.Wrap(service.Unavailable, err, p.whyUnconfirmed()+", so this node cannot confirm that its data is up to date; try again later")
 	}
 	return nil
+}
+
+// whyUnconfirmed returns the reason why an exchange with the Raft leader has failed.
+func (p *clusterPart) whyUnconfirmed() string {
+	switch {
+	case p.env.disk.Err() != nil:
+		return "this node's disk is stalled"
+	case cmp.Or(p.raft.Failure(), p.raft.AppendError()) != nil:
+		return "this node cannot write to its disk"
+	case p.raft.HasLeader():
+		return "the cluster's leader did not respond in time"
+	default:
+		return "this node reaches no leader"
+	}
 }

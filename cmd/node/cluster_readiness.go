@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/doctor"
 	"github.com/pharos-registry/pharos/service/drain"
 )
@@ -65,12 +63,14 @@ func (p *clusterPart) isNeededEarly() bool {
 	return p.isAwaitingPods() || p.leaderless.rebuilding.isSet() || p.recovery.standby.isActive()
 }
 
-// checkDegraded is checkStale for a node that has completed its startup.
-func (p *clusterPart) checkDegraded() error {
-	if p.starting.Load() != nil {
-		return nil
+// afterStartup returns a function that is like check, but returns nil during the startup.
+func (p *clusterPart) afterStartup(check func() error) func() error {
+	return func() error {
+		if p.starting.Load() != nil {
+			return nil
+		}
+		return check()
 	}
-	return p.checkStale()
 }
 
 // checkStale returns the reason why this node may be missing writes that other nodes have
@@ -79,24 +79,24 @@ func (p *clusterPart) checkStale() error {
 	if p.raft == nil {
 		return nil
 	}
+	return cmp.Or(p.checkStorage(), p.checkLeader(), errorIf(p.backlog.IsOverdue(), errBehind))
+}
+
+// checkStorage returns the reason why this node cannot store or load changes, or nil.
+func (p *clusterPart) checkStorage() error {
 	if _, err := p.raft.Stall(); err != nil {
 		return err
 	}
 	if err := p.raft.Failure(); err != nil {
 		return err
 	}
-	if !p.raft.HasLeader() {
-		return errNoLeader
-	}
 	if err := p.raft.AppendError(); err != nil {
 		return fmt.Errorf("this node cannot append to its Raft log: %w", err)
 	}
-	isLivePrimary := func(s persistence.SourceState) bool { return s.Master && s.Down == nil }
-	if p.mainDB != p.embeddedDB && !slices.ContainsFunc(p.mainDB.Health(context.Background()), isLivePrimary) {
-		return errNoDatabase
-	}
-	return nil
+	return errorIf(p.mainDB.IsUnreachable(), errNoDatabase)
 }
+
+func (p *clusterPart) checkLeader() error { return errorIf(!p.raft.HasLeader(), errNoLeader) }
 
 // isUnwritable reports whether this node's disk rejects writes, or is about to. A node with a full
 // disk sees no error until one of its files has to grow.
@@ -111,9 +111,12 @@ func (p *clusterPart) isUnwritable() bool {
 	return full
 }
 
-// checkModule returns an error if this node does not serve the clients of module m.
+// checkModule returns an error if this node does not serve the clients of module m. For Core,
+// it returns an error if this node serves nobody.
 func (p *clusterPart) checkModule(m middleware.Module) error {
 	switch {
+	case m == middleware.Core:
+		return p.check(noManagement)
 	case m == middleware.Naming:
 		return p.check(noDiscovery)
 	case p.mainDB == p.embeddedDB:

@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 
+	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/drain"
 )
@@ -15,26 +16,31 @@ const (
 	noEmbeddedConfigs        // no client requests for configs, with embedded storage
 	noExternalConfigs        // the same with an external database
 	noConfigWrites
+	noManagement // no requests but probes
 	failsProbe
 	notReady       // unable to replace another node; reported to operators and peers
 	mayMoveClients // evacuates if another node is healthier
 	movesClients
-	relays      // passes HTTP requests to a ready node, if there is one
+	relays      // passes HTTP requests to a fitter node, if there is one
 	neverRelays // overrides relays
 
 	noConfigs = noEmbeddedConfigs | noExternalConfigs
 )
 
 var (
-	errStopping           = errors.New("this server is shutting down")
-	errRemoved            = errors.New("this node was removed from the cluster; restart it with --join to rejoin")
-	errReloading          = errors.New("this node failed to load data from a Raft snapshot; see the server log")
-	errCatchingUp         = errors.New("this node has not caught up with the cluster's Raft log yet")
-	errLoading            = errors.New("this node is still loading service instances from the other nodes")
-	errInstancesNotLoaded = errors.New("this node has not loaded the service instances from the other nodes yet")
-	errPoliciesUnknown    = service.Errorf(service.Unavailable,
+	errStopping        = errors.New("this server is shutting down")
+	errRemoved         = errors.New("this node was removed from the cluster; restart it with --join to rejoin")
+	errReloading       = errors.New("this node failed to load data from a Raft snapshot; see the server log")
+	errPoliciesUnknown = service.Errorf(service.Unavailable,
 		"this node has not reached a quorum since startup, and the recovery copy does not confirm its data, "+
 			"so it cannot determine which changes require approval; nothing was written; start the other nodes")
+)
+
+// The steps of the startup.
+var (
+	errCatchingUp         error = middleware.StartingError("this node has not caught up with the cluster's Raft log yet")
+	errLoading            error = middleware.StartingError("this node is still loading service instances from the other nodes")
+	errInstancesNotLoaded error = middleware.StartingError("this node has not loaded the service instances from the other nodes yet")
 )
 
 // nodeState is a row of the readiness table.
@@ -68,7 +74,7 @@ func (p *clusterPart) memberStateTable() []nodeState {
 			func() error { return errorIf(p.recovery.foreign.Load(), errForeignData) },
 		},
 		{
-			"Removed from the cluster", noConfigs | failsProbe | notReady | mayMoveClients | neverRelays,
+			"Removed from the cluster", down | noManagement | mayMoveClients | neverRelays,
 			func() error { return errorIf(p.members.View().Removed, errRemoved) },
 		},
 		{
@@ -95,9 +101,14 @@ func (p *clusterPart) memberStateTable() []nodeState {
 			"Uses an external database, and [may lack approval policies](#consistency-guarantees)", noConfigWrites,
 			func() error { return errorIf(p.mayLackPolicies(), errPoliciesUnknown) },
 		},
-		{"Has lost the leader or the database, or has a full or [stalled](#stalled-disks) disk", mayMoveClients, p.checkDegraded},
+		{"Has lost the database, or has a full or [stalled](#stalled-disks) disk", mayMoveClients | relays, p.afterStartup(p.checkStorage)},
+		{"Has lost the leader", mayMoveClients, p.afterStartup(p.checkLeader)},
 		{
-			"Has found a healthier node for its clients", noConfigs | failsProbe | movesClients,
+			"[Behind](#a-node-that-is-behind)", mayMoveClients | relays,
+			p.afterStartup(func() error { return errorIf(p.backlog.IsBehind(), errBehind) }),
+		},
+		{
+			"Has found a healthier node for its clients", noConfigs | failsProbe | movesClients | relays,
 			func() error { return errorIf(p.evacuating.Load(), drain.ErrEvacuating) },
 		},
 		{

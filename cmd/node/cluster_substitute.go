@@ -16,11 +16,29 @@ func (r relayReadiness) NeedsSubstitute() bool {
 	return r.cluster.check(relays) != nil && r.cluster.check(neverRelays) == nil
 }
 
+// Fitness implements middleware.Readiness.
+func (r relayReadiness) Fitness() middleware.Fitness {
+	switch p := r.cluster; {
+	case p.check(noDiscovery|noConfigs|notReady) != nil:
+		return middleware.Unready
+	case p.backlog.IsOverdue():
+		return middleware.Overdue
+	case p.backlog.IsBehind():
+		return middleware.Behind
+	case p.checkStorage() != nil:
+		return middleware.Impaired
+	default:
+		return middleware.Healthy
+	}
+}
+
 // IsAboutToServe implements middleware.Readiness. A node that has found no quorum may wait for hours.
 func (r relayReadiness) IsAboutToServe(m middleware.Module) bool {
 	p := r.cluster
-	err := p.checkModule(m)
-	isStarting := errors.Is(err, errCatchingUp) || errors.Is(err, errLoading) || errors.Is(err, errInstancesNotLoaded)
+	if m == middleware.Core {
+		m = middleware.Config // needs the whole startup
+	}
+	_, isStarting := errors.AsType[middleware.StartingError](p.checkModule(m))
 	return isStarting && (!p.startedLeaderless.Load() || p.raft.HasLeader())
 }
 
@@ -31,7 +49,7 @@ func (r relayReadiness) HasLog() bool { return r.cluster.resumed }
 // that its log is from another cluster. In both cases, it is missing from this cluster's Raft group.
 func (r relayReadiness) CanSubstitute(id, addr string, hasLog bool) bool {
 	p := r.cluster
-	if p.portsClosing.Load() || p.check(noDiscovery|noConfigs|notReady) != nil || p.members.View().Left(id, addr) {
+	if p.portsClosing.Load() || p.members.View().Left(id, addr) {
 		return false
 	}
 	return !hasLog || slices.ContainsFunc(p.raft.Stats().Servers, func(s raftlog.Server) bool { return s.ID == id })

@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,10 +21,7 @@ func (p *configPart) watchSharedDatabase(users *auth.Service) {
 	}
 	o := shared.Options{
 		DB: p.store.mainDB, Config: p.service, Auth: users, Log: p.env.log, Peer: p.cluster.peer, Peers: p.cluster.peerAddresses,
-		Serving: func() bool {
-			err := p.cluster.check(noExternalConfigs)
-			return err == nil || errors.Is(err, errLoading) // this node may be ready before the writer's next read
-		},
+		Backlog: p.cluster.backlog,
 	}
 	if p.cluster.members != nil {
 		o.Members = func() (all []string) {

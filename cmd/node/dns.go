@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/controller/dns"
 	"github.com/pharos-registry/pharos/controller/domains"
 	"github.com/pharos-registry/pharos/service/egress"
@@ -76,6 +77,10 @@ func (p *dnsPart) openResolver(scheme resolve.Scheme) {
 	})
 	o := p.env.inputs.dns
 	o.Resolver = p.routeDeps.Resolver
+	if p.cluster.peer != nil {
+		o.Substitute = dnsSubstitute{p.cluster}
+		peer.Handle(p.cluster.peer, rpcAnswerDNS, p.answerForPeer)
+	}
 	p.server = dns.New(o)
 	p.env.metrics.MustRegister(p.server.Metrics.All...)
 	p.env.loops = append(p.env.loops, source.Run, p.routeDeps.Zones.Checks.Run)

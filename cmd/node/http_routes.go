@@ -65,6 +65,7 @@ func (n *Node) openAPI() (err error) {
 	}
 	if n.cluster.peer != nil {
 		n.cluster.peer.HandleHTTP(n.api)
+		n.cluster.backlog.WatchPauses(&n.env.leases, n.catchUpAfterPause)
 		relayed := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			n.api.ServeHTTP(w, r)
 			n.config.service.Lags().Closed(r.RemoteAddr) // only the first node knows when the connection closes

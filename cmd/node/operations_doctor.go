@@ -70,6 +70,7 @@ func (n *Node) buildDiagnosis() {
 		Logger: n.env.log, Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft,
 		Evacuating: &n.cluster.evacuating, Stale: n.cluster.checkStale, ReleasePolls: n.config.longPolls.Release,
 		Unfit: n.cluster.explainer(mayMoveClients), Unwritable: n.cluster.isUnwritable,
+		Overdue: n.cluster.backlog.IsOverdue, HasHealthierPeer: &n.cluster.hasHealthierPeer,
 	})
 	d.Bundle = bundle.New(bundle.Options{
 		Self: self, Version: n.env.version, Doctor: d.Doctor, Nodes: n.operations.nodes, Metrics: n.env.metrics,

@@ -74,6 +74,9 @@ func (s *Syncer) handleFlush(ctx context.Context, _ []byte) ([]byte, error) {
 	if l == nil {
 		return nil, nil
 	}
+	if l.pending() > 0 {
+		signal(l.skipDelay) // The link may be waiting to retry.
+	}
 	tick := time.NewTicker(flushPollInterval)
 	defer tick.Stop()
 	for l.pending() > 0 {

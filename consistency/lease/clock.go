@@ -148,3 +148,18 @@ func (c *Clock) WasPaused() bool {
 	now := Now()
 	return c != nil && (c.gap(now) > noticedMillis || now < c.backlogUntil.Load())
 }
+
+// LastPause returns the timestamp at which the latest pause ended, or 0 if there has been none.
+func (c *Clock) LastPause() int64 {
+	if c == nil {
+		return 0
+	}
+	now := Now()
+	if c.gap(now) > countedMillis {
+		return now
+	}
+	if all := c.recorded(); len(all) > 0 {
+		return all[len(all)-1].to
+	}
+	return 0
+}

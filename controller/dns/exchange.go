@@ -37,6 +37,7 @@ type exchange struct {
 	opt             *dns.OPT // the response's OPT record; nil without EDNS
 	hasValidCookie  bool     // a valid cookie proves the client's address
 
+	isBehind    bool            // this node is behind, and has not resolved the query yet
 	pending     <-chan struct{} // if not nil, the query is resolved again after this channel is closed
 	forwardName string          // the name to query upstream; "" if none
 	hasFallback bool            // keep the local reply if upstream has no records
@@ -44,7 +45,7 @@ type exchange struct {
 	scratch *resolve.Scratch // resolver buffers, reused across queries
 }
 
-func (e *exchange) needsRemote() bool { return e.pending != nil || e.forwardName != "" }
+func (e *exchange) needsRemote() bool { return e.isBehind || e.pending != nil || e.forwardName != "" }
 
 // startExchange parses the message b and resolves it as far as possible without other servers. It
 // returns nil if the message gets no response. It does not retain b.
@@ -74,6 +75,8 @@ func (s *Server) startExchange(b []byte, client netip.Addr, tcp bool) (x *exchan
 		x.response.Truncated = true
 		x.opt = nil
 		s.reject(x, dns.RcodeSuccess, reasonRateLimited)
+	case s.o.Substitute != nil && s.o.Substitute.IsNeeded():
+		x.isBehind = true
 	default:
 		s.resolve(x)
 	}
@@ -94,7 +97,7 @@ func (e *exchange) fail(rcode int) {
 	m.Rcode = rcode
 	m.Authoritative = false
 	m.Answer, m.Ns, m.Extra = nil, nil, nil
-	e.pending, e.forwardName = nil, ""
+	e.isBehind, e.pending, e.forwardName = false, nil, ""
 }
 
 func (s *Server) reject(x *exchange, rcode int, reason string) {
@@ -222,6 +225,9 @@ func (e *exchange) addExtendedError(code uint16, text string) {
 // awaitRemote completes a response that must wait for the registry or an upstream server.
 func (s *Server) awaitRemote(ctx context.Context, x *exchange) {
 	defer s.recoverPanic(x)
+	if x.isBehind && !s.relay(ctx, x) {
+		s.resolve(x)
+	}
 	for x.pending != nil && time.Since(x.start) < resolveTimeout {
 		select {
 		case <-x.pending:

@@ -23,6 +23,8 @@ type Options struct {
 	Resolver *resolve.Resolver
 	Allow    egress.Networks // clients that may send queries
 
+	Substitute Substitute // nil on a standalone server
+
 	Forward      upstream.Options // upstream servers; without rules, no query is forwarded
 	ForwardAllow egress.Networks  // clients whose queries may be forwarded
 

@@ -136,6 +136,9 @@ func (s *Server) invoke(ctx context.Context, c *Call) (v any, err error) {
 		}
 	}
 	if t.Access.Class != middleware.Public {
+		if err := s.awaitBacklog(ctx, c); err != nil {
+			return nil, err
+		}
 		defer func() { s.writeAudit(c, err) }()
 		if !t.Access.Each {
 			if err = c.authorize(ctx, s.o.Guard, c.request.resource()); err != nil {
@@ -197,17 +200,6 @@ func toForbidden(t *Type, err error) error {
 		return &RefusalError{Code: codeForbidden, Msg: p.Msg, Fields: t.Failed, auditText: middleware.DenialText(p)}
 	}
 	return err
-}
-
-// checkModuleReady returns errStarting if t's module is not ready yet.
-func (s *Server) checkModuleReady(t *Type) error {
-	switch {
-	case t.Module == middleware.Naming && !s.o.Naming.Ready(),
-		t.Module == middleware.Config && s.o.Ready != nil && s.o.Ready() != nil:
-		return errStarting
-	default:
-		return nil
-	}
 }
 
 // writeAudit records denied requests, and config writes within the rate limit, in the audit log. It

@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
+	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
@@ -73,6 +74,9 @@ type Options struct {
 
 	Drained    *atomic.Bool // while true, new connections are closed; may be nil
 	Evacuating *atomic.Bool // while true, new connections are closed; set by the node itself rather than an operator; may be nil
+
+	Backlog          *backlog.Backlog // nil on a standalone server
+	HasHealthierPeer *atomic.Bool     // required with Backlog
 
 	Memory         *conn.Memory  // the node's budget; if nil, the server gets a budget of its own
 	RequestTimeout time.Duration // limits the time to receive a request; 0 means one minute
@@ -198,22 +202,6 @@ func (s *Server) drainClients(ctx context.Context) {
 		case <-tick.C:
 		}
 	}
-}
-
-// isDraining reports whether clients are being sent to other nodes.
-func (s *Server) isDraining() bool {
-	return (s.o.Drained != nil && s.o.Drained.Load()) || (s.o.Evacuating != nil && s.o.Evacuating.Load())
-}
-
-// checkStarted returns errStarting if neither naming nor config is ready.
-func (s *Server) checkStarted() error {
-	if s.o.Naming.Ready() || s.o.Ready == nil {
-		return nil
-	}
-	if s.o.Ready() != nil {
-		return errStarting
-	}
-	return nil
 }
 
 // register adds c to the server. It returns false if c's transport is closed or already has a Conn.

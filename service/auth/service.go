@@ -148,8 +148,18 @@ func (s *Service) Reload(ctx context.Context) error {
 	return s.tables.reload(ctx)
 }
 
-// Refresh reloads the tables if a change has been reported since they were read.
-func (s *Service) Refresh(ctx context.Context) error { return s.tables.reloadIfStale(ctx) }
+// Refresh returns nil once the tables in use include the changes that have been reported so far.
+func (s *Service) Refresh(ctx context.Context) error {
+	reported := s.tables.changes.Load()
+	err := s.tables.reloadIfStale(ctx)
+	if err != nil && ctx.Err() == nil { // the shared reload is too short for a slow database
+		err = s.tables.reload(ctx)
+	}
+	if err == nil && s.tables.loadedChanges.Load() < reported {
+		return persistence.ErrUnavailable
+	}
+	return err
+}
 
 // Run reloads the tables, periodically and after Stale, and stores the last-used times of named
 // tokens and the failed logins. It returns when ctx is canceled.

@@ -55,6 +55,9 @@ type Options struct {
 
 	Unfit      func() error // returns why a healthier node should have the clients; defaults to Ready and Stale
 	Unwritable func() bool  // reports whether the disk is full or rejects writes; optional
+	Overdue    func() bool  // reports whether this node has long been unable to apply a change; optional
+
+	HasHealthierPeer *atomic.Bool // set while another node would serve clients better; optional
 }
 
 // Service drains nodes.

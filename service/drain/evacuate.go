@@ -57,6 +57,9 @@ func (s *Service) watchHealth(ctx context.Context) {
 		if reason := s.evacuationReason(ctx, &w); ctx.Err() == nil {
 			s.setEvacuating(reason)
 		}
+		if s.o.HasHealthierPeer != nil {
+			s.o.HasHealthierPeer.Store(len(w.healthierSince) > 0)
+		}
 	}
 }
 
@@ -73,6 +76,7 @@ func (s *Service) evacuationReason(ctx context.Context, w *healthWatch) error {
 		return nil
 	}
 	local := s.peerStatus(nil)
+	local.Current = false // also if the node has only just fallen behind
 	queriedAt := time.Now()
 	since := map[string]time.Time{}
 	var stable time.Duration // the longest time for which one peer has been healthier
@@ -82,9 +86,10 @@ func (s *Service) evacuationReason(ctx context.Context, w *healthWatch) error {
 	}
 	w.healthierSince = since
 	// An evacuation continues while any peer is healthier. It starts only after the delays, which are
-	// shorter for a stalled disk.
+	// shorter for a stalled disk, and do not apply if this node knows that its data is stale.
+	isOverdue := s.o.Overdue != nil && s.o.Overdue()
 	switch {
-	case s.isEvacuating() && len(since) > 0,
+	case (s.isEvacuating() || isOverdue) && len(since) > 0,
 		local.Stalled && stable >= stallDelay,
 		time.Since(w.lastFit) >= evacuationDelay && stable >= stableDelay:
 		return s.checkFit() // this node may have recovered while it waited for its peers

@@ -15,10 +15,10 @@ import (
 // Names of the peer calls.
 const (
 	rpcChanged = "shared.changed" // reports a node's writes
-	rpcApplied = "shared.applied" // returns once the reports so far have been applied
+	rpcApplied = "shared.applied" // returns once a peer that only queues reports has applied them
 )
 
-// reportTimeout limits one report. A peer that takes longer finds the change by polling.
+// reportTimeout limits one report. The changes of a failed report are part of the next one.
 const reportTimeout = 3 * time.Second
 
 // reportInterval is the least time between two reports for which no request waits. A single write is
@@ -31,6 +31,8 @@ type peerQueue struct {
 	pending   changeBuffer
 	turn      chan struct{} // holds a token while a report is in flight; capacity 1
 	scheduled atomic.Bool   // a goroutine of broadcast is waiting for the turn
+
+	onlyQueues atomic.Bool // the peer runs 0.8.0, which responds to a report before it applies it
 }
 
 // acquireTurn waits until no report is in flight. It returns false if ctx is canceled first.
@@ -123,25 +125,32 @@ func (f *Follower) sendReport(ctx context.Context, q *peerQueue) error {
 	}
 	call, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	_, err := peer.Call[changeReport, struct{}](call, f.o.Peer, q.addr, rpcChanged, c)
-	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
+	receipt, err := peer.Call[changeReport, reportReceipt](call, f.o.Peer, q.addr, rpcChanged, c)
+	if err == nil {
+		q.onlyQueues.Store(!receipt.Confirmed)
+		return nil
+	}
+	q.pending.putBack(&c)
+	if !errors.Is(ctx.Err(), context.Canceled) {
 		f.stats.failedReports.Add(1)
-		f.o.Log.Debug("failed to notify peer of database change; peer will detect it by polling", "peer", q.addr, "error", err)
+		f.o.Log.Debug("failed to notify peer of database change; will retry", "peer", q.addr, "error", err)
 	}
 	return err
 }
 
 // AwaitPeer reports this node's writes to the peer at addr without the usual delay, and waits until
-// the peer has applied them.
+// the peer has applied them or knows that it is behind.
 func (f *Follower) AwaitPeer(ctx context.Context, addr string) error {
-	if q := f.outgoing.get(addr); q != nil {
-		if !q.acquireTurn(ctx) {
-			return ctx.Err()
-		}
-		if err := f.sendReport(ctx, q); err != nil {
-			return err
-		}
+	q := f.outgoing.get(addr)
+	if q == nil {
+		return nil
 	}
-	_, err := f.o.Peer.Call(ctx, addr, rpcApplied, nil)
+	if !q.acquireTurn(ctx) {
+		return ctx.Err()
+	}
+	err := f.sendReport(ctx, q)
+	if err == nil && q.onlyQueues.Load() {
+		_, err = f.o.Peer.Call(ctx, addr, rpcApplied, nil)
+	}
 	return err
 }

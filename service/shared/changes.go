@@ -13,6 +13,9 @@ import (
 // configs are compared with the database.
 const maxBufferedKeys = 10_000
 
+// maxRetriedKeys replaces maxBufferedKeys after a failure, so that each further attempt stays cheap.
+const maxRetriedKeys = 256
+
 // changeReport lists the changes that one node reports to another. For compatibility between
 // versions, fields may only be added.
 type changeReport struct {
@@ -29,11 +32,18 @@ type changeReport struct {
 	Scan   uint64   `json:"scan,omitempty"`   // the node has scanned the configs, with this checksum
 }
 
-func (c *changeReport) isEmpty() bool {
-	return len(c.Configs) == 0 && !c.Users && !c.All && len(c.Tables) == 0 && c.Scan == 0
+// reportReceipt is the response to a changeReport.
+type reportReceipt struct {
+	Confirmed bool `json:"confirmed"` // the changes are applied, or in the receiver's backlog
 }
 
-// write returns the element of Writes for Configs[i]. Releases up to 0.4.0 send none.
+func (c *changeReport) isEmpty() bool { return !c.hasChanges() && c.Scan == 0 }
+
+func (c *changeReport) hasChanges() bool {
+	return len(c.Configs) > 0 || c.Users || c.All || len(c.Tables) > 0
+}
+
+// write returns the element of Writes for Configs[i]. A report may have none.
 func (c *changeReport) write(i int) persistence.PublishedRow {
 	if i < len(c.Writes) {
 		return c.Writes[i]
@@ -100,6 +110,16 @@ func (b *changeBuffer) add(c *changeReport) {
 		clear(b.keys)
 		clear(b.writes)
 	}
+}
+
+// putBack adds the changes of a report that could not be sent or applied. It omits the written rows,
+// which later writes may have replaced.
+func (b *changeBuffer) putBack(c *changeReport) {
+	again := changeReport{Users: c.Users, Tables: c.Tables, All: c.All || len(c.Configs) > maxRetriedKeys}
+	if !again.All {
+		again.Configs, again.Found = c.Configs, c.Found
+	}
+	b.add(&again)
 }
 
 func (b *changeBuffer) drain() changeReport {

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -29,11 +30,11 @@ type Options struct {
 	Auth   *auth.Service
 	Log    *slog.Logger
 
-	Peer  *peer.Node      // nil on a standalone server
-	Peers func() []string // returns the peer addresses of the other reachable members
+	Peer    *peer.Node       // nil on a standalone server
+	Backlog *backlog.Backlog // required with Peer
+	Peers   func() []string  // returns the peer addresses of the other reachable members
 
 	Members func() []string // returns the addresses of all members in a stable order; nil on a standalone server
-	Serving func() bool     // reports whether this node serves configs; nil means always
 
 	Poll time.Duration // interval for reading the config history; 0 means 2 seconds
 	Scan time.Duration // interval for scanning config modification times; 0 means 25 seconds
@@ -48,11 +49,10 @@ type Follower struct {
 	outgoing      peerQueues    // this node's writes, to be reported to peers
 	outgoingReady chan struct{} // signals that outgoing has changes; capacity 1
 
-	incoming      changeBuffer  // the changes that peers have reported
-	incomingReady chan struct{} // signals that incoming has changes; capacity 1
-
-	awaiting chan chan struct{} // receives a channel to close once incoming has been applied
-	stopped  chan struct{}      // closed when reports are no longer applied
+	incoming changeBuffer // the changes that peers have reported
+	reports  *backlog.Source
+	awaiting chan chan error // receives a channel for the result of applying incoming
+	stopped  chan struct{}   // closed when reports are no longer applied
 
 	peerScanned chan struct{} // signals that peerScan has been set; capacity 1
 	peerScan    atomic.Uint64 // the checksum of a peer's latest scan
@@ -78,8 +78,8 @@ func New(o Options) *Follower {
 		o.Full = 9 * time.Minute // and within the documented 10 minutes
 	}
 	f := &Follower{
-		o: o, peerScanned: make(chan struct{}, 1), outgoingReady: make(chan struct{}, 1), incomingReady: make(chan struct{}, 1),
-		awaiting: make(chan chan struct{}), stopped: make(chan struct{}),
+		o: o, peerScanned: make(chan struct{}, 1), outgoingReady: make(chan struct{}, 1),
+		awaiting: make(chan chan error), stopped: make(chan struct{}),
 	}
 	o.DB.Watch(f.handleEvent)
 	o.DB.ObserveRestore(func() { f.restored.Store(true) })
@@ -87,7 +87,7 @@ func New(o Options) *Follower {
 	if o.Peer != nil {
 		peer.Handle(o.Peer, rpcExchange, f.handleExchange)
 		peer.Handle(o.Peer, rpcChanged, f.handleReport)
-		o.Peer.Handle(rpcApplied, f.handleApplied)
+		f.reports = o.Backlog.Add(f.CatchUp)
 	}
 	return f
 }

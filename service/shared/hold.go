@@ -55,7 +55,7 @@ func (f *Follower) Join(ctx context.Context) error {
 	scan, cancelScan := context.WithTimeout(ctx, reportTimeout)
 	defer cancelScan()
 	f.logFailure(scan, f.o.DB.Sync(scan, persistence.SyncScope{Modified: true}))
-	_ = f.awaitQueued(scan) // no write has waited for the reports that arrived before this node was serving
+	_ = f.CatchUp(scan) // no write has waited for the reports that arrived before this node was serving
 	return nil
 }
 

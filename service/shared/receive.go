@@ -1,32 +1,30 @@
 package shared
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// handleReport queues a peer's report of changed data and returns, so that the reports of all peers
-// can share a query.
-func (f *Follower) handleReport(_ context.Context, c changeReport) (struct{}, error) {
+// handleReport queues a peer's report of changed data, so that the reports of all peers can share a
+// query. It returns once the changes are applied or in the backlog.
+func (f *Follower) handleReport(ctx context.Context, c changeReport) (reportReceipt, error) {
 	f.claims.reported(&c)
-	f.incoming.add(&c)
-	wake(f.incomingReady)
-	return struct{}{}, nil
-}
-
-// handleApplied returns once the reports so far have been applied. A node that is starting or stopping
-// responds immediately.
-func (f *Follower) handleApplied(ctx context.Context, _ []byte) ([]byte, error) {
-	if f.o.Serving != nil && !f.o.Serving() {
-		return nil, nil
+	if c.hasChanges() {
+		f.incoming.add(&c)
+		f.reports.Confirm(ctx)
 	}
-	return nil, f.awaitQueued(ctx)
+	if c.Scan != 0 {
+		f.peerScan.Store(c.Scan)
+		wake(f.peerScanned)
+	}
+	return reportReceipt{Confirmed: true}, nil
 }
 
-// awaitQueued waits until the reports so far have been applied, or until reports are no longer applied.
-func (f *Follower) awaitQueued(ctx context.Context) error {
-	applied := make(chan struct{})
+// CatchUp returns nil once the reports so far have been applied, or reports are no longer applied.
+func (f *Follower) CatchUp(ctx context.Context) error {
+	applied := make(chan error, 1)
 	select {
 	case f.awaiting <- applied:
 	case <-f.stopped:
@@ -35,46 +33,53 @@ func (f *Follower) awaitQueued(ctx context.Context) error {
 		return ctx.Err()
 	}
 	select {
-	case <-applied:
-		_ = f.o.Auth.Refresh(ctx) // the auth service repeats and logs a failed reload
-		return nil
+	case err := <-applied:
+		if err != nil {
+			return err
+		}
+		return f.o.Auth.Refresh(ctx)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// applyReports reloads the data that peers report as changed, until ctx is canceled.
+// applyReports reloads the data that peers report as changed, until ctx is canceled. The reload does not
+// use the context of a caller, which may give up long before a slow database responds.
 func (f *Follower) applyReports(ctx context.Context) {
 	defer close(f.stopped)
-	for {
+	for failing := false; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-f.incomingReady:
-			f.applyQueued(ctx)
 		case applied := <-f.awaiting:
-			f.applyQueued(ctx)
-			close(applied)
+			err := f.applyQueued(ctx)
+			if !failing {
+				f.logFailure(ctx, err)
+			}
+			failing = err != nil
+			applied <- err
 		}
 	}
 }
 
-// applyQueued reloads the data in the queued reports.
-func (f *Follower) applyQueued(ctx context.Context) {
+// applyQueued reloads the data in the queued reports. After a failure, the data is queued again.
+func (f *Follower) applyQueued(ctx context.Context) error {
 	c := f.incoming.drain()
-	if c.isEmpty() {
-		return
+	if !c.hasChanges() {
+		return nil
 	}
+	var tablesErr error
 	if c.Users { // a revocation must not wait for the configs
 		// The tables come first. A reload would otherwise have to find out why a table is empty.
-		f.logFailure(ctx, f.o.DB.Sync(ctx, persistence.SyncScope{Reported: true, Tables: true, WrittenTables: c.Tables}))
+		tablesErr = f.o.DB.Sync(ctx, persistence.SyncScope{Reported: true, Tables: true, WrittenTables: c.Tables})
 		f.o.Auth.Stale()
-		c.Users, c.Tables = false, nil
+	}
+	configs := c
+	configs.Users, configs.Tables = false, nil
+	if err := cmp.Or(f.o.DB.Sync(ctx, configs.scope()), tablesErr); err != nil {
+		f.incoming.putBack(&c)
+		return err
 	}
 	f.stats.reported.Add(int64(len(c.Configs)))
-	f.logFailure(ctx, f.o.DB.Sync(ctx, c.scope()))
-	if c.Scan != 0 {
-		f.peerScan.Store(c.Scan)
-		wake(f.peerScanned)
-	}
+	return nil
 }

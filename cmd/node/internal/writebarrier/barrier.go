@@ -1,5 +1,5 @@
-// Package writebarrier delays the response to a write until the other nodes have applied it, so that
-// the client's next request can go to any node.
+// Package writebarrier delays the response to a write until the other nodes have applied it or know that
+// they are behind, so that the client's next request can go to any node.
 //
 // The wait is short and cannot fail, because the write has already succeeded. A peer whose oldest
 // unconfirmed write is older than [Limit] is skipped until it has caught up.
@@ -52,6 +52,9 @@ type Replication struct {
 	Confirm func(ctx context.Context, addr string, position uint64) error
 	// Position returns a value that changes with each write. If it is nil, the writes are counted.
 	Position func() uint64
+	// Eager calls Confirm also for the writes for which no request waits. A peer then learns of them even
+	// if the replication is stuck.
+	Eager bool
 
 	// Flush waits for all peers. It is for replication that already confirms its batches, and that
 	// skips lagging peers itself.
@@ -86,6 +89,9 @@ func (s *Source) Record() {
 	count := s.barrier.writes.Add(1)
 	for last := s.lastWrite.Load(); last < count && !s.lastWrite.CompareAndSwap(last, count); {
 		last = s.lastWrite.Load()
+	}
+	if s.Eager {
+		s.request(nil)
 	}
 }
 

@@ -3,10 +3,12 @@ package writebarrier
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 const (
@@ -169,4 +171,22 @@ func (s *Source) startNext(p *progress) *round {
 	p.next = nil
 	p.last.position = s.Position()
 	return p.last
+}
+
+// AwaitInclusion waits until no write skips the member at addr because it lags.
+func (b *Barrier) AwaitInclusion(ctx context.Context, addr string) error {
+	const interval = 5 * time.Millisecond
+	for b.skips(addr) && ctx.Err() == nil {
+		sleep.For(ctx, interval)
+	}
+	return ctx.Err()
+}
+
+func (b *Barrier) skips(addr string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.ContainsFunc(b.sources, func(s *Source) bool {
+		p := s.peers[addr]
+		return p != nil && (p.lagging || (p.running && time.Since(p.last.requested) > Limit))
+	})
 }

@@ -1,0 +1,72 @@
+package node
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"sync/atomic"
+
+	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/service/auth"
+)
+
+// This file connects the ways in which a node falls behind to its backlog. The follower of an external
+// database connects itself.
+
+var errBehind = errors.New("this node has not applied the latest changes yet")
+
+// serveAwaitLog registers the handler of rpcAwaitLog. Applying an entry updates all in-memory state
+// except the accounts, which are otherwise reloaded in the background.
+func serveAwaitLog(p *clusterPart, accounts *auth.Service) {
+	if p.peer == nil {
+		return
+	}
+	var announced atomic.Uint64 // the highest index that a peer has written
+	log := p.backlog.Add(func(ctx context.Context) error { return p.awaitLog(ctx, announced.Load(), accounts) })
+	p.peer.Handle(rpcAwaitLog, func(ctx context.Context, body []byte) ([]byte, error) {
+		if len(body) != 8 {
+			return nil, peer.Errorf(peer.BadRequest, "invalid log index")
+		}
+		if p.check(neverRelays) != nil { // the index is from a log that this node does not follow
+			return nil, nil
+		}
+		index := binary.BigEndian.Uint64(body)
+		for last := announced.Load(); last < index && !announced.CompareAndSwap(last, index); {
+			last = announced.Load()
+		}
+		log.Confirm(ctx)
+		return nil, nil
+	})
+}
+
+// awaitLog waits until this node serves its Raft log up to index. A read barrier replaces a long wait,
+// because the index may be from a node that has the log of another cluster.
+func (p *clusterPart) awaitLog(ctx context.Context, index uint64, accounts *auth.Service) error {
+	limited, cancel := context.WithTimeout(ctx, enterTimeout)
+	defer cancel()
+	err := p.raft.AwaitApplied(limited, index)
+	if err != nil && ctx.Err() == nil {
+		err = p.raft.Read(ctx)
+	}
+	if err == nil && p.mainDB == p.embeddedDB {
+		err = accounts.Refresh(ctx)
+	}
+	return err
+}
+
+// catchUpAfterPause fetches the changes that the peers made while they did not wait for this node.
+func (n *Node) catchUpAfterPause(ctx context.Context) error {
+	p := n.cluster
+	if p.checkStarted() != nil { // the startup ends with the same steps
+		return nil
+	}
+	announce(ctx, p)
+	n.naming.syncer.Current(ctx)
+	if err := p.raft.Read(ctx); err != nil {
+		return err
+	}
+	if p.writes.follower != nil {
+		return p.writes.follower.CatchUp(ctx)
+	}
+	return n.auth.service.Refresh(ctx)
+}

@@ -1,0 +1,62 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+
+	"github.com/pharos-registry/pharos/consistency/backlog"
+	"github.com/pharos-registry/pharos/middleware"
+)
+
+// errBehind has the code after which the SDKs connect to another node and repeat the request.
+var errBehind = newThrownError(codeUnregistered, "this node has not applied the latest changes; connect to another node")
+
+// isDraining reports whether clients are being sent to other nodes.
+func (s *Server) isDraining() bool {
+	return (s.o.Drained != nil && s.o.Drained.Load()) || (s.o.Evacuating != nil && s.o.Evacuating.Load()) ||
+		(s.o.Backlog.IsOverdue() && s.o.HasHealthierPeer.Load())
+}
+
+// awaitBacklog waits until this node has applied the changes that it knows of. If that takes too long, it
+// sends the client to a healthier node, or lets the request continue if there is none.
+func (s *Server) awaitBacklog(ctx context.Context, c *Call) error {
+	if !s.o.Backlog.IsBehind() {
+		return nil
+	}
+	c.stream.Detach()
+	if s.o.Backlog.Await(ctx, backlog.Limit) || !s.o.HasHealthierPeer.Load() {
+		return nil
+	}
+	return errBehind
+}
+
+// checkStarted returns an error if neither naming nor config is ready.
+func (s *Server) checkStarted() error {
+	if s.o.Naming.Ready() || s.o.Ready == nil || s.o.Ready() == nil {
+		return nil
+	}
+	return s.unreadyError()
+}
+
+// checkModuleReady returns an error if t's module is not ready.
+func (s *Server) checkModuleReady(t *Type) error {
+	switch {
+	case t.Module == middleware.Naming && !s.o.Naming.Ready(),
+		t.Module == middleware.Config && s.o.Ready != nil && s.o.Ready() != nil:
+		return s.unreadyError()
+	default:
+		return nil
+	}
+}
+
+// unreadyError returns errStarting, or the same code with the real reason if this node is not starting.
+func (s *Server) unreadyError() error {
+	if s.o.Ready == nil {
+		return errStarting
+	}
+	reason := s.o.Ready()
+	if _, isStarting := errors.AsType[middleware.StartingError](reason); isStarting || reason == nil {
+		return errStarting
+	}
+	return newThrownError(codeStarting, reason.Error())
+}
