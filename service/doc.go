@@ -23,7 +23,6 @@
 //	  internal/hashset     a compact hash set for millions of items
 //	  internal/historytail new rows of the config history
 //	  internal/tables      the interface through which services hold their record tables
-//	  internal/panics      errors for the panics of libraries that parse remote input
 //	  internal/overlap     items that several nodes have counted
 //	  internal/wallclock   stored times that a wrong clock may have produced
 //

@@ -15,8 +15,8 @@ import (
 
 	"github.com/go-ldap/ldap/v3"
 
+	"github.com/pharos-registry/pharos/persistence/panics"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/internal/panics"
 )
 
 // ldapPrefix is prepended to the names of LDAP users. As in Nacos, roles are bound to the prefixed

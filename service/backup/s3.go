@@ -18,8 +18,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/pharos-registry/pharos/persistence/panics"
 	"github.com/pharos-registry/pharos/service/egress"
-	"github.com/pharos-registry/pharos/service/internal/panics"
 )
 
 const (

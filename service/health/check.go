@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/panics"
 	"github.com/pharos-registry/pharos/service/egress"
-	"github.com/pharos-registry/pharos/service/internal/panics"
 )
 
 // The health check types. The first three come from Nacos; the rest are Pharos extensions.

@@ -7,6 +7,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -14,6 +15,8 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/pharos-registry/pharos/persistence/panics"
 )
 
 const (
@@ -61,27 +64,60 @@ func (p *mysqlProbe) probe(ctx context.Context, t *Target) Result {
 	ctx, cancel := context.WithTimeout(ctx, mysqlTimeout)
 	defer cancel()
 	began := time.Now()
-	rows, err := db.QueryContext(ctx, t.Cmd)
+	isReadOnly, err := runStatement(ctx, db, t.Cmd)
 	if err != nil && time.Since(began) >= probeTimeout && (errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, driver.ErrBadConn)) {
 		err = fmt.Errorf("%w: %w", context.DeadlineExceeded, err) // the driver does not report the timeout
 	}
 	if err != nil {
 		return hardFailure(err)
 	}
-	defer func() { _ = rows.Close() }()
-	if strings.TrimSpace(t.Cmd) == readOnlyQuery && rows.Next() {
-		var name, value string
-		if err := rows.Scan(&name, &value); err != nil {
-			return hardFailure(err)
-		}
-		if value == "ON" {
-			return softFailure(errReplica)
-		}
-	}
-	if err := rows.Err(); err != nil {
-		return hardFailure(err)
+	if isReadOnly {
+		return softFailure(errReplica)
 	}
 	return pass()
+}
+
+// runStatement runs a check's statement, and reports whether it is readOnlyQuery and returned ON.
+//
+// It calls the driver through Raw, which discards the connection after a panic. DB.QueryContext would
+// keep the pool's only connection in use, and can read rows in a goroutine in which nothing recovers.
+func runStatement(ctx context.Context, db *sql.DB, statement string) (isReadOnly bool, err error) {
+	c, err := db.Conn(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = c.Close() }()
+	err = c.Raw(func(raw any) error {
+		queryer, ok := raw.(driver.QueryerContext)
+		if !ok {
+			return errors.ErrUnsupported
+		}
+		rows, err := queryer.QueryContext(ctx, statement, nil)
+		if err != nil {
+			return err
+		}
+		if strings.TrimSpace(statement) == readOnlyQuery {
+			isReadOnly, err = isVariableOn(rows)
+		}
+		_ = rows.Close() // The rest of the result does not matter.
+		return err
+	})
+	return isReadOnly, err
+}
+
+// isVariableOn reports whether the first row of SHOW VARIABLES has the value ON.
+func isVariableOn(rows driver.Rows) (bool, error) {
+	row := make([]driver.Value, len(rows.Columns()))
+	switch err := rows.Next(row); {
+	case errors.Is(err, io.EOF):
+		return false, nil
+	case err != nil:
+		return false, err
+	case len(row) != 2:
+		return false, fmt.Errorf("the server returned %d columns for a variable; expected its name and value", len(row))
+	}
+	value, _ := row[1].([]byte) // a value of another type is not ON
+	return string(value) == "ON", nil
 }
 
 // acquire returns the single-connection pool for a login. The caller must call release.
@@ -102,7 +138,7 @@ func (p *mysqlProbe) acquire(login mysqlLogin) (*sql.DB, error) {
 		if err != nil {
 			return nil, err
 		}
-		d = &mysqlDB{db: sql.OpenDB(connector)}
+		d = &mysqlDB{db: sql.OpenDB(panics.Connector{Connector: connector})}
 		d.db.SetMaxOpenConns(1)
 		p.dbs[login] = d
 	}

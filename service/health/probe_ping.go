@@ -61,7 +61,10 @@ func Echo(ctx context.Context, rule egress.Rule, host string) Result {
 			best.Err = err
 		} else if started < maxPingAddresses {
 			started++
-			go func() { results <- pingAddress(ctx, &net.UDPAddr{IP: a.IP, Zone: a.Zone}) }()
+			var ping Probe = func(ctx context.Context, _ *Target) Result {
+				return pingAddress(ctx, &net.UDPAddr{IP: a.IP, Zone: a.Zone})
+			}
+			go func() { results <- ping.Run(ctx, nil) }() // Run recovers only in its own goroutine
 		}
 	}
 	for range started {

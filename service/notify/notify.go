@@ -16,9 +16,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/panics"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/egress"
-	"github.com/pharos-registry/pharos/service/internal/panics"
 )
 
 // Values of Target.Type.

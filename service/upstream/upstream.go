@@ -16,8 +16,8 @@ import (
 	"github.com/miekg/dns"
 	"golang.org/x/sync/singleflight"
 
+	"github.com/pharos-registry/pharos/persistence/panics"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/internal/panics"
 	"github.com/pharos-registry/pharos/service/zones"
 )
 

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/pharos-registry/pharos/persistence/jdbc"
+	"github.com/pharos-registry/pharos/persistence/panics"
 )
 
 // connector creates the connections to one host of an external database.
@@ -57,10 +58,11 @@ func newConnector(t *jdbc.Target, name string, log *slog.Logger) (*connector, er
 // Connect implements driver.Connector.
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	generation := c.generation.Load()
-	in, err := c.Connector.Connect(ctx)
+	in, err := panics.Connector{Connector: c.Connector}.Connect(ctx)
 	if c.plaintext != nil && isHandshakeFailure(ctx, err) {
 		tlsErr := err
-		if in, err = c.plaintext.Connect(ctx); err == nil && !c.warnedPlaintext.Swap(true) {
+		in, err = panics.Connector{Connector: c.plaintext}.Connect(ctx)
+		if err == nil && !c.warnedPlaintext.Swap(true) {
 			c.log.Warn("TLS handshake with database failed; using unencrypted connections, as sslMode=PREFERRED allows", "database", c.name, "error", tlsErr)
 		}
 	}

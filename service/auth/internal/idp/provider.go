@@ -21,6 +21,7 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"github.com/go-jose/go-jose/v4"
 
+	"github.com/pharos-registry/pharos/persistence/panics"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -162,7 +163,8 @@ func (p *Provider) discoveryWithin(ctx context.Context, maxAge time.Duration) (*
 
 // fetchDiscovery fetches and installs the discovery document and the signing keys. It advances the
 // generation if a key was removed.
-func (p *Provider) fetchDiscovery(ctx context.Context) error {
+func (p *Provider) fetchDiscovery(ctx context.Context) (err error) {
+	defer panics.AsError(&err)
 	// Nacos accepts the issuer with or without a trailing slash, so discovery.check compares it
 	// instead of the library.
 	found, err := oidc.NewProvider(oidc.InsecureIssuerURLContext(oidc.ClientContext(ctx, p.o.HTTP), p.o.Issuer), p.o.Issuer)
