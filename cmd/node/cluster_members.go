@@ -98,9 +98,9 @@ func addressServerSource(set settings.Settings) (cluster.Source, error) {
 }
 
 // advertisedAddress returns the address or host name that identifies this node to other members. It
-// uses the first of these that applies: the configured address, the member list entry for this
-// machine and port, a specific bind address, the loopback address if all members use loopback, and
-// the address detected from the host name or network interfaces.
+// uses the first of these that applies: the configured address, the bind address if it is listed, the
+// member list entry for this machine and port, a specific bind address, the loopback address if all
+// members use loopback, and the address detected from the host name or network interfaces.
 func advertisedAddress(ctx context.Context, set settings.Settings, src cluster.Source, join []string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -111,6 +111,10 @@ func advertisedAddress(ctx context.Context, set settings.Settings, src cluster.S
 	port := strconv.Itoa(set.Server.Port)
 	if set.Cluster.SelfIP != "" {
 		return listedSpelling(list, strings.Trim(set.Cluster.SelfIP, "[]"), port), nil
+	}
+	bound := net.JoinHostPort(set.Server.Bind, port)
+	if slices.ContainsFunc(list, func(m string) bool { return cluster.SameAddr(m, bound) }) {
+		return listedSpelling(list, set.Server.Bind, port), nil // several members may be on this machine
 	}
 	if host := newLocalMachine().find(ctx, list, port); host != "" {
 		return host, nil

@@ -39,6 +39,9 @@ func TestAdvertisedAddress(t *testing.T) {
 		"all on this machine":  {func(s *settings.Settings) { s.Cluster.MemberList, s.Cluster.Join = nil, []string{"localhost:8848"} }, "127.0.0.1"},
 		"what it listens on":   {func(s *settings.Settings) { s.Server.Bind = "10.0.0.7" }, "10.0.0.7"},
 		"the list before that": {func(s *settings.Settings) { s.Server.Bind, s.Cluster.MemberList = "0.0.0.0", []string{"127.0.0.2"} }, "127.0.0.2"},
+		"a listed bind address": {func(s *settings.Settings) {
+			s.Server.Bind, s.Cluster.MemberList = "127.0.0.2", []string{"127.0.0.1:8858", "127.0.0.2:8858", "127.0.0.3:8858"}
+		}, "127.0.0.2"},
 		"another node's address": {func(s *settings.Settings) {
 			s.Server.Bind, s.Cluster.MemberList = "10.0.0.7", []string{"127.0.0.1:8848"}
 		}, "10.0.0.7"},
