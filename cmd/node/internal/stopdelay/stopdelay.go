@@ -7,6 +7,7 @@ package stopdelay
 import (
 	"context"
 	"errors"
+	"net"
 	"sync/atomic"
 	"time"
 
@@ -106,7 +107,8 @@ func (d *Delay) Wait(ctx context.Context) (cause string) {
 }
 
 // decide returns the verdict for a node that has been ready for readyFor. The delay is needed if a peer has
-// been listening for less than skipTime, unless another peer rules the delay out.
+// been listening for less than skipTime or is too slow to say, unless another peer rules the delay out.
+// Members that are down are not among the peers.
 //
 // A peer rules it out if it has been listening for repeatedSkipTime, or for at least readyFor. In the second
 // case, the peer either has never been down, or started together with this node, which a proxy then skips too.
@@ -116,6 +118,8 @@ func decide(readyFor time.Duration, peers []cluster.Answer[status]) verdict {
 		switch {
 		case errors.Is(p.Err, peer.ErrNoHandler): // Release 0.7.0 reports no status, and is usually the older node.
 			return peerInUse
+		case isSlow(p.Err): // The peer may have just restarted.
+			v = needed
 		case p.Err != nil || p.Value.Stopping: // A proxy cannot rely on this peer, so it does not count.
 		case p.Value.Listening >= min(readyFor, repeatedSkipTime):
 			return peerInUse
@@ -126,4 +130,10 @@ func decide(readyFor time.Duration, peers []cluster.Answer[status]) verdict {
 		}
 	}
 	return v
+}
+
+// isSlow reports whether a call failed for lack of time, which leaves open whether the peer is running.
+func isSlow(err error) bool {
+	netErr, ok := errors.AsType[net.Error](err)
+	return (ok && netErr.Timeout()) || errors.Is(err, peer.ErrTimeout) || errors.Is(err, peer.ErrBusy)
 }

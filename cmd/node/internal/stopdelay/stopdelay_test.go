@@ -1,6 +1,7 @@
 package stopdelay
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -17,6 +18,8 @@ func TestDecide(t *testing.T) {
 		return cluster.Answer[status]{Value: status{Listening: time.Duration(seconds) * time.Second, Stopping: true}}
 	}
 	unreachable := cluster.Answer[status]{Err: peer.ErrUnreachable}
+	slow := cluster.Answer[status]{Err: peer.ErrTimeout}
+	slowToConnect := cluster.Answer[status]{Err: &peer.Error{Code: peer.Unreachable, Err: context.DeadlineExceeded}}
 	for _, c := range []struct {
 		name     string
 		readyFor time.Duration
@@ -34,6 +37,10 @@ func TestDecide(t *testing.T) {
 		{"the whole cluster stops", time.Hour, peers{stopping(3), stopping(1)}, alone},
 		{"the only established peer stops too", time.Hour, peers{stopping(600), up(1)}, needed},
 		{"one peer is unreachable", time.Hour, peers{unreachable, up(1)}, needed},
+		{"the peer that has just restarted is slow", time.Hour, peers{up(13), slow}, needed},
+		{"the only peer is slow to connect", time.Hour, peers{slowToConnect}, needed},
+		{"the only peer is busy", time.Hour, peers{{Err: peer.ErrBusy}}, needed},
+		{"a slow peer beside an established one", time.Hour, peers{slow, up(600)}, peerInUse},
 		{"a peer runs 0.7.0", time.Hour, peers{up(1), {Err: peer.ErrNoHandler}}, peerInUse},
 		{"all peers are unreachable", time.Hour, peers{unreachable, unreachable}, alone},
 	} {
