@@ -104,12 +104,7 @@ func (n *Node) startHTTPServer(g *errgroup.Group, port *httpstop.Port, h http.Ha
 	port.Server, port.Linger = srv, n.cluster.peer != nil
 	l := n.config.longPolls.KeepAlive(srv, port.Listener)
 	for _, l := range []net.Listener{l, n.config.longPolls.Listener(srv)} { // the second listener returns parked connections
-		g.Go(func() error {
-			if err := srv.Serve(l); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
-				return err
-			}
-			return nil
-		})
+		g.Go(func() error { return port.Serve(l) })
 	}
 }
 

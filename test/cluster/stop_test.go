@@ -18,7 +18,7 @@ func restartTwo(t *testing.T) *server.Cluster {
 	t.Helper()
 	needIdleMachine(t)
 	t.Parallel()
-	c := server.StartCluster(t, 3, server.ClusterOptions{})
+	c := server.StartCluster(t, 3, server.ClusterOptions{Start: server.StartWithoutCapabilities})
 	for _, n := range c.Nodes[:2] {
 		n.StopPatiently()
 		if strings.Contains(n.Log(), server.DelayMessage) {
@@ -64,6 +64,16 @@ func TestStopDelayEndsWithTheCluster(t *testing.T) {
 	if want := `"the delay has ended","cause":"no other node is running"`; !strings.Contains(n.Log(), want) {
 		t.Errorf("the log lacks %s:\n%s", want, n.Log())
 	}
+}
+
+func TestStopDelayAppliesIfPeersAreSlow(t *testing.T) {
+	c := restartTwo(t)
+	for _, other := range c.Nodes[:2] {
+		other.Signal(syscall.SIGSTOP)
+		defer other.Signal(syscall.SIGCONT)
+	}
+	n := beginDelay(t, c.Nodes[2])
+	n.StopPatiently()
 }
 
 // A restart script may start the next process after a fixed pause, and a supervisor may kill the old one.

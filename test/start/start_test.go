@@ -268,7 +268,7 @@ func TestIgnoredKeysAreLoggedOnce(t *testing.T) {
 func TestGracefulShutdown(t *testing.T) {
 	t.Parallel()
 	server.OneNode(t, "stops the server")
-	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.limits.drain": wait.Limit.String()}})
+	s := server.Start(t, server.Options{Start: server.StartWithoutCapabilities, Settings: map[string]string{"pharos.limits.drain": wait.Limit.String()}})
 	conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", "127.0.0.1:"+strconv.Itoa(s.Port))
 	if err != nil {
 		t.Fatal(err)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,6 +32,8 @@ type ClusterOptions struct {
 	Root     string   // see Options
 	Known    []string // each node's advertised address, without a port; defaults to Hosts
 	Quick    bool     // also run under make test without FULL
+
+	Start func(*exec.Cmd) error // see Options
 }
 
 // StartCluster starts n servers with fresh data directories, and waits until all are ready and see
@@ -85,7 +88,7 @@ func NewCluster(tb testing.TB, n int, o ClusterOptions) *Cluster {
 		}
 		maps.Copy(set, o.Settings)
 		c.Settings = set
-		c.Nodes = append(c.Nodes, newServer(tb, Options{Binary: o.Binary, Host: o.Hosts[i], Port: ports[i], Settings: set, Env: o.Env, Root: o.Root}))
+		c.Nodes = append(c.Nodes, newServer(tb, Options{Binary: o.Binary, Host: o.Hosts[i], Port: ports[i], Settings: set, Env: o.Env, Root: o.Root, Start: o.Start}))
 	}
 	return c
 }

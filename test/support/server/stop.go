@@ -1,6 +1,9 @@
 package server
 
 import (
+	"os"
+	"os/exec"
+	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -50,4 +53,17 @@ func (s *Server) StopPatiently() {
 	if code := s.cmd.ProcessState.ExitCode(); code != 0 {
 		s.t.Errorf("pharos ended with code %d after SIGTERM", code)
 	}
+}
+
+// StartWithoutCapabilities is a value for Options.Start. It drops the Linux capabilities of root, as the
+// systemd unit, the chart and the Compose file do. Other users have none to drop.
+func StartWithoutCapabilities(cmd *exec.Cmd) error {
+	if runtime.GOOS == "linux" && os.Geteuid() == 0 {
+		setpriv, err := exec.LookPath("setpriv") // part of util-linux
+		if err != nil {
+			return err
+		}
+		cmd.Path, cmd.Args = setpriv, append([]string{setpriv, "--bounding-set=-all", "--inh-caps=-all", cmd.Path}, cmd.Args[1:]...)
+	}
+	return cmd.Start()
 }

@@ -3,6 +3,10 @@
 // [http.Server.Shutdown] alone loses two kinds of requests: closing the listener resets the connections
 // that wait in its queue, and a request that is read after the call gets no response. A proxy cannot
 // repeat a POST in either case.
+//
+// One window remains, because Linux has no call that closes a listener but completes its handshakes: a
+// connection whose handshake is in progress when the port closes is reset. Other systems do not report
+// the length of the queue, so they also reset the connections in it.
 package httpstop
 
 import (
@@ -16,8 +20,6 @@ import (
 )
 
 const (
-	// handshakeTime is how long a TCP handshake that has begun may take to complete.
-	handshakeTime = 10 * time.Millisecond
 	// lingerTime limits the wait of Port.Linger. Only connections that are rarely used remain after it.
 	lingerTime = 100 * time.Millisecond
 	// settleTimeout limits each wait of Quiesce. Requests that take longer complete during Shutdown.
@@ -36,6 +38,16 @@ type Port struct {
 	Linger bool
 
 	closing atomic.Bool
+}
+
+// Serve serves a listener of the port until it is closed. It returns an error only if the listener fails
+// before the stop.
+func (p *Port) Serve(l net.Listener) error {
+	err := p.Server.Serve(l)
+	if p.closing.Load() || errors.Is(err, http.ErrServerClosed) || errors.Is(err, net.ErrClosed) {
+		return nil
+	}
+	return err
 }
 
 // Wrap returns a handler that asks clients to close their connections once the port is closing.
@@ -71,11 +83,8 @@ func Quiesce(ports []*Port, release func(), busy func() bool) {
 // stopAccepting closes the port once its queue is empty, and closes each connection after its response.
 func (p *Port) stopAccepting() {
 	p.closing.Store(true)
-	if isQueueEmpty, ok := ignoreNewConnections(p.Socket); ok {
-		time.Sleep(handshakeTime)
-		await(settleTimeout, isQueueEmpty)
-	}
-	_ = p.Listener.Close() // Serve reports a failure of the listener.
+	await(settleTimeout, func() bool { return refuseIfQueueEmpty(p.Socket) })
+	_ = p.Listener.Close() // Serve may have closed it already.
 	if p.Linger {
 		await(lingerTime, func() bool { return p.Open() == 0 })
 	}

@@ -1,7 +1,6 @@
 package httpstop
 
 import (
-	"context"
 	"errors"
 	"io"
 	"net"
@@ -24,58 +23,49 @@ func (l slowListener) Accept() (net.Conn, error) {
 	return l.Listener.Accept()
 }
 
-func TestEveryRequestIsAnsweredOrRefused(t *testing.T) {
+func TestQueuedRequestsAreAnswered(t *testing.T) {
 	socket, err := peer.TCP{}.Listen(t.Context(), "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var open, served atomic.Int64
-	loaded := make(chan struct{})
+	var open atomic.Int64
 	port := &Port{Listener: slowListener{socket}, Socket: socket, Open: open.Load, Server: &http.Server{
 		ReadHeaderTimeout: time.Minute,
-		Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
-			if served.Add(1) == 50 {
-				close(loaded)
-			}
-		}),
+		Handler:           http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}),
 		ConnState: func(_ net.Conn, state http.ConnState) {
 			open.Add(map[http.ConnState]int64{http.StateNew: 1, http.StateClosed: -1}[state])
 		},
 	}}
+	dial := func() (net.Conn, error) {
+		return new(net.Dialer).DialContext(t.Context(), "tcp", socket.Addr().String())
+	}
 	var wg sync.WaitGroup
-	wg.Go(func() { _ = port.Server.Serve(port.Listener) })
-	for range 8 {
+	for range 20 {
+		c, err := dial()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.WriteString(c, "POST / HTTP/1.0\r\nContent-Length: 0\r\n\r\n"); err != nil {
+			t.Fatal(err)
+		}
 		wg.Go(func() {
-			var err error
-			for err == nil {
-				err = post(t.Context(), socket.Addr().String())
-			}
-			if !errors.Is(err, syscall.ECONNREFUSED) {
-				t.Errorf("a request was lost: %v", err)
+			defer func() { _ = c.Close() }()
+			if response, err := io.ReadAll(c); !strings.HasPrefix(string(response), "HTTP/1.0 200") {
+				t.Errorf("a request was lost: %q, %v", response, err)
 			}
 		})
 	}
-	<-loaded
+	wg.Go(func() {
+		if err := port.Serve(port.Listener); err != nil {
+			t.Errorf("Serve reported the stop as a failure: %v", err)
+		}
+	})
 	Quiesce([]*Port{port}, func() {}, func() bool { return false })
+	if _, err := dial(); !errors.Is(err, syscall.ECONNREFUSED) {
+		t.Errorf("a new connection got %v, want a refusal", err)
+	}
 	if !Shutdown(t.Context(), []*Port{port}) {
 		t.Error("Shutdown aborted requests")
 	}
 	wg.Wait()
-}
-
-// post sends one request on a new connection, as nginx does by default.
-func post(ctx context.Context, addr string) error {
-	c, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = c.Close() }()
-	if _, err := io.WriteString(c, "POST / HTTP/1.0\r\nContent-Length: 0\r\n\r\n"); err != nil {
-		return err
-	}
-	response, err := io.ReadAll(c)
-	if err == nil && !strings.HasPrefix(string(response), "HTTP/1.0 200") {
-		err = io.ErrUnexpectedEOF
-	}
-	return err
 }

@@ -4,5 +4,5 @@ package httpstop
 
 import "net"
 
-// ignoreNewConnections is supported only on Linux.
-func ignoreNewConnections(net.Listener) (isQueueEmpty func() bool, ok bool) { return nil, false }
+// refuseIfQueueEmpty only reports that the caller can close the listener, because the queue length is unknown.
+func refuseIfQueueEmpty(net.Listener) bool { return true }
