@@ -28,6 +28,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: 1.26.x
+          check-latest: true # scripts/package builds with the newest patch
       - run: make test
 
   release:

@@ -8,7 +8,8 @@ COPY . .
 ARG TARGETARCH
 ARG VERSION
 ARG GOPROXY
-# scripts/package defines the image's files. Build its image, and unpack the only layer.
+# scripts/package defines the image's files, and downloads the newest patch of Go if the base image is older.
+# Build its image, and unpack the only layer.
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
     FORMATS=image LEVEL=1 OUT=dist scripts/package "linux/$TARGETARCH"
 RUN cd dist && mkdir rootfs && tar -xf ./*.image.tar && \

@@ -74,6 +74,7 @@ func testVersions(t *testing.T) {
 	sh.run("test -f dist/pharos_1.2.3_linux_amd64/docs/reference/a.md")
 	sh.checkOutput(`tar -xzOf dist/1.2.3/pharos-1.2.3.tgz pharos/Chart.yaml | grep -E '^(version|appVersion):'`, "version: 1.2.3\nappVersion: 1.2.3")
 	sh.checkFails("scripts/package linux/amd64", "is not empty")
+	sh.checkFails("TOOLCHAIN= GOPROXY=off OUT=dist/offline scripts/package linux/amd64", "cannot look up the newest patch of Go")
 	sh.checkFails("scripts/package plan9/amd64", "unsupported platform")
 	sh.checkFails("VERSION=latest scripts/package linux/amd64", "invalid version")
 	sh.checkFails("VERSION=1.3.0 scripts/package linux/amd64", "docs/changelog.md has no section")

@@ -32,6 +32,7 @@ func TestPackages(t *testing.T) {
 		need.Missing(t, "root's rights on amd64, and the network of scripts/alone")
 	}
 	t.Setenv("PATH", preparedPath("short/bin")+":"+os.Getenv("PATH")+":"+preparedPath("full/bin"))
+	t.Setenv("TOOLCHAIN", "local") // the tests have no network
 	next := buildRelease(t, "1.0.0-rc.10", server.Static(t))
 	last := next
 	if fullRun {
