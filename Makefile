@@ -305,7 +305,7 @@ usual: build modules ui/node_modules/.stamp $(MYSQLD) ## test three nodes on MyS
 	rm -rf $(BIN)/usual
 	mvn -q -B -f test/sdk/java dependency:copy-dependencies -DoutputDirectory=$(BIN)/usual
 	PHAROS_TEST_MYSQLD=$(MYSQLD) PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-timeout=900000 test/usual/usual.test.mjs
-	@PHAROS_TEST_IDLE=1 PHAROS_TEST_MYSQLD=$(MYSQLD) PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-count=1 ./test/cluster -run 'TestRoutineBehindNginx|TestStopDelay|TestUnreadyNodeRelays|TestRestartsBehindHAProxy')
+	@PHAROS_TEST_IDLE=1 PHAROS_TEST_MYSQLD=$(MYSQLD) PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-count=1 ./test/cluster -run 'BehindNginx|TestStopDelay|TestUnreadyNodeRelays|TestRestartsBehindHAProxy')
 
 .PHONY: sso sso-dex
 sso: build ui/node_modules/.stamp ## test single sign-on with Keycloak for the console, pharos login and the Java SDK; requires Java and Maven

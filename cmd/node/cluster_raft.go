@@ -217,6 +217,6 @@ func (p *clusterPart) whyUnconfirmed() string {
 	case p.raft.HasLeader():
 		return "the cluster's leader did not respond in time"
 	default:
-		return "this node reaches no leader"
+		return "the cluster has no leader that this node can reach"
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 
@@ -187,7 +188,7 @@ func TestStalledFollowerDelaysOneWrite(t *testing.T) {
 			if status, body := s.publishAt(leader); status != http.StatusOK {
 				s.t.Fatalf("publish: %d %s", status, body)
 			}
-			if time.Since(began) > maxPeerWait/2 {
+			if time.Since(began) >= backlog.Patience {
 				delayed++
 			}
 			time.Sleep(time.Second)

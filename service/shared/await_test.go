@@ -7,9 +7,10 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/shared"
 	"github.com/pharos-registry/pharos/test/support/database"
+	"github.com/pharos-registry/pharos/test/support/wait"
 )
 
-// After AwaitPeer, the peer serves the configs and accounts that this node has written.
+// After AwaitPeer, the peer knows that it is behind, or serves the configs and accounts that this node has written.
 func testAwaitPeer(t *testing.T, s database.Server) {
 	t.Helper()
 	nodes, _, _ := startNodes(t, s, 2, func(*shared.Options) {})
@@ -21,6 +22,9 @@ func testAwaitPeer(t *testing.T, s database.Server) {
 		}
 		if err != nil {
 			t.Fatal(err)
+		}
+		if !reader.backlog.Await(t.Context(), wait.Limit) {
+			t.Fatal("the peer stays behind")
 		}
 	}
 	for i := range 10 {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/peer/peertest"
 	"github.com/pharos-registry/pharos/persistence"
@@ -28,6 +29,7 @@ const never = time.Hour
 
 // node holds one server's services that use the shared database.
 type node struct {
+	backlog  *backlog.Backlog
 	t        *testing.T
 	config   *config.Service
 	auth     *auth.Service
@@ -103,7 +105,7 @@ func startNodeOn(t *testing.T, storage persistence.ExternalOptions, net *peertes
 	if err != nil {
 		t.Fatal(err)
 	}
-	x := &node{t: t, db: db}
+	x := &node{t: t, db: db, backlog: backlog.New()}
 	x.config = config.New(config.Options{
 		DB: db, Write: db.Apply, Log: log, MaxContent: 1 << 20, MaxGray: 10, Recount: never, RetentionDays: 30,
 		SearchQueue: 1, SearchThreads: 1, SearchWait: time.Second,
@@ -112,7 +114,7 @@ func startNodeOn(t *testing.T, storage persistence.ExternalOptions, net *peertes
 		t.Fatal(err)
 	}
 	o := shared.Options{
-		DB: db, Config: x.config, Auth: x.auth, Log: log, Peer: p,
+		DB: db, Config: x.config, Auth: x.auth, Log: log, Peer: p, Backlog: x.backlog,
 		Peers: func() (all []string) {
 			for j := range n {
 				if j != i {
@@ -130,7 +132,7 @@ func startNodeOn(t *testing.T, storage persistence.ExternalOptions, net *peertes
 	}
 	ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))
 	var group sync.WaitGroup
-	for _, run := range []func(context.Context) error{p.Run, x.follower.Run, x.auth.Run} {
+	for _, run := range []func(context.Context) error{p.Run, x.follower.Run, x.auth.Run, x.backlog.Run} {
 		group.Go(func() {
 			if err := run(ctx); err != nil {
 				t.Error(err)

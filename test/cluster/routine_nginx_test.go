@@ -36,7 +36,6 @@ func needIdleMachine(t *testing.T) {
 // TestRoutineBehindNginx checks that clients behind a bare nginx notice no routine operation.
 func TestRoutineBehindNginx(t *testing.T) {
 	needIdleMachine(t)
-	need.Long(t)
 	for name, kind := range map[string]database.Kind{"embedded": "", "MySQL": database.MySQL} {
 		t.Run(name, func(t *testing.T) {
 			s := startNginxSite(t, kind)
@@ -72,7 +71,7 @@ func startNginxSite(t *testing.T, kind database.Kind) *nginxSite {
 		maps.Copy(settings, db.Settings(db.Create(databaseName)))
 		settings["pharos.cluster.secret"] = ""
 	}
-	c := server.NewCluster(t, siteSize, server.ClusterOptions{Settings: settings})
+	c := server.NewCluster(t, siteSize, server.ClusterOptions{Settings: settings, Start: server.StartWithoutCapabilities})
 	s := &nginxSite{t: t, nodes: c.Nodes, settings: c.Settings}
 	for _, n := range s.nodes[:2] {
 		n.Launch()

@@ -20,6 +20,7 @@ const (
 	loginPath      = "/v1/auth/login"
 	namespacePath  = "/v1/console/namespaces"
 	permissionPath = "/v1/auth/permissions"
+	tokenPath      = "/v3/console/ext/token"
 
 	prefix          = "one-server-" // of the name of everything that the checker writes
 	reader          = prefix + "reader"
@@ -52,6 +53,7 @@ func (c *Checker) adminActivities() []activity {
 	return []activity{
 		{period: time.Second, round: c.createNamespace},
 		{period: time.Second, round: c.grantAndRevoke},
+		{period: time.Second, round: c.createAndRevokeToken},
 	}
 }
 
@@ -268,15 +270,45 @@ func (c *Checker) grantAndRevoke(ctx context.Context, n int) error {
 		if err := c.write(ctx, step.method, permissionPath, values("role", reader, "resource", tenant+":*:*", "action", "r")); err != nil {
 			return err
 		}
+		if err := c.expectAccess(ctx, "permission", token, tenant, step.want); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// createAndRevokeToken uses a named token after its creation and after its revocation.
+func (c *Checker) createAndRevokeToken(ctx context.Context, n int) error {
+	name := prefix + strconv.Itoa(n)
+	var created struct{ Data struct{ Secret string } }
+	_, err := c.decode(ctx, &request{method: http.MethodPost, path: tokenPath, params: values("name", name, "scope", `[{"resource":":*:*","action":"r"}]`)}, &created)
+	if err != nil {
+		return err
+	}
+	if err := c.expectAccess(ctx, "token", created.Data.Secret, "", http.StatusNotFound); err != nil {
+		return err
+	}
+	if err := c.write(ctx, http.MethodDelete, tokenPath, values("name", name)); err != nil {
+		return err
+	}
+	return c.expectAccess(ctx, "token", created.Data.Secret, "", http.StatusForbidden)
+}
+
+// expectAccess reads a missing config three times, so that a round-robin proxy uses other nodes.
+func (c *Checker) expectAccess(ctx context.Context, subject, token, tenant string, want int) error {
+	for range 3 {
 		r, err := c.send(ctx, &request{
 			method: http.MethodGet, path: configPath, params: config("absent", "tenant", tenant), token: token,
 			allowed: []int{http.StatusNotFound, http.StatusForbidden},
 		})
-		if err != nil {
+		switch {
+		case err != nil:
 			return err
-		}
-		if r.status != step.want {
-			c.record(Stale, r.began, "after %s of a permission, a read gets %d %.100q, want %d", step.method, r.status, r.body, step.want)
+		case r.status == want:
+		case want == http.StatusForbidden:
+			c.record(Revoked, r.began, "a read with a revoked %s gets %d", subject, r.status)
+		default:
+			c.record(Stale, r.began, "a read with a new %s gets %d %.100q", subject, r.status, r.body)
 		}
 	}
 	return nil

@@ -27,6 +27,8 @@ const (
 	Error Kind = "error"      // an unexpected status, or no response
 	Stale Kind = "stale read" // a read misses a write that was acknowledged before the read began
 	Short Kind = "short list" // a list omits instances that send heartbeats
+
+	Revoked Kind = "accepted revocation" // a token or a permission works after its revocation was acknowledged
 )
 
 // Anomaly is a response that one server would not have given.
@@ -34,6 +36,8 @@ type Anomaly struct {
 	Kind   Kind
 	Began  time.Time // when the request was sent
 	Detail string
+
+	IsWrite bool // for an Error, whether the request changes data
 }
 
 func (a Anomaly) String() string {
@@ -149,9 +153,17 @@ func (c *Checker) TakeAnomalies() []Anomaly {
 }
 
 func (c *Checker) record(kind Kind, began time.Time, format string, args ...any) {
+	c.add(Anomaly{Kind: kind, Began: began, Detail: fmt.Sprintf(format, args...)})
+}
+
+func (c *Checker) recordFailure(r *request, began time.Time, detail string) {
+	c.add(Anomaly{Kind: Error, Began: began, Detail: r.method + " " + r.path + ": " + detail, IsWrite: r.method != http.MethodGet && r.path != listenPath})
+}
+
+func (c *Checker) add(a Anomaly) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.anomalies = append(c.anomalies, Anomaly{kind, began, fmt.Sprintf(format, args...)})
+	c.anomalies = append(c.anomalies, a)
 }
 
 // request describes one call of the API.
@@ -178,9 +190,9 @@ func (c *Checker) send(ctx context.Context, r *request) (response, error) {
 	case ctx.Err() != nil:
 		return out, ctx.Err()
 	case err != nil:
-		c.record(Error, out.began, "%s %s: %v", r.method, r.path, errors.Unwrap(err))
+		c.recordFailure(r, out.began, fmt.Sprint(errors.Unwrap(err)))
 	case out.status != http.StatusOK && !slices.Contains(r.allowed, out.status):
-		c.record(Error, out.began, "%s %s: %d %.200q", r.method, r.path, out.status, out.body)
+		c.recordFailure(r, out.began, fmt.Sprintf("%d %.200q", out.status, out.body))
 	default:
 		return out, nil
 	}
@@ -197,6 +209,9 @@ func (c *Checker) exchange(ctx context.Context, r *request, out *response) error
 		return err
 	}
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	if r.path == tokenPath {
+		req.Header.Set("X-Console", "1")
+	}
 	if r.path == listenPath {
 		req.Header.Set("Long-Pulling-Timeout", "30000")
 	}

@@ -1,0 +1,118 @@
+//go:build linux
+
+package nodetest_test
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/nodetest"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+)
+
+func (s *simulation) publishVersion(node, version int) {
+	s.t.Helper()
+	publish(s.t, s.lab.Nodes[node], "app", strconv.Itoa(version), "accessToken", s.admin)
+}
+
+func TestNodeThatIsBehindServesNewData(t *testing.T) {
+	for name, delay := range map[string]time.Duration{"stalled": forever, "slow": time.Second, "a little slow": 150 * time.Millisecond} {
+		withDisks(t, name, func(s *simulation, leader int) {
+			bad := (leader + 1) % 3
+			defer s.disks[bad].slow("", delay)()
+			for version := range 40 {
+				s.publishVersion(leader, version)
+				expectConfig(s.t, s.lab.Nodes[bad], "app", strconv.Itoa(version), "accessToken", s.admin)
+				time.Sleep(time.Duration(version) * 50 * time.Millisecond)
+			}
+		})
+	}
+}
+
+func TestNodeThatIsBehindRejectsARevokedToken(t *testing.T) {
+	withDisks(t, "stalled follower", func(s *simulation, leader int) {
+		good, bad := s.lab.Nodes[leader], (leader+1)%3
+		named := createToken(s.t, good, s.admin, "app", "1h")
+		post(s.t, good, "/v1/auth/users", s.admin, query("username", "second", "password", "a-long-one"))
+		post(s.t, good, "/v1/auth/roles", s.admin, query("username", "second", "role", "second"))
+		post(s.t, good, "/v1/auth/permissions", s.admin, query("role", "second", "resource", "*", "action", "rw"))
+		user := login(s.t, good, "second", "a-long-one")
+		expect := func(want int) {
+			status, body := s.callAs(named, bad, http.MethodGet, "/v1/ns/instance/list", "serviceName", "x")
+			st.Equal(s.t, "a list: "+body, status, want)
+			status, body = s.callAs(user, bad, http.MethodGet, "/v1/core/cluster/nodes") // never relayed
+			st.Equal(s.t, "the nodes: "+body, status, want)
+		}
+		defer s.disks[bad].slow("", forever)()
+		s.publishVersion(leader, 1)
+		expect(http.StatusOK)
+		s.call(leader, http.MethodDelete, tokenRoute, "name", "app")
+		s.call(leader, http.MethodDelete, "/v1/auth/users", "username", "second")
+		expect(http.StatusForbidden)
+	})
+}
+
+func TestGRPCClientGetsNewDataOrMoves(t *testing.T) {
+	for delay, want := range map[time.Duration]string{300 * time.Millisecond: `"content":"2"`, forever: "connect to another node"} {
+		withDisks(t, delay.String(), func(s *simulation, leader int) {
+			bad := (leader + 1) % 3
+			s.publishVersion(leader, 1)
+			client := dial(s.t, s.lab, s.lab.Nodes[bad], "config")
+			defer client.close()
+			client.header = map[string]string{"accessToken": s.admin}
+			defer s.disks[bad].slow("", delay)()
+			s.publishVersion(leader, 2)
+			expectContains(s.t, client.request("ConfigQueryRequest", `{"dataId":"app","group":"G"}`), want)
+			st.Equal(s.t, "client moved", isToldToReconnect(client), delay == forever)
+		})
+	}
+}
+
+func TestPausedNodeServesNewData(t *testing.T) {
+	for _, pause := range []time.Duration{time.Second, 5 * time.Second, 30 * time.Second} {
+		withDisks(t, pause.String(), func(s *simulation, leader int) {
+			bad := (leader + 1) % 3
+			go s.stall(bad, pause)
+			synctest.Wait()
+			s.publishVersion(leader, 1)
+			s.publishVersion(leader, 2)
+			s.awaitResume(bad)
+			expectConfig(s.t, s.lab.Nodes[bad], "app", "2", "accessToken", s.admin)
+		})
+	}
+}
+
+func TestLoneNodeThatIsBehindKeepsServing(t *testing.T) {
+	withDisks(t, "partitioned after the write", func(s *simulation, leader int) {
+		bad := (leader + 1) % 3
+		s.publishVersion(leader, 1)
+		defer s.disks[bad].slow("", forever)()
+		s.publishVersion(leader, 2)
+		isolate(s.lab, s.lab.Nodes[bad])
+		defer s.lab.Net.HealAll()
+		expectConfig(s.t, s.lab.Nodes[bad], "app", "1", "accessToken", s.admin)
+		time.Sleep(time.Minute)
+		began := time.Now()
+		expectConfig(s.t, s.lab.Nodes[bad], "app", "1", "accessToken", s.admin)
+		st.Equal(s.t, "delay", time.Since(began), 0)
+	})
+}
+
+func TestRemovedNodeServesNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 3)
+		removed := l.Nodes[2]
+		timeCall(t, l.Nodes[0], http.MethodPost, "/v3/admin/core/ops/raft", query("groupId", "naming_persistent_service_v2", "command", "removePeer", "value", removed.PeerAddr()))
+		waitForText(l, removed, 20*time.Second, probePath, true, "removed")
+		for _, path := range []string{"/v1/ns/instance/list", "/v1/cs/configs", "/v1/console/namespaces", "/v1/core/cluster/nodes"} {
+			status, body := removed.Get(path, query("serviceName", "x", "dataId", "a", "group", "G"))
+			if status != http.StatusServiceUnavailable || !strings.Contains(body, "removed from the cluster") {
+				t.Errorf("%s: %d %s", path, status, body)
+			}
+		}
+	})
+}
