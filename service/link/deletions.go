@@ -3,15 +3,17 @@ package link
 import (
 	"cmp"
 	"fmt"
+	"maps"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
-// checkIdentity detects that a side's data store was replaced, and puts deletions of its records on
-// hold: a record that the new store lacks was lost, not deleted. An empty identity, which occurs
-// during a rolling upgrade, is ignored.
-func (m *merger) checkIdentity(side *Side) error {
+// checkIdentity detects that a side's data store was replaced, and puts that side's changes and deletions
+// on hold: a record that the new store lacks was lost, and one that differs may be outdated. An empty
+// identity, which occurs during a rolling upgrade, is ignored.
+func (m *merger) checkIdentity(i int) error {
+	side := m.sides[i]
 	if m.state == nil || side.Identity == nil {
 		return nil
 	}
@@ -21,25 +23,44 @@ func (m *merger) checkIdentity(side *Side) error {
 	if err != nil || current == old {
 		return err
 	}
-	stored, err := m.state.load() // includes records that the current rules do not select
+	all, err := m.state.load() // includes records that the current rules do not select
 	if err != nil {
 		return err
 	}
-	var possiblyLost []*syncItem
-	for k, it := range stored {
-		if oldStore := storeOf(k, old); oldStore != "" && oldStore != storeOf(k, current) {
-			it = cmp.Or(m.items[k], it)
+	maps.Copy(all, m.items) // includes records that were deleted on both sides, and have returned with a backup
+	var synced, suspect []*syncItem
+	for k, it := range all {
+		if oldStore := storeOf(k, old); oldStore == "" || oldStore == storeOf(k, current) {
+			continue
+		}
+		hasState := it.ancestor != ancestor{}
+		if hasState {
+			synced = append(synced, it)
+		}
+		if hasState || it.stamps[i] != "" {
 			it.verdict = verdictUnresolved
-			possiblyLost = append(possiblyLost, it)
+			suspect = append(suspect, it)
 		}
 	}
-	if len(possiblyLost) > 0 {
-		m.log.Warn("server's data store was replaced; deletions of records missing from it are on hold until confirmed with --max-deletions", "side", side.Name)
+	if len(suspect) > 0 {
+		m.log.Warn("server's data store was replaced; its differing records and its deletions are on hold", "side", side.Name,
+			"hint", "resolve each reported difference; confirm deletions with --max-deletions")
 	}
-	if err := m.state.addHolds(possiblyLost, deletionHold{Held: true, Limit: m.rules.MaxDeletions}); err != nil {
+	if err := m.state.addHolds(synced, m.rules.MaxDeletions); err != nil {
+		return err
+	}
+	if err := m.state.editHolds(suspect, func(h *hold) { h.Replaced[m.nameRank(i)] = true }); err != nil {
 		return err
 	}
 	return m.state.setIdentity(side.Name, current)
+}
+
+// nameRank returns the index of side i in hold.Replaced. It does not depend on the link's direction.
+func (m *merger) nameRank(i int) int {
+	if m.sides[i].Name > m.sides[1-i].Name {
+		return 1
+	}
+	return 0
 }
 
 // storeOf returns the ID of the store that holds the record k, on a side with the identity id.
@@ -75,7 +96,7 @@ func (m *merger) allowedDeletions() (map[transfer.Kind][]*syncItem, error) {
 	limit := m.rules.MaxDeletions
 	tooMany := m.rules.tooManyDeletions(len(missing), emptied)
 	if tooMany {
-		if err := m.state.addHolds(missing, deletionHold{Held: true, Limit: limit}); err != nil {
+		if err := m.state.addHolds(missing, limit); err != nil {
 			return nil, err
 		}
 	}

@@ -295,6 +295,36 @@ func TestReplacedStoreDeletesNothing(t *testing.T) {
 	}
 }
 
+func TestRestoredSideSendsNoOldContent(t *testing.T) {
+	for _, conflict := range []string{Manual, FromWins, ToWins} {
+		for restored := range 2 {
+			withLink(t, Both, conflict, func(p fixture) {
+				id := persistence.Identity{Rows: "first"}
+				p.sides[restored].Identity = func() persistence.Identity { return id }
+				servers := []*fakeServer{p.a, p.b}
+				old, other := servers[restored], servers[1-restored]
+				other.configs = map[string]string{"x": "2", "y": "1"}
+				p.syncAndExpect("2|2|0")
+
+				// The backup has an earlier x, and a config that was deleted since.
+				id.Rows, old.configs = "restored", map[string]string{"x": "1", "y": "1", "deleted": "1"}
+				for range 2 { // the hold survives a restart
+					p.syncAndExpect([]string{"1|2|2", "2|1|2"}[restored])
+				}
+				if other.configs["deleted"] != "" {
+					p.t.Error("a deleted config has returned")
+				}
+
+				old.set("x", "2")
+				old.set("deleted", "")
+				p.syncAndExpect("2|2|0")
+				old.set("x", "3")
+				p.syncAndExpect("3|3|0")
+			})
+		}
+	}
+}
+
 func TestUnsupportedTOMLTypeIsPreserved(t *testing.T) {
 	withLink(t, Both, Manual, func(p fixture) {
 		p.sides[sourceSide].NoTOML = true

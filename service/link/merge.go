@@ -39,6 +39,10 @@ func (m *merger) merge(ctx context.Context, it *syncItem, mayDelete bool) (verdi
 		return v, nil
 	case m.state == nil: // the link only compares
 		return verdictUnresolved, nil
+	case current[winner] != nil && it.Replaced[m.nameRank(winner)]:
+		it.reason += "; on hold because the data store of " + m.sides[winner].Name + " was replaced, so its version may be outdated; " +
+			"make the record identical on both servers, or delete the state file to compare them as in a first run"
+		return verdictUnresolved, nil
 	case current[winner] == nil && it.stamps[winner] != "": // delete only if the listing and the read agree
 		return verdictUnresolved, nil
 	case current[winner] == nil && !mayDelete:
@@ -94,7 +98,7 @@ func (m *merger) advanceAncestor(a ancestor, digests [2]string) ancestor {
 	}
 	for i, s := range m.sides {
 		if a.SentTo == s.Name && a.Sent == digests[i] {
-			return ancestor{Base: a.Sent, deletionHold: a.deletionHold}
+			return ancestor{Base: a.Sent, hold: a.hold}
 		}
 	}
 	return a
@@ -181,7 +185,7 @@ func (m *merger) write(ctx context.Context, it *syncItem, current [2]transfer.Re
 	if err != nil {
 		return fmt.Errorf("failed to read config history from %s: %w", c.Origin, err)
 	}
-	if err := m.state.save(it, ancestor{Base: it.Base, SentTo: dst.Name, Sent: sentDigest, deletionHold: it.deletionHold}); err != nil {
+	if err := m.state.save(it, ancestor{Base: it.Base, SentTo: dst.Name, Sent: sentDigest, hold: it.hold}); err != nil {
 		return err
 	}
 	if err := dst.Put(ctx, c); err != nil {

@@ -127,11 +127,6 @@ func (m *merger) refreshItems(ctx context.Context) (err error) {
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
 	}
-	for _, side := range m.sides {
-		if err := m.checkIdentity(side); err != nil {
-			return err
-		}
-	}
 	for side, list := range lists {
 		for _, e := range list {
 			if m.items[e.Key] == nil {
@@ -145,6 +140,11 @@ func (m *merger) refreshItems(ctx context.Context) (err error) {
 	maps.DeleteFunc(m.items, func(k transfer.Key, it *syncItem) bool {
 		return !m.replicates(k) || (it.ancestor == ancestor{} && (!it.listed || m.isOrphanedRole(k)))
 	})
+	for i := range m.sides {
+		if err := m.checkIdentity(i); err != nil {
+			return err
+		}
+	}
 	m.namespaceCount = len(namespaceIDs)
 	m.missingNamespaces, err = m.unknownNamespaces(ctx, lists)
 	return err

@@ -24,13 +24,16 @@ type ancestor struct {
 	SentTo string `json:"sentTo,omitempty"` // name of the destination side
 	Sent   string `json:"sent,omitempty"`   // digest of the sent record
 
-	deletionHold
+	hold
 }
 
-// deletionHold blocks the deletion of a record. It is cleared when both sides agree on the record.
-type deletionHold struct {
+// hold blocks the deletion of a record, or copying it from a side. It is cleared when both sides agree on the record.
+type hold struct {
 	Held  bool `json:"held,omitempty"`
 	Limit int  `json:"limit,omitempty"` // MaxDeletions when the hold began; only a different value confirms the deletion
+
+	// Replaced marks the sides, in the order of their names, whose version may come from a backup.
+	Replaced [2]bool `json:"replaced,omitzero"`
 }
 
 // State is a link's state file, which stores record digests, store identities and mirrors. Only one
@@ -113,16 +116,21 @@ func (s *State) put(tx *bbolt.Tx, key transfer.Key, a ancestor) error {
 	return b.Put(k, []byte(transfer.JSON(a)))
 }
 
-// addHolds sets h on the items that are not on hold yet, in one transaction.
-func (s *State) addHolds(items []*syncItem, h deletionHold) error {
+// addHolds puts the deletion of the items on hold, unless it already is. limit is the current MaxDeletions.
+func (s *State) addHolds(items []*syncItem, limit int) error {
 	items = slices.DeleteFunc(slices.Clone(items), func(it *syncItem) bool { return it.Held })
+	return s.editHolds(items, func(h *hold) { h.Held, h.Limit = true, limit })
+}
+
+// editHolds changes the holds of the items in one transaction.
+func (s *State) editHolds(items []*syncItem, edit func(*hold)) error {
 	if s == nil || len(items) == 0 {
 		return nil
 	}
 	err := s.db.Update(func(tx *bbolt.Tx) error {
 		for _, it := range items {
 			a := it.ancestor
-			a.deletionHold = h
+			edit(&a.hold)
 			if err := s.put(tx, it.key, a); err != nil {
 				return err
 			}
@@ -133,7 +141,7 @@ func (s *State) addHolds(items []*syncItem, h deletionHold) error {
 		return wrapStateError(err)
 	}
 	for _, it := range items {
-		it.deletionHold = h
+		edit(&it.hold)
 	}
 	return nil
 }
