@@ -43,7 +43,7 @@ func (d *DB) Blank(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	n, err := d.Naming(ctx)
-	return err == nil && len(n.Services)+len(n.Instances)+len(n.Overlays)+len(n.Switches) == 0, err
+	return err == nil && len(n.Services)+len(n.Instances)+len(n.Held)+len(n.Overlays)+len(n.Switches) == 0, err
 }
 
 // CountServed is like [DB.CountByTenant], but also counts the public configs that the next startup

@@ -114,10 +114,11 @@ type externalDB struct {
 type dataSource struct {
 	*dbhost.Host
 
-	name    string // "host:port/database"
-	db      *gorm.DB
-	watch   dumpWatch // detects that a DBA is loading an SQL dump, which replaces the tables one by one
-	wasUsed bool      // the host has been the primary; only probes use it
+	name     string // "host:port/database"
+	location string // the name, and the schema on PostgreSQL; see site
+	db       *gorm.DB
+	watch    dumpWatch // detects that a DBA is loading an SQL dump, which replaces the tables one by one
+	wasUsed  bool      // the host has been the primary; only probes use it
 
 	layoutSetting string // the URL's pharosLayout parameter
 }
@@ -202,7 +203,13 @@ func (e *externalDB) openPools(o ExternalOptions) error {
 			if err != nil {
 				return fmt.Errorf("db.url.%d: %w", i, err)
 			}
-			e.sources = append(e.sources, &dataSource{Host: h, name: h.Name, db: h.DB, layoutSetting: t.Layout, watch: dumpWatch{turn: make(chan struct{}, 1)}})
+			location := h.Name
+			if t.Postgres != nil {
+				location += "/" + t.Postgres.RuntimeParams["search_path"]
+			}
+			e.sources = append(e.sources, &dataSource{
+				Host: h, name: h.Name, location: location, db: h.DB, layoutSetting: t.Layout, watch: dumpWatch{turn: make(chan struct{}, 1)},
+			})
 		}
 	}
 	return nil

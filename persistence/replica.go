@@ -55,6 +55,7 @@ type Copy struct {
 	write              func(context.Context, Op) (Result, error) // applies an op to the embedded database
 	changed            atomic.Bool
 	cluster            string // see epochRecord.Name; "" on a standalone server
+	site               site   // see SetMembers
 	requests           requestCounts
 
 	aside        func() (string, error) // see SetAside
@@ -215,6 +216,9 @@ func (c *Copy) isCurrent(head copyHeader, held claim) bool {
 func (c *Copy) update(ctx context.Context, head copyHeader, held claim) error {
 	store, err := c.embedded.Identity(ctx, c.write)
 	if err != nil {
+		return err
+	}
+	if err := c.recordSite(ctx); err != nil {
 		return err
 	}
 	if _, err := c.writeChanges(ctx, head, store, held.Token); err != nil {

@@ -3,8 +3,6 @@ package persistence
 import (
 	"context"
 	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"strings"
@@ -47,9 +45,9 @@ type Arbiter struct {
 // describes the member source. Empty nodes with the same name are successors of the cluster, and
 // other nodes only share its database. Call NewArbiter before the first write.
 func NewArbiter(ctx context.Context, c *Copy, name string) (*Arbiter, error) {
-	sum := sha256.Sum256([]byte(name))
-	c.cluster = hex.EncodeToString(sum[:8])
-	a := &Arbiter{copy: &Copy{embedded: c.embedded, external: c.external, cluster: c.cluster}, guard: &c.external.external.epoch}
+	c.cluster = shortDigest(name)
+	c.SetMembers(name)
+	a := &Arbiter{copy: &Copy{embedded: c.embedded, external: c.external, cluster: c.cluster, site: c.site}, guard: &c.external.external.epoch}
 	c.embedded.Observe(func(op Op, _ Result) {
 		if put, ok := op.(PutDocument); ok && put.Kind == kindStore && put.Key == claimName {
 			if held := (claim{}); json.Unmarshal([]byte(put.Body), &held) == nil {

@@ -42,7 +42,8 @@ type claim struct {
 	Inherited inheritance `json:"inherited,omitempty"`
 	Detached  detachment  `json:"detached,omitzero"` // set only for a former follower
 
-	revision int64 // of the document
+	revision int64      // of the document
+	site     siteRecord // another document, which is set only in the cached claim
 }
 
 func (c claim) canTakeOver(h copyHeader) bool {
@@ -73,6 +74,9 @@ func (d *DB) cacheClaim(ctx context.Context) error {
 	for {
 		before := d.claim.Load()
 		held, err := d.readClaim(ctx)
+		if err == nil {
+			held.site, _, err = d.readSite(ctx)
+		}
 		if err != nil || d.claim.CompareAndSwap(before, &held) {
 			return err
 		}
@@ -221,7 +225,8 @@ func (c *Copy) awaitWriterDeath(ctx context.Context, first copyHeader) (head cop
 	return head, nil
 }
 
-// peekRows returns the decrypted rows of the copy, which may be newer than head.
+// peekRows returns the decrypted rows of the copy, which may be newer than head. The rows of a clone
+// are marked as such.
 func (c *Copy) peekRows(ctx context.Context, head copyHeader) ([]string, error) {
 	q, err := c.external.querier(liveOnly)
 	if err != nil || head.databaseID == "" {
@@ -235,7 +240,8 @@ func (c *Copy) peekRows(ctx context.Context, head copyHeader) ([]string, error) 
 	} else if err != nil {
 		return nil, err
 	}
-	return c.decryptRows(stored)
+	rows, err := c.decryptRows(stored)
+	return rows, firstErr(err, c.markIfCloned(rows))
 }
 
 func (c *Copy) decryptRows(stored map[string]string) ([]string, error) {

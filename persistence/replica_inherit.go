@@ -11,14 +11,17 @@ import (
 // An independent server inherits two groups of documents from the holder of the recovery copy. Each
 // document follows the holder's version until a request changes it locally.
 
-const kindToken = "token"
+const (
+	kindToken    = "token"
+	kindReceiver = "receiver"
+)
 
 // accessKinds returns the kinds that control access. The holder's new documents are inherited too.
 func accessKinds() []string { return []string{kindToken, "reviewed namespace"} }
 
 // jobKinds returns the kinds that describe background work, which is left to the holder.
 func jobKinds() []string {
-	return []string{"receiver", "change set", "draft", "split", "plans", "config guard"}
+	return []string{kindReceiver, "change set", "draft", "split", "plans", "config guard"}
 }
 
 // inheritedHistory is the number of earlier revisions that an inherited approval policy retains.
@@ -35,11 +38,12 @@ func (in inheritance) add(d *Document) {
 }
 
 // IsInherited reports whether a document belongs to the holder of the recovery copy, which is another
-// server. No background job may act on such a document.
+// server. No background job may act on such a document. During the hold on a clone, all receivers count
+// as inherited.
 func (d *DB) IsInherited(doc *Document) bool {
 	held := d.cachedClaim()
 	modified, found := held.Inherited[doc.Kind][doc.Key]
-	return held.Role == roleFollower || (found && modified == doc.Modified)
+	return held.Role == roleFollower || (found && modified == doc.Modified) || (held.site.Held && doc.Kind == kindReceiver)
 }
 
 // LocalChangeWarning returns a warning for a change to a token or an approval policy if this server

@@ -289,7 +289,7 @@ func (c *Copy) CatchUp(ctx context.Context) error {
 
 // clone returns a Copy for another goroutine.
 func (c *Copy) clone() *Copy {
-	return &Copy{embedded: c.embedded, external: c.external, write: c.write}
+	return &Copy{embedded: c.embedded, external: c.external, write: c.write, site: c.site}
 }
 
 // Unheld reports whether the last call of Keep found no running holder.

@@ -16,6 +16,7 @@ type Naming struct {
 	Services  []Service
 	Clusters  []Cluster
 	Instances []Instance
+	Held      []Instance // inherited by a clone, and not to be served; see DB.CloneHeld
 	Overlays  []ServiceOverlay
 	Switches  []SetSwitch
 }
@@ -47,6 +48,7 @@ func (d *DB) Naming(ctx context.Context) (n Naming, err error) {
 	if err != nil {
 		return n, err
 	}
+	n.separateHeld()
 	n.Overlays, err = queryAll(ctx, s, "SELECT namespace, grp, name, ip, port, cluster, weight, enabled, metadata FROM pharos_overlay ORDER BY 1, 2, 3, 4, 5, 6", nil,
 		func(r *sql.Rows, v *ServiceOverlay) error {
 			return r.Scan(&v.Namespace, &v.Group, &v.Name, &v.IP, &v.Port, &v.Cluster, &v.Weight, &v.Enabled, &v.Metadata)

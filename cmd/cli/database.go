@@ -29,20 +29,28 @@ func databaseCommands() []*Command {
 			effect:   "The changes_lost alarm will end. No config will change.",
 			question: "Dismiss the lost changes", done: "The lost changes were dismissed.",
 		}.run},
-		{Name: "database take-over", Summary: "Make this server the holder of a recovery copy whose holder is gone", Flags: yesFlag, Run: takeOverCopy},
+		{Name: "database take-over", Summary: "Take over a recovery copy whose holder is gone, or end the hold on a clone", Flags: yesFlag, Run: takeOverCopy},
 	}
 }
 
 func takeOverCopy(ctx context.Context, c *Call) error {
 	c.Notef("This server's data will replace the recovery copy, and its inherited receivers and jobs will start. No config will be replaced.")
+	c.Notef("On a cloned database, this server will notify the original's receivers, and serve and probe its persistent instances.")
 	if err := promptToConfirm(ctx, c, "Take over the recovery copy on "+c.Server+"?"); err != nil {
 		return err
 	}
-	kept, err := c.Client.Operations().Database().TakeOver(ctx)
-	if kept == "" {
+	result, err := c.Client.Operations().Database().TakeOver(ctx)
+	var done []string
+	if result.Kept != "" {
+		done = append(done, "This server now holds the recovery copy. The former copy is in "+Printable(result.Kept)+".")
+	}
+	if result.HoldEnded {
+		done = append(done, "The hold on the cloned database has ended.")
+	}
+	if len(done) == 0 {
 		return c.reportSuccess(err, "No other server holds the recovery copy, so nothing was replaced.")
 	}
-	return c.reportSuccess(err, "This server now holds the recovery copy. The former copy is in %s.", Printable(kept))
+	return c.reportSuccess(err, "%s", strings.Join(done, " "))
 }
 
 // fetchMissing rejects the flags that seem to limit a command, because a hold covers all namespaces.

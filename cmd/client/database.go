@@ -71,9 +71,13 @@ func (d Database) Dismiss(ctx context.Context, digest string) error {
 	return d.c.write(ctx, http.MethodPost, extPath+"/database/dismiss", url.Values{"expect": {digest}})
 }
 
-// TakeOver makes the server the holder of the recovery copy. It returns the server's directory that has
-// the former copy, or "" if nothing was replaced.
-func (d Database) TakeOver(ctx context.Context) (string, error) {
-	out, err := Do[struct{ Kept string }](ctx, d.c, http.MethodPost, extPath+"/database/take-over", nil)
-	return out.Kept, err
+// Takeover is the result of [Database.TakeOver].
+type Takeover struct {
+	Kept      string `json:"kept"`      // the server's directory that has the replaced copy, or "" if nothing was replaced
+	HoldEnded bool   `json:"holdEnded"` // the hold on a cloned database has ended
+}
+
+// TakeOver makes the server the holder of the recovery copy, and ends the hold on a cloned database.
+func (d Database) TakeOver(ctx context.Context) (Takeover, error) {
+	return Do[Takeover](ctx, d.c, http.MethodPost, extPath+"/database/take-over", nil)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -76,7 +77,7 @@ func newAlarms(ctx context.Context, e *env, store *dataStore, c *clusterPart, de
 // open builds the alarm service and registers its sources and metrics.
 func (p *alarmPart) open(ctx context.Context) (err error) {
 	o := alarm.Options{
-		SLA: p.deps.sla, Lags: p.deps.config.Lags(), Certificates: p.deps.certificates, Self: p.deps.nodeState, Send: p.env.inputs.sender.Send,
+		SLA: p.deps.sla, Lags: p.deps.config.Lags(), Certificates: p.deps.certificates, Self: p.deps.nodeState, Send: p.send,
 		Store: p.store.recordStore(), Peers: p.cluster.allNodes, File: filepath.Join(p.env.settings.Data.Dir, alarmsFile), Log: p.env.log,
 		Owner: func(k naming.Key) (owner, team string) {
 			c := p.deps.catalog.Get(k)
@@ -109,6 +110,14 @@ func (p *alarmPart) open(ctx context.Context) (err error) {
 	p.service.Watch(p.findStalledSyncs)
 	p.env.loops = append(p.env.loops, p.service.Run, p.service.NotifyChanges)
 	return nil
+}
+
+// send delivers a notification, unless the database is a clone that is on hold.
+func (p *alarmPart) send(ctx context.Context, to *notify.Target, m notify.Message) error {
+	if p.store.embeddedDB.CloneHeld() {
+		return errors.New("notifications are on hold because the database is a clone; " + cloneAdvice)
+	}
+	return p.env.inputs.sender.Send(ctx, to, m)
 }
 
 func (p *alarmPart) consoleURL() string {

@@ -182,7 +182,7 @@ func (o *overlap) awaitHolder() {
 		})
 		if d := o.running[0]; !follows && slices.ContainsFunc(d.pods, func(p *simulatedPod) bool { return p.running.Load().copier.unheld.Load() }) {
 			d.log.Info("STEP: take over")
-			_, err := o.nodeOf(d).copier.TakeOver(o.t.Context())
+			_, _, err := o.nodeOf(d).copier.TakeOver(o.t.Context())
 			st.Must(o.t, err)
 		}
 		if time.Since(began) > 90*time.Second {

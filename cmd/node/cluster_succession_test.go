@@ -91,7 +91,7 @@ func (o *overlap) update(u rollingUpdate, plan deploymentPlan) {
 	}
 	st.Equal(o.t, "former copies, alarm, warning", fmt.Sprint(len(kept), n.copier.unheld.Load(), warns), want)
 	if !u.succeeds {
-		_, err := n.copier.TakeOver(o.t.Context())
+		_, _, err := n.copier.TakeOver(o.t.Context())
 		st.Must(o.t, err)
 	}
 	o.verify(next)

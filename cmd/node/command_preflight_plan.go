@@ -122,7 +122,7 @@ func (p *preflight) describeRecoveryCopy(ctx context.Context) (lines []string) {
 		return nil
 	}
 	return append(lines, "Unless another server is using this database, the server would load this data, notify the receivers, and serve and probe the instances.",
-		`If this database is a clone, first follow "Clone a database for staging" in docs/storage.md.`)
+		`If both the database and the members differ from the recorded ones, it would hold them instead; see "Clone a database for staging" in docs/storage.md.`)
 }
 
 // requiresLogin reports whether a management API in the given mode would require a login.

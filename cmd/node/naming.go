@@ -79,7 +79,7 @@ func (p *namingPart) openRegistry(deps namingDeps) (err error) {
 	}
 	o := naming.Options{
 		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB), Records: &p.store.records, Log: p.env.log,
-		Labels: p.openLabels(), Leads: p.cluster.isLeader, Current: p.readBarrier(), Detected: p.timings.Detected,
+		Labels: p.openLabels(), Leads: p.cleansUp, Current: p.readBarrier(), Detected: p.timings.Detected,
 		Expire: set.ExpireInstance, ClientExpired: set.ClientExpired, Clock: &p.env.leases,
 		CleanEmptyInterval: set.CleanEmptyInterval, CleanEmptyAfter: set.CleanEmptyAfter,
 		CleanMetaInterval: set.CleanMetaInterval, CleanMetaAfter: set.CleanMetaAfter,
@@ -98,6 +98,12 @@ func (p *namingPart) openRegistry(deps namingDeps) (err error) {
 	p.openCheckpoint(deps.restarted)
 	p.env.loops = append(p.env.loops, p.service.Run)
 	return nil
+}
+
+// cleansUp reports whether this node deletes the settings and overrides of vanished services and instances. No
+// node of a clone on hold does, because the instances that it hides may be served again.
+func (p *namingPart) cleansUp() bool {
+	return p.cluster.isLeader() && !p.store.embeddedDB.CloneHeld()
 }
 
 // snowflakeWorkerID returns the worker ID for generated instance IDs. A negative configured value

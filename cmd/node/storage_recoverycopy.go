@@ -22,6 +22,9 @@ const (
 
 	msgRestoredCopy = "restored empty data directory from its copy in the external database; the last second of changes may be missing"
 
+	// cloneAdvice says how to end the hold on a clone.
+	cloneAdvice = "if this server replaces the original, run pharos database take-over; for staging, see \"Clone a database for staging\" in docs/storage.md"
+
 	// newDirMarker is a file that marks a new data directory until the external database has been
 	// checked for a recovery copy.
 	newDirMarker = "begin.pending"
@@ -42,6 +45,7 @@ type recoveryCopier struct {
 	leading      bool                  // this node is the leader and has caught up
 	lastErr      atomic.Pointer[error] // why the last attempt failed; nil after a success
 	unheld       atomic.Bool           // the copy has another server's data, and no holder is running
+	cloneLogged  atomic.Bool           // the current hold on a clone has been logged
 	following    bool                  // whether the last attempt followed the copy; used to log only a change
 }
 
@@ -56,9 +60,12 @@ func newRecoveryCopier(ctx context.Context, e *env, store *dataStore, c *cluster
 	r.recoveryCopy.SetAside(r.createAside)
 	store.recoveryCopy = r.recoveryCopy
 	e.loops = append(e.loops, r.run)
+	store.embeddedDB.ObserveRestore(r.logCloneHold)
+	r.logCloneHold()
 	if !e.settings.Cluster.Standalone {
 		return r, nil
 	}
+	r.recoveryCopy.SetMembers(describeStandalone(e))
 	e.closers = append(e.closers, r.close)
 	c.reloadOnSnapshot() //nolint:contextcheck // reloads continue after startup
 	marker := filepath.Join(e.settings.Data.Dir, newDirMarker)
@@ -72,6 +79,21 @@ func newRecoveryCopier(ctx context.Context, e *env, store *dataStore, c *cluster
 		return nil, err
 	}
 	return r, os.Remove(marker)
+}
+
+// describeStandalone returns what takes the place of a member list for a standalone server. It includes the host
+// name, because containers on different machines often have the same IP address.
+func describeStandalone(e *env) string {
+	host, _ := os.Hostname() // the address still distinguishes most servers
+	return fmt.Sprint(host, " ", e.inputs.self, ":", e.settings.Server.Port)
+}
+
+// logCloneHold logs the hold on a clone once per process and hold.
+func (c *recoveryCopier) logCloneHold() {
+	held := c.cluster.embeddedDB.CloneHeld()
+	if wasLogged := c.cloneLogged.Swap(held); held && !wasLogged {
+		c.env.log.Warn("database is a clone of another server's; notifications and inherited persistent instances are on hold", "hint", cloneAdvice)
+	}
 }
 
 func (c *recoveryCopier) restore(ctx context.Context) error {
@@ -173,14 +195,32 @@ func (c *recoveryCopier) copyChanges(ctx context.Context) {
 }
 
 // TakeOver implements backups.CopyHolder. It returns the directory in which the replaced copy was saved, or ""
-// if none was saved. c is nil with embedded storage.
-func (c *recoveryCopier) TakeOver(ctx context.Context) (kept string, _ error) {
+// if none was saved, and whether it ended the hold on a clone. c is nil with embedded storage.
+func (c *recoveryCopier) TakeOver(ctx context.Context) (kept string, holdEnded bool, _ error) {
 	if c == nil {
-		return "", service.Errorf(service.BadParam, "this server uses no external database, so it has no recovery copy")
+		return "", false, service.Errorf(service.BadParam, "this server uses no external database, so it has no recovery copy")
 	}
 	if err := c.cluster.awaitCurrent(ctx); err != nil {
-		return "", err
+		return "", false, err
 	}
+	kept, err := c.replaceCopy(ctx)
+	// An independent server has its own data, so it can end its hold while another server holds the copy.
+	db := c.cluster.embeddedDB
+	isIndependent := errors.Is(err, persistence.ErrForeignCopy) && !db.Follows()
+	if !db.CloneHeld() || (err != nil && !isIndependent) {
+		return kept, false, err
+	}
+	if err := c.recoveryCopy.EndCloneHold(ctx); err != nil {
+		c.env.log.Warn("failed to end the hold on a cloned database", "error", err)
+		return kept, false, service.Wrap(service.Unavailable, err, "failed to end the hold on the cloned database; run the command again")
+	}
+	c.cloneLogged.Store(false)
+	c.env.log.Info("ended the hold on a cloned database")
+	return kept, true, nil
+}
+
+// replaceCopy makes this server the holder, and returns the directory in which it saved the former copy, if any.
+func (c *recoveryCopier) replaceCopy(ctx context.Context) (kept string, _ error) {
 	err := c.recoveryCopy.TakeOver(ctx, func() (string, error) {
 		path, err := c.createAside()
 		kept = filepath.Dir(path)
@@ -213,6 +253,9 @@ func describeCopyError(err error) string {
 }
 
 func (c *recoveryCopier) addFindings(self string, found *doctor.Findings) {
+	if c.cluster.embeddedDB.CloneHeld() {
+		found.Add("clone_held", self)
+	}
 	switch err := c.lastErr.Load(); {
 	case err == nil:
 	case errors.Is(*err, persistence.ErrForeignCopy):

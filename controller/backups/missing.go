@@ -27,10 +27,11 @@ func (h *handlers) dismissLosses(q *middleware.Request) (any, error) {
 }
 
 func (h *handlers) takeOverCopy(q *middleware.Request) (any, error) {
-	kept, err := h.Copy.TakeOver(q.Context())
+	kept, holdEnded, err := h.Copy.TakeOver(q.Context())
 	return struct {
-		Kept string `json:"kept"`
-	}{kept}, err
+		Kept      string `json:"kept"`
+		HoldEnded bool   `json:"holdEnded"`
+	}{kept, holdEnded}, err
 }
 
 func resolve(q *middleware.Request, decide func(context.Context, string, config.Author) (shared.Resolved, error)) (any, error) {

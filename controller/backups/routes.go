@@ -37,8 +37,9 @@ type Deps struct {
 
 // CopyHolder decides which server holds the recovery copy.
 type CopyHolder interface {
-	// TakeOver makes this server the holder. It returns the directory that has the replaced data, if any.
-	TakeOver(context.Context) (string, error)
+	// TakeOver makes this server the holder. It returns the directory that has the replaced data, if any,
+	// and whether it ended the hold on a clone.
+	TakeOver(context.Context) (kept string, holdEnded bool, _ error)
 }
 
 type handlers struct{ Deps }

@@ -145,6 +145,11 @@ var checks = [...]Check{
 		"Pharos cannot write the recovery copy that it stores in the external database.",
 	},
 	{
+		"clone_held", Warn, "The external database is a clone of another server's. This server sends no notifications, and neither serves nor probes the persistent instances that it inherited.",
+		"If this server replaces the original, end the hold; see `pharos help database take-over`. On a staging server, leave the hold in place, or first delete the inherited receivers and instances.",
+		"The server loaded a recovery copy that was written with another database address or name, and by other members.",
+	},
+	{
 		"copy_foreign", Warn, "The recovery copy in the external database belongs to another server, or is newer than this server's data. This server's approval policies, intentions, receivers, DNS zones and persistent instances are not being copied.",
 		"Keep the data directory on a persistent volume. If the other server is gone, choose which data to keep. To use the recovery copy, stop the nodes, move their data directories aside and start them again. To replace it with this server's data, see `pharos help database take-over`.",
 		"The recovery copy in the external database belongs to another server or is newer than this server's data, so Pharos does not overwrite it.",

@@ -15,6 +15,7 @@ import (
 // durableLoader passes the commit to one of the apply methods.
 type persistentService struct {
 	*Registry
+	db      *persistence.DB // nil without persistent storage
 	writer  durableWriter
 	recheck func(k Key, ip string, port uint16) bool
 	log     *slog.Logger
@@ -143,7 +144,7 @@ func (s *persistentService) deregister(ctx context.Context, r *Registration) (re
 		}
 		in = s.persistentInstance(r.Key, r.IP, r.Port)
 		if in == nil {
-			return false, nil
+			return s.removeHeld(ctx, r)
 		}
 	}
 	if err := s.writer.write(ctx, persistence.RemoveInstance{ServiceKey: rowKey(r.Key), IP: r.IP, Port: r.Port}); err != nil {
@@ -151,6 +152,20 @@ func (s *persistentService) deregister(ctx context.Context, r *Registration) (re
 	}
 	s.recordDeregistration(r.Key.clone(), in, r.By)
 	return true, nil
+}
+
+// removeHeld removes an instance that a clone has inherited and does not serve, so that it does not appear
+// when the hold ends. It reports whether the instance existed.
+func (s *persistentService) removeHeld(ctx context.Context, r *Registration) (bool, error) {
+	if s.db == nil || r.Ephemeral {
+		return false, nil
+	}
+	held, err := s.db.IsHeldInstance(ctx, rowKey(r.Key), r.IP, r.Port)
+	if err != nil || !held {
+		return false, service.Stored(err)
+	}
+	err = s.writer.write(ctx, persistence.RemoveInstance{ServiceKey: rowKey(r.Key), IP: r.IP, Port: r.Port})
+	return err == nil, err
 }
 
 func (s *persistentService) ForceHealth(ctx context.Context, k Key, ip string, port uint16, cluster string, healthy bool, user string) error {

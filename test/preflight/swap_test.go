@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/support/database"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
@@ -56,8 +55,7 @@ func TestCostsOfASwap(t *testing.T) {
 	}
 }
 
-// The database of a stopped server stands in for its clone.
-func TestCloneForStaging(t *testing.T) {
+func TestInheritedData(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"standalone", "cluster"} {
 		t.Run(mode, func(t *testing.T) {
@@ -70,13 +68,13 @@ func TestCloneForStaging(t *testing.T) {
 				if mode == "cluster" {
 					s.set("nacos.member.list", loopback(s.port))
 				}
-				testCloneForStaging(t, s)
+				testInheritedData(t, s)
 			})
 		})
 	}
 }
 
-func testCloneForStaging(t *testing.T, s *setup) {
+func testInheritedData(t *testing.T, s *setup) {
 	t.Helper()
 	srv := s.launch()
 	run := func(args ...string) string {
@@ -114,19 +112,4 @@ func testCloneForStaging(t *testing.T, s *setup) {
 	st.Equal(t, "exit status of "+output, code, 0)
 	checkContains(t, output, section, "receivers: oncall\n", "persistent instances of public/DEFAULT_GROUP/ledger: 1\n")
 	st.Equal(t, "a secret in "+output, strings.Contains(output, "hook-secret"), false)
-
-	s.exec(strings.Split(strings.TrimSpace(manual.Code(t, "storage.md#Clone a database for staging", "sql")), "\n")...)
-	rows := strings.Join(s.snapshot(), "\n")
-	for _, text := range []string{"hook-secret", "\nepoch|"} {
-		st.Equal(t, "the clone has "+text, strings.Contains(rows, text), false)
-	}
-	_, output = s.preflight()
-	st.Equal(t, "the clone has a copy: "+output, strings.Contains(output, section), false)
-
-	srv = s.launch()
-	checkContains(t, run("config", "get", "app"), "from-production")
-	st.Equal(t, "staging has the receiver", strings.Contains(run("receiver", "list"), "oncall"), false)
-	st.Equal(t, "staging has the instance", strings.Contains(run("service", "list"), "ledger"), false)
-	post(register + "staged")
-	awaitCopy("staged")
 }
