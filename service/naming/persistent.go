@@ -15,10 +15,12 @@ import (
 // durableLoader passes the commit to one of the apply methods.
 type persistentService struct {
 	*Registry
-	db      *persistence.DB // nil without persistent storage
 	writer  durableWriter
 	recheck func(k Key, ip string, port uint16) bool
 	log     *slog.Logger
+
+	// isHeld is [persistence.DB.IsHeldInstance], or nil without persistent storage.
+	isHeld func(context.Context, persistence.ServiceKey, string, uint16) (bool, error)
 }
 
 // idText returns the database form of the instance ID: "", "simple" or the ID itself.
@@ -157,10 +159,10 @@ func (s *persistentService) deregister(ctx context.Context, r *Registration) (re
 // removeHeld removes an instance that a clone has inherited and does not serve, so that it does not appear
 // when the hold ends. It reports whether the instance existed.
 func (s *persistentService) removeHeld(ctx context.Context, r *Registration) (bool, error) {
-	if s.db == nil || r.Ephemeral {
+	if s.isHeld == nil || r.Ephemeral {
 		return false, nil
 	}
-	held, err := s.db.IsHeldInstance(ctx, rowKey(r.Key), r.IP, r.Port)
+	held, err := s.isHeld(ctx, rowKey(r.Key), r.IP, r.Port)
 	if err != nil || !held {
 		return false, service.Stored(err)
 	}

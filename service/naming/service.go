@@ -90,7 +90,10 @@ func New(o Options) (*Service, error) {
 		Registry: r, switches: s.switches, dueCleanups: cleanups, log: o.Log,
 		clock: o.Clock, paused: o.Paused, detected: o.Detected, expire: o.Expire, clientExpired: o.ClientExpired,
 	}
-	s.persistent = &persistentService{Registry: r, db: o.DB, writer: writer, recheck: o.Recheck, log: o.Log}
+	s.persistent = &persistentService{Registry: r, writer: writer, recheck: o.Recheck, log: o.Log}
+	if o.DB != nil {
+		s.persistent.isHeld = o.DB.IsHeldInstance
+	}
 	s.overrides = &overrideService{Registry: r, writer: writer, locks: locks, leads: o.Leads, retryInterval: o.CleanMetaInterval, log: o.Log}
 	s.settings = &settingsService{
 		Registry: r, writer: writer, locks: locks, switches: s.switches, records: o.Records,
