@@ -18,6 +18,9 @@ type persistentService struct {
 	writer  durableWriter
 	recheck func(k Key, ip string, port uint16) bool
 	log     *slog.Logger
+
+	// isHeld is [persistence.DB.IsHeldInstance], or nil without persistent storage.
+	isHeld func(context.Context, persistence.ServiceKey, string, uint16) (bool, error)
 }
 
 // idText returns the database form of the instance ID: "", "simple" or the ID itself.
@@ -143,7 +146,7 @@ func (s *persistentService) deregister(ctx context.Context, r *Registration) (re
 		}
 		in = s.persistentInstance(r.Key, r.IP, r.Port)
 		if in == nil {
-			return false, nil
+			return s.removeHeld(ctx, r)
 		}
 	}
 	if err := s.writer.write(ctx, persistence.RemoveInstance{ServiceKey: rowKey(r.Key), IP: r.IP, Port: r.Port}); err != nil {
@@ -151,6 +154,20 @@ func (s *persistentService) deregister(ctx context.Context, r *Registration) (re
 	}
 	s.recordDeregistration(r.Key.clone(), in, r.By)
 	return true, nil
+}
+
+// removeHeld removes an instance that a clone has inherited and does not serve, so that it does not appear
+// when the hold ends. It reports whether the instance existed.
+func (s *persistentService) removeHeld(ctx context.Context, r *Registration) (bool, error) {
+	if s.isHeld == nil || r.Ephemeral {
+		return false, nil
+	}
+	held, err := s.isHeld(ctx, rowKey(r.Key), r.IP, r.Port)
+	if err != nil || !held {
+		return false, service.Stored(err)
+	}
+	err = s.writer.write(ctx, persistence.RemoveInstance{ServiceKey: rowKey(r.Key), IP: r.IP, Port: r.Port})
+	return err == nil, err
 }
 
 func (s *persistentService) ForceHealth(ctx context.Context, k Key, ip string, port uint16, cluster string, healthy bool, user string) error {

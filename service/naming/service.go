@@ -91,6 +91,9 @@ func New(o Options) (*Service, error) {
 		clock: o.Clock, paused: o.Paused, detected: o.Detected, expire: o.Expire, clientExpired: o.ClientExpired,
 	}
 	s.persistent = &persistentService{Registry: r, writer: writer, recheck: o.Recheck, log: o.Log}
+	if o.DB != nil {
+		s.persistent.isHeld = o.DB.IsHeldInstance
+	}
 	s.overrides = &overrideService{Registry: r, writer: writer, locks: locks, leads: o.Leads, retryInterval: o.CleanMetaInterval, log: o.Log}
 	s.settings = &settingsService{
 		Registry: r, writer: writer, locks: locks, switches: s.switches, records: o.Records,
