@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/pharos-registry/pharos/cmd/node/internal/nacosdata"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/alarm"
@@ -27,6 +28,31 @@ func checkNacosSettings(l *settings.Loaded) error {
 	return fmt.Errorf("the settings do not match the Nacos server that this server replaces: %s", strings.Join(all, "; "))
 }
 
+// checkNacosData fails the first startup if the Nacos server that this server replaces has stored
+// service discovery data in its directory, because this server would silently serve without it.
+func checkNacosData(l *settings.Loaded) error {
+	if l == nil || exists(filepath.Join(l.Settings.Data.Dir, databaseFile)) {
+		return nil
+	}
+	var findings, paths []string
+	for _, dir := range l.NacosDataDirs {
+		for _, d := range nacosdata.Find(dir) {
+			finding := d.Path + " contains " + strings.Join(d.Kinds, ", ")
+			if len(d.Kinds) == 0 {
+				finding = fmt.Sprintf("%s may contain persistent instances or overrides, but is unreadable (%v)", d.Path, d.Err)
+			}
+			findings, paths = append(findings, finding), append(paths, d.Path)
+		}
+	}
+	if len(findings) == 0 {
+		return nil
+	}
+	return fmt.Errorf("this server would start without the data that Nacos stores outside its database: %s; "+
+		`to keep the data, run Nacos, start Pharos in another directory, copy the services and persistent instances with "pharos migrate --from", `+
+		"and set the overrides of ephemeral instances again; to continue without the data, stop Nacos and move %s aside",
+		strings.Join(findings, "; "), strings.Join(paths, " and "))
+}
+
 // resolveNacosVersion completes the settings with the Nacos version of the external database. Call
 // it before any part reads the authentication modes.
 func (e *env) resolveNacosVersion(db *persistence.DB) {
@@ -39,22 +65,16 @@ func (e *env) resolveNacosVersion(db *persistence.DB) {
 	e.settings.NacosVersion = from.NacosVersion
 }
 
-// warnOfNacosDifferences logs each difference from the Nacos server that this server replaces. On
-// the first startup, it also warns about Nacos data files that Pharos ignores.
+// warnOfNacosDifferences logs each difference from the Nacos server that this server replaces.
 func (p *storagePart) warnOfNacosDifferences(ctx context.Context) {
 	var found doctor.Findings
 	p.checkNacosDifferences(ctx, "", &found)
 	for _, f := range found.Sorted(nil) {
 		p.env.log.Log(ctx, warnIf(!f.Optional), "this server differs from the Nacos server that it replaces", "check", f.Check, "finding", f.Text, "cure", f.Cure)
 	}
-	dir := p.env.settings.Data.Dir
-	if !p.dbExisted && hasNacosNamingFiles(dir) {
-		p.env.log.Warn("ignoring Nacos files for persistent instances and metadata in the data directory", "data", dir,
-			"hint", "to import this data, run pharos migrate --from against a running Nacos server")
-	}
 }
 
-// hasNacosNamingFiles reports whether Nacos has stored persistent instances or metadata in dir.
+// hasNacosNamingFiles reports whether dir has the service discovery stores of Nacos, even if they are unused.
 func hasNacosNamingFiles(dir string) bool {
 	return exists(filepath.Join(dir, "protocol", "raft")) || exists(filepath.Join(dir, "naming", "data"))
 }

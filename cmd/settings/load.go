@@ -39,6 +39,9 @@ type Loaded struct {
 	Skipped  []Sign   // settings and defaults that Nacos would apply and Pharos does not; never fatal
 	Warnings []Sign   // warnings that the Nacos version is ambiguous; never fatal
 
+	// NacosDataDirs lists the directories in which a former Nacos server may have stored its data.
+	NacosDataDirs []string
+
 	// Plugins lists the Nacos plugins that are enabled, although Pharos does not run them. It maps
 	// the ID of a doctor check to the setting that enables the plugin.
 	Plugins map[string]string

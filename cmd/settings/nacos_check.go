@@ -25,11 +25,12 @@ type nacosChecker struct {
 	reader *sourceReader
 }
 
-// checkNacosEnvironment sets l.Former, l.Skipped, l.Plugins and Storage.Zone, and updates l.Ignored
-// and l.Warnings. The settings must already be finalized.
+// checkNacosEnvironment sets l.Former, l.Skipped, l.NacosDataDirs, l.Plugins and Storage.Zone, and
+// updates l.Ignored and l.Warnings. The settings must already be finalized.
 func (l *Loaded) checkNacosEnvironment(r *sourceReader) {
 	c := nacosChecker{Loaded: l, reader: r}
 	l.Former, l.Skipped = r.unread, r.skipped
+	l.NacosDataDirs = c.dataDirs()
 	if r.config == "" {
 		c.checkBaseDir()
 	}
@@ -195,17 +196,31 @@ func (r *sourceReader) findUnknownDatabase() string {
 	return ""
 }
 
+// dataDirs returns the data directory and those of the Nacos home directories, without duplicates.
+func (c *nacosChecker) dataDirs() []string {
+	dirs := []string{c.Settings.Data.Dir}
+	for _, home := range c.homeDirs() {
+		dir := filepath.Join(home, "data")
+		if !slices.ContainsFunc(dirs, func(other string) bool { return isSameDir(dir, other) }) {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
+}
+
+func isSameDir(a, b string) bool {
+	x, errA := os.Stat(a)
+	y, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(x, y)
+}
+
 // checkDerby reports an embedded Nacos Derby database in the data directory or the Nacos home
 // directory.
 func (c *nacosChecker) checkDerby() {
 	if c.Settings.Data.IgnoreDerby {
 		return
 	}
-	dirs := []string{c.Settings.Data.Dir}
-	for _, home := range c.homeDirs() {
-		dirs = append(dirs, filepath.Join(home, "data"))
-	}
-	for _, dir := range dirs {
+	for _, dir := range c.NacosDataDirs {
 		if path := filepath.Join(dir, "derby-data"); pathExists(path) {
 			c.addWarning(path+" contains the configs and users of a Nacos server, but Pharos cannot read this Derby database",
 				`set pharos.data.ignore-derby=true, then copy the data with "pharos migrate --from" before clients connect to this server`)
