@@ -48,6 +48,7 @@ func (p *clusterPart) openRaft(ctx context.Context, joining bool) error {
 	o := raftlog.Options{
 		Dir: dir, Peer: p.peer, Members: p.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: stateMachine{dbLog}},
 		Logger: p.env.log, OwnData: hasLocalData, Joining: joining,
+		AwaitAll:       !p.env.settings.Storage.External(),
 		Follows:        p.env.settings.Cluster.Pods && !isFirstPod(),
 		Learner:        p.env.settings.Cluster.Learner,
 		Disk:           &p.env.disk,

@@ -173,9 +173,10 @@ func TestEmptyMajorityOnEmbeddedStorage(t *testing.T) {
 			waitForText(l, m, 0, doctorPath, true, "1 of 3 voting nodes are reachable and have their Raft log")
 		}
 
-		// Without the survivor, the empty nodes form another cluster.
+		// With a member list that omits the survivor, the empty nodes form another cluster.
 		old.Stop()
 		eraseEach(t, others...)
+		listOnly(others...)
 		startEach(others...)
 		l.Ready()
 		old.Start()

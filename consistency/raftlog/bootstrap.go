@@ -23,6 +23,9 @@ import (
 // node grants one candidate at a time, and only one that it can reach, so only one candidate can
 // reach a quorum of the listed members and write the initial configuration. A node with existing data
 // also announces itself in its polls, so nodes that cannot reach it grant no other candidate.
+//
+// A member that does not respond may have the only copy of an earlier cluster's data. With
+// Options.AwaitAll, a candidate without data therefore needs a response from every listed member.
 const (
 	bootstrapPollInterval = 500 * time.Millisecond
 	// bootstrapGracePeriod is how long a quorum waits for the remaining members, so that nodes that
@@ -150,8 +153,10 @@ func (n *Node) bootstrapOrJoin(ctx context.Context, s *store) error {
 	if n.opt.OwnData && !n.opt.Follows {
 		poll.Owner = n.ID()
 	}
+	wait := memberWait{since: time.Now()}
+	defer n.awaitsMembers.Store(false)
 	for {
-		responses := n.pollMembers(ctx, poll)
+		responses, missing := n.pollMembers(ctx, poll)
 		if i := slices.IndexFunc(responses, func(a bootstrapResponse) bool { return n.shouldJoin(ctx, a) }); i >= 0 {
 			return n.checkCanJoin(&responses[i])
 		}
@@ -163,7 +168,9 @@ func (n *Node) bootstrapOrJoin(ctx context.Context, s *store) error {
 		case quorumSince.IsZero():
 			quorumSince = time.Now()
 		}
-		if !quorumSince.IsZero() && (len(responses) >= memberCount || time.Since(quorumSince) >= bootstrapGracePeriod) {
+		awaited := n.awaitedMembers(responses, missing)
+		n.reportAwaited(ctx, &wait, awaited)
+		if len(awaited) == 0 && !quorumSince.IsZero() && (len(responses) >= memberCount || time.Since(quorumSince) >= bootstrapGracePeriod) {
 			if done, err := n.tryBootstrap(ctx, s, responses, memberCount); done || err != nil {
 				return err
 			}
@@ -174,6 +181,40 @@ func (n *Node) bootstrapOrJoin(ctx context.Context, s *store) error {
 		}
 	}
 }
+
+// awaitedMembers returns the missing members that must report that they are empty before a cluster
+// may form. A quorum suffices if a responder has data, or if the members are discovered by DNS, which
+// does not list the nodes that are down.
+func (n *Node) awaitedMembers(responses []bootstrapResponse, missing []string) []string {
+	hasData := func(a bootstrapResponse) bool { return a.HasState || (a.OwnData && !a.Follows && !a.Joining) }
+	if !n.opt.AwaitAll || n.usesDNS() || slices.ContainsFunc(responses, hasData) {
+		return nil
+	}
+	return missing
+}
+
+// memberWait is the logging state of a node that waits for listed members.
+type memberWait struct {
+	since  time.Time
+	logged []string // the members in the last log message
+}
+
+// reportAwaited updates AwaitsMembers, and logs the awaited members when they change. It does not
+// log while nodes that start together may still be starting.
+func (n *Node) reportAwaited(ctx context.Context, w *memberWait, awaited []string) {
+	n.awaitsMembers.Store(len(awaited) > 0)
+	if len(awaited) == 0 || ctx.Err() != nil || time.Since(w.since) < bootstrapGracePeriod || slices.Equal(awaited, w.logged) {
+		return
+	}
+	w.logged = awaited
+	n.opt.Logger.Warn("waiting for all listed members before forming a new cluster", "missing", strings.Join(awaited, ","),
+		"hint", "start the missing members, because they may have the only copy of the data; "+
+			"to form a new, empty cluster without them, restart the other nodes with a member list that omits them, and add them later with --join")
+}
+
+// AwaitsMembers reports whether this node cannot form a cluster until more listed members respond.
+// See Options.AwaitAll.
+func (n *Node) AwaitsMembers() bool { return n.awaitsMembers.Load() }
 
 func (n *Node) pauseBootstrap(ctx context.Context) {
 	if n.opt.Waiting != nil && !n.opt.OwnData {
@@ -266,8 +307,9 @@ func chooseCandidate(responses []bootstrapResponse) (string, error) {
 	}
 }
 
-// pollMembers sends r to all members, including this node, and returns the successful responses.
-func (n *Node) pollMembers(ctx context.Context, r bootstrapRequest) []bootstrapResponse {
+// pollMembers sends r to all members, including this node, and returns the successful responses. It
+// also returns the addresses of the listed members that did not respond.
+func (n *Node) pollMembers(ctx context.Context, r bootstrapRequest) (out []bootstrapResponse, missing []string) {
 	ctx, cancel := context.WithTimeout(ctx, bootstrapCallTimeout)
 	defer cancel()
 	v := n.opt.Members.View()
@@ -288,14 +330,16 @@ func (n *Node) pollMembers(ctx context.Context, r bootstrapRequest) []bootstrapR
 		})
 	}
 	wg.Wait()
-	var out []bootstrapResponse
-	for _, a := range responses {
+	for i, a := range responses {
+		if a == nil && !n.isDelisted(v.Members[i]) {
+			missing = append(missing, v.Members[i].Addr)
+		}
 		// A node responds twice if the list has another address of it, until a ping has detected that.
 		if a != nil && !slices.ContainsFunc(out, func(b bootstrapResponse) bool { return b.ID == a.ID }) {
 			out = append(out, *a)
 		}
 	}
-	return out
+	return out, missing
 }
 
 // bootstrap writes the initial Raft configuration if a quorum of the members grants this node the
@@ -320,7 +364,8 @@ func (n *Node) bootstrap(ctx context.Context, s *store, memberCount int) (bool, 
 // collectGrants returns the nodes that grant this node the bootstrap. It returns nil if any member
 // already belongs to a cluster.
 func (n *Node) collectGrants(ctx context.Context) (servers []raft.Server) {
-	for _, a := range n.pollMembers(ctx, bootstrapRequest{Candidate: n.ID(), Addr: n.selfPeerAddr()}) {
+	responses, _ := n.pollMembers(ctx, bootstrapRequest{Candidate: n.ID(), Addr: n.selfPeerAddr()})
+	for _, a := range responses {
 		if a.HasState {
 			return nil
 		}

@@ -109,7 +109,7 @@ func (n *Node) Diagnose(ctx context.Context) Diagnosis {
 	if !own.Started {
 		return Inconclusive
 	}
-	responses := n.pollMembers(ctx, bootstrapRequest{})
+	responses, _ := n.pollMembers(ctx, bootstrapRequest{})
 	inOtherCluster := func(a bootstrapResponse) bool { // one that has a leader, and in which this node has no vote
 		l := a.Log
 		return l != nil && l.HasLeader && l.ClusterID != "" && l.ClusterID != own.ClusterID && !isVoter(l.Servers, n.ID())

@@ -116,6 +116,10 @@ type Options struct {
 	// OwnData indicates that the state was written before the node belonged to a cluster. Such a
 	// node can bootstrap a cluster, with its state as the first snapshot, but cannot join one.
 	OwnData bool
+	// AwaitAll indicates that the members hold the only copies of the state. Nodes without data then
+	// bootstrap a cluster only after every listed member has reported that it is empty. It has no
+	// effect with DNS discovery.
+	AwaitAll bool
 	// Seed, if not nil, populates the state of a node without OwnData just before it bootstraps a
 	// cluster. It can be called more than once. ErrAgain postpones the bootstrap.
 	Seed func(context.Context) error
@@ -175,8 +179,9 @@ type Node struct {
 	resignedTerm atomic.Uint64 // see hasResigned
 	firstIndex   atomic.Uint64 // the first index in the log
 
-	grant   bootstrapGrant
-	binding binding
+	grant         bootstrapGrant
+	awaitsMembers atomic.Bool // see AwaitsMembers
+	binding       binding
 
 	loggedForeign map[string]bool      // IDs of nodes logged as foreign; used only by reconcile
 	loggedTooOld  map[string]bool      // IDs of nodes logged as too old; used only by reconcile

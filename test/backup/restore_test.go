@@ -103,7 +103,7 @@ func TestEmbeddedBackupAndRestore(t *testing.T) {
 
 	c := server.NewCluster(t, 3, server.ClusterOptions{Settings: withEncryption(s3Settings(bucket.Start(t).URL))})
 	restore(t, "Restored", c.Nodes[2].Dir, c.Settings, file)
-	for _, i := range []int{2, 1} { // the two empty nodes would form a quorum without the data
+	for _, i := range []int{2, 1} { // a node with data needs only a quorum
 		c.Nodes[i].Launch()
 	}
 	c.Nodes[1].WaitReady(wait.Limit)

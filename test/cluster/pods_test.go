@@ -42,3 +42,26 @@ func TestReadinessWithoutPeerRecords(t *testing.T) {
 		})
 	}
 }
+
+// With embedded storage, a new cluster needs its third pod, which OrderedReady creates only after a
+// quorum of pods has passed the probe.
+func TestSecondPodDoesNotBlockTheThird(t *testing.T) {
+	t.Parallel()
+	ports := []int{server.FreePort(t), server.FreePort(t)}
+	var pods []*node
+	for _, port := range ports {
+		n := newDiscoveryNode(t, server.Options{Port: port}, map[string]string{
+			"nacos.member.list": fmt.Sprintf("127.0.0.1:%d,127.0.0.1:%d,%s:8848", ports[0], ports[1], strings.Repeat("a", 64)),
+			"nacos.core.protocol.raft.data.rpc_request_timeout_ms": "500",
+		})
+		n.Launch()
+		pods = append(pods, n)
+	}
+	for _, n := range pods {
+		wait.True(t, "the pod waits for the third", func() bool { return strings.Contains(n.Log(), "waiting for all listed members") })
+		wait.True(t, "the probe passes", func() bool { return n.call(t.Context(), http.MethodGet, "/v1/console/health/readiness", nil).ok() })
+		if r := n.call(t.Context(), http.MethodGet, "/v1/cs/configs?dataId=a&group=G", nil); r.status != http.StatusServiceUnavailable {
+			t.Errorf("config: got %s, want status 503", r)
+		}
+	}
+}

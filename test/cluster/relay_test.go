@@ -39,9 +39,8 @@ func startUnjoinedSite(t *testing.T, kind database.Kind) *unjoinedSite {
 		maps.Copy(settings, db.Settings(db.Create(databaseName)))
 	}
 	c := server.NewCluster(t, 3, server.ClusterOptions{Settings: settings, Known: []string{"127.0.0.1", "127.0.0.1", "127.1.0.3"}})
-	for _, n := range c.Nodes {
-		n.Launch()
-	}
+	c.LaunchWithoutRest(2)
+	c.Nodes[2].Launch()
 	for _, n := range c.Nodes[:2] {
 		n.WaitReady(wait.Limit)
 	}

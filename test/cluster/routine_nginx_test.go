@@ -74,8 +74,11 @@ func startNginxSite(t *testing.T, kind database.Kind) *nginxSite {
 	}
 	c := server.NewCluster(t, siteSize, server.ClusterOptions{Settings: settings})
 	s := &nginxSite{t: t, nodes: c.Nodes, settings: c.Settings}
-	for _, n := range s.nodes[:2] {
-		n.Launch()
+	if kind == "" { // with embedded storage, a new cluster waits for all listed members
+		c.LaunchWithoutRest(2)
+	} else {
+		s.nodes[0].Launch()
+		s.nodes[1].Launch()
 	}
 	for _, n := range s.nodes[:2] {
 		n.WaitReady(wait.Limit)

@@ -90,6 +90,20 @@ func NewCluster(tb testing.TB, n int, o ClusterOptions) *Cluster {
 	return c
 }
 
+// LaunchWithoutRest launches the first n nodes with a member list that omits the others, so that
+// they form a cluster by themselves. Their later starts use the complete list.
+func (c *Cluster) LaunchWithoutRest(n int) {
+	const key = "nacos.member.list"
+	members := strings.Split(c.Settings[key], ",")
+	for _, s := range c.Nodes[:n] {
+		complete := s.opts.Settings
+		s.opts.Settings = maps.Clone(complete)
+		s.opts.Settings[key] = strings.Join(members[:n], ",")
+		s.Launch()
+		s.opts.Settings = complete
+	}
+}
+
 // Bases returns each node's base URL, in the form http://host:port.
 func (c *Cluster) Bases() []string {
 	var out []string
