@@ -308,7 +308,8 @@ func chooseCandidate(responses []bootstrapResponse) (string, error) {
 }
 
 // pollMembers sends r to all members, including this node, and returns the successful responses. It
-// also returns the addresses of the listed members that did not respond.
+// also returns the addresses of the members that did not respond, if the member source lists them. A
+// member that has only announced itself is omitted, because editing the list would not remove it.
 func (n *Node) pollMembers(ctx context.Context, r bootstrapRequest) (out []bootstrapResponse, missing []string) {
 	ctx, cancel := context.WithTimeout(ctx, bootstrapCallTimeout)
 	defer cancel()
@@ -331,7 +332,7 @@ func (n *Node) pollMembers(ctx context.Context, r bootstrapRequest) (out []boots
 	}
 	wg.Wait()
 	for i, a := range responses {
-		if a == nil && !n.isDelisted(v.Members[i]) {
+		if a == nil && n.opt.Members.Lists(v.Members[i].Addr) {
 			missing = append(missing, v.Members[i].Addr)
 		}
 		// A node responds twice if the list has another address of it, until a ping has detected that.
