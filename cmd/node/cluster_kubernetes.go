@@ -95,8 +95,10 @@ func (p *clusterPart) checkMissingPods(ctx context.Context) {
 	// The member list forgets deleted pods, but the Raft log does not. Even one missing voter counts, because
 	// a cluster that has lost its quorum is rebuilt only once every pod exists.
 	lacksVoter := existing < p.voterCount()
-	// A new cluster with embedded storage forms only once every listed pod exists.
-	lacksMember := existing < memberCount && p.raft.AwaitsMembers()
+	// A new cluster with embedded storage forms only once every listed pod exists. If an existing pod does not
+	// respond, creating the others would not help.
+	awaited := p.raft.Awaited()
+	lacksMember := awaited > 0 && awaited <= memberCount-existing
 	missing := lacksQuorum || lacksVoter || lacksMember
 	for _, a := range cluster.Ask[struct{}, quorumStatus](ctx, p.members, p.peer, rpcQuorum, struct{}{}) {
 		// With a leader, there is no deadlock. This pod must then stay unready until it is a voter, so that a

@@ -154,7 +154,7 @@ func (n *Node) bootstrapOrJoin(ctx context.Context, s *store) error {
 		poll.Owner = n.ID()
 	}
 	wait := memberWait{since: time.Now()}
-	defer n.awaitsMembers.Store(false)
+	defer n.awaited.Store(0)
 	for {
 		responses, missing := n.pollMembers(ctx, poll)
 		if i := slices.IndexFunc(responses, func(a bootstrapResponse) bool { return n.shouldJoin(ctx, a) }); i >= 0 {
@@ -199,10 +199,10 @@ type memberWait struct {
 	logged []string // the members in the last log message
 }
 
-// reportAwaited updates AwaitsMembers, and logs the awaited members when they change. It does not
+// reportAwaited updates Awaited, and logs the awaited members when they change. It does not
 // log while nodes that start together may still be starting.
 func (n *Node) reportAwaited(ctx context.Context, w *memberWait, awaited []string) {
-	n.awaitsMembers.Store(len(awaited) > 0)
+	n.awaited.Store(int64(len(awaited)))
 	if len(awaited) == 0 || ctx.Err() != nil || time.Since(w.since) < bootstrapGracePeriod || slices.Equal(awaited, w.logged) {
 		return
 	}
@@ -212,9 +212,9 @@ func (n *Node) reportAwaited(ctx context.Context, w *memberWait, awaited []strin
 			"to form a new, empty cluster without them, restart the other nodes with a member list that omits them, and add them later with --join")
 }
 
-// AwaitsMembers reports whether this node cannot form a cluster until more listed members respond.
-// See Options.AwaitAll.
-func (n *Node) AwaitsMembers() bool { return n.awaitsMembers.Load() }
+// Awaited returns the number of listed members that have yet to respond before this node can form a
+// cluster. See Options.AwaitAll.
+func (n *Node) Awaited() int { return int(n.awaited.Load()) }
 
 func (n *Node) pauseBootstrap(ctx context.Context) {
 	if n.opt.Waiting != nil && !n.opt.OwnData {

@@ -179,9 +179,9 @@ type Node struct {
 	resignedTerm atomic.Uint64 // see hasResigned
 	firstIndex   atomic.Uint64 // the first index in the log
 
-	grant         bootstrapGrant
-	awaitsMembers atomic.Bool // see AwaitsMembers
-	binding       binding
+	grant   bootstrapGrant
+	awaited atomic.Int64 // see Awaited
+	binding binding
 
 	loggedForeign map[string]bool      // IDs of nodes logged as foreign; used only by reconcile
 	loggedTooOld  map[string]bool      // IDs of nodes logged as too old; used only by reconcile
