@@ -87,7 +87,7 @@ type problem struct {
 // check runs all startup checks. The caller must close s.env.
 func (s *startup) check(ctx context.Context) {
 	s.add(checkNacosSettings(s.env.loaded))
-	s.add(checkNacosData(s.env.loaded))
+	s.checkNacosData()
 	s.checkAuthChoice()
 	usable := s.checkDataDir()
 	open := OpenEmbedded // migrates an older schema, without which the data cannot be counted

@@ -30,9 +30,10 @@ func checkNacosSettings(l *settings.Loaded) error {
 
 // checkNacosData fails the first startup if the Nacos server that this server replaces has stored
 // service discovery data in its directory, because this server would silently serve without it.
-func checkNacosData(l *settings.Loaded) error {
+func (s *startup) checkNacosData() {
+	l := s.env.loaded
 	if l == nil || exists(filepath.Join(l.Settings.Data.Dir, databaseFile)) {
-		return nil
+		return
 	}
 	var findings, paths []string
 	for _, dir := range l.NacosDataDirs {
@@ -45,12 +46,13 @@ func checkNacosData(l *settings.Loaded) error {
 		}
 	}
 	if len(findings) == 0 {
-		return nil
+		return
 	}
-	return fmt.Errorf("this server would start without the data that Nacos stores outside its database: %s; "+
+	found, dirs := strings.Join(findings, "; "), strings.Join(paths, " and ")
+	err := fmt.Errorf("this server would start without the data that Nacos stores outside its database: %s; "+
 		`to keep the data, run Nacos, start Pharos in another directory, copy the services and persistent instances with "pharos migrate --from", `+
-		"and set the overrides of ephemeral instances again; to continue without the data, stop Nacos and move %s aside",
-		strings.Join(findings, "; "), strings.Join(paths, " and "))
+		"and set the overrides of ephemeral instances again; to continue without the data, stop Nacos and move %s aside", found, dirs)
+	s.addAs("nacos_naming_data", err, "found", found, "dirs", dirs)
 }
 
 // resolveNacosVersion completes the settings with the Nacos version of the external database. Call

@@ -23,6 +23,12 @@ var checks = [...]Check{
 		"Another process has locked the data directory.",
 	},
 	{
+		"nacos_naming_data", Bad, "The server would start without the data that Nacos stores outside its database: {found}.",
+		"To keep the data, run Nacos, start Pharos in another directory, copy the services and persistent instances with `pharos migrate --from`, " +
+			"and set the overrides of ephemeral instances again. To continue without the data, stop Nacos and move {dirs} aside.",
+		"Before the first startup, a Nacos directory contains persistent instances, instance overrides or service settings.",
+	},
+	{
 		"database_damaged", Bad, "{file} is damaged.",
 		"Move the data directory aside. A cluster node then copies the data from the other nodes. Restore a standalone server from a backup with `pharos storage restore`.",
 		"The embedded database file is malformed or does not match its checksums.",
