@@ -96,6 +96,15 @@ func (p *clusterPart) checkStorage() error {
 	return errorIf(p.mainDB.IsUnreachable(), errNoDatabase)
 }
 
+func (p *clusterPart) checkEvacuating() error {
+	return errorIf(p.evacuating.Load(), drain.ErrEvacuating)
+}
+
+// checkGRPCConfigs is checkModule for gRPC requests, which an evacuating node cannot relay.
+func (p *clusterPart) checkGRPCConfigs() error {
+	return cmp.Or(p.checkModule(middleware.Config), p.checkEvacuating())
+}
+
 func (p *clusterPart) checkLeader() error { return errorIf(!p.raft.HasLeader(), errNoLeader) }
 
 // isUnwritable reports whether this node's disk rejects writes, or is about to. A node with a full

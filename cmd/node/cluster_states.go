@@ -108,8 +108,8 @@ func (p *clusterPart) memberStateTable() []nodeState {
 			p.afterStartup(func() error { return errorIf(p.backlog.IsBehind(), errBehind) }),
 		},
 		{
-			"Has found a healthier node for its clients", noConfigs | failsProbe | movesClients | relays,
-			func() error { return errorIf(p.evacuating.Load(), drain.ErrEvacuating) },
+			"Has found a healthier node for its clients", failsProbe | movesClients | relays,
+			p.checkEvacuating,
 		},
 		{
 			"Its data has differed from all other nodes for a minute", failsProbe,

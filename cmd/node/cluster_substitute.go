@@ -21,7 +21,7 @@ func (r relayReadiness) Fitness() middleware.Fitness {
 	switch p := r.cluster; {
 	case p.check(noDiscovery|noConfigs|notReady) != nil:
 		return middleware.Unready
-	case p.backlog.IsOverdue():
+	case p.backlog.IsOverdue() || p.evacuating.Load():
 		return middleware.Overdue
 	case p.backlog.IsBehind():
 		return middleware.Behind

@@ -61,7 +61,7 @@ func (p *rpcPart) open(t *tlsPart, mcp *catalog.MCP) error {
 		Naming: p.deps.naming, Hub: p.deps.hub, Stats: p.deps.pushStats, Guard: p.deps.guard, Audit: p.deps.audit, Log: p.env.log,
 		Metrics: rpc.NewMetrics(p.env.metrics), Requests: p.deps.requests, Limiter: p.env.limiter, Clock: &p.env.leases,
 		Observer: p.env.observer, Queries: p.deps.queries, Intentions: p.deps.intentions, Unsupported: &p.env.unsupported,
-		Self: p.cluster.self, Ready: func() error { return p.cluster.checkModule(middleware.Config) }, Drained: &p.cluster.drained,
+		Self: p.cluster.self, Ready: p.cluster.checkGRPCConfigs, Drained: &p.cluster.drained,
 		Evacuating: &p.cluster.evacuating, Backlog: p.cluster.backlog, HasHealthierPeer: &p.cluster.hasHealthierPeer,
 		Off:          disabledModule(p.env.settings.Server),
 		Gzip:         set.Gzip,

@@ -14,7 +14,9 @@ func (lc *localChecker) registerMetrics() {
 	gauge := func(name, help string, labels prometheus.Labels, value func() float64) {
 		lc.env.metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: labels}, value))
 	}
-	gauge("pharos_ready", "Whether this node is able to serve clients (1) or not (0). A drain does not change this value.", nil, func() float64 { return boolToFloat(lc.cluster.check(notReady|noConfigs) == nil) })
+	gauge("pharos_ready", "Whether this node is able to serve clients (1) or not (0). A drain does not change this value.", nil, func() float64 {
+		return boolToFloat(lc.cluster.check(notReady|noConfigs) == nil && !lc.cluster.evacuating.Load())
+	})
 	gauge("pharos_drained", "Whether this node is drained (1) or not (0).", nil, func() float64 { return boolToFloat(lc.cluster.drained.Load()) })
 	gauge("pharos_connections_used_ratio", "Open client connections on all ports, as a fraction of the connection limit.", nil, func() float64 {
 		return float64(lc.deps.connBudget.Open()) / float64(maxConnections(lc.env.settings.Limits))

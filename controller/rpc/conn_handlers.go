@@ -12,7 +12,7 @@ func (s *Server) internalTypes() []Type {
 	return []Type{
 		Handle(Type{Name: typeServerCheck, Answer: "ServerCheckResponse", Access: public, inMemory: true}, // never called; see dispatch
 			func(context.Context, *Call, *Head) (any, error) { return nil, nil }),
-		Handle(Type{Name: "HealthCheckRequest", Answer: "HealthCheckResponse", Access: public, inMemory: true}, s.handleHealthCheck),
+		Handle(Type{Name: typeHealthCheck, Answer: "HealthCheckResponse", Access: public, inMemory: true}, s.handleHealthCheck),
 	}
 }
 

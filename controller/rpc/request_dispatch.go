@@ -20,7 +20,10 @@ import (
 	"github.com/pharos-registry/pharos/service/fleet"
 )
 
-const typeServerCheck = "ServerCheckRequest"
+const (
+	typeServerCheck = "ServerCheckRequest"
+	typeHealthCheck = "HealthCheckRequest"
+)
 
 // unknownType stands in for an unregistered request type.
 var unknownType = Type{Name: "unknown", Answer: typeError} //nolint:gochecknoglobals // read-only
@@ -81,7 +84,8 @@ func (s *Server) dispatch(ctx context.Context, t *Type, c *Call) (any, error) {
 	if wire.IsPeerType(p.Type) {
 		return nil, newThrownError(codeInvalidRequest, " invoke "+p.Type+" from sdk is forbidden")
 	}
-	if err := s.checkStarted(); err != nil {
+	mustMove := t.Name == typeHealthCheck && s.isDraining() // see handleHealthCheck
+	if err := s.checkStarted(); err != nil && !mustMove {
 		return nil, err
 	}
 	if t == &unknownType {

@@ -57,8 +57,12 @@ func (s *Service) watchHealth(ctx context.Context) {
 		if reason := s.evacuationReason(ctx, &w); ctx.Err() == nil {
 			s.setEvacuating(reason)
 		}
+		hasHealthierPeer := len(w.healthierSince) > 0
 		if s.o.HasHealthierPeer != nil {
-			s.o.HasHealthierPeer.Store(len(w.healthierSince) > 0)
+			s.o.HasHealthierPeer.Store(hasHealthierPeer)
+		}
+		if hasHealthierPeer && s.o.Overdue != nil && s.o.Overdue() {
+			s.o.ReleasePolls() // the next polls are relayed
 		}
 	}
 }
@@ -86,10 +90,9 @@ func (s *Service) evacuationReason(ctx context.Context, w *healthWatch) error {
 	}
 	w.healthierSince = since
 	// An evacuation continues while any peer is healthier. It starts only after the delays, which are
-	// shorter for a stalled disk, and do not apply if this node knows that its data is stale.
-	isOverdue := s.o.Overdue != nil && s.o.Overdue()
+	// shorter for a stalled disk.
 	switch {
-	case (s.isEvacuating() || isOverdue) && len(since) > 0,
+	case s.isEvacuating() && len(since) > 0,
 		local.Stalled && stable >= stallDelay,
 		time.Since(w.lastFit) >= evacuationDelay && stable >= stableDelay:
 		return s.checkFit() // this node may have recovered while it waited for its peers
