@@ -6,6 +6,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/service/auth"
 )
@@ -28,7 +29,7 @@ func serveAwaitLog(p *clusterPart, accounts *auth.Service) {
 			return nil, peer.Errorf(peer.BadRequest, "invalid log index")
 		}
 		if p.check(neverRelays) != nil { // the index is from a log that this node does not follow
-			return nil, nil
+			return nil, nil //nolint:nilerr // the write must not wait for this node
 		}
 		index := binary.BigEndian.Uint64(body)
 		for last := announced.Load(); last < index && !announced.CompareAndSwap(last, index); {
@@ -57,7 +58,7 @@ func (p *clusterPart) awaitLog(ctx context.Context, index uint64, accounts *auth
 // catchUpAfterPause fetches the changes that the peers made while they did not wait for this node.
 func (n *Node) catchUpAfterPause(ctx context.Context) error {
 	p := n.cluster
-	if p.checkStarted() != nil { // the startup ends with the same steps
+	if p.starting.Load() != nil { // the startup ends with the same steps
 		return nil
 	}
 	announce(ctx, p)
@@ -69,4 +70,20 @@ func (n *Node) catchUpAfterPause(ctx context.Context) error {
 		return p.writes.follower.CatchUp(ctx)
 	}
 	return n.auth.service.Refresh(ctx)
+}
+
+// grpcBacklog implements rpc.Backlog.
+type grpcBacklog struct{ cluster *clusterPart }
+
+// IsBehind implements rpc.Backlog.
+func (b grpcBacklog) IsBehind() bool { return b.cluster.backlog.IsBehind() }
+
+// Await implements rpc.Backlog.
+func (b grpcBacklog) Await(ctx context.Context) bool {
+	return b.cluster.backlog.Await(ctx, backlog.Limit) || !b.cluster.hasHealthierPeer.Load()
+}
+
+// NeedsSubstitute implements rpc.Backlog.
+func (b grpcBacklog) NeedsSubstitute() bool {
+	return b.cluster.backlog.IsOverdue() && b.cluster.hasHealthierPeer.Load()
 }

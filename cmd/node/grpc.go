@@ -62,8 +62,7 @@ func (p *rpcPart) open(t *tlsPart, mcp *catalog.MCP) error {
 		Metrics: rpc.NewMetrics(p.env.metrics), Requests: p.deps.requests, Limiter: p.env.limiter, Clock: &p.env.leases,
 		Observer: p.env.observer, Queries: p.deps.queries, Intentions: p.deps.intentions, Unsupported: &p.env.unsupported,
 		Self: p.cluster.self, Ready: p.cluster.checkGRPCConfigs, Drained: &p.cluster.drained,
-		Evacuating: &p.cluster.evacuating, Backlog: p.cluster.backlog, HasHealthierPeer: &p.cluster.hasHealthierPeer,
-		Off:          disabledModule(p.env.settings.Server),
+		Evacuating: &p.cluster.evacuating, Off: disabledModule(p.env.settings.Server),
 		Gzip:         set.Gzip,
 		MaxMessage:   int(set.MaxMessage),
 		MaxMetadata:  p.env.settings.Naming.MaxMetadataLength,
@@ -73,6 +72,7 @@ func (p *rpcPart) open(t *tlsPart, mcp *catalog.MCP) error {
 		KeepAliveTime: set.KeepAliveTime, KeepAliveTimeout: set.KeepAliveTimeout, PermitKeepAlive: set.PermitKeepAlive,
 	}
 	if p.cluster.members != nil {
+		o.Backlog = grpcBacklog{p.cluster}
 		o.Place = func() (i, of int) {
 			v := p.cluster.members.View()
 			return max(0, slices.IndexFunc(v.Members, func(m cluster.Member) bool { return m.Addr == v.Self })), max(1, len(v.Members))

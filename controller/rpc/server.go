@@ -13,7 +13,6 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
-	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
@@ -75,8 +74,7 @@ type Options struct {
 	Drained    *atomic.Bool // while true, new connections are closed; may be nil
 	Evacuating *atomic.Bool // while true, new connections are closed; set by the node itself rather than an operator; may be nil
 
-	Backlog          *backlog.Backlog // nil on a standalone server
-	HasHealthierPeer *atomic.Bool     // required with Backlog
+	Backlog Backlog // nil on a standalone server
 
 	Memory         *conn.Memory  // the node's budget; if nil, the server gets a budget of its own
 	RequestTimeout time.Duration // limits the time to receive a request; 0 means one minute

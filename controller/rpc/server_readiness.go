@@ -4,9 +4,18 @@ import (
 	"context"
 	"errors"
 
-	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/middleware"
 )
+
+// Backlog describes the changes that this node knows of, but has not applied.
+type Backlog interface {
+	// IsBehind reports whether there are such changes. It must be cheap.
+	IsBehind() bool
+	// Await waits briefly for the changes. It returns false if they are still missing, and another node is healthier.
+	Await(context.Context) bool
+	// NeedsSubstitute reports whether Await would return false immediately.
+	NeedsSubstitute() bool
+}
 
 // errBehind has the code after which the SDKs connect to another node and repeat the request.
 var errBehind = newThrownError(codeUnregistered, "this node has not applied the latest changes; connect to another node")
@@ -14,17 +23,17 @@ var errBehind = newThrownError(codeUnregistered, "this node has not applied the 
 // isDraining reports whether clients are being sent to other nodes.
 func (s *Server) isDraining() bool {
 	return (s.o.Drained != nil && s.o.Drained.Load()) || (s.o.Evacuating != nil && s.o.Evacuating.Load()) ||
-		(s.o.Backlog.IsOverdue() && s.o.HasHealthierPeer.Load())
+		(s.o.Backlog != nil && s.o.Backlog.NeedsSubstitute())
 }
 
 // awaitBacklog waits until this node has applied the changes that it knows of. If that takes too long, it
 // sends the client to a healthier node, or lets the request continue if there is none.
 func (s *Server) awaitBacklog(ctx context.Context, c *Call) error {
-	if !s.o.Backlog.IsBehind() {
+	if s.o.Backlog == nil || !s.o.Backlog.IsBehind() {
 		return nil
 	}
 	c.stream.Detach()
-	if s.o.Backlog.Await(ctx, backlog.Limit) || !s.o.HasHealthierPeer.Load() {
+	if s.o.Backlog.Await(ctx) {
 		return nil
 	}
 	return errBehind

@@ -25,6 +25,7 @@ const (
 	prefix          = "one-server-" // of the name of everything that the checker writes
 	reader          = prefix + "reader"
 	stableInstances = 5
+	tokenLifetime   = 20 // in rounds
 )
 
 // activity is what one client does repeatedly.
@@ -86,8 +87,13 @@ func (c *Checker) prepare(ctx context.Context) (err error) {
 	return nil
 }
 
-// createReader creates the user and the role that grantAndRevoke uses.
-func (c *Checker) createReader(ctx context.Context) error {
+// createAccounts creates the user, the role and the first tokens that the administrator's activities use.
+func (c *Checker) createAccounts(ctx context.Context) error {
+	for n := range tokenLifetime {
+		if err := c.createToken(ctx, n); err != nil {
+			return err
+		}
+	}
 	if err := c.write(ctx, http.MethodPost, "/v1/auth/users", values("username", reader, "password", c.password)); err != nil {
 		return err
 	}
@@ -277,21 +283,34 @@ func (c *Checker) grantAndRevoke(ctx context.Context, n int) error {
 	return nil
 }
 
-// createAndRevokeToken uses a named token after its creation and after its revocation.
+// namedToken is a token that the checker has created.
+type namedToken struct{ name, secret string }
+
+// createAndRevokeToken uses a new token, and then revokes and uses the oldest token, which even a node
+// that has been behind for a while knows.
 func (c *Checker) createAndRevokeToken(ctx context.Context, n int) error {
+	if err := c.createToken(ctx, tokenLifetime+n); err != nil {
+		return err
+	}
+	oldest, newest := c.tokens[0], c.tokens[len(c.tokens)-1]
+	c.tokens = c.tokens[1:]
+	if err := c.expectAccess(ctx, "token", newest.secret, "", http.StatusNotFound); err != nil {
+		return err
+	}
+	if err := c.write(ctx, http.MethodDelete, tokenPath, values("name", oldest.name)); err != nil {
+		return err
+	}
+	return c.expectAccess(ctx, "token", oldest.secret, "", http.StatusForbidden)
+}
+
+func (c *Checker) createToken(ctx context.Context, n int) error {
 	name := prefix + strconv.Itoa(n)
 	var created struct{ Data struct{ Secret string } }
 	_, err := c.decode(ctx, &request{method: http.MethodPost, path: tokenPath, params: values("name", name, "scope", `[{"resource":":*:*","action":"r"}]`)}, &created)
-	if err != nil {
-		return err
+	if err == nil {
+		c.tokens = append(c.tokens, namedToken{name, created.Data.Secret})
 	}
-	if err := c.expectAccess(ctx, "token", created.Data.Secret, "", http.StatusNotFound); err != nil {
-		return err
-	}
-	if err := c.write(ctx, http.MethodDelete, tokenPath, values("name", name)); err != nil {
-		return err
-	}
-	return c.expectAccess(ctx, "token", created.Data.Secret, "", http.StatusForbidden)
+	return err
 }
 
 // expectAccess reads a missing config three times, so that a round-robin proxy uses other nodes.

@@ -52,7 +52,8 @@ type Checker struct {
 	base, user, password string
 
 	client   *http.Client
-	token    string // from the first login, which an SDK keeps for hours
+	token    string       // from the first login, which an SDK keeps for hours
+	tokens   []namedToken // oldest first; used by one activity
 	requests atomic.Int64
 	rounds   []*atomic.Int64 // completed by each activity
 	heard    atomic.Int64    // the version that the listener has
@@ -69,7 +70,7 @@ func Start(ctx context.Context, base, user, password string) (*Checker, error) {
 	c := newChecker(base, user, password)
 	err := c.prepare(ctx)
 	if err == nil {
-		err = c.createReader(ctx)
+		err = c.createAccounts(ctx)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %v", err, c.TakeAnomalies())

@@ -82,6 +82,8 @@ func (b *Barrier) Add(r Replication) *Source {
 }
 
 // Record notes that this node has changed the source. It does nothing if s is nil.
+//
+//nolint:contextcheck // a confirmation is shared, and outlives the request
 func (s *Source) Record() {
 	if s == nil {
 		return

@@ -60,6 +60,8 @@ type Readiness interface {
 
 // HoldLeft returns how much longer the response can wait for other nodes before an SDK may give up. For a
 // relayed request, the time counts from its arrival at the first node.
+//
+//nolint:contextcheck // q carries its context
 func (q *Request) HoldLeft() time.Duration {
 	return maxHold - time.Since(cmp.Or(receiptOf(q.Context()).arrived, q.Arrived))
 }
@@ -74,14 +76,7 @@ func (rl *Relay) WhileUnfit(closing <-chan struct{}, limits *BodyLimits) Middlew
 			return next
 		}
 		return func(q *Request) (any, error) {
-			if q.FromPeer || !rl.readiness.NeedsSubstitute() {
-				return next(q)
-			}
-			if reasonOf(q.Context()) != "" { // A request is relayed only once.
-				rl.awaitBacklog(q, backlog.Limit)
-				return next(q)
-			}
-			if rl.readiness.Fitness() == Behind && rl.awaitBacklog(q, backlog.Patience) {
+			if q.FromPeer || !rl.readiness.NeedsSubstitute() || rl.waitsForOwnCopy(q) {
 				return next(q)
 			}
 			if body := q.HTTP().Body; body != nil && body != http.NoBody {
@@ -94,6 +89,16 @@ func (rl *Relay) WhileUnfit(closing <-chan struct{}, limits *BodyLimits) Middlew
 			return out, err
 		}
 	}
+}
+
+// waitsForOwnCopy gives a node that is behind a moment to catch up, and reports whether this node must
+// then handle q.
+func (rl *Relay) waitsForOwnCopy(q *Request) bool {
+	if reasonOf(q.Context()) != "" { // A request is relayed only once.
+		rl.awaitBacklog(q, backlog.Limit)
+		return true
+	}
+	return rl.readiness.Fitness() == Behind && rl.awaitBacklog(q, backlog.Patience)
 }
 
 // awaitBacklog is [backlog.Backlog.Await] within the time that q has left.
