@@ -156,10 +156,12 @@ func (d *Distro) Outdated(ctx context.Context) error {
 		return nil
 	}
 	if d.opts.Skipped() && conn.HungUp(ctx) {
-		return service.Errorf(service.Unavailable, "the client disconnected, so the request was not processed")
+		return errHungUp
 	}
 	return nil
 }
+
+var errHungUp = service.Errorf(service.Unavailable, "the client disconnected, so the request was not processed")
 
 // forward sends a request to the owner of tag. If the connection breaks, it retries once. If the
 // owner is unreachable or leaving, it waits for a new owner, which may be this node. A timeout is

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -78,6 +79,9 @@ func (rl *Relay) WhileUnfit(closing <-chan struct{}, limits *BodyLimits) Middlew
 		return func(q *Request) (any, error) {
 			if q.FromPeer || !rl.readiness.NeedsSubstitute() || rl.waitsForOwnCopy(q) {
 				return next(q)
+			}
+			if rl.backlog.WasPaused() && conn.HungUp(q.Context()) { // The receiver could not tell; see Distro.Outdated.
+				return nil, errHungUp
 			}
 			if body := q.HTTP().Body; body != nil && body != http.NoBody {
 				setBodyDeadline(q, limits)

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/pharos-registry/pharos/consistency/backlog"
+	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/service/auth"
 )
@@ -23,7 +24,7 @@ func serveAwaitLog(p *clusterPart, accounts *auth.Service) {
 		return
 	}
 	var announced atomic.Uint64 // the highest index that a peer has written
-	log := p.backlog.Add(func(ctx context.Context) error { return p.awaitLog(ctx, announced.Load(), accounts) })
+	log := p.backlog.Add(func(ctx context.Context) error { return awaitLog(ctx, p, announced.Load(), accounts) })
 	p.peer.Handle(rpcAwaitLog, func(ctx context.Context, body []byte) ([]byte, error) {
 		if len(body) != 8 {
 			return nil, peer.Errorf(peer.BadRequest, "invalid log index")
@@ -42,7 +43,7 @@ func serveAwaitLog(p *clusterPart, accounts *auth.Service) {
 
 // awaitLog waits until this node serves its Raft log up to index. A read barrier replaces a long wait,
 // because the index may be from a node that has the log of another cluster.
-func (p *clusterPart) awaitLog(ctx context.Context, index uint64, accounts *auth.Service) error {
+func awaitLog(ctx context.Context, p *clusterPart, index uint64, accounts *auth.Service) error {
 	limited, cancel := context.WithTimeout(ctx, enterTimeout)
 	defer cancel()
 	err := p.raft.AwaitApplied(limited, index)
@@ -56,20 +57,19 @@ func (p *clusterPart) awaitLog(ctx context.Context, index uint64, accounts *auth
 }
 
 // catchUpAfterPause fetches the changes that the peers made while they did not wait for this node.
-func (n *Node) catchUpAfterPause(ctx context.Context) error {
-	p := n.cluster
+func catchUpAfterPause(ctx context.Context, p *clusterPart, instances *distro.Syncer, accounts *auth.Service) error {
 	if p.starting.Load() != nil { // the startup ends with the same steps
 		return nil
 	}
 	announce(ctx, p)
-	n.naming.syncer.Current(ctx)
+	instances.Current(ctx)
 	if err := p.raft.Read(ctx); err != nil {
 		return err
 	}
 	if p.writes.follower != nil {
 		return p.writes.follower.CatchUp(ctx)
 	}
-	return n.auth.service.Refresh(ctx)
+	return accounts.Refresh(ctx)
 }
 
 // grpcBacklog implements rpc.Backlog.

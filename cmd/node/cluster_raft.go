@@ -145,11 +145,11 @@ func (p *clusterPart) replicate(ctx context.Context, op persistence.Op) (persist
 		return p.replicate(ctx, old.Earlier())
 	}
 	if err != nil {
-		return persistence.Result{}, p.toWriteError(err)
+		return persistence.Result{}, toWriteError(p, err)
 	}
 	var result persistence.Answer
 	if err := json.Unmarshal(a.Body, &result); err != nil { // no result: the database already contained the entry
-		return persistence.Result{}, p.toWriteError(errors.Join(raftlog.ErrUnknown, err))
+		return persistence.Result{}, toWriteError(p, errors.Join(raftlog.ErrUnknown, err))
 	}
 	return result.Result, result.Err
 }
@@ -182,7 +182,7 @@ func propose(ctx context.Context, raft *raftlog.Node, minVersion int, plainEntry
 }
 
 // toWriteError converts the error of a failed or unconfirmed Raft proposal to a service error.
-func (p *clusterPart) toWriteError(err error) error {
+func toWriteError(p *clusterPart, err error) error {
 	switch {
 	case errors.Is(err, raftlog.ErrTooLarge):
 		return service.Wrap(service.TooLarge, err, "the write is too large")
@@ -191,7 +191,7 @@ func (p *clusterPart) toWriteError(err error) error {
 	case errors.Is(err, raftlog.ErrUnknown):
 		return service.Wrap(service.Unavailable, errors.Join(err, service.ErrUnconfirmed), "the cluster did not confirm the write in time, so it may or may not have taken effect; check the current state before you retry")
 	default:
-		return service.Wrap(service.Unavailable, err, p.whyUnconfirmed()+"; nothing was written; try again later")
+		return service.Wrap(service.Unavailable, err, whyUnconfirmed(p)+"; nothing was written; try again later")
 	}
 }
 
@@ -203,13 +203,13 @@ func (p *clusterPart) awaitCurrent(ctx context.Context) error {
 		return nil
 	}
 	if err := p.raft.Read(ctx); err != nil {
-		return service.Wrap(service.Unavailable, err, p.whyUnconfirmed()+", so this node cannot confirm that its data is up to date; try again later")
+		return service.Wrap(service.Unavailable, err, whyUnconfirmed(p)+", so this node cannot confirm that its data is up to date; try again later")
 	}
 	return nil
 }
 
 // whyUnconfirmed returns the reason why an exchange with the Raft leader has failed.
-func (p *clusterPart) whyUnconfirmed() string {
+func whyUnconfirmed(p *clusterPart) string {
 	switch {
 	case p.env.disk.Err() != nil:
 		return "this node's disk is stalled"

@@ -64,7 +64,7 @@ func (p *clusterPart) isNeededEarly() bool {
 }
 
 // afterStartup returns a function that is like check, but returns nil during the startup.
-func (p *clusterPart) afterStartup(check func() error) func() error {
+func afterStartup(p *clusterPart, check func() error) func() error {
 	return func() error {
 		if p.starting.Load() != nil {
 			return nil
@@ -94,15 +94,6 @@ func (p *clusterPart) checkStorage() error {
 		return fmt.Errorf("this node cannot append to its Raft log: %w", err)
 	}
 	return errorIf(p.mainDB.IsUnreachable(), errNoDatabase)
-}
-
-func (p *clusterPart) checkEvacuating() error {
-	return errorIf(p.evacuating.Load(), drain.ErrEvacuating)
-}
-
-// checkGRPCConfigs is checkModule for gRPC requests, which an evacuating node cannot relay.
-func (p *clusterPart) checkGRPCConfigs() error {
-	return cmp.Or(p.checkModule(middleware.Config), p.checkEvacuating())
 }
 
 func (p *clusterPart) checkLeader() error { return errorIf(!p.raft.HasLeader(), errNoLeader) }

@@ -101,15 +101,15 @@ func (p *clusterPart) memberStateTable() []nodeState {
 			"Uses an external database, and [may lack approval policies](#consistency-guarantees)", noConfigWrites,
 			func() error { return errorIf(p.mayLackPolicies(), errPoliciesUnknown) },
 		},
-		{"Has lost the database, or has a full or [stalled](#stalled-disks) disk", mayMoveClients | relays, p.afterStartup(p.checkStorage)},
-		{"Has lost the leader", mayMoveClients, p.afterStartup(p.checkLeader)},
+		{"Has lost the database, or has a full or [stalled](#stalled-disks) disk", mayMoveClients | relays, afterStartup(p, p.checkStorage)},
+		{"Has lost the leader", mayMoveClients, afterStartup(p, p.checkLeader)},
 		{
 			"[Behind](#a-node-that-is-behind)", mayMoveClients | relays,
-			p.afterStartup(func() error { return errorIf(p.backlog.IsBehind(), errBehind) }),
+			afterStartup(p, func() error { return errorIf(p.backlog.IsBehind(), errBehind) }),
 		},
 		{
 			"Has found a healthier node for its clients", failsProbe | movesClients | relays,
-			p.checkEvacuating,
+			func() error { return errorIf(p.evacuating.Load(), drain.ErrEvacuating) },
 		},
 		{
 			"Its data has differed from all other nodes for a minute", failsProbe,

@@ -27,12 +27,15 @@ type relayedQuery struct {
 type dnsSubstitute struct{ cluster *clusterPart }
 
 // IsNeeded implements dns.Substitute.
-func (s dnsSubstitute) IsNeeded() bool { return s.cluster.backlog.IsBehind() }
+func (s dnsSubstitute) IsNeeded() bool {
+	r := relayReadiness(s)
+	return r.NeedsSubstitute() && r.Fitness() < middleware.Impaired
+}
 
 // Answer implements dns.Substitute.
 func (s dnsSubstitute) Answer(ctx context.Context, query []byte, client netip.Addr) []byte {
 	p := s.cluster
-	if p.backlog.Await(ctx, backlog.Patience) {
+	if relayReadiness(s).Fitness() == middleware.Behind && p.backlog.Await(ctx, backlog.Patience) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, dnsRelayTimeout)

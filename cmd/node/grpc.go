@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/drain"
 	"github.com/pharos-registry/pharos/service/fuzzy"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/lock"
@@ -61,7 +63,7 @@ func (p *rpcPart) open(t *tlsPart, mcp *catalog.MCP) error {
 		Naming: p.deps.naming, Hub: p.deps.hub, Stats: p.deps.pushStats, Guard: p.deps.guard, Audit: p.deps.audit, Log: p.env.log,
 		Metrics: rpc.NewMetrics(p.env.metrics), Requests: p.deps.requests, Limiter: p.env.limiter, Clock: &p.env.leases,
 		Observer: p.env.observer, Queries: p.deps.queries, Intentions: p.deps.intentions, Unsupported: &p.env.unsupported,
-		Self: p.cluster.self, Ready: p.cluster.checkGRPCConfigs, Drained: &p.cluster.drained,
+		Self: p.cluster.self, Ready: p.checkConfigs, Drained: &p.cluster.drained,
 		Evacuating: &p.cluster.evacuating, Off: disabledModule(p.env.settings.Server),
 		Gzip:         set.Gzip,
 		MaxMessage:   int(set.MaxMessage),
@@ -154,4 +156,10 @@ func (p *rpcPart) clientAddresses() map[string]bool {
 		all[c.ClientIP] = true
 	}
 	return all
+}
+
+// checkConfigs returns an error if this node does not serve configs over gRPC. Unlike HTTP requests, these
+// requests cannot be relayed during an evacuation.
+func (p *rpcPart) checkConfigs() error {
+	return cmp.Or(p.cluster.checkModule(middleware.Config), errorIf(p.cluster.evacuating.Load(), drain.ErrEvacuating))
 }

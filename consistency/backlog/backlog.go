@@ -199,3 +199,6 @@ func (s *Source) catchUpPatiently(ctx context.Context) {
 		sleep.For(ctx, delay)
 	}
 }
+
+// WasPaused is [lease.Clock.WasPaused] for the clock of WatchPauses.
+func (b *Backlog) WasPaused() bool { return b.clock.WasPaused() }

@@ -209,6 +209,7 @@ func (n *Node) reportAwaited(ctx context.Context, w *memberWait, awaited []strin
 	w.logged = awaited
 	n.opt.Logger.Warn("waiting for all listed members before forming a new cluster", "missing", strings.Join(awaited, ","),
 		"hint", "start the missing members, because they may have the only copy of the data; "+
+			"if the cluster has existed before and most of its disks are lost, stop all nodes and run \"pharos recover\" on a node with data; "+
 			"to form a new, empty cluster without them, restart the other nodes with a member list that omits them, and add them later with --join")
 }
 

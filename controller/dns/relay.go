@@ -8,9 +8,9 @@ import (
 	"github.com/miekg/dns"
 )
 
-// Substitute lets another node of the cluster answer the queries of a node that is behind.
+// Substitute lets another node of the cluster answer the queries of a node that is starting or behind.
 type Substitute interface {
-	// IsNeeded reports whether this node is behind. It must be cheap.
+	// IsNeeded reports whether this node's data may be old. It must be cheap.
 	IsNeeded() bool
 	// Answer returns the result of [Server.Answer] on another node, or nil if this node must answer.
 	Answer(ctx context.Context, query []byte, client netip.Addr) []byte

@@ -58,7 +58,8 @@ func (s *Server) checkModuleReady(t *Type) error {
 	}
 }
 
-// unreadyError returns errStarting, or the same code with the real reason if this node is not starting.
+// unreadyError returns errStarting, or the real reason if this node is not starting. The client is then
+// sent to another node, unless the shutdown is about to end its stream anyway.
 func (s *Server) unreadyError() error {
 	if s.o.Ready == nil {
 		return errStarting
@@ -67,5 +68,8 @@ func (s *Server) unreadyError() error {
 	if _, isStarting := errors.AsType[middleware.StartingError](reason); isStarting || reason == nil {
 		return errStarting
 	}
-	return newThrownError(codeStarting, reason.Error())
+	if s.stopping() {
+		return newThrownError(codeStarting, reason.Error())
+	}
+	return newThrownError(codeUnregistered, reason.Error())
 }
