@@ -62,7 +62,7 @@ type Readiness interface {
 // HoldLeft returns how much longer the response can wait for other nodes before an SDK may give up. For a
 // relayed request, the time counts from its arrival at the first node.
 //
-//nolint:contextcheck // q carries its context
+//nolint:contextcheck,nolintlint // exempts the callers, because q carries its context
 func (q *Request) HoldLeft() time.Duration {
 	return maxHold - time.Since(cmp.Or(receiptOf(q.Context()).arrived, q.Arrived))
 }
@@ -156,7 +156,7 @@ func (rl *Relay) hold(ctx context.Context, q *Request, own Fitness) bool {
 	case q.HoldLeft() <= 0 || ctx.Err() != nil:
 		return false
 	case own == Behind:
-		return !rl.awaitBacklog(q, backlog.Limit)
+		return !rl.awaitBacklog(q, backlog.Limit) //nolint:contextcheck // q carries its context
 	case !rl.readiness.IsAboutToServe(q.Route.Module):
 		return false
 	}

@@ -57,7 +57,7 @@ func (n *Node) Propose(ctx context.Context, k Kind, minVersion int, data []byte)
 	if len(data) > MaxCommand {
 		return Answer{}, ErrTooLarge
 	}
-	if err := n.checkVersion(minVersion); err != nil {
+	if err := n.awaitVersion(ctx, minVersion); err != nil {
 		n.counters.failed.Add(1)
 		return Answer{}, err
 	}
@@ -109,6 +109,36 @@ func (n *Node) awaitOutcome(ctx context.Context, p *proposal) proposalOutcome {
 			return proposalOutcome{err: fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())}
 		}
 	}
+}
+
+// awaitVersion is checkVersion, but gives the servers whose versions are unknown a moment to respond, once.
+// A server can join the group before this node has pinged it.
+func (n *Node) awaitVersion(ctx context.Context, minVersion int) error {
+	const limit = 500 * time.Millisecond
+	if n.checkVersion(minVersion) == nil {
+		return nil
+	}
+	var deadline time.Time
+	for _, m := range n.groupMembers(n.opt.Members.View()) {
+		if m.Meta.LogVersion == 0 {
+			stored, _ := n.versionDeadlines.LoadOrStore(m.Addr, time.Now().Add(limit))
+			if at, _ := stored.(time.Time); at.After(deadline) {
+				deadline = at
+			}
+		}
+	}
+	if time.Now().Before(deadline) {
+		ctx, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
+		n.opt.Members.Doubt()
+		_, _ = n.opt.Members.Wait(ctx, func(*cluster.View) bool { return n.checkVersion(minVersion) == nil })
+	}
+	for _, m := range n.groupMembers(n.opt.Members.View()) {
+		if m.Meta.LogVersion != 0 { // Its replacement gets a moment of its own.
+			n.versionDeadlines.Delete(m.Addr)
+		}
+	}
+	return n.checkVersion(minVersion)
 }
 
 // checkVersion returns ErrOldMember unless every server in the Raft group supports log version

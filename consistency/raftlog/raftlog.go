@@ -176,8 +176,9 @@ type Node struct {
 
 	stalled atomic.Pointer[stallState] // nil unless the disk is stalled
 
-	resignedTerm atomic.Uint64 // see hasResigned
-	firstIndex   atomic.Uint64 // the first index in the log
+	versionDeadlines sync.Map      // by member address, until when a write waits for that member's version
+	resignedTerm     atomic.Uint64 // see hasResigned
+	firstIndex       atomic.Uint64 // the first index in the log
 
 	grant   bootstrapGrant
 	awaited atomic.Int64 // see Awaited

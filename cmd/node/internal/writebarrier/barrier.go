@@ -83,7 +83,7 @@ func (b *Barrier) Add(r Replication) *Source {
 
 // Record notes that this node has changed the source. It does nothing if s is nil.
 //
-//nolint:contextcheck // a confirmation is shared, and outlives the request
+//nolint:contextcheck,nolintlint // exempts the callers, because a confirmation outlives their requests
 func (s *Source) Record() {
 	if s == nil {
 		return
