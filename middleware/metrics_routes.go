@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"net/http"
-	"slices"
-	"strings"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -82,7 +80,7 @@ func MetricsHandler(g prometheus.Gatherer) http.Handler {
 			return
 		}
 		w.Header().Set("Content-Type", string(format))
-		if !slices.ContainsFunc(strings.Split(r.Header.Get("Accept-Encoding"), ","), func(e string) bool { return strings.TrimSpace(e) == "gzip" }) {
+		if !AcceptsGzip(r.Header.Get("Accept-Encoding")) {
 			_, _ = w.Write(text) //nolint:gosec // plain text; writes fail only if the scraper has disconnected
 			return
 		}

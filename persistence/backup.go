@@ -9,6 +9,7 @@ import (
 
 	"gorm.io/gorm"
 
+	"github.com/pharos-registry/pharos/persistence/atomicfile"
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
@@ -134,6 +135,6 @@ func Rename(from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err
 	}
-	_ = syncDir(filepath.Dir(to)) // unsupported on Windows and some network file systems
+	_ = atomicfile.SyncDir(filepath.Dir(to)) // unsupported on Windows and some network file systems
 	return nil
 }

@@ -4,6 +4,8 @@ import (
 	"strings"
 
 	"gorm.io/gorm"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // dialect holds the SQL fragments that differ between database products. All other SQL is written
@@ -54,7 +56,7 @@ var (
 		byteLength: "LENGTH(CONVERT(% USING utf8mb4))", padInsensitive: "%", sortableTime: "CAST(% AS CHAR)", joinWithCommas: "GROUP_CONCAT(%)",
 		numericTime: "(% + 0)", unixTime: "UNIX_TIMESTAMP()",
 		hashes: []contentHash{
-			{"MD5(CONVERT(% USING utf8mb4))", md5Hex, true},
+			{"MD5(CONVERT(% USING utf8mb4))", textutil.MD5, true},
 			{"SHA2(CONVERT(% USING utf8mb4), 256)", sha256Hex, false},
 		},
 		insertSelect:     "INSERT INTO",
@@ -68,7 +70,7 @@ var (
 		byteLength: "octet_length(convert_to(%, 'UTF8'))", padInsensitive: "CAST(% AS bpchar)", sortableTime: "to_char(%, 'YYYY-MM-DD HH24:MI:SS.US')", joinWithCommas: "string_agg(%, ',')",
 		numericTime: "CAST(extract(epoch FROM %) AS numeric)", unixTime: "CAST(extract(epoch FROM clock_timestamp()) AS bigint)",
 		hashes: []contentHash{
-			{"md5(convert_to(%, 'UTF8'))", md5Hex, true},
+			{"md5(convert_to(%, 'UTF8'))", textutil.MD5, true},
 			{"encode(sha256(convert_to(%, 'UTF8')), 'hex')", sha256Hex, false},
 		},
 		insertSelect: "INSERT INTO",

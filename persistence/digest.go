@@ -2,7 +2,6 @@ package persistence
 
 import (
 	"context"
-	"crypto/md5" //nolint:gosec // the digest that configs have on the wire
 	"crypto/sha256"
 	"database/sql"
 	"encoding/hex"
@@ -13,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/persistence/seal"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // Other programs and people edit an external database, so its md5 columns may be stale. Every MD5
@@ -26,11 +26,6 @@ import (
 //
 // Only Pharos writes to an embedded database, so its md5 columns are returned as they are stored.
 // See [DB.Rehash].
-
-func md5Hex(s string) string {
-	sum := md5.Sum([]byte(s)) //nolint:gosec // Nacos identifies content by MD5
-	return hex.EncodeToString(sum[:])
-}
 
 func sha256Hex(s string) string {
 	sum := sha256.Sum256([]byte(s))
@@ -102,7 +97,7 @@ func (q querier) open(k ConfigKey, stored, column string) (content, digest strin
 		return content, column, err
 	}
 	if err == nil {
-		digest = md5Hex(content)
+		digest = textutil.MD5(content)
 	}
 	// If digestColumn yields a fingerprint for this row, remember the MD5 for resolveDigests.
 	if h := q.layout.hash; h.sum != nil && (!h.isMD5 || strings.HasPrefix(stored, seal.Prefix)) {

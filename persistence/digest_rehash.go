@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/pharos-registry/pharos/persistence/seal"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 const opCorrectDigests opCode = 241
@@ -146,7 +147,7 @@ func (s *digestScan) next(ctx context.Context, q querier) (found []digestCorrect
 		s.after = c.ID
 		content, decryptErr := q.decrypt(k, stored)
 		s.lacksKey = s.lacksKey || errors.Is(decryptErr, seal.ErrNoKey)
-		c.Key, c.New = k, md5Hex(content)
+		c.Key, c.New = k, textutil.MD5(content)
 		if decryptErr == nil && c.New != c.Old {
 			found = append(found, c)
 		}

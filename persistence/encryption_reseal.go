@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence/atomicfile"
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
@@ -64,7 +65,7 @@ func (d *sqliteDB) removeSealedMarker() error {
 	if removed, err := removeFile(d.path + sealedMarkerSuffix); !removed || err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(d.path))
+	return atomicfile.SyncDir(filepath.Dir(d.path))
 }
 
 func (d *DB) resealAll(ctx context.Context) (Resealed, error) {

@@ -9,10 +9,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
 
 	"github.com/ncruces/go-sqlite3/gormlite"
 	"gorm.io/gorm"
+
+	"github.com/pharos-registry/pharos/persistence/atomicfile"
 )
 
 // Log is the Raft state machine on top of an embedded database. It stores the applied index in the
@@ -214,13 +215,13 @@ func (d *sqliteDB) replace(next string) error {
 		if err := d.closeFile(); err != nil {
 			return err
 		}
-		if err := errors.Join(removeSideFiles(d.path), syncDir(filepath.Dir(d.path))); err != nil {
+		if err := errors.Join(removeSideFiles(d.path), atomicfile.SyncDir(filepath.Dir(d.path))); err != nil {
 			return err
 		}
 		if err := os.Rename(next, d.path); err != nil {
 			return err
 		}
-		if err := syncDir(filepath.Dir(d.path)); err != nil {
+		if err := atomicfile.SyncDir(filepath.Dir(d.path)); err != nil {
 			return err
 		}
 		return d.open()
@@ -234,17 +235,6 @@ func writeFile(path string, r io.Reader) error {
 	}
 	_, err = io.Copy(f, r)
 	return errors.Join(err, f.Sync(), f.Close())
-}
-
-func syncDir(dir string) error {
-	if runtime.GOOS == "windows" { // Windows cannot flush a read-only handle
-		return nil
-	}
-	d, err := os.Open(dir) //nolint:gosec // the database's directory
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // checkSQLiteFile returns an error if the SQLite file at path is corrupt or has a schema version that

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // Moved is the result of a migration. It counts the copied rows and, in Kept, the rows that were
@@ -195,7 +197,7 @@ func (c moveConfig) run(tx *txn) (Result, error) {
 		return Result{}, firstErr(err, ErrExists)
 	}
 	op := PublishConfig{
-		ConfigKey: c.Row.ConfigKey, Writer: Writer{SrcUser: c.Row.SrcUser, SrcIP: deref(c.Row.SrcIP), Time: c.Row.Modified},
+		ConfigKey: c.Row.ConfigKey, Writer: Writer{SrcUser: c.Row.SrcUser, SrcIP: textutil.Deref(c.Row.SrcIP), Time: c.Row.Modified},
 		Content: c.Row.Content, MD5: c.Row.MD5, EncryptedDataKey: c.Row.EncryptedDataKey, AppName: &c.Row.AppName, Tags: c.Row.Tags, Type: c.Row.Type,
 		Desc: c.Row.Desc, Use: c.Row.Use, Effect: c.Row.Effect, Schema: c.Row.Schema,
 	}
@@ -228,7 +230,7 @@ func (m moveGray) run(tx *txn) (Result, error) {
 		return Result{}, err
 	}
 	return PublishGray{
-		ConfigKey: g.ConfigKey, Writer: Writer{SrcUser: g.SrcUser, SrcIP: deref(g.SrcIP), Time: g.Modified}, Name: g.Name, Rule: rule,
+		ConfigKey: g.ConfigKey, Writer: Writer{SrcUser: g.SrcUser, SrcIP: textutil.Deref(g.SrcIP), Time: g.Modified}, Name: g.Name, Rule: rule,
 		Content: g.Content, MD5: g.MD5, EncryptedDataKey: g.EncryptedDataKey, AppName: g.AppName,
 	}.upsert(tx, nil)
 }
@@ -259,13 +261,13 @@ func (m moveHistory) run(tx *txn) (Result, error) {
 		}
 		row := historyRow{
 			key: m.ConfigKey, appName: h.AppName, storedContent: sealed, md5: h.MD5, dataKey: h.EncryptedDataKey,
-			writer: Writer{SrcUser: h.SrcUser, SrcIP: deref(h.SrcIP), Time: h.Modified}, op: strings.TrimSpace(h.Op), extInfo: h.ExtInfo,
+			writer: Writer{SrcUser: h.SrcUser, SrcIP: textutil.Deref(h.SrcIP), Time: h.Modified}, op: strings.TrimSpace(h.Op), extInfo: h.ExtInfo,
 		}
 		if h.ID != 0 && h.ID == m.ID {
 			row.id = targetID
 		}
 		if h.PublishType == "gray" {
-			row.grayName = deref(h.GrayName)
+			row.grayName = textutil.Deref(h.GrayName)
 		}
 		if err := tx.addHistory(row); err != nil {
 			return Result{}, err

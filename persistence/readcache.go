@@ -14,6 +14,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 	"github.com/pharos-registry/pharos/persistence/sleep"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 const (
@@ -311,7 +312,7 @@ func (c *readCache) content(ctx context.Context, k ConfigKey, gray, digest strin
 		return "", false
 	}
 	text, err := s.content(ctx, k, gray, digest)
-	return text, err == nil && md5Hex(text) == digest // an earlier release may have cached a stale MD5
+	return text, err == nil && textutil.MD5(text) == digest // an earlier release may have cached a stale MD5
 }
 
 func (c *readCache) pendingContent(k ConfigKey, digest string) (string, bool) {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/ncruces/go-sqlite3/gormlite"
 	"gorm.io/gorm"
+
+	"github.com/pharos-registry/pharos/persistence/atomicfile"
 )
 
 // fileURI returns the SQLite URI for path. It escapes the path, because "?", "#" and "%" are
@@ -54,7 +56,7 @@ func Reclaim(ctx context.Context, path string) (from string, err error) {
 		err = os.Rename(next, path)
 	}
 	if err == nil {
-		err = syncDir(filepath.Dir(path))
+		err = atomicfile.SyncDir(filepath.Dir(path))
 	}
 	if err != nil {
 		return "", errors.Join(fmt.Errorf("failed to recover %s from %s, where an earlier version stored its data; "+

@@ -9,6 +9,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/pharos-registry/pharos/persistence/internal/pagesum"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // ChecksumSuffix is appended to the path of an embedded database to name its checksum file. If that
@@ -116,7 +117,7 @@ func (d *DB) wrongDigest(k ConfigKey) error {
 // verifiedText is Text for an embedded database. A mismatch is damage only after Rehash.
 func (d *DB) verifiedText(ctx context.Context, q querier, k ConfigKey, gray, digest string) (string, error) {
 	text, err := q.content(ctx, k, gray, digest)
-	if err != nil || md5Hex(text) == digest {
+	if err != nil || textutil.MD5(text) == digest {
 		return text, err
 	}
 	if doc, err := d.storeDocument(ctx, rehashedName); doc.Body == "" || err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // followHistory applies the configs of new history rows, and then makes the decisions that are due.
@@ -140,7 +141,7 @@ func (q historyReader) Rows(ctx context.Context, keys []reconcile.Key, p reconci
 			h := &rows[i]
 			row := reconcile.Row{Mark: reconcile.Mark{NID: h.NID, At: h.Modified.UnixMilli()}, Op: strings.TrimSpace(h.Op), MD5: h.MD5, Direct: h.IsDirect()}
 			if h.PublishType == "gray" {
-				row.Canary = cmp.Or(deref(h.GrayName), BetaName)
+				row.Canary = cmp.Or(textutil.Deref(h.GrayName), BetaName)
 			}
 			all[reconcile.Key(h.ConfigKey)] = append(all[reconcile.Key(h.ConfigKey)], row)
 		}

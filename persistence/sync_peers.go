@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // exchangeRequest and exchangeResponse are sent between nodes as JSON, so fields may only be added.
@@ -104,7 +105,7 @@ func (p exchangePeer) Contents(ctx context.Context, keys []reconcile.Key) (all [
 	_ = p.tracker.cache.flush(ctx, cacheReadTimeout) // held content that overflows the queue must be fetched again
 	r, err := p.call(ctx, &exchangeRequest{Want: configKeys(keys)})
 	for i, v := range r.Contents[:min(len(r.Contents), len(keys))] {
-		if v.Main == nil || md5Hex(v.Main.Content) != v.Main.MD5 {
+		if v.Main == nil || textutil.MD5(v.Main.Content) != v.Main.MD5 {
 			v = versions{}
 		}
 		for j := range v.Grays {

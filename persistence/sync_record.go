@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // When SQL replaces a version directly in the external database, the node adds a history row for the change,
@@ -30,9 +31,13 @@ const lostUser = "(lost)"
 
 // IsDirect reports whether the row records a change that was made directly in the database. Such a
 // deletion has no content if the config's history was deleted with it.
-func (h *History) IsDirect() bool { return deref(h.SrcUser) == directUser && deref(h.SrcIP) == "" }
+func (h *History) IsDirect() bool {
+	return textutil.Deref(h.SrcUser) == directUser && textutil.Deref(h.SrcIP) == ""
+}
 
-func isLostChange(h History) bool { return deref(h.SrcUser) == lostUser && deref(h.SrcIP) == "" }
+func isLostChange(h History) bool {
+	return textutil.Deref(h.SrcUser) == lostUser && textutil.Deref(h.SrcIP) == ""
+}
 
 // outboxEntry is a record, and the version that it preserves. Its JSON is stored like config content.
 type outboxEntry struct {
@@ -312,16 +317,16 @@ func (e *outboxEntry) isComplete() bool {
 	if e.Record.Op == reconcile.Insert { // a creation replaces no content
 		return true
 	}
-	if v.Main != nil && md5Hex(v.Main.Content) == e.Record.MD5 {
+	if v.Main != nil && textutil.MD5(v.Main.Content) == e.Record.MD5 {
 		return true
 	}
-	return len(v.Grays) > 0 && md5Hex(v.Grays[0].Content) == e.Record.MD5
+	return len(v.Grays) > 0 && textutil.MD5(v.Grays[0].Content) == e.Record.MD5
 }
 
 // toHistoryRow returns a row with the preserved version.
 func (e *outboxEntry) toHistoryRow(tx *txn, by Writer, op string) (_ historyRow, err error) {
 	k := ConfigKey(e.Record.Key)
-	row := historyRow{key: k, md5: md5Hex(""), writer: by, op: op}
+	row := historyRow{key: k, md5: textutil.MD5(""), writer: by, op: op}
 	switch c := e.Versions.Main; {
 	case e.discard:
 		return row, nil

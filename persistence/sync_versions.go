@@ -9,6 +9,7 @@ import (
 	"unique"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // This file reads configs from the external database, and converts them for package reconcile, which
@@ -27,7 +28,7 @@ func (v versions) summary() (s reconcile.Version) {
 	if c := v.Main; c != nil {
 		s = reconcile.Version{
 			HasMain: true, ID: c.ID, Created: c.Created.UnixMilli(), Modified: c.Modified.UnixMilli(), MD5: strings.Clone(c.MD5),
-			Metadata: reconcile.Hash(c.AppName, c.EncryptedDataKey, deref(c.Type), deref(c.SrcUser), deref(c.Desc), deref(c.Use), deref(c.Effect), deref(c.Schema), deref(c.Tags)),
+			Metadata: reconcile.Hash(c.AppName, c.EncryptedDataKey, textutil.Deref(c.Type), textutil.Deref(c.SrcUser), textutil.Deref(c.Desc), textutil.Deref(c.Use), textutil.Deref(c.Effect), textutil.Deref(c.Schema), textutil.Deref(c.Tags)),
 		}
 	}
 	for i := range v.Grays {

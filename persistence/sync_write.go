@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // A write must act on the version that clients see, and must follow that version in the history.
@@ -233,7 +234,7 @@ func (c *ConfigInfo) asPublish() PublishConfig {
 		at = time.Now()
 	}
 	return PublishConfig{
-		ConfigKey: c.ConfigKey, Writer: Writer{SrcUser: c.SrcUser, SrcIP: deref(c.SrcIP), Time: at}, MD5: c.MD5, EncryptedDataKey: c.EncryptedDataKey,
+		ConfigKey: c.ConfigKey, Writer: Writer{SrcUser: c.SrcUser, SrcIP: textutil.Deref(c.SrcIP), Time: at}, MD5: c.MD5, EncryptedDataKey: c.EncryptedDataKey,
 		AppName: &c.AppName, Tags: c.Tags, Type: c.Type, Desc: c.Desc, Use: c.Use, Effect: c.Effect, Schema: c.Schema,
 	}
 }
@@ -244,7 +245,7 @@ func (t *txn) reinstateGray(g *Gray) error {
 	isUsable := ruleErr == nil && g.Err == nil
 	if err == nil && old == nil && isUsable {
 		_, err = PublishGray{
-			ConfigKey: g.ConfigKey, Writer: Writer{SrcUser: g.SrcUser, SrcIP: deref(g.SrcIP), Time: g.Modified},
+			ConfigKey: g.ConfigKey, Writer: Writer{SrcUser: g.SrcUser, SrcIP: textutil.Deref(g.SrcIP), Time: g.Modified},
 			Name: g.Name, Rule: rule, Content: g.Content, MD5: g.MD5, EncryptedDataKey: g.EncryptedDataKey, AppName: g.AppName,
 		}.upsert(t, nil)
 	}

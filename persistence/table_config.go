@@ -4,6 +4,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // Op codes for configs. They are stored in the Raft log and must never change.
@@ -119,7 +121,7 @@ func (c PublishConfig) insert(tx *txn) (Result, error) {
 	if c.Type == nil && c.NewType != "" {
 		c.Type = &c.NewType
 	}
-	res := Result{Created: true, Time: tx.layout.truncateTime(c.Time), AppName: deref(c.AppName), Tags: normalizeTags(c.Tags), Type: c.Type, Desc: c.Desc}
+	res := Result{Created: true, Time: tx.layout.truncateTime(c.Time), AppName: textutil.Deref(c.AppName), Tags: normalizeTags(c.Tags), Type: c.Type, Desc: c.Desc}
 	sealed, err := tx.encrypt(c.ConfigKey, c.Content)
 	if err != nil {
 		return Result{}, err
@@ -131,7 +133,7 @@ func (c PublishConfig) insert(tx *txn) (Result, error) {
 		return Result{}, err
 	}
 	if err := tx.addHistory(historyRow{
-		key: c.ConfigKey, appName: deref(c.AppName), storedContent: sealed, md5: c.MD5, dataKey: c.EncryptedDataKey,
+		key: c.ConfigKey, appName: textutil.Deref(c.AppName), storedContent: sealed, md5: c.MD5, dataKey: c.EncryptedDataKey,
 		writer: c.Writer, op: "I", extInfo: c.extInfo(),
 	}); err != nil {
 		return Result{}, err
@@ -143,7 +145,7 @@ func (c PublishConfig) insert(tx *txn) (Result, error) {
 func (c PublishConfig) insertRow(tx *txn, tenant, sealed string) (int64, error) {
 	q := "INSERT INTO config_info (data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, c_desc, c_use, effect, type, c_schema"
 	at := tx.layout.timeValue(tx.layout.truncateTime(c.Time))
-	args := append(make([]any, 0, 16), c.DataID, c.Group, tenant, deref(c.AppName), sealed, c.MD5, tx.layout.truncateAddress(c.SrcIP), c.SrcUser, at, at,
+	args := append(make([]any, 0, 16), c.DataID, c.Group, tenant, textutil.Deref(c.AppName), sealed, c.MD5, tx.layout.truncateAddress(c.SrcIP), c.SrcUser, at, at,
 		c.Desc, c.Use, c.Effect, c.Type, c.Schema)
 	if tx.layout.hasConfigDataKey {
 		q, args = q+", encrypted_data_key) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)", append(args, c.EncryptedDataKey)
@@ -347,13 +349,6 @@ func (m UpdateMetadata) run(tx *txn) (Result, error) {
 		}
 	}
 	return Result{ID: old.id}, tx.addTags(old.id, tx.layout.storedTenant(m.Tenant), m.ConfigKey, m.Tags)
-}
-
-func deref(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 // fitsWidth reports whether s has at most n characters.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/persistence/seal"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // Servers keep only config metadata in memory and read content on demand. With an external
@@ -25,7 +26,7 @@ func (t *Text) Is(digest string) bool {
 	if t.MD5 != "" {
 		return t.MD5 == digest
 	}
-	return md5Hex(t.Content) == digest
+	return textutil.MD5(t.Content) == digest
 }
 
 // Text returns the content of the canary version named gray, or of the main version if gray is

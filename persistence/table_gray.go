@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"strings"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // Names and rule values of canary versions, as Nacos 2.5 stores them.
@@ -67,7 +69,7 @@ func (r GrayRule) extInfo(name string, user *string) *string {
 	if err != nil {
 		return nil // a struct of strings and a number always encodes
 	}
-	return extInfo("gray_name", name, "src_user", deref(user), "gray_rule", string(rule))
+	return extInfo("gray_name", name, "src_user", textutil.Deref(user), "gray_rule", string(rule))
 }
 
 // PublishGray inserts or replaces a canary version and adds a history row. The config itself need

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf16"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // historyRow is a row of his_config_info that an op adds.
@@ -57,7 +59,7 @@ func (l *layout) historyBatchSize(rows []historyRow) int {
 	size := 0
 	for i := range rows {
 		h := &rows[i]
-		size += len(h.storedContent) + len(deref(h.extInfo))
+		size += len(h.storedContent) + len(textutil.Deref(h.extInfo))
 		// In a history that is ordered by time, placeLast needs the ID of each row.
 		if i == maxBatchRows || size > maxStatementBytes || l.isHistoryByTime() || (h.grayName != "" && !l.hasHistoryExt) {
 			return i
@@ -113,14 +115,14 @@ func (t *txn) copyToHistory(old *storedConfig, writer Writer, op string) error {
 
 // extInfo returns the ext_info value for the history row of a new config.
 func (c PublishConfig) extInfo() *string {
-	return extInfo("src_user", deref(c.SrcUser), "c_schema", deref(c.Schema), "c_use", deref(c.Use), "effect", deref(c.Effect),
-		"type", deref(c.Type), "config_tags", deref(c.Tags), "c_desc", deref(c.Desc))
+	return extInfo("src_user", textutil.Deref(c.SrcUser), "c_schema", textutil.Deref(c.Schema), "c_use", textutil.Deref(c.Use), "effect", textutil.Deref(c.Effect),
+		"type", textutil.Deref(c.Type), "config_tags", textutil.Deref(c.Tags), "c_desc", textutil.Deref(c.Desc))
 }
 
 // extInfo returns the ext_info value that records the config's attributes before a change.
 func (c *storedConfig) extInfo() *string {
-	return extInfo("type", deref(c.typ), "config_tags", deref(c.tags), "effect", deref(c.effect), "src_user", deref(c.srcUser),
-		"c_desc", deref(c.desc), "c_use", deref(c.use), "c_schema", deref(c.schema))
+	return extInfo("type", textutil.Deref(c.typ), "config_tags", textutil.Deref(c.tags), "effect", textutil.Deref(c.effect), "src_user", textutil.Deref(c.srcUser),
+		"c_desc", textutil.Deref(c.desc), "c_use", textutil.Deref(c.use), "c_schema", textutil.Deref(c.schema))
 }
 
 // extInfo encodes name-value pairs as a JSON object, preserving their order and omitting blank

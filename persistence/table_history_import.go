@@ -3,6 +3,8 @@ package persistence
 import (
 	"encoding/json"
 	"strings"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 const opImportHistory opCode = 225
@@ -22,7 +24,7 @@ func (h *History) Arrived() bool { return hasArrivalNote(h.ExtInfo) }
 
 func hasArrivalNote(info *string) bool {
 	var ext struct{ Note string }
-	_ = json.Unmarshal([]byte(deref(info)), &ext) // invalid JSON has no note
+	_ = json.Unmarshal([]byte(textutil.Deref(info)), &ext) // invalid JSON has no note
 	return strings.HasPrefix(ext.Note, ArrivalNote)
 }
 

@@ -1,5 +1,7 @@
 package persistence
 
+import "github.com/pharos-registry/pharos/persistence/textutil"
+
 // fieldLimit is a string field of an op, with its API name and the width of its column in
 // characters.
 type fieldLimit struct {
@@ -34,8 +36,8 @@ func (k ConfigKey) widths() []fieldLimit {
 func (c PublishConfig) widths() []fieldLimit {
 	return append(
 		c.ConfigKey.widths(), fieldLimit{"srcIp", c.SrcIP, maxAddressLength}, fieldLimit{"note", c.Note, maxNoteLength}, fieldLimit{"encryptedDataKey", c.EncryptedDataKey, 1024},
-		fieldLimit{"appName", deref(c.AppName), 128}, fieldLimit{"type", deref(c.Type), 64}, fieldLimit{"desc", deref(c.Desc), 256}, fieldLimit{"use", deref(c.Use), 64},
-		fieldLimit{"effect", deref(c.Effect), 64},
+		fieldLimit{"appName", textutil.Deref(c.AppName), 128}, fieldLimit{"type", textutil.Deref(c.Type), 64}, fieldLimit{"desc", textutil.Deref(c.Desc), 256}, fieldLimit{"use", textutil.Deref(c.Use), 64},
+		fieldLimit{"effect", textutil.Deref(c.Effect), 64},
 	)
 }
 
@@ -51,7 +53,7 @@ func (t CreateTenant) widths() []fieldLimit {
 }
 
 func (t UpdateTenant) widths() []fieldLimit {
-	return []fieldLimit{{"namespaceName", t.Name, 128}, {"namespaceDesc", deref(t.Desc), 256}}
+	return []fieldLimit{{"namespaceName", t.Name, 128}, {"namespaceDesc", textutil.Deref(t.Desc), 256}}
 }
 
 func (u CreateUser) widths() []fieldLimit {

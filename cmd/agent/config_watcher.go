@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"crypto/md5" //nolint:gosec // the digest that configs have on the wire
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/persistence/sleep"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 const (
@@ -92,7 +92,7 @@ func (w *configWatcher) listen(ctx context.Context, shortWait bool) error {
 	for k, content := range w.contents {
 		known[k] = ""
 		if content != nil {
-			known[k] = md5Hex(content)
+			known[k] = textutil.MD5(string(content))
 		}
 	}
 	if shortWait {
@@ -116,5 +116,3 @@ func (w *configWatcher) listen(ctx context.Context, shortWait bool) error {
 	}
 	return err
 }
-
-func md5Hex(b []byte) string { return fmt.Sprintf("%x", md5.Sum(b)) } //nolint:gosec // the protocol identifies content by MD5

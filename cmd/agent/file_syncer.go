@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 const (
@@ -65,7 +66,7 @@ func newFileSyncer(f *File, log *slog.Logger) *fileSyncer {
 		if len(file.Reload) == 0 {
 			continue
 		}
-		mark := filepath.Join(f.StateDir, "reload-"+md5Hex(fmt.Appendf(nil, "%q", file.Reload)))
+		mark := filepath.Join(f.StateDir, "reload-"+textutil.MD5(fmt.Sprintf("%q", file.Reload)))
 		if byMarker[mark] == nil {
 			_, err := os.Stat(mark)
 			unfinished := err == nil // a previous agent process left the marker
@@ -166,7 +167,7 @@ func (s *fileSyncer) startWrite(ctx context.Context, f *syncedFile) {
 		if err != nil {
 			s.log.Error("failed to update config file", "data_id", f.DataID, "path", f.Path, "error", err)
 		} else if replaced {
-			s.log.Info("config file updated", "data_id", f.DataID, "path", f.Path, "md5", md5Hex(content))
+			s.log.Info("config file updated", "data_id", f.DataID, "path", f.Path, "md5", textutil.MD5(string(content)))
 		}
 		return func() {
 			f.writeStarted = time.Time{}

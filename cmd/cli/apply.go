@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"crypto/md5" //nolint:gosec // the digest that configs have on the wire
 	"errors"
 	"flag"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/stray"
@@ -67,10 +67,6 @@ func readNamespace(ctx context.Context, c *Call, namespace string) (fileTree, er
 		t[name] = x.Content
 	}
 	return t, err
-}
-
-func md5Hex(content string) string {
-	return fmt.Sprintf("%x", md5.Sum([]byte(content))) //nolint:gosec // the API identifies content by MD5
 }
 
 // applyPlan lists the changes that make a namespace match a file tree.
@@ -156,7 +152,7 @@ func newPlan(ctx context.Context, c *Call, source *treeSource, want fileTree, ke
 	prune := Flag[bool](c, "prune")
 	have, err := fetchConfigs(ctx, c, c.Namespace, func(x *client.Config) bool {
 		if file, ok := want[pathOf(x.ConfigKey)]; ok {
-			return md5Hex(file) != x.MD5
+			return textutil.MD5(file) != x.MD5
 		}
 		return prune && keep(pathOf(x.ConfigKey)) == notKept
 	})
@@ -174,7 +170,7 @@ func newPlan(ctx context.Context, c *Call, source *treeSource, want fileTree, ke
 		s := planStep{Path: name, change: client.Change{Expect: current.MD5}}
 		s.change.Group, s.change.DataID, _ = strings.Cut(name, "/")
 		content := file
-		if md5Hex(file) != current.MD5 {
+		if textutil.MD5(file) != current.MD5 {
 			content, err = fillMasks(masker, current, name, file)
 		}
 		switch {
@@ -186,7 +182,7 @@ func newPlan(ctx context.Context, c *Call, source *treeSource, want fileTree, ke
 			s.Action, s.change.Remove = "delete", true
 		case file == "":
 			p.countKept(name, keep(name))
-		case md5Hex(file) == current.MD5 || content == current.Content:
+		case textutil.MD5(file) == current.MD5 || content == current.Content:
 			p.Unchanged, p.unchanged = p.Unchanged+1, append(p.unchanged, s.change)
 		default:
 			s.Action = "update"

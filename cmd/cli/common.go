@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/xhit/go-str2duration/v2"
 )
 
 // withCommonBehavior adds the behavior that commands share: days in durations, --yes on destructive
@@ -128,18 +128,10 @@ func splitName(c *Call, arg string) (group, name string, _ error) {
 	return group, name, nil
 }
 
-// leadingDays matches a duration that starts with a number of days.
-var leadingDays = regexp.MustCompile(`^([-+]?)(\d*\.?\d+)d(\d.*)?$`)
-
-// parseDuration parses a Go duration, such as 90m, that may start with a number of 24-hour days,
-// such as 2d or 1d12h.
+// parseDuration parses a Go duration, such as 90m, that may also have 24-hour days and weeks, such
+// as 2d or 1d12h.
 func parseDuration(s string) (time.Duration, error) {
-	if m := leadingDays.FindStringSubmatch(s); m != nil {
-		sign, days, rest := m[1], m[2], m[3]
-		n, _ := strconv.ParseFloat(days, 64) // on overflow, ParseDuration fails below
-		s = sign + formatFloat(n*24) + "h" + rest
-	}
-	d, err := time.ParseDuration(s)
+	d, err := str2duration.ParseDuration(s)
 	if err != nil {
 		return 0, errors.New("expected a duration such as 30s, 90m, 12h or 2d")
 	}

@@ -19,8 +19,8 @@ import (
 func TestDaysInDurations(t *testing.T) {
 	const day = 24 * time.Hour
 	for text, want := range map[string]time.Duration{
-		"2d": 2 * day, "1.5d": 36 * time.Hour, "1d12h30m": day + 750*time.Minute, "-1d1h": -25 * time.Hour, "90m": 90 * time.Minute,
-		"d": 0, "2days": 0, "2d2d": 0, "1d-1h": 0, "999999999d": 0, "2": 0,
+		"2d": 2 * day, "1w": 7 * day, "1.5d": 36 * time.Hour, "1d12h30m": day + 750*time.Minute, "-1d1h": -25 * time.Hour, "90m": 90 * time.Minute,
+		"d": 0, "2days": 0, "1d-1h": 0, "999999999d": 0, "2": 0,
 	} {
 		if got, err := parseDuration(text); got != want || (err != nil) != (want == 0) {
 			t.Errorf("%s is %v, %v", text, got, err)

@@ -15,13 +15,8 @@ import (
 	"github.com/pharos-registry/pharos/service/alarm"
 )
 
-// Completion scripts from earlier releases call "pharos __complete" and treat each line as a
-// candidate. Cobra's scripts also expect descriptions and a directive, so they use a different
-// command name.
-const (
-	plainCompletionCmd     = cobra.ShellCompRequestCmd
-	describedCompletionCmd = "__suggest"
-)
+// suggestCmd is a second name for cobra's completion request. Installed completion scripts call it.
+const suggestCmd = "__suggest"
 
 // bashInitFunc replaces the function in cobra's script that depends on the bash-completion package.
 const bashInitFunc = `
@@ -42,7 +37,7 @@ func completionCommands() []*Command {
 			if err := write(&cobra.Command{Use: "pharos"}, &script); err != nil {
 				return err
 			}
-			return c.Printf("%s%s", strings.ReplaceAll(script.String(), " "+plainCompletionCmd+" ", " "+describedCompletionCmd+" "), end)
+			return c.Printf("%s%s", script.String(), end)
 		}}
 	}
 	return []*Command{
@@ -57,43 +52,23 @@ func completionCommands() []*Command {
 const completionTimeout = 5 * time.Second
 
 func isCompletionRequest(word string) bool {
-	return word == plainCompletionCmd || word == describedCompletionCmd || word == cobra.ShellCompNoDescRequestCmd
+	return word == cobra.ShellCompRequestCmd || word == suggestCmd || word == cobra.ShellCompNoDescRequestCmd
 }
 
 // complete handles a request from a completion script. args holds the request command, followed by
 // the words up to the cursor.
 func complete(ctx context.Context, args []string, p Process, extra []*Command) error {
-	switch args[0] {
-	case plainCompletionCmd:
-		_, err := io.WriteString(p.Stdout, strings.Join(append(completionCandidates(ctx, args[1:], p, extra), ""), "\n"))
-		return err
-	case describedCompletionCmd:
-		return runCompletion(ctx, cobra.ShellCompRequestCmd, args[1:], p, extra)
+	request, words := args[0], args[1:]
+	if request == suggestCmd {
+		request = cobra.ShellCompRequestCmd
 	}
-	return runCompletion(ctx, args[0], args[1:], p, extra)
-}
-
-// completionCandidates returns the completions of the last word.
-func completionCandidates(ctx context.Context, words []string, p Process, extra []*Command) []string {
-	var out strings.Builder
-	p.Stdout = &out
-	if runCompletion(ctx, cobra.ShellCompNoDescRequestCmd, words, p, extra) != nil {
-		return nil
-	}
-	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
-	found := slices.Compact(slices.Sorted(slices.Values(lines[:len(lines)-1]))) // the last line is the directive
-	return slices.DeleteFunc(found, func(s string) bool { return !strings.HasPrefix(s, words[len(words)-1]) })
-}
-
-// runCompletion has cobra handle a completion request.
-func runCompletion(ctx context.Context, request string, words []string, p Process, extra []*Command) error {
 	if len(words) == 0 {
 		return Usagef("missing argument WORD (usage: pharos %s WORD...)", request)
 	}
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
 	t := newCommandTree(p, extra)
-	m := t.locate(words[:len(words)-1], false)
+	m := t.locate(words[:len(words)-1])
 	if m.isGroup() && !m.missingValue { // cobra offers no subcommands after a flag
 		m.rest = m.words
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service/stray"
 	"github.com/pharos-registry/pharos/service/textfile"
 )
@@ -44,7 +45,7 @@ func (m *gitMirror) publishPushed(ctx context.Context, pending []client.Timeline
 		if publishedByMirror { // published by an earlier round that then failed to push
 			base = now.Content
 		}
-		if want == base || want == now.Content || md5Hex(want) == now.MD5 || (publishedByMirror && noteNamesCommit(last[name].Note, b.tip)) {
+		if want == base || want == now.Content || textutil.MD5(want) == now.MD5 || (publishedByMirror && noteNamesCommit(last[name].Note, b.tip)) {
 			continue
 		}
 		changedOnServer := !m.hasContent(&now, base) || (last[name] != nil && !publishedByMirror && !m.keepsSecrets(want))

@@ -13,13 +13,13 @@ func parse(args []string, p Process, extra []*Command) (*Command, *Call, error) 
 		args = args[1:]
 	}
 	t := newCommandTree(p, extra)
-	m := t.locate(args, true)
+	m := t.locate(args)
 	// A command group accepts no arguments, except that "GROUP help WORDS" means "GROUP WORDS --help".
 	for m.isGroup() && len(m.words) > 0 {
 		if m.words[0] != "help" {
 			return nil, nil, m.unknownCommandError(m.words[0])
 		}
-		m = t.locate(slices.Concat(strings.Fields(m.def.Name), m.words[1:], []string{"--help"}), true)
+		m = t.locate(slices.Concat(strings.Fields(m.def.Name), m.words[1:], []string{"--help"}))
 	}
 	t.root().SetArgs(m.cobraArgs())
 	err := t.root().Execute()
@@ -37,79 +37,29 @@ type commandMatch struct {
 
 	rest         []string // arguments after the name, with flags in cobra's syntax
 	words        []string // the positional arguments in rest
-	flagCount    int      // number of flags parsed
-	help         bool     // a help flag was given
 	unknownFlag  bool     // parsing stopped at an unknown flag
 	missingValue bool     // the last flag has no value
 }
 
 func (m *commandMatch) cobraArgs() []string { return append(strings.Fields(m.def.Name), m.rest...) }
 
-// locate returns the match for the longest command name in args. Cobra's own search cannot
-// distinguish a flag value from a command name unless a parent command declares the flag. finished
-// is false during shell completion, when more words may follow.
-func (t commandTree) locate(args []string, finished bool) (best *commandMatch) {
-	longest := -1
+// locate finds the command that args name, and reads the remaining arguments with its flags. Before
+// the name, cobra assumes that a flag has a value, unless a parent command declares it as a boolean.
+func (t commandTree) locate(args []string) *commandMatch {
 	for _, b := range t {
-		name := strings.Fields(b.def.Name)
-		if m := b.matchArgs(name, args); m != nil && len(name) > longest {
-			best, longest = m, len(name)
+		if b.HasSubCommands() {
+			b.bindFlags()
 		}
 	}
-	// A former name wins if it is longer than the best current name. If both have the same length,
-	// selectsFormerName decides.
-	for _, b := range t {
-		name := strings.Fields(b.def.Former)
-		if len(name) == 0 || len(name) < longest {
-			continue
-		}
-		if m := b.matchArgs(name, args); m != nil && (len(name) > longest || m.selectsFormerName(finished)) {
-			return m
-		}
-	}
-	return best
-}
-
-// selectsFormerName reports whether a command line is meant for a renamed command whose former name
-// now belongs to another command. That is so if no help is requested, the renamed command accepts
-// the argument count, and either one of its flags is given or the line is finished and has no
-// unknown flag.
-func (m *commandMatch) selectsFormerName(finished bool) bool {
-	return !m.help && (m.flagCount > 0 || (finished && !m.unknownFlag)) && m.def.accepts(len(m.words))
-}
-
-// matchesWord reports whether arg is the last word of a command name, or an alias of that word.
-func matchesWord(name []string, arg string) bool {
-	return arg == name[len(name)-1] || slices.Contains(aliases[strings.Join(name, " ")], arg)
-}
-
-// matchArgs parses args for b. It returns nil unless the first positional arguments are name.
-func (b *binding) matchArgs(name, args []string) *commandMatch {
-	for i := range name {
-		if !slices.ContainsFunc(args, func(arg string) bool { return matchesWord(name[:i+1], arg) }) {
-			return nil
-		}
-	}
-	b.bindFlags()
-	m := &commandMatch{binding: b}
-	found := 0 // how many words of name have been matched
+	found, args, _ := t.root().Find(args) // cannot fail: cobra accepts any arguments for every command
+	m := &commandMatch{binding: t[slices.IndexFunc(t, func(b *binding) bool { return b.Command == found })]}
+	m.bindFlags()
 	for len(args) > 0 && args[0] != "--" && !m.unknownFlag {
-		switch arg := args[0]; {
-		case len(arg) > 1 && arg[0] == '-':
+		if arg := args[0]; len(arg) > 1 && arg[0] == '-' {
 			args = m.readFlag(args)
-		case found == len(name):
-			m.words = append(m.words, arg)
-			m.rest = append(m.rest, arg)
-			args = args[1:]
-		case matchesWord(name[:found+1], arg):
-			found++
-			args = args[1:]
-		default:
-			return nil
+		} else {
+			m.words, m.rest, args = append(m.words, arg), append(m.rest, arg), args[1:]
 		}
-	}
-	if found < len(name) {
-		return nil
 	}
 	m.rest = append(m.rest, args...)
 	return m
@@ -132,8 +82,6 @@ func (m *commandMatch) readFlag(args []string) []string {
 		m.rest = append(m.rest, "--"[:min(max(len(name), 1), 2)]+arg)
 		return args
 	}
-	m.flagCount++
-	m.help = m.help || f.Name == "help"
 	m.rest = append(m.rest, "--"+f.Name+arg[len(name):])
 	if hasValue || f.NoOptDefVal != "" { // NoOptDefVal marks a flag that needs no value, such as a boolean
 		return args
@@ -149,9 +97,6 @@ func (m *commandMatch) readFlag(args []string) []string {
 func (b *binding) lookup(name string) *pflag.Flag {
 	if len(name) == 1 {
 		return b.Flags().ShorthandLookup(name)
-	}
-	if name == "draft" { // the former name
-		name = "propose"
 	}
 	return b.Flags().Lookup(name)
 }

@@ -39,8 +39,8 @@ func TestSpellingsOf66254ba(t *testing.T) {
 	for line := range strings.Lines(string(table)) {
 		columns := strings.Split(line, "|")
 		name, args := strings.Fields(columns[0]), strings.Fields(columns[1])
-		flags := strings.Fields(shared + columns[2])
-		parsed := strings.Fields(strings.ReplaceAll(shared+columns[2], "draft=", "propose="))
+		flags := strings.Fields(strings.ReplaceAll(shared+columns[2], "draft=", "propose="))
+		parsed := slices.Clone(flags)
 		slices.SortFunc(parsed, func(a, b string) int {
 			return strings.Compare(a[:strings.IndexByte(a, '=')], b[:strings.IndexByte(b, '=')])
 		})
@@ -51,7 +51,7 @@ func TestSpellingsOf66254ba(t *testing.T) {
 				joined = append(joined, dashes+f)
 				apart = append(apart, strings.Split(dashes+strings.TrimSuffix(f, "=true"), "=")...)
 			}
-			for _, line := range [][]string{slices.Concat(name, args, joined), slices.Concat(name, apart, []string{"--"}, args), slices.Concat(apart, name, args)} {
+			for _, line := range [][]string{slices.Concat(name, args, joined), slices.Concat(name, apart, []string{"--"}, args), slices.Concat(joined, name, args)} {
 				if got := describeParse(line...); got != want {
 					t.Errorf("%s\nis   %s\nwant %s", line, got, want)
 				}
@@ -75,10 +75,11 @@ func TestSpellings(t *testing.T) {
 		"config apply d -yes=false":          `config apply ["d"] yes=false`,
 		"config apply d --note -yes":         `config apply ["d"] note=-yes`,
 		"config apply d --note --help":       `config apply ["d"] note=--help`,
-		"-y config --prune apply -f d":       `config apply ["d"] file=d prune=true yes=true`,
+		"config apply -y --prune -f d":       `config apply ["d"] file=d prune=true yes=true`,
+		"--yes config delete a":              "2 unknown flag: --yes",
 		"-n config service list":             `service list [] namespace=config`,
 		"config -n get list":                 `config list [] namespace=get`,
-		"--check migrate":                    `migrate [] check=true`,
+		"migrate --check":                    `migrate [] check=true`,
 		"--check tcp:1 dns set z n A v":      `dns set ["z" "n" "A" "v"] check=tcp:1`,
 		"config help":                        "pharos config set",
 		"config -help":                       "pharos config set",
@@ -96,10 +97,10 @@ func TestSpellings(t *testing.T) {
 		"config set a":                       "2 missing argument FILE (usage: pharos config set NAME FILE)",
 		"config delete":                      "2 missing argument NAME (",
 		"draft submit -f a":                  "2 missing argument NAME (usage: pharos change-request submit NAME [FILE])",
-		"rollout undo config/a --draft":      `rollout rollback ["config/a"] propose=true`,
-		"config rollback a -draft=false":     `config restore ["a"] propose=false`,
+		"rollout undo config/a --propose":    `rollout rollback ["config/a"] propose=true`,
+		"config rollback a -propose=false":   `config restore ["a"] propose=false`,
 		"config delete a --note --draft":     `config delete ["a"] note=--draft`,
-		"config get a --draft":               "2 unknown flag: --draft",
+		"config delete a --draft":            "2 unknown flag: --draft",
 		"cr get a":                           `change-request get ["a"]`,
 		"-n all rollout all service/all":     `rollout promote ["service/all"] namespace=all`,
 		"config get draft":                   `config get ["draft"]`,

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -226,7 +227,7 @@ func startConfigRollout(ctx context.Context, c *Call, name string) error {
 	if text, err = prepareRolloutContent(ctx, c, base, text); err != nil {
 		return err
 	}
-	err = runConfigRolloutStep(ctx, c, &now, md5Hex(text), to, func(opts client.Consent) error {
+	err = runConfigRolloutStep(ctx, c, &now, textutil.MD5(text), to, func(opts client.Consent) error {
 		return guardedRollouts(c).StartConfig(ctx, base, text, to, opts)
 	})
 	if err == nil && c.isOn("dry-run") {
@@ -271,7 +272,7 @@ func replaceRolloutContent(ctx context.Context, c *Call, name string) error {
 	if text, err = prepareRolloutContent(ctx, c, base, text); err != nil {
 		return err
 	}
-	return runConfigRolloutStep(ctx, c, &now, md5Hex(text), to, func(opts client.Consent) error { return guardedRollouts(c).UpdateConfig(ctx, now, text, to, opts) })
+	return runConfigRolloutStep(ctx, c, &now, textutil.MD5(text), to, func(opts client.Consent) error { return guardedRollouts(c).UpdateConfig(ctx, now, text, to, opts) })
 }
 
 func updateConfigRollout(ctx context.Context, c *Call, name string) error {

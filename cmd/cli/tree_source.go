@@ -122,7 +122,7 @@ func checkTreeFile(name, content string) error {
 		if _, err := textfile.Text(name, []byte(content)); err != nil {
 			return err
 		}
-		return textfile.Fault{File: name, Line: 1, Cause: "the file " + textfile.NotUTF8([]byte(content))} // config content is never transcoded
+		return textfile.Fault{File: name, Line: 1, Cause: "the file is UTF-16; save it as UTF-8"} // config content is never transcoded
 	}
 	return checkContent(content)
 }

@@ -39,7 +39,7 @@ func loadCommandTable(t *testing.T) commandTable {
 	table := commandTable{}
 	var add func(words ...string)
 	add = func(words ...string) {
-		for word := range strings.FieldsSeq(dryRun(t, slices.Concat([]string{"__complete", "help"}, words, []string{""})...)) {
+		for _, word := range subcommands(t, words) {
 			if name := append(slices.Clone(words), word); word != "help" {
 				table[strings.Join(name, " ")] = dryRun(t, append([]string{"help"}, name...)...)
 				add(name...)

@@ -30,7 +30,7 @@ func commands() []*cli.Command {
 		},
 		devCommand(),
 		{
-			Name: "settings", Former: "config", Summary: "Print each server setting with its value and source", Local: true, Flags: server, Run: printSettings,
+			Name: "settings", Summary: "Print each server setting with its value and source", Local: true, Flags: server, Run: printSettings,
 			Example: "pharos settings --config conf/application.properties",
 		},
 		{
@@ -63,7 +63,7 @@ func commands() []*cli.Command {
 func maintenanceCommands(server func(*flag.FlagSet)) []*cli.Command {
 	return []*cli.Command{
 		{
-			Name: "storage migrate", Former: "migrate", Summary: "Copy data from embedded storage to the configured MySQL or PostgreSQL database", Local: true, Run: migrate,
+			Name: "storage migrate", Summary: "Copy data from embedded storage to the configured MySQL or PostgreSQL database", Local: true, Run: migrate,
 			Flags: func(f *flag.FlagSet) {
 				server(f)
 				f.Bool("again", false, "copy the data even if it was already migrated")
@@ -71,7 +71,7 @@ func maintenanceCommands(server func(*flag.FlagSet)) []*cli.Command {
 			Example: "pharos storage migrate --data /var/lib/pharos --config conf/application.properties",
 		},
 		{
-			Name: "storage restore", Former: "restore", Args: "BACKUP", Summary: "Restore a backup into the empty storage of a stopped server", Local: true, Run: restore,
+			Name: "storage restore", Args: "BACKUP", Summary: "Restore a backup into the empty storage of a stopped server", Local: true, Run: restore,
 			Flags: func(f *flag.FlagSet) {
 				server(f)
 				cli.AcceptYes(f)

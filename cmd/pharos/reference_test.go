@@ -61,7 +61,7 @@ func readHelp(t *testing.T, words ...string) *commandHelp {
 		t.Errorf("%s has no example", c.path)
 	}
 	c.flags = parseFlags(c.sections["Flags:"])
-	for word := range strings.FieldsSeq(dryRun(t, slices.Concat([]string{"__complete", "help"}, words, []string{""})...)) {
+	for _, word := range subcommands(t, words) {
 		if word != "help" {
 			c.children = append(c.children, readHelp(t, append(slices.Clone(words), word)...))
 		}

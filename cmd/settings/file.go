@@ -12,7 +12,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // propertiesFile holds the properties of one settings file, or of several merged sources.
@@ -171,11 +171,11 @@ func findClusterConf(dirs []string) (found, crOnly string) {
 		if err != nil {
 			continue
 		}
-		text, err := cluster.Text(raw)
-		if err != nil || slices.ContainsFunc(strings.Split(string(text), "\n"), isMember) {
+		text, err := textutil.Decode(raw)
+		if (err != nil && !errors.Is(err, textutil.ErrNotUTF8)) || slices.ContainsFunc(strings.Split(text, "\n"), isMember) {
 			return path, ""
 		}
-		if crOnly == "" && slices.ContainsFunc(splitLines(string(text)), isMember) {
+		if crOnly == "" && slices.ContainsFunc(splitLines(text), isMember) {
 			crOnly = path
 		}
 	}

@@ -3,6 +3,7 @@ package settings_test
 import (
 	"encoding/binary"
 	"errors"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -11,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 func TestMembers(t *testing.T) {
@@ -178,13 +179,12 @@ func TestFileEncodings(t *testing.T) {
 	}
 	const text = "server.port=9001\nnacos.core.auth.enabled=true\npharos.cluster.secret=grün 配置\n"
 	for name, file := range map[string]string{
-		"UTF-8":                         text,
-		"UTF-8 with a byte-order mark":  "\uFEFF" + text,
-		"UTF-16, little-endian":         wide(text, binary.LittleEndian),
-		"UTF-16, big-endian":            wide(text, binary.BigEndian),
-		"one comment in another":        "# gr\xfcn\n" + text,
-		"one value in Latin-1 as well":  text + "pharos.cluster.join=gr\xfcn\n",
-		"Latin-1 alone, in escapes too": "server.port=9001\nnacos.core.auth.enabled=true\npharos.cluster.secret=gr\xfcn \\u914d\\u7f6e\n",
+		"UTF-8":                        text,
+		"UTF-8 with a byte-order mark": "\uFEFF" + text,
+		"UTF-16, little-endian":        wide(text, binary.LittleEndian),
+		"UTF-16, big-endian":           wide(text, binary.BigEndian),
+		"a comment in Latin-1":         "# gr\xfcn\n" + text,
+		"GBK comments":                 "# \xc5\xe4\xd6\xc3\r\n! \xd5\x5c\r\n" + text,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := mustLoad(t, file, nil, nil).Settings
@@ -193,10 +193,26 @@ func TestFileEncodings(t *testing.T) {
 			}
 		})
 	}
-	unmarked := wide(text, binary.LittleEndian)[2:]
-	_, want := cluster.Text([]byte(unmarked))
-	if _, err := load(t, unmarked, nil, nil); err == nil || !errors.Is(err, want) {
-		t.Errorf("UTF-16 that does not say so: %v", err)
+	utf16File := wide(text, binary.LittleEndian)
+	for file, want := range map[string]error{
+		utf16File[2:]:                          textutil.ErrNUL,
+		utf16File[:len(utf16File)-1]:           textutil.ErrDamaged,
+		text + "pharos.cluster.join=gr\xfcn\n": textutil.ErrNotUTF8,
+		text + "a=b\\\n  \xc5\xe4\n":           textutil.ErrNotUTF8,
+	} {
+		if _, err := load(t, file, nil, nil); !errors.Is(err, want) {
+			t.Errorf("%q: %v, want %v", file, err, want)
+		}
+	}
+}
+
+func TestYAMLAllowsGBKOnlyInComments(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "application.yml")
+	for value, want := range map[string]error{"a # \xc5\xe4": nil, "\xc5\xe4": textutil.ErrNotUTF8} {
+		write(t, filepath.Dir(path), filepath.Base(path), "# \xc5\xe4\xd6\xc3\nnacos.core.auth.ldap.basedc: dc="+value+"\n")
+		if _, err := settings.Load([]string{"--config", path}, nil); !errors.Is(err, want) {
+			t.Errorf("%q: %v, want %v", value, err, want)
+		}
 	}
 }
 

@@ -246,12 +246,6 @@ func TestConfigFile(t *testing.T) {
 			t.Error("the server would start without its settings")
 		}
 	})
-	t.Run("Latin-1, as Java took it", func(t *testing.T) {
-		l := mustLoad(t, "nacos.core.auth.ldap.basedc=dc=caf\xe9\n", nil, nil)
-		if l.Settings.Auth.LDAP.BaseDC != "dc=café" {
-			t.Errorf("got %q", l.Settings.Auth.LDAP.BaseDC)
-		}
-	})
 	t.Run("help", func(t *testing.T) {
 		if _, err := settings.Load([]string{"--help"}, nil); !errors.Is(err, flag.ErrHelp) {
 			t.Errorf("got %v", err)

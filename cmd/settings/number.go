@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/docker/go-units"
 )
 
 // number binds an integer within an inclusive range.
@@ -74,8 +76,8 @@ func size(ptr *int64, minValue, maxValue int64) value {
 	return field[int64]{
 		ptr: ptr, allowed: "a size such as 65536, 512KB or 10MB, from " + formatSize(minValue) + " to " + formatSize(maxValue), format: formatSize,
 		parse: func(s string) (int64, error) {
-			n, err := parseSize(s, maxValue)
-			if err != nil || n < minValue {
+			n, err := parseSize(s)
+			if err != nil || n < minValue || n > maxValue {
 				return 0, errInvalidValue
 			}
 			return n, nil
@@ -95,19 +97,12 @@ func sizeInt(ptr *int, minValue, maxValue int64) value {
 }
 
 // parseSize parses a size such as 65536, 512K, 512KB or 512KiB.
-func parseSize(s string, maxValue int64) (int64, error) {
-	s = strings.TrimSuffix(strings.TrimSuffix(strings.ToUpper(s), "B"), "I")
-	unit := int64(1)
-	if s != "" {
-		if i := strings.IndexByte(sizeUnits, s[len(s)-1]); i >= 0 {
-			unit, s = 1<<(10*(i+1)), s[:len(s)-1]
-		}
-	}
-	n, err := strconv.ParseInt(strings.TrimSpace(s), 10, 64)
-	if err != nil || n < 0 || n > maxValue/unit {
+func parseSize(s string) (int64, error) {
+	s = strings.ToLower(strings.Join(strings.Fields(s), " "))
+	if strings.ContainsAny(s, ".e") { // the library would read 65.536 as 65 bytes
 		return 0, errInvalidValue
 	}
-	return n * unit, nil
+	return units.RAMInBytes(strings.TrimSuffix(s, "i"))
 }
 
 func formatSize(n int64) string {

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -8,7 +9,7 @@ import (
 
 	"github.com/magiconair/properties"
 
-	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // maxFileBytes limits the size of a properties file. The file that Nacos ships is about 15 KB.
@@ -31,19 +32,18 @@ func (p property) source() string {
 }
 
 // parseProperties parses the Java properties format and records line numbers. It passes the library
-// one logical line at a time, because the library reports line numbers only in errors. A line that
-// is not valid UTF-8 is read as Latin-1, the format's original encoding.
+// one logical line at a time, because the library reports line numbers only in errors.
+// Comments can have any encoding.
 func parseProperties(raw []byte) ([]property, error) {
-	raw, err := cluster.Text(raw)
-	if err != nil {
+	file, err := textutil.Decode(raw)
+	if err != nil && !errors.Is(err, textutil.ErrNotUTF8) {
 		return nil, err
 	}
-	loader := properties.Loader{DisableExpansion: true}
+	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
 	var all []property
-	for line, text := range logicalLines(string(raw)) {
-		loader.Encoding = properties.UTF8
+	for line, text := range logicalLines(file) {
 		if !utf8.ValidString(text) {
-			loader.Encoding = properties.ISO_8859_1
+			return nil, &textutil.DecodeError{Line: line, Cause: textutil.ErrNotUTF8}
 		}
 		p, err := loader.LoadBytes([]byte(text))
 		if err != nil {

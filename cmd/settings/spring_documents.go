@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // maxYAMLNodes limits the size of a YAML file after its aliases are expanded.
@@ -46,8 +46,8 @@ func parsePropertiesDocuments(raw []byte) (docs [][]property, err error) {
 	if err != nil {
 		return nil, err
 	}
-	text, _ := cluster.Text(raw) // parseProperties has checked the encoding
-	for i, line := range splitLines(string(text)) {
+	text, _ := textutil.Decode(raw) // parseProperties has checked the encoding
+	for i, line := range splitLines(text) {
 		line = strings.TrimRight(line, " \t")
 		if line != "#---" && line != "!---" {
 			continue
@@ -61,14 +61,23 @@ func parsePropertiesDocuments(raw []byte) (docs [][]property, err error) {
 
 // parseYAML converts each YAML document to properties. Values keep their spelling, so that a
 // password such as 007 is not read as a number.
+// Comments can have any encoding.
 func parseYAML(raw []byte) (docs [][]property, err error) {
-	if raw, err = cluster.Text(raw); err != nil {
+	text, err := textutil.Decode(raw)
+	notUTF8 := errors.Is(err, textutil.ErrNotUTF8)
+	if err != nil && !notUTF8 {
 		return nil, err
 	}
-	if docs, err = decodeYAML(normalizeYAMLSpaces(raw)); err == nil {
-		return docs, nil
+	raw = []byte(strings.ToValidUTF8(text, "\ufffd"))
+	if docs, err = decodeYAML(normalizeYAMLSpaces(raw)); err != nil {
+		docs, err = decodeYAML(raw)
 	}
-	return decodeYAML(raw)
+	for _, p := range slices.Concat(docs...) {
+		if notUTF8 && strings.Contains(p.key+p.value, "\ufffd") {
+			return nil, &textutil.DecodeError{Line: p.line, Cause: textutil.ErrNotUTF8}
+		}
+	}
+	return docs, err
 }
 
 // normalizeYAMLSpaces replaces the Unicode spaces before each line's value with ASCII spaces. Text

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,10 +89,10 @@ func New(o Options) (*Membership, error) {
 	if o.Source == nil {
 		o.Source = Static(nil)
 	}
-	o.PingEvery = orDefault(o.PingEvery, DefaultPingEvery)
-	o.PingTimeout = orDefault(o.PingTimeout, DefaultPingTimeout)
-	o.FailLimit = orDefault(o.FailLimit, DefaultFailLimit)
-	o.FirstLoads = orDefault(o.FirstLoads, DefaultFirstLoads)
+	o.PingEvery = cmp.Or(o.PingEvery, DefaultPingEvery)
+	o.PingTimeout = cmp.Or(o.PingTimeout, DefaultPingTimeout)
+	o.FailLimit = cmp.Or(o.FailLimit, DefaultFailLimit)
+	o.FirstLoads = cmp.Or(o.FirstLoads, DefaultFirstLoads)
 	r, err := loadRoster(o.Roster)
 	if err != nil {
 		return nil, err
@@ -108,14 +109,6 @@ func New(o Options) (*Membership, error) {
 	}
 	m.update(func() {})
 	return m, nil
-}
-
-func orDefault[T comparable](v, d T) T {
-	var zero T
-	if v == zero {
-		return d
-	}
-	return v
 }
 
 // View returns the current membership. An operation should call it once, so that it sees a

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // Source provides the configured member list.
@@ -73,10 +76,11 @@ func (f File) Load(context.Context) ([]string, error) {
 	if err := errors.Join(err, r.Close()); err != nil {
 		return nil, err
 	}
-	if b, err = Text(b); err != nil {
+	text, err := textutil.Decode(b)
+	if err != nil && !errors.Is(err, textutil.ErrNotUTF8) { // comments can have any encoding, and ParseList accepts only ASCII addresses
 		return nil, fmt.Errorf("%s: %w", f.Path, err)
 	}
-	list, err := ParseList(string(b), f.Port)
+	list, err := ParseList(text, f.Port)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", f.Path, err)
@@ -125,7 +129,7 @@ func (d DNS) Load(ctx context.Context) ([]string, error) {
 }
 
 // Every implements Source.
-func (d DNS) Every() time.Duration { return orDefault(d.Interval, dnsPollInterval) }
+func (d DNS) Every() time.Duration { return cmp.Or(d.Interval, dnsPollInterval) }
 
 // Decides implements Source. DNS is not authoritative, because it omits a node while that node
 // restarts.

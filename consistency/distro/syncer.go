@@ -1,6 +1,7 @@
 package distro
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -128,9 +129,9 @@ func New(o Options) (*Syncer, error) {
 	if o.Peer == nil || o.Members == nil || o.Store == nil || o.Logger == nil {
 		return nil, errors.New("distro: a required option is missing")
 	}
-	o.Batch = orDefault(o.Batch, DefaultBatch)
-	o.Verify = orDefault(o.Verify, DefaultVerify)
-	o.Lost = orDefault(o.Lost, DefaultLost)
+	o.Batch = cmp.Or(o.Batch, DefaultBatch)
+	o.Verify = cmp.Or(o.Verify, DefaultVerify)
+	o.Lost = cmp.Or(o.Lost, DefaultLost)
 	s := &Syncer{opt: o, records: storeScanner{o.Store}, startedAt: time.Now(), readyCh: make(chan struct{}), links: map[string]*link{}, tombstones: tombstoneSet{byID: map[string]*tombstone{}}}
 	s.clock.node = fnv(o.Peer.Self().ID) & (1<<nodeBits - 1)
 	s.mergeMessage = s.mergeInTwoSteps
@@ -138,13 +139,6 @@ func New(o Options) (*Syncer, error) {
 	s.dumpBuffers.New = func() any { return new(messageWriter) }
 	s.registerHandlers()
 	return s, nil
-}
-
-func orDefault(v, d time.Duration) time.Duration {
-	if v == 0 {
-		return d
-	}
-	return v
 }
 
 // Clock returns the clock that issues revisions for this node's records.

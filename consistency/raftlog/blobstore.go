@@ -8,9 +8,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/pharos-registry/pharos/persistence/atomicfile"
 )
 
 const (
@@ -83,7 +84,7 @@ func (b blobStore) store(logs []*raft.Log) ([]*raft.Log, error) {
 	if !wrote || b.noSync {
 		return out, nil
 	}
-	return out, syncDir(b.dir)
+	return out, atomicfile.SyncDir(b.dir)
 }
 
 func (b blobStore) write(path string, data []byte) error {
@@ -99,17 +100,6 @@ func (b blobStore) write(path string, data []byte) error {
 		err = errors.Join(err, os.Remove(path)) // Free the space, as the disk may be full.
 	}
 	return err
-}
-
-func syncDir(dir string) error {
-	if runtime.GOOS == "windows" { // Windows cannot sync a read-only handle.
-		return nil
-	}
-	d, err := os.Open(dir) //nolint:gosec // the path is inside the log directory
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // sizeOfStub returns the size of the data that a stub stands for. ok is false if l is not a stub.

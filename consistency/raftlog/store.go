@@ -1,6 +1,7 @@
 package raftlog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -154,21 +155,13 @@ func (o *Options) raftConfig() *raft.Config {
 	c.MaxAppendEntries = maxAppendEntries
 	c.NoLegacyTelemetry = true
 	c.ShutdownOnRemove = false // A removed node keeps running, so that it can report its removal.
-	c.SnapshotInterval = orDefault(o.SnapshotEvery, defaultSnapshotInterval)
-	c.SnapshotThreshold = orDefault(o.SnapshotThreshold, defaultSnapshotThreshold)
-	c.TrailingLogs = orDefault(o.TrailingLogs, defaultTrailingLogs)
-	c.CommitTimeout = orDefault(o.CommitTimeout, c.CommitTimeout)
-	t := orDefault(o.ElectionTimeout, defaultElectionTimeout)
+	c.SnapshotInterval = cmp.Or(o.SnapshotEvery, defaultSnapshotInterval)
+	c.SnapshotThreshold = cmp.Or(o.SnapshotThreshold, defaultSnapshotThreshold)
+	c.TrailingLogs = cmp.Or(o.TrailingLogs, defaultTrailingLogs)
+	c.CommitTimeout = cmp.Or(o.CommitTimeout, c.CommitTimeout)
+	t := cmp.Or(o.ElectionTimeout, defaultElectionTimeout)
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = t, t, t/2
 	return c
-}
-
-func orDefault[T comparable](v, d T) T {
-	var zero T
-	if v == zero {
-		return d
-	}
-	return v
 }
 
 // isStateCurrent reports whether every Applier is at least as recent as the latest snapshot, or

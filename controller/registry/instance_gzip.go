@@ -1,7 +1,6 @@
 package registry
 
 import (
-	"strconv"
 	"strings"
 
 	"github.com/pharos-registry/pharos/controller/internal/deflate"
@@ -39,7 +38,7 @@ func (h *instanceHandlers) listResponse(q *middleware.Request, head []byte, list
 // themselves as Java SDKs before 1.1.4.
 func decodesGzip(q *middleware.Request) bool {
 	version, isJava := strings.CutPrefix(q.Header("User-Agent"), "Nacos-Java-Client:v")
-	if !isJava || version != q.Header("Client-Version") || !acceptsGzip(q.Header("Accept-Encoding")) {
+	if !isJava || version != q.Header("Client-Version") || !middleware.AcceptsGzip(q.Header("Accept-Encoding")) {
 		return false
 	}
 	switch version {
@@ -48,20 +47,4 @@ func decodesGzip(q *middleware.Request) bool {
 	default:
 		return false
 	}
-}
-
-// acceptsGzip reports whether an Accept-Encoding header names gzip with a weight above zero.
-func acceptsGzip(header string) bool {
-	for item := range strings.SplitSeq(strings.ToLower(header), ",") {
-		coding, param, hasParam := strings.Cut(item, ";")
-		if strings.TrimSpace(coding) != "gzip" {
-			continue
-		}
-		if !hasParam {
-			return true
-		}
-		weight, err := strconv.ParseFloat(strings.TrimPrefix(strings.TrimSpace(param), "q="), 64)
-		return err == nil && weight > 0
-	}
-	return false
 }

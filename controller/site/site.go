@@ -19,6 +19,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/pharos-registry/pharos/middleware"
 )
 
 // Site serves a front end from memory. Asset URLs contain a digest of all files, so they change
@@ -198,7 +200,7 @@ func (f *file) send(w http.ResponseWriter, r *http.Request) {
 	}
 	h.Set("Vary", "Accept-Encoding")
 	body := f.raw
-	if f.etag != "" && len(f.raw) > minCompressBytes && acceptsGzip(r.Header.Get("Accept-Encoding")) {
+	if f.etag != "" && len(f.raw) > minCompressBytes && middleware.AcceptsGzip(r.Header.Get("Accept-Encoding")) {
 		f.once.Do(f.compress)
 		if len(f.gzipped) < len(f.raw) {
 			body = f.gzipped
@@ -232,17 +234,6 @@ func matchesETag(header, etag string) bool {
 	for part := range strings.SplitSeq(header, ",") {
 		if strings.TrimPrefix(strings.TrimSpace(part), "W/") == etag {
 			return true
-		}
-	}
-	return false
-}
-
-// acceptsGzip reports whether an Accept-Encoding header allows gzip.
-func acceptsGzip(header string) bool {
-	for part := range strings.SplitSeq(header, ",") {
-		name, q, _ := strings.Cut(strings.TrimSpace(part), ";")
-		if name == "gzip" {
-			return strings.ReplaceAll(q, " ", "") != "q=0"
 		}
 	}
 	return false

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 )
 
 // Write atomically replaces the file at path with content. Only the owner can read the new file.
@@ -29,15 +30,20 @@ func WriteIf(path string, content []byte, prepare func(candidate string) error) 
 		err = os.Rename(f.Name(), path)
 	}
 	if err == nil {
-		SyncDir(dir)
+		_ = SyncDir(dir) // the file is already replaced
 	}
 	return err
 }
 
-// SyncDir makes a directory's entries durable, on systems that support it. It ignores errors.
-func SyncDir(dir string) {
-	if d, err := os.Open(dir); err == nil { //nolint:gosec // the caller has just written there
-		_ = d.Sync()
-		_ = d.Close()
+// SyncDir makes a directory's entries durable. It does nothing on Windows, and fails on some network
+// file systems.
+func SyncDir(dir string) error {
+	if runtime.GOOS == "windows" { // Windows cannot sync a read-only handle
+		return nil
 	}
+	d, err := os.Open(dir) //nolint:gosec // the caller has just written there
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
 }

@@ -85,7 +85,7 @@ func (f *File) Rewrite(records iter.Seq2[string, []byte]) error {
 	}
 	f.file, f.size = file, int64(len(head))+size
 	f.liveSize = f.size
-	atomicfile.SyncDir(filepath.Dir(f.path))
+	_ = atomicfile.SyncDir(filepath.Dir(f.path))
 	return nil
 }
 

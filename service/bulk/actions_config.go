@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -136,7 +137,7 @@ func (r *restoreConfig) plan(p *planner) Item {
 		it.Effect = Update
 	}
 	if p.actor.Viewer.Sees(config.Resource(k)) {
-		it.After = configState{r.previous.MD5, deref(r.previous.Type), r.size}
+		it.After = configState{r.previous.MD5, textutil.Deref(r.previous.Type), r.size}
 	}
 	if p.config.MD5(k, "") != r.expectedMD5 {
 		it.Warnings = append(it.Warnings, newWarning("changed")) // the action will fail with a conflict, because later changes are never overwritten
@@ -253,11 +254,4 @@ func (c *copyConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, e
 		return nil, errStale()
 	}
 	return s.replaceConfig(ctx, config.Copied(r, c.to, actor.By), c.expectedMD5)
-}
-
-func deref(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }

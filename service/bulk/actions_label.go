@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -123,7 +124,7 @@ func (r *relabelConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act
 	switch {
 	case err != nil:
 		return nil, err
-	case row == nil || row.MD5 != r.md5 || !r.before.equal(newConfigMetadata(deref(row.Type), row.AppName, deref(row.Desc), deref(row.Tags))):
+	case row == nil || row.MD5 != r.md5 || !r.before.equal(newConfigMetadata(textutil.Deref(row.Type), row.AppName, textutil.Deref(row.Desc), textutil.Deref(row.Tags))):
 		return nil, errStale()
 	}
 	tags := strings.Join(r.after.Tags, ",")

@@ -170,5 +170,3 @@ func excerptBounds(text string, from, to int) (left, right int) {
 	}
 	return left, right
 }
-
-func lineAt(text string, at int) int { return 1 + strings.Count(text[:at], "\n") }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/bulk"
 	"github.com/pharos-registry/pharos/service/config"
@@ -165,7 +166,7 @@ func (s *search) searchConfig(k config.Key, gray, content string) {
 	m := &Match{Copy: Copy{service.NamespaceID(k.Tenant), k.Group, k.DataID, gray, config.Digest(content)}, Locked: s.lockReason(s.actor, k, content)}
 	for _, h := range hits {
 		s.Secret = s.Secret || (s.query.Value != "" && overlaps(secrets, h.From, h.To))
-		hit := Hit{Line: lineAt(text, h.From), Path: h.Path, Snippet: excerpt(text, h.From, h.To, secrets), Fixed: h.Fixed, maskedSnippet: excerpt(text, h.From, h.To, secretsAndValue)}
+		hit := Hit{Line: textutil.LineAt(text, h.From), Path: h.Path, Snippet: excerpt(text, h.From, h.To, secrets), Fixed: h.Fixed, maskedSnippet: excerpt(text, h.From, h.To, secretsAndValue)}
 		if s.query.Match != keypaths.MatchValue && s.query.Value != "" {
 			hit.Parts = excerptParts(text, h.From, h.To, secrets)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/bulk"
@@ -208,7 +209,7 @@ func (s *Service) addLines(c *Change, q keypaths.Query, secret bool) {
 		hiddenAfter = concatSorted(hiddenAfter, append(newSpans, valueSpans(c.typ, c.DataID, c.after, q)...))
 	}
 	for _, e := range c.edits {
-		c.Lines = append(c.Lines, Line{lineAt(c.before, e.From), excerpt(c.before, e.From, e.To, hiddenBefore), excerpt(c.after, e.NewFrom, e.NewTo, hiddenAfter)})
+		c.Lines = append(c.Lines, Line{textutil.LineAt(c.before, e.From), excerpt(c.before, e.From, e.To, hiddenBefore), excerpt(c.after, e.NewFrom, e.NewTo, hiddenAfter)})
 	}
 }
 

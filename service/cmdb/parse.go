@@ -1,14 +1,13 @@
 package cmdb
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
-	"unicode/utf8"
 	"unique"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -26,17 +25,17 @@ type Table map[string]map[string]string
 // Any other input has one address with its labels per line. A line that starts with # is a comment:
 //
 //	10.0.0.1 = zone=a, rack=7
-func Parse(text []byte) (Table, error) {
-	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))
-	switch {
-	case len(text) > MaxSize:
+func Parse(file []byte) (Table, error) {
+	if len(file) > MaxSize {
 		return nil, fmt.Errorf("labels: content is limited to %d bytes", MaxSize)
-	case !utf8.Valid(text):
-		return nil, errors.New("labels: content is not valid UTF-8")
-	case bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
-		return parseJSON(text)
+	}
+	switch text, err := textutil.Decode(file); {
+	case err != nil:
+		return nil, fmt.Errorf("labels: %w", err)
+	case strings.HasPrefix(strings.TrimSpace(text), "{"):
+		return parseJSON([]byte(text))
 	default:
-		return parseLines(string(text))
+		return parseLines(text)
 	}
 }
 

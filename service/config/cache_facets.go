@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/google/btree"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // Column is a config attribute whose values are counted as facets.
@@ -113,7 +115,7 @@ func (f *facets) ranked() tree[facetCount] {
 // Frequent calls yield with each value of a column and its config count, most frequent first, until
 // yield returns false. A nil tenant means all namespaces. yield runs with the index locked.
 func (c *Cache) Frequent(tenant *string, column Column, yield func(value string, configs int) bool) {
-	first := facetCount{facet{deref(tenant), "", column, tenant == nil}, math.MaxInt}
+	first := facetCount{facet{textutil.Deref(tenant), "", column, tenant == nil}, math.MaxInt}
 	c.index.mu.Lock()
 	defer c.index.mu.Unlock()
 	c.index.facets.ranked().AscendGreaterOrEqual(first, func(r facetCount) bool {

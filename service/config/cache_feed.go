@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 var errChanging = errors.New("the config kept changing while it was being read")
@@ -22,7 +23,7 @@ func (s *Service) handleEvent(e *persistence.Event) {
 	case persistence.ConfigChanged:
 		s.replaceItem(e)
 	case persistence.MainChanged:
-		if c := s.copyFromRow(e.Main, deref(e.Main.Tags)); c != nil {
+		if c := s.copyFromRow(e.Main, textutil.Deref(e.Main.Tags)); c != nil {
 			s.cache.setMainVersion(e.Key, c)
 		}
 	case persistence.MetadataChanged:
@@ -59,7 +60,7 @@ func (s *Service) replaceItem(e *persistence.Event) {
 // Item keeps the main version of old, the cached Item.
 func (s *Service) itemFromRows(row *Row, grays []persistence.Gray, old *Item) (it *Item) {
 	if row != nil {
-		formal := s.copyFromRow(row, deref(row.Tags))
+		formal := s.copyFromRow(row, textutil.Deref(row.Tags))
 		if formal == nil {
 			if old == nil || old.Formal == nil {
 				return old

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -102,7 +103,7 @@ func withoutUnseen(k Key, it *Item, seen map[versionRef]bool) *Item {
 
 // loadMainVersion caches the metadata of a main version. Load describes before and seen.
 func (s *Service) loadMainVersion(ctx context.Context, r *Row, before map[Key]*Item, seen map[versionRef]bool) error {
-	c, err := s.copyFromSummary(ctx, r, deref(r.Tags))
+	c, err := s.copyFromSummary(ctx, r, textutil.Deref(r.Tags))
 	if err != nil {
 		return err
 	}
@@ -135,7 +136,7 @@ func (s *Service) loadMainVersion(ctx context.Context, r *Row, before map[Key]*I
 // unreadable.
 func (s *Service) copyFromSummary(ctx context.Context, r *persistence.ConfigInfo, tags string) (*Copy, error) {
 	if r.MD5 != "" && r.DataID != switchDataID {
-		c := newCopyWithoutContent(r.Size, r.MD5, r.EncryptedDataKey, deref(r.Type), "", r.Modified)
+		c := newCopyWithoutContent(r.Size, r.MD5, r.EncryptedDataKey, textutil.Deref(r.Type), "", r.Modified)
 		c.About = aboutOf(r, tags)
 		return c, nil
 	}
@@ -261,7 +262,7 @@ func (s *Service) copyFromRow(r *persistence.ConfigInfo, tags string) *Copy {
 	if md5 == "" {
 		md5 = Digest(r.Content)
 	}
-	c := s.newCopy(&r.ConfigKey, r.Content, md5, r.EncryptedDataKey, deref(r.Type), "", r.Modified)
+	c := s.newCopy(&r.ConfigKey, r.Content, md5, r.EncryptedDataKey, textutil.Deref(r.Type), "", r.Modified)
 	c.About = aboutOf(r, tags)
 	return c
 }

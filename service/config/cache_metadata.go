@@ -7,6 +7,7 @@ import (
 	"unique"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // About is the metadata of a config that lists display and searches filter on. It is immutable.
@@ -28,7 +29,7 @@ func intern(s string) string {
 }
 
 func aboutOf(r *persistence.ConfigInfo, tags string) *About {
-	return &About{ID: r.ID, AppName: intern(r.AppName), User: intern(deref(r.SrcUser)), Desc: strings.Clone(deref(r.Desc)), Tags: intern(tags), Typed: r.Type != nil}
+	return &About{ID: r.ID, AppName: intern(r.AppName), User: intern(textutil.Deref(r.SrcUser)), Desc: strings.Clone(textutil.Deref(r.Desc)), Tags: intern(tags), Typed: r.Type != nil}
 }
 
 // equal reports whether a and b hold the same metadata. Either may be nil.

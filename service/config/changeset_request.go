@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/keypaths"
 )
@@ -81,7 +82,7 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*A
 			return nil, service.Wrap(service.CodeOf(err), err, fmt.Sprintf("%s/%s: %s; nothing was written", s.Group, s.DataID, service.Text(err)))
 		}
 		if !s.Remove && !c.Unchecked && len(faults) < maxContentErrors {
-			faults = append(faults, a.s.fileErrors(c.key(s), cmp.Or(s.Type, deref(cmp.Or(current, &Row{}).Type)), file, s.Content)...)
+			faults = append(faults, a.s.fileErrors(c.key(s), cmp.Or(s.Type, textutil.Deref(cmp.Or(current, &Row{}).Type)), file, s.Content)...)
 		}
 	}
 	if c.Resolver != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -60,7 +61,7 @@ const (
 // checkGray validates the name and rule of a canary version. Clients recognize beta and tag
 // versions by name, so they must be named "beta" and "tag_" plus the tag.
 func checkGray(name string, r GrayRule) error {
-	if name == "" || !isValidName(name) || utf16Length(name) > maxGrayNameLength {
+	if name == "" || !isValidName(name) || textutil.UTF16Length(name) > maxGrayNameLength {
 		return badParamf("invalid grayName: must consist of 1 to %d letters, digits, underscores, hyphens, dots or colons", maxGrayNameLength)
 	}
 	if len(r.Expr)+len(r.Version) > maxGrayRuleBytes {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/keypaths"
 )
@@ -45,7 +46,7 @@ func (s *Service) computeBase(ctx context.Context, g *GrayRow, formal *Row) (Bas
 	if err != nil {
 		return Base{}, err
 	}
-	format := keypaths.Format(deref(formal.Type), g.DataID)
+	format := keypaths.Format(textutil.Deref(formal.Type), g.DataID)
 	since, complete := rowsSince(g, p.Items)
 	// first is the first write to the main version after the rollout started, or -1.
 	first := slices.IndexFunc(since, func(h HistoryRow) bool { return h.PublishType != "gray" })

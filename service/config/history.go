@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
@@ -122,7 +123,7 @@ func nextVersion(ctx context.Context, db *persistence.DB, h *HistoryRow) (*After
 
 func currentVersion(ctx context.Context, s *Service, h *HistoryRow) (*After, error) {
 	if h.PublishType == "gray" {
-		g, err := s.Gray(ctx, h.ConfigKey, deref(h.GrayName))
+		g, err := s.Gray(ctx, h.ConfigKey, textutil.Deref(h.GrayName))
 		if err != nil || g == nil {
 			return nil, err
 		}

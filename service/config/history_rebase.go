@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service/internal/merge"
 	"github.com/pharos-registry/pharos/service/keypaths"
 )
@@ -36,7 +37,7 @@ func (s *Service) rebasedContent(ctx context.Context, undone *HistoryRow, canary
 		}
 		base = stateOfRow(h).content
 	}
-	kind := deref(main.configType)
+	kind := textutil.Deref(main.configType)
 	if RolloutIncludes(keypaths.Format(kind, k.DataID), base.Text, main.content.Text, canary.Text) {
 		return canary, nil
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -87,7 +88,7 @@ func (i *extInfo) approval() (draft, approver string) {
 }
 
 // SchemaOf returns the schema recorded in a history row, or "".
-func SchemaOf(h *HistoryRow) string { return deref(parseExtInfo(h.ExtInfo).Schema) }
+func SchemaOf(h *HistoryRow) string { return textutil.Deref(parseExtInfo(h.ExtInfo).Schema) }
 
 // releaseName returns the version name that the console shows for a history row.
 func releaseName(nid int64) string { return "h" + strconv.FormatInt(nid, 10) }
@@ -97,7 +98,7 @@ func ReleaseOf(h *HistoryRow) Release {
 	n := parseExtInfo(h.ExtInfo)
 	r := Release{
 		NID: strconv.FormatInt(h.NID, 10), Version: releaseName(h.NID), Namespace: service.NamespaceID(h.Tenant), Group: h.Group, DataID: h.DataID,
-		User: deref(h.SrcUser), Address: deref(h.SrcIP), AppName: h.AppName, At: h.Modified.UnixMilli(), Type: deref(n.Type), Gray: cmp.Or(deref(h.GrayName), n.Gray),
+		User: textutil.Deref(h.SrcUser), Address: textutil.Deref(h.SrcIP), AppName: h.AppName, At: h.Modified.UnixMilli(), Type: textutil.Deref(n.Type), Gray: cmp.Or(textutil.Deref(h.GrayName), n.Gray),
 		Note: cmp.Or(n.Note, n.Message),
 	}
 	r.Draft, r.Approver = n.approval()

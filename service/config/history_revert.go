@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/internal/merge"
 )
@@ -97,7 +98,7 @@ func (s *versionState) attributes() []**string {
 }
 
 func sameAttribute(a, b *string) bool {
-	return strings.TrimSpace(deref(a)) == strings.TrimSpace(deref(b)) // the history stores trimmed values
+	return strings.TrimSpace(textutil.Deref(a)) == strings.TrimSpace(textutil.Deref(b)) // the history stores trimmed values
 }
 
 func (s *versionState) equal(o *versionState) bool {
@@ -144,7 +145,7 @@ func (s *Service) plannedState(ctx context.Context, t versionRef) (*versionState
 		return s.storedState(ctx, t)
 	case persistence.PublishConfig:
 		return &versionState{
-			content: merge.Content{Text: o.Content, DataKey: o.EncryptedDataKey}, md5: o.MD5, app: deref(o.AppName),
+			content: merge.Content{Text: o.Content, DataKey: o.EncryptedDataKey}, md5: o.MD5, app: textutil.Deref(o.AppName),
 			hasAttributes: !o.Keep, configType: o.Type, tags: o.Tags, desc: o.Desc, use: o.Use, effect: o.Effect, schema: o.Schema,
 		}, nil
 	case persistence.PublishGray:
@@ -268,7 +269,7 @@ func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, curr
 		}
 		next.rule = before.rule
 	}
-	kind := deref(next.configType)
+	kind := textutil.Deref(next.configType)
 	if c := s.Copy(t.key, t.gray); c != nil && t.gray != "" {
 		kind = c.Type
 	}
@@ -314,7 +315,7 @@ func (s *Service) publishState(ctx context.Context, t versionRef, current, next 
 	}
 	if next.hasAttributes {
 		p.Type = next.configType
-		p.Tags = new(deref(next.tags))
+		p.Tags = new(textutil.Deref(next.tags))
 		p.Desc = next.desc
 		p.Use = next.use
 		p.Effect = next.effect

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service/internal/merge"
 	"github.com/pharos-registry/pharos/service/keypaths"
 )
@@ -37,7 +38,7 @@ func (s *Service) ChangedNoValue(ctx context.Context, nid int64) bool {
 	t := versionRef{h.ConfigKey, ReleaseOf(h).Gray}
 	row := stateOfRow(h) // the new state for a creation, and otherwise the replaced state
 	op := strings.TrimSpace(h.Op)
-	kind := deref(row.configType)
+	kind := textutil.Deref(row.configType)
 	if c := s.Copy(t.key, ""); kind == "" && c != nil {
 		kind = c.Type
 	}

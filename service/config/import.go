@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -114,7 +115,7 @@ func (a *archive) check(ctx context.Context, tenant string, opts *Importing) err
 func Copied(r *Row, k Key, author Author) Publish {
 	return Publish{
 		Key: k, Content: r.Content, EncryptedKey: r.EncryptedDataKey, AppName: &r.AppName, Type: r.Type, ExactType: true,
-		Desc: r.Desc, Tags: new(deref(r.Tags)), Use: r.Use, Effect: r.Effect, Schema: r.Schema, Whole: true, By: author,
+		Desc: r.Desc, Tags: new(textutil.Deref(r.Tags)), Use: r.Use, Effect: r.Effect, Schema: r.Schema, Whole: true, By: author,
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/stray"
 )
@@ -76,7 +77,7 @@ func (c *archivedConfig) configType() string {
 // their values in an existing config.
 func (c *archivedConfig) toPublish(k Key, content string, author Author) *Publish {
 	p := &Publish{
-		Key: k, Content: content, EncryptedKey: deref(c.meta.Key), NewType: c.configType(), By: author,
+		Key: k, Content: content, EncryptedKey: textutil.Deref(c.meta.Key), NewType: c.configType(), By: author,
 		AppName: c.meta.AppName, Desc: c.meta.Desc, Tags: c.meta.Tags, Use: c.meta.Use, Effect: c.meta.Effect, Schema: c.meta.Schema,
 	}
 	if c.meta.Type != nil {
@@ -303,7 +304,7 @@ func (a *archive) forEachConfig(ctx context.Context, fn func(m *archivedConfig, 
 			a.unrecognized = append(a.unrecognized, m.group+"/"+m.dataID+": empty")
 			continue
 		}
-		if n := int64(len(content)); err == nil && n > a.maxChars && int64(utf16Length(content)) > a.maxChars {
+		if n := int64(len(content)); err == nil && n > a.maxChars && int64(textutil.UTF16Length(content)) > a.maxChars {
 			err = archiveErrorf("%s exceeds the config size limit of %d characters; reduce its size or raise the maxContent setting", shortName(m.file.Name), a.maxChars)
 		}
 		if err = firstError(err, ctx.Err()); err == nil {

@@ -301,8 +301,8 @@ func TestImportRepackedArchives(t *testing.T) {
 		"marks":                {entries: []entry{{"g/a.yaml", "\ufeffa: 1"}, {".metadata.yml", "\ufeff" + meta}}},
 		"UTF-16":               {entries: []entry{{"g/a.yaml", utf16}, {".metadata.yml", meta}}},
 		"first format, edited": {entries: []entry{{"g/a.yaml", "a: 1"}, {".meta.yml", "\ufeffg.a~yaml.app=shop\r\n \r\n\r\n"}}},
-		"GBK":                  {entries: []entry{{"g/a.yaml", "\xc5\xe4\xd6\xc3: 1"}}, refused: "g/a.yaml is not UTF-8 (it appears to be GBK"},
-		"Windows-1252":         {entries: []entry{{"g/a.yaml", "caf\xe9: 1"}}, refused: "Windows-1252"},
+		"GBK":                  {entries: []entry{{"g/a.yaml", "\xc5\xe4\xd6\xc3: 1"}}, refused: "g/a.yaml is not UTF-8; save it as UTF-8"},
+		"Windows-1252":         {entries: []entry{{"g/a.yaml", "caf\xe9: 1"}}, refused: "is not UTF-8"},
 		"UTF-16, no mark":      {entries: []entry{{"g/a.yaml", utf16[2:]}}, refused: "is UTF-16"},
 		"too long":             {entries: []entry{{"g/b", "b"}, {"g/a.yaml", strings.Repeat("x", 100_000)}}, refused: "maxContent"},
 	} {

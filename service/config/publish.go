@@ -3,13 +3,12 @@ package config
 import (
 	"cmp"
 	"context"
-	"crypto/md5" //nolint:gosec // the digest that configs have on the wire
-	"encoding/hex"
 	"errors"
 	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -130,16 +129,7 @@ func (s *Service) CheckNamed(k Key, content string) error {
 }
 
 // Digest returns the hex MD5 of s, which clients use to identify a config version.
-func Digest(s string) string {
-	h := md5.New()       //nolint:gosec // the Nacos protocol requires MD5
-	var piece [1024]byte // a stack buffer avoids copying all of s to the heap
-	for s != "" {
-		n := copy(piece[:], s)
-		_, _ = h.Write(piece[:n]) // never fails
-		s = s[n:]
-	}
-	return hex.EncodeToString(h.Sum(piece[:0]))
-}
+func Digest(s string) string { return textutil.MD5(s) }
 
 // expectsContent reports whether the MD5 of a compare-and-set requires an existing config. Clients
 // send zeros, or the MD5 of the empty string, to create a config. Canary versions skip this check,

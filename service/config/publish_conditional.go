@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -51,7 +52,7 @@ func (s *Service) Overtaken(ctx context.Context, k Key, gray string) error {
 		case g == nil:
 			return &OvertakenError{Present{Gray: gray}}
 		}
-		return &OvertakenError{Present{Exists: true, Gray: gray, MD5: g.MD5, Content: g.Content, User: deref(g.SrcUser), Modified: g.Modified.UnixMilli()}}
+		return &OvertakenError{Present{Exists: true, Gray: gray, MD5: g.MD5, Content: g.Content, User: textutil.Deref(g.SrcUser), Modified: g.Modified.UnixMilli()}}
 	}
 	r, err := s.Detail(ctx, k)
 	switch {
@@ -60,7 +61,7 @@ func (s *Service) Overtaken(ctx context.Context, k Key, gray string) error {
 	case r == nil:
 		return &OvertakenError{}
 	}
-	now := Present{Exists: true, MD5: r.MD5, Content: r.Content, Type: deref(r.Type), User: deref(r.SrcUser), Modified: r.Modified.UnixMilli()}
+	now := Present{Exists: true, MD5: r.MD5, Content: r.Content, Type: textutil.Deref(r.Type), User: textutil.Deref(r.SrcUser), Modified: r.Modified.UnixMilli()}
 	if now.Version, err = s.NewestRelease(ctx, k); err != nil {
 		return err
 	}

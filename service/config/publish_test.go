@@ -287,7 +287,7 @@ func TestPublishRetainsOmittedMetadata(t *testing.T) {
 
 func TestPublishRejectsNonUTF8(t *testing.T) {
 	s := newService(t)
-	for content, want := range map[string]string{"\xc5\xe4\xd6\xc3": "GBK", "caf\xe9": "Windows-1252", "\xff\xfea\x00": "UTF-16", "a\x00b\x00c\x00": "UTF-16"} {
+	for content, want := range map[string]string{"\xc5\xe4\xd6\xc3": "not UTF-8", "caf\xe9": "not UTF-8", "\xff\xfea\x00": "not UTF-8", "a\x00b\x00c\x00": "UTF-16"} {
 		if err := s.Publish(t.Context(), config.Publish{Key: app, Content: content}); !service.Is(err, service.BadParam) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", content, err, want)
 		}

@@ -6,6 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -70,18 +71,6 @@ func isValidName(s string) bool {
 
 func isBlank(s string) bool { return strings.TrimSpace(s) == "" }
 
-// utf16Length returns the length of s in UTF-16 code units, like Java's String.length.
-func utf16Length(s string) int {
-	n := 0
-	for _, r := range s {
-		n++
-		if r > 0xffff {
-			n++
-		}
-	}
-	return n
-}
-
 func badParamf(format string, args ...any) error {
 	return service.Errorf(service.BadParam, format, args...)
 }
@@ -91,7 +80,7 @@ func CheckKey(k Key) error {
 	switch {
 	case !isValidName(k.Tenant):
 		return badParamf("invalid tenant")
-	case len(k.Tenant) > maxTenantLength && utf16Length(k.Tenant) > maxTenantLength:
+	case len(k.Tenant) > maxTenantLength && textutil.UTF16Length(k.Tenant) > maxTenantLength:
 		return badParamf("too long tenant, over %d", maxTenantLength)
 	case isBlank(k.DataID) || !isValidName(strings.TrimSpace(k.DataID)):
 		return badParamf("invalid dataId : %s", k.DataID)
@@ -122,7 +111,7 @@ func CheckTag(tag string) error {
 		return nil
 	case !isValidName(strings.TrimSpace(tag)):
 		return badParamf("invalid tag : %s", tag)
-	case utf16Length(tag) > maxTagLength:
+	case textutil.UTF16Length(tag) > maxTagLength:
 		return badParamf("too long tag, over %d", maxTagLength)
 	}
 	return nil
@@ -132,11 +121,11 @@ func checkContent(s string, limit int64) error {
 	switch {
 	case isBlank(s):
 		return badParamf("content is blank : %s", s)
-	case int64(len(s)) > limit && int64(utf16Length(s)) > limit:
+	case int64(len(s)) > limit && int64(textutil.UTF16Length(s)) > limit:
 		return badParamf("invalid content, over %d", limit)
 	}
-	if reason := encodingProblem(s); reason != "" {
-		return badParamf("the content %s", reason)
+	if err := checkEncoding(s); err != nil {
+		return badParamf("the content %v", err)
 	}
 	return nil
 }
@@ -166,7 +155,7 @@ func (p *Publish) CheckAbout() error {
 			return badParamf("too much config_tags, over %d", maxTags)
 		}
 		for _, t := range tags {
-			if utf16Length(t) > maxConfigTagLength {
+			if textutil.UTF16Length(t) > maxConfigTagLength {
 				return badParamf("too long tag, over %d", maxConfigTagLength)
 			}
 		}
@@ -185,10 +174,10 @@ func (p *Publish) CheckAbout() error {
 	} {
 		switch {
 		case f.value == nil:
-		case len(*f.value) > f.limit && utf16Length(*f.value) > f.limit:
+		case len(*f.value) > f.limit && textutil.UTF16Length(*f.value) > f.limit:
 			return badParamf("too long %s, over %d", f.name, f.limit)
 		case !utf8.ValidString(*f.value):
-			return badParamf("%s %s", f.name, encodingProblem(*f.value))
+			return badParamf("%s %v", f.name, textutil.ErrNotUTF8)
 		}
 	}
 	return nil

@@ -154,10 +154,3 @@ func newCopyWithoutContent(size int, md5, key, typ, gray string, at time.Time) *
 		Size: size, MD5: strings.Clone(md5), EncryptedKey: strings.Clone(key), Type: intern(typ), Modified: at.UnixMilli(), Gray: intern(gray),
 	}
 }
-
-func deref(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
-}

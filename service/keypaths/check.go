@@ -12,6 +12,7 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service/internal/properties"
 	"github.com/pharos-registry/pharos/service/textfile"
 )
@@ -51,7 +52,7 @@ func Warnings(kind, name, text string) []Fault {
 		bare := textfile.BlankJSONComments(text)
 		for i := range len(text) {
 			if bare[i] != text[i] {
-				return []Fault{{lineAt(text, i), "standard JSON has no comments, so some clients cannot read this config"}}
+				return []Fault{{textutil.LineAt(text, i), "standard JSON has no comments, so some clients cannot read this config"}}
 			}
 		}
 	case "properties":
@@ -88,13 +89,9 @@ func checkerFor(kind, name string) func(string) *Fault {
 	}[kind]
 }
 
-func lineAt(text string, offset int) int {
-	return 1 + strings.Count(text[:min(max(offset, 0), len(text))], "\n")
-}
-
 func findConflictMarker(text string) *Fault {
 	if i := strings.Index("\n"+text, "\n<<<<<<< "); i >= 0 && strings.Contains(text[i:], "\n>>>>>>> ") {
-		return &Fault{lineAt(text, i), "unresolved merge conflict marker"}
+		return &Fault{textutil.LineAt(text, i), "unresolved merge conflict marker"}
 	}
 	return nil
 }
@@ -102,7 +99,7 @@ func findConflictMarker(text string) *Fault {
 func checkJSON(text string) *Fault {
 	text = textfile.BlankJSONComments(text)
 	if e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), new(json.RawMessage))); ok {
-		return &Fault{lineAt(strings.TrimRight(text, " \t\r\n"), int(e.Offset)-1), "invalid JSON: " + e.Error()}
+		return &Fault{textutil.LineAt(strings.TrimRight(text, " \t\r\n"), int(e.Offset)-1), "invalid JSON: " + e.Error()}
 	}
 	return nil
 }
@@ -146,7 +143,7 @@ func findDuplicateKey(n *yaml.Node) *Fault {
 // rejects.
 func checkProperties(text string) *Fault {
 	if at := properties.InvalidEscape(text); at >= 0 {
-		return &Fault{lineAt(text, at), `invalid properties: \u needs four hex digits; write a backslash as \\`}
+		return &Fault{textutil.LineAt(text, at), `invalid properties: \u needs four hex digits; write a backslash as \\`}
 	}
 	return nil
 }
@@ -179,7 +176,7 @@ func scanTOML(text string) (count int, _ *Fault) {
 	}
 	if e, ok := errors.AsType[*unstable.ParserError](p.Error()); ok {
 		// Highlight is a slice of the input, so its capacity gives its offset.
-		return count, &Fault{lineAt(text, cap(p.Data())-cap(e.Highlight)), "invalid TOML: " + e.Message}
+		return count, &Fault{textutil.LineAt(text, cap(p.Data())-cap(e.Highlight)), "invalid TOML: " + e.Message}
 	}
 	return count, nil
 }

@@ -1,6 +1,10 @@
 package keypaths
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
+)
 
 // findMisplacedTab finds a tab that YAML allows but SnakeYAML, Spring's parser, rejects. SnakeYAML
 // accepts tabs only in comments, inside scalars, and at the end of an unquoted scalar.
@@ -29,7 +33,7 @@ func findMisplacedTab(text string) *Fault {
 	if s.tabOffset < 0 {
 		return nil
 	}
-	return &Fault{lineAt(text, s.tabOffset), "invalid YAML: Spring cannot read a tab here; replace it with a space"}
+	return &Fault{textutil.LineAt(text, s.tabOffset), "invalid YAML: Spring cannot read a tab here; replace it with a space"}
 }
 
 // tabScanner moves through a YAML text and records the offset of the first misplaced tab.

@@ -4,7 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf16"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // Metadata is an immutable list of key-value pairs, sorted by name. A nil *Metadata is empty.
@@ -261,19 +262,15 @@ func (s *Service) MetadataLength(raw string) (int, error) {
 	}
 	n := 0
 	for p := range m.All {
-		n += utf16Length(p.Name) + utf16Length(p.Value)
+		n += lengthUnlessBlank(p.Name) + lengthUnlessBlank(p.Value)
 	}
 	return n, nil
 }
 
-// utf16Length returns the length of s in UTF-16 code units, or 0 if s is blank.
-func utf16Length(s string) int {
+// lengthUnlessBlank returns the length of s in UTF-16 code units, or 0 if s is blank.
+func lengthUnlessBlank(s string) int {
 	if strings.TrimSpace(s) == "" {
 		return 0
 	}
-	n := 0
-	for _, r := range s {
-		n += utf16.RuneLen(r)
-	}
-	return n
+	return textutil.UTF16Length(s)
 }

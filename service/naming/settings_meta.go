@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -91,7 +92,7 @@ func ParseChecker(raw string) (Checker, error) {
 	if err := json.Unmarshal([]byte(raw), &in); err != nil {
 		return Checker{}, service.Wrap(service.BadParam, err, "healthChecker must be a JSON object with a type field")
 	}
-	c := Checker{Type: strings.ToUpper(in.Type), Path: stringOrEmpty(in.Path), Headers: stringOrEmpty(in.Headers), Expect: 200, User: stringOrEmpty(in.User), Pwd: stringOrEmpty(in.Pwd), Cmd: stringOrEmpty(in.Cmd)}
+	c := Checker{Type: strings.ToUpper(in.Type), Path: textutil.Deref(in.Path), Headers: textutil.Deref(in.Headers), Expect: 200, User: textutil.Deref(in.User), Pwd: textutil.Deref(in.Pwd), Cmd: textutil.Deref(in.Cmd)}
 	if in.Expect != nil {
 		c.Expect = *in.Expect
 	}
@@ -109,13 +110,6 @@ func ParseChecker(raw string) (Checker, error) {
 		c.Path, c.Headers = "", ""
 	}
 	return c, nil
-}
-
-func stringOrEmpty(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }
 
 // MarshalJSON implements json.Marshaler. It emits only the fields that apply to the check type.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 )
@@ -78,8 +79,6 @@ type Change struct {
 	held bool // the config has vanished from the database, so even an identical write has an effect
 }
 
-func stringOrEmpty(s *string) string { return *cmp.Or(s, new("")) }
-
 func readVersion(ctx context.Context, configs *config.Service, k config.Key, gray string) (Version, error) {
 	if gray != "" {
 		g, err := configs.Gray(ctx, k, gray)
@@ -93,7 +92,7 @@ func readVersion(ctx context.Context, configs *config.Service, k config.Key, gra
 		return Version{}, err
 	}
 	return Version{r.Content, r.MD5, r.Modified.UnixMilli(), Attributes{
-		Type: stringOrEmpty(r.Type), App: r.AppName, Tags: stringOrEmpty(r.Tags), Desc: stringOrEmpty(r.Desc), Use: stringOrEmpty(r.Use), Effect: stringOrEmpty(r.Effect), Schema: stringOrEmpty(r.Schema),
+		Type: textutil.Deref(r.Type), App: r.AppName, Tags: textutil.Deref(r.Tags), Desc: textutil.Deref(r.Desc), Use: textutil.Deref(r.Use), Effect: textutil.Deref(r.Effect), Schema: textutil.Deref(r.Schema),
 		DataKey: r.EncryptedDataKey,
 	}}, err
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -62,7 +63,7 @@ type Actor struct {
 	Address string
 }
 
-func (a Actor) name() string { return stringOrEmpty(a.Viewer.User) }
+func (a Actor) name() string { return textutil.Deref(a.Viewer.User) }
 
 // isUser reports whether the actor is the named user. Like an LDAP login, it ignores case and extra
 // spaces. A token counts as the user who created it.

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -310,7 +311,7 @@ func (a Actor) maskEffect(k config.Key, e *service.Effect, secrets []string) {
 		e.Before, e.After = a.Secrets.ShowAny(k, e.Before), a.Secrets.ShowAny(k, e.After)
 		return
 	}
-	before, after := a.Secrets.Text(stringOrEmpty(e.Before)), a.Secrets.Text(stringOrEmpty(e.After))
+	before, after := a.Secrets.Text(textutil.Deref(e.Before)), a.Secrets.Text(textutil.Deref(e.After))
 	e.SecretsDiffer = !slices.EqualFunc(before.Places, after.Places, func(x, y mask.Place) bool { return x.Value == y.Value })
 	if e.Before != nil {
 		after.Shown = after.MarkChanges(before)

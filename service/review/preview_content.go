@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -20,7 +21,7 @@ func (s *Service) describeContent(actor Actor, c *configChange, e *service.Effec
 		e.Before, e.After, e.Attributes, e.Truncated = nil, nil, nil, true
 		return
 	}
-	before, after := stringOrEmpty(e.Before), stringOrEmpty(e.After)
+	before, after := textutil.Deref(e.Before), textutil.Deref(e.After)
 	actor.maskEffect(c.key, e, secrets)
 	if after == "" {
 		if e.Action == "delete" && e.Part == "" {

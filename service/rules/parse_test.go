@@ -47,7 +47,7 @@ func TestCheckReportsLineNumbers(t *testing.T) {
 			t.Errorf("%q: %s\nwant %s", c[1], got, c[2])
 		}
 	}
-	if _, err := ParseValue("[\"\xb6\xa9\xb5\xa5\"]"); !strings.Contains(fmt.Sprint(err), "GBK") {
+	if _, err := ParseValue("[\"\xb6\xa9\xb5\xa5\"]"); !strings.Contains(fmt.Sprint(err), "not UTF-8") {
 		t.Errorf("GBK: %v", err)
 	}
 }

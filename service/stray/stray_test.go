@@ -45,7 +45,7 @@ func TestIgnoreFileEncodingsAndErrors(t *testing.T) {
 		"#\na\n": clean, "#\na": clean, "#\r\na\r\n": clean, "#\ra\r": clean, "\ufeff#\na\n": clean, "\n a \t\n\n": clean,
 		"\xff\xfe#\x00\r\x00\n\x00a\x00": clean,
 		"#\x00\n\x00a\x00":               ".pharosignore:1: the file is UTF-16 without a byte order mark",
-		"a\n# \xc5\xe4\xd6\xc3":          ".pharosignore:2: the file is not UTF-8 (it appears to be GBK",
+		"a\n# \xc5\xe4\xd6\xc3":          ".pharosignore:2: the file is not UTF-8; save it as UTF-8",
 		"G\\a\n*.sw[op]":                 "directories with /\n.pharosignore:2: ? and [ ]",
 		"a # why":                        ".pharosignore:1: a comment",
 		"./G/a":                          ".pharosignore:1: a pattern cannot start",

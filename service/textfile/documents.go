@@ -14,6 +14,8 @@ import (
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // Limits on a YAML or JSON text. The value count and depth are measured with all aliases expanded.
@@ -163,7 +165,7 @@ func yamlFault(ctx context.Context, name, text string, err error) error {
 // text through newReader to find the faulty line.
 func explainYAML(name, text string, err error, newReader func(string) io.Reader) Fault {
 	if at := strings.IndexFunc(text, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n\u0085", r) }); at >= 0 {
-		return Fault{name, lineAt(text, at), "invalid YAML: found a control character; save the file as plain UTF-8 text"}
+		return Fault{name, textutil.LineAt(text, at), "invalid YAML: found a control character; save the file as plain UTF-8 text"}
 	}
 	f := Fault{File: name, Cause: strings.TrimPrefix(err.Error(), "yaml: ")}
 	if _, scanErr := fmt.Sscanf(f.Cause, "line %d:", &f.Line); scanErr == nil {

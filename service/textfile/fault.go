@@ -61,12 +61,6 @@ func (all Faults) Err() error {
 	})))
 }
 
-// lineAt returns the 1-based line number of a byte offset. Lines end with LF, CRLF or CR.
-func lineAt(text string, offset int) int {
-	before := text[:min(max(offset, 0), len(text))]
-	return 1 + strings.Count(before, "\n") + strings.Count(before, "\r") - strings.Count(before, "\r\n")
-}
-
 // truncate shortens file content that is quoted in an error message.
 func truncate(s string) string {
 	const maxLength = 80

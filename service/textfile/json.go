@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 const spaces = " \t\r\n"
@@ -26,7 +28,7 @@ func JSON(name, text string) ([]byte, error) {
 	text = strings.TrimPrefix(text, bomUTF8)
 	b := []byte(text)
 	if open := blankCommentsAndCommas(b); open >= 0 {
-		return nil, Fault{name, lineAt(text, open), "invalid JSON: the comment that starts here is missing its closing */"}
+		return nil, Fault{name, textutil.LineAt(text, open), "invalid JSON: the comment that starts here is missing its closing */"}
 	}
 	e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(b, new(json.RawMessage)))
 	if !ok {
@@ -50,7 +52,7 @@ func JSON(name, text string) ([]byte, error) {
 	case b[at] == '\'', strings.Contains(cause, "beginning of object key"):
 		cause = "keys and strings must be in double quotes; found " + strconv.QuoteRune(rune(b[at]))
 	}
-	return nil, Fault{name, lineAt(text, at), "invalid JSON: " + cause}
+	return nil, Fault{name, textutil.LineAt(text, at), "invalid JSON: " + cause}
 }
 
 // BlankJSONComments replaces the // and /* */ comments of JSON with spaces. Offsets and line numbers
@@ -150,7 +152,7 @@ func (t *jsonTree) next() (*yaml.Node, error) {
 		return nil, err
 	}
 	end := int(t.tokens.InputOffset())
-	t.line += lineAt(t.text[t.offset:], end-t.offset) - 1
+	t.line += textutil.LineAt(t.text[t.offset:], end-t.offset) - 1
 	t.offset = end
 	n := &yaml.Node{Kind: yaml.ScalarNode, Line: t.line}
 	switch v := token.(type) {

@@ -70,7 +70,7 @@ func TestEncodingsAndSyntaxVariants(t *testing.T) {
 }
 
 var invalidFiles = [][2]string{
-	{"- name: a\n- name: \xb6\xa9\xb5\xa5\n", "f:2: the file is not UTF-8 (it appears to be GBK"},
+	{"- name: a\n- name: \xb6\xa9\xb5\xa5\n", "f:2: the file is not UTF-8; save it as UTF-8"},
 	{utf16(unicode.LittleEndian, unicode.IgnoreBOM, "- name: a\n"), "f:1: the file is UTF-16 without a byte order mark"},
 	{"\xff\xfea\x00\n\x00b", "f:2: the file starts with a UTF-16 byte order mark"},
 	{"- name: a\n\x00", "f:2: invalid YAML: found a control character"},

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -121,12 +122,10 @@ type configMetadata struct {
 	Tags        string `json:"tags"`
 }
 
-func stringOrEmpty(s *string) string { return *cmp.Or(s, new("")) }
-
 func (s *Service) readConfigMetadata(ctx context.Context, x *Subject) (v *configMetadata, _ error) {
 	r, err := s.o.Config.Detail(ctx, x.configKey())
 	if r != nil {
-		v = &configMetadata{stringOrEmpty(r.Desc), stringOrEmpty(r.Tags)}
+		v = &configMetadata{textutil.Deref(r.Desc), textutil.Deref(r.Tags)}
 	}
 	return v, err
 }
@@ -146,7 +145,7 @@ func (s *Service) readNamespace(ctx context.Context, x *Subject) (v *namespaceSt
 	if service.Is(err, service.NamespaceMissing) {
 		return v, nil
 	}
-	return &namespaceState{n.Name, stringOrEmpty(n.Desc)}, err
+	return &namespaceState{n.Name, textutil.Deref(n.Desc)}, err
 }
 
 func (s *Service) writeNamespace(ctx context.Context, x *Subject, v *namespaceState) error {

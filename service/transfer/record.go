@@ -5,7 +5,6 @@ package transfer
 
 import (
 	"cmp"
-	"crypto/md5" //nolint:gosec // the digest that configs have on the wire
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -14,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 )
@@ -112,8 +112,7 @@ func (r Record) MD5() string {
 	if r == nil {
 		return ""
 	}
-	sum := md5.Sum([]byte(r["content"])) //nolint:gosec // the Nacos protocol requires MD5
-	return hex.EncodeToString(sum[:])
+	return textutil.MD5(r["content"])
 }
 
 // UserRecord returns the record of a user with the given password hash. Users are compared by a

@@ -115,7 +115,7 @@ func restoreWithInterruptions(t *testing.T, m database.Server, file string) *adm
 	st.Must(t, err)
 	_, err = blocker.Exec("INSERT INTO users VALUES ('ann', '', TRUE)") // users is restored last
 	st.Must(t, err)
-	p := server.Spawn(t, dir, server.Binary(t), commandArgs(dir, set, "restore", file)...)
+	p := server.Spawn(t, dir, server.Binary(t), commandArgs(dir, set, "storage", "restore", file)...)
 	wait.True(t, "the last insert", func() bool { return count(waiting) > 0 })
 	p.End(os.Kill)
 	st.Must(t, blocker.Rollback())

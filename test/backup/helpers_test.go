@@ -201,7 +201,7 @@ func commandArgs(dir string, set settingMap, args ...string) []string {
 // restore runs "pharos storage restore" and checks that the output contains want.
 func restore(t *testing.T, want, dir string, set settingMap, args ...string) {
 	t.Helper()
-	code, out := server.Run(t, nil, append([]string{"restore"}, commandArgs(dir, set, args...)...)...)
+	code, out := server.Run(t, nil, append([]string{"storage", "restore"}, commandArgs(dir, set, args...)...)...)
 	if !strings.Contains(out, want) || (code == 0) != (want == "Restored") {
 		t.Fatalf("restore: status %d, %s; want %q", code, out, want)
 	}

@@ -96,7 +96,7 @@ func TestKills(t *testing.T) {
 	killNamespaceRestores(t, s)
 	for _, delay := range killDelays() {
 		dir := t.TempDir()
-		p := server.Spawn(t, dir, server.Binary(t), commandArgs(dir, withEncryption(), "restore", file)...)
+		p := server.Spawn(t, dir, server.Binary(t), commandArgs(dir, withEncryption(), "storage", "restore", file)...)
 		wait.True(t, "the restore", func() bool { return fileExists(dir, "pharos.tmp/*/pharos.db") || fileExists(dir, "pharos.db") })
 		time.Sleep(delay)
 		p.End(os.Kill)

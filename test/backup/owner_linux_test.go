@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -47,11 +48,11 @@ func TestRootPreservesFileOwner(t *testing.T) {
 	port := strconv.Itoa(server.FreePort(t))
 	closed := "127.0.0.1:" + port
 	for command, set := range map[string]settingMap{
-		"recover": {"nacos.member.list": closed, "server.port": port, "nacos.inetutils.ip-address": "127.0.0.1", "pharos.cluster.secret": "the secret of this test's cluster"},
-		"migrate": {"spring.sql.init.platform": "mysql", "db.url.0": "jdbc:mysql://" + closed + "/none", "db.user.0": "ann", "db.password.0": "pw"},
+		"recover":         {"nacos.member.list": closed, "server.port": port, "nacos.inetutils.ip-address": "127.0.0.1", "pharos.cluster.secret": "the secret of this test's cluster"},
+		"storage migrate": {"spring.sql.init.platform": "mysql", "db.url.0": "jdbc:mysql://" + closed + "/none", "db.user.0": "ann", "db.password.0": "pw"},
 	} {
 		set["pharos.log.file"] = filepath.Join(logs, command+".log")
-		_, out := server.Run(t, nil, commandArgs(dir, withEncryption(set), command)...)
+		_, out := server.Run(t, nil, commandArgs(dir, withEncryption(set), strings.Fields(command)...)...)
 		if _, err := os.Stat(set["pharos.log.file"]); err != nil {
 			t.Errorf("%s did not begin: %s", command, out)
 		}

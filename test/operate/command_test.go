@@ -117,7 +117,7 @@ func TestCommandErrors(t *testing.T) {
 		}
 	}
 	for args, want := range map[string]string{
-		"config":                          "pharos.",                                               // still prints the settings
+		"config":                          "missing command",
 		"config drop a":                   "available commands: apply, compare, copy",              // lists the subcommands
 		"config get":                      "missing argument NAME (usage: pharos config get NAME)", // shows the usage
 		"config get a --server localhost": "http://127.0.0.1:8848/nacos",
@@ -127,7 +127,7 @@ func TestCommandErrors(t *testing.T) {
 		"instance weight a b heavy":       "must be a number",
 		"namespace delete public":         "cannot be deleted",
 	} {
-		if out, err := sh.try("", strings.Fields(args)...); (err == nil) != (args == "config") || !strings.Contains(out, want) {
+		if out, err := sh.try("", strings.Fields(args)...); err == nil || !strings.Contains(out, want) {
 			t.Errorf("pharos %s: %v %s", args, err, out)
 		}
 	}

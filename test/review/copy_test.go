@@ -161,7 +161,7 @@ func testRestoreReplacesTheCopy(t *testing.T, db database.Server) {
 	awaitCopy(t, db, "later.example")
 	s.Kill()
 	wipeDataDir(t, s)
-	args := []string{"restore", file, "--keep-mysql", "--data", s.Dir}
+	args := []string{"storage", "restore", file, "--keep-mysql", "--data", s.Dir}
 	for k, v := range set {
 		args = append(args, "--set", k+"="+v)
 	}

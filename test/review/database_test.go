@@ -40,7 +40,7 @@ func testChangeRequestSurvivesMigration(t *testing.T, db database.Server) {
 	admin.expect(requireApproval, "^200")
 	id := bob.expect("POST /v3/admin/cs/config/propose?namespaceId=prod&groupName=G&dataId=app&content=new", draftID)
 	s.Stop()
-	set, args := db.Settings(db.Create("nacos")), []string{"migrate", "--data", s.Dir}
+	set, args := db.Settings(db.Create("nacos")), []string{"storage", "migrate", "--data", s.Dir}
 	for k, v := range set {
 		args = append(args, "--set", k+"="+v)
 	}

@@ -158,7 +158,7 @@ func TestConfigMasksSecrets(t *testing.T) {
 	}
 	code, out := server.Run(t,
 		[]string{"NACOS_AUTH_TOKEN=" + secrets[0], "LDAP=" + secrets[2], "NACOS_AUTH_IDENTITY_VALUE=" + secrets[3]},
-		"config", "--config", conf, "--set", "pharos.cluster.secret="+secrets[4], "--port", "12345")
+		"settings", "--config", conf, "--set", "pharos.cluster.secret="+secrets[4], "--port", "12345")
 	if code != 0 {
 		t.Fatalf("exit code %d: %s", code, out)
 	}

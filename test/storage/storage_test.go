@@ -244,7 +244,7 @@ func testMigrate(t *testing.T, db database.Server) {
 	if !strings.Contains(on.Log(), "pharos storage migrate") {
 		t.Errorf("the start does not say that rows are left behind:\n%s", on.Log())
 	}
-	args := []string{"migrate", "--data", s.Dir}
+	args := []string{"storage", "migrate", "--data", s.Dir}
 	for k, v := range set {
 		args = append(args, "--set", k+"="+v)
 	}

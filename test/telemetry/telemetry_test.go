@@ -148,6 +148,6 @@ func TestTokensInURLsAreHidden(t *testing.T) {
 	awaitContains(t, s.Log, "failed to load address labels")
 	shown := send(t, s, "GET", "/v3/console/ext/settings")
 	st.Equal(t, "hosts", strings.Count(shown, "http://"+host+"/******"), 2)
-	_, errOutput := server.Run(t, nil, "config", "--set", "pharos.naming.check.hook=x"+address)
+	_, errOutput := server.Run(t, nil, "settings", "--set", "pharos.naming.check.hook=x"+address)
 	checkNotContains(t, shown+s.Log()+errOutput, "hush-hush")
 }

@@ -87,9 +87,9 @@ func Complete(dataDir string) error {
 			return fmt.Errorf("failed to move a damaged file aside: %w", err)
 		}
 	}
-	atomicfile.SyncDir(to)
-	atomicfile.SyncDir(dataDir)
-	defer atomicfile.SyncDir(dataDir)
+	_ = atomicfile.SyncDir(to)
+	_ = atomicfile.SyncDir(dataDir)
+	defer func() { _ = atomicfile.SyncDir(dataDir) }()
 	return os.Remove(pending)
 }
 
