@@ -53,7 +53,7 @@ func (l *Loaded) describeAuthChoices() (enforce, observe string) {
 	}
 	file := cmp.Or(l.File, filepath.Join(dir, "application.properties"))
 	addLine := func(setting string) string {
-		if ext := filepath.Ext(file); ext == ".yml" || ext == ".yaml" {
+		if isYAML(filepath.Ext(file)) {
 			setting = strings.Replace(setting, "=", ": ", 1)
 		}
 		return fmt.Sprintf("add the line %q to %s", setting, file)

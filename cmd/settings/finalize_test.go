@@ -216,6 +216,15 @@ func TestYAMLAllowsGBKOnlyInComments(t *testing.T) {
 	}
 }
 
+func TestYAMLErrorsNameTheLineAndTheCause(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir, "application.YML", "server:\n\tport: 9001\n") // the extension can have any case
+	_, err := settings.Load([]string{"--config", filepath.Join(dir, "application.YML")}, nil)
+	if err == nil || !strings.Contains(err.Error(), "line 2: invalid YAML: indent with spaces") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestMisnamedFilesAreReported(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)

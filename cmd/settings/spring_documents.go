@@ -13,10 +13,15 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/pharos-registry/pharos/persistence/textutil"
+	"github.com/pharos-registry/pharos/service/textfile"
 )
 
 // maxYAMLNodes limits the size of a YAML file after its aliases are expanded.
 const maxYAMLNodes = 10_000
+
+func isYAML(extension string) bool {
+	return strings.EqualFold(extension, ".yml") || strings.EqualFold(extension, ".yaml")
+}
 
 // readDocuments reads a properties or YAML file, which can have several documents.
 func (c fileCache) readDocuments(path, extension string) (docs [][]property, err error) {
@@ -24,7 +29,7 @@ func (c fileCache) readDocuments(path, extension string) (docs [][]property, err
 	if err != nil {
 		return nil, err
 	}
-	if extension == ".yml" || extension == ".yaml" {
+	if isYAML(extension) {
 		docs, err = parseYAML(raw)
 	} else {
 		docs, err = parsePropertiesDocuments(raw)
@@ -98,7 +103,7 @@ func decodeYAML(raw []byte) (docs [][]property, err error) {
 		if err := d.Decode(&root); errors.Is(err, io.EOF) {
 			return docs, nil
 		} else if err != nil {
-			return nil, errors.New(oneLine(err.Error()))
+			return nil, errors.New(oneLine(textfile.YAMLFault(string(raw), err).Error()))
 		}
 		f.flatten("", &root)
 		if f.budget < 0 {

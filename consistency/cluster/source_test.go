@@ -191,6 +191,7 @@ func TestFileEncodingsAndTypos(t *testing.T) {
 	for _, tt := range []struct{ text, want, refused string }{
 		{text: "\uFEFF10.0.0.1:8848\r\n10.0.0.2\r\n", want: "10.0.0.1:8848 10.0.0.2:8848"},
 		{text: "\xff\xfea\x00\n\x00b\x00:\x009\x000\x000\x001\x00", want: "a:8848 b:9001"},
+		{text: "# \xbc\xaf\xc8\xba\r\n10.0.0.1 # \xc5\xe4\r\n", want: "10.0.0.1:8848"},
 		{text: "a\x00\n\x00", refused: "save it as UTF-8"},
 		{text: "10.0.0.1\n10.0.0.2\uff1a8848\n", refused: "line 2"},
 		{text: "10.0.0.1\uff0c10.0.0.2\n", refused: "non-ASCII character"},

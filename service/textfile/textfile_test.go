@@ -73,7 +73,7 @@ var invalidFiles = [][2]string{
 	{"- name: a\n- name: \xb6\xa9\xb5\xa5\n", "f:2: the file is not UTF-8; save it as UTF-8"},
 	{utf16(unicode.LittleEndian, unicode.IgnoreBOM, "- name: a\n"), "f:1: the file is UTF-16 without a byte order mark"},
 	{"\xff\xfea\x00\n\x00b", "f:2: the file starts with a UTF-16 byte order mark"},
-	{"- name: a\n\x00", "f:2: invalid YAML: found a control character"},
+	{"- name: a\n\x01", "f:2: invalid YAML: found a control character"},
 	{"# a\n", "f: the file is empty"},
 	{"- {}\n---\n- {}\n", "f:3: expected one YAML document"},
 	{"- name: a\n- name: b\n  on: true\n\tport: 1\n- name: c\n", "f:4: invalid YAML: indent with spaces"},
