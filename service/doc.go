@@ -67,7 +67,7 @@
 //	  alarm        alarms and their conditions
 //	  notify       notifications to receivers
 //	  team         teams: a role with its users, permissions and receivers
-//	  internal/mcp the MCP registry
+//	  mcp          the MCP registry
 //	  servicedoc   deprecated: see doctable
 //
 //	operations: base naming config dns cluster governance
@@ -83,7 +83,7 @@
 //
 //	views: base naming config dns cluster governance operations
 //	  live         the overview, search and live updates
-//	  catalog      queries for the console's tables, and access to the MCP registry
+//	  catalog      queries for the console's tables
 //	  timeline     change history and undo
 //	  bulk         bulk operations
 //	  bykey        find and replace, and copying keys between namespaces

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/listeners"
+	"github.com/pharos-registry/pharos/service/mcp"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/push"
@@ -50,7 +51,7 @@ type governancePart struct {
 	rules          *rules.Service
 	intentions     *intention.Service
 	sla            *sla.Service
-	mcp            *catalog.MCP // nil unless both naming and config are enabled
+	mcp            *mcp.Registry // nil unless both naming and config are enabled
 }
 
 type governanceDeps struct {
@@ -117,7 +118,7 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 // openMCP builds the MCP registry, which requires both naming and config.
 func (p *governancePart) openMCP(tombstones *namespace.Tombstones) {
 	if p.env.settings.Server.HasNaming() && p.env.settings.Server.HasConfig() {
-		p.mcp = catalog.NewMCP(p.deps.config, p.deps.naming)
+		p.mcp = mcp.New(p.deps.config, p.deps.naming)
 		p.mcp.Namespaces = tombstones
 	}
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/drain"
 	"github.com/pharos-registry/pharos/service/fuzzy"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/lock"
+	"github.com/pharos-registry/pharos/service/mcp"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/push"
 	"github.com/pharos-registry/pharos/service/usage"
@@ -51,13 +51,13 @@ type rpcDeps struct {
 	requests   *middleware.Metrics
 }
 
-func newRPC(e *env, store *dataStore, c *clusterPart, t *tlsPart, mcp *catalog.MCP, deps *rpcDeps) (*rpcPart, error) {
+func newRPC(e *env, store *dataStore, c *clusterPart, t *tlsPart, mcpRegistry *mcp.Registry, deps *rpcDeps) (*rpcPart, error) {
 	p := &rpcPart{env: e, store: store, cluster: c, deps: *deps}
-	return p, p.open(t, mcp)
+	return p, p.open(t, mcpRegistry)
 }
 
-// open builds the gRPC server and its handlers. mcp may be nil.
-func (p *rpcPart) open(t *tlsPart, mcp *catalog.MCP) error {
+// open builds the gRPC server and its handlers. mcpRegistry may be nil.
+func (p *rpcPart) open(t *tlsPart, mcpRegistry *mcp.Registry) error {
 	set := p.env.settings.GRPC
 	o := rpc.Options{
 		Naming: p.deps.naming, Hub: p.deps.hub, Stats: p.deps.pushStats, Guard: p.deps.guard, Audit: p.deps.audit, Log: p.env.log,
@@ -91,8 +91,8 @@ func (p *rpcPart) open(t *tlsPart, mcp *catalog.MCP) error {
 	p.configListeners = rpc.NewConfigs(p.deps.config, p.deps.guard, p.env.log)
 	watches, locks := p.openFuzzyWatches(), p.openLocks()
 	types := slices.Concat(p.configListeners.Types(), watches.Types(), locks.Types())
-	if mcp != nil {
-		types = append(types, rpc.MCPTypes(mcp)...)
+	if mcpRegistry != nil {
+		types = append(types, rpc.MCPTypes(mcpRegistry)...)
 	}
 	if p.server, err = rpc.New(o, types...); err != nil {
 		return err

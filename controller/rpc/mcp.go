@@ -7,8 +7,8 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/mcp"
 )
 
 // moduleAI is the "module" label of an AI registry client's connection.
@@ -23,7 +23,7 @@ func (r *mcpRequest) check(*limits) error     { return r.Validate() }
 func (r *mcpRequest) resource() auth.Resource { return r.Resource() }
 
 // MCPTypes returns the request types of the MCP registry.
-func MCPTypes(registry *catalog.MCP) []Type {
+func MCPTypes(registry *mcp.Registry) []Type {
 	handle := func(ctx context.Context, c *Call, r *mcpRequest) (any, error) {
 		q := r.Request(c.Conn.server.o.Guard.Viewer(&c.Type.Access, c.User))
 		q.By, q.Lookup = config.Author{User: c.User, IP: cmp.Or(c.Conn.ClientIP, hostOf(c.Conn.Remote))}, c.checkIntentions

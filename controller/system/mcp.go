@@ -11,20 +11,20 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/mcp"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
 type mcpHandlers struct {
-	registry   *catalog.MCP
+	registry   *mcp.Registry
 	intentions *intention.Gate
 	masker     *mask.Masker
 }
 
 // MCPRoutes returns the routes of the MCP registry.
-func MCPRoutes(registry *catalog.MCP, intentions *intention.Gate, masker *mask.Masker) []middleware.Route {
+func MCPRoutes(registry *mcp.Registry, intentions *intention.Gate, masker *mask.Masker) []middleware.Route {
 	const admin, console = "/v3/admin/ai/mcp", "/v3/console/ai/mcp"
 	const maxBody = 7 << 20 // all specifications at their limits, percent-encoded
 	h := &mcpHandlers{registry, intentions, masker}
@@ -47,8 +47,8 @@ func MCPRoutes(registry *catalog.MCP, intentions *intention.Gate, masker *mask.M
 
 // mcpRequest reads the parameters that all routes share. wildcards lists the characters that the server name may
 // contain in addition to the usual ones.
-func mcpRequest(q *middleware.Request, f *form.Form, wildcards string) *catalog.MCPRequest {
-	r := &catalog.MCPRequest{Tenant: form.Tenant(q), Name: f.Optional("mcpName", ""), May: q.May, Nulls: true}
+func mcpRequest(q *middleware.Request, f *form.Form, wildcards string) *mcp.Request {
+	r := &mcp.Request{Tenant: form.Tenant(q), Name: f.Optional("mcpName", ""), May: q.May, Nulls: true}
 	f.Keep(cmp.Or(legal.NamespaceID(r.Tenant), legal.Chars("mcpName", r.Name, 128, "_./-"+wildcards)))
 	return r
 }
@@ -59,7 +59,7 @@ func mcpID(f *form.Form) string {
 	return id
 }
 
-func mcpWrite(q *middleware.Request, f *form.Form) *catalog.MCPRequest {
+func mcpWrite(q *middleware.Request, f *form.Form) *mcp.Request {
 	r := mcpRequest(q, f, "")
 	r.Server, r.Endpoint = f.Text("serverSpecification"), f.Text("endpointSpecification")
 	r.Tools, r.Resources = f.Text("toolSpecification"), f.Text("resourceSpecification")

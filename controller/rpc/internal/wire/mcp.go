@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/mcp"
 )
 
 // The request types of the MCP registry.
@@ -45,12 +45,12 @@ func (m *MCP) Validate() error {
 
 // Resource returns the authorization resource of the server that m names.
 func (m *MCP) Resource() auth.Resource {
-	return (&catalog.MCPRequest{Tenant: config.Namespace(string(m.Namespace))}).Resource(string(m.Name))
+	return (&mcp.Request{Tenant: config.Namespace(string(m.Namespace))}).Resource(string(m.Name))
 }
 
 // Request converts m to a request with the permissions of v. The caller must set By and Lookup.
-func (m *MCP) Request(v auth.Viewer) *catalog.MCPRequest {
-	return &catalog.MCPRequest{
+func (m *MCP) Request(v auth.Viewer) *mcp.Request {
+	return &mcp.Request{
 		Tenant: config.Namespace(string(m.Namespace)), Name: string(m.Name), Version: string(m.Version),
 		Server: string(m.Server), Tools: string(m.Tools), Resources: string(m.Resources), Endpoint: string(m.Endpoint),
 		May: func(r auth.Resource, action auth.Action) error {
@@ -63,7 +63,7 @@ func (m *MCP) Request(v auth.Viewer) *catalog.MCPRequest {
 }
 
 // Execute performs q as the given request type, and returns the fields of the response.
-func (m *MCP) Execute(ctx context.Context, r *catalog.MCP, q *catalog.MCPRequest, kind, connection string) (map[string]any, error) {
+func (m *MCP) Execute(ctx context.Context, r *mcp.Registry, q *mcp.Request, kind, connection string) (map[string]any, error) {
 	const register, deregister = "registerEndpoint", "deregisterEndpoint"
 	switch {
 	case bool(m.Draft):
