@@ -185,7 +185,7 @@ test('active sessions are listed, and can be ended individually or per user', { 
   await admin.getByText('No matches').first().waitFor();
   await page.reload();
   await page.getByRole('button', { name: 'Log in' }).waitFor();
-  await admin.goto(at('/audit'));
+  await admin.goto(at('/changes?show=audit'));
   await admin.getByLabel('Find by path or resource').fill('ext/sessions');
   await admin.getByRole('row', { name: /ext\/sessions.*success/ }).nth(2).waitFor();
   assert.deepEqual([...page.wrong, ...other.wrong], []);
@@ -338,7 +338,7 @@ test('a namespace is created with an unused ID, renamed, and deleted by typing i
 test('the audit log lists actions and denied requests, and can be exported', { skip }, async () => {
   await fetch(`${on.server.local}v3/console/ext/session`, { method: 'POST', headers: { 'X-Console': '1' }, body: new URLSearchParams({ username: 'mallory', password: 'guessed' }) });
   await on.to.publish('audited.txt', 'one', { tenant: 'prod' });
-  const page = await enter('/audit');
+  const page = await enter('/changes?show=audit');
   await page.getByLabel('Find by path or resource').fill('session');
   await page.getByRole('row', { name: /ext\/session.*(denied|failed)/ }).first().waitFor();
   await page.getByLabel('Find by path or resource').fill('audited.txt');
@@ -365,7 +365,7 @@ test('a user without permissions sees a notice on each page and no write control
   await page.goto(at('/changes'));
   await page.getByRole('button', { name: 'Deleted configs' }).waitFor();
   assert.equal(await page.getByRole('button', { name: 'Audit log' }).count(), 0);
-  for (const path of ['/audit', '/server', '/ns/public/configs/DEFAULT_GROUP/order.yaml']) {
+  for (const path of ['/changes?show=audit', '/server', '/ns/public/configs/DEFAULT_GROUP/order.yaml']) {
     await page.goto(at(path));
     await page.getByText('Access denied').first().waitFor();
   }

@@ -155,7 +155,7 @@ test('point-in-time restore submits the selected rows, and a config page undoes 
   await press(dialog, 'Undo');
   await page.getByText('1 change undone.').waitFor();
   assert.equal(await on.to.get('v1/cs/configs', config('free.yaml', 'other')), 'a: 1\nb: 1\nc: 2');
-  await visit(page, at('/ns/public/recycle?in=all&q=free'));
+  await visit(page, at('/changes?show=deleted&q=free'));
   await on.to.delete('v1/cs/configs', config('free.yaml', 'other'));
   await page.getByRole('row', { name: /free\.yaml.*other/ }).waitFor();
   await done(page);

@@ -126,7 +126,7 @@ test('without a leader, every page shows a warning, actions that need a leader a
   await create.and(page.locator('[aria-disabled=true]')).waitFor();
   await settled(page);
   assert.deepEqual(await accessibilityInThemes(page), []);
-  for (const path of ['/overview', '/ns/public/configs', '/ns/public/services', '/ns/public/topology', '/cluster/nodes', '/access/users', '/audit', '/settings']) {
+  for (const path of ['/overview', '/ns/public/configs', '/ns/public/services', '/ns/public/topology', '/cluster/nodes', '/access/users', '/changes?show=audit', '/settings']) {
     await page.goto(`${nodes[0].local}#${path}`);
     await page.getByRole('heading', { level: 1 }).first().waitFor();
     await strip.waitFor();

@@ -175,7 +175,7 @@ test('a config is created, reverted to an old version, deleted and restored', { 
   await page.getByRole('menuitem', { name: 'Delete' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
   await page.getByText('1 config deleted.').waitFor();
-  await page.goto(at('/ns/staging/recycle'));
+  await page.goto(at('/changes?ns=staging&show=deleted'));
   await page.getByRole('button', { name: 'Restore…' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Restore' }).click();
   await page.getByRole('heading', { level: 1, name: 'life.json' }).waitFor();

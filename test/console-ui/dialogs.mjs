@@ -154,7 +154,7 @@ export const dialogs = {
   'permission-grant': pressing('/access/permissions', 'plus'),
   'switch-edit': pressing('/cluster/switches', 'pencil'),
   'audit-entry': {
-    at: '/audit',
+    at: '/changes?show=audit',
     open: async (page) => {
       await page.locator('main tbody td button').first().click();
       await dialog(page);

@@ -72,7 +72,7 @@ test('a config with an uppercase type is edited, deleted and restored', { skip }
   await page.getByRole('menuitem', { name: 'Delete' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
   await page.getByText('1 config deleted.').waitFor();
-  await page.goto(at(`/ns/${production}/recycle`));
+  await page.goto(at(`/changes?ns=${production}&show=deleted`));
   await page.getByRole('button', { name: 'Restore…' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Restore' }).click();
   await page.getByRole('heading', { level: 1, name: 'orders.yaml' }).waitFor();
@@ -120,7 +120,7 @@ test('configs that vanish from the database are written back or accepted from th
   await press('Accept deletion…');
   await press('Accept deletion');
   await page.getByText('Deletion accepted.').last().waitFor();
-  await page.goto(at('/ns/public/recycle'));
+  await page.goto(at('/changes?ns=public&show=deleted'));
   await page.getByRole('row', { name: /held-0.*\(SQL\)/ }).waitFor();
   await done(page);
 });

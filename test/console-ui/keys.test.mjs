@@ -82,7 +82,7 @@ const keys = {
     await page.getByRole('dialog').waitFor({ state: 'detached' });
   },
   '/': async (page) => {
-    for (const [path, name] of [['/ns/public/configs', 'Find'], ['/audit', 'Find by path or resource']]) {
+    for (const [path, name] of [['/ns/public/configs', 'Find'], ['/changes?show=audit', 'Find by path or resource']]) {
       await visit(page, at(path));
       await press(page, '/');
       await page.keyboard.type('order');

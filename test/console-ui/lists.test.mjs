@@ -165,7 +165,7 @@ test('restoring a deleted config over an existing config shows a diff first', { 
   await on.to.publish(name.dataId, 'the first text', { tenant: name.tenant, type: 'text' });
   await on.to.delete('v1/cs/configs', name);
   const page = await on.open({ allow: [/^409 POST .*config\/restore$/] });
-  await visit(page, at('/ns/staging/recycle'));
+  await visit(page, at('/changes?ns=staging&show=deleted'));
   await page.getByRole('button', { name: 'Restore…' }).first().click();
   const dialog = page.getByRole('dialog', { name: 'twice.txt' });
   await dialog.getByText('the first text').waitFor();

@@ -63,15 +63,11 @@ test('the navigation entries are highlighted on their pages, a healthy fleet is 
   assert.match(await page.getByRole('link', { name: 'Run the doctor' }).getAttribute('href'), /#\/cluster\/doctor$/);
   await page.getByRole('link', { name: 'Set up authentication' }).click();
   await page.getByRole('heading', { level: 1, name: 'Doctor' }).waitFor();
-  for (const [path, entry, view] of [['/cluster/doctor', 'Alarms', 'Doctor'], ['/cluster/doctor?tab=cluster', 'Alarms', 'Doctor'], ['/dns', 'Services'], ['/ns/prod/recycle', 'Changes', 'Changes'], ['/ns/prod/configs/DEFAULT_GROUP/order-db.yaml', 'Configs'], ['/access/roles', 'Access'], ['/ns/prod/clients?view=listeners', 'Clients', 'Listeners'], ['/alarms?tab=silences', 'Alarms', 'Silences']]) {
+  for (const [path, entry, view] of [['/cluster/doctor', 'Alarms', 'Doctor'], ['/cluster/doctor?tab=cluster', 'Alarms', 'Doctor'], ['/dns', 'Services'], ['/changes?ns=prod&show=deleted', 'Changes', 'Changes'], ['/ns/prod/configs/DEFAULT_GROUP/order-db.yaml', 'Configs'], ['/access/roles', 'Access'], ['/ns/prod/clients?view=listeners', 'Clients', 'Listeners'], ['/alarms?tab=silences', 'Alarms', 'Silences']]) {
     await visit(page, at(path));
     assert.deepEqual(await sidebar(page).locator('[aria-current]').allTextContents(), [entry]);
     assert.deepEqual(await views(page).locator('[aria-current]').allTextContents(), view ? [view] : []);
   }
-  await page.goto(at('/ns/prod/sla?q=fraud'));
-  await page.waitForURL(/#\/ns\/prod\/services\?q=fraud&view=sla$/);
-  await page.goto(at('/ns/prod/releases'));
-  await page.waitForURL(/#\/changes\?ns=prod&kinds=config$/);
   await page.getByRole('button', { name: 'Help' }).click();
   await page.getByRole('menuitem', { name: 'Manual' }).waitFor();
   await page.getByRole('menuitem', { name: 'Connect an SDK' }).click();

@@ -94,7 +94,7 @@ test('without a login, a saved config view is stored in the browser', { skip }, 
 });
 
 const asked = /v3\/admin\/dns\/|v3\/console\/(ext\/(configs|config|services|instances|fleet|topology|timeline|recycle|listeners|cluster|switches|audit|settings|overview|metrics|samples)|core\/namespace\/list)(\?|$)/;
-const listed = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAULT_GROUP/seen.yaml', '/ns/public/clients?view=listeners', '/cluster/charts', '/ns/public/recycle', '/ns/public/services', '/ns/public/instances', '/ns/public/clients', '/ns/public/topology', '/ns/public/samples', '/dns', '/cluster/nodes', '/cluster/switches', '/namespaces', '/audit', '/server'];
+const listed = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAULT_GROUP/seen.yaml', '/ns/public/clients?view=listeners', '/cluster/charts', '/changes?ns=public&show=deleted', '/ns/public/services', '/ns/public/instances', '/ns/public/clients', '/ns/public/topology', '/ns/public/samples', '/dns', '/cluster/nodes', '/cluster/switches', '/namespaces', '/changes?show=audit', '/server'];
 
 test('a page shows a loading state, and a failed load shows the error and a retry button', { skip }, async () => {
   await on.to.publish('seen.yaml', 'a: 1', { type: 'yaml' });
@@ -137,8 +137,8 @@ test('a page shows a loading state, and a failed load shows the error and a retr
 test('every empty list shows an empty state without errors', { skip }, async () => {
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'bare', namespaceName: 'Bare' });
   const page = await on.open();
-  for (const [path, words] of [['configs', 'No configs in this namespace yet'], ['recycle', 'No deleted configs'], ['services', 'No services in this namespace yet'], ['instances', 'No instances'], ['clients', 'No clients'], ['topology', 'No services in this namespace yet']]) {
-    await page.goto(at(`/ns/bare/${path}`));
+  for (const [path, words] of [['configs', 'No configs in this namespace yet'], ['deleted', 'No deleted configs'], ['services', 'No services in this namespace yet'], ['instances', 'No instances'], ['clients', 'No clients'], ['topology', 'No services in this namespace yet']]) {
+    await page.goto(at(path === 'deleted' ? '/changes?ns=bare&show=deleted' : `/ns/bare/${path}`));
     await page.getByText(words, { exact: true }).waitFor();
     await settled(page);
     assert.deepEqual(path === 'configs' ? await accessibilityInThemes(page) : await accessibility(page, ['wcag2a', 'wcag2aa', 'best-practice']), [], path);

@@ -68,7 +68,7 @@ test('a secret is masked until revealed, revealing it is audited, and content wi
   const entry = audit.data.items.find((one) => one.params.dataId === 'vault.yaml');
   assert.deepEqual([entry.user, entry.outcome, entry.params.shown], ['nacos', 'done', 'db.password']);
   assert.ok(!JSON.stringify(audit).includes('correct-horse'));
-  await page.goto(at('/audit'));
+  await page.goto(at('/changes?show=audit'));
   await page.getByRole('row', { name: /config\/reveal/ }).first().waitFor();
 
   await page.goto(at('/ns/public/configs/DEFAULT_GROUP/vault.yaml/edit'));

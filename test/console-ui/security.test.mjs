@@ -55,9 +55,9 @@ test('markup in user names, roles, notes, tags, application names and the audit 
   page.on('dialog', () => page.wrong.push('a dialog opened'));
   const config = '/ns/public/configs/DEFAULT_GROUP/evil.txt';
   for (const [path, seen] of [
-    ['/overview', 'evil'], ['/access/users', name], ['/access/roles', name], ['/access/permissions', name], ['/access/sessions', name], ['/audit', name],
-    ['/ns/public/configs', 'evil.txt'], [config, 'onerror='], [`${config}?tab=history`, name], [`${config}?tab=listeners`, 'onerror='], ['/ns/public/clients?view=listeners&state=all', 'evil.txt'], ['/changes', name], ['/ns/public/recycle', 'gone.txt'],
-    ['/ns/public/services/DEFAULT_GROUP/evil?tab=instances', 'EVIL'], ['/ns/public/services/DEFAULT_GROUP/evil?tab=subscribers', 'onerror='], ['/ns/public/clients', 'onerror='], ['/ns/public/topology', 'evil'],
+    ['/overview', 'evil'], ['/access/users', name], ['/access/roles', name], ['/access/permissions', name], ['/access/sessions', name], ['/changes?show=audit', name],
+    ['/ns/public/configs', 'evil.txt'], [config, 'onerror='], [`${config}?tab=history`, name], [`${config}?tab=listeners`, 'onerror='], ['/ns/public/clients?view=listeners&state=all', 'evil.txt'], ['/changes', name], ['/changes?ns=public&show=deleted', 'gone.txt'],
+    ['/ns/public/services/DEFAULT_GROUP/evil?tab=instances', 'EVIL'], ['/ns/public/services/DEFAULT_GROUP/evil?tab=callers', 'onerror='], ['/ns/public/clients', 'onerror='], ['/ns/public/topology', 'evil'],
   ]) {
     await visit(page, at(path));
     await page.locator('main').getByText(seen).first().waitFor({ state: 'attached' });
@@ -80,7 +80,7 @@ function parse(text) {
 test('a failed login appears in the audit log and its CSV export, which is safe from formula injection', { skip }, async () => {
   const name = '=1+1, "quoted"\nmallory';
   await fetch(`${on.server.local}v3/console/ext/session`, { method: 'POST', headers: { 'X-Console': '1' }, body: new URLSearchParams({ username: name, password: 'guessed' }) });
-  const page = await enter('/audit?q=ext/session');
+  const page = await enter('/changes?show=audit&q=ext/session');
   await page.getByRole('row', { name: /ext\/session.*mallory.*(denied|failed)/s }).first().waitFor();
   const saved = page.waitForEvent('download');
   await page.getByRole('button', { name: 'CSV' }).click();

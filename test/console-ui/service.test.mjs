@@ -51,8 +51,8 @@ test('the summary shows the owner, the configs and denied callers, and old tab U
   await inspect(page);
   await page.getByRole('link', { name: 'Full report' }).click();
   await page.getByText('Time to detect').waitFor();
-  for (const [old, name] of [['clusters', 'Instances'], ['plans', 'Traffic'], ['activity', 'Changes'], ['card', 'Summary'], ['dependencies', 'Callers']]) {
-    await page.goto(at(`${orders}?tab=${old}`));
+  for (const [section, name] of [['clusters', 'Instances'], ['history', 'Changes'], ['dns', 'Summary'], ['dependencies', 'Callers']]) {
+    await page.goto(at(`${orders}?tab=${section}`));
     await page.getByRole('tab', { name, selected: true }).waitFor();
   }
   await page.getByRole('row', { name: /web.*Never denied/ }).waitFor();

@@ -70,7 +70,7 @@ test("the reason for an unhealthy instance is shown in the user's language, in t
   await visit(page, at('/ns/public/services/DEFAULT_GROUP/silent?tab=instances'));
   const cause = page.getByRole('row', { name: /10\.6\.1\.1:80/ }).getByText(/已有 \d+ 秒没有心跳/);
   await cause.waitFor();
-  await visit(page, at('/ns/public/services/DEFAULT_GROUP/silent?tab=activity'));
+  await visit(page, at('/ns/public/services/DEFAULT_GROUP/silent?tab=changes'));
   await cause.waitFor();
   await done(page);
 });

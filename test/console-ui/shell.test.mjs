@@ -132,7 +132,7 @@ test('a read-only user has no usable write controls, and the server also denies 
   await page.context().close();
 });
 
-const everything = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAULT_GROUP/order.yaml', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=history', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=listeners', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=gray', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=code', '/ns/public/configs/DEFAULT_GROUP/order.yaml/edit', '/ns/public/configs/new', '/ns/public/import', '/changes', '/keys', '/ns/public/drafts', '/ns/public/traffic', '/ns/public/callers', '/ns/public/clients?view=listeners', '/ns/public/services?view=sla', '/ns/public/services?view=owners', '/alarms?tab=thresholds', '/cluster/charts', '/teams', '/ns/public/recycle', '/ns/public/services', '/ns/public/services/DEFAULT_GROUP/payment-service', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=instances', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=callers', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=traffic', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=changes', '/ns/public/instances', '/ns/public/clients', '/ns/public/samples', '/dns', '/dns/corp.example', '/cluster/nodes', '/cluster/switches', '/namespaces', '/compare?left=public&right=staging', '/access/users', '/access/roles', '/access/permissions', '/access/sessions', '/audit', '/server', '/settings'];
+const everything = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAULT_GROUP/order.yaml', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=history', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=listeners', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=gray', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=code', '/ns/public/configs/DEFAULT_GROUP/order.yaml/edit', '/ns/public/configs/new', '/ns/public/import', '/changes', '/keys', '/ns/public/drafts', '/ns/public/traffic', '/ns/public/callers', '/ns/public/clients?view=listeners', '/ns/public/services?view=sla', '/ns/public/services?view=owners', '/alarms?tab=thresholds', '/cluster/charts', '/teams', '/changes?ns=public&show=deleted', '/ns/public/services', '/ns/public/services/DEFAULT_GROUP/payment-service', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=instances', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=callers', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=traffic', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=changes', '/ns/public/instances', '/ns/public/clients', '/ns/public/samples', '/dns', '/dns/corp.example', '/cluster/nodes', '/cluster/switches', '/namespaces', '/compare?left=public&right=staging', '/access/users', '/access/roles', '/access/permissions', '/access/sessions', '/changes?show=audit', '/server', '/settings'];
 
 /** Reports whether the page overflows a 320 px phone screen. */
 async function overPhone(page) {
@@ -234,11 +234,6 @@ test('bookmarks of the Nacos console and of earlier releases open the right page
     ['clusterManagement', 'Nodes'],
     ['userManagement', 'Users'],
     ['namespace', 'Namespaces'],
-    ['ns/public/sla', 'Services'],
-    ['ns/public/releases?in=all', 'Changes'],
-    ['ns/public/catalog', 'Services'],
-    ['ns/public/listeners', 'Clients'],
-    ['overview?range=1h', 'Charts'],
   ]) {
     await page.goto(`${server.outside}index.html#/${bookmark}`);
     await heading(title);

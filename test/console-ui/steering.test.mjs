@@ -67,7 +67,7 @@ test('a new user searches for "limit who calls orders", sees who would be denied
 test('a blue-green swap is applied and reverted, in Chinese on a phone', { skip }, async () => {
   const page = await on.open({ settings: { language: 'zh', theme: 'dark' }, viewport: { width: 360, height: 740 }, allow: [/^400 /] });
   const dialog = page.getByRole('dialog');
-  await visit(page, at('/ns/live/services/DEFAULT_GROUP/orders?tab=plans'));
+  await visit(page, at('/ns/live/services/DEFAULT_GROUP/orders?tab=traffic'));
   await press(page, '摘流下线');
   await dialog.getByRole('combobox').selectOption('10.0.0.7:80');
   await dialog.getByText('没有剩余实例').waitFor();

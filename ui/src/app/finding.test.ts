@@ -92,21 +92,10 @@ test.each([
 });
 
 test.each([
-  ['/ns/prod/sla?state=down', '/ns/prod/services?state=down&view=sla'],
-  ['/ns/prod/catalog?q=a+b', '/ns/prod/services?q=a+b&view=owners'],
-  ['/ns/prod/catalog/G/a%2Fb?tab=sla', '/ns/prod/services/G/a%2Fb?tab=sla'],
-  ['/ns/prod/releases?q=x&by=li', '/changes?ns=prod&kinds=config&name=x&user=li'],
-  ['/ns/prod/releases?in=all', '/changes?kinds=config'],
-  ['/ns/prod/listeners?state=behind&in=all', '/ns/prod/clients?state=behind&in=all&view=listeners'],
-  ['/overview?from=1&to=2', '/cluster/charts?from=1&to=2'],
   ['/historyRollback?namespace=dev', '/changes?ns=dev&kinds=config'],
   ['/listeningToQuery?ip=10.0.0.1', '/ns/public/clients?ip=10.0.0.1&view=listeners'],
-  ['/ns/prod/recycle?q=a', '/changes?q=a&ns=prod&show=deleted'],
-  ['/ns/prod/recycle?in=all', '/changes?show=deleted'],
-  ['/audit?user=li&outcome=denied', '/changes?user=li&outcome=denied&show=audit'],
   ['/overview', undefined],
-  ['/ns/prod/services/G/sla', undefined],
-  ['/ns/prod/constructor', undefined],
-])('the old address %s leads to %s', (old, now) => {
+  ['/constructor', undefined],
+])('the Nacos address %s leads to %s', (old, now) => {
   expect(fromLegacy(old)).toBe(now);
 });

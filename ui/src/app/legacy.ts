@@ -1,4 +1,4 @@
-// Redirects for bookmarks of the Nacos console and of earlier Pharos releases.
+// Redirects for bookmarks of the Nacos console.
 type Query = Record<string, string | undefined>;
 type Target = (q: Query, at: { ns: string; group: string; id: string }) => string;
 
@@ -30,44 +30,11 @@ const targets: Record<string, Target> = {
   register: () => '/overview',
 };
 
-// Redirects a page that is now a view of another page, preserving its filters.
-function moved(path: string, search: URLSearchParams): string | undefined {
-  const [, ns = '', page, rest] = /^ns\/([^/]+)\/([^/]+)(\/[^/]+\/[^/]+)?$/.exec(path) ?? [];
-  const to = (where: string, more: Record<string, string> = {}) => {
-    for (const [name, value] of Object.entries(more)) search.set(name, value);
-    return `${where}?${search}`.replace(/\?$/, '');
-  };
-  if (path === 'overview') return search.has('range') || search.has('from') ? to('/cluster/charts') : undefined;
-  if (path === 'audit') return to('/changes', { show: 'audit' });
-  if (rest) return page === 'catalog' ? to(`/ns/${ns}/services${rest}`) : undefined;
-  switch (page) {
-    case 'sla':
-      return to(`/ns/${ns}/services`, { view: 'sla' });
-    case 'catalog':
-      return to(`/ns/${ns}/services`, { view: 'owners' });
-    case 'listeners':
-      return to(`/ns/${ns}/clients`, { view: 'listeners' });
-    case 'recycle': {
-      const everywhere = search.get('in') === 'all';
-      search.delete('in');
-      return to('/changes', { ...(!everywhere && { ns }), show: 'deleted' });
-    }
-    case 'releases': {
-      const everywhere = search.get('in') === 'all';
-      const [name, user] = [search.get('q'), search.get('by')];
-      for (const old of ['in', 'q', 'by']) search.delete(old);
-      return to('/changes', { ...(!everywhere && { ns }), kinds: 'config', ...(name && { name }), ...(user && { user }) });
-    }
-    default:
-      return undefined;
-  }
-}
-
-/** Returns the current URL for a legacy one, or undefined. In the Nacos console, an empty namespace means public. */
+/** Returns the URL for a URL of the Nacos console, or undefined. In that console, an empty namespace means public. */
 export function fromLegacy(hash: string): string | undefined {
   const [path = '', search = ''] = hash.replace(/^#?\/?/, '').split('?');
   const target = Object.hasOwn(targets, path) ? targets[path] : undefined;
-  if (!target) return moved(path, new URLSearchParams(search));
+  if (!target) return undefined;
   const q: Query = Object.fromEntries(new URLSearchParams(search));
   const at = {
     ns: text(q.namespace || q.namespaceId || q.tenant || 'public'),

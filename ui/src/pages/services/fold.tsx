@@ -44,10 +44,10 @@ export function Fold({ name, title, children }: { name: string; title: string; c
 
 const parts: Record<string, string[]> = {
   instances: ['clusters'],
-  callers: ['subscribers', 'intentions', 'dependencies'],
-  traffic: ['plans', 'rules'],
-  changes: ['activity', 'history'],
+  callers: ['dependencies'],
+  traffic: [],
+  changes: ['history'],
 };
 
-/** Returns the tab for a name in the URL, which can be a tab, a section of a tab, or a tab of an earlier release. */
+/** Returns the tab for a name in the URL, which can be a tab or a section of a tab. */
 export const tabOf = (name = '') => Object.keys(parts).find((tab) => tab === name || parts[tab]!.includes(name)) ?? 'summary';
