@@ -107,13 +107,9 @@ func (a *AccessLog) add(line []byte) {
 	}
 }
 
-// Wrap returns a handler that logs the requests to h. It redacts all query values, except those
-// that are safe on every route.
-func (a *AccessLog) Wrap(h http.Handler) http.Handler { return a.WrapRoutes(h, SafeParamsOf("", nil)) }
-
-// WrapRoutes returns a handler that logs the requests to h. It redacts the values of the query
+// Wrap returns a handler that logs the requests to h. It redacts the values of the query
 // parameters that safeParams does not list.
-func (a *AccessLog) WrapRoutes(h http.Handler, safeParams SafeParams) http.Handler {
+func (a *AccessLog) Wrap(h http.Handler, safeParams SafeParams) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		began := time.Now()
 		// Format the request line first, because handlers may modify the URL.

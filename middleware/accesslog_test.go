@@ -70,7 +70,7 @@ func TestAccessLogLine(t *testing.T) {
 			r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/x", http.NoBody)
 			r.URL.Path, r.URL.RawQuery, _ = strings.Cut(tt.target, "?")
 			r.RemoteAddr, r.Header = "127.0.0.1:1234", tt.header
-			log.Wrap(tt.do).ServeHTTP(httptest.NewRecorder(), r)
+			log.Wrap(tt.do, middleware.SafeParamsOf("", nil)).ServeHTTP(httptest.NewRecorder(), r)
 			log.Flush()
 			if got := out.String(); !regexp.MustCompile(`^` + stamp + tt.want + `\n$`).MatchString(strings.Replace(got, "?&", "?", 1)) {
 				t.Errorf("logged %q, want %q", got, tt.want)
@@ -91,7 +91,7 @@ func TestAccessLogHijackedConnection(t *testing.T) {
 		}
 		_, _ = conn.Write([]byte("HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n"))
 		_ = conn.Close()
-	}))
+	}), middleware.SafeParamsOf("", nil))
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer close(logged)
 		h.ServeHTTP(w, r)
@@ -140,7 +140,7 @@ func TestAccessLogFlushInterval(t *testing.T) {
 		go func() { done <- log.Run(ctx) }()
 		began := time.Now()
 		// The request would block forever if it wrote the line itself.
-		log.Wrap(http.NotFoundHandler()).ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/x", http.NoBody))
+		log.Wrap(http.NotFoundHandler(), middleware.SafeParamsOf("", nil)).ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/x", http.NoBody))
 		if line := <-out; !strings.Contains(line, "GET /x") || time.Since(began) > time.Second {
 			t.Errorf("after %v the log is %q", time.Since(began), line)
 		}
@@ -154,7 +154,7 @@ func TestAccessLogFlushInterval(t *testing.T) {
 func TestAccessLogIsBounded(t *testing.T) {
 	out := &fullDisk{full: true}
 	log := middleware.NewAccessLog(out)
-	h := log.Wrap(http.NotFoundHandler())
+	h := log.Wrap(http.NotFoundHandler(), middleware.SafeParamsOf("", nil))
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/x?"+strings.Repeat("a", 1000), http.NoBody)
 	for range 2000 {
 		h.ServeHTTP(httptest.NewRecorder(), r)
@@ -169,7 +169,7 @@ func TestAccessLogIsBounded(t *testing.T) {
 
 func BenchmarkAccessLog(b *testing.B) {
 	log := middleware.NewAccessLog(&bytes.Buffer{})
-	h := log.Wrap(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	h := log.Wrap(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), middleware.SafeParamsOf("", nil))
 	w := httptest.NewRecorder()
 	r := httptest.NewRequestWithContext(b.Context(), http.MethodGet, "/nacos/v1/ns/instance/list?serviceName=a&namespaceId=public", http.NoBody)
 	b.ReportAllocs()

@@ -29,11 +29,6 @@ type BodyLimits struct {
 	Guard  *Guard       // selects the caller's share of Memory; if nil, all callers are trusted
 }
 
-// Parse returns the middleware of [BodyLimits.Parse], with a memory budget of its own.
-func Parse(maxBody, maxUpload int64, bodyTimeout time.Duration, dir string) Middleware {
-	return BodyLimits{MaxForm: maxBody, MaxUpload: maxUpload, Timeout: bodyTimeout, Dir: dir}.Parse()
-}
-
 // Parse returns the middleware that fills Request.Params. A large body waits for room in the memory
 // budget, and fails with service.TooMany if it gets none in time.
 func (l BodyLimits) Parse() Middleware {

@@ -68,13 +68,6 @@ func Console() Middleware {
 	}
 }
 
-// LogHostMismatch returns a middleware that does nothing.
-//
-// Deprecated: console writes no longer depend on the Host header.
-func (g *Guard) LogHostMismatch() Middleware {
-	return func(_ *Route, next Handler) Handler { return next }
-}
-
 // WarnHostMismatch logs that the browser's origin does not match the request's Host, and how to
 // fix the proxy. It logs at most once per minute, because any caller can cause the warning.
 func (g *Guard) WarnHostMismatch(q *Request, origin string) {

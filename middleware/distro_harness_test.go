@@ -136,7 +136,7 @@ func (c *testCluster) start(i int, list cluster.Static, cred peer.Credentials) *
 				return next(q)
 			}
 		}
-		h := middleware.Chain(row, row.Do, d.Arrive(), middleware.Parse(1000, 1000, time.Minute, ""), login, d.Forward())
+		h := middleware.Chain(row, row.Do, d.Arrive(), middleware.BodyLimits{MaxForm: 1000, MaxUpload: 1000, Timeout: time.Minute}.Parse(), login, d.Forward())
 		n.engine.Handle(row.Method, row.Path, middleware.Serve(row, h, nil))
 	}
 	n.peer.HandleHTTP(n.engine)

@@ -74,7 +74,7 @@ func (q *Request) exceedsRate(l *fleet.Limiter, state fleet.StateRequest) bool {
 	if q.rate == rateUnchecked {
 		q.rate = rateAllowed
 		exempt := q.FromPeer || (q.Route.Heartbeat != nil && q.Route.Heartbeat(q))
-		if !exempt && !l.AllowState(q.Arrived, q.User, q.HTTP().RemoteAddr, q.lastForwardedFor(), state) {
+		if !exempt && !l.Allow(q.Arrived, q.User, q.HTTP().RemoteAddr, q.lastForwardedFor(), state) {
 			q.rate = rateExceeded
 		}
 	}

@@ -39,7 +39,7 @@ func postBody(t *testing.T, dir, contentType string, body io.Reader, length int6
 	route := &Route{Dialect: func(_ *Request, _ any, result error) { err = result }}
 	gin.SetMode(gin.ReleaseMode)
 	e := gin.New()
-	e.POST("/", Serve(route, Chain(route, do, Parse(testFormLimit, testUploadLimit, time.Minute, dir)), nil))
+	e.POST("/", Serve(route, Chain(route, do, BodyLimits{MaxForm: testFormLimit, MaxUpload: testUploadLimit, Timeout: time.Minute, Dir: dir}.Parse()), nil))
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", body)
 	r.ContentLength = length
 	r.Header.Set("Content-Type", contentType)

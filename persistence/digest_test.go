@@ -28,23 +28,17 @@ func checkDigests(t *testing.T, db *persistence.DB, content string) {
 	t.Helper()
 	ctx, k := t.Context(), key("a")
 	summary, history := must(db.Digests(ctx, []persistence.ConfigKey{k}))(t)[k], must(db.HistoryOf(ctx, k, 1, 1))(t).Items[0]
-	var scanned string
-	if err := db.ScanConfigs(ctx, func(c *persistence.ConfigInfo) error { scanned = c.MD5; return nil }); err != nil {
-		t.Fatal(err)
-	}
 	for query, got := range map[string]string{
-		"ScanConfigs":    scanned,
-		"Config":         must(db.Config(ctx, k))(t).MD5,
-		"ConfigSizes":    must(db.ConfigSizes(ctx, 0, 9))(t)[0].MD5,
-		"ConfigsBetween": must(db.ConfigsBetween(ctx, 0, 1000, 9))(t)[0].MD5,
-		"SearchConfigs":  must(db.SearchConfigs(ctx, persistence.ConfigSearch{}, 1, 9))(t).Items[0].MD5,
-		"Digests":        summary.MD5,
-		"gray Digests":   summary.Grays[persistence.BetaName].MD5,
-		"Gray":           must(db.Gray(ctx, k, persistence.BetaName))(t).MD5,
-		"GraySizes":      must(db.GraySizes(ctx, 0, 9))(t)[0].MD5,
-		"HistoryOf":      history.MD5,
-		"HistoryPage":    must(db.HistoryPage(ctx, persistence.HistoryFilter{}, 1))(t)[0].MD5,
-		"History":        must(db.History(ctx, history.NID))(t).MD5,
+		"ScanConfigs":   scanOnly(t, db).MD5,
+		"Config":        must(db.Config(ctx, k))(t).MD5,
+		"SearchConfigs": must(db.SearchConfigs(ctx, persistence.ConfigSearch{}, 1, 9))(t).Items[0].MD5,
+		"Digests":       summary.MD5,
+		"gray Digests":  summary.Grays[persistence.BetaName].MD5,
+		"Gray":          must(db.Gray(ctx, k, persistence.BetaName))(t).MD5,
+		"GraySizes":     must(db.GraySizes(ctx, 0, 9))(t)[0].MD5,
+		"HistoryOf":     history.MD5,
+		"HistoryPage":   must(db.HistoryPage(ctx, persistence.HistoryFilter{}, 1))(t)[0].MD5,
+		"History":       must(db.History(ctx, history.NID))(t).MD5,
 	} {
 		if got != digest(content) {
 			t.Errorf("%s returns the MD5 %q, want %q", query, got, digest(content))
@@ -132,7 +126,7 @@ func TestDigestsOnMySQL(t *testing.T) {
 		for _, limit := range []int{2 * len(content), len(content) / 4} { // Base64 adds a third
 			before := s.BytesSent()
 			db := must(persistence.OpenExternal(t.Context(), o))(t)
-			got := must(db.ConfigSizes(t.Context(), 0, 9))(t)[0].MD5
+			got := scanOnly(t, db).MD5
 			if err := errors.Join(db.Sync(t.Context(), persistence.SyncScope{All: true}), db.Close()); err != nil {
 				t.Fatal(err)
 			}
@@ -186,4 +180,13 @@ func TestCorrectionSkipsNewerVersion(t *testing.T) {
 	if got := must(db.Config(t.Context(), key("a")))(t).MD5; res.N != 0 || got != revert.MD5 {
 		t.Errorf("%d rows were corrected, and the MD5 is %s", res.N, got)
 	}
+}
+
+// scanOnly returns the only config of db, as ScanConfigs reports it.
+func scanOnly(t *testing.T, db *persistence.DB) (row persistence.ConfigInfo) {
+	t.Helper()
+	if err := db.ScanConfigs(t.Context(), func(c *persistence.ConfigInfo) error { row = *c; return nil }); err != nil {
+		t.Fatal(err)
+	}
+	return row
 }

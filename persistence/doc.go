@@ -18,7 +18,7 @@
 //
 // Data is copied between the two kinds of database in four ways:
 //
-//   - The read cache ([MySQLOptions].Mirror) is a local copy of the external database that serves
+//   - The read cache ([ExternalOptions].Mirror) is a local copy of the external database that serves
 //     reads during an outage or a hold.
 //   - The recovery copy ([Copy]) replicates embedded-only rows to the external database.
 //   - A backup image ([Image]) holds both databases in one SQLite file.

@@ -3,6 +3,7 @@ package persistence
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"slices"
 	"time"
 )
@@ -166,3 +167,40 @@ func WithStalledCache(d *DB, fn func()) {
 
 // FollowCopy is the op with which a follower applies the recovery copy.
 type FollowCopy = followCopy
+
+// CheckLayout returns the error of [RehearseExternal], unless the database is unavailable.
+func CheckLayout(ctx context.Context, o ExternalOptions) error {
+	d, err := RehearseExternal(ctx, o)
+	switch {
+	case errors.Is(err, ErrUnavailable):
+		return nil
+	case err != nil:
+		return err
+	}
+	return d.Close()
+}
+
+// CountConfigs counts the configs of all namespaces.
+func (d *DB) CountConfigs(ctx context.Context) (n int64, err error) {
+	s, err := d.querier(withHeld)
+	if err != nil {
+		return 0, err
+	}
+	from, _ := s.layout.configSource()
+	_, err = s.queryRow(ctx, "SELECT COUNT(*)"+from, nil, &n)
+	return n, err
+}
+
+// HistoryKeys lists the keys of the configs in a namespace that have history rows.
+func (d *DB) HistoryKeys(ctx context.Context, tenant string) ([]ConfigKey, error) {
+	s, err := d.querier(liveOnly)
+	if err != nil {
+		return nil, err
+	}
+	cond, args := s.layout.match("tenant_id", s.layout.storedTenant(tenant))
+	return queryAll(ctx, s, "SELECT data_id, group_id FROM his_config_info WHERE "+cond+" GROUP BY "+s.layout.exactGroups("data_id", "group_id")+" ORDER BY group_id, data_id", args,
+		func(r *sql.Rows, k *ConfigKey) error {
+			k.Tenant = s.layout.namespaceOf(tenant)
+			return r.Scan(stringScanner{&k.DataID}, stringScanner{&k.Group})
+		})
+}

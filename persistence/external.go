@@ -27,10 +27,7 @@ const (
 )
 
 // ExternalOptions configures an external MySQL or PostgreSQL database.
-type ExternalOptions = MySQLOptions
-
-// MySQLOptions is the original name of [ExternalOptions]. It also applies to PostgreSQL.
-type MySQLOptions struct {
+type ExternalOptions struct {
 	Sources []jdbc.Source // in order of preference; after a failover, the chosen host stays the primary
 	Pool    Pool
 	Log     *slog.Logger

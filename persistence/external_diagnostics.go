@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"errors"
 	"time"
 )
 
@@ -61,16 +60,4 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 		return err
 	})
 	return found, translateExternal(err)
-}
-
-// CheckLayout returns the error of [RehearseExternal], unless the database is unavailable.
-func CheckLayout(ctx context.Context, o ExternalOptions) error {
-	d, err := RehearseExternal(ctx, o)
-	switch {
-	case errors.Is(err, ErrUnavailable):
-		return nil
-	case err != nil:
-		return err
-	}
-	return d.Close()
 }

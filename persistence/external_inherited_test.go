@@ -2,6 +2,7 @@ package persistence_test
 
 import (
 	"errors"
+	"math"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -61,7 +62,7 @@ func TestInheritedDatabase(t *testing.T) {
 		if h := must(db.HistoryOf(t.Context(), inheritedKey("bare.properties"), 1, 10))(t); h.Total != 1 || h.Items[0].Op != "U" {
 			t.Errorf("history: %+v", h)
 		}
-		if changes := must(db.HistorySince(t.Context(), 0, 10))(t); len(changes) != 2 {
+		if changes := must(db.HistoryIn(t.Context(), []persistence.IDRange{{First: 1, Last: math.MaxInt64}}, 10))(t); len(changes) != 2 {
 			t.Errorf("changes: %+v", changes)
 		}
 		if usages := must(db.Usages(t.Context()))(t); len(usages) != 2 || must(db.Capacity(t.Context(), persistence.CapacityOf{}))(t) == nil {

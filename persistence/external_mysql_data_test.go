@@ -69,12 +69,6 @@ func TestTimeZone(t *testing.T) {
 	if c := must(db.Config(t.Context(), key("a")))(t); !c.Modified.Equal(now) {
 		t.Errorf("%v, want %v", c.Modified, now)
 	}
-	if rows := must(db.ConfigsSince(t.Context(), now, 10))(t); len(rows) != 1 {
-		t.Errorf("%+v", rows)
-	}
-	if rows := must(db.ConfigsSince(t.Context(), now.Add(time.Second), 10))(t); len(rows) != 0 {
-		t.Errorf("%+v", rows)
-	}
 }
 
 // Content in MySQL is encrypted by Reseal and remains readable.

@@ -244,8 +244,8 @@ func testNUL(t *testing.T, s *postgres.Server) {
 	o.Keys = newKeyring(t, false, "k")
 	db = openExternal(t, o)
 	mustApply(t, db, publish("odd", "a\x00b"))
-	if c, sizes := must(db.Config(ctx, key("odd")))(t), must(db.ConfigSizes(ctx, 0, 9))(t); c.Content != "a\x00b" || sizes[0].Size != 3 {
-		t.Errorf("%+v, %+v", c, sizes)
+	if c, scanned := must(db.Config(ctx, key("odd")))(t), scanOnly(t, db); c.Content != "a\x00b" || scanned.Size != 3 {
+		t.Errorf("%+v, %+v", c, scanned)
 	}
 }
 

@@ -58,7 +58,7 @@ type Copy struct {
 	site               site   // see SetMembers
 	requests           requestCounts
 
-	aside        func() (string, error) // see SetAside
+	aside        func() (string, error) // see NewCopy; may be nil
 	asideVersion string                 // the last version of the copy that succeed tried to save
 
 	lastSync        time.Time // when the last sync started
@@ -78,8 +78,11 @@ type Copy struct {
 
 // NewCopy returns a Copy that replicates the embedded database to the external one. write applies
 // an op to the embedded database. Call NewCopy before the first write.
-func NewCopy(embedded, external *DB, write func(context.Context, Op) (Result, error)) *Copy {
-	c := &Copy{embedded: embedded, external: external, write: write}
+//
+// If aside is not nil, Keep can take over a released copy for a server that has only just become
+// independent. Keep first saves the copy as [Copy.TakeOver] does.
+func NewCopy(embedded, external *DB, write func(context.Context, Op) (Result, error), aside func() (string, error)) *Copy {
+	c := &Copy{embedded: embedded, external: external, write: write, aside: aside}
 	reload := func() {
 		_ = embedded.cacheClaim(context.Background()) // each sync retries
 		c.changed.Store(true)

@@ -55,10 +55,6 @@ func (c *Copy) nextVersion(d copyDiff) string {
 	return requestStamp(c.version) + version[requestStampLength:]
 }
 
-// SetAside lets Keep take over a released copy for a server that has only just become independent.
-// Keep first saves the copy as [Copy.TakeOver] does. Call SetAside before the first call of Keep.
-func (c *Copy) SetAside(aside func() (string, error)) { c.aside = aside }
-
 // canSucceed reports whether an independent server may replace the copy without an operator.
 func (c claim) canSucceed(head copyHeader) bool {
 	return c.Role == roleIndependent && head.isReleased() && c.Detached.Stamp == requestStamp(head.version) &&

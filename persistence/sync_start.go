@@ -128,7 +128,7 @@ func (t *tracker) loadEarlierJournal(ctx context.Context, lastHistory int64) (_ 
 		Lost int64 `json:"lost"` // in Unix milliseconds; 0 unless the change was lost
 	}
 	end := reconcile.Mark{NID: lastHistory}
-	if err := errors.Join(t.db.LoadCheckpoint(ctx, &entries), t.db.SaveCheckpoint(ctx, nil)); err != nil {
+	if err := t.takeEarlierJournal(ctx, &entries); err != nil {
 		t.db.log.Warn("failed to read recent config changes from the local copy", "error", err)
 	}
 	for _, e := range entries {
@@ -142,6 +142,19 @@ func (t *tracker) loadEarlierJournal(ctx context.Context, lastHistory int64) (_ 
 		}
 	}
 	return reconcile.Position{End: end, Unread: reconcile.After(reconcile.Mark{NID: lastHistory}).Unread}, journal, losses
+}
+
+// takeEarlierJournal decodes the journal of 0.5.0 into entries, if the read cache has one, and clears it.
+func (t *tracker) takeEarlierJournal(ctx context.Context, entries any) error {
+	cache := t.db.external.cache
+	if cache == nil {
+		return nil
+	}
+	doc, err := cache.db.storeDocument(ctx, checkpointName)
+	if err == nil && doc.Body != "" {
+		err = json.Unmarshal([]byte(doc.Body), entries)
+	}
+	return errors.Join(err, cache.saveDocument(ctx, checkpointName, nil))
 }
 
 // fill makes the first comparison with the whole database.

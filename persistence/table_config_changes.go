@@ -2,7 +2,6 @@ package persistence
 
 import (
 	"context"
-	"math"
 	"slices"
 	"time"
 )
@@ -36,13 +35,6 @@ func (d *DB) LastHistory(ctx context.Context) (nid int64, err error) {
 	}
 	_, err = s.queryRow(ctx, "SELECT COALESCE(MAX(nid), 0) FROM his_config_info", nil, &nid)
 	return nid, err
-}
-
-// HistorySince lists up to limit history rows whose NID (row ID) is greater than afterNID, in NID
-// order. It reads only the tail of the primary key, whereas ConfigsSince scans all configs.
-// Transactions can commit out of order, so rows with lower NIDs may still appear later.
-func (d *DB) HistorySince(ctx context.Context, afterNID int64, limit int) ([]Change, error) {
-	return d.HistoryIn(ctx, []IDRange{{First: afterNID + 1, Last: math.MaxInt64}}, limit)
 }
 
 // Digest identifies the state of a config and its canary versions, without their content.

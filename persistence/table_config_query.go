@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"strings"
-	"time"
 )
 
 // configSource returns the FROM clause for config queries, and the keyword that appends a condition
@@ -153,44 +152,9 @@ func (d *DB) ConfigsByIDs(ctx context.Context, ids []int64) ([]ConfigInfo, error
 }
 
 // ConfigPage returns up to limit configs whose ID is greater than afterID, in ID order. It reads
-// content only if withContent is set, and never reads tags; see [DB.TagsBetween].
+// content only if withContent is set, and never reads tags.
 func (d *DB) ConfigPage(ctx context.Context, afterID int64, limit int, withContent bool) ([]ConfigInfo, error) {
 	return d.configs(ctx, withContent, false, "c.id > ?", []any{afterID, limit}, " ORDER BY c.id LIMIT ?")
-}
-
-// ConfigSizes returns up to limit configs whose ID is greater than afterID, in ID order. Each has
-// its Size set, but no content or tags.
-//
-// Deprecated: use [DB.ScanConfigs].
-func (d *DB) ConfigSizes(ctx context.Context, afterID int64, limit int) ([]ConfigInfo, error) {
-	s, err := d.querier(withHeld)
-	if err != nil {
-		return nil, err
-	}
-	from, and := s.layout.configSource()
-	cols := s.layout.configColsWith(s.sizeExpression("c.content"), s.layout.digestColumn("c"), false)
-	out, err := queryAll(ctx, s, "SELECT "+cols+from+and+"c.id > ? ORDER BY c.id LIMIT ?", []any{afterID, limit}, func(r *sql.Rows, c *ConfigInfo) error {
-		if err := s.scanRawConfig(r, c); err != nil {
-			return err
-		}
-		c.Size, c.Content = parseSize(c.Content), ""
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return out, s.completeConfigs(ctx, out, false)
-}
-
-// ConfigsSince returns up to limit configs modified at or after the given time, oldest first and
-// without content. An external database stores whole seconds, so callers should start a few seconds
-// early.
-func (d *DB) ConfigsSince(ctx context.Context, since time.Time, limit int) ([]ConfigInfo, error) {
-	s, err := d.querier(liveOnly)
-	if err != nil {
-		return nil, err
-	}
-	return s.configs(ctx, false, false, "c.gmt_modified >= ?", []any{s.layout.timeValue(since), limit}, " ORDER BY c.gmt_modified, c.id LIMIT ?")
 }
 
 // ConfigsOf lists the configs of a namespace in ID order, without content.
@@ -203,16 +167,6 @@ func (d *DB) ConfigsOf(ctx context.Context, tenant string) ([]ConfigInfo, error)
 	rows, err := s.configs(ctx, false, false, cond, args, " ORDER BY c.id")
 	d.notice(rows)
 	return rows, err
-}
-
-// TagsBetween returns the tags of the configs with IDs from first to last inclusive,
-// comma-separated in their original order. One call covers a whole ConfigPage.
-func (d *DB) TagsBetween(ctx context.Context, first, last int64) (map[int64]string, error) {
-	s, err := d.querier(withHeld)
-	if err != nil {
-		return nil, err
-	}
-	return s.tagsBetween(ctx, first, last)
 }
 
 func (q querier) tagsBetween(ctx context.Context, first, last int64) (map[int64]string, error) {
@@ -321,17 +275,6 @@ func (s ConfigSearch) whereTags(l *layout, from string, w []string, args []any) 
 		or, args = append(or, c), append(args, a)
 	}
 	return from, append(w, "c.id IN (SELECT r.id FROM config_tags_relation r WHERE "+strings.Join(or, " OR ")+")"), args
-}
-
-// CountConfigs counts the configs of all namespaces.
-func (d *DB) CountConfigs(ctx context.Context) (n int64, err error) {
-	s, err := d.querier(withHeld)
-	if err != nil {
-		return 0, err
-	}
-	from, _ := s.layout.configSource()
-	_, err = s.queryRow(ctx, "SELECT COUNT(*)"+from, nil, &n)
-	return n, err
 }
 
 // CountOf counts the configs of a namespace.

@@ -51,13 +51,3 @@ func (d *DB) Stamps(ctx context.Context) (map[IDRange]Stamp, error) {
 	}
 	return out, err
 }
-
-// ConfigsBetween returns up to limit configs with IDs from first to last inclusive, in ID order and
-// without content or tags. It never uses the read cache.
-func (d *DB) ConfigsBetween(ctx context.Context, first, last int64, limit int) ([]ConfigInfo, error) {
-	s, err := d.querier(liveOnly)
-	if err != nil {
-		return nil, err
-	}
-	return s.configs(ctx, false, false, "c.id BETWEEN ? AND ?", []any{first, last, limit}, " ORDER BY c.id LIMIT ?")
-}

@@ -332,9 +332,6 @@ func testUsers(t *testing.T, db *persistence.DB) {
 			t.Errorf("%s: %+v", name, p)
 		}
 	}
-	if got := must(db.Usernames(t.Context(), "_"))(t); !cmp.Equal(got, []string{"a_b"}) {
-		t.Error(got)
-	}
 	if p := must(db.Roles(t.Context(), persistence.Match{}, persistence.Match{Text: "dev"}, 1, 10))(t); p.Total != 1 || p.Items[0].User != "a_b" {
 		t.Errorf("%+v", p)
 	}

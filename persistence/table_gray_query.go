@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"strings"
-	"time"
 )
 
 func (q querier) scanGray(r *sql.Rows, g *Gray) error {
@@ -67,12 +66,6 @@ func (d *DB) GraysOf(ctx context.Context, k ConfigKey) ([]Gray, error) {
 	return d.grays(ctx, d.modeFor(k), k.grayCondition)
 }
 
-// LiveGrays returns all canary versions of a config, ordered by name. It never falls back to the
-// read cache.
-func (d *DB) LiveGrays(ctx context.Context, k ConfigKey) ([]Gray, error) {
-	return d.grays(ctx, liveOnly, k.grayCondition)
-}
-
 // GrayPage returns up to limit canary versions whose ID is greater than afterID, in ID order.
 func (d *DB) GrayPage(ctx context.Context, afterID int64, limit int) ([]Gray, error) {
 	return d.grays(ctx, withHeld, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{afterID, limit} })
@@ -91,16 +84,4 @@ func (d *DB) GraySizes(ctx context.Context, afterID int64, limit int) ([]Gray, e
 			g.Size, g.Content = parseSize(g.Content), ""
 			return err
 		})
-}
-
-// GraysSince returns up to limit canary versions modified at or after the given time, oldest first
-// and without content.
-func (d *DB) GraysSince(ctx context.Context, since time.Time, limit int) ([]Gray, error) {
-	s, err := d.querier(liveOnly)
-	if err != nil {
-		return nil, err
-	}
-	return s.graysWithoutContent(ctx, func(l *layout) (string, []any) {
-		return "g.gmt_modified >= ? ORDER BY g.gmt_modified, g.id LIMIT ?", []any{l.timeValue(since), limit}
-	})
 }

@@ -87,7 +87,7 @@ func checkHistoryOrder(t *testing.T, db *persistence.DB) {
 	}
 	check("previous", "4", *must(db.HistoryPrevious(ctx, all[0].ID))(t))
 	check("first change", "0", must(scope.FirstChanges(ctx, now.AddDate(0, 0, -1)))(t)...)
-	check("last change", "4", must(scope.LastChanges(ctx, now.AddDate(0, 0, 1)))(t)...)
+	check("last change", "4", must(scope.LastChanges(ctx, must(scope.DB.HistoryKeys(ctx, scope.Tenant))(t), now.AddDate(0, 0, 1)))(t)...)
 	tomorrow := now.AddDate(0, 0, 1)
 	if start := must(db.StartHistory(ctx, k.Tenant, tomorrow))(t); start.Excludes(&persistence.History{NID: 1, Modified: tomorrow}) {
 		t.Error("a new namespace hides its own row with a low ID")

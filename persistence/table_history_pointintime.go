@@ -52,18 +52,9 @@ func (sc Scope) FirstChanges(ctx context.Context, t time.Time) ([]History, error
 	return sc.DB.HistoryByIDs(ctx, slices.Sorted(maps.Values(first)))
 }
 
-// LastChanges returns each config's last history row at or before t, ignoring canary versions. It
-// may scan the history, which LastChangesOf avoids.
-func (sc Scope) LastChanges(ctx context.Context, t time.Time) ([]History, error) {
-	keys, err := sc.DB.HistoryKeys(ctx, sc.Tenant)
-	if err != nil {
-		return nil, err
-	}
-	return sc.LastChangesOf(ctx, keys, t)
-}
-
-// LastChangesOf is like LastChanges, for the given configs of the namespace.
-func (sc Scope) LastChangesOf(ctx context.Context, keys []ConfigKey, t time.Time) ([]History, error) {
+// LastChanges returns the last history row at or before t of each of the given configs of the
+// namespace, ignoring canary versions.
+func (sc Scope) LastChanges(ctx context.Context, keys []ConfigKey, t time.Time) ([]History, error) {
 	s, err := sc.DB.querier(liveOnly)
 	if err != nil {
 		return nil, err
@@ -128,12 +119,6 @@ func (q querier) needsPeriods(ctx context.Context, tenant string) (bool, error) 
 	}
 	beyond, err := q.historyAt(ctx, predicate{}.and("tenant_id = ?", tenant), "nid", historyWindow)
 	return beyond.NID != 0, err
-}
-
-// Trimmed returns the configs that may have lost history rows newer than t, given that only
-// maxRowsPerConfig rows are retained.
-func (sc Scope) Trimmed(ctx context.Context, t time.Time, maxRowsPerConfig int) ([]ConfigKey, error) {
-	return sc.TrimmedBy(ctx, t, Retention{Keep: maxRowsPerConfig})
 }
 
 // TrimmedBy returns the configs that may have lost history rows newer than t to the per-config row

@@ -154,18 +154,6 @@ func (d *DB) HistoryNext(ctx context.Context, h History) (*History, error) {
 	return firstOrNil(d.history(ctx, true, cond+kind+" AND "+s.layout.withinConfig(later)+" ORDER BY "+s.layout.withinConfig(s.layout.oldestFirst())+" LIMIT 1", append(args, position...)...))
 }
 
-// RemovedSince returns up to limit history rows for deletions at or after since whose NID is
-// greater than afterNID, in NID order and without content. Deletions of canary versions are
-// included. Nodes use it to discover deletions by other nodes. An external database stores whole
-// seconds, so callers should start a few seconds early.
-func (d *DB) RemovedSince(ctx context.Context, since time.Time, afterNID int64, limit int) ([]History, error) {
-	s, err := d.querier(liveOnly)
-	if err != nil {
-		return nil, err
-	}
-	return d.history(ctx, false, "h.op_type = 'D' AND h.gmt_modified >= ? AND h.nid > ? ORDER BY "+unindexedNID+" LIMIT ?", s.layout.timeValue(since), afterNID, limit)
-}
-
 // RemovedAt returns when a config was last deleted, or the zero time if the history has no
 // deletion. It also returns the zero time when it falls back to the read cache, which has no
 // history.
@@ -181,20 +169,6 @@ func (d *DB) RemovedAt(ctx context.Context, k ConfigKey) (at time.Time, err erro
 	cond, args := s.layout.matchKey("", k)
 	_, err = s.queryRow(ctx, "SELECT gmt_modified FROM his_config_info WHERE "+cond+" AND op_type = 'D'"+formal+" ORDER BY "+s.layout.withinConfig(s.layout.newestFirst())+" LIMIT 1", args, timeScanner{&at})
 	return at, err
-}
-
-// HistoryKeys lists the keys of the configs in a namespace that have history rows.
-func (d *DB) HistoryKeys(ctx context.Context, tenant string) ([]ConfigKey, error) {
-	s, err := d.querier(liveOnly)
-	if err != nil {
-		return nil, err
-	}
-	cond, args := s.layout.match("tenant_id", s.layout.storedTenant(tenant))
-	return queryAll(ctx, s, "SELECT data_id, group_id FROM his_config_info WHERE "+cond+" GROUP BY "+s.layout.exactGroups("data_id", "group_id")+" ORDER BY group_id, data_id", args,
-		func(r *sql.Rows, k *ConfigKey) error {
-			k.Tenant = s.layout.namespaceOf(tenant)
-			return r.Scan(stringScanner{&k.DataID}, stringScanner{&k.Group})
-		})
 }
 
 // HistoryLacksAttributes reports whether the history table is known to have the layout of Nacos

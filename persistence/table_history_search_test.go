@@ -59,7 +59,7 @@ func TestHistoryBeyondOneWindow(t *testing.T) {
 				t.Errorf("indexed %t: the search stopped at %d: %v", indexed, stop.NID, err)
 			}
 			prod, public := persistence.Scope{DB: db, Tenant: "prod"}, persistence.Scope{DB: db}
-			if got := operationsOf(slices.Concat(must(prod.LastChanges(ctx, start))(t), must(prod.FirstChanges(ctx, start))(t))); got != "IU" {
+			if got := operationsOf(slices.Concat(must(prod.LastChanges(ctx, must(prod.DB.HistoryKeys(ctx, prod.Tenant))(t), start))(t), must(prod.FirstChanges(ctx, start))(t))); got != "IU" {
 				t.Errorf("indexed %t: the changes around the start are %q", indexed, got)
 			}
 			for after, want := range map[time.Duration]int{0: 2, 2 * time.Minute: 0} {

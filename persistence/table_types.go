@@ -16,7 +16,7 @@ type ConfigInfo struct {
 
 	ID               int64
 	Content          string // empty if the query does not read it
-	Size             int    `json:"-"` // content length in bytes; set only by ConfigSizes and ScanConfigs
+	Size             int    `json:"-"` // content length in bytes; set only by ScanConfigs
 	MD5              string // lowercase hex digest of the UTF-8 content
 	EncryptedDataKey string
 	AppName          string

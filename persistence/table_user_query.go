@@ -76,26 +76,6 @@ func (d *DB) Users(ctx context.Context, name Match, pageNo, size int) (Page[User
 		func(r *sql.Rows, u *User) error { return r.Scan(u.scanners()...) })
 }
 
-// Usernames lists the user names that contain substring.
-func (d *DB) Usernames(ctx context.Context, substring string) ([]string, error) {
-	return d.searchNames(ctx, "username", "users", substring)
-}
-
-// RoleNames lists the role names that contain substring, once for each user who has the role.
-func (d *DB) RoleNames(ctx context.Context, substring string) ([]string, error) {
-	return d.searchNames(ctx, "role", "roles", substring)
-}
-
-func (d *DB) searchNames(ctx context.Context, column, table, substring string) ([]string, error) {
-	s, err := d.tableQuerier(table)
-	if err != nil {
-		return nil, err
-	}
-	pattern, arg := s.layout.like(column, substring, false, true)
-	return queryAll(ctx, s, "SELECT "+column+" FROM "+table+" WHERE "+pattern+" ORDER BY "+column, []any{arg},
-		func(r *sql.Rows, n *string) error { return r.Scan(stringScanner{n}) })
-}
-
 // Roles returns one page of matching role assignments.
 func (d *DB) Roles(ctx context.Context, user, role Match, pageNo, size int) (Page[Role], error) {
 	s, err := d.tableQuerier(rolesTable)

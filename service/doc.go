@@ -68,7 +68,6 @@
 //	  notify       notifications to receivers
 //	  team         teams: a role with its users, permissions and receivers
 //	  mcp          the MCP registry
-//	  servicedoc   deprecated: see doctable
 //
 //	operations: base naming config dns cluster governance
 //	  fleet        clients, by application and address, and their rate limit
@@ -88,6 +87,5 @@
 //	  bulk         bulk operations
 //	  bykey        find and replace, and copying keys between namespaces
 //	  fuzzy        fuzzy watches
-//	  console      deprecated: see live
 //	  servicetest  real services for tests
 package service

@@ -98,10 +98,6 @@ const (
 	minInterval  = 100 * time.Millisecond
 )
 
-// Load reads and validates an agent configuration file, with a background context and no password
-// from the environment.
-func Load(path string) (*File, error) { return Read(context.Background(), path, "") }
-
 // Read reads and validates an agent configuration file without contacting a server. password is the
 // value that will be passed to Run as Options.Password. If the file is invalid, the error lists the
 // problems with their line numbers.

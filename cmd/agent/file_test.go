@@ -163,7 +163,7 @@ func TestWarnings(t *testing.T) {
 		text.WriteString(l[0] + "\n")
 	}
 	dir := t.TempDir()
-	f, err := Load(save(t, dir, "agent.yaml", text.String()))
+	f, err := Read(t.Context(), save(t, dir, "agent.yaml", text.String()), "")
 	st.Must(t, err)
 	found := map[int][]string{}
 	for _, d := range f.warnings {
@@ -179,7 +179,7 @@ func TestWarnings(t *testing.T) {
 	st.Must(t, err)
 	st.Equal(t, "files", len(left), 1)
 
-	_, err = Load(save(t, dir, "agent.yaml", text.String()+"nonsense: 1\npasswordFile: none"))
+	_, err = Read(t.Context(), save(t, dir, "agent.yaml", text.String()+"nonsense: 1\npasswordFile: none"), "")
 	for _, want := range []string{"agent.yaml:2: URL for", "agent.yaml:25: unknown key", "agent.yaml:26: passwordFile"} {
 		assertContains(t, "beside a refusal", err, want)
 	}
@@ -192,7 +192,7 @@ func TestFileEncodings(t *testing.T) {
 		wide = binary.LittleEndian.AppendUint16(wide, unit)
 	}
 	dir := t.TempDir()
-	want, err := Load(save(t, dir, "agent.yaml", clean))
+	want, err := Read(t.Context(), save(t, dir, "agent.yaml", clean), "")
 	st.Must(t, err)
 	for text, fault := range map[string]string{
 		"\ufeff" + clean:                        "",
@@ -206,7 +206,7 @@ func TestFileEncodings(t *testing.T) {
 		strings.ReplaceAll(clean, "杭州", "\xba\xbc\xd6\xdd"): "agent.yaml:5: ",
 		strings.ReplaceAll(clean, "  - ", "\t- "):           "agent.yaml:3: ",
 	} {
-		if got, err := Load(save(t, dir, "agent.yaml", text)); fault != "" {
+		if got, err := Read(t.Context(), save(t, dir, "agent.yaml", text), ""); fault != "" {
 			assertContains(t, text, err, fault)
 		} else if !reflect.DeepEqual(got, want) {
 			t.Errorf("%q: %+v, %v", text, got, err)

@@ -150,10 +150,11 @@ func addSilence(ctx context.Context, c *Call) error {
 		namespace = cmp.Or(c.Namespace, publicNamespace)
 		scope = fmt.Sprintf("namespace %q", namespace)
 	}
-	x, warnings, err := client.DoWithWarnings[alarm.Silence](ctx, c.Client, http.MethodPost, alarmPath+"/silence", url.Values{
+	var warnings []string
+	x, err := client.Do[alarm.Silence](ctx, c.Client, http.MethodPost, alarmPath+"/silence", url.Values{
 		"name": {name}, "condition": {condition}, "namespaceId": {namespace}, "groupName": {c.Group},
 		"duration": {Flag[time.Duration](c, "for").String()}, "comment": {Flag[string](c, "comment")},
-	})
+	}, client.Warnings(&warnings))
 	printWarnings(c, warnings)
 	if c.reportSuccess(err, "silence created in %s until %s", scope, localTime(x.Until)) != nil {
 		return err

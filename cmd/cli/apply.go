@@ -270,7 +270,8 @@ func planTree(ctx context.Context, c *Call, dir string) (*applyPlan, error) {
 // to config lists, so warnOfHold requests a list of one row.
 func warnOfHold(ctx context.Context, c *Call) {
 	params := url.Values{"namespaceId": {c.Namespace}, "groupName": {c.Group}, "dataId": {""}, "search": {"blur"}, "pageNo": {"1"}, "pageSize": {"1"}}
-	_, warnings, _ := client.DoWithWarnings[any](ctx, c.Client, http.MethodGet, "/v3/console/cs/config/list", params) // the plan reports any failure
+	var warnings []string
+	_, _ = client.Do[any](ctx, c.Client, http.MethodGet, "/v3/console/cs/config/list", params, client.Warnings(&warnings)) // the plan reports any failure
 	printWarnings(c, warnings)
 }
 

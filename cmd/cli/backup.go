@@ -62,7 +62,7 @@ func createBackup(ctx context.Context, c *Call) error {
 }
 
 func listBackups(ctx context.Context, c *Call) error {
-	all, missing, err := backupsOf(c).ListWithGaps(ctx)
+	all, missing, err := backupsOf(c).List(ctx)
 	if err != nil {
 		return err
 	}
@@ -159,7 +159,7 @@ func withFileHint(ctx context.Context, c *Call, err error) error {
 	if _, statErr := os.Stat(name); err == nil || statErr != nil {
 		return err
 	}
-	if all, listErr := backupsOf(c).List(ctx); listErr != nil || slices.ContainsFunc(all, func(b client.Backup) bool { return b.Name == name }) {
+	if all, _, listErr := backupsOf(c).List(ctx); listErr != nil || slices.ContainsFunc(all, func(b client.Backup) bool { return b.Name == name }) {
 		return err
 	}
 	return Exitf(ExitCode(err), notStoredFormat, name)

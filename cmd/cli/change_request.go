@@ -255,7 +255,7 @@ func setApprovalPolicy(ctx context.Context, c *Call) error {
 		}
 		return strings.Split(Flag[string](c, name), ",")
 	}
-	warnings, err := c.Client.Drafts().RequireWithWarnings(ctx, client.ReviewPolicy{Namespace: c.Args[0], Approvers: list("approvers"), Exempt: list("exempt")})
+	warnings, err := c.Client.Drafts().Require(ctx, client.ReviewPolicy{Namespace: c.Args[0], Approvers: list("approvers"), Exempt: list("exempt")})
 	printWarnings(c, warnings)
 	if err != nil {
 		return err

@@ -78,31 +78,3 @@ func Execute(ctx context.Context, args []string, p Process, extra ...*Command) e
 	}
 	return withHint(cmd.run(ctx, c))
 }
-
-// Has reports whether word is the first word of a command name.
-//
-// Deprecated: Use [Execute], which rejects unknown commands.
-func Has(word string) bool {
-	return slices.ContainsFunc(commands(), func(cmd *Command) bool { return matchesWord(strings.Fields(cmd.Name)[:1], word) })
-}
-
-// Run runs the command in args.
-//
-// Deprecated: Use [Execute].
-func Run(ctx context.Context, args []string, p Process) error { return Execute(ctx, args, p) }
-
-// Help returns an overview of the commands.
-//
-// Deprecated: Use [Execute] with "help".
-func Help() string {
-	var b strings.Builder
-	_, _, _ = parse([]string{"help"}, Process{Stdout: &b}, nil) // writing to memory cannot fail
-	return b.String()
-}
-
-// Complete returns the completions of the last word. others lists additional command names.
-//
-// Deprecated: Use [Execute] with "__complete".
-func Complete(ctx context.Context, words, others []string, p Process) []string {
-	return completionCandidates(ctx, words, p, mapSlice(others, func(name string) *Command { return &Command{Name: name, Local: true} }))
-}

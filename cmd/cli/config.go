@@ -374,7 +374,7 @@ func importConfigs(ctx context.Context, c *Call) error {
 		return err
 	}
 	return c.Print(n, func() error {
-		for _, file := range *cmp.Or(n.LeftOut, new([]client.LeftOut)) {
+		for _, file := range n.LeftOut {
 			c.Notef("Skipped %s.", file.Name)
 		}
 		return c.Printf("%d written, %d skipped, %d not recognized\n", n.Written, n.Skipped, n.Unrecognized)

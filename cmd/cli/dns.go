@@ -114,7 +114,7 @@ func sendZone(ctx context.Context, c *Call, in *client.ZoneImport) (r client.Zon
 	if c.Args[1] != "-" {
 		in.FileName = c.Args[1]
 	}
-	r, err = c.Client.DNS().ImportFile(ctx, client.Zone{Name: c.Args[0]}, *in)
+	r, err = c.Client.DNS().Import(ctx, client.Zone{Name: c.Args[0]}, *in)
 	for _, line := range r.Skipped {
 		c.Notef("skipped: %s", line)
 	}

@@ -40,7 +40,8 @@ func loginPolicyCommands() []*Command {
 }
 
 func getLoginPolicy(ctx context.Context, c *Call) error {
-	p, warnings, err := client.DoWithWarnings[auth.LoginPolicy](ctx, c.Client, http.MethodGet, loginPolicyPath, nil)
+	var warnings []string
+	p, err := client.Do[auth.LoginPolicy](ctx, c.Client, http.MethodGet, loginPolicyPath, nil, client.Warnings(&warnings))
 	if err != nil {
 		return err
 	}
@@ -106,7 +107,8 @@ func setLoginPolicy(ctx context.Context, c *Call) error {
 	if len(params) == 0 {
 		return Usagef("nothing to change; run %q to list the flags", c.command.helpCommand())
 	}
-	rules, warnings, err := client.DoWithWarnings[auth.LoginRules](ctx, c.Client, http.MethodPut, loginPolicyPath, params)
+	var warnings []string
+	rules, err := client.Do[auth.LoginRules](ctx, c.Client, http.MethodPut, loginPolicyPath, params, client.Warnings(&warnings))
 	if err == nil && Flag[bool](c, "reject-passwords") && !rules.RejectPasswords {
 		return Exitf(ExitFailure, "the server ignored --reject-passwords and applied only the other flags; upgrade all nodes to 0.6.0 or later")
 	}

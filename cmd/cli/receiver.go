@@ -106,7 +106,8 @@ func setReceiver(ctx context.Context, c *Call) error {
 		}
 		params.Set("secret", secret)
 	}
-	_, warnings, err := client.DoWithWarnings[bool](ctx, c.Client, http.MethodPut, receiverPath, params)
+	var warnings []string
+	_, err = client.Do[bool](ctx, c.Client, http.MethodPut, receiverPath, params, client.Warnings(&warnings))
 	printWarnings(c, warnings)
 	return c.reportSuccess(err, "receiver %q %s", name, outcome)
 }

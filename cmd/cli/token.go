@@ -96,7 +96,8 @@ func createToken(ctx context.Context, c *Call) error {
 
 func revokeToken(ctx context.Context, c *Call) error {
 	params := url.Values{"name": {c.Args[0]}, "username": {Flag[string](c, "of")}}
-	_, warnings, err := client.DoWithWarnings[bool](ctx, c.Client, http.MethodDelete, tokenPath, params)
+	var warnings []string
+	_, err := client.Do[bool](ctx, c.Client, http.MethodDelete, tokenPath, params, client.Warnings(&warnings))
 	printWarnings(c, warnings)
 	return c.reportSuccess(err, "token %q revoked", c.Args[0])
 }

@@ -37,15 +37,9 @@ type BackupManifest struct {
 	Rows    map[string]int64 `json:"rows"` // row count by table
 }
 
-// List returns the stored backups, newest first.
-func (b Backups) List(ctx context.Context) ([]Backup, error) {
-	all, _, err := b.ListWithGaps(ctx)
-	return all, err
-}
-
-// ListWithGaps is like List, but also returns the addresses of the nodes whose backups are missing
-// from the list, for example because they are unreachable.
-func (b Backups) ListWithGaps(ctx context.Context) (_ []Backup, missing []string, _ error) {
+// List returns the stored backups, newest first, and the addresses of the nodes whose backups are
+// missing from the list, for example because they are unreachable.
+func (b Backups) List(ctx context.Context) (_ []Backup, missing []string, _ error) {
 	out, err := Do[struct {
 		Backups []Backup
 		Nodes   []struct {

@@ -120,22 +120,17 @@ func (d Drafts) Policies(ctx context.Context) ([]ReviewPolicy, error) {
 	return Do[[]ReviewPolicy](ctx, d.c, http.MethodGet, draftPath+"/policy/list", nil)
 }
 
-// Require sets a namespace's approval policy.
+// Require sets a namespace's approval policy, and returns warnings, such as of an unknown approver.
 // A nil list in p keeps the stored list.
-func (d Drafts) Require(ctx context.Context, p ReviewPolicy) error {
-	_, err := d.RequireWithWarnings(ctx, p)
-	return err
-}
-
-// RequireWithWarnings is like Require, and also returns warnings, such as of an unknown approver.
-func (d Drafts) RequireWithWarnings(ctx context.Context, p ReviewPolicy) ([]string, error) {
+func (d Drafts) Require(ctx context.Context, p ReviewPolicy) ([]string, error) {
 	params := url.Values{"namespaceId": {p.Namespace}}
 	for name, list := range map[string][]string{"approvers": p.Approvers, "exempt": p.Exempt} {
 		if list != nil {
 			params.Set(name, strings.Join(list, ","))
 		}
 	}
-	_, warnings, err := DoWithWarnings[any](ctx, d.c, http.MethodPut, draftPath+"/policy", params)
+	var warnings []string
+	_, err := Do[any](ctx, d.c, http.MethodPut, draftPath+"/policy", params, Warnings(&warnings))
 	return warnings, err
 }
 

@@ -119,9 +119,8 @@ type Imported struct {
 	Skipped      int `json:"skipCount"`
 	Unrecognized int `json:"unrecognizedCount"`
 
-	// LeftOut lists the files counted by Unrecognized. It is a pointer so that Imported stays
-	// comparable.
-	LeftOut *[]LeftOut `json:"unrecognizedData,omitempty"`
+	// LeftOut lists the files counted by Unrecognized.
+	LeftOut []LeftOut `json:"unrecognizedData,omitempty"`
 }
 
 // LeftOut is an archive entry that was not imported.

@@ -99,15 +99,15 @@ type Error struct {
 	Msg    string // the server's error message
 	Key    string // error identifier; set by Pharos-only endpoints, and with Options.ErrorKeys
 
-	params *map[string]any // parameters of Key; a pointer keeps Error comparable
+	params map[string]any // parameters of Key
 }
 
 // Param returns a parameter of the error's Key, or "" if the error has no such parameter.
 func (e *Error) Param(name string) string {
-	if e.params == nil || (*e.params)[name] == nil {
+	if e.params[name] == nil {
 		return ""
 	}
-	return fmt.Sprint((*e.params)[name])
+	return fmt.Sprint(e.params[name])
 }
 
 // Error returns the server's message, or the HTTP status if there is no message.
@@ -148,6 +148,7 @@ type request struct {
 	progress     bool      // the response has progress lines before the result line
 
 	responseHeader *http.Header // if not nil, receives the response header
+	warnings       *[]string    // if not nil, receives the server's warnings
 	errorBody      *[]byte      // if not nil, it receives the body of an error response
 
 	wait time.Duration // how long the server may hold the request; extends the client's timeout
@@ -158,8 +159,20 @@ type request struct {
 
 // Do calls an endpoint, such as "/v3/admin/core/state", and decodes the response's data field into
 // a T. Use it for endpoints that have no dedicated method.
-func Do[T any](ctx context.Context, c *Client, method, path string, params url.Values) (T, error) {
-	return call[T](ctx, c, request{method: method, path: path, params: params})
+func Do[T any](ctx context.Context, c *Client, method, path string, params url.Values, options ...Option) (T, error) {
+	r := request{method: method, path: path, params: params}
+	for _, option := range options {
+		option(&r)
+	}
+	return call[T](ctx, c, r)
+}
+
+// Option modifies a request of [Do].
+type Option func(*request)
+
+// Warnings requests the server's warnings about the request, and stores them in *list.
+func Warnings(list *[]string) Option {
+	return func(r *request) { r.header, r.warnings = http.Header{"X-Console": {"1"}}, list }
 }
 
 // Download returns the response body of an endpoint that serves a file.
@@ -298,6 +311,12 @@ func (c *Client) sendTo(ctx context.Context, node string, r *request, token stri
 	if r.responseHeader != nil {
 		*r.responseHeader = resp.Header
 	}
+	if r.warnings != nil {
+		*r.warnings = nil // a retry replaces the warnings of the earlier attempt
+		for _, w := range resp.Header.Values("Pharos-Warning") {
+			*r.warnings = append(*r.warnings, unescapeHeader(w))
+		}
+	}
 	if r.output != nil && resp.StatusCode == http.StatusOK {
 		r.streamed = true
 		_, err = io.Copy(r.output, resp.Body)
@@ -324,7 +343,7 @@ func parseErrorResponse(resp *http.Response, b []byte) *Error {
 		details, _ := envelope.Error.(map[string]any)
 		e.Key, _ = details["key"].(string)
 		if params, ok := details["params"].(map[string]any); ok {
-			e.params = &params
+			e.params = params
 		}
 	} else if !strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") { // ignore HTML error pages from proxies
 		e.Msg = strings.TrimSpace(string(b))

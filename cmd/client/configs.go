@@ -76,9 +76,3 @@ func (c *Client) PublishConfig(ctx context.Context, p Config, md5 string) error 
 	_, err := call[bool](ctx, c, r)
 	return err
 }
-
-// RemoveConfig removes a config. Removing a missing config is not an error.
-func (c *Client) RemoveConfig(ctx context.Context, k ConfigKey) error {
-	_, err := call[bool](ctx, c, request{method: http.MethodDelete, path: configPath, params: k.params()})
-	return err
-}

@@ -100,15 +100,8 @@ type ZoneReport struct {
 	After    []string `json:"after,omitempty"`    // in a dry run, the added records and new values
 }
 
-// Import imports a zone file atomically, creating the zone if necessary, and returns the record
-// counts. [DNS.ImportFile] returns the full report.
-func (d DNS) Import(ctx context.Context, z Zone, in ZoneImport) (ZoneChanges, error) {
-	r, err := d.ImportFile(ctx, z, in)
-	return r.ZoneChanges, err
-}
-
-// ImportFile imports a zone file atomically, creating the zone if necessary.
-func (d DNS) ImportFile(ctx context.Context, z Zone, in ZoneImport) (ZoneReport, error) {
+// Import imports a zone file atomically, creating the zone if necessary.
+func (d DNS) Import(ctx context.Context, z Zone, in ZoneImport) (ZoneReport, error) {
 	params := z.params()
 	params.Set("replace", strconv.FormatBool(in.Replace))
 	params.Set("dryRun", strconv.FormatBool(in.DryRun))

@@ -87,7 +87,7 @@ func (u Users) SetPermission(ctx context.Context, p Permission, grant bool) erro
 
 // Grant grants a permission, and returns the server's warnings about it, such as that it can never match.
 func (u Users) Grant(ctx context.Context, p Permission) (warnings []string, err error) {
-	_, warnings, err = DoWithWarnings[any](ctx, u.c, http.MethodPost, permissionPath, url.Values{"role": {p.Role}, "resource": {p.Resource}, "action": {p.Action}})
+	_, err = Do[any](ctx, u.c, http.MethodPost, permissionPath, url.Values{"role": {p.Role}, "resource": {p.Resource}, "action": {p.Action}}, Warnings(&warnings))
 	return warnings, err
 }
 

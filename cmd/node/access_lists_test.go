@@ -61,7 +61,7 @@ func prometheusTargets(t *testing.T, mode settings.AuthMode) map[string][]string
 	}
 	if mode == settings.AuthEnforce {
 		g.call(http.MethodGet, set.Server.ContextPath+"/prometheus", func(r *http.Request) { r.SetBasicAuth("scraper", "wrong") })
-		if found, err := n.auth.audit.Find(audit.Query{User: "scraper", Limit: 2}); err != nil || len(found) != 1 || found[0].User != "" {
+		if found, err := n.auth.audit.Find(audit.Query{User: "scraper", Limit: 2}, func(*audit.Record) {}); err != nil || len(found) != 1 || found[0].User != "" {
 			t.Errorf("audit records of a failed Basic login: %v, %v", found, err)
 		}
 	}

@@ -29,7 +29,7 @@ func (tn testNode) send(t *testing.T, caller, method, path, contentType string, 
 // lastAuditRecord returns the newest audit record that contains path.
 func (tn testNode) lastAuditRecord(t *testing.T, path string) audit.Record {
 	t.Helper()
-	found, err := tn.auth.audit.Find(audit.Query{Contains: path, Limit: 1})
+	found, err := tn.auth.audit.Find(audit.Query{Contains: path, Limit: 1}, func(*audit.Record) {})
 	if err != nil || len(found) == 0 {
 		t.Fatalf("%s is not in the audit log: %v", path, err)
 	}
@@ -134,7 +134,7 @@ func TestAuditOfLogins(t *testing.T) {
 	}
 	expectOne := func(path, outcome, user string) {
 		t.Helper()
-		found, err := g.auth.audit.Find(audit.Query{User: "nacos", Contains: path, Outcome: outcome, Limit: 9})
+		found, err := g.auth.audit.Find(audit.Query{User: "nacos", Contains: path, Outcome: outcome, Limit: 9}, func(*audit.Record) {})
 		if err != nil || len(found) != 1 || found[0].User != user {
 			t.Errorf("%s, %s: got %v, %v", path, outcome, found, err)
 		}

@@ -49,7 +49,7 @@ func (p *authPart) open(ctx context.Context) error {
 		Retention: p.env.retention,
 		Store:     p.store.mainDB, Write: p.store.writer(p.store.mainDB), Signer: signer, Log: p.env.log,
 		Second: p.env.inputs.ldap, OIDC: p.env.inputs.oidc, Current: p.userReadBarrier(), Records: p.store.recordStore(),
-		Peers: p.cluster.allNodes, LockedBy: p.auditLockout,
+		Peers: p.cluster.allNodes, Locked: p.auditLockout,
 	}
 	o.Incomplete = acceptRetiredKeys(p.cluster, signer)
 	o.MaxTokenLifetime = a.MaxTokenLifetime

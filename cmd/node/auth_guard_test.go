@@ -56,7 +56,7 @@ func guardedRoute(t *testing.T, g *middleware.Guard, a middleware.Access) func(s
 		Do: func(*middleware.Request) (any, error) { return nil, nil }, //nolint:nilnil // the route has no response body
 	}
 	engine := gin.New()
-	engine.GET("/", middleware.Serve(r, middleware.Chain(r, r.Do, middleware.Parse(1<<20, 1<<20, time.Second, ""), g.Authorize()), nil))
+	engine.GET("/", middleware.Serve(r, middleware.Chain(r, r.Do, middleware.BodyLimits{MaxForm: 1 << 20, MaxUpload: 1 << 20, Timeout: time.Second}.Parse(), g.Authorize()), nil))
 	return func(set func(*http.Request)) int {
 		req := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", http.NoBody)
 		set(req)

@@ -72,7 +72,7 @@ func BenchmarkAuthorization(b *testing.B) {
 				},
 				Do: func(*middleware.Request) (any, error) { return nil, nil },
 			}
-			h := middleware.Serve(r, middleware.Chain(r, r.Do, middleware.Parse(1<<20, 1<<20, time.Second, ""), g.Authorize()), nil)
+			h := middleware.Serve(r, middleware.Chain(r, r.Do, middleware.BodyLimits{MaxForm: 1 << 20, MaxUpload: 1 << 20, Timeout: time.Second}.Parse(), g.Authorize()), nil)
 			req := httptest.NewRequestWithContext(ctx, http.MethodPut, "/?"+c.query, http.NoBody)
 			gc, _ := gin.CreateTestContext(httptest.NewRecorder())
 			gc.Request = req

@@ -179,7 +179,7 @@ func TestBulkDeleteConfigs(t *testing.T) {
 // checkBulkAuditRecords checks that each applied item has its own audit record.
 func checkBulkAuditRecords(t *testing.T, g testNode) {
 	t.Helper()
-	found, err := g.auth.audit.Find(audit.Query{Contains: "/apply", Limit: 100})
+	found, err := g.auth.audit.Find(audit.Query{Contains: "/apply", Limit: 100}, func(*audit.Record) {})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -34,7 +34,7 @@ func (tn testNode) callConsolePort(t *testing.T, caller, method, target, body st
 // revealRecords returns the audit records of the secrets that user has viewed, newest first.
 func (tn testNode) revealRecords(t *testing.T, user string) (found []audit.Record) {
 	t.Helper()
-	all, err := tn.auth.audit.Find(audit.Query{User: user, Limit: 1000})
+	all, err := tn.auth.audit.Find(audit.Query{User: user, Limit: 1000}, func(*audit.Record) {})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -122,7 +122,7 @@ func TestLoginCheckIsNotAuditedAsDenial(t *testing.T) {
 		return func(r *http.Request) { r.Header.Set(name, value) }
 	}
 	denied := func() (n int) {
-		found, err := g.auth.audit.Find(audit.Query{Outcome: audit.Denied, Limit: 100})
+		found, err := g.auth.audit.Find(audit.Query{Outcome: audit.Denied, Limit: 100}, func(*audit.Record) {})
 		if err != nil {
 			t.Fatal(err)
 		}

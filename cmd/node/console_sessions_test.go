@@ -112,7 +112,7 @@ func TestRevokeSessions(t *testing.T) {
 		{"all of another, by who looks after users", "others=true&username=no+role", admin, 200, "", []*http.Cookie{ownSession}, audit.Done},
 	} {
 		count := func() int {
-			found, err := g.auth.audit.Find(audit.Query{Outcome: x.outcome, Contains: "ext/sessions", Limit: 100})
+			found, err := g.auth.audit.Find(audit.Query{Outcome: x.outcome, Contains: "ext/sessions", Limit: 100}, func(*audit.Record) {})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -8,7 +8,6 @@ import (
 	"github.com/pharos-registry/pharos/service/apply"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/card"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/intention"
@@ -20,7 +19,6 @@ import (
 	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/rollout"
 	"github.com/pharos-registry/pharos/service/rules"
-	"github.com/pharos-registry/pharos/service/servicedoc"
 	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/service/usage"
 )
@@ -86,7 +84,7 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 		o.Config = p.deps.config
 	}
 	p.usage = usage.New(o)
-	p.listeners = listeners.NewWithNamer(p.deps.config, p.cluster.allNodes, p.deps.auth, p.usage.Namer)
+	p.listeners = listeners.New(p.deps.config, p.cluster.allNodes, p.deps.auth, p.usage.Namer)
 	p.deps.config.CheckContent(p.rules.CheckBlocking)
 	p.catalog, err = card.New(ctx, card.Options{
 		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB),
@@ -145,7 +143,7 @@ func (p *governancePart) openTrafficControl(ctx context.Context) (err error) {
 	store.Current = p.deps.namingBarrier // rollouts also need the latest instances
 	p.rollouts, err = rollout.New(ctx, rollout.Options{
 		Retention: p.env.retention,
-		Store:     servicedoc.Store(store), Naming: p.deps.naming, Hub: p.deps.hub, Peers: p.cluster.allNodes,
+		Store:     store, Naming: p.deps.naming, Hub: p.deps.hub, Peers: p.cluster.allNodes,
 		Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Alarms: p.deps.serviceAlarms, Auth: p.deps.auth,
 		Probe: health.HTTPProbe(p.env.egress, guardTimeout),
 	})

@@ -44,7 +44,6 @@ type rpcDeps struct {
 	audit      *audit.Log
 	naming     *naming.Service
 	hub        *push.Hub
-	pushStats  *push.Stats
 	intentions *intention.Gate
 	config     *config.Service
 	queries    *usage.Queries
@@ -60,7 +59,7 @@ func newRPC(e *env, store *dataStore, c *clusterPart, t *tlsPart, mcpRegistry *m
 func (p *rpcPart) open(t *tlsPart, mcpRegistry *mcp.Registry) error {
 	set := p.env.settings.GRPC
 	o := rpc.Options{
-		Naming: p.deps.naming, Hub: p.deps.hub, Stats: p.deps.pushStats, Guard: p.deps.guard, Audit: p.deps.audit, Log: p.env.log,
+		Naming: p.deps.naming, Hub: p.deps.hub, Guard: p.deps.guard, Audit: p.deps.audit, Log: p.env.log,
 		Metrics: rpc.NewMetrics(p.env.metrics), Requests: p.deps.requests, Limiter: p.env.limiter, Clock: &p.env.leases,
 		Observer: p.env.observer, Queries: p.deps.queries, Intentions: p.deps.intentions, Unsupported: &p.env.unsupported,
 		Self: p.cluster.self, Ready: p.checkConfigs, Drained: &p.cluster.drained,

@@ -113,7 +113,7 @@ func (n *Node) withAccessLog(h http.Handler) http.Handler {
 	if n.accessLog == nil {
 		return h
 	}
-	return n.accessLog.WrapRoutes(h, n.api.SafeParams)
+	return n.accessLog.Wrap(h, n.api.SafeParams)
 }
 
 // listenConsole opens the separate console port. It returns nil if the port is disabled, equals the

@@ -15,7 +15,6 @@ import (
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/push"
-	"github.com/pharos-registry/pharos/service/servicedoc"
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
@@ -52,7 +51,7 @@ func newNaming(ctx context.Context, e *env, store *dataStore, c *clusterPart, de
 		return nil, err
 	}
 	p.openPush()
-	if p.intentions, err = intention.NewGate(ctx, servicedoc.Store(p.store.recordStore()), func(k naming.Key) { p.hub.Changed(push.Topic(k)) }); err != nil {
+	if p.intentions, err = intention.NewGate(ctx, p.store.recordStore(), func(k naming.Key) { p.hub.Changed(push.Topic(k)) }); err != nil {
 		return nil, err
 	}
 	p.env.reloadHooks = append(p.env.reloadHooks, p.service.Reload)

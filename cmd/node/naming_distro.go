@@ -23,10 +23,10 @@ func (p *namingPart) openDistro() error {
 		return nil
 	}
 	var err error
-	if p.syncer, err = distro.New(distro.Options{
-		Peer: p.cluster.peer, Members: p.cluster.members, Store: p.service.Registry, Logger: p.env.log, Recall: p.checkpoint.Rejoin,
+	if p.syncer, err = distro.New(p.service.DistroOptions(distro.Options{
+		Peer: p.cluster.peer, Members: p.cluster.members, Logger: p.env.log, Recall: p.checkpoint.Rejoin,
 		Leases: &p.env.leases, Hold: p.env.settings.Naming.ClientExpired,
-	}); err != nil {
+	})); err != nil {
 		return err
 	}
 	p.cluster.hasInstances = p.syncer.Ready

@@ -119,7 +119,7 @@ func (n *Node) build() (err error) {
 	}
 	if n.rpc, err = newRPC(n.env, n.store, n.cluster, n.tls, n.governance.mcp, &rpcDeps{
 		auth: n.auth.service, guard: n.auth.guard, audit: n.auth.audit,
-		naming: n.naming.service, hub: n.naming.hub, pushStats: n.naming.pushStats,
+		naming: n.naming.service, hub: n.naming.hub,
 		intentions: n.naming.intentions, config: n.config.service, queries: n.queries, requests: n.requests,
 	}); err != nil {
 		return err

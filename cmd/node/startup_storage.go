@@ -219,7 +219,7 @@ func (s *startup) rehearseExternal(ctx context.Context, embeddedDB *persistence.
 	if embeddedDB == nil || !db.Shared() || !isNewDataDir(set.Data.Dir) {
 		return db
 	}
-	s.recoveryCopy = persistence.NewCopy(embeddedDB, db, nil) //nolint:contextcheck // NewCopy reads one row of a local file
+	s.recoveryCopy = persistence.NewCopy(embeddedDB, db, nil, nil) //nolint:contextcheck // NewCopy reads one row of a local file
 	if set.Cluster.Standalone {
 		if err := s.recoveryCopy.RehearseBegin(ctx); err != nil {
 			s.add(errRestoreCopy(err))

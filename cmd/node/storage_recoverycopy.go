@@ -56,8 +56,8 @@ func newRecoveryCopier(ctx context.Context, e *env, store *dataStore, c *cluster
 	write := func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		return store.writer(store.embeddedDB)(audit.With(ctx, nil), op) // a change of role is not part of the request that causes it
 	}
-	r := &recoveryCopier{env: e, cluster: c, recoveryCopy: persistence.NewCopy(store.embeddedDB, store.mainDB, write)} //nolint:contextcheck // NewCopy reads one row of a local file
-	r.recoveryCopy.SetAside(r.createAside)
+	r := &recoveryCopier{env: e, cluster: c}
+	r.recoveryCopy = persistence.NewCopy(store.embeddedDB, store.mainDB, write, r.createAside) //nolint:contextcheck // NewCopy reads one row of a local file
 	store.recoveryCopy = r.recoveryCopy
 	e.loops = append(e.loops, r.run)
 	store.embeddedDB.ObserveRestore(r.logCloneHold)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/test/support/grpcclient"
 )
 
@@ -19,7 +19,7 @@ type sdk struct {
 	stream *grpcclient.Stream
 	header map[string]string
 	silent bool // do not acknowledge pushes
-	pushes chan rpc.Payload
+	pushes chan message.Payload
 	closed chan struct{} // closed when the stream has ended
 }
 
@@ -53,7 +53,7 @@ func connect(t *testing.T, l *nodetest.Lab, m *nodetest.Member) *sdk {
 
 func tryConnect(t *testing.T, l *nodetest.Lab, m *nodetest.Member) (_ *sdk, err error) {
 	t.Helper()
-	s := &sdk{t: t, pushes: make(chan rpc.Payload, 1000), closed: make(chan struct{})}
+	s := &sdk{t: t, pushes: make(chan message.Payload, 1000), closed: make(chan struct{})}
 	s.conn, err = grpcclient.New(grpcAddr(m), grpcclient.Options{Dial: l.Net.Host(clientHost).Dial, IP: "10.1.0.1", Timeout: sdkTimeout, NoKeepAlive: true})
 	if err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func tryConnect(t *testing.T, l *nodetest.Lab, m *nodetest.Member) (_ *sdk, err 
 
 // dialAs is like dial, but puts the JSON members in setup into the setup request. It also returns
 // the server's abilities.
-func dialAs(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module, setup string) (*sdk, rpc.Payload) {
+func dialAs(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module, setup string) (*sdk, message.Payload) {
 	t.Helper()
 	s := connect(t, l, m)
 	p, err := s.setUp(module, setup)
@@ -90,7 +90,7 @@ func tryDial(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module string) (
 }
 
 // setUp opens the stream, and returns the server's abilities.
-func (s *sdk) setUp(module, setup string) (p rpc.Payload, err error) {
+func (s *sdk) setUp(module, setup string) (p message.Payload, err error) {
 	timeout := time.After(sdkTimeout)
 	s.stream, err = s.conn.SetUp(context.WithoutCancel(s.t.Context()), grpcclient.Setup{Module: module, Labels: map[string]string{"AppName": "test"}, SDK: setup})
 	if err != nil {
@@ -113,14 +113,14 @@ func (s *sdk) receivePushes() {
 	}
 }
 
-func (s *sdk) nextPush() rpc.Payload {
+func (s *sdk) nextPush() message.Payload {
 	s.t.Helper()
 	select {
 	case p := <-s.pushes:
 		return p
 	case <-time.After(10 * time.Second):
 		s.t.Fatal("no push came")
-		return rpc.Payload{}
+		return message.Payload{}
 	}
 }
 
@@ -132,7 +132,7 @@ func (s *sdk) waitForPush(text string) {
 }
 
 // request sends a unary request, and fails the test on a transport error.
-func (s *sdk) request(kind, body string) rpc.Payload {
+func (s *sdk) request(kind, body string) message.Payload {
 	s.t.Helper()
 	p, err := s.tryRequest(kind, body)
 	if err != nil {
@@ -141,7 +141,7 @@ func (s *sdk) request(kind, body string) rpc.Payload {
 	return p
 }
 
-func (s *sdk) tryRequest(kind, body string) (p rpc.Payload, err error) {
+func (s *sdk) tryRequest(kind, body string) (p message.Payload, err error) {
 	return s.conn.Call(context.WithoutCancel(s.t.Context()), kind, body, s.header)
 }
 

@@ -12,11 +12,11 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 
-func expectContains(t *testing.T, p rpc.Payload, texts ...string) {
+func expectContains(t *testing.T, p message.Payload, texts ...string) {
 	t.Helper()
 	for _, text := range texts {
 		if all := p.Type + " " + string(p.Body); !strings.Contains(all, text) {
@@ -25,14 +25,14 @@ func expectContains(t *testing.T, p rpc.Payload, texts ...string) {
 	}
 }
 
-func (s *sdk) lock(operation, owner string) rpc.Payload {
+func (s *sdk) lock(operation, owner string) message.Payload {
 	s.t.Helper()
 	return s.request("LockOperationRequest", `{"lockOperationEnum":"`+operation+`","lockInstance":{"key":"job","lockType":"REENTRANT","owner":"`+owner+
 		`","expiredTime":600000,"waitTime":9223372036854775807}}`)
 }
 
 // fencingToken returns the fencing token in a lock response, or 0 if the lock was not granted.
-func fencingToken(t *testing.T, p rpc.Payload) int64 {
+func fencingToken(t *testing.T, p message.Payload) int64 {
 	t.Helper()
 	var a struct {
 		Success    bool
@@ -44,7 +44,7 @@ func fencingToken(t *testing.T, p rpc.Payload) int64 {
 	return a.LockResult.FencingToken
 }
 
-func (s *sdk) fuzzyWatch(of, pattern, known string) rpc.Payload {
+func (s *sdk) fuzzyWatch(of, pattern, known string) message.Payload {
 	s.t.Helper()
 	return s.request(of+"FuzzyWatchRequest", `{"watchType":"WATCH","groupKeyPattern":"`+pattern+`","receivedGroupKeys":[`+known+`]}`)
 }
@@ -104,7 +104,7 @@ func TestLockHasOneHolder(t *testing.T) {
 func TestLockOutlivesNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.New(t, 3)
-		on := func(m *nodetest.Member, operation, owner string) rpc.Payload {
+		on := func(m *nodetest.Member, operation, owner string) message.Payload {
 			s := dial(t, l, m, "lock")
 			defer s.close()
 			return s.lock(operation, owner)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
 // pause waits for d. It returns false if done is closed first.
@@ -25,7 +25,7 @@ func pause(done <-chan struct{}, d time.Duration) bool {
 // stayConnected keeps one connection as an SDK does, starting at node, until done is closed. When the
 // connection fails or the server asks it to move, it connects to the next node. It calls step every
 // few seconds, with fresh set until step has succeeded once on the connection.
-func (s *simulation) stayConnected(done <-chan struct{}, node int, module string, pushed func(c *sdk, node int, p rpc.Payload), step func(c *sdk, node int, fresh bool) bool) {
+func (s *simulation) stayConnected(done <-chan struct{}, node int, module string, pushed func(c *sdk, node int, p message.Payload), step func(c *sdk, node int, fresh bool) bool) {
 	for ; pause(done, 100*time.Millisecond); node = (node + 1) % len(s.up) {
 		c, err := tryDial(s.t, s.lab, s.lab.Nodes[node], module)
 		if err != nil {
@@ -73,7 +73,7 @@ func (s *simulation) provideOverGRPC(done <-chan struct{}, r *rand.Rand, id int)
 	if id == 0 {
 		version = 2
 	}
-	s.stayConnected(done, id%len(s.up), "naming", func(*sdk, int, rpc.Payload) {}, func(c *sdk, _ int, fresh bool) bool {
+	s.stayConnected(done, id%len(s.up), "naming", func(*sdk, int, message.Payload) {}, func(c *sdk, _ int, fresh bool) bool {
 		if !fresh && len(leaving) == 0 {
 			if r.IntN(10) > 0 {
 				return true
@@ -130,7 +130,7 @@ func (s *simulation) connectRetiringProvider(round, node int) (retire func(via i
 }
 
 func (s *simulation) subscribe(done <-chan struct{}, node int) {
-	s.stayConnected(done, node, "naming", func(_ *sdk, node int, p rpc.Payload) {
+	s.stayConnected(done, node, "naming", func(_ *sdk, node int, p message.Payload) {
 		if p.Type == "NotifySubscriberRequest" {
 			s.checkList("a push", node, string(p.Body))
 		}

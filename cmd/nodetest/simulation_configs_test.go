@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
 // The clock config holds a number that increases every few seconds, so that its content shows how
@@ -83,7 +83,7 @@ func (s *simulation) listenOverGRPC(done <-chan struct{}, node int) {
 			outdated = false
 		}
 	}
-	s.stayConnected(done, node, "config", func(c *sdk, _ int, p rpc.Payload) {
+	s.stayConnected(done, node, "config", func(c *sdk, _ int, p message.Payload) {
 		if p.Type == "ConfigChangeNotifyRequest" {
 			outdated = true
 			refresh(c)

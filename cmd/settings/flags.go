@@ -115,12 +115,3 @@ func Flags() (all []Flag) {
 		Flag{"config", "", "PATH", "path of application.properties or its directory (default conf in the data directory, then ./conf)"},
 		Flag{"set", "", "KEY=VALUE", "override any setting, as KEY=VALUE; can be repeated"})
 }
-
-// FlagHelp lists the flags, one per line.
-func FlagHelp() string {
-	var b strings.Builder
-	for _, f := range Flags() {
-		fmt.Fprintf(&b, "  %-24s %s\n", strings.TrimSuffix("--"+f.Name+", -"+f.Short, ", -")+" "+f.Value, f.Doc)
-	}
-	return b.String()
-}

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"os"
 	"strconv"
-	"sync/atomic"
 	"time"
 )
 
@@ -131,17 +130,11 @@ func (d DNS) Every() time.Duration { return orDefault(d.Interval, dnsPollInterva
 // restarts.
 func (DNS) Decides() bool { return false }
 
-// maxAddressServerFailures is the number of consecutive failures at which the address server counts
-// as unhealthy. Nacos calls it maxHealthCheckFailCount.
-const maxAddressServerFailures = 12
-
 // AddressServer is a source that fetches the member list from an HTTP server.
 type AddressServer struct {
 	URL    string
 	Port   int          // default port for entries without one
 	Client *http.Client // its dialer enforces which addresses are allowed
-
-	fails atomic.Int64
 }
 
 var _ Source = (*AddressServer)(nil)
@@ -153,10 +146,8 @@ func (*AddressServer) Name() string { return "address-server" }
 func (a *AddressServer) Load(ctx context.Context) ([]string, error) {
 	list, err := a.load(ctx)
 	if err != nil {
-		a.fails.Add(1)
 		return nil, fmt.Errorf("address server: %w", err)
 	}
-	a.fails.Store(0)
 	return list, nil
 }
 
@@ -184,12 +175,6 @@ func (a *AddressServer) load(ctx context.Context) ([]string, error) {
 	}
 	return list, err
 }
-
-// Fails returns the number of consecutive failed polls.
-func (a *AddressServer) Fails() int { return int(a.fails.Load()) }
-
-// Healthy reports whether fewer than 12 consecutive polls have failed.
-func (a *AddressServer) Healthy() bool { return a.Fails() < maxAddressServerFailures }
 
 // Every implements Source.
 func (*AddressServer) Every() time.Duration { return addressServerPollInterval }

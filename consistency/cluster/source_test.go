@@ -105,20 +105,12 @@ func TestAddressServer(t *testing.T) {
 	}))
 	defer s.Close()
 	a := &cluster.AddressServer{URL: s.URL, Port: 8848, Client: s.Client()}
-	for i := range 12 {
-		if a.Fails() != i || !a.Healthy() {
-			t.Errorf("after %d failures: %d, %v", i, a.Fails(), a.Healthy())
-		}
-		if _, err := a.Load(t.Context()); err == nil {
-			t.Fatal("404 was taken for a list")
-		}
-	}
-	if a.Healthy() {
-		t.Error("healthy after 12 failures")
+	if _, err := a.Load(t.Context()); err == nil {
+		t.Fatal("404 was taken for a list")
 	}
 	ok.Store(true)
 	list, err := a.Load(t.Context())
-	if diff := cmp.Diff([]string{"10.0.0.1:8849", "10.0.0.2:8848"}, list); diff != "" || err != nil || !a.Healthy() {
+	if diff := cmp.Diff([]string{"10.0.0.1:8849", "10.0.0.2:8848"}, list); diff != "" || err != nil {
 		t.Error(diff, err)
 	}
 }

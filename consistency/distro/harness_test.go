@@ -100,12 +100,12 @@ func (c *testCluster) start(i int) *node {
 		c.tb.Fatal(err)
 	}
 	n := &node{cluster: c, i: i, peer: p, members: m, store: newTestStore()}
-	if n.syncer, err = distro.New(distro.Options{Peer: p, Members: m, Store: n.store, Logger: log}); err != nil {
-		c.tb.Fatal(err)
-	}
-	n.syncer.SetSubjects(n.store)
+	o := distro.Options{Peer: p, Members: m, Store: n.store, Logger: log, Subjects: n.store}
 	if slices.Contains(c.withSnapshots, i) {
-		n.syncer.SetSnapshots(emptySnapshots{})
+		o.Snapshots = emptySnapshots{}
+	}
+	if n.syncer, err = distro.New(o); err != nil {
+		c.tb.Fatal(err)
 	}
 	n.ring = distro.NewRing(m)
 	peer.Handle(p, rpcWrite, func(_ context.Context, w write) (bool, error) { return n.applyLocally(w), nil })

@@ -16,9 +16,6 @@ type Subjects interface {
 	MayBeStale() bool
 }
 
-// SetSubjects makes each tombstone travel with the record that replaces it. Call it before Run.
-func (s *Syncer) SetSubjects(subjects Subjects) { s.subjects = subjects }
-
 // writeRecord encodes r, and returns the number of records written. If r is a tombstone whose subject has a
 // successor, it writes the successor first. All messages use writeRecord, so a message cannot make its
 // receiver drop a subject that the sender still has.
@@ -33,14 +30,7 @@ func (s *Syncer) writeRecord(w *messageWriter, r Record) (count uint64) {
 	return count + 1
 }
 
-// SetMessageMerger makes the Syncer apply messages with merge instead of [Store.Merge], so that the
-// Store can notify its observers after the whole message. merge must apply live, and then the result of
-// removals. It returns the same IDs as Merge. Call SetMessageMerger before Run.
-func (s *Syncer) SetMessageMerger(merge func(from string, live []Record, removals func() []Record) []string) {
-	s.mergeMessage = merge
-}
-
-// mergeInTwoSteps is the default of [Syncer.SetMessageMerger].
+// mergeInTwoSteps is the default of [Options].MergeMessage.
 func (s *Syncer) mergeInTwoSteps(from string, live []Record, removals func() []Record) []string {
 	retained := s.opt.Store.Merge(from, live)
 	return slices.Concat(retained, s.opt.Store.Merge(from, removals()))

@@ -107,7 +107,7 @@ func (x *explorer) addNode(i int) {
 	x.must(members.Load(x.t.Context()))
 	s, err := naming.New(naming.Options{Log: log, Paused: func() bool { return x.paused && i == 0 }})
 	x.must(err)
-	syncer, err := distro.New(distro.Options{Peer: p, Members: members, Store: s.Registry, Logger: log})
+	syncer, err := distro.New(s.DistroOptions(distro.Options{Peer: p, Members: members, Logger: log}))
 	x.must(err)
 	s.Remember(filepath.Join(x.t.TempDir(), id), false) // its observer removes replaced instances
 	s.Replicate(naming.Spread{Syncer: syncer, Ring: distro.NewRing(members), Members: members, Peer: p})

@@ -21,13 +21,6 @@ type Snapshots interface {
 	NewDecoder() func(page []byte) ([]Record, error)
 }
 
-// SetSnapshots makes initial loads use snapshots with the peers that support them. Call it before
-// the Syncer and its peer node run.
-func (s *Syncer) SetSnapshots(snapshots Snapshots) {
-	s.snapshots = snapshots
-	s.opt.Peer.Handle(rpcSnapshot, s.handleSnapshot)
-}
-
 // codeUnknownPass is the error code for a page request that continues no snapshot pass, for example
 // because the source has restarted.
 const codeUnknownPass = codeNotReady + 1

@@ -60,6 +60,14 @@ type Options struct {
 	// the source of the initial load has had a complete copy, or 0 if there was no source. Recall
 	// reports whether the loaded records were complete without the checkpoint.
 	Recall func(known time.Duration) (complete bool)
+	// Subjects, if not nil, makes each tombstone travel with the record that replaces it.
+	Subjects Subjects
+	// Snapshots, if not nil, makes initial loads use snapshots.
+	Snapshots Snapshots
+	// MergeMessage, if not nil, applies a message instead of [Store.Merge], so that the Store can notify
+	// its observers after the whole message. It must apply live, and then the result of removals. It
+	// returns the same IDs as Merge.
+	MergeMessage func(from string, live []Record, removals func() []Record) []string
 
 	Batch  time.Duration // batching delay; 0 selects DefaultBatch
 	Verify time.Duration // anti-entropy interval; 0 selects DefaultVerify
@@ -133,10 +141,16 @@ func New(o Options) (*Syncer, error) {
 	o.Lost = orDefault(o.Lost, DefaultLost)
 	s := &Syncer{opt: o, records: storeScanner{o.Store}, startedAt: time.Now(), readyCh: make(chan struct{}), links: map[string]*link{}, tombstones: tombstoneSet{byID: map[string]*tombstone{}}}
 	s.clock.node = fnv(o.Peer.Self().ID) & (1<<nodeBits - 1)
-	s.mergeMessage = s.mergeInTwoSteps
+	s.subjects, s.snapshots, s.mergeMessage = o.Subjects, o.Snapshots, o.MergeMessage
+	if s.mergeMessage == nil {
+		s.mergeMessage = s.mergeInTwoSteps
+	}
 	s.passes = map[string]snapshotPass{}
 	s.dumpBuffers.New = func() any { return new(messageWriter) }
 	s.registerHandlers()
+	if s.snapshots != nil {
+		o.Peer.Handle(rpcSnapshot, s.handleSnapshot)
+	}
 	return s, nil
 }
 

@@ -40,7 +40,7 @@ func (h *auditHandlers) list(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := h.Audit.FindRedacted(query, h.redact)
+	found, err := h.Audit.Find(query, h.redact)
 	if err != nil {
 		return nil, service.Wrap(service.Internal, err, "failed to read the audit log")
 	}
@@ -102,7 +102,7 @@ const queryAudit = "audit"
 // localRecords returns this node's matching audit records, redacted, for a peer's query.
 func (h *auditHandlers) localRecords(query audit.Query) []audit.Record {
 	query.Limit = min(max(query.Limit, 1), maxAuditLimit)
-	found, _ := h.Audit.FindRedacted(query, h.redact) // read errors are not reported to peers
+	found, _ := h.Audit.Find(query, h.redact) // read errors are not reported to peers
 	return found
 }
 
@@ -126,7 +126,7 @@ func (h *auditHandlers) listFromAllNodes(q *middleware.Request) (any, error) {
 	if q.Params.Get("format") == "csv" {
 		query.Limit = maxAuditLimit
 	}
-	found, err := h.Audit.FindRedacted(query, h.redact)
+	found, err := h.Audit.Find(query, h.redact)
 	nodes := peers.Ask(q.Context(), h.Peers, queryAudit, query, func(more []audit.Record) {
 		for _, r := range more { // nodes running an earlier release do not redact
 			h.redact(&r)

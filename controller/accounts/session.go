@@ -109,7 +109,7 @@ func (h *sessionHandlers) buildIdentity(q *middleware.Request, user string) (*id
 // startSession creates a session for the pages of an origin, sets its cookies, and returns its
 // expiry in Unix milliseconds.
 func (h *sessionHandlers) startSession(q *middleware.Request, user, origin string) (expires int64, err error) {
-	cookie, s, err := h.Auth.OpenSessionAt(user, origin)
+	cookie, s, err := h.Auth.OpenSession(user, origin)
 	if err != nil {
 		return 0, err
 	}

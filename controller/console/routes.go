@@ -93,7 +93,7 @@ func (h *pageHandlers) overview(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return h.Monitor.GlanceIn(q.Context(), viewer, f.Text("namespaceId"), f.Text("language"))
+	return h.Monitor.Glance(q.Context(), viewer, f.Text("namespaceId"), f.Text("language"))
 }
 
 // healthMap returns the health of every service that the caller may see.

@@ -139,5 +139,5 @@ func (h *handlers) importFile(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return h.Zones.ImportFile(q.Context(), in)
+	return h.Zones.Import(q.Context(), in)
 }

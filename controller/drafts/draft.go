@@ -35,7 +35,7 @@ func auditChangeRequest(q *middleware.Request, d *review.Draft) {
 // applied.
 func (h *handlers) propose(action string, write middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
-		d, err := h.Drafts.ProposeAction(q.Context(), h.actor(q), action, form.Signed(q).Note, func(ctx context.Context) error {
+		d, err := h.Drafts.Propose(q.Context(), h.actor(q), action, form.Signed(q).Note, func(ctx context.Context) error {
 			return runWithContext(ctx, q, write)
 		})
 		auditChangeRequest(q, d)

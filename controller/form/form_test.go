@@ -27,7 +27,7 @@ import (
 func newForm(t *testing.T, query string) *form.Form {
 	t.Helper()
 	q := &middleware.Request{Gin: &gin.Context{Request: httptest.NewRequest(http.MethodGet, "/?"+query, nil)}}
-	parse := middleware.Parse(0, 0, 0, "")(&middleware.Route{}, func(*middleware.Request) (any, error) { return true, nil })
+	parse := middleware.BodyLimits{}.Parse()(&middleware.Route{}, func(*middleware.Request) (any, error) { return true, nil })
 	if _, err := parse(q); err != nil {
 		t.Fatal(err)
 	}

@@ -105,11 +105,8 @@ func (f *Form) ConfigKeyV3() config.Key {
 	return config.Key{Tenant: Tenant(f.q), Group: f.FullText("groupName"), DataID: f.FullText("dataId")}
 }
 
-// CheckedConfigKey returns the config named by a v3 request. The error is Err if that is set, and
-// otherwise the result of validating the key.
-func (f *Form) CheckedConfigKey() (config.Key, error) { return f.StoredConfigKey(nil) }
-
-// StoredConfigKey is like CheckedConfigKey, but also accepts any name that is stored in configs.
+// StoredConfigKey returns the config named by a v3 request. The error is Err if that is set, and
+// otherwise the result of validating the key. Any name that is stored in configs is valid.
 func (f *Form) StoredConfigKey(configs *config.Service) (config.Key, error) {
 	k := f.ConfigKeyV3()
 	if f.Err != nil {

@@ -77,15 +77,6 @@ func (f *Form) Order(columns ...string) Order {
 // Descending reports whether the order is descending.
 func (o Order) Descending() bool { return o.descending }
 
-// In applies a sort direction: it returns the ascending comparison function unchanged, or reversed
-// if o is descending.
-func In[T any](o Order, compare func(a, b T) int) func(a, b T) int {
-	if !o.descending {
-		return compare
-	}
-	return func(a, b T) int { return compare(b, a) }
-}
-
 // SplitList returns the trimmed, nonempty items of a comma-separated list.
 func SplitList(list string) (items []string) {
 	for item := range strings.SplitSeq(list, ",") {

@@ -55,7 +55,7 @@ func (h *trafficHandlers) previewPlan(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return h.Plans.PreviewContext(q.Context(), k, r)
+	return h.Plans.Preview(q.Context(), k, r)
 }
 
 func (h *trafficHandlers) startPlan(q *middleware.Request) (any, error) {

@@ -10,7 +10,6 @@ package park
 
 import (
 	"errors"
-	"log/slog"
 	"net"
 	"net/http"
 	"runtime"
@@ -33,8 +32,6 @@ var (
 
 // Options configures a Lot.
 type Options struct {
-	// Log is unused, because a Lot logs nothing. It remains for compatibility.
-	Log *slog.Logger
 	// Max limits the number of parked connections. The default is 100,000.
 	Max int
 	// Idle is how long the Lot keeps a connection open after its response, like

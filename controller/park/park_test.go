@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"strings"
@@ -50,7 +49,6 @@ func (s *testServer) countState(_ net.Conn, state http.ConnState) { s.states[sta
 
 func newTestServer(t *testing.T, o park.Options) *testServer {
 	t.Helper()
-	o.Log = slog.New(slog.DiscardHandler)
 	lot, err := park.New(o)
 	if err != nil {
 		t.Fatal(err)

@@ -48,7 +48,7 @@ func (h *instanceHandlers) update(q *middleware.Request) (any, error) {
 
 func (h *instanceHandlers) patch(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	p := naming.Patch{By: q.User, Key: f.ServiceKey(), IP: f.Required("ip"), Port: f.Port()}
+	p := naming.Patch{Key: f.ServiceKey(), IP: f.Required("ip"), Port: f.Port()}
 	p.Cluster = f.Either("clusterName", "cluster", naming.DefaultCluster)
 	if v := f.Optional("metadata", ""); v != "" {
 		p.Metadata = &v
@@ -166,7 +166,7 @@ func (h *instanceHandlers) batchMetadata(q *middleware.Request) (any, error) {
 // applyBatch sets b's metadata on the requested instances, or removes it for a DELETE request. It
 // responds with the instances that were updated.
 func (h *instanceHandlers) applyBatch(q *middleware.Request, f *form.Form, b *naming.Batch) (any, error) {
-	b.By, b.Remove = q.User, q.HTTP().Method == http.MethodDelete
+	b.Remove = q.HTTP().Method == http.MethodDelete
 	refs, err := parseInstanceRefs(f.Optional("instances", ""))
 	if err != nil {
 		f.Keep(err)

@@ -48,7 +48,7 @@ func (h *instanceHandlers) updateV2(q *middleware.Request) (any, error) {
 // response has no envelope.
 func (h *instanceHandlers) patchV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	p := naming.Patch{By: q.User, IP: f.Declared("ip", "String")}
+	p := naming.Patch{IP: f.Declared("ip", "String")}
 	meta := f.Declared("metadata", "String")
 	cluster := f.Optional("cluster", naming.DefaultCluster)
 	port := f.Declared("port", "Integer")

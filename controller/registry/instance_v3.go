@@ -143,7 +143,7 @@ func (h *instanceHandlers) patchV3(q *middleware.Request) (any, error) {
 	if err := cmp.Or(f.Err, naming.CheckWeight(r.Weight)); err != nil {
 		return nil, err
 	}
-	p := naming.Patch{By: q.User, Key: r.Key, IP: r.IP, Port: r.Port, Cluster: r.Cluster, Enabled: f.FlagOrNil("enabled")}
+	p := naming.Patch{Key: r.Key, IP: r.IP, Port: r.Port, Cluster: r.Cluster, Enabled: f.FlagOrNil("enabled")}
 	if specifiedFields(q, &f).Weight {
 		p.Weight = &r.Weight
 	}

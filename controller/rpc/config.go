@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/pharos-registry/pharos/controller/legal"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -69,9 +70,9 @@ func (s *Configs) Types() []Type {
 type configID struct {
 	Head
 
-	DataID *Text `json:"dataId"`
-	Group  *Text `json:"group"`
-	Tenant Text  `json:"tenant"`
+	DataID *message.Text `json:"dataId"`
+	Group  *message.Text `json:"group"`
+	Tenant message.Text  `json:"tenant"`
 }
 
 func (i *configID) check(l *limits) error {
@@ -99,7 +100,7 @@ func (i *configID) missingField() string {
 	}
 }
 
-func derefText(t *Text) string {
+func derefText(t *message.Text) string {
 	if t == nil {
 		return ""
 	}
@@ -109,7 +110,7 @@ func derefText(t *Text) string {
 type configQueryRequest struct {
 	configID
 
-	Tag Text `json:"tag"`
+	Tag message.Text `json:"tag"`
 }
 
 // configResponse holds the fields of a successful ConfigQueryResponse.
@@ -183,9 +184,9 @@ func newConfigResponse(v *config.Text, v3 bool) *configResponse {
 type configPublishRequest struct {
 	configID
 
-	Content *Text            `json:"content"`
-	CASMD5  Text             `json:"casMd5"`
-	More    map[string]*Text `json:"additionMap"`
+	Content *message.Text            `json:"content"`
+	CASMD5  message.Text             `json:"casMd5"`
+	More    map[string]*message.Text `json:"additionMap"`
 }
 
 // extraOrNil returns an entry of additionMap, or nil if it is missing or empty. SDKs send every
@@ -238,7 +239,7 @@ func (s *Configs) author(c *Call, requestedUser string) config.Author {
 type configRemoveRequest struct {
 	configID
 
-	Tag Text `json:"tag"`
+	Tag message.Text `json:"tag"`
 }
 
 // handleRemove deletes a config, or its canary version for a tag.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -30,15 +31,15 @@ const (
 type listenRequest struct {
 	Head
 
-	Listen   *Bool           `json:"listen"` // false stops listening; nil means true
+	Listen   *message.Bool   `json:"listen"` // false stops listening; nil means true
 	Contexts []listenContext `json:"configListenContexts"`
 }
 
 type listenContext struct {
-	Group  Text  `json:"group"`
-	MD5    Text  `json:"md5"`
-	DataID Text  `json:"dataId"`
-	Tenant *Text `json:"tenant"`
+	Group  message.Text  `json:"group"`
+	MD5    message.Text  `json:"md5"`
+	DataID message.Text  `json:"dataId"`
+	Tenant *message.Text `json:"tenant"`
 }
 
 func (l *listenContext) key() config.Key {

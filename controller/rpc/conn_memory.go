@@ -1,5 +1,7 @@
 package rpc
 
+import "github.com/pharos-registry/pharos/controller/rpc/message"
+
 // Limits on Payload.DecodingCost, in bytes.
 const (
 	maxStreamMessageCost = 1 << 20  // for setup requests and acknowledgments
@@ -9,11 +11,11 @@ const (
 // Identify implements h2grpc.Handler. A payload's headers precede its body, so even the first request
 // of a client that has logged in does not wait behind anonymous callers.
 func (t *transport) Identify(start []byte) {
-	p, _ := ParsePayload(start) // the body is incomplete
+	p, _ := message.ParsePayload(start) // the body is incomplete
 	t.identify(&p)
 }
 
-func (t *transport) identify(p *Payload) {
+func (t *transport) identify(p *message.Payload) {
 	if c := (Call{payload: p, request: &Head{}}); t.server.o.Guard.Recognizes(c.Header) {
 		t.http2.Memory.Trust()
 	}

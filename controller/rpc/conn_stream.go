@@ -11,6 +11,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/machine"
 	"github.com/pharos-registry/pharos/service/config"
@@ -34,24 +35,24 @@ const (
 type setupRequest struct {
 	Head
 
-	Version   Text            `json:"clientVersion"`
-	Tenant    Text            `json:"tenant"`
-	Labels    map[string]Text `json:"labels"`
-	Abilities map[string]Bool `json:"abilityTable"`
+	Version   message.Text            `json:"clientVersion"`
+	Tenant    message.Text            `json:"tenant"`
+	Labels    map[string]message.Text `json:"labels"`
+	Abilities map[string]message.Bool `json:"abilityTable"`
 }
 
 // pushAck is a client's acknowledgment of a push.
 type pushAck struct {
-	ResultCode *Int `json:"resultCode"`
-	ErrorCode  Int  `json:"errorCode"`
-	Message    Text `json:"message"`
-	RequestID  Text `json:"requestId"`
+	ResultCode *message.Int `json:"resultCode"`
+	ErrorCode  message.Int  `json:"errorCode"`
+	Message    message.Text `json:"message"`
+	RequestID  message.Text `json:"requestId"`
 }
 
 // ServeMessage implements h2grpc.Handler. It handles the setup request and the acknowledgments on a
 // client's stream. The Conn outlives the stream and closes only with its transport.
-func (t *transport) ServeMessage(stream *h2grpc.Stream, message []byte) error {
-	p, err := ParsePayload(message)
+func (t *transport) ServeMessage(stream *h2grpc.Stream, data []byte) error {
+	p, err := message.ParsePayload(data)
 	if err != nil {
 		return err
 	}
@@ -73,7 +74,7 @@ func (t *transport) ServeMessage(stream *h2grpc.Stream, message []byte) error {
 // handleSetup registers the connection if it is not registered yet, and ignores a request that
 // cannot be decoded. It returns false if the client is turned away, as when the server is starting or
 // stopping.
-func (t *transport) handleSetup(stream *h2grpc.Stream, p *Payload) bool {
+func (t *transport) handleSetup(stream *h2grpc.Stream, p *message.Payload) bool {
 	s := t.server
 	var r setupRequest
 	if err := s.decodeSetup(p.Body, &r); err != nil {
@@ -102,7 +103,7 @@ func (t *transport) handleSetup(stream *h2grpc.Stream, p *Payload) bool {
 // isTooEarly reports whether a client must connect again because its module is not ready. The Go
 // SDK restores its registrations and subscriptions only once, right after it connects. The Java SDK
 // would stay on this node and report configs as missing, although other nodes can serve them.
-func (s *Server) isTooEarly(module Text) bool {
+func (s *Server) isTooEarly(module message.Text) bool {
 	switch module {
 	case moduleNaming:
 		return s.o.Off != middleware.Naming && !s.o.Naming.Ready()
@@ -120,13 +121,13 @@ func (s *Server) isTooEarly(module Text) bool {
 // connection if it does not receive one.
 func (c *Conn) sendAbilities(stream *h2grpc.Stream) {
 	body := `{"headers":{},"abilityTable":` + c.server.abilityTable(c) + `,"module":"internal"}`
-	ack := &Payload{Type: typeSetupAck, ClientIP: c.server.o.Self, Body: []byte(body)}
+	ack := &message.Payload{Type: typeSetupAck, ClientIP: c.server.o.Self, Body: []byte(body)}
 	if !stream.TrySend(ack.Append(nil)) {
 		c.server.o.Log.Debug("failed to send server abilities to client", "connection", c.ID)
 	}
 }
 
-func (t *transport) newConn(stream *h2grpc.Stream, p *Payload, r *setupRequest) *Conn {
+func (t *transport) newConn(stream *h2grpc.Stream, p *message.Payload, r *setupRequest) *Conn {
 	c := &Conn{
 		ID: t.id, Remote: t.remote, ClientIP: truncateLabel(p.ClientIP),
 		Version: truncateLabel(string(r.Version)), Tenant: truncateLabel(string(r.Tenant)), Labels: map[string]string{}, Created: time.Now(),
@@ -157,7 +158,7 @@ func truncateLabel(s string) string {
 
 // handleAck completes the push that p acknowledges, and ignores any other message. It disregards
 // p.Type because SDKs mix up the response types.
-func (c *Conn) handleAck(p *Payload) {
+func (c *Conn) handleAck(p *message.Payload) {
 	var a pushAck
 	if err := c.server.decodeAck(p.Body, &a); err != nil || a.RequestID == "" {
 		return

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -52,10 +53,10 @@ func (f Fuzzy) Closed(c *Conn) {
 type fuzzyRequest struct {
 	Head
 
-	Pattern *Text  `json:"groupKeyPattern"`
-	Known   []Text `json:"receivedGroupKeys"` // keys of the matches that the client already has
-	Type    Text   `json:"watchType"`
-	Initial Bool   `json:"initializing"`
+	Pattern *message.Text  `json:"groupKeyPattern"`
+	Known   []message.Text `json:"receivedGroupKeys"` // keys of the matches that the client already has
+	Type    message.Text   `json:"watchType"`
+	Initial message.Bool   `json:"initializing"`
 }
 
 // resource returns the resource that the pattern covers. The handler fills in its kind from the

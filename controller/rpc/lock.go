@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -37,13 +38,13 @@ func (l Locks) Closed(c *Conn) { l.Service.Disconnect(c.ID) }
 type lockRequest struct {
 	Head
 
-	Operation Text `json:"lockOperationEnum"`
+	Operation message.Text `json:"lockOperationEnum"`
 	Lock      struct {
-		Key   Text `json:"key"`
-		Kind  Text `json:"lockType"`
-		Lease *Int `json:"expiredTime"`
-		Owner Text `json:"owner"`    // lock owner ID, which the 3.3 SDK sends
-		Wait  *Int `json:"waitTime"` // wait time in milliseconds, which the 3.3 SDK always sends
+		Key   message.Text `json:"key"`
+		Kind  message.Text `json:"lockType"`
+		Lease *message.Int `json:"expiredTime"`
+		Owner message.Text `json:"owner"`    // lock owner ID, which the 3.3 SDK sends
+		Wait  *message.Int `json:"waitTime"` // wait time in milliseconds, which the 3.3 SDK always sends
 	} `json:"lockInstance"`
 }
 
@@ -118,7 +119,7 @@ func (r *lockRequest) toServiceRequest(c *Conn, user string) lock.Request {
 
 // millisToDuration converts n milliseconds to a duration, or returns 0 if n is nil. It clamps n,
 // because Java clients send Long.MAX_VALUE to mean forever.
-func millisToDuration(n *Int) time.Duration {
+func millisToDuration(n *message.Int) time.Duration {
 	if n == nil {
 		return 0
 	}

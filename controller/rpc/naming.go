@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -55,7 +56,7 @@ func (n *Naming) Types() []Type {
 }
 
 // instanceResponse returns the response to an instance request, which echoes the operation.
-func instanceResponse(kind Text) Raw {
+func instanceResponse(kind message.Text) Raw {
 	return wire.AppendString(append(make(Raw, 0, 32), `,"type":`...), string(kind))
 }
 
@@ -132,7 +133,7 @@ func (r *instanceRequest) validationError() error {
 	}
 }
 
-func unsupportedTypeError(kind Text) error {
+func unsupportedTypeError(kind message.Text) error {
 	if kind == "" {
 		return newThrownError(codeInternal, "Param 'type' is missing")
 	}

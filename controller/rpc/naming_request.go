@@ -5,6 +5,7 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -14,9 +15,9 @@ import (
 type serviceName struct {
 	Head
 
-	Namespace Text  `json:"namespace"`
-	Service   *Text `json:"serviceName"`
-	Group     *Text `json:"groupName"`
+	Namespace message.Text  `json:"namespace"`
+	Service   *message.Text `json:"serviceName"`
+	Group     *message.Text `json:"groupName"`
 }
 
 // key returns the service key. The namespace defaults to the public one.
@@ -59,7 +60,7 @@ func (n *serviceName) check(*limits) error {
 type instanceRequest struct {
 	serviceName
 
-	Type     Text           `json:"type"`
+	Type     message.Text   `json:"type"`
 	Instance *wire.Instance `json:"instance"`
 }
 
@@ -75,7 +76,7 @@ func (r *instanceRequest) check(l *limits) error {
 type batchRequest struct {
 	serviceName
 
-	Type      Text            `json:"type"`
+	Type      message.Text    `json:"type"`
 	Instances []wire.Instance `json:"instances"`
 }
 
@@ -91,8 +92,8 @@ func (r *batchRequest) check(l *limits) error {
 type queryRequest struct {
 	serviceName
 
-	Cluster     Text `json:"cluster"`
-	HealthyOnly Bool `json:"healthyOnly"`
+	Cluster     message.Text `json:"cluster"`
+	HealthyOnly message.Bool `json:"healthyOnly"`
 }
 
 func (r *queryRequest) check(l *limits) error {
@@ -106,8 +107,8 @@ func (r *queryRequest) check(l *limits) error {
 type listRequest struct {
 	serviceName
 
-	PageNo   Int `json:"pageNo"`
-	PageSize Int `json:"pageSize"`
+	PageNo   message.Int `json:"pageNo"`
+	PageSize message.Int `json:"pageSize"`
 }
 
 // resource returns the whole group, because a list request names no service.
@@ -120,8 +121,8 @@ func (r *listRequest) resource() auth.Resource {
 type subscribeRequest struct {
 	serviceName
 
-	Subscribe Bool  `json:"subscribe"`
-	Clusters  *Text `json:"clusters"`
+	Subscribe message.Bool  `json:"subscribe"`
+	Clusters  *message.Text `json:"clusters"`
 }
 
 func (r *subscribeRequest) check(l *limits) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/audit"
@@ -31,7 +32,7 @@ var unknownType = Type{Name: "unknown", Answer: typeError} //nolint:gochecknoglo
 // ServeUnary implements h2grpc.Handler. Once the payload is decoded the gRPC status is always OK,
 // and errors are reported in the response payload.
 func (t *transport) ServeUnary(stream *h2grpc.Stream, request []byte) (response [][]byte, err error) {
-	payload, err := ParsePayload(request)
+	payload, err := message.ParsePayload(request)
 	if err != nil {
 		return nil, err
 	}

@@ -32,7 +32,7 @@ func (r *rateCheck) apply(l *fleet.Limiter, c *Call, denial error) error {
 			state.Key = c.stateKey()
 		}
 		r.counted = true
-		r.exceeded = !l.AllowState(r.arrived, c.User, c.Conn.Remote, c.Conn.ClientIP, state)
+		r.exceeded = !l.Allow(r.arrived, c.User, c.Conn.Remote, c.Conn.ClientIP, state)
 	}
 	if denial != nil || !r.exceeded {
 		return denial

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/middleware"
 )
 
@@ -16,7 +17,7 @@ func TestOnlyAbandonedReadsAreDropped(t *testing.T) {
 	want := map[string]error{"ServiceQueryRequest": errAbandoned, "ConfigQueryRequest": errAbandoned, "ConfigBatchListenRequest": errAbandoned}
 	for _, kind := range append(new(Naming).Types(), new(Configs).Types()...) {
 		if kind.inMemory {
-			c := Call{Type: &kind, Conn: &Conn{}, transport: &transport{}, payload: &Payload{}}
+			c := Call{Type: &kind, Conn: &Conn{}, transport: &transport{}, payload: &message.Payload{}}
 			if _, err := c.awaitTurn(ctx); !errors.Is(err, want[kind.Name]) {
 				t.Errorf("%s: got %v, want %v", kind.Name, err, want[kind.Name])
 			}
@@ -27,7 +28,7 @@ func TestOnlyAbandonedReadsAreDropped(t *testing.T) {
 func TestRetriesOfALargeReadDoNotPileUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		read := &Type{Access: middleware.Access{Action: middleware.Read}, inMemory: true}
-		c := Call{Type: read, Conn: &Conn{}, transport: &transport{}, payload: &Payload{Body: make([]byte, largeReadBytes+1)}}
+		c := Call{Type: read, Conn: &Conn{}, transport: &transport{}, payload: &message.Payload{Body: make([]byte, largeReadBytes+1)}}
 		for i, want := range []error{nil, errAbandoned, nil} {
 			done, err := c.awaitTurn(t.Context())
 			if !errors.Is(err, want) {

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -46,8 +47,8 @@ type Request interface {
 
 // Head holds the fields common to all requests. Request structs embed it.
 type Head struct {
-	Headers   map[string]Text `json:"headers"`
-	RequestID Text            `json:"requestId"`
+	Headers   map[string]message.Text `json:"headers"`
+	RequestID message.Text            `json:"requestId"`
 }
 
 func (h *Head) head() *Head           { return h }
@@ -74,7 +75,7 @@ type Call struct {
 	transport *transport
 	stream    *h2grpc.Stream
 	list      *naming.Answer // the instance list in the response, if any
-	payload   *Payload
+	payload   *message.Payload
 	request   Request
 	rate      rateCheck
 }

@@ -53,7 +53,6 @@ type Options struct {
 
 	Naming *naming.Service
 	Hub    *push.Hub
-	Stats  *push.Stats // has no effect; the hub counts the pushes
 
 	Guard    *middleware.Guard
 	Limiter  *fleet.Limiter // limits each client's request rate; may be nil

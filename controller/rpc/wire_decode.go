@@ -6,18 +6,6 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
-// Text is a string that also accepts a JSON number, boolean or null.
-type Text = message.Text
-
-// Int is an integer that also accepts a JSON string.
-type Int = message.Int
-
-// Float is a floating-point number that also accepts a JSON string.
-type Float = message.Float
-
-// Bool is a boolean that also accepts a JSON string or number.
-type Bool = message.Bool
-
 // newDecoder returns a function that decodes a request body into a zero T, and reports failures as
 // Nacos errors.
 func newDecoder[T any]() func(body []byte, v *T) error {

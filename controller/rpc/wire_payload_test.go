@@ -8,11 +8,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
 func TestPayloadRoundTrip(t *testing.T) {
-	for _, p := range []rpc.Payload{
+	for _, p := range []message.Payload{
 		{},
 		{Type: "HealthCheckRequest", Body: []byte("{}")},
 		{
@@ -20,7 +20,7 @@ func TestPayloadRoundTrip(t *testing.T) {
 			Headers: map[string]string{"accessToken": strings.Repeat("t", 300), "app": "", "": "x"},
 		},
 	} {
-		got, err := rpc.ParsePayload(p.Append(nil))
+		got, err := message.ParsePayload(p.Append(nil))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -35,20 +35,20 @@ func TestPayloadRoundTrip(t *testing.T) {
 func TestParsePayloadEdgeCases(t *testing.T) {
 	for _, c := range []struct {
 		name, in string
-		want     rpc.Payload
+		want     message.Payload
 		bad      bool
 	}{
 		{name: "empty", in: ""},
-		{name: "unknown fields", in: "\x08\x05\x12\x05\x1a\x03abc\x25\x00\x00\x00\x00", want: rpc.Payload{Type: "abc"}},
-		{name: "metadata in two pieces", in: "\x12\x05\x1a\x03abc\x12\x03\x42\x01i", want: rpc.Payload{Type: "abc", ClientIP: "i"}},
-		{name: "type_url is filled", in: "\x1a\x06\x0a\x01u\x12\x01b", want: rpc.Payload{Body: []byte("b")}},
-		{name: "a header without a value", in: "\x12\x05\x3a\x03\x0a\x01k", want: rpc.Payload{Headers: map[string]string{"k": ""}}},
+		{name: "unknown fields", in: "\x08\x05\x12\x05\x1a\x03abc\x25\x00\x00\x00\x00", want: message.Payload{Type: "abc"}},
+		{name: "metadata in two pieces", in: "\x12\x05\x1a\x03abc\x12\x03\x42\x01i", want: message.Payload{Type: "abc", ClientIP: "i"}},
+		{name: "type_url is filled", in: "\x1a\x06\x0a\x01u\x12\x01b", want: message.Payload{Body: []byte("b")}},
+		{name: "a header without a value", in: "\x12\x05\x3a\x03\x0a\x01k", want: message.Payload{Headers: map[string]string{"k": ""}}},
 		{name: "cut off", in: "\x12\x05\x1a\x03ab", bad: true},
 		{name: "a length beyond all", in: "\x12\xff\xff\xff\xff\xff\xff\xff\xff\x7f", bad: true},
 		{name: "no UTF-8", in: "\x12\x03\x1a\x01\xff", bad: true},
 		{name: "too many headers", in: "\x12\x9a\x75" + manyHeaders(2500), bad: true},
 	} {
-		got, err := rpc.ParsePayload([]byte(c.in))
+		got, err := message.ParsePayload([]byte(c.in))
 		if (err != nil) != c.bad {
 			t.Errorf("%s: error %v", c.name, err)
 			continue
@@ -71,15 +71,15 @@ func manyHeaders(n int) string {
 }
 
 func FuzzParsePayload(f *testing.F) {
-	p := rpc.Payload{Type: "InstanceRequest", ClientIP: "10.0.0.8", Body: []byte(`{}`), Headers: map[string]string{"app": "a"}}
+	p := message.Payload{Type: "InstanceRequest", ClientIP: "10.0.0.8", Body: []byte(`{}`), Headers: map[string]string{"app": "a"}}
 	f.Add(p.Append(nil))
 	f.Add([]byte("\x12\x05\x1a\x03abc\x12\x03\x42\x01i"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		p, err := rpc.ParsePayload(b)
+		p, err := message.ParsePayload(b)
 		if err != nil {
 			return
 		}
-		again, err := rpc.ParsePayload(p.Append(nil))
+		again, err := message.ParsePayload(p.Append(nil))
 		if err != nil {
 			t.Fatalf("what was read cannot be written: %v", err)
 		}

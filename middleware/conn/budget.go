@@ -1,8 +1,8 @@
 // Package conn manages a server's connections below the HTTP layer.
 //
 // A [Budget] limits the number of open connections across listeners. The connections that it
-// accepts also avoid most of the system calls that net/http makes around each request. [Pulse] and
-// [HungUp] together detect requests whose clients gave up while the process was paused.
+// accepts also avoid most of the system calls that net/http makes around each request. [HungUp]
+// detects requests whose clients gave up while the process was paused.
 //
 // [Memory] limits the bytes that the requests and responses on all connections hold.
 package conn

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
 const (
@@ -78,7 +78,7 @@ func bystanderRequest(i int) [3]string {
 func runBystander(ctx context.Context, hosts []string) (err error) {
 	all := make([]*sdk, bystanderConns*len(hosts)*bystanderOps)
 	for i := range all {
-		if all[i], err = connect(ctx, hosts[i/bystanderOps%len(hosts)], loopback(i), func(*rpc.Payload) {}); err != nil {
+		if all[i], err = connect(ctx, hosts[i/bystanderOps%len(hosts)], loopback(i), func(*message.Payload) {}); err != nil {
 			return err
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
 // deployment is a server or cluster under comparison.
@@ -136,11 +136,11 @@ func (c *deployment) close() {
 
 // connect opens gRPC connections until there are n. If pushed is not nil, it receives the pushes to
 // the new connections.
-func (c *deployment) connect(ctx context.Context, n int, pushed func(i int, p *rpc.Payload)) error {
+func (c *deployment) connect(ctx context.Context, n int, pushed func(i int, p *message.Payload)) error {
 	for i := len(c.sdks); i < n; i++ {
 		ip, port, _ := net.SplitHostPort(c.nodes[i%len(c.nodes)].host) // a malformed address fails to connect
 		number, _ := strconv.Atoi(port)
-		s, err := connect(ctx, net.JoinHostPort(ip, strconv.Itoa(number+1000)), address(i), func(p *rpc.Payload) {
+		s, err := connect(ctx, net.JoinHostPort(ip, strconv.Itoa(number+1000)), address(i), func(p *message.Payload) {
 			if pushed != nil {
 				pushed(i, p)
 			}

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
 // dubboMetadata has the keys that a Dubbo 3.3.6 provider registers for an interface with default settings.
@@ -135,7 +135,7 @@ func (p *dubboProcess) subscribe(ctx context.Context) error {
 	return nil
 }
 
-func (p *dubboProcess) handlePush(m *rpc.Payload) {
+func (p *dubboProcess) handlePush(m *message.Payload) {
 	if m.Type == "NotifySubscriberRequest" {
 		p.fleet.pushes.Add(1)
 		p.recordList(jsonString(m.Body, "name"), m.Body, true)

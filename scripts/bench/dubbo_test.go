@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
 func TestClientsShareTheBandwidthOfALink(t *testing.T) {
@@ -31,7 +31,7 @@ func TestClientsShareTheBandwidthOfALink(t *testing.T) {
 
 func TestClientReadsPlainAndCompressedMessagesAcrossFrames(t *testing.T) {
 	body := strings.Repeat("instance,", 100)
-	plain := encodePayload(&rpc.Payload{Type: "NotifySubscriberRequest", Body: []byte(body)})
+	plain := encodePayload(&message.Payload{Type: "NotifySubscriberRequest", Body: []byte(body)})
 	var zipped bytes.Buffer
 	w := gzip.NewWriter(&zipped)
 	_, _ = w.Write(plain[prefixLen:])
@@ -41,7 +41,7 @@ func TestClientReadsPlainAndCompressedMessagesAcrossFrames(t *testing.T) {
 		var got []string
 		s, flow := new(sdk), new(inflow)
 		for frame := range slices.Chunk(stream, size) {
-			s.readMessages(flow, frame, func(p *rpc.Payload) { got = append(got, string(p.Body)) })
+			s.readMessages(flow, frame, func(p *message.Payload) { got = append(got, string(p.Body)) })
 		}
 		if !slices.Equal(got, []string{body, body, body}) {
 			t.Errorf("frames of %d bytes: got %q", size, got)

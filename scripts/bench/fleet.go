@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
 // The behavior of each application in a fleet.
@@ -110,7 +110,7 @@ func (a *app) configs() [][2]string {
 
 // runGRPC simulates a 2.x SDK until the connection closes.
 func (a *app) runGRPC(ctx context.Context, host string) error {
-	s, err := connect(ctx, host, address(a.index), func(p *rpc.Payload) { a.handlePush(p.Body) })
+	s, err := connect(ctx, host, address(a.index), func(p *message.Payload) { a.handlePush(p.Body) })
 	if err != nil {
 		return err
 	}

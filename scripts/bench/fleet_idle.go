@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
 // silentDuration is how long connections stay silent before their memory is measured. Servers start
@@ -77,7 +77,7 @@ func (b *bench) measureSilent(ctx context.Context, t *target) (float64, error) {
 		return g.Wait()
 	}
 	err := each(func(i int) (err error) {
-		if all[i], err = connect(ctx, "127.0.0.1:"+strconv.Itoa(t.port+1000), address(i), func(*rpc.Payload) {}); err == nil {
+		if all[i], err = connect(ctx, "127.0.0.1:"+strconv.Itoa(t.port+1000), address(i), func(*message.Payload) {}); err == nil {
 			_, err = all[i].call("InstanceRequest", appInstance("svc-"+strconv.Itoa(i/instancesPerService), address(i)))
 		}
 		return err

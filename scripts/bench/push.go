@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
 // The names of the service and the config that the subscribers watch.
@@ -89,7 +89,7 @@ type subscriberGroup struct {
 
 // pendingPush tracks the delivery of one change.
 type pendingPush struct {
-	matches func(*rpc.Payload) bool // reports whether a push announces this change
+	matches func(*message.Payload) bool // reports whether a push announces this change
 	seen    []atomic.Bool
 	missing atomic.Int64
 	last    chan time.Time
@@ -121,7 +121,7 @@ func (a *subscriberGroup) callAll(kind, body string) error {
 	return nil
 }
 
-func (a *subscriberGroup) handlePush(i int, p *rpc.Payload) {
+func (a *subscriberGroup) handlePush(i int, p *message.Payload) {
 	if n := a.awaited.Load(); n != nil && n.matches(p) && !n.seen[i].Swap(true) && n.missing.Add(-1) == 0 {
 		n.last <- time.Now()
 	}
@@ -135,7 +135,7 @@ func (a *subscriberGroup) changeService(ctx context.Context, f *samples) error {
 	}
 	a.changes++
 	mark := []byte(`"round":"` + strconv.Itoa(a.changes) + `"`)
-	matches := func(p *rpc.Payload) bool {
+	matches := func(p *message.Payload) bool {
 		return bytes.Contains(p.Body, mark) && bytes.Count(p.Body, []byte(`"ip":`)) == instancesPerService
 	}
 	return a.measure(ctx, f, matches, func() error {
@@ -150,7 +150,7 @@ func (a *subscriberGroup) changeConfig(ctx context.Context, f *samples) error {
 	if err := a.callAll("ConfigBatchListenRequest", listenBody(pushedConfig, a.content)); err != nil {
 		return err
 	}
-	return a.measure(ctx, f, func(p *rpc.Payload) bool { return p.Type == "ConfigChangeNotifyRequest" }, a.publish)
+	return a.measure(ctx, f, func(p *message.Payload) bool { return p.Type == "ConfigChangeNotifyRequest" }, a.publish)
 }
 
 func (a *subscriberGroup) publish() error {
@@ -161,7 +161,7 @@ func (a *subscriberGroup) publish() error {
 }
 
 // measure calls change, and records the delay and the CPU cost of notifying all subscribers.
-func (a *subscriberGroup) measure(ctx context.Context, f *samples, matches func(*rpc.Payload) bool, change func() error) error {
+func (a *subscriberGroup) measure(ctx context.Context, f *samples, matches func(*message.Payload) bool, change func() error) error {
 	n := &pendingPush{matches: matches, seen: make([]atomic.Bool, len(a.sdks)), last: make(chan time.Time, 1)}
 	n.missing.Store(int64(len(a.sdks)))
 	a.awaited.Store(n)

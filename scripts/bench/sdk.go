@@ -16,7 +16,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
 // sdk is a gRPC connection that imitates the Java SDK 2.5. It writes HTTP/2 frames directly,
@@ -42,10 +42,10 @@ type sdk struct {
 // connection.
 type sdkOptions struct {
 	ip, app    string
-	noGzip     bool               // do not announce gzip
-	readBuffer int                // bytes
-	pushed     func(*rpc.Payload) // receives each push before it is acknowledged; must not retain the body
-	received   func(size int)     // precedes the processing of each frame
+	noGzip     bool                   // do not announce gzip
+	readBuffer int                    // bytes
+	pushed     func(*message.Payload) // receives each push before it is acknowledged; must not retain the body
+	received   func(size int)         // precedes the processing of each frame
 }
 
 const (
@@ -69,7 +69,7 @@ var errRejected = errors.New("request rejected")
 
 // connect opens a connection and its push stream. Every push is acknowledged, and passed to pushed
 // if that is not nil.
-func connect(ctx context.Context, host, ip string, pushed func(*rpc.Payload)) (*sdk, error) {
+func connect(ctx context.Context, host, ip string, pushed func(*message.Payload)) (*sdk, error) {
 	return connectWith(ctx, host, sdkOptions{ip: ip, app: "bench", readBuffer: 4 << 10, pushed: pushed})
 }
 
@@ -169,9 +169,9 @@ func (s *sdk) writeData(stream uint32, packed []byte) {
 	_ = s.frames.WriteData(stream, stream != pushStream, packed)
 }
 
-func (s *sdk) writeMessage(stream uint32, p *rpc.Payload) { s.writeData(stream, encodePayload(p)) }
+func (s *sdk) writeMessage(stream uint32, p *message.Payload) { s.writeData(stream, encodePayload(p)) }
 
-func encodePayload(p *rpc.Payload) []byte {
+func encodePayload(p *message.Payload) []byte {
 	b := p.Append(make([]byte, prefixLen, 128+len(p.Body)))
 	binary.BigEndian.PutUint32(b[1:], uint32(len(b)-prefixLen))
 	return b
@@ -179,7 +179,7 @@ func encodePayload(p *rpc.Payload) []byte {
 
 // encode returns a request in wire format, with the headers that the SDK sends for its type.
 func (s *sdk) encode(kind, body string) []byte {
-	p := &rpc.Payload{Type: kind, ClientIP: s.ip, Body: []byte(body)}
+	p := &message.Payload{Type: kind, ClientIP: s.ip, Body: []byte(body)}
 	switch {
 	case kind == "ServerCheckRequest", kind == "ConnectionSetupRequest", kind == "HealthCheckRequest":
 		return encodePayload(p)

@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"golang.org/x/net/http2"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
 // All connections share these buffers, so that receiving gigabytes of pushes creates little garbage.
@@ -56,7 +56,7 @@ func (s *sdk) readLoop() {
 			s.readMessages(&pushes, data.Data(), s.handlePush)
 		case isData && head.StreamID == call.stream:
 			s.refill(head.Length, &all, &call)
-			s.readMessages(&call, data.Data(), func(p *rpc.Payload) { s.respond(&call, p.Body) })
+			s.readMessages(&call, data.Data(), func(p *message.Payload) { s.respond(&call, p.Body) })
 		case isData:
 			s.refill(head.Length, &all)
 		case head.StreamID == 0:
@@ -100,7 +100,7 @@ func (s *sdk) refill(n uint32, flows ...*inflow) {
 }
 
 // readMessages adds data to a stream, and calls fn for each message that is now complete.
-func (s *sdk) readMessages(f *inflow, data []byte, fn func(*rpc.Payload)) {
+func (s *sdk) readMessages(f *inflow, data []byte, fn func(*message.Payload)) {
 	if f.rest == nil {
 		f.rest, _ = messageBuffers.Get().(*bytes.Buffer)
 	}
@@ -123,9 +123,9 @@ func (s *sdk) readMessages(f *inflow, data []byte, fn func(*rpc.Payload)) {
 }
 
 // decode calls fn with the payload of a gRPC message.
-func (s *sdk) decode(message []byte, fn func(*rpc.Payload)) error {
-	text := message[prefixLen:]
-	if compressed := message[0] == 1; compressed {
+func (s *sdk) decode(frame []byte, fn func(*message.Payload)) error {
+	text := frame[prefixLen:]
+	if compressed := frame[0] == 1; compressed {
 		d, _ := decompressors.Get().(*decompressor)
 		defer decompressors.Put(d)
 		d.text.Reset()
@@ -137,7 +137,7 @@ func (s *sdk) decode(message []byte, fn func(*rpc.Payload)) error {
 		}
 		text = d.text.Bytes()
 	}
-	p, err := rpc.ParsePayload(text)
+	p, err := message.ParsePayload(text)
 	if err == nil {
 		fn(&p)
 	}
@@ -145,7 +145,7 @@ func (s *sdk) decode(message []byte, fn func(*rpc.Payload)) error {
 }
 
 // handlePush delivers and acknowledges a server push.
-func (s *sdk) handlePush(p *rpc.Payload) {
+func (s *sdk) handlePush(p *message.Payload) {
 	if p.Type == "SetupAckRequest" {
 		s.responses <- nil
 		return
@@ -155,7 +155,7 @@ func (s *sdk) handlePush(p *rpc.Payload) {
 	}
 	_, id, _ := bytes.Cut(p.Body, []byte(`"requestId":"`))
 	id, _, _ = bytes.Cut(id, []byte(`"`))
-	ack := &rpc.Payload{
+	ack := &message.Payload{
 		Type: strings.TrimSuffix(p.Type, "Request") + "Response",
 		Body: fmt.Appendf(nil, `{"resultCode":200,"errorCode":0,"requestId":"%s","success":true}`, id),
 	}

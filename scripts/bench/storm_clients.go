@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
 // Each instance in a storm has one of two marker bytes in its metadata. These bytes occur nowhere
@@ -158,7 +158,7 @@ func (g *stormClient) join(ctx context.Context) error {
 // connect tries random nodes until one accepts the connection, as SDKs do.
 func (g *stormClient) connect(ctx context.Context, configChanged chan<- struct{}) (*sdk, error) {
 	for start := time.Now(); ; {
-		s, err := connect(ctx, g.pool.hosts[rand.N(len(g.pool.hosts))], loopback(g.index), func(p *rpc.Payload) {
+		s, err := connect(ctx, g.pool.hosts[rand.N(len(g.pool.hosts))], loopback(g.index), func(p *message.Payload) {
 			if !g.pool.waitOutage(ctx) {
 				g.handlePush(p, configChanged)
 			}
@@ -239,7 +239,7 @@ func jsonString(body []byte, name string) string {
 	return string(text)
 }
 
-func (g *stormClient) handlePush(p *rpc.Payload, configChanged chan<- struct{}) {
+func (g *stormClient) handlePush(p *message.Payload, configChanged chan<- struct{}) {
 	switch p.Type {
 	case "ConfigChangeNotifyRequest":
 		g.pool.pushes.Add(1)

@@ -144,13 +144,9 @@ func (q Query) Matches(r *Record) bool {
 // lineBufferSize exceeds the size of any record. Longer lines are skipped when the log is read.
 const lineBufferSize = 256 << 10
 
-// Find returns the newest records that match q, newest first, as they are stored. Records of
-// earlier releases can contain secrets, so use FindRedacted for records that a user will see.
-func (l *Log) Find(q Query) ([]Record, error) { return l.FindRedacted(q, func(*Record) {}) }
-
-// FindRedacted returns the newest records that match q, newest first. It calls redact on each
+// Find returns the newest records that match q, newest first. It calls redact on each
 // record before matching it, so that a query cannot be used to guess a hidden value.
-func (l *Log) FindRedacted(q Query, redact func(*Record)) ([]Record, error) {
+func (l *Log) Find(q Query, redact func(*Record)) ([]Record, error) {
 	if l.mainFile.Flush() == nil { // otherwise, search the records that have reached the disk
 		_ = l.deniedFile.Flush()
 	}

@@ -48,7 +48,7 @@ func TestFind(t *testing.T) {
 		"time":     {audit.Query{From: start.Add(time.Second), To: start.Add(2 * time.Second), Limit: 10}, 2, "/p/2", "/p/1"},
 		"contains": {audit.Query{Contains: "/p/77", Limit: 100}, 11, "/p/779", "/p/77"},
 	} {
-		got, err := l.Find(c.q)
+		got, err := l.Find(c.q, func(*audit.Record) {})
 		if err != nil || len(got) != c.want {
 			t.Errorf("%s: %d records, %v, want %d", name, len(got), err, c.want)
 			continue
@@ -86,11 +86,11 @@ func TestDeniedRequestsDoNotDisplaceChanges(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	got, err := l.Find(audit.Query{Outcome: audit.Done, Limit: 10})
+	got, err := l.Find(audit.Query{Outcome: audit.Done, Limit: 10}, func(*audit.Record) {})
 	if err != nil || len(got) != 1 || got[0].Path != "/done" {
 		t.Errorf("what was done: %v, %v", got, err)
 	}
-	if got, err = l.Find(audit.Query{Limit: 2}); err != nil || len(got) != 2 || got[0].Path != "/denied" {
+	if got, err = l.Find(audit.Query{Limit: 2}, func(*audit.Record) {}); err != nil || len(got) != 2 || got[0].Path != "/denied" {
 		t.Errorf("the newest: %v, %v", got, err)
 	}
 	f, err := os.OpenFile(path, os.O_APPEND|os.O_WRONLY, 0)
@@ -103,7 +103,7 @@ func TestDeniedRequestsDoNotDisplaceChanges(t *testing.T) {
 	if err := f.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if got, err = l.Find(audit.Query{Outcome: audit.Done, Limit: 10}); err != nil || len(got) != 2 || got[0].Path != "/after" {
+	if got, err = l.Find(audit.Query{Outcome: audit.Done, Limit: 10}, func(*audit.Record) {}); err != nil || len(got) != 2 || got[0].Path != "/after" {
 		t.Errorf("behind a very long line: %d records, %v", len(got), err)
 	}
 }

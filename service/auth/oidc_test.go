@@ -242,7 +242,7 @@ func TestSSOSessionLifetimeIsLimited(t *testing.T) {
 	t.Parallel()
 	s, p := withProvider(t, nil)
 	s.o.Signer.ttl = 1000 * time.Hour
-	_, c, err := s.OpenSession(s.mustAccept(t, p.Token("ann", nil)))
+	_, c, err := s.OpenSession(s.mustAccept(t, p.Token("ann", nil)), "")
 	if err != nil || c.Expires.Sub(c.Issued) != maxSSOSessionTTL {
 		t.Fatalf("%+v, %v", c, err)
 	}

@@ -67,9 +67,6 @@ func (s *Service) exchangeGuesses(ctx context.Context, g policy.Guesses, collect
 func (s *Service) reportLockout(user string, by policy.Source) {
 	s.o.Log.Warn("account locked after failed logins", "user", user, "address", by.Address, "client", by.Client)
 	if s.o.Locked != nil {
-		s.o.Locked(user)
-	}
-	if s.o.LockedBy != nil {
-		s.o.LockedBy(user, by.Address, by.Client)
+		s.o.Locked(user, by.Address, by.Client)
 	}
 }

@@ -5,7 +5,7 @@ type Viewer struct {
 	User *string // nil if login is disabled, which allows everything
 	auth *Service
 
-	within *[]string // see Within; a pointer keeps Viewer comparable
+	within []string // see Within
 }
 
 // Viewer returns the Viewer for user. Pass a nil user if login is disabled.

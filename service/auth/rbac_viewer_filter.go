@@ -11,20 +11,17 @@ import (
 func (v Viewer) Within(namespaceIDs []string) Viewer {
 	v.within = nil
 	if len(namespaceIDs) > 0 {
-		v.within = &namespaceIDs
+		v.within = namespaceIDs
 	}
 	return v
 }
 
 // Namespaces returns the IDs that were passed to Within, or nil if the Viewer has no filter.
 func (v Viewer) Namespaces() []string {
-	if v.within == nil {
-		return nil
-	}
-	return *v.within
+	return v.within
 }
 
 // includes reports whether a namespace passes the filter. "*" stands for all namespaces.
 func (v Viewer) includes(namespace string) bool {
-	return v.within == nil || (namespace != "*" && slices.Contains(*v.within, service.NamespaceID(namespace)))
+	return v.within == nil || (namespace != "*" && slices.Contains(v.within, service.NamespaceID(namespace)))
 }

@@ -28,15 +28,6 @@ const reloadInterval = 15 * time.Second
 // maxCachedTokens limits the cache of verified tokens.
 const maxCachedTokens = 20_000
 
-// Store provides read access to the auth tables.
-type Store interface {
-	Users(ctx context.Context, name persistence.Match, pageNo, size int) (persistence.Page[persistence.User], error)
-	Roles(ctx context.Context, user, role persistence.Match, pageNo, size int) (persistence.Page[persistence.Role], error)
-	Permissions(ctx context.Context, role persistence.Match, pageNo, size int) (persistence.Page[persistence.Permission], error)
-	Revocations(ctx context.Context) ([]persistence.Revocation, error)
-	EndedSessions(ctx context.Context) ([]persistence.EndedSession, error)
-}
-
 // Errors for hot paths, allocated once.
 var (
 	// ErrAnonymous is returned for missing credentials, an unknown user or a wrong password. The
@@ -58,7 +49,7 @@ type Authenticator interface {
 
 // Options configures a Service.
 type Options struct {
-	Store  Store
+	Store  *persistence.DB
 	Write  Writer
 	Signer *Signer
 	// Incomplete, if not nil, reports whether this node is new and may lack accounts or retired keys.
@@ -76,10 +67,10 @@ type Options struct {
 
 	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 
-	Peers  *peers.Nodes      // nil means that there are no other nodes
-	Locked func(user string) // called on one node when failed logins lock an account; may be nil
-	// LockedBy is like Locked, but also receives the source of the login that locked the account.
-	LockedBy func(user, address, client string)
+	Peers *peers.Nodes // nil means that there are no other nodes
+	// Locked, if not nil, is called on one node when failed logins lock an account. It receives the
+	// source of the last login.
+	Locked func(user, address, client string)
 }
 
 // Service authenticates callers and authorizes their requests. It is safe for concurrent use.

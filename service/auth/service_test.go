@@ -12,51 +12,44 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// flakyStore is a database that a test can make unavailable.
-type flakyStore struct {
-	*persistence.DB
-
-	down atomic.Bool
-}
-
-func (s *flakyStore) Users(ctx context.Context, m persistence.Match, no, size int) (persistence.Page[persistence.User], error) {
-	if s.down.Load() {
-		return persistence.Page[persistence.User]{}, persistence.ErrUnavailable
-	}
-	return s.DB.Users(ctx, m, no, size)
-}
-
-func (s *flakyStore) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-	if s.down.Load() {
-		return persistence.Result{}, persistence.ErrUnavailable
-	}
-	return s.Apply(ctx, op)
-}
-
 // Until the tables have been read, no login succeeds and management requires authentication. After
 // that, logins keep working while the database is down.
 func TestDatabaseUnavailable(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	db, err := persistence.Open(filepath.Join(t.TempDir(), "auth.db"))
-	if err != nil {
-		t.Fatal(err)
+	var down atomic.Bool
+	start := func() (*Service, *persistence.DB) {
+		db, err := persistence.Open(filepath.Join(t.TempDir(), "auth.db"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = db.Close() })
+		if down.Load() {
+			_ = db.Close() // makes every read fail
+		}
+		write := func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+			if down.Load() {
+				return persistence.Result{}, persistence.ErrUnavailable
+			}
+			return db.Apply(ctx, op)
+		}
+		s, err := New(ctx, Options{Store: db, Write: write, Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = s.Close() })
+		return s, db
 	}
-	t.Cleanup(func() { _ = db.Close() })
-	store := &flakyStore{DB: db}
-	store.down.Store(true)
-	s, err := New(ctx, Options{Store: store, Write: store.write, Signer: newTestSigner(t), Log: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = s.Close() })
+	down.Store(true)
+	s, _ := start()
 	if !s.Settled() || s.HasAdmin() {
 		t.Errorf("of unknown users: settled %v, administrator %v", s.Settled(), s.HasAdmin())
 	}
 	if _, err := s.Login(ctx, "u", "p", ""); service.CodeOf(err) != service.Unauthorized {
 		t.Errorf("login: %v", err)
 	}
-	store.down.Store(false)
+	down.Store(false)
+	s, db := start()
 	if err := s.Reload(ctx); err != nil || s.Settled() {
 		t.Errorf("of known users, without an administrator: settled %v, %v", s.Settled(), err)
 	}
@@ -67,7 +60,8 @@ func TestDatabaseUnavailable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	store.down.Store(true)
+	down.Store(true)
+	_ = db.Close()
 	if err := s.Reload(ctx); err == nil {
 		t.Error("a reload from nowhere")
 	}

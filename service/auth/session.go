@@ -153,12 +153,6 @@ func (s *Signer) decodeSession(text string) (c ConsoleSession, err error) {
 // or changed the groups since the login.
 const maxSSOSessionTTL = 12 * time.Hour
 
-// OpenSession starts a console session for an authenticated user. text is the credential, and must
-// be sent only to that user's browser.
-func (s *Service) OpenSession(user string) (text string, c ConsoleSession, err error) {
-	return s.OpenSessionAt(user, "")
-}
-
 // OriginTag returns a short identifier for a web origin. It is the same on all nodes, and differs
 // between clusters with different token keys. It is empty if origin is.
 func (s *Service) OriginTag(origin string) string {
@@ -175,8 +169,9 @@ func (k *signingKey) originTag(origin string) string {
 	return hex.EncodeToString(k.mac("pharos console origin 1", origin)[:8])
 }
 
-// OpenSessionAt is like OpenSession, but records the origin of the page that logs in.
-func (s *Service) OpenSessionAt(user, origin string) (text string, c ConsoleSession, err error) {
+// OpenSession starts a console session for an authenticated user, and records the origin of the page
+// that logs in. text is the credential, and must be sent only to that user's browser.
+func (s *Service) OpenSession(user, origin string) (text string, c ConsoleSession, err error) {
 	s.syncCutoffs(context.Background())
 	if err := s.admitToConsole(user); err != nil {
 		return "", ConsoleSession{}, err

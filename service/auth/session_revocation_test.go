@@ -41,7 +41,7 @@ func openNodes(t *testing.T, n int, users ...string) []*Service {
 
 func mustOpenSession(t *testing.T, s *Service, user string) (string, ConsoleSession) {
 	t.Helper()
-	text, c, err := s.OpenSession(user)
+	text, c, err := s.OpenSession(user, "")
 	if err != nil {
 		t.Fatal(err)
 	}

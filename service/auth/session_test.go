@@ -23,11 +23,11 @@ func serviceWithUser(t *testing.T) *Service {
 // TestSession follows the life cycle of a console session.
 func TestSession(t *testing.T) {
 	f := serviceWithUser(t)
-	text, c, err := f.OpenSession("li")
+	text, c, err := f.OpenSession("li", "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	other, _, err := f.OpenSession("li")
+	other, _, err := f.OpenSession("li", "")
 	if err != nil || other == text {
 		t.Fatalf("two sessions are one: %v", err)
 	}
@@ -57,7 +57,7 @@ func TestSession(t *testing.T) {
 	if _, err := f.Session(other); err == nil {
 		t.Error("a session outlives the password")
 	}
-	if text, _, err = f.OpenSession("li"); err != nil {
+	if text, _, err = f.OpenSession("li", ""); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := f.Session(text); err != nil {
@@ -67,7 +67,7 @@ func TestSession(t *testing.T) {
 
 func TestSessionForged(t *testing.T) {
 	f := serviceWithUser(t)
-	text, _, err := f.OpenSession("li")
+	text, _, err := f.OpenSession("li", "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // readAccounts reads the users, roles and permissions into a new snapshot.
-func readAccounts(ctx context.Context, store Store, methods loginMethods, public *publicHashCheck) (*snapshot, error) {
+func readAccounts(ctx context.Context, store *persistence.DB, methods loginMethods, public *publicHashCheck) (*snapshot, error) {
 	users, err := store.Users(ctx, persistence.Match{}, 1, wholeTablePageSize)
 	if err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func readAccounts(ctx context.Context, store Store, methods loginMethods, public
 // linkSpellings gives each local user the roles that are stored under another spelling of the name,
 // such as "App" for "app". Nacos looks up a user's roles with SQL, so the collation of the roles
 // table decides which spellings are equal. The database is queried only for likely candidates.
-func (s *snapshot) linkSpellings(ctx context.Context, store Store) error {
+func (s *snapshot) linkSpellings(ctx context.Context, store *persistence.DB) error {
 	orphans := map[string]bool{} // the folded names that have roles but no row in the users table
 	for name, u := range s.users {
 		if !u.stored && !hasExternalPrefix(name) {

@@ -21,7 +21,7 @@ const wholeTablePageSize = 1 << 30
 // tableLoader reads the auth tables into snapshots. Reloads may run concurrently, and a reload never
 // replaces the result of one that started later.
 type tableLoader struct {
-	store     Store
+	store     *persistence.DB
 	methods   loginMethods
 	log       *slog.Logger
 	snapshots *snapshotStore
@@ -44,21 +44,16 @@ type tableLoader struct {
 
 // watch requests a reload whenever the database reports a change of accounts.
 func (l *tableLoader) watch() {
-	if db, ok := l.store.(*persistence.DB); ok {
-		db.Watch(func(e *persistence.Event) {
-			if e.Kind == persistence.AccountsChanged {
-				l.markStale()
-			}
-		})
-	}
+	l.store.Watch(func(e *persistence.Event) {
+		if e.Kind == persistence.AccountsChanged {
+			l.markStale()
+		}
+	})
 }
 
 // sync asks an external database to look for changes that no node has reported.
 func (l *tableLoader) sync(ctx context.Context) error {
-	if db, ok := l.store.(*persistence.DB); ok {
-		return db.Sync(ctx, persistence.SyncScope{Tables: true})
-	}
-	return nil
+	return l.store.Sync(ctx, persistence.SyncScope{Tables: true})
 }
 
 // isStale reports whether the snapshot is missing, or lacks a reported change.
@@ -92,7 +87,7 @@ func (l *tableLoader) reload(ctx context.Context) error {
 	}
 	// A table that suddenly is empty may be in the middle of a restore from a dump. The sync lets the database
 	// layer hold such a table, which means that reads return its previous rows.
-	if db, ok := l.store.(*persistence.DB); ok && db.Shared() && err == nil && lacksTable(d, l.snapshots.Load()) {
+	if l.store.Shared() && err == nil && lacksTable(d, l.snapshots.Load()) {
 		if err = l.sync(ctx); err == nil {
 			d, err = l.readOnPrimary(ctx)
 		}
@@ -104,27 +99,23 @@ func (l *tableLoader) reload(ctx context.Context) error {
 }
 
 func (l *tableLoader) readOnPrimary(ctx context.Context) (d *snapshot, _ error) {
-	db, ok := l.store.(*persistence.DB)
-	if !ok {
-		return l.read(ctx, l.store)
-	}
-	err := db.ReadOnPrimary(ctx, func(ctx context.Context) (err error) {
-		d, err = l.read(ctx, db)
+	err := l.store.ReadOnPrimary(ctx, func(ctx context.Context) (err error) {
+		d, err = l.read(ctx)
 		return err
 	})
 	return d, err
 }
 
-func (l *tableLoader) read(ctx context.Context, store Store) (*snapshot, error) {
-	d, err := readAccounts(ctx, store, l.methods, &l.public)
+func (l *tableLoader) read(ctx context.Context) (*snapshot, error) {
+	d, err := readAccounts(ctx, l.store, l.methods, &l.public)
 	if err != nil {
 		return nil, err
 	}
-	revocations, err := store.Revocations(ctx)
+	revocations, err := l.store.Revocations(ctx)
 	if err != nil {
 		return nil, err
 	}
-	ended, err := store.EndedSessions(ctx)
+	ended, err := l.store.EndedSessions(ctx)
 	if err != nil {
 		return nil, err
 	}

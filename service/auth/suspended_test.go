@@ -21,7 +21,7 @@ func withAdministrator(t *testing.T) (*recordService, credentials) {
 	requireNoError(t, err)
 	login, err := s.Login(t.Context(), AdminName, password, "")
 	requireNoError(t, err)
-	session, _, err := s.OpenSession(AdminName)
+	session, _, err := s.OpenSession(AdminName, "")
 	requireNoError(t, err)
 	named, _, err := s.CreateToken(t.Context(), AdminName, NamedToken{Name: "ci", Admin: true}, time.Hour)
 	requireNoError(t, err)

@@ -47,7 +47,7 @@ func issueTime(cutoff int64) time.Time {
 func (s *Service) syncCutoffs(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, cutoffSyncTimeout)
 	defer cancel()
-	if db, ok := s.o.Store.(*persistence.DB); !ok || !db.Shared() {
+	if !s.o.Store.Shared() {
 		s.Fresh(ctx, 0)
 		return
 	}

@@ -36,9 +36,9 @@ func TestRetiredKey(t *testing.T) {
 				failOn(t, s.o.Signer.SetSecret(old))
 				login, err := s.Login(t.Context(), "li", password, "192.0.2.1")
 				failOn(t, err)
-				session, _, err := s.OpenSessionAt("li", origin)
+				session, _, err := s.OpenSession("li", origin)
 				failOn(t, err)
-				loggedOut, _, err := s.OpenSession("li")
+				loggedOut, _, err := s.OpenSession("li", "")
 				failOn(t, err)
 
 				key := RetiredKey{Secret: old, Until: time.Now().Add(time.Minute)}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/pharos-registry/pharos/persistence"
 )
 
 // Accounts describes who can use a server with given auth tables. All lists are sorted.
@@ -24,7 +26,7 @@ type InspectOptions struct {
 
 // InspectAccounts reads the users, roles and permissions in store as a Service would. It writes
 // nothing.
-func InspectAccounts(ctx context.Context, store Store, o InspectOptions) (a Accounts, _ error) {
+func InspectAccounts(ctx context.Context, store *persistence.DB, o InspectOptions) (a Accounts, _ error) {
 	methods := loginMethods{ldap: o.LDAP, oidc: o.OIDC}
 	d, err := readAccounts(ctx, store, methods, &publicHashCheck{})
 	if err != nil {

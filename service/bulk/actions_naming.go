@@ -46,9 +46,9 @@ func (a *Acts) changeInstance(ctx context.Context, user string, k naming.Key, in
 	case c.Deregister:
 		return a.naming.Deregister(ctx, &naming.Registration{Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, Weight: 1, Ephemeral: in.Ephemeral, By: user})
 	case c.Reset:
-		return a.naming.Reset(ctx, k, []naming.At{in.at()}, user)
+		return a.naming.Reset(ctx, k, []naming.At{in.at()})
 	default:
-		return a.naming.Patch(ctx, &naming.Patch{Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, Enabled: c.Enabled, Weight: c.Weight, Metadata: c.Metadata, By: user})
+		return a.naming.Patch(ctx, &naming.Patch{Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, Enabled: c.Enabled, Weight: c.Weight, Metadata: c.Metadata})
 	}
 }
 
@@ -183,7 +183,7 @@ func (u *updateInstance) execute(ctx context.Context, acts *Acts, actor *Actor) 
 	}
 	undo := &updateInstance{key: u.key, in: u.in, isUndo: true, override: d.Set}
 	if u.isUndo {
-		return undo, acts.naming.PutBack(ctx, u.key, u.in.at(), u.override, actor.User)
+		return undo, acts.naming.PutBack(ctx, u.key, u.in.at(), u.override)
 	}
 	if err := acts.changeInstance(ctx, actor.User, u.key, u.in, u.change); err != nil || u.change.Deregister {
 		return nil, err

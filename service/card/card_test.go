@@ -25,6 +25,7 @@ type fixture struct {
 	t       *testing.T
 	queries *usage.Queries
 	log     strings.Builder
+	open    func() // replaces Service with a new one on the same database
 }
 
 func withFixture(t *testing.T, test func(*fixture)) {
@@ -33,9 +34,12 @@ func withFixture(t *testing.T, test func(*fixture)) {
 		l := &fixture{Cluster: st.New(t, 1), t: t, queries: usage.NewQueries()}
 		n, log := l.Nodes[0], slog.New(slog.NewTextHandler(&l.log, nil))
 		used := usage.New(usage.Options{Queries: l.queries, Naming: n.Naming, Peers: n.Peers, File: filepath.Join(t.TempDir(), "usage.bin"), Log: log})
-		var err error
-		l.Service, err = card.New(t.Context(), card.Options{DB: l.DB, Write: l.DB.Apply, Naming: n.Naming, Usage: used, Log: log})
-		st.Must(t, err)
+		l.open = func() {
+			var err error
+			l.Service, err = card.New(t.Context(), card.Options{DB: l.DB, Write: l.DB.Apply, Naming: n.Naming, Usage: used, Log: log})
+			st.Must(t, err)
+		}
+		l.open()
 		test(l)
 	})
 }
@@ -62,7 +66,7 @@ func TestDerivedUntilSaved(t *testing.T) {
 		for range 2 {
 			st.Must(t, l.save("a", card.Change{"owner": ""}))
 		}
-		st.Must(t, l.Reload(t.Context()))
+		l.open() // the entry must come from the database
 		saved := card.Version{Card: derived, Revision: 1, Author: "ann", Modified: time.Now().UnixMilli()}
 		saved.Owner = ""
 		st.Equal(t, "saved", l.Get(key("a")).Version, saved)

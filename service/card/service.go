@@ -54,9 +54,6 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	return &Service{o, cards}, err
 }
 
-// Reload reloads all entries from the database.
-func (s *Service) Reload(ctx context.Context) error { return s.cards.Reload(ctx) }
-
 func versionOf(r doctable.Record[Card]) *Version {
 	v := &Version{Revision: r.Revision, Modified: r.Modified, Author: r.Author, Removed: r.Value == nil}
 	if !v.Removed {

@@ -8,14 +8,12 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/sla"
-	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // Availability adds SLA status and catalog entries to service lists. With the zero value, every
 // service has the state sla.Unknown.
 type Availability struct {
 	SLA   *sla.Service
-	Usage *usage.Service // ignored; retained for compatibility
 	Cards *card.Service
 }
 

@@ -241,12 +241,6 @@ func (f *ServiceFilter) matchesAttributes(v *naming.Brief) bool {
 	return (f.Kind == "" || f.Kind == kindOf(v.Ephemeral)) && hasMetadata(v.Metadata(), f.Metadata) && serviceStates[f.State](v)
 }
 
-// CompareServices returns a function that orders services by a column and then by name. For an
-// unknown column it orders by name only.
-func CompareServices(n *naming.Service, column string) func(x, y *naming.View) int {
-	return Availability{}.Compare(n, column, nil, nil)
-}
-
 // compareBriefs returns a function that orders service summaries by a column and then by name. For
 // an unknown column it orders by name only.
 func compareBriefs(column string) func(x, y *naming.Brief) int {

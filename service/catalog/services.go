@@ -142,14 +142,6 @@ func (l *serviceList) summary(sums *naming.Sums, unregistered []*naming.Brief) S
 	return s
 }
 
-// Services returns the unsorted services that match q and that the viewer may see. Besides
-// registered services, it includes those that are down and were removed as empty, those in q.Also
-// and, if q.Cards is set, those that have only a catalog entry.
-func (a Availability) Services(_ context.Context, n *naming.Service, viewer auth.Viewer, q *ServiceQuery) []*naming.View {
-	l := a.newServiceList(n, viewer, q)
-	return viewsOf(n, append(l.registered(), l.unregistered()...))
-}
-
 // ServicePage returns one sorted page of the services that match q and that the viewer may see, and
 // the totals of all matches. It supports the same sort columns as Compare.
 func (a Availability) ServicePage(ctx context.Context, n *naming.Service, viewer auth.Viewer, q *ServiceQuery, r Rows) ([]*naming.View, Summary) {
@@ -192,16 +184,6 @@ func (a Availability) hasState(b *naming.Brief, state string) bool {
 	}
 	st := a.status(b.Key())
 	return st.State == state || (state == stateDegraded && st.HealthOf(b).Level == sla.LevelWarn)
-}
-
-// Compare returns a function that orders services by a column and then by name. The columns are
-// "groupName", "instances", "healthy", "subscribers", "kind", "owner" and "sla"; any other column
-// orders by name only. For "sla", the services in ranked (the Keys of an sla.Board) come first, in
-// that order, and the others follow with the worst state first.
-func (a Availability) Compare(n *naming.Service, column string, _ []*naming.View, ranked []naming.Key) func(x, y *naming.View) int {
-	compare := a.compare(column, ranked)
-	brief := memoize(func(v *naming.View) *naming.Brief { return n.Brief(v.Key) })
-	return func(x, y *naming.View) int { return compare(brief(x), brief(y)) }
 }
 
 func (a Availability) compare(column string, ranked []naming.Key) func(x, y *naming.Brief) int {

@@ -251,16 +251,6 @@ func (s *Service) visitCopy(ctx context.Context, x Found, gray string, fn func(x
 	return nil
 }
 
-// SearchTexts calls fn with the content of each readable main version in found. It counts toward
-// the limit on concurrent searches.
-func (s *Service) SearchTexts(ctx context.Context, found []Found, fn func(x Found, content []byte)) error {
-	return s.SearchCopies(ctx, found, func(x Found, gray string, content []byte) {
-		if gray == "" {
-			fn(x, content)
-		}
-	})
-}
-
 // SearchCopies calls fn with the content of each main version in found, with an empty canary name,
 // and then of each canary version. It skips removed and unreadable versions. It may read every
 // config, so it counts toward the limit on concurrent searches.

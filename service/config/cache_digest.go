@@ -21,9 +21,6 @@ func (it *Item) digest() uint64 {
 	return max(h.Sum64(), 1)
 }
 
-// Digest returns a checksum of what clients receive for a config, or 0 if it does not exist.
-func (c *Cache) Digest(k Key) uint64 { return c.Get(k).digest() }
-
 // Digests calls yield with the key and digest of every config, until yield returns false. yield
 // must be fast, because it blocks writers.
 func (c *Cache) Digests(yield func(Key, uint64) bool) {

@@ -86,9 +86,6 @@ func (c *Copy) sameRow(n *Copy) bool {
 func (s *Service) countIfStale(k Key, old *Item) {
 	if s.loads.done.Load() && !sameContent(old, s.cache.Get(k)) {
 		s.stale.Add(1)
-		if fn := s.onStale.Load(); fn != nil {
-			(*fn)(k)
-		}
 	}
 }
 

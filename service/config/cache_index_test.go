@@ -32,7 +32,7 @@ func TestListenersAreCounted(t *testing.T) {
 				clients[i%len(listeners)] = true
 			}
 		}
-		if got := c.Watching(); !maps.Equal(got, want) || c.Listeners() != len(clients) || len(c.WatchedKeys(100)) != min(len(want), 100) {
+		if got := c.Watching(); !maps.Equal(got, want) || c.Listeners() != len(clients) {
 			t.Fatalf("%d clients listen to %v, not %d to %v", c.Listeners(), got, len(clients), want)
 		}
 	}

@@ -155,10 +155,9 @@ func TestReloadSeesOtherWriters(t *testing.T) {
 		return func(k config.Key) error { return other.Remove(t.Context(), k, tag, config.Author{}) }
 	}
 	for method, reload := range map[string]func(context.Context, config.Key) error{
-		"Load":    func(ctx context.Context, _ config.Key) error { return s.Load(ctx) },
-		"Refresh": s.Refresh,
-		"CompareAll": func(ctx context.Context, _ config.Key) error {
-			_, err := s.CompareAll(ctx)
+		"Load": func(ctx context.Context, _ config.Key) error { return s.Load(ctx) },
+		"Compare": func(ctx context.Context, k config.Key) error {
+			_, err := s.Compare(ctx, []config.Key{k})
 			return err
 		},
 	} {

@@ -1,12 +1,9 @@
 package config
 
 import (
-	"context"
-	"slices"
 	"sync"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service"
 )
 
 // GrayCopy is a cached canary version with its rule.
@@ -64,19 +61,6 @@ func (e *entry) countWaiters() (n int) {
 	return n
 }
 
-// WatchedKeys returns at most limit configs that have listeners on this node.
-func (c *Cache) WatchedKeys(limit int) (keys []Key) {
-	for i := range c.shards {
-		s := &c.shards[i]
-		s.mu.RLock()
-		for _, e := range s.watched[:min(len(s.watched), limit-len(keys))] {
-			keys = append(keys, e.key)
-		}
-		s.mu.RUnlock()
-	}
-	return keys
-}
-
 // clientCounter counts the waiters of each client, so that the number of distinct clients is known
 // without a scan.
 type clientCounter struct {
@@ -129,24 +113,5 @@ func (c *Counts) add(it *Item, delta int) {
 	}
 }
 
-// CountsOf counts the configs that satisfy match. It calls match for every config under a shard
-// lock, so prefer the faster CountsFor.
-func (c *Cache) CountsOf(match func(Key) bool) (n Counts) {
-	c.forEach(func(e *entry) {
-		if match(e.key) {
-			n.add(e.item, 1)
-		}
-	})
-	return n
-}
-
 // HistoryFilter holds the criteria that select rows of the config history.
 type HistoryFilter = persistence.HistoryFilter
-
-// Timeline returns at most limit history rows that match f, newest first and without content. It
-// caps limit at MaxHistoryPage, and omits the rows of a deleted namespace that the caller may not
-// see.
-func (s *Service) Timeline(ctx context.Context, f HistoryFilter, limit int) ([]HistoryRow, error) {
-	rows, err := s.db.HistoryPage(ctx, f, min(limit, MaxHistoryPage))
-	return slices.DeleteFunc(rows, func(h HistoryRow) bool { return s.isHidden(ctx, &h) }), service.Stored(err)
-}

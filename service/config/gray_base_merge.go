@@ -8,13 +8,10 @@ import (
 	"github.com/pharos-registry/pharos/service/keypaths"
 )
 
-// GrayIncludes reports whether the content canary contains every change that the main version
+// RolloutIncludes reports whether the content canary contains every change that the main version
 // received between the contents base and latest. If so, promoting the canary version does not undo
-// those changes. It compares only text; [RolloutIncludes] also compares values.
-func GrayIncludes(base, latest, canary string) bool { return includesChanges(base, latest, canary) }
-
-// RolloutIncludes is like [GrayIncludes], but also accepts a canary version that has all changed
-// values in another order or layout. format is the config's [keypaths.Format].
+// those changes. The changed values may have another order or layout. format is the config's
+// [keypaths.Format].
 func RolloutIncludes(format, base, latest, canary string) bool {
 	if includesChanges(base, latest, canary) {
 		return true

@@ -52,8 +52,10 @@ func (s *Service) History(ctx context.Context, k Key, pageNo, size int) (History
 	return p, service.Stored(err)
 }
 
-// RecentHistory is like Timeline, but examines a limited number of rows. partial reports that this
-// limit ended the search, so that older rows may match too.
+// RecentHistory returns at most limit history rows that match f, newest first and without content.
+// It caps limit at MaxHistoryPage, and omits the rows of a deleted namespace that the caller may not
+// see. It examines a limited number of rows, and partial reports that this limit ended the search,
+// so that older rows may match too.
 func (s *Service) RecentHistory(ctx context.Context, f HistoryFilter, limit int) (_ []HistoryRow, partial bool, _ error) {
 	rows, stop, err := s.db.SearchHistory(ctx, f, min(limit, MaxHistoryPage))
 	return slices.DeleteFunc(rows, func(h HistoryRow) bool { return s.isHidden(ctx, &h) }), stop.NID != 0, service.Stored(err)

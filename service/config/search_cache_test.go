@@ -201,13 +201,13 @@ func TestExternalMetadataUpdate(t *testing.T) {
 	}
 	old := s.Cache().Get(k).Formal.About
 	if old.Tags != "" {
-		t.Fatal("the service saw the update before CompareAll")
+		t.Fatal("the service saw the update before Load")
 	}
-	if _, err := s.CompareAll(t.Context()); err != nil {
+	if err := s.Load(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if got := s.Cache().Get(k).Formal.About; got.Tags != "new" || got.Desc != "edited" {
-		t.Errorf("metadata after CompareAll = %+v", got)
+		t.Errorf("metadata after Load = %+v", got)
 	}
 	if old.Tags != "" {
 		t.Error("the cached item was modified in place")

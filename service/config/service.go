@@ -87,9 +87,8 @@ type Service struct {
 	searchLimiter *searchLimiter
 	archiveMemory *semaphore.Weighted // memory budget of open archives, in bytes
 
-	loads   loadState
-	stale   atomic.Int64              // counts the changes that reads have revealed
-	onStale atomic.Pointer[func(Key)] // see ObserveStale
+	loads loadState
+	stale atomic.Int64 // counts the changes that reads have revealed
 
 	reads, publishes, fuzzySearches atomic.Int64 // request counts since startup
 }

@@ -82,9 +82,6 @@ func (c *Cache) subscribe(s *shard, e *entry, w *Waiter, k Key, l Listener) {
 // Key returns the key of the subscribed config. It must be called only while w is subscribed.
 func (w *Waiter) Key() Key { return w.entry.key }
 
-// Waiting reports whether w is subscribed. Only the owner of w may call it.
-func (w *Waiter) Waiting() bool { return w.entry != nil }
-
 // Cancel unsubscribes w. It does nothing if w is not subscribed.
 func (w *Waiter) Cancel() {
 	e := w.entry

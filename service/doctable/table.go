@@ -89,13 +89,6 @@ func Declare[T any](store Store, kind Kind, hooks Hooks[T]) *Table[T] {
 	return t
 }
 
-// New declares an OfServer kind that retains no history.
-//
-// Deprecated: Use Open.
-func New[T any](store Store, kind string, limit int64) *Table[T] {
-	return Declare(store, Kind{Name: kind, Plural: kind + "s", Total: limit}, Hooks[T]{})
-}
-
 func (t *Table[T]) decode(d *persistence.Document) *Record[T] {
 	r := &Record[T]{Revision: d.Revision, Modified: d.Modified, Author: strings.Clone(d.Author)}
 	if d.Body == "" {

@@ -102,16 +102,11 @@ func (l *Limiter) Message() string { return l.message }
 // Rejected returns the number of requests that have exceeded the limit.
 func (l *Limiter) Rejected() uint64 { return l.rejected.Load() }
 
-// Allow counts a request that arrived at now, and reports whether it is within the client's limit.
-// account is the authenticated user, or "" if there is none. remote is the socket's host:port, and
-// reported is the client address that the request claims, if any. Allow never waits.
-func (l *Limiter) Allow(now time.Time, account, remote, reported string) bool {
-	return l.AllowState(now, account, remote, reported, StateRequest{})
-}
-
-// AllowState is like Allow, but also allows a request over the limit if r is not a repeat and the
-// client has allowance left.
-func (l *Limiter) AllowState(now time.Time, account, remote, reported string, r StateRequest) bool {
+// Allow counts a request that arrived at now, and reports whether it may proceed. A request over the
+// client's limit may proceed if r is not a repeat and the client has allowance left. account is the
+// authenticated user, or "" if there is none. remote is the socket's host:port, and reported is the
+// client address that the request claims, if any. Allow never waits.
+func (l *Limiter) Allow(now time.Time, account, remote, reported string, r StateRequest) bool {
 	var address string
 	if account == "" || !l.o.ByAccount {
 		address = l.clientAddress(remote, reported)

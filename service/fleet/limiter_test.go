@@ -23,7 +23,7 @@ type caller struct{ account, remote, reported string }
 // send sends n requests now, and returns the number that were allowed.
 func (c caller) send(l *fleet.Limiter, n int) (allowed int) {
 	for range n {
-		if l.Allow(time.Now(), c.account, c.remote, c.reported) {
+		if l.Allow(time.Now(), c.account, c.remote, c.reported, fleet.StateRequest{}) {
 			allowed++
 		}
 	}
@@ -61,7 +61,7 @@ func TestLimiterAcceptsRequestsOutOfOrder(t *testing.T) {
 		l, c, early := fleet.NewLimiter(fleet.LimiterOptions{Rate: 1}), caller{remote: "10.0.0.1:1"}, time.Now()
 		time.Sleep(time.Minute)
 		c.send(l, 1)
-		if !l.Allow(early, "", c.remote, "") {
+		if !l.Allow(early, "", c.remote, "", fleet.StateRequest{}) {
 			t.Error("the slow request was rejected")
 		}
 		if got := c.send(l, 100); got != 8 {
@@ -150,7 +150,7 @@ func TestLimiterDoesNotAllocate(t *testing.T) {
 	l, now := fleet.NewLimiter(fleet.LimiterOptions{Rate: 1}), time.Now()
 	if n := testing.AllocsPerRun(3, func() {
 		for _, remote := range remotes {
-			l.Allow(now, "ann", remote, "10.1.1.1")
+			l.Allow(now, "ann", remote, "10.1.1.1", fleet.StateRequest{})
 		}
 	}); n != 0 {
 		t.Errorf("%v allocations, want 0", n)
@@ -185,7 +185,7 @@ func TestLoudestCoversTheLastMinuteWithoutALimit(t *testing.T) {
 func BenchmarkLimiter(b *testing.B) {
 	l, now := fleet.NewLimiter(fleet.LimiterOptions{}), time.Now()
 	for b.Loop() {
-		l.Allow(now, "orders", "10.20.30.40:51234", "10.20.30.40")
+		l.Allow(now, "orders", "10.20.30.40:51234", "10.20.30.40", fleet.StateRequest{})
 	}
 }
 
@@ -196,7 +196,7 @@ func TestAllowanceIsBounded(t *testing.T) {
 		connections++
 		var own fleet.Allowance
 		for i := range requests {
-			if l.AllowState(now, "", "127.0.0.1:1", "", fleet.StateRequest{Key: fmt.Sprint(connections, i%names), Connection: &own}) {
+			if l.Allow(now, "", "127.0.0.1:1", "", fleet.StateRequest{Key: fmt.Sprint(connections, i%names), Connection: &own}) {
 				allowed++
 			}
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/servicedoc"
 )
 
 // maxDenials limits the denied callers that are recorded and reported for one service.
@@ -47,9 +46,9 @@ type denials struct {
 //
 // A policy outlives its service, because a deleted service could otherwise reappear without
 // protection.
-func NewGate(ctx context.Context, store servicedoc.Store, onChange func(naming.Key)) (g *Gate, err error) {
+func NewGate(ctx context.Context, store doctable.Store, onChange func(naming.Key)) (g *Gate, err error) {
 	g = &Gate{denied: map[naming.Key]*denials{}}
-	g.policies, err = doctable.Open(ctx, doctable.Store(store), doctable.Kind{
+	g.policies, err = doctable.Open(ctx, store, doctable.Kind{
 		Name: "intentions", Plural: "services with intentions", Of: doctable.OfService, Limit: 2000, Total: 20_000, History: 20, Portable: true,
 	}, doctable.Hooks[Policy]{Changed: func(k doctable.Key, p *Policy) {
 		g.mu.Lock()
@@ -83,13 +82,6 @@ func (g *Gate) Covers(k naming.Key) bool { return g.policyOf(k) != nil }
 func (g *Gate) Hides(k naming.Key, c naming.Caller) bool {
 	p := g.policyOf(k)
 	return p != nil && p.Mode == Enforce && p.denies(c)
-}
-
-// Visible filters the service names of a group, in place, to the services that the caller may see.
-func (g *Gate) Visible(namespace, group string, names []string, c naming.Caller) []string {
-	return slices.DeleteFunc(names, func(name string) bool {
-		return g.Hides(naming.Key{Namespace: namespace, Group: group, Service: name}, c)
-	})
 }
 
 // Hidden returns the names of the services in a group that are hidden from a caller.

@@ -53,23 +53,14 @@ const (
 type Service struct {
 	configs *config.Service
 	peers   *peers.Nodes
-	namer   *func(auth.Viewer) func(ip, app string) string // may be nil; a pointer, because Service must stay comparable
+	namer   func(auth.Viewer) func(ip, app string) string // may be nil
 }
 
-// New returns a node's Service. It registers peer RPC handlers, so call it before the node starts
-// serving.
-func New(c *config.Service, p *peers.Nodes, users *auth.Service) *Service {
-	return NewWithNamer(c, p, users, nil)
-}
-
-// NewWithNamer returns a node's Service that gets client names from namer, which is usually
-// usage.Service.Namer. If namer is nil, clients have no names. NewWithNamer registers peer RPC
+// New returns a node's Service that gets client names from namer, which is usually
+// usage.Service.Namer. If namer is nil, clients have no names. New registers peer RPC
 // handlers, so call it before the node starts serving.
-func NewWithNamer(c *config.Service, p *peers.Nodes, users *auth.Service, namer func(auth.Viewer) func(ip, app string) string) *Service {
-	s := &Service{configs: c, peers: p}
-	if namer != nil {
-		s.namer = &namer
-	}
+func New(c *config.Service, p *peers.Nodes, users *auth.Service, namer func(auth.Viewer) func(ip, app string) string) *Service {
+	s := &Service{configs: c, peers: p, namer: namer}
 	peers.Handle(p, rpcListeners, func(q listenersRequest) []Line { return s.Here(q.Config) })
 	peers.Handle(p, rpcList, func(q listRequest) peers.Rows[Line] {
 		return s.listLocal(&q.Listeners, users.Viewer(q.User), peers.Bounded(q.Rows))
@@ -87,7 +78,7 @@ func (s *Service) SetNames(lines []Line, viewer auth.Viewer) {
 	if s.namer == nil {
 		return
 	}
-	name := (*s.namer)(viewer)
+	name := s.namer(viewer)
 	for i := range lines {
 		lines[i].Name = name(lines[i].IP, lines[i].App)
 	}

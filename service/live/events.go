@@ -25,8 +25,6 @@ const (
 	Namespaces = "namespaces"
 	Access     = "access"
 	Nodes      = "nodes"
-	Switches   = "switches"
-	Drafts     = "drafts"
 	Changes    = "changes"
 	Configs    = "configs"
 	Config     = "config"

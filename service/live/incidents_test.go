@@ -22,7 +22,7 @@ func TestCriticalIncidentsAreNeverOmitted(t *testing.T) {
 			n.Register(degraded, "h2", st.Unhealthy)
 			n.Register(st.Service("public", fmt.Sprint("down", i)), "h3", st.Unhealthy)
 		}
-		g, err := m.Glance(t.Context(), auth.Viewer{}, "")
+		g, err := m.Glance(t.Context(), auth.Viewer{}, "", "en")
 		st.Must(t, err)
 		counts := map[string]int{}
 		for _, x := range g.Incidents {
@@ -50,7 +50,7 @@ func TestOverviewAndHealthMapRespectPermissions(t *testing.T) {
 			"namespace": {ns: "dev", incidents: "setup", services: "cart ok"},
 			"user":      {viewer: user, incidents: "setup", services: "cart ok"},
 		} {
-			g, err := m.Glance(t.Context(), x.viewer, x.ns)
+			g, err := m.Glance(t.Context(), x.viewer, x.ns, "en")
 			st.Must(t, err)
 			st.Equal(t, name+": incidents", st.Join(g.Incidents, func(x live.Incident) string { return x.ID }), x.incidents)
 			st.Equal(t, name+": trend of services", g.Trends.Services != nil, x.serviceTrend)
@@ -81,7 +81,7 @@ func TestOverviewOfSelectedNamespaces(t *testing.T) {
 			{c.User("r", "dev:*:*"), "setup", 0},
 		} {
 			viewer := x.viewer.Within([]string{"prod", "public"})
-			g, err := m.Glance(t.Context(), viewer, "")
+			g, err := m.Glance(t.Context(), viewer, "", "en")
 			st.Must(t, err)
 			st.Equal(t, "incidents", st.Join(g.Incidents, func(x live.Incident) string { return x.ID }), x.incidents)
 			st.Equal[any](t, "configs", g.Tiles["configs"], config.Counts{Total: x.count})

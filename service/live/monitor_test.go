@@ -35,7 +35,7 @@ func TestOverviewVerdict(t *testing.T) {
 		c := servicetest.New(t, 2)
 		m, n, app := startMonitors(c), c.Nodes[0], servicetest.Config("dev", "app")
 		glance := func(viewer auth.Viewer, ns string) (g live.Glance, verdict string) {
-			g, err := m.Glance(t.Context(), viewer, ns)
+			g, err := m.Glance(t.Context(), viewer, ns, "en")
 			servicetest.Must(t, err)
 			return g, g.Verdict.Level + ": " + servicetest.Join(g.Verdict.Reasons, func(r live.Reason) string { return r.Key })
 		}
@@ -72,7 +72,7 @@ func TestUnknownNamespaces(t *testing.T) {
 		c := servicetest.New(t, 1)
 		m, n := startMonitors(c), c.Nodes[0]
 		unknown := func(viewer auth.Viewer) string {
-			g, err := m.Glance(t.Context(), viewer, "public")
+			g, err := m.Glance(t.Context(), viewer, "public", "en")
 			servicetest.Must(t, err)
 			return servicetest.Join(slices.DeleteFunc(g.Problems, func(p live.Problem) bool { return p.Kind != "unknown_namespace" }), func(p live.Problem) string {
 				return p.Target.Name + " " + p.Params["configs"] + " " + p.Params["services"]
@@ -150,7 +150,7 @@ func TestOverviewCountsOnlyVisibleClients(t *testing.T) {
 			ns         string
 			namespaces int
 		}{{auth.Viewer{}, "", 2}, {auth.Viewer{}, "dev", 1}, {c.User("r", "prod:*:*"), "", 1}, {c.User("r", "other:*:*"), "", 0}} {
-			g, err := m.Glance(t.Context(), x.viewer, x.ns)
+			g, err := m.Glance(t.Context(), x.viewer, x.ns, "en")
 			servicetest.Must(t, err)
 			servicetest.Equal[any](t, "listeners", g.Tiles["listeners"], map[string]int{"clients": 3 * x.namespaces, "configs": 2 * x.namespaces, "behind": x.namespaces})
 			servicetest.Equal[any](t, "clients", g.Tiles["clients"], x.namespaces)

@@ -85,15 +85,9 @@ const (
 	maxChanges  = 20
 )
 
-// Glance returns the overview of the namespace ns in English, limited to what the viewer may see.
-// An empty ns means all namespaces.
-func (m *Monitor) Glance(ctx context.Context, viewer auth.Viewer, ns string) (Glance, error) {
-	return m.GlanceIn(ctx, viewer, ns, "en")
-}
-
-// GlanceIn returns the overview of the namespace ns in the given language, limited to what the
+// Glance returns the overview of the namespace ns in the given language, limited to what the
 // viewer may see. An empty ns means all namespaces.
-func (m *Monitor) GlanceIn(ctx context.Context, viewer auth.Viewer, ns, language string) (Glance, error) {
+func (m *Monitor) Glance(ctx context.Context, viewer auth.Viewer, ns, language string) (Glance, error) {
 	o := Glance{At: time.Now().UnixMilli(), Tiles: map[string]any{"nodes": nil, "services": nil, "instances": nil, "configs": nil, "listeners": nil}}
 	unknownNamespaces, err := m.addNamespaces(ctx, viewer, &o)
 	if err != nil {

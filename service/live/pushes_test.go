@@ -57,7 +57,7 @@ func TestOverviewReportsPushProblemsOfAllNodes(t *testing.T) {
 			"another team":      {viewer: c.User("r", "dev:*:*")},
 			"another namespace": {ns: "dev"},
 		} {
-			g, err := m.Glance(t.Context(), x.viewer, x.ns)
+			g, err := m.Glance(t.Context(), x.viewer, x.ns, "en")
 			st.Must(t, err)
 			st.Equal(t, name, st.Join(g.Problems, func(p live.Problem) string { return p.Params["size"] + p.Params["clients"] }), x.want)
 		}

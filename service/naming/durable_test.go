@@ -77,7 +77,7 @@ func TestFailedDurableWriteChangesNothing(t *testing.T) {
 			return err
 		}},
 		{"steer", both, func(s *naming.Service) error {
-			return s.Steer(ctx, k, []naming.At{{IP: "10.0.0.1", Port: 80, Cluster: naming.DefaultCluster}}, "", func(_ int, o *naming.Overlay) bool {
+			return s.Steer(ctx, k, []naming.At{{IP: "10.0.0.1", Port: 80, Cluster: naming.DefaultCluster}}, func(_ int, o *naming.Overlay) bool {
 				o.Weight = new(0.0)
 				return true
 			})

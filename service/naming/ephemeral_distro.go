@@ -51,15 +51,20 @@ type replication struct {
 	lastIsolated    atomic.Int64             // the last time that a partition from all members was suspected
 }
 
+// DistroOptions returns o with the options that make a Syncer replicate the instances of s. Pass that
+// Syncer to Replicate.
+func (s *Service) DistroOptions(o distro.Options) distro.Options {
+	o.Store, o.MergeMessage = s.Registry, s.mergeMessage
+	o.Subjects, o.Snapshots = subjects{s.ephemeral}, snapshots{s.Registry}
+	return o
+}
+
 func (s *ephemeralService) Replicate(o Spread) {
 	s.replicas = &replication{Spread: o, self: o.Members.Self(), log: s.log, beats: newWorkQueue[*registration]()}
 	s.replicas.index = distro.NewIndex(o.Syncer, s.lookupDistroEntry)
 	s.replicas.index.SetEncoder(s.lookupRecord)
 	s.replicas.ownerChanges = newWorkQueue[bool]()
 	o.Members.OnChange(s.replicas.queueOwnerChange)
-	o.Syncer.SetSubjects(subjects{s})
-	o.Syncer.SetMessageMerger(s.mergeMessage)
-	o.Syncer.SetSnapshots(snapshots{s.Registry})
 	if o.Ready == nil {
 		s.replicas.Ready = o.Syncer.Ready
 	}

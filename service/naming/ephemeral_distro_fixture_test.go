@@ -106,7 +106,7 @@ func (c *testCluster) start(i int) *node {
 		c.tb.Fatal(err)
 	}
 	memory := n.s.Remember(filepath.Join(c.dir, id), false)
-	o := distro.Options{Peer: p, Members: m, Store: n.s.Registry, Logger: log, Recall: memory.Rejoin}
+	o := n.s.DistroOptions(distro.Options{Peer: p, Members: m, Logger: log, Recall: memory.Rejoin})
 	if n.syncer, err = distro.New(o); err != nil {
 		c.tb.Fatal(err)
 	}

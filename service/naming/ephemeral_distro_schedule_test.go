@@ -181,7 +181,7 @@ func runSchedule(t *testing.T, seed uint64) {
 	for name, ips := range want {
 		l.waitForList(name, sorted(ips), time.Second)
 		for _, n := range l.nodes {
-			if got, want := n.s.Digest(keyOf(name)), l.nodes[0].s.Digest(keyOf(name)); got != want {
+			if got, want := n.s.View(keyOf(name)).Digest(), l.nodes[0].s.View(keyOf(name)).Digest(); got != want {
 				t.Errorf("node %d shows something else of %s than node 0", n.i, name)
 			}
 		}

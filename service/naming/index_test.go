@@ -114,7 +114,7 @@ func compareScope(t *testing.T, what string, n *naming.Service, in naming.Scope)
 	want, faulty := map[string]int{"placed": len(n.Placed(isVisible))}, 0
 	for _, v := range views {
 		for name, so := range map[string]bool{
-			"services": true, "empty": len(v.Instances) == 0, "offline": v.Offline(), "ailing": v.Healthy() < len(v.Instances) && !v.Offline(),
+			"services": true, "empty": len(v.Instances) == 0, "offline": isOffline(v), "ailing": v.Healthy() < len(v.Instances) && !isOffline(v),
 			"down": len(v.Instances) > 0 && v.Healthy() == 0, "protected": v.Overridden(), "kept": len(v.Instances) > 0 || v.Meta != nil,
 		} {
 			if so {
@@ -171,3 +171,6 @@ func TestClientCountsOfANamespaceVisitNoInstance(t *testing.T) {
 		t.Errorf("%v allocations, want at most 20", allocs)
 	}
 }
+
+// isOffline reports whether v has healthy instances, but none of them is serving.
+func isOffline(v *naming.View) bool { return v.Healthy() > 0 && v.Serving() == 0 }

@@ -124,7 +124,6 @@ type Patch struct {
 	Weight   *float64
 	Enabled  *bool
 	Metadata *string // the metadata parameter, not yet parsed; replaces the overlay's metadata
-	By       string  // unused; the context identifies the user, see audit.With
 }
 
 func (s *overrideService) Patch(ctx context.Context, p *Patch) error {
@@ -204,7 +203,6 @@ type Batch struct {
 	Remove    bool   // remove the keys in Metadata instead of setting them
 	Metadata  string // the metadata parameter, not yet parsed
 	Instances []At   // empty means all instances of the service
-	By        string // unused; the context identifies the user, see audit.With
 }
 
 // At identifies an instance within a service by address and cluster name.

@@ -3,7 +3,6 @@ package naming
 import (
 	"cmp"
 	"encoding/json"
-	"math"
 	"slices"
 	"strings"
 
@@ -48,12 +47,6 @@ func (s *Service) Names(namespace string) []Key {
 	return out
 }
 
-// NamesIn returns the sorted service names in a group, without the group prefix.
-func (s *Service) NamesIn(namespace, group string) []string {
-	names, _ := s.FirstNames(namespace, group, math.MaxInt, nil)
-	return names
-}
-
 // JSON encodes one instance of v in the format of an instance list.
 func (v *View) JSON(in *Instance) json.RawMessage { return in.appendJSON(nil, v.Grouped, in.Healthy) }
 
@@ -71,9 +64,6 @@ func (v *View) Healthy() int { return v.healthyCount }
 
 // Disabled returns the number of disabled instances.
 func (v *View) Disabled() int { return v.disabledCount }
-
-// Offline reports whether there are healthy instances, but none of them is serving.
-func (v *View) Offline() bool { return v.healthyCount > 0 && v.Serving() == 0 }
 
 // Threshold returns the protection threshold, 0 if none was set.
 func (v *View) Threshold() float32 {

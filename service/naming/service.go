@@ -201,8 +201,3 @@ func (s *Service) Info(q List, omitClusters bool) *Answer {
 		clusters: q.Clusters, healthyOnly: q.HealthyOnly, stream: true, omitClusters: omitClusters, cacheMillis: s.switches.load().PushCacheMillis,
 	}, q.Consumer, s.labels)
 }
-
-// StreamData returns the JSON payload of a push to a subscriber with a gRPC connection.
-func (s *Service) StreamData(k Key, clusters, consumer string, omitClusters bool) []byte {
-	return s.pushPayload(k, listQuery{clusters: clusters, stream: true, omitClusters: omitClusters}, consumer)
-}

@@ -130,19 +130,19 @@ func (s *Service) Batch(ctx context.Context, b *Batch) ([]*Instance, error) {
 // Steer edits the overlays of several instances in a single write, so that no list shows a partial
 // change. change receives an index into targets and reports whether it modified o. change is called
 // for each target that has an instance or a nonempty overlay.
-func (s *Service) Steer(ctx context.Context, k Key, targets []At, _ string, change func(i int, o *Overlay) bool) error {
+func (s *Service) Steer(ctx context.Context, k Key, targets []At, change func(i int, o *Overlay) bool) error {
 	return s.overrides.Steer(ctx, k, targets, change)
 }
 
 // Reset removes the overlays of the given instances, which revert to the values that their clients
 // registered.
-func (s *Service) Reset(ctx context.Context, k Key, at []At, _ string) error {
+func (s *Service) Reset(ctx context.Context, k Key, at []At) error {
 	return s.overrides.Reset(ctx, k, at)
 }
 
 // PutBack restores an instance's overlay to the earlier value previous, if either still
 // exists. If previous is nil, PutBack removes the overlay.
-func (s *Service) PutBack(ctx context.Context, k Key, at At, previous *Overlay, _ string) error {
+func (s *Service) PutBack(ctx context.Context, k Key, at At, previous *Overlay) error {
 	return s.overrides.PutBack(ctx, k, at, previous)
 }
 

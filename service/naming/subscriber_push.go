@@ -50,11 +50,6 @@ type Caller struct {
 	App     string `json:"app,omitempty"`  // the self-reported application name
 }
 
-// EmptyPush is like [Service.EmptyPush], but dates the list by the system clock alone.
-func EmptyPush(k Key, clusters string, stream, omitClusters bool, cacheMillis int64) []byte {
-	return emptyPush(k, time.Now(), listQuery{clusters: clusters, stream: stream, omitClusters: omitClusters, cacheMillis: cacheMillis})
-}
-
 // EmptyPush returns a push payload without instances, for a subscriber that is not allowed to see
 // them.
 func (s *Service) EmptyPush(k Key, clusters string, stream, omitClusters bool) []byte {

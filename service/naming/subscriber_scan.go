@@ -8,14 +8,9 @@ import (
 
 // EachSubscription calls fn once per local client and subscribed service, without holding a lock or
 // allocating per call. own lists the published services that identify the client, and may be
-// empty. fn must not modify the keys or retain the slice.
-func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app string)) {
-	r.EachSubscriptionByPoller(func(to *Key, own []*Key, ip, app, _ string) { fn(to, own, ip, app) })
-}
-
-// EachSubscriptionByPoller is like EachSubscription, but also passes the client ID of an HTTP
-// subscriber, which is the same on every node that it polls. For a connection, poller is "".
-func (r *Registry) EachSubscriptionByPoller(fn func(to *Key, own []*Key, ip, app, poller string)) {
+// empty. poller is the client ID of an HTTP subscriber, which is the same on every node that it polls,
+// and "" for a connection. fn must not modify the keys or retain the slice.
+func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app, poller string)) {
 	var own []*Key
 	var subs []*subscription
 	lastClient := map[*entry]*client{} // the UDP client that was last reported for each service

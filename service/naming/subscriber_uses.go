@@ -17,14 +17,6 @@ type Use struct {
 // link every service to every other.
 const maxOwnServices = 8
 
-// Uses counts this node's subscribers per dependency, for the services for which isVisible is true.
-// If byAddress is set, subscribers are identified only by IP.
-func (s *Service) Uses(isVisible func(Key) bool, byAddress bool) map[Use]int {
-	out := map[Use]int{}
-	s.EachUse(isVisible, byAddress, func(u Use, _ string) { out[u]++ })
-	return out
-}
-
 // EachUse calls fn for each subscriber that Uses counts. poller is the client ID of an HTTP
 // subscriber, which is the same on every node that it polls, and "" for a connection.
 func (s *Service) EachUse(isVisible func(Key) bool, byAddress bool, fn func(u Use, poller string)) {

@@ -57,17 +57,24 @@ func TestUses(t *testing.T) {
 			{To: keyOf("price"), Service: keyOf("stock"), Inferred: true}: 1,
 			{To: keyOf("price"), App: "job"}:                              1,
 		}
-		if d := cmp.Diff(want, s.Uses(all, false)); d != "" {
+		if d := cmp.Diff(want, countUses(s, all, false)); d != "" {
 			t.Errorf("-want +got\n%s", d)
 		}
 		want = map[naming.Use]int{{To: keyOf("price"), IP: "10.0.0.1"}: 1, {To: keyOf("price"), IP: "10.0.0.7"}: 1, {To: keyOf("price"), IP: "10.0.0.2"}: 1}
-		if d := cmp.Diff(want, s.Uses(func(k naming.Key) bool { return k.Service == "price" }, true)); d != "" {
+		if d := cmp.Diff(want, countUses(s, func(k naming.Key) bool { return k.Service == "price" }, true)); d != "" {
 			t.Errorf("by address: -want +got\n%s", d)
 		}
 		// The names of services that the user may not see are not revealed.
 		want = map[naming.Use]int{{To: keyOf("price"), App: "shop"}: 1, {To: keyOf("price"), IP: "10.0.0.7"}: 1, {To: keyOf("price"), App: "job"}: 1}
-		if d := cmp.Diff(want, s.Uses(func(k naming.Key) bool { return k.Service == "price" }, false)); d != "" {
+		if d := cmp.Diff(want, countUses(s, func(k naming.Key) bool { return k.Service == "price" }, false)); d != "" {
 			t.Errorf("-want +got\n%s", d)
 		}
 	})
+}
+
+// countUses counts the subscribers of s per dependency.
+func countUses(s *naming.Service, isVisible func(naming.Key) bool, byAddress bool) map[naming.Use]int {
+	out := map[naming.Use]int{}
+	s.EachUse(isVisible, byAddress, func(u naming.Use, _ string) { out[u]++ })
+	return out
 }

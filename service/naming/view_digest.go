@@ -26,9 +26,6 @@ func (v *View) Digest() uint64 {
 	return d
 }
 
-// Digest returns the current digest of service k.
-func (r *Registry) Digest(k Key) uint64 { return r.View(k).Digest() }
-
 // Digests calls yield with each service that has instances and its digest, until yield
 // returns false. A digest is computed once per change of the service.
 func (r *Registry) Digests(yield func(Key, uint64) bool) {

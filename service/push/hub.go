@@ -135,14 +135,6 @@ func (h *Hub) outboxes(yield func(*outbox) bool) {
 	})
 }
 
-// Connections returns the number of attached connections.
-func (h *Hub) Connections() (n int) {
-	for range h.outboxes {
-		n++
-	}
-	return n
-}
-
 // Backlog counts pending pushes.
 type Backlog struct {
 	Topics int // topics with a pending push

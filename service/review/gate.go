@@ -15,7 +15,6 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/dubbo"
 	"github.com/pharos-registry/pharos/service/internal/tables"
-	"github.com/pharos-registry/pharos/service/namespace"
 )
 
 const (
@@ -123,16 +122,4 @@ func (g *Gate) Admit(k config.Key) error {
 	// Released versions of the command line match the suffix " as a draft".
 	return service.Errorf(service.Forbidden, "changes in the namespace %s require approval; create a change request by submitting %s/%s as a draft", p.Namespace, k.Group, k.DataID).
 		Keyed("review_required", "namespaceId", p.Namespace)
-}
-
-// KeepNamespaces wraps write so that it denies the deletion of a namespace that has a policy.
-//
-// Deprecated: doctable.Registry.RemoveNamespace performs this check.
-func (g *Gate) KeepNamespaces(write namespace.Writer) namespace.Writer {
-	return func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-		if x, ok := op.(persistence.RemoveTenant); ok && g.policyOf(x.ID) != nil {
-			return persistence.Result{}, service.Errorf(service.Forbidden, "changes in namespace %s %s", x.ID, deletionBlockedReason)
-		}
-		return write(ctx, op)
-	}
 }

@@ -178,7 +178,7 @@ func (s *Service) Resubmit(ctx context.Context, actor Actor, r Resubmission) (*D
 		return nil, err
 	}
 	extras := &config.Set{Extras: rebaseExtras(body.Extras, changes)}
-	return s.ProposeAction(ctx, actor, d.Action, cmp.Or(r.Note, d.Note), func(ctx context.Context) error {
+	return s.Propose(ctx, actor, d.Action, cmp.Or(r.Note, d.Note), func(ctx context.Context) error {
 		for i := range changes {
 			c := &changes[i]
 			if c.isNoop() && !c.isRolloutWrite() {

@@ -99,7 +99,7 @@ func (f *fixture) publish(ctx context.Context, content string, names ...string) 
 }
 
 func (f *fixture) tryPropose(content string, names ...string) (*review.Draft, error) {
-	return f.Propose(f.t.Context(), f.ann, "", func(ctx context.Context) error { return f.publish(ctx, content, names...) })
+	return f.Propose(f.t.Context(), f.ann, "", "", func(ctx context.Context) error { return f.publish(ctx, content, names...) })
 }
 
 func (f *fixture) propose(content string, names ...string) string {
@@ -138,7 +138,7 @@ func TestReviewerSeesActiveRollouts(t *testing.T) {
 		id := l.propose("new", "a", "b")
 		st.Equal(t, "running", l.get(l.bob, id).Gray, []string{"G/a tag_blue"})
 		st.Must(t, l.decide(l.bob, id, review.Approved))
-		_, err := l.Propose(t.Context(), l.ann, "", func(ctx context.Context) error {
+		_, err := l.Propose(t.Context(), l.ann, "", "", func(ctx context.Context) error {
 			_, err := l.o.Configs.Promote(ctx, st.Config("prod", "a"), "tag_blue", "", config.ExpectAny, config.Author{})
 			return err
 		})

@@ -3,7 +3,6 @@ package review
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -84,28 +83,10 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	return s, err
 }
 
-// Concerns reports whether an op modifies a change request or an approval policy.
-//
-// Deprecated: Use doctable.Registry.Observe.
-func Concerns(op persistence.Op) bool {
-	put, ok := op.(persistence.PutDocument)
-	return ok && (put.Kind == draftKind || put.Kind == policyKind)
-}
-
-// Reload reloads the change requests and approval policies from the database.
-func (s *Service) Reload(ctx context.Context) error {
-	return errors.Join(s.drafts.Reload(ctx), s.o.Gate.policies.Reload(ctx))
-}
-
 // Propose calls the write function as a dry run, and saves its config changes as a change request.
-// As in a real request, that function must check the author's permissions.
-func (s *Service) Propose(ctx context.Context, actor Actor, note string, write func(context.Context) error) (*Draft, error) {
-	return s.ProposeAction(ctx, actor, "", note, write)
-}
-
-// ProposeAction is like Propose, and records the operation, so that the approver gets the same preview
-// as the author. See [Service.Preview] for the values of action.
-func (s *Service) ProposeAction(ctx context.Context, actor Actor, action, note string, write func(context.Context) error) (*Draft, error) {
+// As in a real request, that function must check the author's permissions. action names the operation,
+// so that the approver gets the same preview as the author; see [Service.Preview] for its values.
+func (s *Service) Propose(ctx context.Context, actor Actor, action, note string, write func(context.Context) error) (*Draft, error) {
 	if err := cmp.Or(actor.requireLogin(), checkNote(note), s.o.Store.Current(ctx)); err != nil {
 		return nil, err
 	}

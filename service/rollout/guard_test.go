@@ -19,7 +19,6 @@ import (
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/rollout"
-	"github.com/pharos-registry/pharos/service/servicedoc"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/usage"
 )
@@ -61,7 +60,7 @@ func newShop(t *testing.T) *shop {
 	store := doctable.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
 	var err error
 	s.services, err = rollout.New(t.Context(), rollout.Options{
-		Store: servicedoc.Store(store), Naming: s.Naming, Peers: s.Peers, Leads: func() bool { return true }, Probe: s.probe, Auth: c.Auth,
+		Store: store, Naming: s.Naming, Peers: s.Peers, Leads: func() bool { return true }, Probe: s.probe, Auth: c.Auth,
 	})
 	st.Must(t, err)
 	s.configs, err = rollout.NewConfigs(t.Context(), s.services, rollout.ConfigOptions{

@@ -194,7 +194,7 @@ func (s *Service) applyStep(ctx context.Context, k naming.Key, p *Plan, step int
 	ctx = audit.With(ctx, &audit.Act{
 		User: author, Job: "plan " + strconv.FormatInt(p.ID, 10), ID: fmt.Sprint("plan ", p.Started, step == 0), NoUndo: true, TimedStep: true, Protective: step == 0,
 	})
-	err := s.o.Naming.Steer(ctx, k, at, author, func(i int, o *naming.Overlay) bool {
+	err := s.o.Naming.Steer(ctx, k, at, func(i int, o *naming.Overlay) bool {
 		t := &p.Targets[i]
 		next := t.overrideAfterStep(step, p.Steps)
 		if next.matches(o) {

@@ -14,10 +14,10 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/push"
 	"github.com/pharos-registry/pharos/service/rollout"
-	"github.com/pharos-registry/pharos/service/servicedoc"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -59,7 +59,7 @@ func runWithFixture(t *testing.T, test func(*testing.T, *fixture)) {
 			})
 			hub.Attach("web", l.pushes)
 			s, err := rollout.New(t.Context(), rollout.Options{
-				Store:  servicedoc.Store{DB: l.DB, Write: l.write, Log: slog.New(slog.DiscardHandler)},
+				Store:  doctable.Store{DB: l.DB, Write: l.write, Log: slog.New(slog.DiscardHandler)},
 				Naming: n.Naming, Hub: hub, Peers: n.Peers, Leads: func() bool { return int(l.leader.Load()) == i },
 				Elected: func() <-chan struct{} { return *l.changed.Load() },
 				Alarms:  func() []rollout.Alarm { return *l.alarms.Load() },

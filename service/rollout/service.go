@@ -17,7 +17,6 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
-	"github.com/pharos-registry/pharos/service/servicedoc"
 )
 
 // Limits on all plans of one service combined. Finished plans are dropped to stay within them.
@@ -28,7 +27,7 @@ const (
 
 // Options configures a Service.
 type Options struct {
-	Store   servicedoc.Store
+	Store   doctable.Store
 	Naming  *naming.Service
 	Hub     *push.Hub
 	Peers   *peers.Nodes
@@ -67,7 +66,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	peers.Handle(o.Peers, rpcDrain, s.localDrain)
 	peers.Handle(o.Peers, rpcExits, s.localExits)
 	peers.Handle(o.Peers, rpcGaps, s.localOutages)
-	s.splits, err = doctable.Open(ctx, doctable.Store(o.Store), doctable.Kind{
+	s.splits, err = doctable.Open(ctx, o.Store, doctable.Kind{
 		Name: splitKind, Plural: "service rollouts", Of: doctable.OfService, Limit: 2000, Total: 20_000, History: 2 * maxSteps, Portable: true, EndsWithService: true,
 		OwnCluster: true, // if replicated, each cluster's leader would advance and guard it based on its own instances
 	}, doctable.Hooks[Split]{Check: (*Split).validate, Changed: func(k doctable.Key, x *Split) { o.Naming.SetSplit(naming.KeyOf(k), x.compile()) }})
@@ -77,7 +76,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	if err = s.openKeptDrains(ctx); err != nil {
 		return nil, err
 	}
-	s.plans, err = doctable.Open(ctx, doctable.Store(o.Store), doctable.Kind{
+	s.plans, err = doctable.Open(ctx, o.Store, doctable.Kind{
 		Name: "plans", Plural: "services with rollout plans", Of: doctable.OfService, Limit: 2000, Total: 20_000, EndsWithService: true,
 	}, doctable.Hooks[[]Plan]{Changed: func(doctable.Key, *[]Plan) { s.wake.Notify() }})
 	return s, err
@@ -124,15 +123,9 @@ func findPlan(plans []Plan, id int64) (i int, err error) {
 	return i, err
 }
 
-// Preview returns the plan that Start would create, or the error that would reject the request. It
-// stores nothing, and queries the other nodes with the background context.
-func (s *Service) Preview(k naming.Key, r Request) (Plan, error) {
-	return s.PreviewContext(context.Background(), k, r)
-}
-
-// PreviewContext returns the plan that Start would create, or the error that would reject the
+// Preview returns the plan that Start would create, or the error that would reject the
 // request. It stores nothing.
-func (s *Service) PreviewContext(ctx context.Context, k naming.Key, r Request) (Plan, error) {
+func (s *Service) Preview(ctx context.Context, k naming.Key, r Request) (Plan, error) {
 	plans, err := s.addPlan(k, s.List(k), r, s.queryCallers(ctx, k))
 	if err != nil {
 		return Plan{}, err

@@ -106,7 +106,7 @@ func (c *Cluster) newNode(ip string, network *peertest.Network, list cluster.Sta
 	Must(t, n.Config.Load(t.Context()))
 	n.Naming, err = naming.New(naming.Options{DB: c.DB})
 	Must(t, err)
-	n.Listeners = listeners.New(n.Config, n.Peers, c.Auth)
+	n.Listeners = listeners.New(n.Config, n.Peers, c.Auth, nil)
 	return n
 }
 

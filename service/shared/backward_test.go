@@ -87,7 +87,7 @@ func (s *site) expect(held, served int) {
 		wait.Equal(s.t, "held configs", held, func() int { return len(n.db.Missing().Configs) })
 		got := 0
 		for i := range manyConfigs {
-			st.Must(s.t, n.config.Refresh(s.t.Context(), numbered(i)))
+			st.Must(s.t, n.refresh(s.t.Context(), numbered(i)))
 			if n.content(numbered(i), "") != "" {
 				got++
 			}
@@ -101,7 +101,7 @@ func (s *site) awaitLost(want ...string) {
 	s.t.Helper()
 	wait.Equal(s.t, "lost changes", fmt.Sprint(want), func() string {
 		var names []string
-		for _, k := range s.nodes[0].follower.LostChanges() {
+		for _, k := range s.nodes[0].db.Missing().Lost {
 			names = append(names, k.DataID)
 		}
 		slices.Sort(names)

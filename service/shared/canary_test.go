@@ -39,7 +39,7 @@ func TestDeletionDuringAReadHoldsTheCanary(t *testing.T) {
 	_, err = tx.ExecContext(t.Context(), "LOCK TABLE config_info_gray; DELETE FROM config_info; DELETE FROM config_info_gray")
 	st.Must(t, err)
 	done := make(chan error, 1)
-	go func() { done <- s.nodes[0].config.Refresh(t.Context(), k) }()
+	go func() { done <- s.nodes[0].refresh(t.Context(), k) }()
 	s.awaitRow("pg_locks WHERE NOT granted")
 	st.Must(t, tx.Commit())
 	st.Must(t, <-done)
@@ -67,7 +67,7 @@ func TestCanaryWriteAfterUnnoticedDeletion(t *testing.T) {
 			beta := config.Publish{Key: k, Content: "beta", BetaIPs: canaryIP}
 			if name == "stop" {
 				st.Must(t, s.nodes[0].config.Publish(t.Context(), beta))
-				st.Must(t, s.nodes[1].config.Refresh(t.Context(), k))
+				st.Must(t, s.nodes[1].refresh(t.Context(), k))
 			}
 			s.restart(func(*shared.Options) {})
 			execSQL(t, s.raw, "DELETE FROM config_info")

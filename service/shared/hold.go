@@ -8,7 +8,6 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/config"
 )
 
 // rpcExchange is the peer call that carries [persistence.DB.Exchange]. Releases up to 0.5.0 lack it.
@@ -100,7 +99,3 @@ func (f *Follower) Resolve(ctx context.Context, r persistence.Resolution, by per
 	defer f.exchange(ctx, false)
 	return f.o.DB.Resolve(ctx, r, by)
 }
-
-// LostChanges returns the configs whose last change the database has lost, newest first. A config is
-// listed for a day, until it is changed again, or until the loss is dismissed.
-func (f *Follower) LostChanges() (keys []config.Key) { return f.o.DB.Missing().Lost }

@@ -92,12 +92,12 @@ func TestLaggingReplica(t *testing.T) {
 		for k, want := range map[config.Key]string{app: "new", numbered(0): "", numbered(1): "new"} {
 			awaitEverywhere(t, nodes, k, "", want)
 			for _, n := range nodes {
-				_, err := n.config.CompareAll(t.Context())
+				_, err := n.config.Compare(t.Context(), []config.Key{k})
 				st.Must(t, err)
 				st.Equal(t, "content after a comparison", n.content(k, ""), want)
 				st.Must(t, n.config.Load(t.Context()))
 				st.Equal(t, "content after a reload", n.content(k, ""), want)
-				st.Equal(t, "lost changes", len(n.follower.LostChanges()), 0)
+				st.Equal(t, "lost changes", len(n.db.Missing().Lost), 0)
 			}
 		}
 	})

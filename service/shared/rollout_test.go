@@ -21,9 +21,10 @@ func testRolloutsWithoutStableVersion(t *testing.T, s database.Server) {
 		t.Helper()
 		st.Must(t, a.config.Publish(t.Context(), config.Publish{Key: k, Content: content, BetaIPs: chosen}))
 	}
+	untold, removed := config.Key{Group: "G", DataID: "untold"}, config.Key{Group: "G", DataID: "removed"}
 	compared := func(x *node) int {
 		t.Helper()
-		stale, err := x.config.CompareAll(t.Context())
+		stale, err := x.config.Compare(t.Context(), []config.Key{app, untold, removed})
 		st.Must(t, err)
 		return stale
 	}
@@ -31,13 +32,12 @@ func testRolloutsWithoutStableVersion(t *testing.T, s database.Server) {
 		beta(app, content)
 		b.awaitContent(app, chosen, content)
 	}
-	st.Must(t, a.config.Refresh(t.Context(), app))
+	st.Must(t, a.refresh(t.Context(), app))
 	st.Equal(t, "read again", []string{a.content(app, chosen), a.content(app, "192.0.2.8")}, []string{"two", ""})
 	st.Must(t, a.config.RemoveBeta(t.Context(), app, config.Author{}))
 	b.awaitContent(app, chosen, "")
 
 	net.Part(host(0), host(1))
-	untold, removed := config.Key{Group: "G", DataID: "untold"}, config.Key{Group: "G", DataID: "removed"}
 	beta(untold, "trial")
 	a.publish(removed, "formal")
 	beta(removed, "trial")

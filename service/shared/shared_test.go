@@ -38,6 +38,12 @@ type node struct {
 	stop     func()
 }
 
+// refresh reads config k from the database again.
+func (n *node) refresh(ctx context.Context, k config.Key) error {
+	_, err := n.config.Compare(ctx, []config.Key{k})
+	return err
+}
+
 func TestOneDatabase(t *testing.T) {
 	database.EachLong(t, testOneDatabase)
 }
@@ -374,7 +380,7 @@ func testConcurrentWriters(t *testing.T, s database.Server) {
 		return nil
 	})
 	for _, x := range nodes {
-		if n, err := x.config.CompareAll(t.Context()); err != nil || n != 0 {
+		if n, err := x.config.Compare(t.Context(), []config.Key{app}); err != nil || n != 0 {
 			t.Errorf("%d configs are not those of the database: %v", n, err)
 		}
 	}

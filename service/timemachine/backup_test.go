@@ -2,6 +2,7 @@ package timemachine_test
 
 import (
 	"context"
+	"log/slog"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -19,9 +20,9 @@ import (
 // withBackups returns the restore service and the backup service of the first node.
 func withBackups(t *testing.T, c *st.Cluster, write config.Writer) (*timemachine.Service, *backup.Service) {
 	t.Helper()
-	o := options(c, 0, write)
+	o, _ := options(c, 0, c.DB, write)
 	o.Naming = true
-	o.Backups = backup.New(backup.Options{Embedded: c.DB, Rows: c.DB, Current: current, Store: backup.Directory(t.TempDir()), Temp: t.TempDir(), Log: o.Log})
+	o.Backups = backup.New(backup.Options{Embedded: c.DB, Rows: c.DB, Current: current, Store: backup.Directory(t.TempDir()), Temp: t.TempDir(), Log: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() { st.Must(t, o.Backups.Close()) })
 	return timemachine.New(o), o.Backups
 }

@@ -80,7 +80,7 @@ func loadCoverage(ctx context.Context, scope persistence.Scope, t time.Time, rul
 	for i := range changes {
 		changed[i] = changes[i].ConfigKey
 	}
-	rows, err := scope.LastChangesOf(ctx, changed, t)
+	rows, err := scope.LastChanges(ctx, changed, t)
 	for i := range rows {
 		coverage.lastChange[configKey(rows[i].ConfigKey)] = &rows[i]
 	}

@@ -57,11 +57,10 @@ func TestMigrationIntoOldSchemaIsNotACreation(t *testing.T) {
 	t.Cleanup(func() { st.Must(t, rows.Close()) })
 	configs := config.New(config.Options{DB: rows, Write: rows.Apply, Log: log, MaxContent: 1 << 20, SearchQueue: 1, SearchThreads: 1})
 	st.Must(t, configs.Load(ctx))
-	o := options(st.New(t, 1), 0, rows.Apply)
-	o.Rows = rows
+	o, _ := options(st.New(t, 1), 0, rows, rows.Apply)
 	m, q := timemachine.New(o), timemachine.Query{At: time.Now().Add(-time.Hour), Group: "G"}
 
-	server := transfer.Server{Write: rows.Apply, Config: configs, Gate: o.Gate}
+	server := transfer.Server{Write: rows.Apply, Config: configs, Gate: rejectGated}
 	change := transfer.Change{Key: transfer.ConfigKey(st.Config("", "moved")), Record: transfer.Record{"content": "v"}, Origin: "old"}
 	st.Must(t, server.Put(ctx, change, config.Author{}))
 	st.Must(t, configs.Publish(ctx, config.Publish{Key: st.Config("", "made"), Content: "v"}))
@@ -102,7 +101,7 @@ func TestPrunedHistoryStaysUnknown(t *testing.T) {
 				_, err := lab.DB.Apply(ctx, persistence.PurgeHistory{Before: c.rule.Horizon(), Keep: c.rule.Keep, Limit: 100})
 				st.Must(t, err)
 				st.Must(t, lab.DB.RecordRetention(ctx, lab.DB.Apply, persistence.Retention{Days: 30}))
-				o := options(lab, 0, lab.DB.Apply)
+				o, _ := options(lab, 0, lab.DB, lab.DB.Apply)
 				o.RetentionDays, o.HistoryKeep = 30, 0
 				st.Equal(t, "with the limit lifted", viewAt(t, timemachine.New(o), at), c.want)
 			})

@@ -6,37 +6,29 @@ package timemachine
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/namespace"
-	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/rollout"
 )
 
 // Options configures a Service.
 type Options struct {
 	Backups                  *backup.Service
-	Config                   *config.Service // must have a journal; if nil, New builds one from Rows, WriteRows, Keys, Gate, Leads and Peers
+	Config                   *config.Service // must have a journal
 	Embedded, Rows           *persistence.DB // the embedded and the config database; identical unless the latter is external
 	WriteEmbedded, WriteRows config.Writer
 	Records                  *doctable.Registry
-	Keys                     *seal.Keyring
 	Current                  func(context.Context) error // waits until writes from other nodes are visible
-	Gate                     config.Permit               // vetoes a restore that would change a given config; nil allows all
-	Leads                    func() bool                 // reports whether this node is the leader
-	Peers                    *peers.Nodes
-	Log                      *slog.Logger
-	Rollouts                 *rollout.Service // adds traffic percentages to previews; may be nil
+	Rollouts                 *rollout.Service            // adds traffic percentages to previews; may be nil
 
 	Configs, Naming            bool // which modules are enabled
 	RetentionDays, HistoryKeep int  // history retention limits: days, and rows per config
@@ -44,30 +36,15 @@ type Options struct {
 
 // Service previews and performs point-in-time restores.
 type Service struct {
-	o          Options
-	runJournal func(context.Context) error // runs the change set journal that New created; nil if Options.Config was set
+	o Options
 }
 
 // New returns a Service. It must be called before the node serves requests.
 func New(o Options) *Service {
 	s := &Service{o: o}
-	if o.Config == nil {
-		s.o.Config = config.New(config.Options{DB: o.Rows, Write: o.WriteRows, Gate: o.Gate, Leads: o.Leads, Log: o.Log})
-		s.runJournal = config.NewApplier(s.o.Config, config.Journal{DB: o.Embedded, Write: o.WriteEmbedded, Current: o.Current, Keys: o.Keys, Peers: o.Peers}).Run
-	}
 	s.o.Config.Finish(extraKind, config.Finisher{Before: s.finisher(true), After: s.finisher(false), Locks: recordLocks})
 	s.o.Config.Adopt("restore", s.resumeLegacyPlan)
 	return s
-}
-
-// Run completes interrupted restores until ctx is canceled. It is not needed if Options.Config is
-// set.
-func (s *Service) Run(ctx context.Context) error {
-	if s.runJournal == nil {
-		<-ctx.Done()
-		return nil
-	}
-	return s.runJournal(ctx)
 }
 
 // Query identifies a past state of a namespace by either a backup or a time.

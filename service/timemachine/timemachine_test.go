@@ -19,21 +19,27 @@ import (
 
 func current(context.Context) error { return nil }
 
-func options(c *st.Cluster, node int, write config.Writer) timemachine.Options {
-	return timemachine.Options{
-		Embedded: c.DB, Rows: c.DB, WriteEmbedded: c.DB.Apply, WriteRows: write, Current: current, Leads: func() bool { return node == 0 },
-		Peers: c.Nodes[node].Peers, Log: slog.New(slog.DiscardHandler), Configs: true, RetentionDays: 1, HistoryKeep: 6,
-		Gate: func(k config.Key) error {
-			if k.DataID == "gated" {
-				return service.Errorf(service.Forbidden, "gated")
-			}
-			return nil
-		},
+// rejectGated vetoes changes to the config "gated".
+func rejectGated(k config.Key) error {
+	if k.DataID == "gated" {
+		return service.Errorf(service.Forbidden, "gated")
 	}
+	return nil
+}
+
+// options returns the options of a node whose configs are in rows, and the node's change set journal.
+func options(c *st.Cluster, node int, rows *persistence.DB, write config.Writer) (timemachine.Options, *config.Applier) {
+	configs := config.New(config.Options{DB: rows, Write: write, Gate: rejectGated, Leads: func() bool { return node == 0 }, Log: slog.New(slog.DiscardHandler)})
+	journal := config.NewApplier(configs, config.Journal{DB: c.DB, Write: c.DB.Apply, Current: current, Peers: c.Nodes[node].Peers})
+	return timemachine.Options{
+		Config: configs, Embedded: c.DB, Rows: rows, WriteEmbedded: c.DB.Apply, WriteRows: write, Current: current,
+		Configs: true, RetentionDays: 1, HistoryKeep: 6,
+	}, journal
 }
 
 func newService(c *st.Cluster, node int, write config.Writer) *timemachine.Service {
-	return timemachine.New(options(c, node, write))
+	o, _ := options(c, node, c.DB, write)
+	return timemachine.New(o)
 }
 
 func viewAt(t *testing.T, m *timemachine.Service, at time.Time) string {
@@ -84,13 +90,14 @@ func TestLeaderCompletesARestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, dies := st.New(t, 2), make(chan struct{})
 		var writes atomic.Int64
-		leader := newService(c, 0, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		o, journal := options(c, 0, c.DB, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 			r, err := c.DB.Apply(ctx, op)
 			if err == nil {
 				writes.Add(1)
 			}
 			return r, err
 		})
+		leader := timemachine.New(o)
 		follower := newService(c, 1, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 			if p, _ := op.(persistence.PublishConfig); p.DataID == "a" {
 				return c.DB.Apply(ctx, op)
@@ -113,14 +120,14 @@ func TestLeaderCompletesARestore(t *testing.T) {
 			_, err := follower.Restore(t.Context(), r)
 			st.Refused(t, "the interrupted restore", err, service.Unavailable)
 		})
-		st.RunFor(t, 3*time.Second, leader.Run)
+		st.RunFor(t, 3*time.Second, journal.Run)
 		st.Equal(t, "since then", viewAt(t, leader, r.At), "a:same, b:changed, c:changed, d:added")
 		_, err := leader.Restore(t.Context(), r)
 		st.Refused(t, "a second restore", err, service.Conflict)
 		close(dies)
 		wg.Wait()
 		publish("c", "newer")
-		st.RunFor(t, 3*time.Second, leader.Run)
+		st.RunFor(t, 3*time.Second, journal.Run)
 		st.Equal(t, "since then", viewAt(t, leader, r.At), "a:same, b:same, c:changed")
 		publish("gated", "x")
 		_, err = leader.Restore(t.Context(), r)

@@ -159,7 +159,7 @@ func (s *Service) sample(now time.Time) {
 		}
 	}
 	if s.o.Naming != nil {
-		s.o.Naming.EachSubscriptionByPoller(func(to *naming.Key, ownServices []*naming.Key, ip, app, poller string) {
+		s.o.Naming.EachSubscription(func(to *naming.Key, ownServices []*naming.Key, ip, app, poller string) {
 			count(ViaSubscription, OfService(*to), ownServices, ip, app, poller)
 		})
 	}

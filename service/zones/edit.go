@@ -142,16 +142,9 @@ type Report struct {
 	After    []string `json:"after,omitempty"`    // dry run only: added records, and the new form of changed records
 }
 
-// Import imports a zone file atomically, creating the zone if necessary, and returns the record
-// counts. With in.DryRun it writes nothing.
-func (s *Service) Import(ctx context.Context, in Import) (Imported, error) {
-	r, err := s.ImportFile(ctx, in)
-	return r.Imported, err
-}
-
-// ImportFile imports a zone file atomically, creating the zone if necessary, and returns a report.
+// Import imports a zone file atomically, creating the zone if necessary, and returns a report.
 // With in.DryRun it writes nothing.
-func (s *Service) ImportFile(ctx context.Context, in Import) (r Report, err error) {
+func (s *Service) Import(ctx context.Context, in Import) (r Report, err error) {
 	err = s.modify(ctx, in.Ref, func(name string, old *Zone) (*Zone, error) {
 		base := old
 		r = Report{} // this function runs again after a conflict

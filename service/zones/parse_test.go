@@ -21,7 +21,7 @@ func lineNumbers(remarks ...string) string {
 
 func dryRun(t *testing.T, s *Service, text string, skip bool) (Report, error) {
 	t.Helper()
-	return s.ImportFile(t.Context(), Import{Ref: corp, File: []byte(text), FileName: "z", Replace: true, DryRun: true, SkipUnsupported: skip, May: allowAll})
+	return s.Import(t.Context(), Import{Ref: corp, File: []byte(text), FileName: "z", Replace: true, DryRun: true, SkipUnsupported: skip, May: allowAll})
 }
 
 func fileVariants(text string) map[string]string {
@@ -115,7 +115,7 @@ func TestImportSuggestsSimilarZone(t *testing.T) {
 	s := open(t)
 	st.Must(t, s.Create(t.Context(), corp.Name, Settings{}))
 	for name, want := range map[string]string{"corp.exmaple": "true corp.example", "corp": "true corp.example", "shop.test": "true ", "corp.example": "false "} {
-		r, err := s.ImportFile(t.Context(), Import{Ref: Ref{Name: name}, File: []byte("a A 10.0.0.1"), DryRun: true, May: allowAll})
+		r, err := s.Import(t.Context(), Import{Ref: Ref{Name: name}, File: []byte("a A 10.0.0.1"), DryRun: true, May: allowAll})
 		st.Must(t, err)
 		st.Equal(t, name, fmt.Sprintf("%t %s", r.Created, r.Near), want)
 	}
@@ -124,11 +124,11 @@ func TestImportSuggestsSimilarZone(t *testing.T) {
 func TestSkippingRemovesNothing(t *testing.T) {
 	s := open(t)
 	in := Import{Ref: corp, File: []byte("a 60 A 127.0.0.1\n"), Replace: true, SkipUnsupported: true, May: allowAll}
-	if _, err := s.ImportFile(t.Context(), in); err != nil {
+	if _, err := s.Import(t.Context(), in); err != nil {
 		t.Fatal(err)
 	}
 	in.File = []byte("$INCLUDE hosts\nb 60 A 127.0.0.2\n")
-	if _, err := s.ImportFile(t.Context(), in); err == nil || !strings.Contains(err.Error(), "cannot be removed while lines are skipped") {
+	if _, err := s.Import(t.Context(), in); err == nil || !strings.Contains(err.Error(), "cannot be removed while lines are skipped") {
 		t.Errorf("an import that skips and removes: %v", err)
 	}
 }

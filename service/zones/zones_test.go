@@ -127,7 +127,7 @@ func TestImport(t *testing.T) {
 		step.in.Ref, step.in.May = corp, allowAll
 		n, err := s.Import(t.Context(), step.in)
 		st.Must(t, errors.Join(err, s.Reload(t.Context())))
-		st.Equal(t, "counts", n, step.want)
+		st.Equal(t, "counts", n.Imported, step.want)
 		st.Equal(t, "records", len(s.List()[0].Entries), step.records)
 		st.Equal(t, "networks", s.List()[0].Networks, []string{"private"})
 	}

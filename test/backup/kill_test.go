@@ -51,7 +51,7 @@ func killBackups(t *testing.T, s *adminSession) {
 	for _, delay := range killDelays() {
 		t.Log("backup cut off:", s.killDuring("POST "+ext+"/backups", delay, func() bool { return fileExists(s.Dir, "pharos.tmp/*/pharos.db") }))
 		checkEqual(t, fileExists(s.Dir, "pharos.tmp/backup-*"), false)
-		all, err := s.backups.List(t.Context())
+		all, _, err := s.backups.List(t.Context())
 		st.Must(t, err)
 		for _, b := range all {
 			s.do("GET "+ext+"/backups/verify?backup="+b.Name, "DELETE "+ext+"/backups?backup="+b.Name)

@@ -77,7 +77,7 @@ func TestServiceImportsFollowLayers(t *testing.T) {
 func TestHandlersDoNotImportEachOther(t *testing.T) {
 	common := []string{"", "dialect", "form", "internal", "legal", "park"}
 	forEachImport(t, "controller/", func(file, imported string) {
-		if to := subpackageOf(imported); strings.HasPrefix(imported, "controller/") && to != subpackageOf(file) && !slices.Contains(common, to) && file != "controller/deprecated.go" {
+		if to := subpackageOf(imported); strings.HasPrefix(imported, "controller/") && to != subpackageOf(file) && !slices.Contains(common, to) {
 			t.Errorf("%s imports %s: ask a service, or move what both need to form or dialect", file, imported)
 		}
 	})

@@ -54,7 +54,7 @@ func TestClient(t *testing.T) {
 		if got.Content != next.Content || got.Type != "yaml" || got.App != "shop" || got.Desc != "about" || got.Tags != "x" {
 			t.Errorf("after a change of the content: %+v", got)
 		}
-		must(t, c.RemoveConfig(ctx, k))
+		must(t, c.DeleteConfig(ctx, k, got.MD5, client.Consent{}))
 		if _, err := c.Config(ctx, k); !errors.Is(err, client.ErrNotFound) {
 			t.Errorf("a removed config: %v", err)
 		}

@@ -44,7 +44,9 @@ func TestOrdersFollowsItsConfig(t *testing.T) {
 	wait.Equal(t, "healthy instances after startup", 4, healthy)
 	publish("datasource: {pool: many}", 0)
 	publish("datasource: {pool: 1}", 4)
-	must(t, c.RemoveConfig(ctx, key))
+	current, err := c.Config(ctx, key)
+	must(t, err)
+	must(t, c.DeleteConfig(ctx, key, current.MD5, client.Consent{}))
 	wait.Equal(t, "healthy instances without the config", 0, healthy)
 
 	_, err = c.Download(ctx, "/v2/core/loader/reloadCurrent", url.Values{"count": {"0"}}) // disconnects every client
