@@ -21,6 +21,8 @@ PROXY         ?= $(PHAROS_TEST_PROXY)
 BIN           := $(CURDIR)/.bin
 LINT_VERSION  := v2.15.0
 LINT          := $(BIN)/golangci-lint-$(LINT_VERSION)
+DEAD_VERSION  := v0.52.0
+DEADCODE      := $(BIN)/deadcode-$(DEAD_VERSION)
 STAT_VERSION  := v0.0.0-20260908200009-22c9c6c9d4da
 STAT          := $(BIN)/benchstat
 VULN_VERSION  := v1.8.0
@@ -85,7 +87,7 @@ modules:
 check: static ## run all checks and tests that need no server; run this before each merge
 	@PHAROS_TESTS=check $(call tests,-timeout 10m ./...)
 
-static: format ui-check modules lint ## run the checks of "make check" without its Go tests, which "make test FULL=1" includes
+static: format ui-check modules lint deadcode ## run the checks of "make check" without its Go tests, which "make test FULL=1" includes
 
 format:
 	@files=$$(find . \( -name '.?*' -o -name node_modules \) -prune -o -name '*.go' -exec gofmt -l {} +); \
@@ -210,6 +212,14 @@ race-shared: ## run the race detector on the packages that share state, as CI do
 lint: $(LINT) ## run the linters, including the checks of go vet and go fix
 	$(GC_ENV) $(LINT) run ./...
 	go mod tidy -diff
+
+# Packages that support tests, and hooks that tests in other packages need.
+TEST_ONLY := ^(test|cmd/nodetest|consistency/peer/peertest|service/servicetest)/| (Node[.]Handler|WithStalls|WithDelays)$$
+.PHONY: deadcode
+deadcode: $(DEADCODE) ## find functions that neither the binary nor cmd/pharostest reaches
+	@all=$$($(GC_ENV) $(DEADCODE) -tags nomsgpack ./test/internal/goapi $(addsuffix /...,./cmd ./consistency ./controller ./middleware ./persistence ./service)); \
+		dead=$$(grep -Ev '$(TEST_ONLY)' <<<"$$all" || true); \
+		[ -z "$$dead" ] || { printf 'delete these functions, or move them to the tests that call them:\n%s\n' "$$dead"; exit 1; }
 
 .PHONY: workflows
 workflows: $(ACTIONLINT) ## check the GitHub workflows with actionlint
@@ -351,6 +361,10 @@ $(BIN)/dex: $(wildcard test/sso/dex/*)
 $(LINT):
 	GOBIN=$(BIN) $(GC_ENV) go install -ldflags '-s -w' github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_VERSION)
 	mv $(BIN)/golangci-lint $@
+
+$(DEADCODE):
+	GOBIN=$(BIN) $(GC_ENV) go install -ldflags '-s -w' golang.org/x/tools/cmd/deadcode@$(DEAD_VERSION)
+	mv $(BIN)/deadcode $@
 
 $(ACTIONLINT):
 	GOBIN=$(BIN) $(GC_ENV) go install -ldflags '-s -w' github.com/rhysd/actionlint/cmd/actionlint@$(FLOW_VERSION)
