@@ -13,12 +13,12 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/drain"
 	"github.com/pharos-registry/pharos/service/fuzzy"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/lock"
+	"github.com/pharos-registry/pharos/service/mcp"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/push"
 	"github.com/pharos-registry/pharos/service/usage"
@@ -44,23 +44,22 @@ type rpcDeps struct {
 	audit      *audit.Log
 	naming     *naming.Service
 	hub        *push.Hub
-	pushStats  *push.Stats
 	intentions *intention.Gate
 	config     *config.Service
 	queries    *usage.Queries
 	requests   *middleware.Metrics
 }
 
-func newRPC(e *env, store *dataStore, c *clusterPart, t *tlsPart, mcp *catalog.MCP, deps *rpcDeps) (*rpcPart, error) {
+func newRPC(e *env, store *dataStore, c *clusterPart, t *tlsPart, mcpRegistry *mcp.Registry, deps *rpcDeps) (*rpcPart, error) {
 	p := &rpcPart{env: e, store: store, cluster: c, deps: *deps}
-	return p, p.open(t, mcp)
+	return p, p.open(t, mcpRegistry)
 }
 
-// open builds the gRPC server and its handlers. mcp may be nil.
-func (p *rpcPart) open(t *tlsPart, mcp *catalog.MCP) error {
+// open builds the gRPC server and its handlers. mcpRegistry may be nil.
+func (p *rpcPart) open(t *tlsPart, mcpRegistry *mcp.Registry) error {
 	set := p.env.settings.GRPC
 	o := rpc.Options{
-		Naming: p.deps.naming, Hub: p.deps.hub, Stats: p.deps.pushStats, Guard: p.deps.guard, Audit: p.deps.audit, Log: p.env.log,
+		Naming: p.deps.naming, Hub: p.deps.hub, Guard: p.deps.guard, Audit: p.deps.audit, Log: p.env.log,
 		Metrics: rpc.NewMetrics(p.env.metrics), Requests: p.deps.requests, Limiter: p.env.limiter, Clock: &p.env.leases,
 		Observer: p.env.observer, Queries: p.deps.queries, Intentions: p.deps.intentions, Unsupported: &p.env.unsupported,
 		Self: p.cluster.self, Ready: p.checkConfigs, Drained: &p.cluster.drained,
@@ -91,8 +90,8 @@ func (p *rpcPart) open(t *tlsPart, mcp *catalog.MCP) error {
 	p.configListeners = rpc.NewConfigs(p.deps.config, p.deps.guard, p.env.log)
 	watches, locks := p.openFuzzyWatches(), p.openLocks()
 	types := slices.Concat(p.configListeners.Types(), watches.Types(), locks.Types())
-	if mcp != nil {
-		types = append(types, rpc.MCPTypes(mcp)...)
+	if mcpRegistry != nil {
+		types = append(types, rpc.MCPTypes(mcpRegistry)...)
 	}
 	if p.server, err = rpc.New(o, types...); err != nil {
 		return err
