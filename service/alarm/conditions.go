@@ -177,7 +177,7 @@ var conditionTable = append([]Condition{
 			"Check that the sync's agent is running, and read its log (with the Helm chart, `kubectl logs deployment/pharos-sync`). If you removed the sync on purpose, delete its remaining instances with `pharos instance delete`, or wait up to an hour for them to expire.",
 			"确认该同步的 Agent 正在运行，并查看其日志（使用 Helm Chart 时运行 `kubectl logs deployment/pharos-sync`）。如果是有意移除该同步，请用 `pharos instance delete` 删除其遗留的实例，或等待它们在一小时内过期。",
 		},
-		Meaning:   "The agent of a Kubernetes sync has stopped, or cannot read from Kubernetes or write to Pharos, so callers may receive pods that no longer exist. A sync that has no instances, or whose agent is older than 0.6.0, raises no alarm.",
+		Meaning:   "The agent of a Kubernetes sync has stopped, or cannot read from Kubernetes or write to Pharos, so callers may receive pods that no longer exist. A sync that has no instances raises no alarm.",
 		Threshold: "The agent has not confirmed a service for 1 minute.",
 	},
 	{
@@ -215,7 +215,7 @@ var conditionTable = append([]Condition{
 			"If the idle instances run an old version, stop them. If they run a new version, end the rollout; `pharos rollout end service/{serviceArgs} --dry-run` previews that step.",
 			"如果闲置实例是旧版本，请停止它们；如果是新版本，请结束灰度发布，可先用 `pharos rollout end service/{serviceArgs} --dry-run` 预览。",
 		},
-		Meaning:   "A promoted service rollout withholds traffic from instances that could serve. A later release normally gets traffic, but not if no label tells it apart from the old version, or if Pharos 0.3.0 promoted the rollout.",
+		Meaning:   "A promoted service rollout withholds traffic from instances that could serve. A later release normally gets traffic, but not if no label tells it apart from the old version.",
 		Threshold: "More idle instances than serving ones.",
 	},
 	{

@@ -43,7 +43,7 @@ It synchronized a ConfigMap in both directions, and registered the pods of a Ser
 
 ## Open-source Nacos setups
 
-Pharos 0.5.0 replaced the Nacos server in each of these setups once, outside the automated tests. Every setup started, as 'pharos preflight' had predicted.
+Pharos replaced the Nacos server in each of these setups once, outside the automated tests. Every setup started, as 'pharos preflight' had predicted.
 Every node served each config byte for byte over HTTP and gRPC, and reported no change to a listener that had the current content. A newly published config and a newly registered instance appeared on every node.
 
 Docker, Kubernetes and Ansible did not run. Each node ran in a network namespace, with the user and directories of the Pharos image, and with the variables and mounted files of the setup.
