@@ -268,7 +268,7 @@ faults: modules ## inject FAULTS random faults into a three-node cluster under l
 soak: modules mysql ## run routine operations on three nodes and MySQL 8 for the duration SOAK, and check responses, alarms and growth
 	PHAROS_TESTS=long PHAROS_TEST_STRICT=1 PHAROS_SOAK=$(SOAK) $(ALONE) go test ./test/cluster -run '^TestSoak$$' -count=1 -v -timeout 0
 
-upgrade: modules mysql ## test a rolling upgrade under load from each release, or from the commit or tag OLD
+upgrade: modules mysql ## test a cluster upgrade under load from each release, or from the commit or tag OLD
 	PHAROS_TESTS=long $(if $(OLD),PHAROS_OLD_REF=$(OLD)) $(ALONE) go test ./test/cluster -run '^TestUpgrade' -count=1 -v -timeout 20m
 
 e2e: modules ## test the Java, Go, Node.js and Python SDKs against the server

@@ -107,7 +107,7 @@ func (d *Distro) Arrive() Middleware {
 
 func (d *Distro) lastRevision() string { return strconv.FormatUint(d.opts.Clock.Last(), 36) }
 
-// observeRevision advances the clock to the revision in h. Earlier versions send no revision.
+// observeRevision advances the clock to the revision in h.
 func (d *Distro) observeRevision(h http.Header) {
 	if rev, err := strconv.ParseUint(h.Get(headerRevision), 36, 64); err == nil {
 		d.opts.Clock.See(rev)

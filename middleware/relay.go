@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// relayStream is the peer stream that carries relayed requests. Versions up to 0.7.0 lack it.
+	// relayStream is the peer stream that carries relayed requests.
 	relayStream = "request"
 	// holderAcceptTimeout limits the wait for the holder of a request's state to accept the request.
 	holderAcceptTimeout = 5 * time.Second

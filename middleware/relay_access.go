@@ -39,7 +39,7 @@ func (rl *Relay) isDeniedElsewhere(q *Request) bool {
 	v := rl.members.View()
 	self, _ := v.Member(v.Self)
 	for _, node := range rl.responsivePeers() {
-		if m, _ := v.Member(node); m.Meta.LogVersion < self.Meta.LogVersion { // An older release would execute the request.
+		if m, _ := v.Member(node); m.Meta.LogVersion < self.Meta.LogVersion { // The previous release would execute the request.
 			continue
 		}
 		w := statusRecorder{header: http.Header{}}

@@ -126,7 +126,7 @@ func describeCause(c *Call, title string, x *alarm.PossibleCause, advice string)
 		if advice != "" {
 			lines = append(lines, "  Fix: "+advice)
 		}
-		command := strings.TrimSuffix(x.UndoCommand, " --dry-run") // Pharos 0.5.0 does not send the flag
+		command := strings.TrimSuffix(x.UndoCommand, " --dry-run") // the flag goes last
 		lines = append(lines, "  If the change is the cause, preview its undo: "+command+serverFlags(c)+" --dry-run")
 	}
 	for i := range x.Others {

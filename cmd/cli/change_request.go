@@ -281,7 +281,6 @@ type participants struct {
 	Warning               *client.Warning
 }
 
-// fetchParticipants fails on servers before 0.6.0, which lack the endpoint.
 func fetchParticipants(ctx context.Context, c *Call, namespace, approvers string) (participants, error) {
 	return client.Do[participants](ctx, c.Client, http.MethodGet, "/v3/console/ext/teams/approval", url.Values{"namespaceId": {namespace}, "approvers": {approvers}})
 }

@@ -158,9 +158,7 @@ func confirmUndo(ctx context.Context, c *Call, write writeFunc) (*service.Previe
 		return p, err
 	}
 	p, err := fetchPreview(c, write)
-	if errors.Is(err, errNoPreview) {
-		return p, promptToConfirm(ctx, c, "The server cannot preview this undo, which may delete configs. Undo on "+c.Server+"?")
-	} else if err != nil {
+	if err != nil {
 		return p, err
 	}
 	var deleted int64

@@ -151,9 +151,9 @@ func compareKeys(ctx context.Context, c *Call, first, second client.ConfigKey, f
 		c.Notef("Secrets that you do not have permission to view are not compared.")
 	case r.Locked != "" && r.Total == 0:
 		c.Notef("Compared as text only: comparing keys requires valid YAML, JSON or properties, with the same format on both sides.")
-	case firstMD5 != "" && r.SourceMD5 != firstMD5: // Pharos 0.4.0 ignores the source's name
+	case firstMD5 != "" && r.SourceMD5 != firstMD5:
 		r.Keys, r.Total = []comparedKey{}, 0
-		c.Notef("Compared as text only: the first config has just changed, or the server is too old to compare these keys.")
+		c.Notef("Compared as text only: the first config has just changed.")
 	case r.Total == 0:
 		c.Notef("All keys have the same values.")
 	}

@@ -126,7 +126,7 @@ func sendZone(ctx context.Context, c *Call, in *client.ZoneImport) (r client.Zon
 
 // diffZone prints the differences between a zone and a zone file. The server compares the records,
 // because different zone files can describe the same zone.
-func diffZone(ctx context.Context, c *Call, d *document) error {
+func diffZone(ctx context.Context, c *Call, _ *document) error {
 	in := client.ZoneImport{Replace: true, DryRun: true}
 	r, err := sendZone(ctx, c, &in)
 	if err != nil {
@@ -134,9 +134,6 @@ func diffZone(ctx context.Context, c *Call, d *document) error {
 	}
 	text := func(lines []string) string { return strings.Join(append(lines, ""), "\n") }
 	before, after := text(r.Before), text(r.After)
-	if before == after && r.Added+r.Changed+r.Removed > 0 { // older servers return only counts
-		before, after = d.text, in.File
-	}
 	diff, err := maskedDiff(ctx, c, c.Args[0], before, after)
 	if err != nil {
 		return err

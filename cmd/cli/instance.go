@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -78,27 +76,12 @@ func changeInstance(ctx context.Context, c *Call, change client.InstanceChange) 
 // the instance. A failed preview does not prevent the write.
 func writeInstance(ctx context.Context, c *Call, in client.Instance, change *client.InstanceChange) error {
 	k := serviceKey(c)
-	p, err := fetchPreview(c, func(client.Consent) error { return c.Client.DryRunInstance(ctx, k, in, change) })
+	p, _ := fetchPreview(c, func(client.Consent) error { return c.Client.DryRunInstance(ctx, k, in, change) })
 	noteWarnings(c, p)
-	checkAfterward := errors.Is(err, errNoPreview) && !hasNoServing(ctx, c) // Pharos 0.4.0 cannot preview this write
 	if change == nil {
-		err = c.Client.RemoveInstance(ctx, k, in)
-	} else {
-		err = c.Client.SetInstance(ctx, k, in, *change)
+		return c.Client.RemoveInstance(ctx, k, in)
 	}
-	if err == nil && checkAfterward && hasNoServing(ctx, c) {
-		c.Notef("Warning: %s now has no serving instance, so calls to the service will fail", k.Name)
-	}
-	return err
-}
-
-// hasNoServing reports whether the server lists the command's service without a serving instance.
-func hasNoServing(ctx context.Context, c *Call) bool {
-	k := serviceKey(c)
-	all, _ := c.Client.ServicesHealth(ctx, k) // only a warning depends on it
-	return slices.ContainsFunc(all, func(s client.ServiceHealth) bool {
-		return s.Name == k.Name && s.Group == cmp.Or(k.Group, defaultGroup) && s.Serving == 0
-	})
+	return c.Client.SetInstance(ctx, k, in, *change)
 }
 
 func setInstanceWeight(ctx context.Context, c *Call) error {

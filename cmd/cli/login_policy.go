@@ -106,10 +106,7 @@ func setLoginPolicy(ctx context.Context, c *Call) error {
 	if len(params) == 0 {
 		return Usagef("nothing to change; run %q to list the flags", c.command.helpCommand())
 	}
-	rules, warnings, err := client.DoWithWarnings[auth.LoginRules](ctx, c.Client, http.MethodPut, loginPolicyPath, params)
-	if err == nil && Flag[bool](c, "reject-passwords") && !rules.RejectPasswords {
-		return Exitf(ExitFailure, "the server ignored --reject-passwords and applied only the other flags; upgrade all nodes to 0.6.0 or later")
-	}
+	_, warnings, err := client.DoWithWarnings[auth.LoginRules](ctx, c.Client, http.MethodPut, loginPolicyPath, params)
 	printWarnings(c, warnings)
 	return c.reportSuccess(err, "login policy updated")
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"github.com/pharos-registry/pharos/cmd/client"
@@ -15,8 +14,6 @@ import (
 
 const dryRunNote = "Dry run: nothing was changed."
 
-var errNoPreview = errors.New("the server cannot preview changes, so nothing was written; upgrade it to Pharos 0.4.0 or later")
-
 // writeFunc sends one write. A command uses the same function to preview the write and to apply it.
 type writeFunc func(client.Consent) error
 
@@ -24,16 +21,13 @@ func dryRunFlag(f *flag.FlagSet) {
 	f.Bool("dry-run", false, "preview the change without applying it; exit code 7 if there are changes")
 }
 
-// fetchPreview runs a write as a dry run. It returns errNoPreview if the server has no dry runs.
+// fetchPreview runs a write as a dry run.
 func fetchPreview(c *Call, write writeFunc) (*service.Preview, error) {
 	opts := writeOptions(c)
 	opts.DryRun = true
 	err := write(opts)
 	if result, ok := errors.AsType[*client.DryRunError](err); ok {
 		return decodePreview(result.Preview)
-	}
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "" && (isNoEndpoint(e) || e.Status == http.StatusNotImplemented) {
-		return nil, errNoPreview
 	}
 	return nil, err
 }
@@ -49,15 +43,14 @@ func decodePreview(data json.RawMessage) (*service.Preview, error) {
 // optionalPreview returns the preview of a write for a command that also works without one. The
 // preview is nil if the dry run fails.
 //
-// A failed login is always returned. A server without dry runs, or a denied dry run, is never an
-// error. Other errors are returned only with --dry-run; otherwise the write follows and reports
-// them itself.
+// A failed login is always returned. A denied dry run is never an error. Other errors are returned
+// only with --dry-run; otherwise the write follows and reports them itself.
 func optionalPreview(ctx context.Context, c *Call, write writeFunc) (*service.Preview, error) {
 	if _, _, err := c.Client.Token(ctx); err != nil { // stop, so that a failed login is not attempted twice
 		return nil, err
 	}
 	p, err := fetchPreview(c, write)
-	if !c.isOn("dry-run") || errors.Is(err, errNoPreview) || errors.Is(err, client.ErrDenied) {
+	if !c.isOn("dry-run") || errors.Is(err, client.ErrDenied) {
 		err = nil
 	}
 	return p, err
@@ -99,16 +92,6 @@ func warnAndWrite(ctx context.Context, c *Call, write writeFunc) error {
 		return err
 	}
 	return write(writeOptions(c))
-}
-
-// requirePreview returns the preview of a write. It is for a flag, named by option, that a server
-// without dry runs would ignore or misread.
-func requirePreview(c *Call, option string, write writeFunc) (*service.Preview, error) {
-	p, err := fetchPreview(c, write)
-	if errors.Is(err, errNoPreview) {
-		return nil, fmt.Errorf("the server does not support %s, so nothing was written; upgrade it to Pharos 0.4.0 or later", option)
-	}
-	return p, err
 }
 
 // hasAllDiffs reports whether a preview has at least one effect, and no effect's content is

@@ -24,8 +24,6 @@ const (
 	recoveryWait = 30 * time.Second
 )
 
-var errNoAutomaticRollouts = errors.New("the server does not support --over for configs, so nothing was written; upgrade all nodes to Pharos 0.7.0 or later")
-
 func overSeconds(c *Call) int { return int(math.Ceil(flagOrZero[time.Duration](c, "over").Seconds())) }
 
 // checkAutomaticFlags validates --over and --wait for a config.

@@ -117,14 +117,14 @@ func runConfigRolloutStep(ctx context.Context, c *Call, now *client.ConfigRollou
 	case md5 == now.MD5 && needsForce(c, now, targets):
 		return forceError(c, now)
 	default:
-		err = describeAndWrite(ctx, c, byCount, write)
+		err = describeAndWrite(ctx, c, write)
 	}
 	if err == nil && now.Progress.State != "" && c.command.verb() == "set" && !c.flagGiven("over") {
 		c.Notef(`This change ends the automatic progress. To resume it, use "pharos rollout set" with --over.`)
 	}
 	switch {
 	case err != nil, c.isOn("dry-run"):
-		return rewordCountError(c, err)
+		return rewordCountError(err)
 	case c.isOn("wait"):
 		reportRolloutChange(c)
 		return waitForRollout(ctx, c, now.DataID, md5)
@@ -135,12 +135,10 @@ func runConfigRolloutStep(ctx context.Context, c *Call, now *client.ConfigRollou
 func isCount(term string) bool { return strings.HasPrefix(term, countTerm) }
 
 // rewordCountError replaces the API's target syntax with flags in the rejection of a client count.
-func rewordCountError(c *Call, err error) error {
+func rewordCountError(err error) error {
 	e, ok := errors.AsType[*client.Error](err)
 	if !ok || !slices.Contains([]string{"target_count", "target_no_listeners", "target_too_few_listeners"}, e.Param("reason")) {
 		return err
-	} else if c.flagGiven("over") && strings.Contains(e.Msg, countTerm+"auto") {
-		return errNoAutomaticRollouts
 	}
 	return rewordedError{err, e.Msg, strings.NewReplacer(shareTerm, "--share ", countTerm, "--clients ").Replace(e.Msg)}
 }

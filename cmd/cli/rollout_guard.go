@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -36,17 +35,11 @@ func guardedRollouts(c *Call) client.Rollouts {
 	return c.Client.Rollouts().WithGuard(flagOrZero[string](c, "guard"), healthCheckFlags(c)).WithDuration(overSeconds(c))
 }
 
-// checkConfigGuard keeps a script from continuing a rollout that its guard has rolled back, and from
-// relying on a guard that the server would ignore.
+// checkConfigGuard keeps a script from continuing a rollout that its guard has rolled back.
 func checkConfigGuard(c *Call, x *client.ConfigRollout) error {
-	// x.State is empty if the server is too old to guard config rollouts. If the guard has stopped a rollout,
-	// Stopped.At is set, and the state is "held" if the guard paused the rollout instead of rolling it back.
-	switch verb := c.command.verb(); {
-	case x.State == "" && c.flagGiven("over"):
-		return errNoAutomaticRollouts
-	case x.State == "" && changesGuard(c):
-		return errors.New("the server cannot guard config rollouts, so nothing was written; upgrade it to Pharos 0.6.0 or later")
-	case (verb == "set" || verb == "promote") && x.Guard.Stopped.At != 0 && x.State != "held":
+	// If the guard has stopped a rollout, Stopped.At is set, and the state is "held" if the guard paused the
+	// rollout instead of rolling it back.
+	if verb := c.command.verb(); (verb == "set" || verb == "promote") && x.Guard.Stopped.At != 0 && x.State != "held" {
 		return Exitf(ExitConflict, "the guard rolled back %s, because the new version failed on %s; fix it, then run \"pharos rollout start\"", c.Args[0], x.Guard.Stopped.Addresses)
 	}
 	return nil

@@ -10,15 +10,9 @@ import (
 )
 
 // describeAndWrite prints what a step of a config rollout will change to standard error, and then
-// applies the step. With byCount, it requires a preview, because an older server would store the count
-// as an address.
-func describeAndWrite(ctx context.Context, c *Call, byCount bool, write writeFunc) (err error) {
-	var p *service.Preview
-	if byCount {
-		p, err = requirePreview(c, "--clients", write)
-	} else {
-		p, err = optionalPreview(ctx, c, write)
-	}
+// applies the step.
+func describeAndWrite(ctx context.Context, c *Call, write writeFunc) error {
+	p, err := optionalPreview(ctx, c, write)
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,7 @@ type Draft struct {
 	Stale     []string      `json:"stale,omitempty"`   // configs changed since an open request was submitted; set only by Get
 	Gray      []string      `json:"gray,omitempty"`    // active rollouts of these configs that the request does not change
 
-	Preview     json.RawMessage `json:"preview,omitempty"` // effect of an approval; set by Get on Pharos 0.4.0 or later
+	Preview     json.RawMessage `json:"preview,omitempty"` // effect of an approval; set by Get
 	CanResubmit bool            `json:"canResubmit,omitempty"`
 }
 

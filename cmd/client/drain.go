@@ -26,7 +26,7 @@ type DrainTarget struct {
 
 func (t DrainTarget) params() url.Values {
 	ports := cmp.Or(t.Ports, strconv.Itoa(t.Port))
-	if t.Ports != "" && t.Port != 0 { // one list, because Pharos 0.4.0 would ignore a repeated parameter
+	if t.Ports != "" && t.Port != 0 {
 		ports += "," + strconv.Itoa(t.Port)
 	}
 	return url.Values{"ip": {t.IP}, "port": {ports}, "namespaceId": {t.Namespace}, "all": {strconv.FormatBool(t.AllNamespaces)}}

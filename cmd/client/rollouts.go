@@ -95,7 +95,7 @@ func (h HealthCheck) addTo(params url.Values) url.Values {
 
 // configStatus is the state of a config's rollout, and the health of the config's clients.
 type configStatus struct {
-	// State is none, steady, failing, held (paused) or back (rolled back). It is empty before Pharos 0.6.0.
+	// State is none, steady, failing, held (paused) or back (rolled back).
 	State string `json:"state,omitempty"`
 	Guard struct {
 		Action     string `json:"action"`
@@ -136,7 +136,7 @@ type configStatus struct {
 		Addresses string `json:"addresses"`        // of the canaries that have not recovered from a rollback
 		Repair    string `json:"repair,omitempty"` // sent or impossible
 	} `json:"recovery,omitzero"`
-	// Warnings has the problems that the health of the clients does not show. It is empty before Pharos 0.8.0.
+	// Warnings has the problems that the health of the clients does not show.
 	Warnings []struct {
 		Key     string            `json:"key"`
 		Message string            `json:"message"`
@@ -145,7 +145,7 @@ type configStatus struct {
 }
 
 type rolloutVerdict struct {
-	Verdict string `json:"verdict,omitempty"` // healthy, failing or unknown; empty before Pharos 0.7.0
+	Verdict string `json:"verdict,omitempty"` // healthy, failing or unknown
 	rolloutCause
 }
 
@@ -221,14 +221,14 @@ type Rollouts struct {
 func (c *Client) Rollouts() Rollouts { return Rollouts{c: c} }
 
 // WithGuard returns a copy of r that also sets the guard when it starts or changes a config rollout.
-// action is none, hold or back, or empty to leave it unchanged. Servers before Pharos 0.6.0 ignore it.
+// action is none, hold or back, or empty to leave it unchanged.
 func (r Rollouts) WithGuard(action string, health HealthCheck) Rollouts {
 	return Rollouts{r.c, action, health, r.seconds}
 }
 
 // WithDuration returns a copy of r that makes a config rollout automatic when it starts or changes it: the
 // server adds a canary in each service, widens the rollout over the given seconds, and promotes it. With 0,
-// the rollout is manual. It requires Pharos 0.7.0 on all nodes.
+// the rollout is manual.
 func (r Rollouts) WithDuration(seconds int) Rollouts {
 	return Rollouts{r.c, r.guard, r.health, seconds}
 }
@@ -299,7 +299,7 @@ func (r Rollouts) PreviewConfig(ctx context.Context, k ConfigKey, to []string) (
 func (r Rollouts) targetParams(k ConfigKey, to []string) url.Values {
 	params := k.params()
 	if r.seconds != 0 {
-		to = append([]string{"count:auto"}, to...) // an older server rejects this term, but would ignore seconds
+		to = append([]string{"count:auto"}, to...) // asks for a canary in each service
 		params.Set("seconds", strconv.Itoa(r.seconds))
 	}
 	params.Set("betaIps", strings.Join(to, ","))

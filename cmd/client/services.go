@@ -204,7 +204,7 @@ type ServiceHealth struct {
 	Group    string `json:"groupName"`
 	Serving  int    `json:"serving"`
 	Expected int    `json:"expected"` // the number of instances that should be serving
-	Level    string `json:"level"`    // ok, warn, bad or idle; empty before Pharos 0.4.0
+	Level    string `json:"level"`    // ok, warn, bad or idle
 }
 
 // ServicesHealth returns the state of the services that match filter, as in [Client.Services]. It

@@ -14,7 +14,7 @@ type Setup struct {
 
 	System string `json:"system"` // authentication system: nacos, ldap or oidc
 
-	// User is the default name of the first administrator. Servers before 0.9.0 omit it, and always use "nacos".
+	// User is the default name of the first administrator. The previous release omits it, and always uses "nacos".
 	User string `json:"setupUser,omitempty"`
 	// Closes is true if clients must log in once the administrator exists.
 	Closes bool `json:"closes,omitempty"`

@@ -20,8 +20,8 @@ import (
 
 const (
 	keyHistoryFile = "token.history"
-	// rpcRetiredKeys exchanges keyhistory.Keys. Releases up to 0.7.0 lack it, and so does a node whose
-	// key is not derived from the cluster secret.
+	// rpcRetiredKeys exchanges keyhistory.Keys. A node lacks it if its key is not derived from the
+	// cluster secret.
 	rpcRetiredKeys = "auth.retired-keys"
 
 	keyExchangeInterval = time.Second // also limits one exchange

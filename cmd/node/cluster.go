@@ -134,6 +134,11 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 	if err != nil {
 		return err
 	}
+	if in.peerAuth.method == authByDatabase { // the startup check may have lacked the keys
+		if err = p.env.checkPeerReleases(ctx, credentials); err != nil {
+			return err
+		}
+	}
 	p.peer, err = peer.New(peer.Options{
 		Self:        peer.Ident{ID: p.id, Member: addr},
 		Listen:      net.JoinHostPort(s.Bind, strconv.Itoa(s.PeerPort())),

@@ -61,7 +61,7 @@ func isFirstPod() bool {
 	return err != nil || number == 0
 }
 
-// rpcQuorum is the peer RPC that returns a quorumStatus. Releases up to 0.5.0 lack it.
+// rpcQuorum is the peer RPC that returns a quorumStatus.
 const rpcQuorum = "node.quorum"
 
 type quorumStatus struct {

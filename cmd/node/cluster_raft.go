@@ -130,10 +130,10 @@ func (m stateMachine) Snapshot() (io.ReadCloser, error) { return m.db.Snapshot()
 func (m stateMachine) Restore(r io.Reader) error { return m.db.Restore(r) }
 
 // replicate commits op through Raft. It returns the result after this node has applied op, which
-// gives callers read-your-writes consistency. If a member is too old for op and op has an earlier
-// form, it commits that form instead.
+// gives callers read-your-writes consistency. If a member's version is unknown, because the member is
+// down, and op has a form that every version supports, it commits that form instead.
 func (p *clusterPart) replicate(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-	if err := checkKindSupported(ctx, p.members.View(), p.peer, op); err != nil {
+	if err := checkKindSupported(p.members.View(), op); err != nil {
 		return persistence.Result{}, err
 	}
 	data, err := p.embeddedDB.Seal(op)
@@ -155,8 +155,8 @@ func (p *clusterPart) replicate(ctx context.Context, op persistence.Op) (persist
 }
 
 // propose commits plainEntry together with the fence and the annotation that ctx carries. If a
-// member is too old to support these, it commits plainEntry alone, so that writes keep working
-// during an upgrade. minVersion is the log version that plainEntry requires.
+// member's version is unknown, it commits plainEntry alone, so that writes keep working while that
+// member is down. minVersion is the log version that plainEntry requires.
 func propose(ctx context.Context, raft *raftlog.Node, minVersion int, plainEntry []byte) (raftlog.Answer, error) {
 	entry, err := persistence.Fenced(ctx, plainEntry)
 	if err != nil {

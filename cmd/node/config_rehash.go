@@ -2,10 +2,8 @@ package node
 
 import (
 	"context"
-	"slices"
 	"time"
 
-	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 )
@@ -40,13 +38,5 @@ func (p *configPart) rehashEmbedded(ctx context.Context) error {
 		err := db.Rehash(ctx, p.store.writer(db))
 		done = err == nil
 		return err
-	})
-}
-
-// digestsMayDiffer reports whether nodes may serve the same config with different MD5s. That is the
-// case with an external database while a member runs a release that trusts the md5 column.
-func (c *consistencyChecker) digestsMayDiffer() bool {
-	return c.env.settings.Storage.External() && slices.ContainsFunc(c.cluster.members.View().Members, func(m cluster.Member) bool {
-		return m.Meta.LogVersion != 0 && m.Meta.LogVersion < contentDigestVersion()
 	})
 }

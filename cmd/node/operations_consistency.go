@@ -58,7 +58,6 @@ func newConsistencyCheck(e *env, c *clusterPart, deps consistencyDeps) *agreemen
 					checker.deps.config.Cache().Digests(func(k config.Key, d uint64) bool { return yield(config.GroupKey(k), d) })
 				},
 				Kept:   configs,
-				Off:    checker.digestsMayDiffer,
 				Repair: checker.repairConfigs,
 			},
 			{

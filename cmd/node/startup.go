@@ -105,6 +105,7 @@ func (s *startup) check(ctx context.Context) {
 	if s.ports {
 		s.checkPorts(ctx)
 	}
+	s.checkPeers(ctx)
 	// A server that has no problem so far opens its databases, which runs the same steps as their
 	// rehearsal.
 	if s.preflight || len(s.problems) > 0 {

@@ -10,7 +10,7 @@ import (
 )
 
 // databaseID returns the unique ID of db, assigning it on first use. It returns "" while a member
-// that runs an older version prevents an ID from being assigned, or if the user of an external
+// whose version is unknown prevents an ID from being assigned, or if the user of an external
 // database cannot create tables.
 func (s *dataStore) databaseID(ctx context.Context, db *persistence.DB) (string, error) {
 	id, err := db.Identity(ctx, s.writer(db))

@@ -176,6 +176,6 @@ func TestLoginPolicyInTheConsole(t *testing.T) {
 
 		n[2].Stop()
 		expectResponse(t, n[0], setLoginPolicy+"expirySeconds=60", "did not respond: "+n[2].Addr(), asAdmin...)
-		expectResponse(t, n[0], setLoginPolicy+"rejectPasswords=true", "policy_outdated", asAdmin...)
+		expectResponse(t, n[0], setLoginPolicy+"rejectPasswords=true", "did not respond: "+n[2].Addr(), asAdmin...)
 	})
 }

@@ -6,30 +6,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
-	"github.com/pharos-registry/pharos/test/support/faketime"
 )
-
-// An earlier release sends tombstones without a subject. A node that may have missed the successor
-// waits for it, but only for a limited time.
-func TestTombstoneWithoutSubjectIsDeferred(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newTestCluster(t, 2)
-		home, peer := l.nodes[0], l.nodes[1].store
-		home.put("old", "v", addr(0), false)
-		peer.waitForCount(1)
-		peer.stale.Store(true)
-		home.syncer.Removed("old", distro.Version{Rev: home.syncer.Clock().Next(0)})
-		for _, step := range []struct {
-			after time.Duration
-			want  int
-		}{{4 * time.Second, 1}, {7 * time.Second, 0}} {
-			faketime.Pass(step.after)
-			if len(peer.snapshot()) != step.want {
-				t.Errorf("after a further %v: got %v, want %d records", step.after, peer.snapshot(), step.want)
-			}
-		}
-	})
-}
 
 func TestClockFollowsTheFastestNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -15,7 +15,7 @@
 //     versions and repair both sides.
 //   - Initial load. A starting node copies all records and tombstones from a peer before it
 //     reports that it is ready. The records arrive as a snapshot in the Store's format; see
-//     [Snapshots]. Versions up to 0.5.0 exchange them as a dump, in bucket order.
+//     [Snapshots].
 //
 // # Invariants
 //

@@ -44,6 +44,8 @@ type node struct {
 	up      atomic.Bool // the initial load has finished
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
+
+	sweptAt time.Time
 }
 
 func addr(i int) string { return fmt.Sprintf("10.0.0.%d:8848", i) }

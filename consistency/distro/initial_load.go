@@ -2,7 +2,6 @@ package distro
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -90,7 +89,7 @@ func (s *Syncer) loadFromAnyPeer(ctx context.Context) (peers, unresponsive int, 
 	return peers, unresponsive, 0, false
 }
 
-// Scopes of a dump. Versions up to 0.5.0 send no scope, and always dump everything.
+// Scopes of a dump.
 const (
 	dumpAll      = 0
 	dumpRemovals = 1 // only tombstones and recent changes
@@ -106,7 +105,7 @@ func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (int, error
 	}
 	live, err := s.loadSnapshot(ctx, m)
 	switch {
-	case errors.Is(err, peer.ErrNoHandler), peer.CodeOf(err) == codeUnknownPass:
+	case peer.CodeOf(err) == codeUnknownPass:
 		return s.loadDump(ctx, m, dumpAll)
 	case err != nil:
 		return live, err
@@ -174,16 +173,13 @@ func pageResponse(next uint64, page []byte) []byte {
 	return append(w.b, page...)
 }
 
-// fetchCompleteFor returns how long m has had a complete copy of the records. It returns
-// assumedCompleteFor if m is too old to support the request, and 0 after any other failure.
+// fetchCompleteFor returns how long m has had a complete copy of the records. It returns 0 if the
+// request fails.
 func (s *Syncer) fetchCompleteFor(ctx context.Context, m cluster.Member) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	b, err := s.opt.Peer.Call(ctx, m.PeerAddr(), rpcCompleteFor, newWriter(1).b)
 	if err != nil {
-		if errors.Is(err, peer.ErrNoHandler) {
-			return assumedCompleteFor
-		}
 		return 0
 	}
 	r := newReader(b)
@@ -221,7 +217,7 @@ func (s *Syncer) handleDump(_ context.Context, b []byte) ([]byte, error) {
 	}
 	r := newReader(b)
 	from := r.uvarint()
-	withLive := !r.more() || r.uvarint() != dumpRemovals // A request without a scope means dumpAll.
+	withLive := r.uvarint() != dumpRemovals
 	if r.err != nil || from >= numBuckets {
 		return nil, badRequestError(errMalformedMessage)
 	}

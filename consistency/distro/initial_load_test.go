@@ -48,7 +48,7 @@ func (emptySnapshots) NewDecoder() func([]byte) ([]distro.Record, error) {
 }
 
 func TestLoadFallsBackToDump(t *testing.T) {
-	for name, withSnapshots := range map[string][]int{"older source": {1}, "older receiver": {0}, "lost pass": {0, 1}} {
+	for name, withSnapshots := range map[string][]int{"receiver without snapshots": {0}, "lost pass": {0, 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			l := newTestCluster(t, 2)
 			l.withSnapshots = withSnapshots

@@ -8,12 +8,8 @@ import (
 // Subjects tells a Syncer which records describe the same thing, such as one instance that a client
 // registered over its old and its new connection.
 type Subjects interface {
-	// Of returns the subject of a stored record, or "" if the record is missing or has no subject.
-	Of(id string) string
 	// Successor returns the newest stored record, other than id, that has the subject of id.
 	Successor(id, subject string) (Record, bool)
-	// MayBeStale reports whether this node may have missed recent records.
-	MayBeStale() bool
 }
 
 // SetSubjects makes each tombstone travel with the record that replaces it. Call it before Run.
@@ -62,7 +58,7 @@ func (s *Syncer) mergeRecords(sender string, recs []Record) []Record {
 			}
 		}
 		for _, r := range recs {
-			if r.Gone && s.completeTombstone(sender, &r) {
+			if r.Gone {
 				s.tombstones.add(r, now)
 				removals = append(removals, r)
 			}

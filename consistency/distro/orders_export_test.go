@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 )
 
 // Manual replaces the goroutines and the network of a Syncer, so that a test decides when each
@@ -38,3 +39,10 @@ func (m Manual) Write(id string) ([]Record, error) {
 
 // Deliver merges a message from a peer.
 func (m Manual) Deliver(message []Record) { m.s.mergeRecords("peer", message) }
+
+// RestartOwnership restarts all ownership periods at now.
+func (r *Ring) RestartOwnership(now time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.epochs = append(r.epochs[:0], ringEpoch{now, r.epochs[len(r.epochs)-1].alive})
+}

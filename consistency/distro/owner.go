@@ -67,9 +67,8 @@ const (
 type Ring struct {
 	self string
 
-	mu        sync.Mutex  // guards the following fields
-	epochs    []ringEpoch // oldest first
-	lastCheck time.Time
+	mu     sync.Mutex  // guards the following fields
+	epochs []ringEpoch // oldest first
 }
 
 type ringEpoch struct {

@@ -40,11 +40,6 @@ func TestRing(t *testing.T) {
 		if again, _ := heir.ring.Since(id); !again.Equal(since) {
 			t.Errorf("tenure began %v later", again.Sub(since))
 		}
-		now := time.Now().Add(time.Minute) // Simulate a one-minute process pause.
-		heir.ring.Alive(now)
-		if again, ok := heir.ring.Since(id); !ok || !again.Equal(now) {
-			t.Errorf("after a pause tenure began %v later", again.Sub(since))
-		}
 	})
 }
 

@@ -79,7 +79,6 @@ type Syncer struct {
 	subjects      Subjects  // may be nil
 	snapshots     Snapshots // may be nil
 	mergeMessage  func(from string, live []Record, removals func() []Record) []string
-	deferred      deferredRemovals
 	clock         Clock
 	tombstones    tombstoneSet
 	startedAt     time.Time

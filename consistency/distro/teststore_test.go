@@ -5,7 +5,6 @@ import (
 	"maps"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
@@ -43,7 +42,6 @@ type testStore struct {
 
 	beforeEncode func(id string) // if not nil, called without mu before a record is encoded
 
-	stale atomic.Bool
 }
 
 var _ distro.Store = (*testStore)(nil)
@@ -124,7 +122,7 @@ func (t *testStore) Merge(_ string, recs []distro.Record) (later []string) {
 	return later
 }
 
-// Of implements distro.Subjects. The record newX succeeds the record oldX.
+// Of returns the subject of a record. The record newX succeeds the record oldX.
 func (*testStore) Of(id string) string {
 	if rest, ok := strings.CutPrefix(id, "old"); ok {
 		return "new" + rest
@@ -134,9 +132,6 @@ func (*testStore) Of(id string) string {
 
 // Successor implements distro.Subjects.
 func (t *testStore) Successor(_, subject string) (distro.Record, bool) { return t.Encode(subject) }
-
-// MayBeStale implements distro.Subjects.
-func (t *testStore) MayBeStale() bool { return t.stale.Load() }
 
 // Renew implements distro.Store.
 func (t *testStore) Renew(match func(distro.Entry) bool, at time.Time) {
@@ -222,7 +217,10 @@ func (n *node) del(id string) {
 
 // sweep checks the instances that this node owns for missed heartbeats.
 func (n *node) sweep(now time.Time) {
-	n.ring.Alive(now)
+	if !n.sweptAt.IsZero() && now.Sub(n.sweptAt) > 5*time.Second { // The server's lease clock omits such a pause.
+		n.ring.RestartOwnership(now)
+	}
+	n.sweptAt = now
 	gone := map[string]distro.Version{}
 	var quiet []string
 	t := n.store

@@ -43,7 +43,7 @@ func (w *messageWriter) str(s string) {
 // record writes the ID, the home, the version, the data length plus one, and the data. A tombstone has its
 // subject instead of the home, and 0 instead of the length.
 func (w *messageWriter) record(r Record) {
-	if r.Gone { // Versions up to 0.4.0 ignore the home of a tombstone.
+	if r.Gone {
 		r.Home = r.Subject
 	}
 	w.str(r.ID)

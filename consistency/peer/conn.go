@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -21,7 +20,6 @@ type clientConn struct {
 	maxFrameBytes int
 
 	forwardSlots chan struct{} // a semaphore for maxForwardCalls
-	needsStream  atomic.Bool   // the peer does not support callHTTP
 
 	mu             sync.Mutex // guards the following fields
 	lastID         uint64

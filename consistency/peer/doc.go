@@ -9,8 +9,8 @@
 //   - Calls are request-response RPCs, multiplexed over two connections per peer so that large
 //     requests do not delay small ones. See [Call] and [Handle].
 //   - A [Stream] provides raw connections, which Raft uses.
-//   - Forwarded HTTP requests are calls on a third connection. Large requests, and requests to
-//     earlier versions, run on a stream. See [Node.HTTP].
+//   - Forwarded HTTP requests are calls on a third connection. Large requests run on a stream.
+//     See [Node.HTTP].
 //   - A relay connection tunnels any of these through a third node. See [Node.Reroute].
 //
 // The package neither interprets the messages nor discovers nodes; package cluster does the latter.
@@ -23,6 +23,7 @@
 //     [Node.Call] retries only a request that never left this node.
 //   - An abandoned request should not be executed later. Closing a dialed connection discards its
 //     undelivered data, and a forwarded HTTP request carries a deadline in the receiver's clock.
+//   - A node rejects peers that are older than the previous release; see release.go.
 //   - Handlers and streams are registered before [Node.Run], and are then read without a lock.
 //
 // # Locks

@@ -22,8 +22,8 @@ const (
 	// Timeout means that the deadline passed or the call was canceled. The peer may have executed
 	// the request.
 	Timeout Code = 3
-	// NoHandler means that the peer does not support the call, possibly because it runs an earlier
-	// version.
+	// NoHandler means that the peer does not support the call, possibly because it runs the previous
+	// release.
 	NoHandler Code = 4
 	// TooLarge means that the request or the response exceeds the frame limit.
 	TooLarge Code = 5
@@ -35,7 +35,8 @@ const (
 	Internal Code = 8
 	// Unauthenticated means that the nodes' secrets or certificates do not match.
 	Unauthenticated Code = 9
-	// Incompatible means that the nodes have no protocol version in common.
+	// Incompatible means that the nodes have no protocol version in common, or that their releases are
+	// too far apart.
 	Incompatible Code = 10
 	// FirstFree is the first code that other packages may define.
 	FirstFree Code = 1000

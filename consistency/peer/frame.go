@@ -22,7 +22,7 @@ const (
 	frameResponse frameType = 2 // the payload is the response body
 	frameError    frameType = 3 // [code:2][text]
 	frameCancel   frameType = 4 // no payload; cancels the request with this ID
-	frameTrace    frameType = 5 // traceparent of the next request; ignored by earlier versions
+	frameTrace    frameType = 5 // traceparent of the next request
 )
 
 var errMalformedFrame = errors.New("malformed frame")

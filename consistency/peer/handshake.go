@@ -16,10 +16,11 @@ import (
 )
 
 // The range of protocol versions that this build supports. Two nodes use their highest common
-// version, so that different releases interoperate during an upgrade.
+// version, so that different releases interoperate during an upgrade. The two versions have the same
+// messages; see release.go.
 const (
 	minVersion = 1
-	maxVersion = 1
+	maxVersion = 2
 )
 
 const (
@@ -60,6 +61,7 @@ type secureConn struct {
 	remote  Ident
 	purpose string
 	dialed  bool
+	version int // the negotiated protocol version
 }
 
 // Close closes the connection immediately, without a TLS close notification to a peer that may be
@@ -144,7 +146,7 @@ func clientHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Id
 	if h.Code != 0 {
 		return nil, &Error{Code: h.Code, Msg: h.Msg}
 	}
-	return &secureConn{Conn: tc, remote: h.Ident, purpose: purpose, dialed: true}, nil
+	return &secureConn{Conn: tc, remote: h.Ident, purpose: purpose, dialed: true, version: h.Version}, nil
 }
 
 // classifyHandshakeError distinguishes an unresponsive peer from a peer that closed the connection
@@ -157,9 +159,9 @@ func classifyHandshakeError(err error) error {
 }
 
 // serverHandshake runs the TLS and hello handshakes on an accepted connection. It sends nothing
-// beyond the TLS handshake to an unauthenticated host. For an authenticated peer, checkPurpose can
+// beyond the TLS handshake to an unauthenticated host. For an authenticated peer, admit can
 // reject the connection by returning an error.
-func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Ident, checkPurpose func(purpose string) *Error) (*secureConn, error) {
+func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Ident, admit func(context.Context, clientHello) *Error) (*secureConn, error) {
 	tc := tls.Server(nc, cred.server)
 	if err := tc.HandshakeContext(ctx); err != nil {
 		return nil, wrap(ErrUnauthenticated, err)
@@ -184,7 +186,7 @@ func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Id
 	if out.Version < max(minVersion, h.Min) {
 		rejection = Errorf(Incompatible, "incompatible peer protocol: the connecting node supports versions %d to %d, but the receiving node supports %d to %d", h.Min, h.Max, minVersion, maxVersion)
 	} else {
-		rejection = checkPurpose(h.Purpose)
+		rejection = admit(ctx, h)
 	}
 	if rejection != nil {
 		out.Code, out.Msg = rejection.Code, rejection.Msg
@@ -203,7 +205,7 @@ func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Id
 	if rejection != nil {
 		return nil, rejection
 	}
-	return &secureConn{Conn: tc, remote: h.Ident, purpose: h.Purpose}, nil
+	return &secureConn{Conn: tc, remote: h.Ident, purpose: h.Purpose, version: out.Version}, nil
 }
 
 // writeHello writes [length:2][hello][proof].

@@ -33,7 +33,7 @@ type Forwarded struct {
 	From   Ident  // the forwarding node; set by the receiver
 
 	clock    clock  // the receiver's clock
-	deadline string // start deadline; empty if the sender set none, as earlier versions do
+	deadline string // start deadline; empty if the sender set none
 }
 
 // Late reports whether the request's start deadline has passed. Check it again just before a write,

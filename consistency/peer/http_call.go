@@ -13,7 +13,7 @@ import (
 
 // A small forwarded request travels as a call, so that concurrent requests share one connection and
 // its system calls. A large request uses the HTTP stream, where it delays no other request and the
-// receiver reads it incrementally. Versions up to 0.4.0 support only the stream.
+// receiver reads it incrementally.
 
 // callHTTP is the call that carries a forwarded request; see http_wire.go.
 const callHTTP = "peer.http"
@@ -37,9 +37,6 @@ func (f *forwarder) sendAsCall(r *http.Request, v *Forwarded) (*http.Response, e
 	if err != nil {
 		return nil, err
 	}
-	if c.needsStream.Load() {
-		return nil, errNeedsStream
-	}
 	request, err := encodeHTTPRequest(r, v)
 	if err != nil {
 		return nil, err
@@ -57,9 +54,6 @@ func (f *forwarder) sendAsCall(r *http.Request, v *Forwarded) (*http.Response, e
 	switch {
 	case err == nil:
 		return f.readResponse(r, out)
-	case errors.Is(err, ErrNoHandler): // An upgrade of the peer replaces the connection and its flag.
-		c.needsStream.Store(true)
-		return nil, errNeedsStream
 	case !sent && ctx.Err() == nil: // The connection has just closed, but the peer may be reachable.
 		return nil, wrap(ErrInterrupted, err)
 	default:

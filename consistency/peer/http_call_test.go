@@ -60,24 +60,21 @@ func TestForwardedRequestsShareAConnection(t *testing.T) {
 	})
 }
 
-// The sender follows a peer through an upgrade and a downgrade, and sends large requests separately.
+// The sender sends large requests separately.
 func TestForwardFallsBackToTheStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
 		a := newNode(t, nw, "a:1", secretCredentials(t, secret), nil)
 		for _, tt := range []struct {
-			old, stream bool
-			size        int
-		}{{true, true, 1}, {false, false, 1}, {true, true, 1}, {false, true, largeBodyBytes - 1}, {false, true, largeBodyBytes}} {
+			stream bool
+			size   int
+		}{{false, 1}, {true, largeBodyBytes - 1}, {true, largeBodyBytes}} {
 			var received atomic.Int64
 			b := newNode(t, nw, "b:1", secretCredentials(t, secret), func(n *Node) {
 				n.HandleHTTP(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 					size, _ := io.Copy(io.Discard, r.Body)
 					received.Add(size)
 				}))
-				if tt.old {
-					delete(n.handlers, callHTTP)
-				}
 			})
 			for range 2 {
 				if err := forwardPut(t, a, "b:1", time.Second, strings.NewReader(strings.Repeat("x", tt.size))); err != nil {

@@ -128,7 +128,7 @@ func (n *Node) openTunnel(ctx context.Context, addr, relayAddr string) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	deadline, _ := ctx.Deadline() // dialVia always sets a deadline.
+	deadline, _ := ctx.Deadline() // connect always sets a deadline.
 	_ = sc.SetDeadline(deadline)
 	if err := writeHello(sc, []byte(addr), make([]byte, sha256.Size)); err != nil { // The stream is already authenticated, so the proof is zero.
 		_ = sc.Close()

@@ -62,7 +62,7 @@ func (n *Node) acceptLoop(l net.Listener) error {
 func (n *Node) serveConn(nc net.Conn) {
 	ctx, cancel := context.WithTimeout(n.ctx, handshakeTimeout)
 	_ = nc.SetDeadline(time.Now().Add(handshakeTimeout))
-	sc, err := serverHandshake(ctx, nc, n.opt.Credentials, n.opt.Self, n.checkPurpose)
+	sc, err := serverHandshake(ctx, nc, n.opt.Credentials, n.opt.Self, n.admit)
 	cancel()
 	<-n.handshakeSlots
 	if err != nil {
@@ -84,10 +84,14 @@ func (n *Node) serveConn(nc net.Conn) {
 	n.untrack(nc)
 }
 
-func (n *Node) checkPurpose(purpose string) *Error {
-	supported := purpose == purposeCalls || n.streams[purpose] != nil || (purpose == streamRelay && n.mayRelay != nil)
+// admit returns an error if this node rejects the connection of an authenticated peer.
+func (n *Node) admit(ctx context.Context, h clientHello) *Error {
+	supported := h.Purpose == purposeCalls || n.streams[h.Purpose] != nil || (h.Purpose == streamRelay && n.mayRelay != nil)
 	if !supported {
-		return Errorf(NoHandler, "peer does not support stream %q", purpose)
+		return Errorf(NoHandler, "peer does not support stream %q", h.Purpose)
+	}
+	if h.Max == ambiguousVersion {
+		return n.checkCaller(ctx, h.Member)
 	}
 	return nil
 }

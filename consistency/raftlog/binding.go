@@ -34,9 +34,7 @@ func (n *Node) bind(addr string, timeout time.Duration) error {
 	if id == "" || err != nil {
 		return err
 	}
-	if _, err = peer.Call[string, bool](ctx, n.opt.Peer, addr, rpcBind, id); peer.CodeOf(err) == peer.NoHandler {
-		return nil // The node runs 0.5.0 or earlier.
-	}
+	_, err = peer.Call[string, bool](ctx, n.opt.Peer, addr, rpcBind, id)
 	return err
 }
 

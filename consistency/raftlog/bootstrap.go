@@ -71,7 +71,7 @@ func (g *bootstrapGrant) tryGrant(candidate string) bool {
 // for that node ID.
 type bootstrapRequest struct {
 	Candidate string `json:"candidate,omitempty"`
-	Addr      string `json:"addr,omitempty"` // the candidate's peer address; empty from 0.6.0 and earlier releases
+	Addr      string `json:"addr,omitempty"` // the candidate's peer address, set with Candidate
 
 	Owner string `json:"owner,omitempty"` // the sender's ID, if it has its own data and may be the candidate
 }
@@ -85,7 +85,7 @@ type bootstrapResponse struct {
 	Follows  bool   `json:"follows,omitempty"` // the responder is barred from being the candidate
 	Granted  bool   `json:"granted"`
 
-	Log *logStatus `json:"log,omitempty"` // set with HasState, except by 0.5.0 and earlier releases
+	Log *logStatus `json:"log,omitempty"` // set with HasState
 }
 
 func (n *Node) selfPeerAddr() string {

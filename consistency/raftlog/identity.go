@@ -37,7 +37,7 @@ func (f foundingFSM) Snapshot() (raft.FSMSnapshot, error) {
 }
 
 // sharesHistory reports whether the node at addr is empty or has data of this cluster. It returns
-// false if the node does not respond, and true if the node is too old to report its progress.
+// false if the node does not respond.
 //
 // A node from another cluster would skip the indexes that it has already applied, or lose its data
 // to a snapshot. Such a node exists if two of three nodes lose their data and bootstrap a new
@@ -47,9 +47,9 @@ func (n *Node) sharesHistory(ctx context.Context, id string, addr raft.ServerAdd
 	if err != nil {
 		return false // The next reconciliation retries.
 	}
-	p, unsupported, err := n.fetchProgress(ctx, addr)
-	if err != nil || unsupported {
-		return unsupported
+	p, err := n.fetchProgress(ctx, addr)
+	if err != nil {
+		return false
 	}
 	foreign := n.isForeign(p, own)
 	if foreign && !n.loggedForeign[id] {
@@ -65,8 +65,8 @@ func (n *Node) isForeign(p progress, own string) bool {
 	switch {
 	case p.Last == 0 && p.Applied == 0:
 		return false
-	case p.ClusterID != nil && *p.ClusterID != "" && own != "":
-		return *p.ClusterID != own
+	case p.ClusterID != "" && own != "":
+		return p.ClusterID != own
 	case p.Applied > n.raft.LastIndex():
 		return true
 	}
@@ -74,5 +74,5 @@ func (n *Node) isForeign(p progress, own string) bool {
 	if local, err := n.entryChecksum(p.Applied); err == nil && len(p.Sum) > 0 {
 		return !bytes.Equal(local, p.Sum)
 	}
-	return p.ClusterID != nil && *p.ClusterID != own
+	return p.ClusterID != own
 }

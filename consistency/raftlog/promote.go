@@ -30,7 +30,7 @@ type progress struct {
 	Applied uint64 `json:"applied"`
 	Sum     []byte `json:"sum,omitempty"`
 
-	ClusterID *string `json:"cluster,omitempty"` // nil from 0.5.0 and earlier releases
+	ClusterID string `json:"cluster"` // empty if the data has no cluster ID
 }
 
 // handleProgress reports this node's progress to the leader. It waits for Raft to start, because the
@@ -44,7 +44,7 @@ func (n *Node) handleProgress(ctx context.Context, _ struct{}) (progress, error)
 	p := progress{Last: n.raft.LastIndex(), Applied: n.Applied()}
 	p.Sum, _ = n.entryChecksum(p.Applied)
 	id, err := n.clusterID(ctx)
-	p.ClusterID = &id
+	p.ClusterID = id
 	return p, err
 }
 
@@ -65,24 +65,19 @@ func (n *Node) entryChecksum(index uint64) ([]byte, error) {
 	return h[:], nil
 }
 
-// fetchProgress requests the progress of the node at addr. unsupported is true if the node runs an
-// earlier version without this RPC; such a node is assumed to have caught up.
-func (n *Node) fetchProgress(ctx context.Context, addr raft.ServerAddress) (p progress, unsupported bool, err error) {
+// fetchProgress requests the progress of the node at addr.
+func (n *Node) fetchProgress(ctx context.Context, addr raft.ServerAddress) (progress, error) {
 	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
-	p, err = peer.Call[struct{}, progress](ctx, n.opt.Peer, string(addr), rpcProgress, struct{}{})
-	if peer.CodeOf(err) == peer.NoHandler {
-		return p, true, nil
-	}
-	return p, false, err
+	return peer.Call[struct{}, progress](ctx, n.opt.Peer, string(addr), rpcProgress, struct{}{})
 }
 
 // hasCaughtUp reports whether the node at addr has a nonempty log that is within maxPromoteLag
-// entries of the commit index. A node that is too old to report its progress counts as caught up.
+// entries of the commit index.
 func (n *Node) hasCaughtUp(ctx context.Context, addr raft.ServerAddress) bool {
 	commit := n.raft.CommitIndex()
-	p, unsupported, err := n.fetchProgress(ctx, addr)
-	return err == nil && (unsupported || (p.Last > 0 && p.Last+maxPromoteLag >= commit))
+	p, err := n.fetchProgress(ctx, addr)
+	return err == nil && p.Last > 0 && p.Last+maxPromoteLag >= commit
 }
 
 // AwaitVote blocks until this node is a voter or ctx is canceled. For a learner, it waits only

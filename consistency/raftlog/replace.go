@@ -80,9 +80,9 @@ func (n *Node) retire(ctx context.Context, s raft.Server) error {
 	return nil
 }
 
-// retireUnnamedPredecessor covers the upgrade of pods without volumes from 0.5.0 or earlier, where
-// the voters have no names and the leader replaces none. A pod that has just joined with an empty
-// disk retires one such voter that does not respond. If that voter returns, it is added again.
+// retireUnnamedPredecessor covers voters whose stored IDs predate names, which the leader never replaces.
+// A pod that has just joined with an empty disk retires one such voter that does not respond. If that
+// voter returns, it is added again.
 func (n *Node) retireUnnamedPredecessor(ctx context.Context, servers []raft.Server) error {
 	if !n.startedEmpty || !n.usesDNS() || cluster.NameOf(n.ID()) == "" {
 		return nil
@@ -92,7 +92,7 @@ func (n *Node) retireUnnamedPredecessor(ctx context.Context, servers []raft.Serv
 		if cluster.NameOf(string(s.ID)) != "" || s.Suffrage != raft.Voter || (known && isResponding(m)) {
 			continue
 		}
-		if _, _, err := n.fetchProgress(ctx, s.Address); err != nil {
+		if _, err := n.fetchProgress(ctx, s.Address); err != nil {
 			return n.retireWithRetries(ctx, s)
 		}
 	}

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
-	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/persistence/sleep"
 )
@@ -20,9 +18,6 @@ import (
 const (
 	rpcDisk = "raft.disk"
 
-	// blindLimit is how long the leader's disk must be overdue before the leader assumes that a peer without
-	// rpcDisk, which runs an earlier release, has a healthy disk. Such a peer may be just as slow as the leader.
-	blindLimit = 11 * time.Second
 	// maxStalledConns limits the inbound connections during a stall. The leader opens a new one
 	// after each timeout, while the handler of the previous one still waits for the disk.
 	maxStalledConns = 32
@@ -84,9 +79,8 @@ func (n *Node) isCurrent(ctx context.Context) bool {
 func (n *Node) findFasterMembers(ctx context.Context) (faster []string) {
 	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
-	trustOldPeers := !n.isLeader() || n.opt.Disk.Overdue() >= blindLimit
 	for _, a := range cluster.Ask[struct{}, bool](ctx, n.opt.Members, n.opt.Peer, rpcDisk, struct{}{}) {
-		if a.Value || (trustOldPeers && errors.Is(a.Err, peer.ErrNoHandler)) {
+		if a.Value {
 			faster = append(faster, a.Address)
 		}
 	}
@@ -113,7 +107,7 @@ func (n *Node) handOver(ctx context.Context, term uint64, faster []string) {
 		if !slices.Contains(faster, m.Addr) {
 			continue
 		}
-		p, _, err := n.fetchProgress(ctx, raft.ServerAddress(m.PeerAddr()))
+		p, err := n.fetchProgress(ctx, raft.ServerAddress(m.PeerAddr()))
 		if err != nil {
 			continue
 		}

@@ -60,7 +60,7 @@ func readTestEntries(s *store) error {
 	return s.close()
 }
 
-// A leader that runs an earlier release forwards an entry without verifying it.
+// A follower verifies an entry itself, even if the leader has not.
 func TestReceivedEntryIsVerified(t *testing.T) {
 	l := testEntry(1)
 	l.Extensions = checksumOf(l)

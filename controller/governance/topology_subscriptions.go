@@ -24,14 +24,14 @@ const maxPollerIDs = 200_000
 type topologyFilter struct {
 	Namespace string `json:"namespace,omitempty"`
 	ByAddress bool   `json:"byAddress,omitempty"`
-	Focus     string `json:"focus,omitempty"` // ID of a graph node; releases up to 0.5.0 ignore it
+	Focus     string `json:"focus,omitempty"` // ID of a graph node
 }
 
 // subscriptionsQuery requests a peer's current subscriptions.
 type subscriptionsQuery struct {
 	User     *string        `json:"user,omitempty"` // the user whose permissions apply; nil means unrestricted
 	Topology topologyFilter `json:"topology"`
-	Packed   bool           `json:"packed,omitempty"` // requests Edges instead of Rows; releases up to 0.5.0 ignore it
+	Packed   bool           `json:"packed,omitempty"` // always true; without it, the previous release returns fewer rows
 }
 
 // subscriptionCount is a subscription and the number of times it occurs.
@@ -42,14 +42,14 @@ type subscriptionCount struct {
 	Pollers []string `json:"-"` // client IDs of the HTTP subscribers in Count, which other nodes may count too
 }
 
-// subscriptionsResponse holds a node's subscriptions in either Rows or Edges.
+// subscriptionsResponse holds a node's subscriptions in Rows, or a peer's in Edges.
 type subscriptionsResponse struct {
 	peers.Rows[subscriptionCount]
 
 	Ends  []naming.Use `json:"ends,omitempty"`  // each is only a caller or only a target
 	Edges [][3]int     `json:"edges,omitempty"` // the indexes in Ends of the caller and the target, and the count
 
-	Pollers map[int][]string `json:"pollers,omitempty"` // by index in Edges; releases up to 0.7.0 do not return it
+	Pollers map[int][]string `json:"pollers,omitempty"` // by index in Edges
 }
 
 func (u *subscriptionCount) caller() live.GraphNode {
@@ -112,9 +112,6 @@ func (h *handlers) localSubscriptions(f *topologyFilter, who auth.Viewer, limit 
 }
 
 func (h *handlers) subscriptionsForPeer(q *subscriptionsQuery, who auth.Viewer) (out subscriptionsResponse) {
-	if !q.Packed {
-		return subscriptionsResponse{Rows: h.localSubscriptions(&q.Topology, who, peers.MaxRows)}
-	}
 	all, indexes := h.localSubscriptions(&q.Topology, who, maxSubscriptionRows), map[naming.Use]int{}
 	indexOf := func(end naming.Use) int {
 		i, known := indexes[end]

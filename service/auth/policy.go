@@ -8,7 +8,6 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth/internal/policy"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // LoginRules are the settings of the login policy. A zero field turns its rule off.
@@ -88,7 +87,7 @@ func (s *Service) ChangeLoginPolicy(ctx context.Context, c LoginPolicyChange) er
 	if err := cmp.Or(err, policy.Validate(next)); err != nil {
 		return err
 	}
-	if err := cmp.Or(s.requireEnforcement(ctx, old, next), s.requireDecisions(ctx, old, next, marks),
+	if err := cmp.Or(s.requireDecisions(ctx, old, next, marks),
 		s.requireSSOAdmin(old, next), s.requireConsoleAdmin(next, marks, c.NewAdmin)); err != nil {
 		return err
 	}
@@ -139,22 +138,8 @@ func errNoPasswordAccount(user string) error {
 	return service.Errorf(service.NotFound, "user %.60q not found; name a local user, or an LDAP user as %sNAME", user, ldapPrefix)
 }
 
-// queryRejectsPasswords is a peer query that only the releases with RejectPasswords handle.
+// queryRejectsPasswords is a peer query that the previous release sends before it turns on RejectPasswords.
 const queryRejectsPasswords = "rejects-passwords"
-
-// requireEnforcement rejects turning on RejectPasswords unless every node confirms that it has the rule.
-func (s *Service) requireEnforcement(ctx context.Context, old, next LoginRules) error {
-	if old.RejectPasswords || !next.RejectPasswords {
-		return nil
-	}
-	for _, node := range peers.Ask(ctx, s.o.Peers, queryRejectsPasswords, struct{}{}, func(bool) {}) {
-		if !node.OK {
-			return service.Errorf(service.Unavailable, "node %s might still accept passwords, because it is unreachable or older than 0.6.0; start, upgrade or remove it first", node.Address).
-				Keyed("unavailable", "reason", "policy_outdated", "node", node.Address)
-		}
-	}
-	return nil
-}
 
 // requireDecisions rejects turning on a rule that can stop logins while SDKs may use an unmarked account.
 func (s *Service) requireDecisions(ctx context.Context, old, next LoginRules, marks map[string]string) error {

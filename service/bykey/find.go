@@ -58,7 +58,7 @@ type Found struct {
 	Since     int64    `json:"since"`     // start of the period that UsedBy covers, in Unix milliseconds
 	Partial   bool     `json:"partial"`   // UsedBy may be incomplete: a node did not respond or dropped data
 
-	Match string `json:"match,omitempty"` // the Match of the query; version 0.3.0 ignores it and returns none
+	Match string `json:"match,omitempty"` // the Match of the query
 }
 
 func checkQuery(q keypaths.Query) error {

@@ -27,9 +27,7 @@ type Chosen struct {
 	Copy
 
 	Hits []int `json:"hits"`
-	// Occurrences replaces Hits if the query has a Match. Version 0.3.0 numbers hits differently,
-	// so the separate field name makes a node of that version reject the request instead of
-	// changing the wrong values.
+	// Occurrences replaces Hits if the query has a Match.
 	Occurrences []int `json:"occurrences,omitempty"`
 }
 

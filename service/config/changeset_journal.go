@@ -271,7 +271,6 @@ func (a *Applier) Run(ctx context.Context) error {
 // resumeEntry completes the journaled set in d, unless a node is applying it. A follower completes
 // only entries of the current journal, and only after followerDelay.
 func (a *Applier) resumeEntry(ctx context.Context, d *persistence.Document) error {
-	const legacyGracePeriod = 5 * time.Second // for a node of an earlier release, which cannot be queried
 	const followerDelay = 30 * time.Second
 	age := time.Since(time.UnixMilli(d.Modified)).Abs()
 	if a.j.DB.IsInherited(d) { // the set belongs to another server, which holds the recovery copy
@@ -282,7 +281,7 @@ func (a *Applier) resumeEntry(ctx context.Context, d *persistence.Document) erro
 		return nil
 	}
 	e := &journalEntry{kind: d.Kind, key: d.Key, revision: d.Revision}
-	busy := legacy && age < legacyGracePeriod // whether another node may be applying the set
+	busy := false // whether another node may be applying the set
 	if a.j.Peers != nil && !a.isApplying(d.Key) {
 		peers.Ask(ctx, a.j.Peers, applyingQuery, d.Key, func(yes bool) { busy = busy || yes })
 	}

@@ -169,7 +169,7 @@ func (r lagReconciler) reconcile(ctx context.Context) (latest int64) {
 		for j, p := range q.Pollers {
 			var states []pollerState
 			for _, a := range responses {
-				if i < len(a.Value) && j < len(a.Value[i]) { // an unreachable node, or release 0.7.0, returns nothing
+				if i < len(a.Value) && j < len(a.Value[i]) { // an unreachable node returns nothing
 					states = append(states, a.Value[i][j])
 				}
 			}

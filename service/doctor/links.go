@@ -44,7 +44,7 @@ func (s *Service) probeMembers(ctx context.Context) []linkProbe {
 // from the error or by connecting to the member's ports.
 func (s *Service) probeMember(ctx context.Context, m *cluster.Member) linkProbe {
 	ahead, err := s.readClock(ctx, m)
-	l := linkProbe{To: m.Addr, Answers: err == nil || errors.Is(err, peer.ErrNoHandler), Ahead: ahead}
+	l := linkProbe{To: m.Addr, Answers: err == nil, Ahead: ahead}
 	switch {
 	case l.Answers && s.o.Peer.Via(m.PeerAddr()) != "":
 		l.Fault = "link_broken"

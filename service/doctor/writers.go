@@ -20,7 +20,7 @@ func (s *Service) unclaimedRows() (ids []int64) {
 }
 
 // checkOtherWriter reports config changes in the external database that every member denies having
-// made. A member that is unreachable, has restarted since or runs an earlier release denies nothing,
+// made. A member that is unreachable or has restarted since denies nothing,
 // so its writes are never reported. reports[0] must be this node's report.
 func (s *Service) checkOtherWriter(found *Findings, reports []nodeReport, viewer auth.Viewer) {
 	if s.o.Follower == nil || len(reports) <= len(reports[0].Links) {

@@ -185,11 +185,7 @@ func (s *Service) availableVoters(ctx context.Context, excluded string) (availab
 		}
 		voters++
 		serves := func(a cluster.Answer[peerStatus]) bool {
-			if a.Address != member {
-				return false
-			}
-			fit := a.Value.Ready && !a.Value.Draining && !a.Value.Stalled && !a.Value.Unwritable
-			return fit || errors.Is(a.Err, peer.ErrNoHandler) // older versions lack the RPC and are never drained
+			return a.Address == member && a.Value.Ready && !a.Value.Draining && !a.Value.Stalled && !a.Value.Unwritable
 		}
 		if member != excluded && slices.ContainsFunc(all, serves) {
 			available = append(available, x.Addr)

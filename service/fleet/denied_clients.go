@@ -47,7 +47,7 @@ func (d *Denial) Describe() string {
 	switch {
 	case d.Resource == "":
 		return "hidden from you"
-	case d.User == "": // releases up to 0.8.0 send no reason
+	case d.User == "": // the previous release sends no reason
 		return "not authenticated"
 	}
 	return d.User + " lacks " + d.Resource + "=" + d.Action

@@ -25,7 +25,7 @@ func (f *Filter) hasCondition() bool { return f.Denied || f.Outdated }
 
 func (f *Filter) meetsCondition(c *Client) bool {
 	isDenied := c.Denial != nil || len(c.Denials) > 0
-	isOutdated := c.Outdated || c.State == listeners.Behind // releases up to 0.8.0 send only the state
+	isOutdated := c.Outdated || c.State == listeners.Behind // the previous release sends only the state
 	return !f.hasCondition() || (f.Denied && isDenied) || (f.Outdated && isOutdated)
 }
 

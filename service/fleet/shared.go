@@ -25,7 +25,7 @@ func (c *Client) mergeCounts(x *Client) {
 	// Merge returns the number of IDs that both records have, which would otherwise count twice.
 	c.Subscribes += x.Subscribes - mine.Subscribed.Merge(other.Subscribed)
 	c.Listens += x.Listens - mine.Listened.Merge(other.Listened)
-	// A record can have reads without IDs, if it comes from an older release or exceeded the ID limit. Their
+	// A record can have reads without IDs, if it exceeded the ID limit. Their
 	// overlap is unknown, so their number is only a lower bound for the merged count.
 	unidentified := max(c.Reads-len(mine.Read), x.Reads-len(other.Read))
 	mine.Read.Merge(other.Read)
@@ -36,7 +36,7 @@ func (c *Client) mergeCounts(x *Client) {
 	c.Reads = max(len(mine.Read), unidentified)
 }
 
-// peerClient is a partial record in a peer response. Releases up to 0.7.0 send only the Client.
+// peerClient is a partial record in a peer response.
 type peerClient struct {
 	Client
 	sharedUses

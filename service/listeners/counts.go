@@ -60,7 +60,7 @@ type configCounts struct {
 	All    int        `json:"all"`
 	Behind int        `json:"behind"`
 
-	Disconnected int `json:"disconnected,omitempty"` // included in All and Behind; absent up to release 0.4.0
+	Disconnected int `json:"disconnected,omitempty"` // included in All and Behind
 }
 
 // AddOthers adds the other nodes' listener counts for keys to n. If keys is empty, it adds the

@@ -232,7 +232,7 @@ type Filter struct {
 	Text      string  `json:"text,omitempty"`
 
 	// PerClient selects one listener for each namespace, IP address and application, and matches Text
-	// only with the client. Line.Optional is then not set. Releases up to 0.5.0 ignore it.
+	// only with the client. Line.Optional is then not set.
 	PerClient bool `json:"perClient,omitempty"`
 }
 

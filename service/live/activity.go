@@ -22,7 +22,7 @@ const rpcActivity = "activity"
 // User sees everything.
 type activityRequest struct {
 	User   *string  `json:"user,omitempty"`
-	Within []string `json:"within,omitempty"` // see auth.Viewer.Within; releases up to 0.4.0 ignore it
+	Within []string `json:"within,omitempty"` // see auth.Viewer.Within
 
 	Namespace string `json:"namespace,omitempty"` // "" means all
 }
@@ -37,23 +37,19 @@ type activity struct {
 	Behind      int         `json:"behind"`   // number of clients that have an outdated config
 	Listened    []uint64    `json:"listened"` // hashes of existing configs with listeners, at most maxListenedConfigs
 
-	// Release 0.3.0 does not return the following fields.
 	Problems fleet.Problems `json:"problems,omitzero"`
 	Trends   Trends         `json:"trends,omitzero"`
 
-	// Releases up to 0.5.0 do not return the following fields.
 	Lagging    []laggingSubscriber `json:"lagging,omitempty"`
 	LargeLists []largeList         `json:"largeLists,omitempty"`
 
-	// Releases up to 0.7.0 do not return the following fields. They identify the HTTP clients in the
-	// counts above, which other nodes may count too.
+	// These fields identify the HTTP clients in the counts above, which other nodes may count too.
 	Pollers       naming.Pollers `json:"pollers,omitzero"`
 	BehindPollers overlap.IDs    `json:"behindPollers,omitempty"`
 
-	// Releases up to 0.7.0 do not return this field.
 	DatabaseDown []alarm.Finding `json:"databaseDown,omitempty"`
 
-	// Scoped is false for releases up to 0.4.0, whose counts ignore the request's user and namespace.
+	// Scoped is always true. Without it, the previous release discards the counts for a restricted viewer.
 	Scoped bool `json:"scoped,omitempty"`
 }
 
@@ -136,7 +132,7 @@ func (m *Monitor) collectActivity(ctx context.Context, namespace string, viewer 
 	e := &clusterActivity{listened: map[uint64]bool{}}
 	add := func(n activity) {
 		if !coversAll(namespace, viewer) {
-			n.omitUnscoped()
+			n.Trends.Clients, n.Trends.Listeners = nil, nil // they cover the whole node
 		}
 		e.add(&n)
 	}
@@ -147,14 +143,6 @@ func (m *Monitor) collectActivity(ctx context.Context, namespace string, viewer 
 		e.Clients += m.o.Naming.CountPureSubscribers(naming.Scope{Namespace: namespace, Who: viewer}, pollers)
 	}
 	return e
-}
-
-// omitUnscoped removes the client counts that cover the whole node.
-func (n *activity) omitUnscoped() {
-	n.Trends.Clients, n.Trends.Listeners = nil, nil
-	if !n.Scoped {
-		n.Subscribers, n.Clients, n.Listeners, n.Behind, n.Listened = 0, 0, 0, 0, nil
-	}
 }
 
 // add adds the counts of one node. Merge returns how many of the node's HTTP clients or subscriptions were

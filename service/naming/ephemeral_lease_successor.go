@@ -160,17 +160,6 @@ type subjects struct{ s *ephemeralService }
 
 func subjectOf(in *Instance) string { return strconv.Itoa(int(in.Port)) + " " + in.IP }
 
-func (x subjects) MayBeStale() bool { return x.s.mayBeStale() }
-
-func (x subjects) Of(id string) (subject string) {
-	x.s.withRecord(id, func(reg *registration) {
-		if reg.client.connected {
-			subject = subjectOf(reg.reported)
-		}
-	})
-	return subject
-}
-
 // Successor returns the record of the highest-ranking ephemeral registration that has the service of record
 // id and the address in subject, excluding record id itself.
 func (x subjects) Successor(id, subject string) (distro.Record, bool) {

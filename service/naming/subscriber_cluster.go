@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// Peer RPC names. Releases up to 0.7.0 support only the first.
+// Peer RPC names.
 const (
 	callSubscribers = "naming.subscribers" // lists a node's subscribers
 	callClients     = "naming.clients"     // lists the clients that a node does not replicate
@@ -27,7 +27,7 @@ type serviceFilter struct {
 	Namespace string `json:"namespace"`
 	Group     string `json:"group"`
 	Service   string `json:"service"`
-	Exact     bool   `json:"exact,omitempty"` // match exactly; older nodes ignore this field
+	Exact     bool   `json:"exact,omitempty"` // match exactly
 }
 
 // localSubscribers returns this node's subscribers to the matching services, sorted.

@@ -12,7 +12,7 @@ import (
 // A gRPC client subscribes again when its node stops. A 1.x client does not notice the stop, and would
 // get no UDP push until its next poll. A stopping node therefore passes these subscriptions to its peers.
 const (
-	// callAdoptSubscriptions is the peer RPC of the handover. Releases up to 0.7.0 lack it.
+	// callAdoptSubscriptions is the peer RPC of the handover.
 	callAdoptSubscriptions = "naming.adoptSubscriptions"
 	// subscriptionHandoverTimeout limits how long an unresponsive peer can delay the stop.
 	subscriptionHandoverTimeout = 500 * time.Millisecond

@@ -2,7 +2,6 @@ package peers
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -20,9 +19,8 @@ const locateTimeout = 3 * time.Second
 // plan. It sends the named request, whose handler must return a bool, to all other nodes, and
 // chooses the first node that returns true.
 //
-// The address is empty if no other node holds the item. A node of an earlier version, which lacks
-// the handler, counts as not holding it. If no holder was found and a node did not respond, Locate
-// returns a service.Unavailable error that names the node, and calls the item subject.
+// The address is empty if no other node holds the item. If no holder was found and a node did not
+// respond, Locate returns a service.Unavailable error that names the node, and calls the item subject.
 func Locate[Q any](ctx context.Context, n *Nodes, name string, q Q, subject string) (string, error) {
 	if n == nil || n.members == nil {
 		return "", nil
@@ -52,7 +50,7 @@ func Locate[Q any](ctx context.Context, n *Nodes, name string, q Q, subject stri
 		if r.holds {
 			return r.address, nil
 		}
-		if r.err == nil || errors.Is(r.err, peer.ErrNoHandler) {
+		if r.err == nil {
 			responded = append(responded, r.address)
 		}
 	}

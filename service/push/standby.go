@@ -169,7 +169,7 @@ func (h *Hub) sendUndelivered(ctx context.Context, t Topic, waiting []datagram) 
 	}
 }
 
-// queryOwner returns nil unless another node owns t and responds. Nodes before 0.7.0 return an error.
+// queryOwner returns nil unless another node owns t and responds.
 func (h *Hub) queryOwner(ctx context.Context, t Topic) map[string]Delivered {
 	query := h.o.Owner(t)
 	if query == nil {

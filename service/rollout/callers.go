@@ -49,7 +49,7 @@ func (c *Callers) add(more Caller) {
 type nodeCallers struct {
 	Callers
 
-	Pollers map[string]overlap.IDs `json:"pollers,omitempty"` // the HTTP subscribers, by Caller.groupKey; absent up to release 0.7.0
+	Pollers map[string]overlap.IDs `json:"pollers,omitempty"` // the HTTP subscribers, by Caller.groupKey
 }
 
 func (c *Caller) groupKey() string { return c.Framework + "/" + c.App }

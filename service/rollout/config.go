@@ -106,19 +106,19 @@ type guardChange struct {
 	Manual []config.Key `json:"manual,omitempty"` // the configs whose rollouts stop advancing by themselves
 }
 
-// checkChange returns an error if x is invalid, or if a node would ignore it.
-func (c *Configs) checkChange(ctx context.Context, x *guardChange) error {
+// validate returns an error if x is invalid.
+func (x *guardChange) validate() error {
 	switch err := x.Settings.validate(); {
 	case err != nil:
 		return err
 	case x.Auto.Seconds == 0:
-		return c.s.checkPeers(ctx, rpcExits, lacksGuards)
+		return nil
 	case x.Auto.Seconds < 0 || x.Auto.Seconds > maxSeconds:
 		return service.Errorf(service.BadParam, "seconds must be between 0 and %d", maxSeconds)
 	case x.Settings.Action == "":
 		return service.Errorf(service.BadParam, "an automatic rollout requires a guard; set the guard to back or hold")
 	}
-	return c.s.checkPeers(ctx, rpcRepair, "cannot advance a config rollout automatically; finish the upgrade, or widen and promote the rollout yourself")
+	return nil
 }
 
 func guardKey(k config.Key) doctable.Key {
@@ -178,7 +178,7 @@ func (c *Configs) Publish(ctx context.Context, k config.Key, target string, r Gu
 		x.Auto = newAutoRollout(r.Seconds, target)
 		x.Auto.By, x.Auto.User = r.By, author.User
 	}
-	if err := c.checkChange(ctx, x); err != nil {
+	if err := x.validate(); err != nil {
 		return nil, err
 	}
 	// A request that will be rejected, for example for lack of approval, must not touch the guard.

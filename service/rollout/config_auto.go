@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// autoTerm asks for a canary in each service. Earlier releases reject it, instead of ignoring the duration.
+	// autoTerm asks for a canary in each service.
 	autoTerm  = "count:auto"
 	shareTerm = "share:"
 	// stallLimit is how long one stage may lack evidence in total. It outlasts a restart and a partition.

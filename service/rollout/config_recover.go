@@ -104,7 +104,7 @@ type repairRequest struct {
 
 // planRepair returns the repair for the given addresses and the matching listeners, if one is possible.
 func (c *Configs) planRepair(ctx context.Context, k config.Key, ips []string, match func(*listeners.Line) bool) (q repairRequest, _ error) {
-	if err := cmp.Or(c.s.checkPeers(ctx, rpcRepair, "cannot repair clients; finish the upgrade, or restart the clients"), c.o.Configs.CatchUp(ctx)); err != nil {
+	if err := c.o.Configs.CatchUp(ctx); err != nil {
 		return q, err
 	}
 	row, err := c.o.Configs.Detail(ctx, k) // the cache may lack a restore on another node

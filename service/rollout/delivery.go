@@ -23,7 +23,7 @@ type Delivery struct {
 	SilentNodes int      `json:"silentNodes,omitempty"` // nodes that are up but have not reported their subscribers
 }
 
-// nodeDelivery is the response of one node. Releases up to 0.7.0 return only the Delivery.
+// nodeDelivery is the response of one node.
 type nodeDelivery struct {
 	Delivery
 

@@ -368,7 +368,7 @@ func (d *addressDrain) timeoutError() error {
 	case d.stage == stageSettling:
 		reason = "the grace period has not ended; increase the timeout"
 	case d.status.SilentNodes > 0:
-		reason = "not all nodes have confirmed the drain; they may be unreachable or run an older version"
+		reason = "not all nodes have confirmed the drain; they may be unreachable"
 	case d.status.Pending > 0:
 		reason = "subscriptions without an acknowledgment: " + strconv.Itoa(d.status.Pending)
 	default:

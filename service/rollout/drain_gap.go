@@ -2,11 +2,9 @@ package rollout
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
-	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 )
@@ -77,8 +75,7 @@ func keysWithImpact(impacts map[naming.Key]gapImpact, want gapImpact) (keys []na
 	return sortedKeys(keys)
 }
 
-// queryImpact evaluates gaps with at most one request to each node. It ignores the subscribers of
-// older nodes that lack the request, so that drains still finish during an upgrade.
+// queryImpact evaluates gaps with at most one request to each node.
 func (s *Service) queryImpact(ctx context.Context, gaps ...gap) map[naming.Key]gapImpact {
 	impacts := map[naming.Key]gapImpact{}
 	var partial []gap
@@ -95,7 +92,7 @@ func (s *Service) queryImpact(ctx context.Context, gaps ...gap) map[naming.Key]g
 	outages := s.localOutages(partial)
 	for _, a := range peers.Each[[]gap, []naming.Key](ctx, s.o.Peers, rpcGaps, partial) {
 		outages = append(outages, a.Value...)
-		if a.Err != nil && !errors.Is(a.Err, peer.ErrNoHandler) {
+		if a.Err != nil {
 			for _, g := range partial {
 				impacts[g.Key] = impactUnknown
 			}

@@ -37,11 +37,11 @@ type drainStatus struct {
 	Pending     int // subscriptions without an acknowledgment
 	SilentNodes int
 
-	Pollers overlap.IDs `json:",omitempty"` // the HTTP subscriptions in Pending; absent up to release 0.7.0
+	Pollers overlap.IDs `json:",omitempty"` // the HTTP subscriptions in Pending
 }
 
-// queryDrain performs an action for all ports of t. It sends one message per port, which nodes of
-// 0.4.0 understand too. The ports share their subscribers and nodes, so the counts are not added.
+// queryDrain performs an action for all ports of t. It sends one message per port.
+// The ports share their subscribers and nodes, so the counts are not added.
 func (s *Service) queryDrain(ctx context.Context, t *DrainTarget, action string, keys []naming.Key) (worst drainStatus) {
 	hosts := t.hosts()
 	all := make([]drainStatus, len(hosts))

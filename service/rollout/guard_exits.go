@@ -3,12 +3,9 @@ package rollout
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
-	"github.com/pharos-registry/pharos/consistency/peer"
-	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 )
@@ -60,18 +57,4 @@ func (s *Service) queryExits(ctx context.Context, q exitQuery) map[place][]exit 
 		}
 	}
 	return byPlace
-}
-
-const lacksGuards = "would ignore this guard; upgrade that node first, or set no guard"
-
-// checkPeers returns an error if a node runs a release that lacks the RPC. problem ends the message.
-func (s *Service) checkPeers(ctx context.Context, rpc, problem string) error {
-	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
-	defer cancel()
-	for _, a := range peers.Each[struct{}, any](ctx, s.o.Peers, rpc, struct{}{}) {
-		if errors.Is(a.Err, peer.ErrNoHandler) {
-			return service.Errorf(service.BadParam, "node %s runs a release that %s", a.Address, problem)
-		}
-	}
-	return nil
 }

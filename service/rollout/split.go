@@ -255,11 +255,6 @@ func (s *Service) changeSplit(ctx context.Context, ref SplitRef, edit func(old d
 
 // SetSplit starts or changes a split, and returns its revision.
 func (s *Service) SetSplit(ctx context.Context, ref SplitRef, r SplitRequest) (int64, error) {
-	if r.HealthPath != nil && *r.HealthPath != "" {
-		if err := s.checkPeers(ctx, rpcExits, lacksGuards); err != nil {
-			return 0, err
-		}
-	}
 	return s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (*Split, error) {
 		for _, p := range s.List(ref.Key) {
 			if p.Kind == Swap && p.isRunning() {

@@ -32,7 +32,7 @@ type peerQueue struct {
 	turn      chan struct{} // holds a token while a report is in flight; capacity 1
 	scheduled atomic.Bool   // a goroutine of broadcast is waiting for the turn
 
-	onlyQueues atomic.Bool // the peer runs 0.8.0, which responds to a report before it applies it
+	onlyQueues atomic.Bool // the peer runs the previous release, which responds to a report before it applies it
 }
 
 // acquireTurn waits until no report is in flight. It returns false if ctx is canceled first.

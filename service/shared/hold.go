@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// rpcExchange is the peer call that carries [persistence.DB.Exchange]. Releases up to 0.5.0 lack it.
+// rpcExchange is the peer call that carries [persistence.DB.Exchange].
 const rpcExchange = "shared.exchange"
 
 // joinTimeout limits how long a starting node waits for the held data of its peers.

@@ -18,7 +18,7 @@ type recordsRequest struct {
 	Keys      []naming.Key
 	Instances bool
 
-	SubscribersOnly bool `json:",omitempty"` // request only subscriber counts; older nodes ignore this field
+	SubscribersOnly bool `json:",omitempty"` // request only subscriber counts
 }
 
 // snapshot is a copy of a service's record on one node, or the merged copies from several nodes.

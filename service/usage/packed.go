@@ -20,14 +20,10 @@ const (
 	targetFields = 5 // the leading fields of an edge key that precede the caller
 )
 
-// edgesForPeer returns this node's edges in the form and number that the peer accepts.
+// edgesForPeer returns this node's edges in packed form.
 func (s *Service) edgesForPeer(q edgesRequest) edgesResponse {
 	a := s.localEdges(q)
-	if q.Packed {
-		a.Packed, a.Edges = pack(a.Edges), nil
-	} else if len(a.Edges) > 2*MaxEdges {
-		a.Edges, a.Lost = a.Edges[:2*MaxEdges], true
-	}
+	a.Packed, a.Edges = pack(a.Edges), nil
 	return a
 }
 

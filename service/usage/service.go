@@ -176,7 +176,7 @@ func (s *Service) sample(now time.Time) {
 type edgesRequest struct {
 	Namespace string `json:"namespace"`
 	Days      int    `json:"days"`
-	Packed    bool   `json:"packed,omitempty"` // requests packedEdges; releases up to 0.5.0 ignore it
+	Packed    bool   `json:"packed,omitempty"` // always true; without it, the previous release returns fewer edges
 }
 
 type edgesResponse struct {
@@ -185,8 +185,7 @@ type edgesResponse struct {
 	Since  int64        `json:"since"`
 	Lost   bool         `json:"lost"` // the node dropped some usage during the period
 
-	// Pollers identifies the HTTP subscribers of each edge, by its position in Edges or Packed. Releases
-	// up to 0.7.0 do not return it.
+	// Pollers identifies the HTTP subscribers of each edge, by its position in Edges or Packed.
 	Pollers map[int]overlap.IDs `json:"pollers,omitempty"`
 }
 

@@ -3,7 +3,6 @@
 package cluster
 
 import (
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -17,12 +16,12 @@ import (
 	"github.com/pharos-registry/pharos/test/support/server"
 )
 
-// restartStallable restarts n with the current binary, so that all its file writes can be blocked.
+// restartStallable restarts n, so that all its file writes can be blocked.
 func (l *harness) restartStallable(n *node) {
 	l.t.Helper()
 	l.kill(n)
 	n.disk.allWrites = true
-	n.Change(func(o *server.Options) { o.Binary, o.Start = "", n.disk.start })
+	n.Change(func(o *server.Options) { o.Start = n.disk.start })
 	l.start(n)
 	if n.disk.unsupported.Load() {
 		need.Missing(l.t, seccompSupport)
@@ -105,23 +104,4 @@ func stallAll(t *testing.T, l *harness) {
 		n.disk.stalled.Store(false)
 	}
 	l.awaitWritable(first)
-}
-
-func TestStalledLeaderAmongOlderNodes(t *testing.T) {
-	need.Long(t)
-	t.Parallel()
-	l := newHarness(t, 3, 1, server.ClusterOptions{Binary: server.Release(t, "0250c2ae")})
-	n := l.all()[0]
-	l.restartStallable(n)
-	l.login(t.Context())
-	l.must(n, http.MethodPost, "/v3/admin/core/ops/raft", values("command", "transferLeader", "value", fmt.Sprintf("%s:%d", n.advertised, n.Port-1000)))
-	l.awaitWritable(n)
-	if l.leader() != n {
-		t.Fatal("the upgraded node is not the leader")
-	}
-	l.logf("stall the disk of the leader")
-	n.disk.stalled.Store(true)
-	l.awaitEvacuation(n)
-	n.disk.stalled.Store(false)
-	l.awaitWritable(n)
 }

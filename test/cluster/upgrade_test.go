@@ -4,29 +4,30 @@ package cluster
 
 import (
 	"fmt"
-	"net/http"
 	"os"
-	"strings"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/server"
+	"github.com/pharos-registry/pharos/test/support/wait"
 )
 
-// TestUpgrade performs a rolling upgrade from each release under load, and checks the clients' view
-// while versions are mixed and afterward. It then kills the leader, to check that the upgraded
-// nodes recover on their own.
+// TestUpgrade upgrades a cluster of each release under load: one node at a time from the previous
+// release, and by stopping all nodes from older ones. It checks the clients' view after each step. It
+// then kills the leader, to check that the upgraded nodes recover on their own.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	releases := server.Releases()
-	for i, release := range releases {
+	for _, release := range server.Releases() {
 		t.Run(release, func(t *testing.T) {
-			if i < len(releases)-1 {
+			nodesPerStep := 1
+			if server.RequiresFullStop(release) {
 				need.Long(t) // test/storage opens the data of every release
+				nodesPerStep = 3
 			}
-			upgrade(t, release, server.Release(t, release))
+			upgrade(t, server.Release(t, release), nodesPerStep)
 		})
 	}
 }
@@ -65,7 +66,7 @@ func TestUpgradeOnDatabase(t *testing.T) {
 				m.deleteRows(m.create(manyConfigs)...)
 				m.rescan(s.l.running()...)
 				s.awaitSymptom("configs_vanished", false)
-				m.awaitClients() // the lists of 0.5.0 omit held configs
+				m.awaitClients()
 				endHold(s.nodes[i])
 				m.verify()
 			}
@@ -78,81 +79,36 @@ func TestUpgradeOnDatabase(t *testing.T) {
 	}
 }
 
-func upgrade(t *testing.T, release, old string) {
+func upgrade(t *testing.T, old string, nodesPerStep int) {
 	t.Helper()
 	seed := randomSeed(t)
 	l := newHarness(t, 3, seed, server.ClusterOptions{Binary: old})
 	w := newWorkload(l, seed, defaultOptions())
-	for _, n := range l.all() {
-		if !n.runsBinary(t, old) {
-			t.Fatalf("node %d does not run the older program", n.number)
+	for step := range slices.Chunk(l.all(), nodesPerStep) {
+		for _, n := range step {
+			if !n.runsBinary(t, old) {
+				t.Fatalf("node %d does not run the older program", n.number)
+			}
+			n.Change(func(o *server.Options) { o.Binary = "" })
+			l.logf("---- node %d is upgraded", n.number)
+			l.stopOldRelease(n)
 		}
-		n.Change(func(o *server.Options) { o.Binary = "" })
-		l.logf("---- node %d is upgraded", n.number)
-		l.stopOldRelease(n)
-		l.start(n)
-		if n.runsBinary(t, old) {
-			t.Fatalf("node %d still runs the older program", n.number)
+		for _, n := range step {
+			l.launch(n)
+		}
+		for _, n := range step {
+			n.WaitReady(wait.Limit)
+			if n.runsBinary(t, old) {
+				t.Fatalf("node %d still runs the older program", n.number)
+			}
 		}
 		w.verify()
-		if n == l.all()[0] {
-			l.checkSplitGate(n, release)
-			l.checkAutomaticRolloutGate(n, l.all()[1], release)
-		}
 	}
 	lead := l.leader()
 	l.kill(lead)
 	sleep(2 * time.Second)
 	l.start(lead)
 	w.verify()
-}
-
-// checkSplitGate checks that the upgraded node n accepts a new service rollout only if the other
-// nodes' release supports rollouts.
-func (l *harness) checkSplitGate(n *node, release string) {
-	l.t.Helper()
-	want, known := map[string]int{"66254ba": http.StatusServiceUnavailable, "9ade551c": http.StatusOK, "0250c2ae": http.StatusOK, "3fe7b132": http.StatusOK, "3aabae08": http.StatusOK, "4b5239a0": http.StatusOK, "2113016b": http.StatusOK}[release]
-	if !known {
-		return
-	}
-	ctx := l.t.Context()
-	for _, port := range []string{"1", "2"} {
-		instance := values("serviceName", "gated", "ip", "127.0.0.1", "port", port, "ephemeral", "false")
-		l.waitUntil("an instance is registered", func() string {
-			if r := n.callPatiently(ctx, http.MethodPost, "/v1/ns/instance", instance, l.bearer()...); !r.ok() {
-				return r.String()
-			}
-			return ""
-		})
-	}
-	split := values("serviceName", "gated", "instances", "127.0.0.1:1", "share", "10", "force", "true")
-	if r := n.callPatiently(ctx, http.MethodPut, "/v3/admin/governance/split", split, l.bearer()...); r.status != want {
-		l.t.Errorf("a split beside nodes of %s: %v, want status %d", release, r, want)
-	}
-}
-
-// checkAutomaticRolloutGate checks that no node accepts an automatic config rollout beside 0.6.0, which
-// has guards but would never advance the rollout.
-func (l *harness) checkAutomaticRolloutGate(upgraded, old *node, release string) {
-	l.t.Helper()
-	if release != "3aabae08" {
-		return
-	}
-	const publish = "/v3/console/ext/config/publish"
-	key := []string{"groupName", "GATED", "dataId", "gated.yaml", "expect", "any"}
-	l.must(upgraded, http.MethodPost, publish, values(append(key, "content", "a: 1")...))
-	rollout := values(append(key, "content", "a: 2", "guard", "back", "seconds", "30", "betaIps", "127.0.0.1,count:auto")...)
-	for n, want := range map[*node]string{upgraded: "finish the upgrade", old: "target_count"} {
-		if r := n.callPatiently(l.t.Context(), http.MethodPost, publish, rollout, l.console()...); r.status != http.StatusBadRequest || !strings.Contains(r.body, want) {
-			l.t.Errorf("an automatic rollout at node %d: %v, want status 400 with %q", n.number, r, want)
-		}
-		if status := l.must(n, http.MethodGet, "/v3/console/ext/config/rollout", values(key...)); !strings.Contains(status, `"state":"none"`) || strings.Contains(status, `"progress"`) {
-			l.t.Errorf("node %d stored a rejected rollout: %s", n.number, status)
-		}
-		if main := l.must(n, http.MethodGet, "/v3/admin/cs/config", values(key...)); !strings.Contains(main, `"content":"a: 1"`) {
-			l.t.Errorf("node %d published a rejected rollout: %s", n.number, main)
-		}
-	}
 }
 
 // stopOldRelease stops a node that runs an earlier release. A slow shutdown is not a defect of the

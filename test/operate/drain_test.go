@@ -2,8 +2,6 @@ package operate
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"os"
@@ -11,11 +9,9 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/test/support/need"
-	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
 
@@ -188,45 +184,4 @@ func TestKeptDrainCommands(t *testing.T) {
 	expect("pharos instance drains -A", 0, "[::1]:80")
 	expect("pharos instance drain ::1 --undo", 0, "restored")
 	expect("pharos instance drain ::1 --undo", 3, "no instance at")
-}
-
-// A node of 0.3.0 stops listing a drained instance, but cannot confirm the drain.
-func TestDrainDuringUpgrade(t *testing.T) {
-	t.Parallel()
-	cluster := server.NewCluster(t, 3, server.ClusterOptions{})
-	cluster.Nodes[2].Change(func(o *server.Options) { o.Binary = server.Release(t, "9ade551c") })
-	for _, s := range cluster.Nodes {
-		s.Launch()
-	}
-	var clients []*client.Client
-	for _, s := range cluster.Nodes {
-		s.WaitReady(wait.Limit)
-		s.WaitMembers(len(cluster.Nodes))
-		c, err := client.New(client.Options{Server: s.URL("")})
-		must(t, err)
-		clients = append(clients, c)
-	}
-	var ip string // an address that the first node owns
-	for i := 10; ip == ""; i++ {
-		candidate := fmt.Sprint("10.2.", i/250, ".", i%250)
-		owner, err := clients[0].Download(t.Context(), "/v1/ns/operator/distro/client", url.Values{"ip": {candidate}, "port": {"80"}})
-		must(t, err)
-		if strings.Contains(string(owner), cluster.Nodes[0].Addr()) {
-			ip = candidate
-		}
-	}
-	registerLongLived(t, clients[2], "orders", ip, "10.3.0.1")
-	for _, c := range clients {
-		awaitListed(t, c, "orders", ip, "10.3.0.1")
-	}
-	target, options := client.DrainTarget{IP: ip}, client.DrainOptions{Timeout: 2 * time.Second}
-	if _, err := clients[2].DrainAddress(t.Context(), target, options); !errors.Is(err, client.ErrNotFound) {
-		t.Errorf("on the old node: %v", err)
-	}
-	if _, err := clients[0].DrainAddress(t.Context(), target, options); !errors.Is(err, client.ErrConflict) || !strings.Contains(err.Error(), "older version") {
-		t.Errorf("on a new node: %v", err)
-	}
-	for _, c := range clients {
-		awaitListed(t, c, "orders", "10.3.0.1")
-	}
 }

@@ -75,12 +75,22 @@ func TestContentEditedWithSQL(t *testing.T) {
 	awaitServed(t, s, "six", md5Of("six"))
 }
 
-func upgrade(t *testing.T, c *server.Cluster, s *server.Server) {
+// upgradeAll stops all nodes, and starts them with the current binary.
+func upgradeAll(t *testing.T, c *server.Cluster) {
 	t.Helper()
-	s.Stop()
-	s.Change(func(o *server.Options) { o.Binary = server.Binary(t) })
-	s.Restart()
-	s.WaitMembers(len(c.Nodes))
+	for _, s := range c.Nodes {
+		if s.Running() {
+			s.Stop()
+		}
+		s.Change(func(o *server.Options) { o.Binary = server.Binary(t) })
+	}
+	for _, s := range c.Nodes {
+		s.Launch()
+	}
+	for _, s := range c.Nodes {
+		s.WaitReady(wait.Limit)
+		s.WaitMembers(len(c.Nodes))
+	}
 }
 
 // checkNodesAgree runs the consistency check on every node.
@@ -93,8 +103,7 @@ func checkNodesAgree(t *testing.T, c *server.Cluster) {
 	}
 }
 
-// The replicas of an embedded database keep their stale MD5s until the last node is upgraded, and
-// then correct them together.
+// The replicas of an embedded database correct their stale MD5s together after the upgrade.
 func TestUpgradeCorrectsEmbeddedDigests(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
@@ -111,20 +120,14 @@ func TestUpgradeCorrectsEmbeddedDigests(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, s := range c.Nodes[:2] {
-		upgrade(t, c, s)
-		awaitServed(t, s, "two", md5Of("one"))
-		checkNodesAgree(t, c)
-	}
-	upgrade(t, c, c.Nodes[2])
+	upgradeAll(t, c)
 	for _, s := range c.Nodes {
 		awaitServed(t, s, "two", md5Of("two"))
 	}
 	checkNodesAgree(t, c)
 }
 
-// With an external database, an upgraded node serves the right MD5 immediately. That is not reported
-// as a divergence from the other nodes.
+// With an external database, an upgraded node serves the right MD5 immediately.
 func TestUpgradeWithStaleColumn(t *testing.T) {
 	t.Parallel()
 	need.Long(t)
@@ -136,9 +139,9 @@ func TestUpgradeWithStaleColumn(t *testing.T) {
 		awaitServed(t, s, "one", md5Of("one"))
 	}
 	setContent(t, db.DB(name), "two")
+	upgradeAll(t, c)
 	for _, s := range c.Nodes {
-		upgrade(t, c, s)
 		awaitServed(t, s, "two", md5Of("two"))
-		checkNodesAgree(t, c)
 	}
+	checkNodesAgree(t, c)
 }

@@ -136,7 +136,7 @@ func (h *handlers) listClients(q *middleware.Request) (any, error) {
 	return dialect.Gather(mergeClients(responses), rows, pageNo, size, compareClients, peerStatus), nil
 }
 
-// clientRows is one node's part of the client table. Releases up to 0.7.0 return only the Rows.
+// clientRows is one node's part of the client table.
 type clientRows struct {
 	peers.Rows[clientLine]
 

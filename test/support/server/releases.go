@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,6 +39,13 @@ func Releases() []string {
 		return []string{ref}
 	}
 	return strings.Fields(releases)
+}
+
+// RequiresFullStop reports whether commit is a release before the previous one, whose nodes cannot be in a
+// cluster with this build.
+func RequiresFullStop(commit string) bool {
+	all := strings.Fields(releases)
+	return slices.Contains(all[:len(all)-1], commit)
 }
 
 // Release returns the path of the binary for one of Releases. The build is cached per user and

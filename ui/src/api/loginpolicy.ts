@@ -10,7 +10,6 @@ export interface LoginRules {
   lockoutSeconds: number;
   idleSeconds: number;
   ssoOnly: boolean;
-  /** Absent if the node is older than 0.6.0. */
   rejectPasswords?: boolean;
 }
 

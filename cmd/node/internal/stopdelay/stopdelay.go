@@ -116,8 +116,6 @@ func decide(readyFor time.Duration, peers []cluster.Answer[status]) verdict {
 	v := alone
 	for _, p := range peers {
 		switch {
-		case errors.Is(p.Err, peer.ErrNoHandler): // Release 0.7.0 reports no status, and is usually the older node.
-			return peerInUse
 		case isSlow(p.Err): // The peer may have just restarted.
 			v = needed
 		case p.Err != nil || p.Value.Stopping: // A proxy cannot rely on this peer, so it does not count.

@@ -41,7 +41,6 @@ func TestDecide(t *testing.T) {
 		{"the only peer is slow to connect", time.Hour, peers{slowToConnect}, needed},
 		{"the only peer is busy", time.Hour, peers{{Err: peer.ErrBusy}}, needed},
 		{"a slow peer beside an established one", time.Hour, peers{slow, up(600)}, peerInUse},
-		{"a peer runs 0.7.0", time.Hour, peers{up(1), {Err: peer.ErrNoHandler}}, peerInUse},
 		{"all peers are unreachable", time.Hour, peers{unreachable, unreachable}, alone},
 	} {
 		if got := decide(c.readyFor, c.peers); got != c.want {

@@ -79,14 +79,13 @@ func TestWaitDependsOnThePeer(t *testing.T) {
 		err          error
 		first, later time.Duration
 	}{
-		"healthy":         {cluster.Up, roundTrip, nil, roundTrip, roundTrip},
-		"starting":        {cluster.Starting, roundTrip, nil, roundTrip, roundTrip},
-		"slow":            {cluster.Up, 2 * limit, nil, limit, 0},
-		"frozen":          {cluster.Up, time.Hour, nil, limit, 0},
-		"failing":         {cluster.Up, roundTrip, peer.ErrUnreachable, roundTrip, 0},
-		"earlier release": {cluster.Up, roundTrip, peer.ErrNoHandler, roundTrip, roundTrip},
-		"suspicious":      {cluster.Suspicious, time.Hour, nil, 0, 0},
-		"down":            {cluster.Down, time.Hour, nil, 0, 0},
+		"healthy":    {cluster.Up, roundTrip, nil, roundTrip, roundTrip},
+		"starting":   {cluster.Starting, roundTrip, nil, roundTrip, roundTrip},
+		"slow":       {cluster.Up, 2 * limit, nil, limit, 0},
+		"frozen":     {cluster.Up, time.Hour, nil, limit, 0},
+		"failing":    {cluster.Up, roundTrip, peer.ErrUnreachable, roundTrip, 0},
+		"suspicious": {cluster.Suspicious, time.Hour, nil, 0, 0},
+		"down":       {cluster.Down, time.Hour, nil, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

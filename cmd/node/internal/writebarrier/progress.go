@@ -2,12 +2,10 @@ package writebarrier
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
-	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
@@ -117,13 +115,11 @@ func (s *Source) run(p *progress, m *cluster.Member, r *round) {
 	}
 }
 
-// confirm reports whether the peer at addr has applied the writes up to position. A release that
-// cannot confirm writes counts as having applied them.
+// confirm reports whether the peer at addr has applied the writes up to position.
 func (s *Source) confirm(addr string, position uint64) bool {
 	ctx, cancel := context.WithTimeout(s.barrier.ctx, confirmTimeout)
 	defer cancel()
-	err := s.Confirm(ctx, addr, position)
-	return err == nil || errors.Is(err, peer.ErrNoHandler)
+	return s.Confirm(ctx, addr, position) == nil
 }
 
 // advance ends the successful round r, and returns the next one or nil.

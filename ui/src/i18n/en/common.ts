@@ -143,7 +143,6 @@ export const common = {
     admin_unknown: () => 'An administrator must be in the user list and able to log in.',
     admin_last: () => 'The last administrator who can use the console cannot be removed. Appoint another first.',
     admin_delete: () => 'An administrator cannot be deleted. Remove the role ROLE_ADMIN first.',
-    policy_outdated: (p) => `Node ${p.node} is unreachable or older than 0.6.0. Start, upgrade or remove it first.`,
     policy_nodes: (p) => `Cannot determine which accounts SDKs use. Start, upgrade or remove these nodes first: ${p.nodes}.`,
     target_too_many_labels: (p) => `A rollout is limited to ${p.limit} labels and zones in total.`,
     target_network: (p) => `“${p.target}” is not a valid network. Use CIDR notation, such as 10.1.0.0/16.`,

@@ -5,7 +5,6 @@ export const loginPolicy = {
     saved: 'Login policy saved',
     consoleOpen: 'The console requires no login, so this policy does not protect it. Set nacos.core.auth.console.enabled=true.',
     clientsOpen: 'The client API requires no login, so it still serves requests with a rejected password. Set nacos.core.auth.enabled=true.',
-    ignored: 'Passwords are still accepted. Upgrade all nodes to 0.6.0 or later.',
     off: 'Off',
     classes: 'Lowercase, uppercase, digits, symbols',
     range: (max: number) => `Enter a whole number up to ${max}`,

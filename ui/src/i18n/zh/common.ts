@@ -143,7 +143,6 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     admin_unknown: () => '管理员必须是用户列表中可以登录的用户。',
     admin_last: () => '不能移除最后一位可以使用控制台的管理员，请先任命另一位。',
     admin_delete: () => '不能删除管理员，请先移除其 ROLE_ADMIN 角色。',
-    policy_outdated: (p) => `节点 ${p.node} 不可达或版本低于 0.6.0，请先启动、升级或移除它。`,
     policy_nodes: (p) => `无法确定 SDK 在使用哪些账号。请先启动、升级或移除这些节点：${p.nodes}。`,
     target_too_many_labels: (p) => `一次灰度发布的标签和可用区合计不能超过 ${p.limit} 个。`,
     target_network: (p) => `“${p.target}”不是有效的网段。请使用 CIDR 格式，例如 10.1.0.0/16。`,

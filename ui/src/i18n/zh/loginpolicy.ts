@@ -7,7 +7,6 @@ export const loginPolicy: Pick<Dictionary, 'loginPolicy'> = {
     saved: '登录策略已保存',
     consoleOpen: '控制台无需登录，因此不受此策略保护。请设置 nacos.core.auth.console.enabled=true。',
     clientsOpen: '客户端 API 无需登录，密码被拒绝的请求仍会被处理。请设置 nacos.core.auth.enabled=true。',
-    ignored: '密码仍然可用。请将所有节点升级到 0.6.0 或更高版本。',
     off: '关闭',
     classes: '小写字母、大写字母、数字、符号',
     range: (max) => `请输入不超过 ${max} 的整数`,

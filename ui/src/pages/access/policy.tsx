@@ -33,8 +33,7 @@ function useAccountTypes(accounts: LoginAccount[], onClose: () => void) {
   const [newAdmin, setNewAdmin] = useState<string>(); // undefined until the server requires one
   const save = useAct({
     run: async (rules: Partial<LoginRules>) => {
-      const saved = await changeLoginPolicy(rules, marks, newAdmin ?? '');
-      if (rules.rejectPasswords && !saved.rejectPasswords) throw new Error(words.ignored);
+      await changeLoginPolicy(rules, marks, newAdmin ?? '');
     },
     done: words.saved,
     stale: [accessKeys.all],
