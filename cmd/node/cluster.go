@@ -134,8 +134,8 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 	if err != nil {
 		return err
 	}
-	if in.peerAuth.method == authByDatabase { // the startup check may have lacked the keys
-		if err = p.env.checkPeerReleases(ctx, credentials); err != nil {
+	if in.peerAuth.method == authByDatabase {
+		if err = p.checkPeersWithNewKeys(ctx, credentials); err != nil {
 			return err
 		}
 	}

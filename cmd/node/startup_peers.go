@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -40,6 +41,17 @@ func (s *startup) checkPeers(ctx context.Context) {
 		}
 	}
 	s.add(s.env.checkPeerReleases(ctx, credentials))
+}
+
+// checkPeersWithNewKeys repeats the check while it exchanges keys through the external database, for the
+// members whose keys this node had not stored.
+func (p *clusterPart) checkPeersWithNewKeys(ctx context.Context, credentials peer.Credentials) error {
+	var exchange sync.WaitGroup
+	defer exchange.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	exchange.Go(func() { p.keys.Run(ctx, slog.New(slog.DiscardHandler)) })
+	return p.env.checkPeerReleases(ctx, credentials)
 }
 
 // checkPeerReleases returns an error if a running member's release cannot be in a cluster with this node.
