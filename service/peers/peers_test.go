@@ -72,7 +72,7 @@ func TestLocate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 4)
-		for i, n := range c.Nodes[:3] { // like an earlier version, the last node has no handler
+		for i, n := range c.Nodes {
 			peers.Handle(n.Peers, "holds", func(holder int) bool { return holder == i })
 		}
 		c.Start()
