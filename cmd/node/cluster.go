@@ -135,7 +135,7 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 		return err
 	}
 	if in.peerAuth.method == authByDatabase {
-		if err = p.checkPeersWithNewKeys(ctx, credentials); err != nil {
+		if err = checkPeersWithNewKeys(ctx, p, credentials); err != nil {
 			return err
 		}
 	}

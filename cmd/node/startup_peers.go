@@ -45,7 +45,7 @@ func (s *startup) checkPeers(ctx context.Context) {
 
 // checkPeersWithNewKeys repeats the check while it exchanges keys through the external database, for the
 // members whose keys this node had not stored.
-func (p *clusterPart) checkPeersWithNewKeys(ctx context.Context, credentials peer.Credentials) error {
+func checkPeersWithNewKeys(ctx context.Context, p *clusterPart, credentials peer.Credentials) error {
 	var exchange sync.WaitGroup
 	defer exchange.Wait()
 	ctx, cancel := context.WithCancel(ctx)
