@@ -108,10 +108,7 @@ func setLoginPolicy(ctx context.Context, c *Call) error {
 		return Usagef("nothing to change; run %q to list the flags", c.command.helpCommand())
 	}
 	var warnings []string
-	rules, err := client.Do[auth.LoginRules](ctx, c.Client, http.MethodPut, loginPolicyPath, params, client.Warnings(&warnings))
-	if err == nil && Flag[bool](c, "reject-passwords") && !rules.RejectPasswords {
-		return Exitf(ExitFailure, "the server ignored --reject-passwords and applied only the other flags; upgrade all nodes to 0.6.0 or later")
-	}
+	_, err := client.Do[auth.LoginRules](ctx, c.Client, http.MethodPut, loginPolicyPath, params, client.Warnings(&warnings))
 	printWarnings(c, warnings)
 	return c.reportSuccess(err, "login policy updated")
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// rpcExchange is the peer call that carries [persistence.DB.Exchange]. Releases up to 0.5.0 lack it.
+// rpcExchange is the peer call that carries [persistence.DB.Exchange].
 const rpcExchange = "shared.exchange"
 
 // joinTimeout limits how long a starting node waits for the held data of its peers.
