@@ -8,7 +8,6 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/causes"
 	"github.com/pharos-registry/pharos/service/cmdb"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/intention"
@@ -30,7 +29,7 @@ type namingPart struct {
 	hub          *push.Hub
 	pushStats    *push.Stats
 	healthChecks *health.Scheduler
-	causes       *causes.Service
+	causes       *health.Causes
 	intentions   *intention.Gate // enforces intentions for all protocols
 	timings      sla.Timings     // detection and push latencies, for availability reports
 
@@ -56,7 +55,7 @@ func newNaming(ctx context.Context, e *env, store *dataStore, c *clusterPart, de
 	}
 	p.env.reloadHooks = append(p.env.reloadHooks, p.service.Reload)
 	p.openHealthChecks()
-	p.causes = causes.New(p.service, p.healthChecks, p.cluster.allNodes, p.ownerAddress)
+	p.causes = health.NewCauses(p.service, p.healthChecks, p.cluster.allNodes, p.ownerAddress)
 	return p, p.openDistro()
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/bulk"
 	"github.com/pharos-registry/pharos/service/catalog"
-	"github.com/pharos-registry/pharos/service/causes"
+	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
@@ -24,7 +24,7 @@ type ConsoleDeps struct {
 	Peers     *peers.Nodes
 	Auth      *auth.Service
 	Listeners *listeners.Service // nil if the config module is disabled
-	Causes    *causes.Service    // explains why instances are unhealthy
+	Causes    *health.Causes     // explains why instances are unhealthy
 	Acts      *bulk.Acts         // applies changes to instances
 
 	Availability catalog.Availability

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/causes"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
@@ -20,7 +20,7 @@ import (
 // Options configures a Service.
 type Options struct {
 	Naming   *naming.Service
-	Causes   *causes.Service
+	Causes   *health.Causes
 	Config   *config.Service
 	Auth     *auth.Service
 	Enforced bool // clients must authenticate

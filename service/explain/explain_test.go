@@ -9,10 +9,10 @@ import (
 	"testing/synctest"
 
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/causes"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/explain"
+	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/naming"
 	st "github.com/pharos-registry/pharos/service/servicetest"
@@ -41,7 +41,7 @@ func newFixture(t *testing.T, enforced bool) *fixture {
 	for _, n := range []*st.Node{l.Nodes[1], l.Nodes[0]} {
 		l.explain = explain.New(explain.Options{
 			Naming: n.Naming, Config: n.Config, Auth: l.Auth, Enforced: enforced, Peers: n.Peers, Intentions: l.gate,
-			Causes: causes.New(n.Naming, nil, n.Peers, func(string) string { return n.Address }),
+			Causes: health.NewCauses(n.Naming, nil, n.Peers, func(string) string { return n.Address }),
 		})
 	}
 	l.Start()

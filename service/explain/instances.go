@@ -8,7 +8,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/causes"
+	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 )
@@ -143,7 +143,7 @@ func (s *Service) addInstanceSteps(ctx context.Context, e *builder, q *InstanceQ
 	if sel := v.Selector(); len(sel.Names) > 0 && !slices.Contains(omissions, naming.NotSelected) {
 		e.add(outcomeNote, "selector_idle", e.sprintf("selector"), "excludes no instances, because the client's labels (%s) match either all instances or none", s.selectorLabels(sel, q.IP))
 	}
-	var unhealthy []causes.Instance
+	var unhealthy []health.Instance
 	var steps []int // index in e.Steps of each unhealthy instance
 	for i, in := range v.Instances {
 		if !q.selects(in) {
@@ -157,7 +157,7 @@ func (s *Service) addInstanceSteps(ctx context.Context, e *builder, q *InstanceQ
 			continue
 		}
 		if !in.Healthy {
-			unhealthy = append(unhealthy, causes.Instance{Key: q.Key, At: naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}})
+			unhealthy = append(unhealthy, health.Instance{Key: q.Key, At: naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}})
 			steps = append(steps, len(e.Steps))
 		}
 		s.addInstanceStep(e, q, v, in, omissions[i], protected)

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/bulk"
 	"github.com/pharos-registry/pharos/service/catalog"
-	"github.com/pharos-registry/pharos/service/causes"
+	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -99,12 +99,12 @@ func (h *handlers) listInstances(q *middleware.Request) (any, error) {
 // addCauses sets Cause and Since on instances that are unhealthy or unchecked.
 func (h *handlers) addCauses(ctx context.Context, lines []instanceLine) {
 	var (
-		instances []causes.Instance
+		instances []health.Instance
 		targets   []*instanceLine
 	)
 	for i := range lines {
 		if l := &lines[i]; !l.Healthy || !l.Ephemeral {
-			instances = append(instances, causes.Instance{Key: l.key, At: naming.At{IP: l.IP, Port: l.Port, Cluster: l.Cluster}, Healthy: l.Healthy})
+			instances = append(instances, health.Instance{Key: l.key, At: naming.At{IP: l.IP, Port: l.Port, Cluster: l.Cluster}, Healthy: l.Healthy})
 			targets = append(targets, l)
 		}
 	}

@@ -1,12 +1,9 @@
-// Package causes reports why an instance is unhealthy or is not being checked. Only the instance's
-// owner, the node that checks it or receives its heartbeats, has this information.
-package causes
+package health
 
 import (
 	"context"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 )
@@ -14,19 +11,20 @@ import (
 // rpcCauses is the peer RPC that returns the causes known to a node.
 const rpcCauses = "causes"
 
-// Service collects causes from the nodes that own the instances.
-type Service struct {
+// Causes reports why instances are unhealthy or are not being checked. Only an instance's owner, the node
+// that checks it or receives its heartbeats, has this information.
+type Causes struct {
 	naming *naming.Service
-	checks *health.Scheduler // nil if this node does not check persistent instances
+	checks *Scheduler // nil if this node does not check persistent instances
 	peers  *peers.Nodes
 	owner  func(tag string) string
 }
 
-// New returns a node's Service. The owner function returns the node that owns an instance address,
-// and checks may be nil. New registers a peer RPC handler, so call it before the node starts
+// NewCauses returns a node's Causes. The owner function returns the node that owns an instance address,
+// and checks may be nil. NewCauses registers a peer RPC handler, so call it before the node starts
 // serving.
-func New(n *naming.Service, checks *health.Scheduler, p *peers.Nodes, owner func(tag string) string) *Service {
-	s := &Service{n, checks, p, owner}
+func NewCauses(n *naming.Service, checks *Scheduler, p *peers.Nodes, owner func(tag string) string) *Causes {
+	s := &Causes{n, checks, p, owner}
 	peers.Handle(p, rpcCauses, func(q causesRequest) []Cause { return s.localCauses(q.Instances) })
 	return s
 }
@@ -52,7 +50,7 @@ type Cause struct {
 }
 
 // Of returns one cause for each instance, in the same order.
-func (s *Service) Of(ctx context.Context, all []Instance) []Cause {
+func (s *Causes) Of(ctx context.Context, all []Instance) []Cause {
 	out := s.localCauses(all)
 	if !s.hasRemoteOwner(all) {
 		return out
@@ -73,7 +71,7 @@ func (s *Service) Of(ctx context.Context, all []Instance) []Cause {
 }
 
 // hasRemoteOwner reports whether another node owns any of the instances.
-func (s *Service) hasRemoteOwner(all []Instance) bool {
+func (s *Causes) hasRemoteOwner(all []Instance) bool {
 	for i := range all {
 		if !s.owns(&all[i]) {
 			return true
@@ -82,13 +80,13 @@ func (s *Service) hasRemoteOwner(all []Instance) bool {
 	return false
 }
 
-func (s *Service) owns(x *Instance) bool {
+func (s *Causes) owns(x *Instance) bool {
 	return s.owner(naming.Address(x.At.IP, x.At.Port)) == s.peers.Self()
 }
 
 // localCauses returns one cause for each instance. The cause is empty unless this node owns the
 // instance.
-func (s *Service) localCauses(all []Instance) []Cause {
+func (s *Causes) localCauses(all []Instance) []Cause {
 	out, now := make([]Cause, len(all)), time.Now()
 	for i := range all {
 		x := &all[i]
@@ -105,9 +103,9 @@ func (s *Service) localCauses(all []Instance) []Cause {
 	return out
 }
 
-func (s *Service) cause(k naming.Key, d *naming.Detail, now time.Time) (text string, since time.Time) {
+func (s *Causes) cause(k naming.Key, d *naming.Detail, now time.Time) (text string, since time.Time) {
 	if d.Shown.Ephemeral || s.checks == nil {
 		return d.Silence(now)
 	}
-	return s.checks.Cause(health.Key(k), d.Shown.IP, d.Shown.Port, d.Shown.Healthy)
+	return s.checks.Cause(Key(k), d.Shown.IP, d.Shown.Port, d.Shown.Healthy)
 }
