@@ -16,7 +16,7 @@ import (
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/doctor"
 	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/intention"

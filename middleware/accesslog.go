@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
 )
 
 // Buffer limits and the flush interval of the access log.

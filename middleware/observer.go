@@ -16,8 +16,8 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/slowlog"
-	"github.com/pharos-registry/pharos/service/tracing"
+	"github.com/pharos-registry/pharos/service/base/slowlog"
+	"github.com/pharos-registry/pharos/service/base/tracing"
 )
 
 // Observer traces requests and logs slow ones. The only request data that it records is the

@@ -13,7 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/slowlog"
+	"github.com/pharos-registry/pharos/service/base/slowlog"
 )
 
 func TestSlowLog(t *testing.T) {

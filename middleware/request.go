@@ -10,7 +10,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
 )
 
 // Request is an HTTP request in progress. It belongs to the serving goroutine and is pooled, so a

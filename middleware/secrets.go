@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/audit"
 )
 
 // Reveals reports whether the caller may see the secrets of r unmasked. The caller needs permission

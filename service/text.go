@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/pharos-registry/pharos/service/textfile"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 )
 
 // Masked is the placeholder for a masked secret. It is a valid bare word in all config formats, and

@@ -14,7 +14,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/controller/dns"
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/resolve"
 	"github.com/pharos-registry/pharos/service/upstream"
 )

@@ -17,8 +17,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/pharos-registry/pharos/service/base/textfile"
 	"github.com/pharos-registry/pharos/service/health"
-	"github.com/pharos-registry/pharos/service/textfile"
 )
 
 // run performs the check once and returns nil if it passes. instance is the registered host:port,

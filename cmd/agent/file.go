@@ -11,8 +11,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/pharos-registry/pharos/service/egress"
-	"github.com/pharos-registry/pharos/service/textfile"
+	"github.com/pharos-registry/pharos/service/base/egress"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 	"github.com/pharos-registry/pharos/service/upstream"
 )
 

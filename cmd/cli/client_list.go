@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/fleet"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 const clientPageSize = 500 // the server's maximum

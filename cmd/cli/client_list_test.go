@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 func TestIncompleteClientListIsAnError(t *testing.T) {

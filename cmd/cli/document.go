@@ -16,7 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/textfile"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 )
 
 // document is an editable text snapshot of a server resource.

@@ -12,8 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/remote"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 	"github.com/pharos-registry/pharos/service/link"
-	"github.com/pharos-registry/pharos/service/textfile"
 )
 
 func migrationCommands() []*Command {

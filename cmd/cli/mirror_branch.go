@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/pharos-registry/pharos/service/textfile"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/persistence/textutil"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 	"github.com/pharos-registry/pharos/service/stray"
-	"github.com/pharos-registry/pharos/service/textfile"
 )
 
 // gitNotePrefix precedes the commit ID in the note of a change published from Git.

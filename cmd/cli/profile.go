@@ -17,7 +17,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/textfile"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 )
 
 func profileCommands() []*Command {

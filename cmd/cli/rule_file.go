@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/pharos-registry/pharos/cmd/client"
-	"github.com/pharos-registry/pharos/service/textfile"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 )
 
 // meshRuleAsList converts a mesh rule from Dubbo's format, one YAML document per entry, to the list

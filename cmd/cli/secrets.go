@@ -11,8 +11,8 @@ import (
 	"github.com/aymanbagabas/go-udiff"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 	"github.com/pharos-registry/pharos/service/mask"
-	"github.com/pharos-registry/pharos/service/textfile"
 )
 
 const secretsFlagName = "secrets"

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/service/base/textfile"
 	"github.com/pharos-registry/pharos/service/stray"
-	"github.com/pharos-registry/pharos/service/textfile"
 )
 
 // gitEntry is a file, symbolic link or submodule in a commit. A submodule's name ends with a slash.

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/pharos-registry/pharos/service/base/textfile"
 	"github.com/pharos-registry/pharos/service/stray"
-	"github.com/pharos-registry/pharos/service/textfile"
 )
 
 // treeSource holds the files and errors found in a directory or commit. Directory paths end with a

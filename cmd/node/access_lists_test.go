@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
 )
 
 // prometheusTargets returns the Prometheus service discovery targets that each caller receives

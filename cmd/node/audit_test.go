@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
 )
 
 // send sends a request with a body as the given user.

@@ -18,10 +18,10 @@ import (
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/live"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/ops"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
 func TestAdvertisedAddress(t *testing.T) {

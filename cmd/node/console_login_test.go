@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
 )
 
 const consoleAPI = "/nacos/v3/console/ext"

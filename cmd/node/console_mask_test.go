@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/mask"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
 )
 
 type sessionsResponse struct {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/review"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/timeline"
@@ -41,7 +41,7 @@ func (s *shopNode) populateAndDeleteShop() deletedShop {
 	s.createToken("ann", "ci", "shop:*:*=r", "other:*:*=r")
 	s.seedConfig("other", "db", "unrelated")
 	s.seedConfig("shop", "db", "old-secret")
-	card := doctable.Ref{Key: st.Service("shop", "pay").Record()}
+	card := records.Ref{Key: st.Service("shop", "pay").Record()}
 	_, err := s.store.records.Find("card").Write(audit.With(s.t.Context(), &audit.Act{User: "olga"}), card, []byte(`{"description":"old-secret"}`))
 	st.Must(s.t, err)
 	s.mustSucceed("olga", request{line: "POST /v3/admin/cs/config/propose?content=old-secret-2&note=old-secret&" + secretKey}, nil)

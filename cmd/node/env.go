@@ -16,9 +16,9 @@ import (
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
+	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/bundle"
 	"github.com/pharos-registry/pharos/service/doctor"
-	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/fleet"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/telemetry"
 	"github.com/pharos-registry/pharos/consistency/peer"
-	"github.com/pharos-registry/pharos/service/slowlog"
-	"github.com/pharos-registry/pharos/service/tracing"
+	"github.com/pharos-registry/pharos/service/base/slowlog"
+	"github.com/pharos-registry/pharos/service/base/tracing"
 )
 
 // openTelemetry sets up the slow request log and OpenTelemetry, if they are enabled.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/service/backup"
-	"github.com/pharos-registry/pharos/service/egress"
-	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/base/egress"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/timemachine"
 	"github.com/pharos-registry/pharos/service/transfer"
 )

@@ -5,9 +5,9 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/bulk"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/live"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/timeline"
@@ -54,11 +54,11 @@ func publishLiveEvents(console *live.Monitor, store *dataStore, members *cluster
 			events.Changed(topics...)
 		}
 	})
-	store.records.Observe(func(kind *doctable.Kind, k doctable.Key) {
+	store.records.Observe(func(kind *records.Kind, k records.Key) {
 		if kind.Topic != "" {
 			events.Changed(live.Topic{Kind: kind.Topic})
 		}
-		if kind.Of == doctable.OfService {
+		if kind.Of == records.OfService {
 			events.Changed(serviceTopics(k.Namespace, k.Group, k.Name)...)
 		}
 	})

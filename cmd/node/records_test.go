@@ -16,8 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/service/transfer"
@@ -35,20 +35,20 @@ var sampleRecords = map[string]string{
 	"silence":   `{"namespaceId":"shop"}`,
 }
 
-func sampleKey(kind *doctable.Kind, namespace, name string) doctable.Key {
+func sampleKey(kind *records.Kind, namespace, name string) records.Key {
 	switch kind.Of {
-	case doctable.OfService:
-		return doctable.Key{Namespace: namespace, Group: "G", Name: name}
-	case doctable.OfNamespace:
-		return doctable.Key{Namespace: namespace}
+	case records.OfService:
+		return records.Key{Namespace: namespace, Group: "G", Name: name}
+	case records.OfNamespace:
+		return records.Key{Namespace: namespace}
 	default:
-		return doctable.Key{Name: name}
+		return records.Key{Name: name}
 	}
 }
 
-func (s *shopNode) writeRecord(t doctable.Any, namespace, name string) error {
+func (s *shopNode) writeRecord(t records.Any, namespace, name string) error {
 	value := strings.ReplaceAll(cmp.Or(sampleRecords[t.Kind().Name], "{}"), "shop", namespace)
-	_, err := t.Write(s.t.Context(), doctable.Ref{Key: sampleKey(t.Kind(), namespace, name), Author: "ann"}, []byte(value))
+	_, err := t.Write(s.t.Context(), records.Ref{Key: sampleKey(t.Kind(), namespace, name), Author: "ann"}, []byte(value))
 	return err
 }
 
@@ -60,7 +60,7 @@ func (s *shopNode) writeRecords() {
 }
 
 // checkRecords checks that n has the record from writeRecords for exactly the kinds that match.
-func checkRecords(t *testing.T, n *Node, match func(doctable.Any) bool) {
+func checkRecords(t *testing.T, n *Node, match func(records.Any) bool) {
 	t.Helper()
 	if len(n.store.records.Tables()) < 8 {
 		t.Fatalf("the node declares only %d kinds", len(n.store.records.Tables()))
@@ -71,7 +71,7 @@ func checkRecords(t *testing.T, n *Node, match func(doctable.Any) bool) {
 	}
 }
 
-func everyKind(doctable.Any) bool { return true }
+func everyKind(records.Any) bool { return true }
 
 func TestRecordsSurviveARestartAndABackup(t *testing.T) {
 	t.Parallel()
@@ -136,7 +136,7 @@ func testRecordsSurviveDataDirectoryLoss(t *testing.T, db database.Server) {
 func TestRestoreAndReplicationCopyPortableRecords(t *testing.T) {
 	t.Parallel()
 	f, other := newShopNode(t), newShopNode(t)
-	portable := func(t doctable.Any) bool { return t.Kind().Portable }
+	portable := func(t records.Any) bool { return t.Kind().Portable }
 	f.writeRecords()
 	listing, err := f.operations.migration.ListRecords(t.Context(), "")
 	st.Must(t, err)
@@ -145,12 +145,12 @@ func TestRestoreAndReplicationCopyPortableRecords(t *testing.T) {
 		st.Must(t, err)
 		st.Must(t, other.operations.migration.Put(t.Context(), transfer.Change{Key: e.Key, Record: r, Origin: "east"}, config.Author{User: "ann"}))
 	}
-	checkRecords(t, other.Node, func(t doctable.Any) bool { return portable(t) && t.Kind().Name != "split" })
+	checkRecords(t, other.Node, func(t records.Any) bool { return portable(t) && t.Kind().Name != "split" })
 
 	file, err := f.operations.backups.Create(t.Context())
 	st.Must(t, err)
 	for _, table := range f.store.records.Tables() {
-		_, err := table.Write(t.Context(), doctable.Ref{Key: sampleKey(table.Kind(), "shop", "pay")}, nil)
+		_, err := table.Write(t.Context(), records.Ref{Key: sampleKey(table.Kind(), "shop", "pay")}, nil)
 		st.Must(t, err)
 	}
 	f.mustDo("POST /v3/console/ext/timemachine/restore?namespaceId=shop&backup=" + file.Name)
@@ -163,7 +163,7 @@ func TestRecordsAreDeletedWithServiceOrNamespace(t *testing.T) {
 	f.writeRecords()
 	const pay, remove = "/v1/ns/service?namespaceId=shop&groupName=G&serviceName=pay", "DELETE /v3/admin/core/namespace?namespaceId=shop"
 	f.mustDo("POST "+pay, "DELETE "+pay)
-	stays := func(t doctable.Any) bool { return !t.Kind().EndsWithService }
+	stays := func(t records.Any) bool { return !t.Kind().EndsWithService }
 	checkRecords(t, f.Node, stays)
 
 	for _, table := range f.store.records.Tables() {
@@ -175,13 +175,13 @@ func TestRecordsAreDeletedWithServiceOrNamespace(t *testing.T) {
 	for _, table := range f.store.records.Tables() {
 		st.Must(t, f.writeRecord(table, "shop", "pay"))
 		if table.Kind().Keeps != "" {
-			_, err := table.Write(t.Context(), doctable.Ref{Key: sampleKey(table.Kind(), "shop", "pay")}, nil)
+			_, err := table.Write(t.Context(), records.Ref{Key: sampleKey(table.Kind(), "shop", "pay")}, nil)
 			st.Must(t, err)
 		}
 	}
 	f.mustDo(remove)
-	checkRecords(t, f.Node, func(t doctable.Any) bool {
-		return t.Kind().Of == doctable.OfServer && sampleRecords[t.Kind().Name] == ""
+	checkRecords(t, f.Node, func(t records.Any) bool {
+		return t.Kind().Of == records.OfServer && sampleRecords[t.Kind().Name] == ""
 	})
 }
 
@@ -199,7 +199,7 @@ func TestParallelWritesOfARecordAllSucceed(t *testing.T) {
 		history, err := table.History(t.Context(), k)
 		st.Must(t, err)
 		st.Equal(t, name+": revisions that are kept", int64(len(history)), min(30, table.Kind().History+1))
-		_, err = table.Write(t.Context(), doctable.Ref{Key: k, Revision: new(int64(7))}, nil)
+		_, err = table.Write(t.Context(), records.Ref{Key: k, Revision: new(int64(7))}, nil)
 		st.Refused(t, name+": a wrong revision", err, service.Conflict)
 	}
 }
@@ -216,9 +216,9 @@ func TestGenericRecordRoutes(t *testing.T) {
 	f.wantError("carl", request{line: "GET " + at + "objective"}, "authorization failed")
 	f.wantError("ann", request{line: "PUT /v3/admin/governance/sla/objective?namespaceId=shop&serviceName=pay&revision=7"}, "changed by another request")
 	f.mustDo("PUT /v3/admin/governance/sla/objective?namespaceId=shop&serviceName=pay&revision=1&days=9")
-	var history []doctable.Record[sla.Objective]
+	var history []records.Record[sla.Objective]
 	f.mustSucceed("ann", request{line: "GET " + strings.Replace(at, "?", "/history?", 1) + "objective"}, &history)
-	st.Equal(t, "history", st.Join(history, func(r doctable.Record[sla.Objective]) string { return fmt.Sprint(r.Author, " ", r.Value.Days) }), "ann 9, bob 7")
+	st.Equal(t, "history", st.Join(history, func(r records.Record[sla.Objective]) string { return fmt.Sprint(r.Author, " ", r.Value.Days) }), "ann 9, bob 7")
 }
 
 func TestUnauthenticatedClientDeletesNoRecord(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/seal"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/timeline"
 )
 
@@ -19,7 +19,7 @@ type dataStore struct {
 	embeddedDB *persistence.DB // in the data directory
 	mainDB     *persistence.DB // stores configs, namespaces and users; external, or the embedded database
 	keys       *seal.Keyring
-	records    doctable.Registry
+	records    records.Registry
 
 	recoveryCopy *persistence.Copy // nil without an external database
 
@@ -36,8 +36,8 @@ func newDataStore(e *env, c *clusterPart, embeddedDB, mainDB *persistence.DB) *d
 }
 
 // recordStore returns the store for records, which are always in the embedded database.
-func (s *dataStore) recordStore() doctable.Store {
-	return doctable.Store{
+func (s *dataStore) recordStore() records.Store {
+	return records.Store{
 		DB: s.embeddedDB, Write: s.writer(s.embeddedDB), Current: s.readBarrier(s.embeddedDB), Log: s.env.log, Registry: &s.records,
 	}
 }

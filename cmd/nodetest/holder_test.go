@@ -15,7 +15,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

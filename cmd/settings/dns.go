@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/upstream"
 	"github.com/pharos-registry/pharos/service/zones"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
 // settingDef defines one setting and binds it to its field.

@@ -3,14 +3,14 @@ package settings
 import (
 	"strings"
 
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
 // Outbound limits which addresses the server connects to for health checks and their hook, UDP
 // pushes, alarms, S3 backups, OpenTelemetry export, the OIDC provider, an address server and doctor
 // probes.
 type Outbound struct {
-	Allow []string // pharos.outbound.allow: CIDR ranges, IP addresses or service/egress keywords
+	Allow []string // pharos.outbound.allow: CIDR ranges, IP addresses or service/base/egress keywords
 	Deny  []string // pharos.outbound.deny: same format; takes precedence over Allow
 }
 

@@ -1,13 +1,13 @@
 package settings
 
-import "github.com/pharos-registry/pharos/service/egress"
+import "github.com/pharos-registry/pharos/service/base/egress"
 
 // RateLimit limits the rate of each client's HTTP and gRPC requests to one node.
 type RateLimit struct {
 	Rate    int      // pharos.rate-limit.requests: requests per second; 0 means no limit
 	Burst   int      // pharos.rate-limit.burst: 0 means 10 times Rate
 	By      string   // pharos.rate-limit.by: address or account
-	Proxies []string // pharos.rate-limit.trusted-proxies: CIDR ranges, IP addresses or service/egress keywords
+	Proxies []string // pharos.rate-limit.trusted-proxies: CIDR ranges, IP addresses or service/base/egress keywords
 }
 
 func defaultRateLimit() RateLimit { return RateLimit{By: "address", Proxies: []string{egress.None}} }

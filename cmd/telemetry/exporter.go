@@ -23,7 +23,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace"
 	"google.golang.org/grpc"
 
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
 // signal is an OpenTelemetry signal type, spelled as in environment variable names.

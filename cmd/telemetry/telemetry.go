@@ -22,9 +22,9 @@ import (
 	"go.opentelemetry.io/otel/sdk/resource"
 	"go.opentelemetry.io/otel/sdk/trace"
 
+	"github.com/pharos-registry/pharos/service/base/egress"
+	"github.com/pharos-registry/pharos/service/base/tracing"
 	"github.com/pharos-registry/pharos/service/bundle"
-	"github.com/pharos-registry/pharos/service/egress"
-	"github.com/pharos-registry/pharos/service/tracing"
 )
 
 // flushTimeout limits how long a signal's final export may delay shutdown.

@@ -11,8 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/audit"
-	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // auditHandlers serves the audit log.

@@ -8,11 +8,11 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/live"
 	"github.com/pharos-registry/pharos/service/namespace"
-	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/preference"
 )
 

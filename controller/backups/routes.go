@@ -17,9 +17,9 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/backup"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
-	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/shared"
 	"github.com/pharos-registry/pharos/service/timemachine"
 )

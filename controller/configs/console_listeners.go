@@ -8,9 +8,9 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/listeners"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 func (a *consoleReadAPI) listListeners(q *middleware.Request) (any, error) {

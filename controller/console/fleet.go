@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/fleet"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 type fleetHandlers struct{ fleet *fleet.Service }

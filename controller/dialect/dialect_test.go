@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 var dialects = map[string]middleware.Dialect{

@@ -2,7 +2,7 @@ package dialect
 
 import (
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // Page is one page of a list.

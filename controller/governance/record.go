@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/rollout"
 )
@@ -18,7 +18,7 @@ import (
 const maxRecordBytes = 16 << 10
 
 type recordHandlers struct {
-	registry   *doctable.Registry
+	registry   *records.Registry
 	namespaces *namespace.Service
 	rollouts   *rollout.Service
 }
@@ -26,7 +26,7 @@ type recordHandlers struct {
 // RecordRoutes returns the generic routes for per-service records of any kind that is not secret.
 // They require permission on the service. Only kinds that validate their values can be written
 // through these routes.
-func RecordRoutes(registry *doctable.Registry, namespaces *namespace.Service, rollouts *rollout.Service) []middleware.Route {
+func RecordRoutes(registry *records.Registry, namespaces *namespace.Service, rollouts *rollout.Service) []middleware.Route {
 	const base = "/v3/admin/governance/record"
 	a := &recordHandlers{registry, namespaces, rollouts}
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
@@ -41,11 +41,11 @@ func RecordRoutes(registry *doctable.Registry, namespaces *namespace.Service, ro
 // parseTableAndKey returns the table for the "kind" parameter, and the service's key in that table.
 // If the kind is unknown or secret, or if writing is true and the kind does not validate its
 // values, it records an error in f and returns a nil table.
-func (h *recordHandlers) parseTableAndKey(f *form.Form, writing bool) (doctable.Any, doctable.Key) {
+func (h *recordHandlers) parseTableAndKey(f *form.Form, writing bool) (records.Any, records.Key) {
 	kind, k := f.Required("kind"), parseServiceKey(f).Record()
 	var known []string
 	for _, t := range h.registry.Tables() {
-		if t.Kind().Of != doctable.OfService || t.Kind().Secret || (writing && !t.Checked()) {
+		if t.Kind().Of != records.OfService || t.Kind().Secret || (writing && !t.Checked()) {
 			continue
 		}
 		known = append(known, t.Kind().Name)
@@ -74,7 +74,7 @@ func (h *recordHandlers) history(q *middleware.Request) (any, error) {
 	}
 	all, err := t.History(q.Context(), k)
 	start, current := h.namespaces.VisibleHistory(q.Viewer(), k.Namespace).Time, t.Read(k).Revision
-	return slices.DeleteFunc(all, func(r doctable.Text) bool { return r.Modified < start && r.Revision != current }), err
+	return slices.DeleteFunc(all, func(r records.Text) bool { return r.Modified < start && r.Revision != current }), err
 }
 
 func (h *recordHandlers) put(q *middleware.Request) (any, error) {
@@ -97,7 +97,7 @@ func (h *recordHandlers) remove(q *middleware.Request) (any, error) {
 // write stores value as the requested record, or deletes the record if value is nil.
 func (h *recordHandlers) write(q *middleware.Request, f *form.Form, value []byte) (any, error) {
 	t, k := h.parseTableAndKey(f, true)
-	ref := doctable.Ref{Key: k, Revision: f.IntegerOrNil("revision"), Author: q.User}
+	ref := records.Ref{Key: k, Revision: f.IntegerOrNil("revision"), Author: q.User}
 	if f.Err != nil {
 		return nil, f.Err
 	}

@@ -9,10 +9,10 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/live"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/service/usage"
 )

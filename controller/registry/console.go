@@ -8,13 +8,13 @@ import (
 	"github.com/pharos-registry/pharos/controller/registry/browse"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/bulk"
 	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // ConsoleDeps holds the dependencies of the Pharos console handlers.

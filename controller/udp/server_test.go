@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/udp"
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/push"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )

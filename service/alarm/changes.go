@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 )
 
 // The leader sends change notifications. There is no queue: each receiver has a position in the change
@@ -149,7 +149,7 @@ func (s *Service) loadProgress(ctx context.Context, r *Receiver, sub *changeSubs
 	}
 	ctx, cancel := context.WithTimeout(ctx, storageTimeout)
 	defer cancel()
-	stored, err := s.positions.Latest(ctx, doctable.Ref{Key: doctable.Key{Name: r.Name}})
+	stored, err := s.positions.Latest(ctx, records.Ref{Key: records.Key{Name: r.Name}})
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/alarm"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/notify"
@@ -44,7 +44,7 @@ func startCluster(t *testing.T) (*inbox, []member) {
 func startClusterWith(t *testing.T, source func(node int, address string) []alarm.Finding) (*inbox, []member) {
 	t.Helper()
 	c, log, ops := st.New(t, 3), slog.New(slog.DiscardHandler), new(fixture)
-	store := doctable.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
+	store := records.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
 	var all []member
 	for i, n := range c.Nodes {
 		m := member{&fixture{t: t, dir: t.TempDir(), naming: n.Naming}, n.Address}

@@ -17,12 +17,12 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/notify"
-	"github.com/pharos-registry/pharos/service/peers"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/test/support/faketime"
@@ -130,7 +130,7 @@ func (l *fixture) start() {
 	var err error
 	l.db, err = persistence.Open(filepath.Join(l.dir, "db"))
 	st.Must(t, err)
-	store := doctable.Store{DB: l.db, Write: l.db.Apply, Log: log}
+	store := records.Store{DB: l.db, Write: l.db.Apply, Log: log}
 	l.sla, err = sla.New(ctx, sla.Options{
 		Naming: l.naming, Timings: new(sla.Timings), Store: store, Peers: self, File: filepath.Join(l.dir, "sla"), Log: log,
 		Exempt: func(naming.Key) bool { return l.retired.Load() }, Majority: func() bool { return true },

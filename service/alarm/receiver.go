@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/notify"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 const (

@@ -16,15 +16,15 @@ import (
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/persistence/notes"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/notify"
-	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
@@ -56,7 +56,7 @@ type Options struct {
 	Writes     func(role string, r auth.Resource) bool // reports whether role may write r; if nil, only catalog entries assign teams
 	Console    string                                  // console URL for links; "" disables links
 	Send       func(context.Context, *notify.Target, notify.Message) error
-	Store      doctable.Store
+	Store      records.Store
 	Peers      *peers.Nodes
 	File       string // persists the alarm state across restarts
 	Log        *slog.Logger
@@ -116,17 +116,17 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 		return true
 	})
 	// Receivers have no history, so that deleting a receiver also deletes its secrets.
-	s.receivers, err = doctable.Open(ctx, o.Store, doctable.Kind{Name: "receiver", Plural: "receivers", Total: maxReceivers, Secret: true, Topic: eventTopic}, doctable.Hooks[Receiver]{})
+	s.receivers, err = records.Open(ctx, o.Store, records.Kind{Name: "receiver", Plural: "receivers", Total: maxReceivers, Secret: true, Topic: eventTopic}, records.Hooks[Receiver]{})
 	if err != nil {
 		return nil, err
 	}
 	// The limit leaves room for the positions of deleted receivers, which the leader removes later.
-	s.positions, err = doctable.Open(ctx, o.Store, doctable.Kind{Name: "receiver position", Plural: "receiver positions", Total: 2 * maxReceivers, Secret: true}, doctable.Hooks[changeProgress]{})
+	s.positions, err = records.Open(ctx, o.Store, records.Kind{Name: "receiver position", Plural: "receiver positions", Total: 2 * maxReceivers, Secret: true}, records.Hooks[changeProgress]{})
 	if err != nil {
 		return nil, err
 	}
-	s.silences, err = doctable.Open(ctx, o.Store, doctable.Kind{Name: "silence", Plural: "silences", Limit: 200, Total: 2000, History: 1, Topic: eventTopic, Resource: "console/alarms"},
-		doctable.Hooks[Silence]{Namespace: func(x *Silence) string { return x.Namespace }})
+	s.silences, err = records.Open(ctx, o.Store, records.Kind{Name: "silence", Plural: "silences", Limit: 200, Total: 2000, History: 1, Topic: eventTopic, Resource: "console/alarms"},
+		records.Hooks[Silence]{Namespace: func(x *Silence) string { return x.Namespace }})
 	return s, err
 }
 

@@ -7,8 +7,8 @@ import (
 	"errors"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/mask"
 )
@@ -22,9 +22,9 @@ type Service struct {
 }
 
 // New loads the records of earlier applies.
-func New(ctx context.Context, store doctable.Store, configs *config.Service, masker *mask.Masker) (*Service, error) {
-	kind := doctable.Kind{Name: recordKind, Plural: "applied configs", Of: doctable.OfNamespace, Total: maxRecords, Bookkeeping: true}
-	records, err := doctable.Open(ctx, store, kind, doctable.Hooks[record]{})
+func New(ctx context.Context, store records.Store, configs *config.Service, masker *mask.Masker) (*Service, error) {
+	kind := records.Kind{Name: recordKind, Plural: "applied configs", Of: records.OfNamespace, Total: maxRecords, Bookkeeping: true}
+	records, err := records.Open(ctx, store, kind, records.Hooks[record]{})
 	s := &Service{configs: configs, masker: masker, records: records, current: store.Current}
 	configs.Finish(recordKind, config.Finisher{After: s.recordWritten})
 	return s, err

@@ -13,8 +13,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/keypaths"
 )
 
@@ -68,8 +68,8 @@ func (s *Service) newRecord(k config.Key, kind, content string) *record {
 	return r
 }
 
-func recordKey(k config.Key) doctable.Key {
-	return doctable.Key{Namespace: service.NamespaceID(k.Tenant), Name: k.Group + "/" + k.DataID}
+func recordKey(k config.Key) records.Key {
+	return records.Key{Namespace: service.NamespaceID(k.Tenant), Name: k.Group + "/" + k.DataID}
 }
 
 // Version names the content that a file gives to a config.

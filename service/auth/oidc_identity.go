@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth/internal/idp"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/records"
 )
 
 // An account at the identity provider is one user, who retains the username of the first login.
@@ -50,9 +50,9 @@ func (s *snapshotStore) addExternalUsers(d *snapshot) {
 
 // newestRecord returns the most recent record among linked names, or nil if no name has a record.
 func (s *snapshotStore) newestRecord(names []string) (name string, _ *externalUser) {
-	var best doctable.Record[externalUser]
+	var best records.Record[externalUser]
 	for _, n := range names {
-		r := s.externalUsers.Read(doctable.Key{Name: n})
+		r := s.externalUsers.Read(records.Key{Name: n})
 		if r.Value != nil && (best.Value == nil || cmp.Or(cmp.Compare(r.Value.Since, best.Value.Since), cmp.Compare(r.Modified, best.Modified)) > 0) {
 			name, best = n, r
 		}
@@ -122,7 +122,7 @@ func (s *Service) registerPerson(ctx context.Context, who *idp.Person) (string, 
 	ctx = audit.With(ctx, nil) // the change history shows the login, and there is nothing to undo
 	names := s.recordedNames(who)
 	if len(names) == 0 { // another node may have registered the person under a different name
-		if _, err := s.snapshots.externalUsers.Latest(ctx, doctable.Ref{}); err != nil {
+		if _, err := s.snapshots.externalUsers.Latest(ctx, records.Ref{}); err != nil {
 			return "", service.Stored(err)
 		}
 		names = s.recordedNames(who)

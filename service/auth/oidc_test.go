@@ -16,7 +16,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/test/sso"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
@@ -35,7 +35,7 @@ func openRecordService(tb testing.TB, o Options) *recordService {
 	x := &recordService{}
 	_, x.db = openService(tb)
 	o.Store, o.Write, o.Signer, o.Log = x.db, x.db.Apply, newTestSigner(tb), slog.New(slog.DiscardHandler)
-	o.Records = doctable.Store{DB: x.db, Log: o.Log, Registry: &doctable.Registry{}, Write: func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	o.Records = records.Store{DB: x.db, Log: o.Log, Registry: &records.Registry{}, Write: func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		x.writes.Add(1)
 		if x.failWrites.Load() {
 			return persistence.Result{}, service.Errorf(service.Unavailable, "no leader")

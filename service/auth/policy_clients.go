@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/auth/internal/policy"
-	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // querySDKAccounts is the name of the peer query for the accounts that SDKs use.

@@ -8,7 +8,7 @@ import (
 	"unicode"
 
 	"github.com/pharos-registry/pharos/service/auth/internal/policy"
-	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 const (

@@ -15,10 +15,10 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth/internal/idp"
 	"github.com/pharos-registry/pharos/service/auth/internal/policy"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // reloadInterval is how often the tables are reloaded, because another node or a Nacos server may
@@ -60,7 +60,7 @@ type Options struct {
 	// nodes. It is nil if no wait is ever needed.
 	Current func(ctx context.Context) error
 	// Records stores named tokens and external users. Both are unsupported if Records.DB is nil.
-	Records doctable.Store
+	Records records.Store
 	OIDC    *OIDCOptions // nil disables single sign-on
 	// MaxTokenLifetime limits the lifetime of named tokens, including existing ones. Zero means ten years.
 	MaxTokenLifetime time.Duration

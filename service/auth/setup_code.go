@@ -5,7 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 
-	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // rpcSetupCode is the peer request that finds the node that issued a setup code. It carries the

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 )
 
@@ -50,23 +50,23 @@ func (s *snapshotStore) invalidate() {
 
 var errNoRecords = service.Errorf(service.Unsupported, "named tokens and external users are not supported because this server has no record storage")
 
-func (s *snapshotStore) openTables(ctx context.Context, store doctable.Store) (err error) {
+func (s *snapshotStore) openTables(ctx context.Context, store records.Store) (err error) {
 	if store.DB == nil {
 		return nil
 	}
-	tokens := doctable.Kind{Name: "token", Plural: "tokens", Total: maxTokens, Secret: true, Resource: "console/users"}
-	s.namedTokens, err = doctable.Open(ctx, store, tokens, doctable.Hooks[tokenRecord]{Changed: s.tokenChanged})
+	tokens := records.Kind{Name: "token", Plural: "tokens", Total: maxTokens, Secret: true, Resource: "console/users"}
+	s.namedTokens, err = records.Open(ctx, store, tokens, records.Hooks[tokenRecord]{Changed: s.tokenChanged})
 	if err != nil {
 		return err
 	}
-	people := doctable.Kind{Name: "identity", Plural: "LDAP and single sign-on users", Total: maxExternalUsers, Resource: "console/users"}
-	s.externalUsers, err = doctable.Open(ctx, store, people, doctable.Hooks[externalUser]{Changed: s.externalUserChanged})
+	people := records.Kind{Name: "identity", Plural: "LDAP and single sign-on users", Total: maxExternalUsers, Resource: "console/users"}
+	s.externalUsers, err = records.Open(ctx, store, people, records.Hooks[externalUser]{Changed: s.externalUserChanged})
 	return err
 }
 
 // tokenChanged invalidates the snapshot, unless the token is already in it with the same scope, as
 // it is after an update of its last-used time.
-func (s *snapshotStore) tokenChanged(_ doctable.Key, t *tokenRecord) {
+func (s *snapshotStore) tokenChanged(_ records.Key, t *tokenRecord) {
 	if d := s.current.Load(); t == nil || d == nil || !d.reflectsToken(t) {
 		s.invalidate()
 	}
@@ -75,7 +75,7 @@ func (s *snapshotStore) tokenChanged(_ doctable.Key, t *tokenRecord) {
 // externalUserChanged invalidates the snapshot, unless the snapshot is up to date and already
 // grants the same permissions. During a rebuild it always invalidates, because the rebuild may have
 // read an older record.
-func (s *snapshotStore) externalUserChanged(k doctable.Key, o *externalUser) {
+func (s *snapshotStore) externalUserChanged(k records.Key, o *externalUser) {
 	if d := s.current.Load(); o == nil || d == nil || d.recordVersion != s.changes.Load() || !d.reflectsRecord(k.Name, o) {
 		s.invalidate()
 	}

@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 )
 
 // Limits on named tokens.
@@ -102,8 +102,8 @@ func (s *Service) CreateToken(ctx context.Context, creator string, t NamedToken,
 	}
 	secret = secretPrefix + rand.Text()[:secretLength]
 	hash := sha256.Sum256([]byte(secret))
-	ref := doctable.Ref{Key: doctable.Key{Name: principalName(creator, t.Name)}, Author: creator}
-	_, err = s.snapshots.namedTokens.Change(ctx, ref, func(old doctable.Record[tokenRecord]) (*tokenRecord, error) {
+	ref := records.Ref{Key: records.Key{Name: principalName(creator, t.Name)}, Author: creator}
+	_, err = s.snapshots.namedTokens.Change(ctx, ref, func(old records.Record[tokenRecord]) (*tokenRecord, error) {
 		if old.Value != nil || s.hashOf(ref.Key.Name) != "" {
 			return nil, service.Errorf(service.Conflict, "you already have a token named %s; revoke it or choose another name", t.Name)
 		}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/audit"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/records"
 )
 
 // AppointAdmin assigns AdminRole to a local user, or to an external user whom a login has recorded.
@@ -74,8 +74,8 @@ func (l *removalLease) UnmarshalJSON(b []byte) error {
 
 func (s *Service) openRemovals(ctx context.Context) (err error) {
 	if s.o.Records.DB != nil {
-		kind := doctable.Kind{Name: "admin removal", Plural: "administrator removals", Total: 1, Resource: "console/users"}
-		s.removals, err = doctable.Open(ctx, s.o.Records, kind, doctable.Hooks[removalLease]{})
+		kind := records.Kind{Name: "admin removal", Plural: "administrator removals", Total: 1, Resource: "console/users"}
+		s.removals, err = records.Open(ctx, s.o.Records, kind, records.Hooks[removalLease]{})
 	}
 	return err
 }

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/audit"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/records"
 )
 
 // Prefixes of names that have roles in the Nacos tables, but no user row.
@@ -146,7 +146,7 @@ func (s *Service) storeExternalUser(ctx context.Context, name string, o external
 		return err
 	}
 	ctx = audit.With(ctx, nil) // the change history shows the login, and there is nothing to undo
-	_, err := s.snapshots.externalUsers.Change(ctx, doctable.Ref{Key: doctable.Key{Name: name}, Author: name}, func(old doctable.Record[externalUser]) (*externalUser, error) {
+	_, err := s.snapshots.externalUsers.Change(ctx, records.Ref{Key: records.Key{Name: name}, Author: name}, func(old records.Record[externalUser]) (*externalUser, error) {
 		return nextRecord(old.Value)
 	})
 	return err

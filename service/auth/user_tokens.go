@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
-	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/base/records"
 )
 
 const (
@@ -143,7 +143,7 @@ func (s *Service) transferToken(ctx context.Context, key, creator string) (Trans
 	next.Maker, next.Name = creator, s.freeTokenName(creator, old)
 	next.Admin, next.Scope = old.Admin && former != nil && former.admin, effectiveScope(old.Scope, former)
 	newKey := principalName(creator, next.Name)
-	_, err := table.Change(ctx, doctable.Ref{Key: doctable.Key{Name: newKey}, Author: creator}, func(r doctable.Record[tokenRecord]) (*tokenRecord, error) {
+	_, err := table.Change(ctx, records.Ref{Key: records.Key{Name: newKey}, Author: creator}, func(r records.Record[tokenRecord]) (*tokenRecord, error) {
 		if r.Value != nil && r.Value.Hash != old.Hash {
 			return nil, changed
 		}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/backup"
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/bucket"
 	"github.com/pharos-registry/pharos/test/support/faketime"

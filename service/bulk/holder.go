@@ -3,7 +3,7 @@ package bulk
 import (
 	"context"
 
-	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // rpcHolds is the peer request that finds the node with a plan.

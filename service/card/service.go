@@ -9,7 +9,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/usage"
@@ -26,7 +26,7 @@ type Options struct {
 	Naming  *naming.Service
 	Usage   *usage.Service
 	Log     *slog.Logger
-	Records *doctable.Registry // may be nil
+	Records *records.Registry // may be nil
 }
 
 // Version is one saved revision of a catalog entry.
@@ -48,13 +48,13 @@ type Service struct {
 // New loads the catalog entries. It must be called before any entry is written to the database. An
 // entry outlives its service, because it may mark the service as retired.
 func New(ctx context.Context, o Options) (*Service, error) {
-	cards, err := doctable.Open(ctx, doctable.Store{DB: o.DB, Write: o.Write, Current: o.Current, Log: o.Log, Registry: o.Records}, doctable.Kind{
-		Name: "card", Plural: "catalog entries", Of: doctable.OfService, Limit: 20_000, Total: 200_000, History: 20, Portable: true,
-	}, doctable.Hooks[Card]{})
+	cards, err := records.Open(ctx, records.Store{DB: o.DB, Write: o.Write, Current: o.Current, Log: o.Log, Registry: o.Records}, records.Kind{
+		Name: "card", Plural: "catalog entries", Of: records.OfService, Limit: 20_000, Total: 200_000, History: 20, Portable: true,
+	}, records.Hooks[Card]{})
 	return &Service{o, cards}, err
 }
 
-func versionOf(r doctable.Record[Card]) *Version {
+func versionOf(r records.Record[Card]) *Version {
 	v := &Version{Revision: r.Revision, Modified: r.Modified, Author: r.Author, Removed: r.Value == nil}
 	if !v.Removed {
 		v.Card = *r.Value
@@ -99,8 +99,8 @@ type Ref struct {
 	Author   string
 }
 
-func (r Ref) tableRef() doctable.Ref {
-	ref := doctable.Ref{Key: r.Key.Record(), Author: r.Author}
+func (r Ref) tableRef() records.Ref {
+	ref := records.Ref{Key: r.Key.Record(), Author: r.Author}
 	if r.Revision != AnyRevision {
 		ref.Revision = &r.Revision
 	}
@@ -114,7 +114,7 @@ func (s *Service) Save(ctx context.Context, ref Ref, change Change) (int64, erro
 	if err := checkText("service name (including namespace and group)", ref.Key.Namespace+ref.Key.Grouped(), maxNameLength+maxSuccessorLength, ""); err != nil {
 		return 0, err
 	}
-	return s.cards.Change(ctx, ref.tableRef(), func(old doctable.Record[Card]) (*Card, error) {
+	return s.cards.Change(ctx, ref.tableRef(), func(old records.Record[Card]) (*Card, error) {
 		base := s.Get(ref.Key).Card
 		if old.Value != nil {
 			base = versionOf(old).Card

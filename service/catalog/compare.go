@@ -10,10 +10,10 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/keypaths"
 	"github.com/pharos-registry/pharos/service/mask"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // Comparison limits: configs per namespace, bytes parsed per response, and keys listed per config

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 const (

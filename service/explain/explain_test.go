@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/explain"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/intention"
@@ -36,7 +36,7 @@ func newFixture(t *testing.T, enforced bool) *fixture {
 	var err error
 	l.Nodes[0].Naming, err = naming.New(naming.Options{DB: l.DB, Labels: func(ip string) map[string]string { return labels[ip] }})
 	st.Must(t, err)
-	l.gate, err = intention.NewGate(t.Context(), doctable.Store{DB: l.DB, Write: l.DB.Apply, Log: slog.New(slog.DiscardHandler)}, func(naming.Key) {})
+	l.gate, err = intention.NewGate(t.Context(), records.Store{DB: l.DB, Write: l.DB.Apply, Log: slog.New(slog.DiscardHandler)}, func(naming.Key) {})
 	st.Must(t, err)
 	for _, n := range []*st.Node{l.Nodes[1], l.Nodes[0]} {
 		l.explain = explain.New(explain.Options{

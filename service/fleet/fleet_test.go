@@ -12,7 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/listeners"
@@ -27,7 +27,7 @@ import (
 func startCluster(t *testing.T) (*st.Cluster, *fleet.Service) {
 	t.Helper()
 	c, log := st.New(t, 2), slog.New(slog.DiscardHandler)
-	gate, err := intention.NewGate(t.Context(), doctable.Store{DB: c.DB, Write: c.DB.Apply, Log: log}, func(naming.Key) {})
+	gate, err := intention.NewGate(t.Context(), records.Store{DB: c.DB, Write: c.DB.Apply, Log: log}, func(naming.Key) {})
 	st.Must(t, err)
 	var all []*fleet.Service
 	queries := []*usage.Queries{usage.NewQueries(), usage.NewQueries()}

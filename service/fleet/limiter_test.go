@@ -11,9 +11,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/fleet"
-	"github.com/pharos-registry/pharos/service/peers"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

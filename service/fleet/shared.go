@@ -3,9 +3,9 @@ package fleet
 import (
 	"slices"
 
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/internal/overlap"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // sharedUses identifies the uses in a client's counts that another node may count too, because a

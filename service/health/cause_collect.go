@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // rpcCauses is the peer RPC that returns the causes known to a node.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/panics"
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
 // The health check types. The first three come from Nacos; the rest are Pharos extensions.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
 const (

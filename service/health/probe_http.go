@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
 // maxHeaders limits the number of custom headers in an HTTP check.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/test/support/netns"
 )

@@ -18,7 +18,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
 	"github.com/pharos-registry/pharos/test/support/need"

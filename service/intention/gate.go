@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -46,11 +46,11 @@ type denials struct {
 //
 // A policy outlives its service, because a deleted service could otherwise reappear without
 // protection.
-func NewGate(ctx context.Context, store doctable.Store, onChange func(naming.Key)) (g *Gate, err error) {
+func NewGate(ctx context.Context, store records.Store, onChange func(naming.Key)) (g *Gate, err error) {
 	g = &Gate{denied: map[naming.Key]*denials{}}
-	g.policies, err = doctable.Open(ctx, store, doctable.Kind{
-		Name: "intentions", Plural: "services with intentions", Of: doctable.OfService, Limit: 2000, Total: 20_000, History: 20, Portable: true,
-	}, doctable.Hooks[Policy]{Changed: func(k doctable.Key, p *Policy) {
+	g.policies, err = records.Open(ctx, store, records.Kind{
+		Name: "intentions", Plural: "services with intentions", Of: records.OfService, Limit: 2000, Total: 20_000, History: 20, Portable: true,
+	}, records.Hooks[Policy]{Changed: func(k records.Key, p *Policy) {
 		g.mu.Lock()
 		g.enforced = nil
 		g.mu.Unlock()

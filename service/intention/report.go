@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 const rpcDenied = "denied"

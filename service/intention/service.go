@@ -14,10 +14,10 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/rules"
 )
 
@@ -125,7 +125,7 @@ func (s *Service) Remove(ctx context.Context, ref Ref) error {
 // written as one change set.
 func (s *Service) replacePolicy(ctx context.Context, ref Ref, edit func(*Policy) (*Policy, error)) (int64, error) {
 	var set *config.Set
-	revision, err := s.gate.policies.Change(ctx, doctable.Ref{Key: ref.Key.Record(), Revision: ref.Revision, Author: ref.By.User}, func(old doctable.Record[Policy]) (*Policy, error) {
+	revision, err := s.gate.policies.Change(ctx, records.Ref{Key: ref.Key.Record(), Revision: ref.Revision, Author: ref.By.User}, func(old records.Record[Policy]) (*Policy, error) {
 		next, err := edit(old.Value)
 		if err == nil {
 			set, err = s.buildChangeSet(ctx, ref, old, next)
@@ -177,7 +177,7 @@ func previewPolicy(run *service.DryRun, k naming.Key, old, next *Policy) {
 
 // pendingPolicy is the part of a change set that stores a policy after its rules have been written.
 type pendingPolicy struct {
-	Key      doctable.Key
+	Key      records.Key
 	Revision int64
 	Author   string
 	Policy   *Policy
@@ -185,7 +185,7 @@ type pendingPolicy struct {
 
 // buildChangeSet returns the change set that writes the generated rules of the policy next and then
 // stores that policy. It returns a nil set if no rule config needs to change.
-func (s *Service) buildChangeSet(ctx context.Context, ref Ref, old doctable.Record[Policy], next *Policy) (set *config.Set, _ error) {
+func (s *Service) buildChangeSet(ctx context.Context, ref Ref, old records.Record[Policy], next *Policy) (set *config.Set, _ error) {
 	commits, err := s.prepareRuleCommits(ctx, ref, old.Value, next)
 	lock := config.RecordLock(extraKind, ref.Key.Group, ref.Key.Service)
 	if err == nil && s.rules != nil { // an interrupted set may have written rules that the stored policy does not reflect
@@ -228,7 +228,7 @@ func (s *Service) checkUnchanged(ctx context.Context, data []byte, _ *config.App
 	if err := json.Unmarshal(data, &p); err != nil {
 		return err
 	}
-	now, err := s.gate.policies.Latest(ctx, doctable.Ref{Key: p.Key})
+	now, err := s.gate.policies.Latest(ctx, records.Ref{Key: p.Key})
 	if err == nil && now.Revision != p.Revision && !p.matches(now.Value) {
 		err = service.Errorf(service.Conflict, "the intentions of %s were modified concurrently, so this change was not saved; reload them and try again", naming.KeyOf(p.Key).Grouped())
 	}

@@ -13,8 +13,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/pharos-registry/pharos/persistence/textutil"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 	"github.com/pharos-registry/pharos/service/internal/properties"
-	"github.com/pharos-registry/pharos/service/textfile"
 )
 
 // Fault is a syntax error or warning in a config's content.

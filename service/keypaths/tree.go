@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pharos-registry/pharos/service/base/textfile"
 	"github.com/pharos-registry/pharos/service/internal/properties"
-	"github.com/pharos-registry/pharos/service/textfile"
 )
 
 const (

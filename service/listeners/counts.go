@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // Counts holds listener counts per config. All counts every listener, and Behind counts the

@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // Results of pushing a config to a connection again.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // rpcRollouts is the peer RPC that returns a node's listener counts for config rollouts.

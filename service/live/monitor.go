@@ -7,6 +7,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/listeners"
@@ -14,7 +15,6 @@ import (
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
-	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
 	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/sla"

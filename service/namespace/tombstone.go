@@ -10,9 +10,9 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 )
 
@@ -47,15 +47,15 @@ type Tombstones struct {
 
 // TombstoneOptions are the dependencies of Tombstones.
 type TombstoneOptions struct {
-	Store doctable.Store
+	Store records.Store
 	Rows  *persistence.DB // the database that holds the config history
 	Auth  *auth.Service
 }
 
 // OpenTombstones loads the tombstones.
 func OpenTombstones(ctx context.Context, o TombstoneOptions) (*Tombstones, error) {
-	kind := doctable.Kind{Name: tombstoneKind, Plural: "deleted namespaces", Total: maxTombstones, Resource: "console/namespaces"}
-	table, err := doctable.Open(ctx, o.Store, kind, doctable.Hooks[tombstone]{})
+	kind := records.Kind{Name: tombstoneKind, Plural: "deleted namespaces", Total: maxTombstones, Resource: "console/namespaces"}
+	table, err := records.Open(ctx, o.Store, kind, records.Hooks[tombstone]{})
 	return &Tombstones{o: o, table: table, log: o.Store.Log}, err
 }
 
@@ -125,7 +125,7 @@ func (t *Tombstones) evict(ctx context.Context) error {
 		return 0
 	}
 	var id string
-	var oldest doctable.Record[tombstone]
+	var oldest records.Record[tombstone]
 	for k, r := range t.table.Records {
 		if oldest.Value == nil || cmp.Or(importance(r.Value)-importance(oldest.Value), cmp.Compare(r.Modified, oldest.Modified)) < 0 {
 			id, oldest = k.Name, r

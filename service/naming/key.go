@@ -7,7 +7,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 )
 
 // Defaults for names that a request omits.
@@ -32,12 +32,12 @@ func (k Key) Resource() auth.Resource {
 }
 
 // Record returns the doctable key of the service.
-func (k Key) Record() doctable.Key {
-	return doctable.Key{Namespace: k.Namespace, Group: k.Group, Name: k.Service}
+func (k Key) Record() records.Key {
+	return records.Key{Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 }
 
 // KeyOf converts a doctable key to a service key.
-func KeyOf(k doctable.Key) Key { return Key{Namespace: k.Namespace, Group: k.Group, Service: k.Name} }
+func KeyOf(k records.Key) Key { return Key{Namespace: k.Namespace, Group: k.Group, Service: k.Name} }
 
 // clone returns a copy of k that shares no memory with the request. It interns the namespace and
 // group.

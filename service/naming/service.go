@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 )
 
 // Writer commits a durable write. It applies the write to the database in standalone mode, and
@@ -18,9 +18,9 @@ type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, er
 
 // Options configures a Service. Zero durations select the Nacos defaults.
 type Options struct {
-	Records *doctable.Registry // may be nil
-	DB      *persistence.DB    // the source of durable data; the Service observes its commits
-	Write   Writer             // defaults to DB.Apply
+	Records *records.Registry // may be nil
+	DB      *persistence.DB   // the source of durable data; the Service observes its commits
+	Write   Writer            // defaults to DB.Apply
 	Log     *slog.Logger
 	Labels  Labels
 	// Current is a read barrier: it waits until this node has applied every acknowledged durable

@@ -8,8 +8,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/audit"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/records"
 )
 
 // settingsService owns the durable settings of services and their clusters, and the switches.
@@ -18,8 +18,8 @@ type settingsService struct {
 	writer        durableWriter
 	locks         *serviceLocks
 	switches      *switchStore
-	records       *doctable.Registry // may be nil
-	isMonitored   func(Key) bool     // reports whether a cleaned-up service may still be deleted; may be nil
+	records       *records.Registry // may be nil
+	isMonitored   func(Key) bool    // reports whether a cleaned-up service may still be deleted; may be nil
 	leads         func() bool
 	retryInterval time.Duration // Options.CleanMetaInterval
 	log           *slog.Logger

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // Client is a gRPC connection from an SDK.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/agreement"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/ops"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // Names of the peer RPCs.

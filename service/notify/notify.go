@@ -18,7 +18,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence/panics"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
 // Values of Target.Type.

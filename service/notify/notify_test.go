@@ -17,7 +17,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/notify"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )

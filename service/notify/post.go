@@ -18,7 +18,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
 const maxResponseSize = 16 << 10

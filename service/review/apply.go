@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
 
@@ -36,7 +36,7 @@ func (s *Service) Run(ctx context.Context) error {
 
 // ownDrafts returns the change requests that no other server is responsible for.
 func (s *Service) ownDrafts() []*Draft {
-	return slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool { return s.drafts.Inherited(doctable.Key{Name: d.ID}) })
+	return slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool { return s.drafts.Inherited(records.Key{Name: d.ID}) })
 }
 
 // expireAndReencrypt removes the expired change requests, and those whose submission never

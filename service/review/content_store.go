@@ -11,8 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 )
 
 const contentKind = "draft content"
@@ -20,7 +20,7 @@ const contentKind = "draft content"
 // contentStore stores the changes of each change request as one document, which is encrypted if
 // configs are.
 type contentStore struct {
-	store   doctable.Store
+	store   records.Store
 	keyring *seal.Keyring
 }
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/dubbo"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 )
@@ -62,11 +62,11 @@ type Gate struct {
 
 // NewGate loads the policies. Set foldCase if the database may compare namespace IDs
 // case-insensitively, so that PROD and prod are the same namespace.
-func NewGate(ctx context.Context, store doctable.Store, foldCase bool) (*Gate, error) {
-	policies, err := doctable.Open(ctx, store, doctable.Kind{
-		Name: policyKind, Plural: "approval policies", Of: doctable.OfNamespace, Total: 1000, History: 20,
+func NewGate(ctx context.Context, store records.Store, foldCase bool) (*Gate, error) {
+	policies, err := records.Open(ctx, store, records.Kind{
+		Name: policyKind, Plural: "approval policies", Of: records.OfNamespace, Total: 1000, History: 20,
 		Keeps: deletionBlockedReason, Topic: liveTopic,
-	}, doctable.Hooks[Policy]{})
+	}, records.Hooks[Policy]{})
 	return &Gate{policies, foldCase, store.DB}, err
 }
 

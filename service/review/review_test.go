@@ -16,8 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/review"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
@@ -41,7 +41,7 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	l, log := &fixture{t: t, c: st.New(t, 0), stop: func() {}}, slog.New(slog.DiscardHandler)
-	store := doctable.Store{DB: l.c.DB, Write: l.write, Log: log}
+	store := records.Store{DB: l.c.DB, Write: l.write, Log: log}
 	gate, err := review.NewGate(t.Context(), store, false)
 	st.Must(t, err)
 	l.o = review.Options{Store: store, Gate: gate, Leads: func() bool { return true }}
@@ -282,7 +282,7 @@ func TestLimitsAndExpiry(t *testing.T) {
 		st.Refused(t, "too many", err, service.TooLarge)
 		old := *l.List(l.ann, "prod", true)[0]
 		old.Created = time.Now().AddDate(0, 0, -31).UnixMilli()
-		table := doctable.Declare(l.o.Store, doctable.Kind{Name: "draft", Total: 100}, doctable.Hooks[review.Draft]{})
+		table := records.Declare(l.o.Store, records.Kind{Name: "draft", Total: 100}, records.Hooks[review.Draft]{})
 		st.Must(t, table.Reload(t.Context()))
 		st.Must(t, table.Update(t.Context(), old.ID, func(*review.Draft) (*review.Draft, error) { return &old, nil }))
 		time.Sleep(time.Second)

@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/listeners"
@@ -34,7 +34,7 @@ const (
 
 // Options configures a Service.
 type Options struct {
-	Store   doctable.Store
+	Store   records.Store
 	Gate    *Gate
 	Configs *config.Service
 	Keys    *seal.Keyring          // encrypts the content of change requests at rest; may be nil
@@ -73,12 +73,12 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	}
 	s = &Service{o: o, contents: contentStore{o.Store, o.Keys}, wake: make(service.Signal, 1)}
 	o.Configs.Finish(draftKind, config.Finisher{Before: s.beforeApply, After: s.afterApply})
-	s.drafts, err = doctable.Open(ctx, o.Store, doctable.Kind{
+	s.drafts, err = records.Open(ctx, o.Store, records.Kind{
 		Name: draftKind, Plural: "open change requests", Limit: maxDrafts, Total: maxTotalDrafts, Topic: liveTopic,
-	}, doctable.Hooks[Draft]{
+	}, records.Hooks[Draft]{
 		Namespace: func(d *Draft) string { return d.Namespace },
-		Changed:   func(doctable.Key, *Draft) { s.wake.Notify() },
-		Removing:  func(ctx context.Context, k doctable.Key) error { return s.contents.remove(ctx, k.Name) },
+		Changed:   func(records.Key, *Draft) { s.wake.Notify() },
+		Removing:  func(ctx context.Context, k records.Key) error { return s.contents.remove(ctx, k.Name) },
 	})
 	return s, err
 }

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 const (

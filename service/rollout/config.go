@@ -13,16 +13,16 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/leftover"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
@@ -30,7 +30,7 @@ const configGuardKind = "config guard"
 
 // ConfigOptions configures [Configs].
 type ConfigOptions struct {
-	Store     doctable.Store
+	Store     records.Store
 	Configs   *config.Service
 	Listeners *listeners.Service
 	Usage     *usage.Service
@@ -121,11 +121,11 @@ func (x *guardChange) validate() error {
 	return nil
 }
 
-func guardKey(k config.Key) doctable.Key {
-	return doctable.Key{Namespace: service.NamespaceID(k.Tenant), Name: url.PathEscape(k.Group) + "/" + k.DataID}
+func guardKey(k config.Key) records.Key {
+	return records.Key{Namespace: service.NamespaceID(k.Tenant), Name: url.PathEscape(k.Group) + "/" + k.DataID}
 }
 
-func guardedConfig(k doctable.Key) config.Key {
+func guardedConfig(k records.Key) config.Key {
 	group, name, _ := strings.Cut(k.Name, "/")
 	group, _ = url.PathUnescape(group) // guardKey escaped it
 	return config.Key{Tenant: config.Namespace(k.Namespace), Group: group, DataID: name}
@@ -141,9 +141,9 @@ func NewConfigs(ctx context.Context, s *Service, o ConfigOptions) (c *Configs, e
 	peers.Handle(s.o.Peers, rpcReaders, c.localReaders)
 	peers.Handle(s.o.Peers, rpcRepair, func(q repairRequest) bool { return c.repairHere(context.WithoutCancel(ctx), q) == nil })
 	o.Configs.Finish(configGuardKind, config.Finisher{Before: c.applyChange, Derive: c.deriveChange})
-	c.guards, err = doctable.Open(ctx, o.Store, doctable.Kind{
-		Name: configGuardKind, Plural: "guarded config rollouts", Of: doctable.OfNamespace, Limit: 200, Total: 1000,
-	}, doctable.Hooks[configGuard]{})
+	c.guards, err = records.Open(ctx, o.Store, records.Kind{
+		Name: configGuardKind, Plural: "guarded config rollouts", Of: records.OfNamespace, Limit: 200, Total: 1000,
+	}, records.Hooks[configGuard]{})
 	return c, err
 }
 
@@ -359,6 +359,6 @@ func (c *Configs) mayProbe(x *guardChange, ms members) bool {
 
 // store replaces a guard. The change history shows only the write to the rollout.
 func (c *Configs) store(ctx context.Context, k config.Key, g *configGuard) error {
-	_, err := c.guards.Change(audit.With(ctx, nil), doctable.Ref{Key: guardKey(k)}, func(doctable.Record[configGuard]) (*configGuard, error) { return g, nil })
+	_, err := c.guards.Change(audit.With(ctx, nil), records.Ref{Key: guardKey(k)}, func(records.Record[configGuard]) (*configGuard, error) { return g, nil })
 	return err
 }

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 )
 
 // deriveChange returns the guardChange for a set that writes rollouts without setting a guard, as an
@@ -61,7 +61,7 @@ func (c *Configs) applyChange(ctx context.Context, data []byte, _ *config.Applie
 
 // makeManual removes the schedule of a rollout, and retains its guard.
 func (c *Configs) makeManual(ctx context.Context, k config.Key) error {
-	_, err := c.guards.Change(audit.With(ctx, nil), doctable.Ref{Key: guardKey(k)}, func(old doctable.Record[configGuard]) (*configGuard, error) {
+	_, err := c.guards.Change(audit.With(ctx, nil), records.Ref{Key: guardKey(k)}, func(old records.Record[configGuard]) (*configGuard, error) {
 		if old.Value == nil {
 			return nil, nil
 		}

@@ -14,9 +14,9 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/leftover"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
@@ -48,13 +48,13 @@ type configWatch struct {
 
 // Run checks the guards while this node is the leader. It returns when ctx is canceled.
 func (c *Configs) Run(ctx context.Context) error {
-	var watches map[doctable.Key]*configWatch
+	var watches map[records.Key]*configWatch
 	loop := service.LeaderLoop{Name: "guard config rollouts", Leads: c.s.o.Leads, Elected: c.s.o.Elected, Every: splitCheckInterval, Log: c.o.Store.Log}
 	return loop.Run(ctx, func(ctx context.Context) error {
 		var g errgroup.Group
 		g.SetLimit(maxGuardChecks)
 		before := watches
-		watches = map[doctable.Key]*configWatch{}
+		watches = map[records.Key]*configWatch{}
 		for key, r := range c.guards.Records {
 			if c.guards.Inherited(key) {
 				continue
@@ -77,8 +77,8 @@ func (c *Configs) Run(ctx context.Context) error {
 
 // forgetOldest deletes the oldest ended guard if there are too many.
 func (c *Configs) forgetOldest(ctx context.Context) (err error) {
-	var oldest doctable.Record[configGuard]
-	ended, oldestKey := 0, doctable.Key{}
+	var oldest records.Record[configGuard]
+	ended, oldestKey := 0, records.Key{}
 	for key, r := range c.guards.Records {
 		if g := r.Value; g.Withdrawn && len(g.Members) == 0 && !g.wasRolledBack() && wallclock.Age(g.Ended) > publishGrace && !c.guards.Inherited(key) {
 			ended++
@@ -97,7 +97,7 @@ func (c *Configs) forgetOldest(ctx context.Context) (err error) {
 
 // check stores the next state of a guard, and then performs the step or the repair that is due. The write
 // fails if a user has changed the guard, or if this node is no longer the leader.
-func (c *Configs) check(ctx context.Context, key doctable.Key, r doctable.Record[configGuard], w *configWatch) error {
+func (c *Configs) check(ctx context.Context, key records.Key, r records.Record[configGuard], w *configWatch) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	k := guardedConfig(key)

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/internal/leftover"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/listeners"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 const (
@@ -155,7 +155,7 @@ func (c *Configs) repairHere(ctx context.Context, q repairRequest) error {
 // Halt pauses an automatic rollout, or stops waiting for the canaries of a rollback to recover. Neither
 // changes what clients receive, so it needs no approval.
 func (c *Configs) Halt(ctx context.Context, k config.Key) error {
-	_, err := c.guards.Change(audit.With(ctx, nil), doctable.Ref{Key: guardKey(k)}, func(old doctable.Record[configGuard]) (*configGuard, error) {
+	_, err := c.guards.Change(audit.With(ctx, nil), records.Ref{Key: guardKey(k)}, func(old records.Record[configGuard]) (*configGuard, error) {
 		switch g := *cmp.Or(old.Value, &configGuard{}); {
 		case g.Withdrawn && len(g.Members) > 0:
 			g.Members = nil

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -273,7 +273,7 @@ func (s *Service) UndrainAddress(ctx context.Context, t DrainTarget) (DrainResul
 		return DrainResult{}, service.Errorf(service.Unavailable, "some instances may still be drained, because a node did not respond; try again")
 	}
 	s.onDrain(ctx, changes)
-	catchUp(ctx, s.kept, doctable.Key{})
+	catchUp(ctx, s.kept, records.Key{})
 	return DrainResult{Services: drainedServices(keys), Warnings: s.keptWarnings(&t, keys)}, nil
 }
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 const rpcGaps = "drain gaps"

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -34,8 +34,8 @@ type KeptDrain struct {
 
 func (d *KeptDrain) host() naming.Host { return naming.Host{IP: d.IP, Port: d.Port} }
 
-func (d *KeptDrain) ref(user string) doctable.Ref {
-	return doctable.Ref{Key: doctable.Key{Namespace: d.Namespace, Name: d.Address}, Author: user}
+func (d *KeptDrain) ref(user string) records.Ref {
+	return records.Ref{Key: records.Key{Namespace: d.Namespace, Name: d.Address}, Author: user}
 }
 
 // Permit returns an error unless the user may write all services of a namespace. A kept drain needs
@@ -45,9 +45,9 @@ type Permit func(namespace string) error
 // openKeptDrains loads the kept drains. They are not portable, so that neither a point-in-time
 // restore nor replication ends one.
 func (s *Service) openKeptDrains(ctx context.Context) (err error) {
-	s.kept, err = doctable.Open(ctx, doctable.Store(s.o.Store), doctable.Kind{
-		Name: KeptDrainKind, Plural: "kept drains", Of: doctable.OfNamespace, Limit: 500, Total: 2000,
-	}, doctable.Hooks[keptRecord]{Changed: func(k doctable.Key, v *keptRecord) {
+	s.kept, err = records.Open(ctx, records.Store(s.o.Store), records.Kind{
+		Name: KeptDrainKind, Plural: "kept drains", Of: records.OfNamespace, Limit: 500, Total: 2000,
+	}, records.Hooks[keptRecord]{Changed: func(k records.Key, v *keptRecord) {
 		s.o.Naming.SetKept(k.Namespace, naming.ParseHost(k.Name), v != nil)
 	}})
 	return err
@@ -94,7 +94,7 @@ func (s *Service) keptWarnings(t *DrainTarget, keys []naming.Key) (all []service
 // whether the user may read a service, or all services if the key has only a namespace. A user who
 // may read only some services gets the drains that cover an instance of those.
 func (s *Service) KeptDrains(ctx context.Context, namespace string, sees func(naming.Key) bool) []KeptDrain {
-	catchUp(ctx, s.kept, doctable.Key{})
+	catchUp(ctx, s.kept, records.Key{})
 	all := s.findKept(namespace, func(naming.Host) bool { return true })
 	if len(all) == 0 {
 		return []KeptDrain{}
@@ -134,7 +134,7 @@ func (s *Service) KeepDrain(ctx context.Context, r DrainRequest, permit Permit) 
 	if s.drains.Add(1) > maxDrains {
 		return DrainResult{}, tooManyDrainsError()
 	}
-	if _, err := s.kept.Latest(ctx, doctable.Ref{}); err != nil { // also waits for the instances of other nodes
+	if _, err := s.kept.Latest(ctx, records.Ref{}); err != nil { // also waits for the instances of other nodes
 		return DrainResult{}, err
 	}
 	keys := s.servicesAt(&r.DrainTarget)
@@ -202,7 +202,7 @@ func (d *addressDrain) storeKept(ctx context.Context, drains []KeptDrain, before
 	var created []KeptDrain
 	for _, x := range drains {
 		isNew := false
-		_, err = d.s.kept.Change(ctx, x.ref(d.r.User), func(old doctable.Record[keptRecord]) (*keptRecord, error) {
+		_, err = d.s.kept.Change(ctx, x.ref(d.r.User), func(old records.Record[keptRecord]) (*keptRecord, error) {
 			isNew = old.Value == nil
 			return cmp.Or(old.Value, &keptRecord{Forced: d.r.Force}), nil
 		})
@@ -263,7 +263,7 @@ func (s *Service) EndKeptDrain(ctx context.Context, t DrainTarget, permit Permit
 			return DrainResult{}, err
 		}
 	}
-	if _, err := s.kept.Latest(ctx, doctable.Ref{}); err != nil {
+	if _, err := s.kept.Latest(ctx, records.Ref{}); err != nil {
 		return DrainResult{}, err
 	}
 	keys := s.servicesAt(&t)

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/audit"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -40,7 +40,7 @@ func (x *Split) isGuarded() bool {
 // lastDecisionTime returns when the split was last written, ignoring automatic steps, in Unix
 // milliseconds. The guard ignores alarms that fired before this time, because the user could
 // already see them and the rollout may be meant to fix them.
-func lastDecisionTime(d doctable.Record[Split]) int64 {
+func lastDecisionTime(d records.Record[Split]) int64 {
 	if d.Value != nil && d.Value.Stepped == d.Revision {
 		return d.Value.Decided
 	}
@@ -182,7 +182,7 @@ func (w *splitWatch) stopReason(k naming.Key, current *sides, alarms []Alarm) st
 
 // nextSplit returns the value to store for a split now, and the job to attribute the write to. It
 // returns nil if no change is due.
-func (m *splitMonitor) nextSplit(ctx context.Context, k naming.Key, d doctable.Record[Split], w *splitWatch, alarms func() []Alarm) (*Split, *audit.Act) {
+func (m *splitMonitor) nextSplit(ctx context.Context, k naming.Key, d records.Record[Split], w *splitWatch, alarms func() []Alarm) (*Split, *audit.Act) {
 	x, since := d.Value, w.decided
 	w.members = m.observeSplit(ctx, m.o.Naming.View(k), x, &d.Author, w.members, since, isSlowPass(&w.lastSlow))
 	current := cmp.Or(w.members.byService()[k], new(sides))

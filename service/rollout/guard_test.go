@@ -14,8 +14,8 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/rollout"
@@ -57,7 +57,7 @@ func newShop(t *testing.T) *shop {
 		waiters: map[string]*config.Waiter{}, connected: map[string]bool{}, down: map[string]bool{}, slow: map[string]bool{},
 		protected: map[string]bool{},
 	}
-	store := doctable.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
+	store := records.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
 	var err error
 	s.services, err = rollout.New(t.Context(), rollout.Options{
 		Store: store, Naming: s.Naming, Peers: s.Peers, Leads: func() bool { return true }, Probe: s.probe, Auth: c.Auth,

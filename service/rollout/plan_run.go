@@ -13,8 +13,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/audit"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -106,7 +106,7 @@ func (p Plan) waitsTooLong() bool {
 func (s *Service) advancePlans(ctx context.Context, k naming.Key) error {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	d, err := s.plans.Latest(ctx, doctable.Ref{Key: k.Record()})
+	d, err := s.plans.Latest(ctx, records.Ref{Key: k.Record()})
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -84,7 +84,7 @@ func (s *Service) writeSplit(ctx context.Context, k naming.Key, p *Plan, step in
 	if !p.changesSplit() {
 		return nil
 	}
-	_, err := s.splits.Change(ctx, doctable.Ref{Key: k.Record(), Author: author}, func(old doctable.Record[Split]) (*Split, error) {
+	_, err := s.splits.Change(ctx, records.Ref{Key: k.Record(), Author: author}, func(old records.Record[Split]) (*Split, error) {
 		return p.splitAfter(old.Value, step), nil
 	})
 	return err

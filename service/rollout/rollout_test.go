@@ -14,7 +14,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/push"
 	"github.com/pharos-registry/pharos/service/rollout"
@@ -59,7 +59,7 @@ func runWithFixture(t *testing.T, test func(*testing.T, *fixture)) {
 			})
 			hub.Attach("web", l.pushes)
 			s, err := rollout.New(t.Context(), rollout.Options{
-				Store:  doctable.Store{DB: l.DB, Write: l.write, Log: slog.New(slog.DiscardHandler)},
+				Store:  records.Store{DB: l.DB, Write: l.write, Log: slog.New(slog.DiscardHandler)},
 				Naming: n.Naming, Hub: hub, Peers: n.Peers, Leads: func() bool { return int(l.leader.Load()) == i },
 				Elected: func() <-chan struct{} { return *l.changed.Load() },
 				Alarms:  func() []rollout.Alarm { return *l.alarms.Load() },

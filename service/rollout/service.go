@@ -10,12 +10,12 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
 )
 
@@ -27,7 +27,7 @@ const (
 
 // Options configures a Service.
 type Options struct {
-	Store   doctable.Store
+	Store   records.Store
 	Naming  *naming.Service
 	Hub     *push.Hub
 	Peers   *peers.Nodes
@@ -66,19 +66,19 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	peers.Handle(o.Peers, rpcDrain, s.localDrain)
 	peers.Handle(o.Peers, rpcExits, s.localExits)
 	peers.Handle(o.Peers, rpcGaps, s.localOutages)
-	s.splits, err = doctable.Open(ctx, o.Store, doctable.Kind{
-		Name: splitKind, Plural: "service rollouts", Of: doctable.OfService, Limit: 2000, Total: 20_000, History: 2 * maxSteps, Portable: true, EndsWithService: true,
+	s.splits, err = records.Open(ctx, o.Store, records.Kind{
+		Name: splitKind, Plural: "service rollouts", Of: records.OfService, Limit: 2000, Total: 20_000, History: 2 * maxSteps, Portable: true, EndsWithService: true,
 		OwnCluster: true, // if replicated, each cluster's leader would advance and guard it based on its own instances
-	}, doctable.Hooks[Split]{Check: (*Split).validate, Changed: func(k doctable.Key, x *Split) { o.Naming.SetSplit(naming.KeyOf(k), x.compile()) }})
+	}, records.Hooks[Split]{Check: (*Split).validate, Changed: func(k records.Key, x *Split) { o.Naming.SetSplit(naming.KeyOf(k), x.compile()) }})
 	if err != nil {
 		return nil, err
 	}
 	if err = s.openKeptDrains(ctx); err != nil {
 		return nil, err
 	}
-	s.plans, err = doctable.Open(ctx, o.Store, doctable.Kind{
-		Name: "plans", Plural: "services with rollout plans", Of: doctable.OfService, Limit: 2000, Total: 20_000, EndsWithService: true,
-	}, doctable.Hooks[[]Plan]{Changed: func(doctable.Key, *[]Plan) { s.wake.Notify() }})
+	s.plans, err = records.Open(ctx, o.Store, records.Kind{
+		Name: "plans", Plural: "services with rollout plans", Of: records.OfService, Limit: 2000, Total: 20_000, EndsWithService: true,
+	}, records.Hooks[[]Plan]{Changed: func(records.Key, *[]Plan) { s.wake.Notify() }})
 	return s, err
 }
 
@@ -89,16 +89,16 @@ func (s *Service) Reload(ctx context.Context) error {
 
 // catchUp waits briefly for the acknowledged writes to a record, and reports whether this node has them.
 // A status needs them, because a load balancer may have sent the caller's last write to another node.
-func catchUp[T any](ctx context.Context, table tables.Table[T], k doctable.Key) bool {
+func catchUp[T any](ctx context.Context, table tables.Table[T], k records.Key) bool {
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
-	_, err := table.Latest(ctx, doctable.Ref{Key: k})
+	_, err := table.Latest(ctx, records.Ref{Key: k})
 	return err == nil
 }
 
 // plansOf returns a shallow copy of a record's plans. The copies share their Targets with the
 // record.
-func plansOf(d doctable.Record[[]Plan]) []Plan { return slices.Clone(*cmp.Or(d.Value, &[]Plan{})) }
+func plansOf(d records.Record[[]Plan]) []Plan { return slices.Clone(*cmp.Or(d.Value, &[]Plan{})) }
 
 // List returns the plans of a service, newest first. The caller must not modify them.
 func (s *Service) List(k naming.Key) []Plan { return plansOf(s.plans.Read(k.Record())) }
@@ -256,7 +256,7 @@ func (s *Service) undoCausesOutage(k naming.Key, p *Plan, plans []Plan) bool {
 // updatePlans calls edit with the latest plans of a service and stores the plans that edit returns.
 // It stores nothing if edit returns nil or an error, or in a dry run.
 func (s *Service) updatePlans(ctx context.Context, k naming.Key, edit func([]Plan) ([]Plan, error)) error {
-	_, err := s.plans.Change(ctx, doctable.Ref{Key: k.Record()}, func(old doctable.Record[[]Plan]) (*[]Plan, error) {
+	_, err := s.plans.Change(ctx, records.Ref{Key: k.Record()}, func(old records.Record[[]Plan]) (*[]Plan, error) {
 		plans, err := edit(plansOf(old))
 		switch {
 		case plans == nil:

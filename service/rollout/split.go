@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -213,8 +213,8 @@ type SplitRef struct {
 	By       string // the author's user name
 }
 
-func (r SplitRef) recordRef() doctable.Ref {
-	return doctable.Ref{Key: r.Key.Record(), Revision: r.Revision, Author: r.By}
+func (r SplitRef) recordRef() records.Ref {
+	return records.Ref{Key: r.Key.Record(), Revision: r.Revision, Author: r.By}
 }
 
 // PreviewSplit returns the traffic distribution once a request has reached its target, or the error
@@ -234,7 +234,7 @@ func (s *Service) PreviewSplit(k naming.Key, r SplitRequest) (Traffic, error) {
 
 // changeSplit stores the split that edit returns, and returns its revision. In a dry run it records
 // the effect instead.
-func (s *Service) changeSplit(ctx context.Context, ref SplitRef, edit func(old doctable.Record[Split]) (*Split, error)) (int64, error) {
+func (s *Service) changeSplit(ctx context.Context, ref SplitRef, edit func(old records.Record[Split]) (*Split, error)) (int64, error) {
 	dry := service.DryRunOf(ctx)
 	if dry == nil {
 		return s.splits.Change(ctx, ref.recordRef(), edit)
@@ -255,7 +255,7 @@ func (s *Service) changeSplit(ctx context.Context, ref SplitRef, edit func(old d
 
 // SetSplit starts or changes a split, and returns its revision.
 func (s *Service) SetSplit(ctx context.Context, ref SplitRef, r SplitRequest) (int64, error) {
-	return s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (*Split, error) {
+	return s.changeSplit(ctx, ref, func(old records.Record[Split]) (*Split, error) {
 		for _, p := range s.List(ref.Key) {
 			if p.Kind == Swap && p.isRunning() {
 				return nil, service.Errorf(service.Conflict, "rollout plan %d is swapping the instances of this service; wait for it to finish, or undo it", p.ID).Keyed("plan_running")
@@ -268,7 +268,7 @@ func (s *Service) SetSplit(ctx context.Context, ref SplitRef, r SplitRequest) (i
 // HoldSplit pauses a gradual increase at its current percentage, and returns the split's revision.
 // It changes nothing if no increase is in progress, and fails if the service has no rollout.
 func (s *Service) HoldSplit(ctx context.Context, ref SplitRef) (int64, error) {
-	return s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (*Split, error) {
+	return s.changeSplit(ctx, ref, func(old records.Record[Split]) (*Split, error) {
 		switch {
 		case !old.Value.hasCanary():
 			return nil, noSplitError()
@@ -289,7 +289,7 @@ func (s *Service) RollBackSplit(ctx context.Context, ref SplitRef) (int64, error
 	if d.Value.hasCanary() && slices.ContainsFunc(s.List(ref.Key), func(p Plan) bool { return p.ID == d.Value.Plan && p.Kind == Swap && p.State != Undone }) {
 		return d.Revision, s.undo(ctx, ref.Key, d.Value.Plan, false, ref.By, actionAbort)
 	}
-	return s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (*Split, error) {
+	return s.changeSplit(ctx, ref, func(old records.Record[Split]) (*Split, error) {
 		switch {
 		case !old.Value.hasCanary():
 			return nil, noSplitError()
@@ -307,7 +307,7 @@ const splitKind = "split"
 // set, it fails if that would leave no serving instance, or could send traffic to instances that
 // were rolled back.
 func (s *Service) EndSplit(ctx context.Context, ref SplitRef, force bool) error {
-	_, err := s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (_ *Split, err error) {
+	_, err := s.changeSplit(ctx, ref, func(old records.Record[Split]) (_ *Split, err error) {
 		switch {
 		case old.Value == nil:
 			err = noSplitError()
@@ -321,7 +321,7 @@ func (s *Service) EndSplit(ctx context.Context, ref SplitRef, force bool) error 
 
 // CheckRemoval returns the error with which EndSplit would reject the removal of a record. It is for
 // callers that remove records of any kind, and returns nil for a record that is not a split.
-func (s *Service) CheckRemoval(kind string, k doctable.Key) error {
+func (s *Service) CheckRemoval(kind string, k records.Key) error {
 	if x := s.splits.Read(k).Value; x != nil && kind == splitKind {
 		return s.checkEnd(naming.KeyOf(k), x)
 	}

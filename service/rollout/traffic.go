@@ -9,7 +9,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -102,7 +102,7 @@ func sharesOf(all []*naming.Instance) []float64 {
 	return shares
 }
 
-func (s *Service) traffic(d doctable.Record[Split], v *naming.View, includeInstances bool) Traffic {
+func (s *Service) traffic(d records.Record[Split], v *naming.View, includeInstances bool) Traffic {
 	k, x := v.Key, cmp.Or(d.Value, &Split{})
 	t := Traffic{
 		Namespace: k.Namespace, Group: k.Group, Service: k.Service, Split: d.Value, State: x.state(), Revision: d.Revision, Modified: d.Modified, Author: d.Author,

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -56,10 +56,10 @@ func (r *record) hasLostInstance(now Seconds) bool {
 	})
 }
 
-func openObjectives(ctx context.Context, store doctable.Store) (tables.Table[Objective], error) {
-	return doctable.Open(ctx, store, doctable.Kind{
-		Name: "objective", Plural: "objectives", Of: doctable.OfService, Limit: 20_000, Total: 200_000, History: 20, Portable: true, EndsWithService: true,
-	}, doctable.Hooks[Objective]{Check: (*Objective).check})
+func openObjectives(ctx context.Context, store records.Store) (tables.Table[Objective], error) {
+	return records.Open(ctx, store, records.Kind{
+		Name: "objective", Plural: "objectives", Of: records.OfService, Limit: 20_000, Total: 200_000, History: 20, Portable: true, EndsWithService: true,
+	}, records.Hooks[Objective]{Check: (*Objective).check})
 }
 
 // Objective returns a service's objective, or the default if none is saved.
@@ -74,7 +74,7 @@ func (s *Service) Objective(k naming.Key) Objective {
 // function may be called more than once. It can set Revision to the revision that the caller read;
 // a mismatch is rejected as a conflict.
 func (s *Service) SetObjective(ctx context.Context, k naming.Key, edit func(*Objective) error) error {
-	_, err := s.objectives.Change(ctx, doctable.Ref{Key: k.Record()}, func(old doctable.Record[Objective]) (*Objective, error) {
+	_, err := s.objectives.Change(ctx, records.Ref{Key: k.Record()}, func(old records.Record[Objective]) (*Objective, error) {
 		o := orDefault(old.Value)
 		o.Revision = old.Revision
 		if err := edit(&o); err != nil {
@@ -91,7 +91,7 @@ func (s *Service) SetObjective(ctx context.Context, k naming.Key, edit func(*Obj
 
 // ResetObjective restores a service's default objective.
 func (s *Service) ResetObjective(ctx context.Context, k naming.Key) error {
-	return s.objectives.Delete(ctx, doctable.Ref{Key: k.Record()})
+	return s.objectives.Delete(ctx, records.Ref{Key: k.Record()})
 }
 
 func (o *Objective) check() error {

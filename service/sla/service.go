@@ -14,11 +14,11 @@ import (
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/notes"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 const (
@@ -44,7 +44,7 @@ const (
 type Options struct {
 	Naming   *naming.Service
 	Timings  *Timings
-	Store    doctable.Store
+	Store    records.Store
 	Peers    *peers.Nodes
 	Exempt   func(naming.Key) bool // reports whether a service is not expected to run
 	Majority func() bool           // reports whether this node reaches a quorum

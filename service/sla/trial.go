@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // A trial is a service without a subscriber or an objective, whose instances all registered over

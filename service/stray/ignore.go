@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/textfile"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 )
 
 // IgnoreFile is the name of the ignore file in the root of a directory tree or archive.

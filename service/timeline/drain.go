@@ -3,7 +3,7 @@ package timeline
 import (
 	"context"
 
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/rollout"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -109,7 +109,7 @@ func (s *Service) resource(x *Subject) auth.Resource {
 		return auth.Resource{Fixed: t.Kind().Resource}
 	case x.Kind == rollout.KeptDrainKind:
 		return naming.Key{Namespace: x.Namespace}.Resource()
-	case t != nil && t.Kind().Of == doctable.OfService:
+	case t != nil && t.Kind().Of == records.OfService:
 		return serviceResource(x)
 	case x.Namespace != "" && (t == nil || !t.Kind().Secret): // requires access to all configs of the namespace, because a change request names configs
 		return config.Resource(config.Key{Tenant: config.Namespace(x.Namespace)})

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
 )
 
 // origin holds the fields of a write's events that cannot be derived from its op, such as the

@@ -10,8 +10,8 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/zones"
 )
@@ -199,7 +199,7 @@ func (s *Service) revert(ctx context.Context, u *Undoing, e *Event) error {
 		}
 		return s.o.Intentions.Restore(ctx, intention.Ref{Key: x.serviceKey(), By: u.By, Permit: permit}, e.Before)
 	case t != nil:
-		_, err := t.Write(ctx, doctable.Ref{Key: x.serviceKey().Record()}, e.Before)
+		_, err := t.Write(ctx, records.Ref{Key: x.serviceKey().Record()}, e.Before)
 		return err
 	}
 	return s.kinds[x.Kind].write(ctx, x, e.Before)

@@ -14,8 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/backup"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/rollout"
 )
@@ -26,7 +26,7 @@ type Options struct {
 	Config                   *config.Service // must have a journal
 	Embedded, Rows           *persistence.DB // the embedded and the config database; identical unless the latter is external
 	WriteEmbedded, WriteRows config.Writer
-	Records                  *doctable.Registry
+	Records                  *records.Registry
 	Current                  func(context.Context) error // waits until writes from other nodes are visible
 	Rollouts                 *rollout.Service            // adds traffic percentages to previews; may be nil
 

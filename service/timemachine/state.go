@@ -13,7 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -31,7 +31,7 @@ const (
 )
 
 // recordKinds returns the record kinds that a restore covers.
-func (s *Service) recordKinds() (all []*doctable.Kind) {
+func (s *Service) recordKinds() (all []*records.Kind) {
 	for _, t := range s.o.Records.Tables() {
 		if t.Kind().Portable {
 			all = append(all, t.Kind())
@@ -39,7 +39,7 @@ func (s *Service) recordKinds() (all []*doctable.Kind) {
 	}
 	for _, name := range []string{"card", "intentions", "objective"} {
 		if s.o.Records == nil { // default kinds for callers that do not set Options.Records
-			all = append(all, &doctable.Kind{Name: name, Of: doctable.OfService, History: 20})
+			all = append(all, &records.Kind{Name: name, Of: records.OfService, History: 20})
 		}
 	}
 	return all
@@ -48,7 +48,7 @@ func (s *Service) recordKinds() (all []*doctable.Kind) {
 // record is a document with its kind.
 type record struct {
 	persistence.Document
-	kind *doctable.Kind
+	kind *records.Kind
 }
 
 // Key identifies an item within a namespace.
@@ -220,7 +220,7 @@ func (st state) addServices(ctx context.Context, db *persistence.DB, namespace s
 	return err
 }
 
-func (st state) addRecords(ctx context.Context, db *persistence.DB, namespace string, kinds []*doctable.Kind) error {
+func (st state) addRecords(ctx context.Context, db *persistence.DB, namespace string, kinds []*records.Kind) error {
 	for _, kind := range kinds {
 		all, err := db.Documents(ctx, kind.Name)
 		if err != nil {

@@ -5,22 +5,22 @@ import (
 	"strconv"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 )
 
-func isPortable(t doctable.Any) bool { return t.Kind().Portable && !t.Kind().OwnCluster }
+func isPortable(t records.Any) bool { return t.Kind().Portable && !t.Kind().OwnCluster }
 
 // portableTable returns the table of a record kind that can be replicated, or nil.
-func (s *Server) portableTable(kind string) doctable.Any {
+func (s *Server) portableTable(kind string) records.Any {
 	if t := s.Records.Find(kind); t != nil && isPortable(t) {
 		return t
 	}
 	return nil
 }
 
-func (k Key) recordKey() doctable.Key {
-	return doctable.Key{Namespace: service.NamespaceID(k.Namespace), Group: k.Group, Name: k.Name}
+func (k Key) recordKey() records.Key {
+	return records.Key{Namespace: service.NamespaceID(k.Namespace), Group: k.Group, Name: k.Name}
 }
 
 func (s *Server) ensureRecordsCurrent(ctx context.Context) error {
@@ -49,7 +49,7 @@ func (s *Server) ListRecords(ctx context.Context, knownChecksum string) (l Listi
 	return l, nil
 }
 
-func recordOf(text doctable.Text) Record {
+func recordOf(text records.Text) Record {
 	if text.Value == nil {
 		return nil
 	}
@@ -72,6 +72,6 @@ func (s *Server) putRecord(ctx context.Context, c Change, author string) error {
 	if recordOf(old).MD5() != c.Expect {
 		return &config.OvertakenError{}
 	}
-	_, err := t.Write(ctx, doctable.Ref{Key: c.Key.recordKey(), Revision: &old.Revision, Author: author}, []byte(c.Record["content"]))
+	_, err := t.Write(ctx, records.Ref{Key: c.Key.recordKey(), Revision: &old.Revision, Author: author}, []byte(c.Record["content"]))
 	return err
 }

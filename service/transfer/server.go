@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -34,7 +34,7 @@ type Server struct {
 	Naming         *naming.Service
 	Spaces         *namespace.Service // the namespace service
 	Auth           *auth.Service
-	Records        *doctable.Registry
+	Records        *records.Registry
 
 	Identity func(context.Context) (persistence.Identity, error) // identifies this server's data stores; may be nil
 }

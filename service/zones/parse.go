@@ -11,7 +11,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/textfile"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 )
 
 // unsupportedError marks a valid record that Pharos does not support. An import can skip it,

@@ -21,7 +21,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/cmd/node"
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
 // drainTimeout limits the wait for clients at shutdown. It is short, because the data is discarded.

@@ -7,13 +7,13 @@ import (
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/bulk"
 	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
-	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // Deps holds the dependencies of the handlers.

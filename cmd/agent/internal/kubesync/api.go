@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/textfile"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 )
 
 const (

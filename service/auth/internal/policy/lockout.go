@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 )
 
 // A node counts a login attempt in memory, and Run stores it afterward. The response time therefore
@@ -269,7 +269,7 @@ func (s *Store) apply(name string, f *failures, a attempts) (lockedBy *Source) {
 }
 
 // onFailuresChanged runs on every node after an account's record has changed.
-func (s *Store) onFailuresChanged(k doctable.Key, f *failures) {
+func (s *Store) onFailuresChanged(k records.Key, f *failures) {
 	s.changes.Add(1)
 	if f == nil {
 		s.mu.Lock()

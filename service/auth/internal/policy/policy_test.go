@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 )
 
 // TestLockout runs scripts on two nodes, with a limit of three failures and a lockout of ten minutes.
@@ -75,7 +75,7 @@ func runScript(t *testing.T, script string) {
 	var down, parted atomic.Bool
 	var running sync.Map // *Store → context.CancelFunc
 	open := func() *Store {
-		s, err := Open(ctx, doctable.Store{DB: db, Log: slog.New(slog.DiscardHandler), Write: func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		s, err := Open(ctx, records.Store{DB: db, Log: slog.New(slog.DiscardHandler), Write: func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 			if down.Load() {
 				return persistence.Result{}, persistence.ErrUnavailable
 			}

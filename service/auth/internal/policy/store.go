@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/audit"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
@@ -64,21 +64,21 @@ type Store struct {
 }
 
 // Open loads the policy.
-func Open(ctx context.Context, records doctable.Store) (*Store, error) {
-	s := &Store{log: records.Log, wake: make(service.Signal, 1), usageDue: make(service.Signal, 1), pending: map[string]*attempts{}, guesses: guessTable{}}
-	if records.DB == nil {
+func Open(ctx context.Context, from records.Store) (*Store, error) {
+	s := &Store{log: from.Log, wake: make(service.Signal, 1), usageDue: make(service.Signal, 1), pending: map[string]*attempts{}, guesses: guessTable{}}
+	if from.DB == nil {
 		return s, nil
 	}
-	s.rules = declare(records, "login policy", "login policies", 1, func(doctable.Key, *storedRules) { s.changes.Add(1) })
-	s.accounts = declare(records, "account", "accounts under the login policy", maxAccounts, func(doctable.Key, *account) { s.changes.Add(1) })
-	s.failures = declare(records, "lockout", "accounts with failed logins", maxAccounts, s.onFailuresChanged)
-	s.usage = declare(records, "sdk account", "accounts that SDKs use", maxAccounts, func(doctable.Key, *usage) {})
+	s.rules = declare(from, "login policy", "login policies", 1, func(records.Key, *storedRules) { s.changes.Add(1) })
+	s.accounts = declare(from, "account", "accounts under the login policy", maxAccounts, func(records.Key, *account) { s.changes.Add(1) })
+	s.failures = declare(from, "lockout", "accounts with failed logins", maxAccounts, s.onFailuresChanged)
+	s.usage = declare(from, "sdk account", "accounts that SDKs use", maxAccounts, func(records.Key, *usage) {})
 	return s, errors.Join(s.rules.Reload(ctx), s.accounts.Reload(ctx), s.failures.Reload(ctx), s.usage.Reload(ctx))
 }
 
-func declare[T any](records doctable.Store, name, plural string, total int64, changed func(doctable.Key, *T)) tables.Table[T] {
-	kind := doctable.Kind{Name: name, Plural: plural, Total: total, Resource: "console/users"}
-	return doctable.Declare(records, kind, doctable.Hooks[T]{Changed: changed})
+func declare[T any](from records.Store, name, plural string, total int64, changed func(records.Key, *T)) tables.Table[T] {
+	kind := records.Kind{Name: name, Plural: plural, Total: total, Resource: "console/users"}
+	return records.Declare(from, kind, records.Hooks[T]{Changed: changed})
 }
 
 // read returns a copy of a record, or the zero value.

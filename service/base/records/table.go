@@ -1,4 +1,4 @@
-package doctable
+package records
 
 import (
 	"cmp"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/test/support/need"
 )
 

@@ -1,4 +1,4 @@
-package doctable_test
+package records_test
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/base/records"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -20,15 +20,15 @@ func TestEachNamespaceHasItsOwnLimit(t *testing.T) {
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "pharos.db"))
 	st.Must(t, err)
 	defer func() { st.Must(t, db.Close()) }()
-	open := func(limit int) *doctable.Table[int] {
-		table, err := doctable.Open(t.Context(), doctable.Store{DB: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler)},
-			doctable.Kind{Name: "number", Plural: "numbers", Of: doctable.OfService, Limit: limit, Total: 8}, doctable.Hooks[int]{})
+	open := func(limit int) *records.Table[int] {
+		table, err := records.Open(t.Context(), records.Store{DB: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler)},
+			records.Kind{Name: "number", Plural: "numbers", Of: records.OfService, Limit: limit, Total: 8}, records.Hooks[int]{})
 		st.Must(t, err)
 		return table
 	}
-	put := func(table *doctable.Table[int], namespace string, n int) error {
-		_, err := table.Change(t.Context(), doctable.Ref{Key: doctable.Key{Namespace: namespace, Name: strconv.Itoa(n)}},
-			func(doctable.Record[int]) (*int, error) { return &n, nil })
+	put := func(table *records.Table[int], namespace string, n int) error {
+		_, err := table.Change(t.Context(), records.Ref{Key: records.Key{Namespace: namespace, Name: strconv.Itoa(n)}},
+			func(records.Record[int]) (*int, error) { return &n, nil })
 		return err
 	}
 	table := open(5)
@@ -60,15 +60,15 @@ func TestWaitForAnotherWriterHasADeadline(t *testing.T) {
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "pharos.db"))
 	st.Must(t, err)
 	defer func() { st.Must(t, db.Close()) }()
-	table, err := doctable.Open(t.Context(), doctable.Store{DB: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler)},
-		doctable.Kind{Name: "number", Plural: "numbers", Total: 8}, doctable.Hooks[int]{})
+	table, err := records.Open(t.Context(), records.Store{DB: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler)},
+		records.Kind{Name: "number", Plural: "numbers", Total: 8}, records.Hooks[int]{})
 	st.Must(t, err)
 
-	ref := doctable.Ref{Key: doctable.Key{Name: "a"}}
-	_, err = table.Change(t.Context(), ref, func(doctable.Record[int]) (*int, error) {
+	ref := records.Ref{Key: records.Key{Name: "a"}}
+	_, err = table.Change(t.Context(), ref, func(records.Record[int]) (*int, error) {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
-		_, err := table.Change(ctx, ref, func(doctable.Record[int]) (*int, error) { return new(2), nil })
+		_, err := table.Change(ctx, ref, func(records.Record[int]) (*int, error) { return new(2), nil })
 		st.Refused(t, "a write during another write", err, service.Unavailable)
 		return new(1), nil
 	})

@@ -1,10 +1,10 @@
-// Package doctable stores records, which are small replicated JSON documents such as catalog
+// Package records stores records, which are small replicated JSON documents such as catalog
 // entries, intentions and change requests.
 //
 // A feature declares a Kind, and its records then get revisions, authors, history and limits. They
 // are reloaded after a snapshot, pushed to the console as live updates, and removed with their
 // owner. Backups and the recovery copy in the external database handle all kinds in the same way.
-package doctable
+package records
 
 import (
 	"strings"
