@@ -18,7 +18,7 @@ import (
 	"syscall"
 
 	"github.com/pharos-registry/pharos/service/base/textfile"
-	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/service/naming/health"
 )
 
 // run performs the check once and returns nil if it passes. instance is the registered host:port,

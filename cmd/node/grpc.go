@@ -20,7 +20,7 @@ import (
 	"github.com/pharos-registry/pharos/service/lock"
 	"github.com/pharos-registry/pharos/service/mcp"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/push"
 	"github.com/pharos-registry/pharos/service/usage"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/pharos-registry/pharos/controller/park"
 	"github.com/pharos-registry/pharos/controller/rpc"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/health"
+	"github.com/pharos-registry/pharos/service/naming/push"
 )
 
 // registerMetrics registers the collectors for the Go runtime, the process, the services and the

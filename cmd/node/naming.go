@@ -8,12 +8,12 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/cmdb"
-	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/cmdb"
+	"github.com/pharos-registry/pharos/service/naming/health"
+	"github.com/pharos-registry/pharos/service/naming/push"
 	"github.com/pharos-registry/pharos/service/sla"
 )
 

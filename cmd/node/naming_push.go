@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc"
 	"github.com/pharos-registry/pharos/controller/udp"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/push"
 )
 
 // openPush builds the hub that notifies subscribers, and connects it to registry changes.

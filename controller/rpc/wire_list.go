@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/push"
 )
 
 // All responses and pushes of an instance list share its hosts, both as text and compressed.

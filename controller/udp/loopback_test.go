@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/controller/udp"
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/push"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
 

@@ -3,7 +3,7 @@ package udp
 import (
 	"time"
 
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/push"
 )
 
 // An SDK handles one datagram at a time, so outdated lists would fill its socket buffer and displace the

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/udp"
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/push"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 

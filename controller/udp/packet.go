@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/push"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/push"
 )
 
 // peer is one UDP subscriber. Its mutable fields are guarded by Server.mu.

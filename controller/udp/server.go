@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/base/egress"
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/push"
 )
 
 // Timeouts and limits for UDP pushes. The protocol's timing matches Nacos 1.x.

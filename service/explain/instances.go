@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/naming/health"
 )
 
 const expiryAdvice = "an ephemeral instance is removed when its connection closes, or by default after 30 seconds without a heartbeat; to keep an instance that sends no heartbeats, register it with ephemeral=false"

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/push"
 )
 
 // rpcActivity is the peer RPC that returns a node's activity.

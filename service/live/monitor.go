@@ -14,8 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/naming/push"
 	"github.com/pharos-registry/pharos/service/nodes"
-	"github.com/pharos-registry/pharos/service/push"
 	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/sla"
 )

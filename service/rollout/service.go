@@ -12,11 +12,11 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/base/records"
-	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/health"
+	"github.com/pharos-registry/pharos/service/naming/push"
 )
 
 // Limits on all plans of one service combined. Finished plans are dropped to stay within them.

@@ -1,4 +1,4 @@
-// Package probe checks the health of gRPC instances. It is separate from service/health because
+// Package probe checks the health of gRPC instances. It is separate from service/naming/health because
 // services must not import gRPC.
 package probe
 
@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/pharos-registry/pharos/service/base/egress"
-	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/service/naming/health"
 )
 
 // These limits match the HTTP health check.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/rpc/probe"
 	"github.com/pharos-registry/pharos/service/base/egress"
-	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/service/naming/health"
 	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )

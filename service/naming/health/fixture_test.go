@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/service/naming/health"
 )
 
 // fakeRegistry supplies the scheduler's Options, with a probe whose results the test controls.

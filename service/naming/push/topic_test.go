@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/push"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 

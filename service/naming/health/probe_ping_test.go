@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/service/base/egress"
-	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/service/naming/health"
 	"github.com/pharos-registry/pharos/test/support/netns"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/service/naming/health"
 )
 
 func TestPanicOfAProbeIsAFailedCheck(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/pharos-registry/pharos/service/cmdb"
+	"github.com/pharos-registry/pharos/service/naming/cmdb"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/push"
 )
 
 // BenchmarkFanOut measures pushing one change to up to 1,000 subscribers whose connections never

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/naming/push"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 
