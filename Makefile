@@ -94,7 +94,7 @@ format:
 		[ -z "$$files" ] || { printf 'these files are not formatted; run "make fix":\n%s\n' "$$files"; exit 1; }
 
 # These packages are exhaustive, or mostly test clusters, storage or other products, so they are not compiled without FULL.
-FULL_ONLY := cmd/nodetest consistency/raftlog scripts/bench service/shared \
+FULL_ONLY := cmd/nodetest consistency/raftlog scripts/bench service/config/dbsync \
 	$(addprefix test/,backup cluster dns doctor integrations kube migration openapi operate packages preflight) \
 	$(addprefix test/,reliability review rewrites rollout sdk steering storage support/mariadb)
 test: export PHAROS_TESTS := $(or $(PHAROS_TESTS),$(if $(FULL),,quick))
@@ -102,7 +102,7 @@ test: OMITTED = $(if $(filter quick,$(PHAROS_TESTS)),$(FULL_ONLY))
 # The proxy affects only the black-box suites, except the one that starts its own clusters.
 test: SEPARATE = $(if $(PROXY),test/cluster)
 # The slowest packages start first.
-test: ALL = $(if $(PROXY),./test/...,./cmd/nodetest ./cmd/node ./test/cluster ./persistence ./test/openapi ./test/... ./service/shared ./consistency/... ./...)
+test: ALL = $(if $(PROXY),./test/...,./cmd/nodetest ./cmd/node ./test/cluster ./persistence ./test/openapi ./test/... ./service/config/dbsync ./consistency/... ./...)
 test: build modules ## run the Go tests, which require only Go; FULL=1 adds clusters, database servers, backups and upgrades; PROXY=1 tests three nodes behind a proxy
 	@echo "Compiling and running the tests. Each package is reported when it finishes."
 	@$(if $(OMITTED),echo 'Only "make test FULL=1" runs $(OMITTED).')
@@ -202,7 +202,7 @@ race: modules h2spec ## run the tests of the server's packages, or of PACKAGES, 
 
 # These packages share state between requests, connections or nodes. "make race" also covers the remaining
 # services and cmd/nodetest. The slowest packages start first, and CI runs their tests only with the race detector.
-SLOW_SHARED_STATE := cmd/node persistence service/shared consistency/raftlog service/naming service/config
+SLOW_SHARED_STATE := cmd/node persistence service/config/dbsync consistency/raftlog service/naming service/config
 SHARED_STATE := $(SLOW_SHARED_STATE) cmd/node/... persistence/... consistency/... controller/... middleware/... \
 	$(addprefix service/,auth/... doctable drain fuzzy health listeners live lock peers push resolve)
 .PHONY: race-shared

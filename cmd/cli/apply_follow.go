@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
-	"github.com/pharos-registry/pharos/service/stray"
+	"github.com/pharos-registry/pharos/service/config/stray"
 )
 
 // followInterval is the time between two reads of a followed directory.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
-	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/config/mask"
 )
 
 const (

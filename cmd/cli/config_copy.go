@@ -12,7 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/keypaths"
+	"github.com/pharos-registry/pharos/service/config/keypaths"
 )
 
 func copyCommand() *Command {

@@ -2,7 +2,7 @@ package cli
 
 import (
 	"github.com/pharos-registry/pharos/cmd/client"
-	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/config/mask"
 )
 
 // checkPlainSecrets fails if the mirror would replace the secrets on the branch with masks, and no flag asks

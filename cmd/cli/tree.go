@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
-	"github.com/pharos-registry/pharos/service/stray"
+	"github.com/pharos-registry/pharos/service/config/stray"
 )
 
 // fileTree maps paths to file content. A config's path is GROUP/NAME.

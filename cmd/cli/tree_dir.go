@@ -12,7 +12,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/pharos-registry/pharos/service/stray"
+	"github.com/pharos-registry/pharos/service/config/stray"
 )
 
 // maxTreeDepth limits directory traversal, which symbolic links could make endless.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/base/textfile"
-	"github.com/pharos-registry/pharos/service/stray"
+	"github.com/pharos-registry/pharos/service/config/stray"
 )
 
 // gitEntry is a file, symbolic link or submodule in a commit. A submodule's name ends with a slash.

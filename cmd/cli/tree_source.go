@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/pharos-registry/pharos/service/base/textfile"
-	"github.com/pharos-registry/pharos/service/stray"
+	"github.com/pharos-registry/pharos/service/config/stray"
 )
 
 // treeSource holds the files and errors found in a directory or commit. Directory paths end with a

@@ -11,7 +11,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -73,7 +73,7 @@ func (f *escalationFuzzer) attempt(step int) string {
 // review has a random caller try to approve the change request for a config, and checks that the
 // author and any successful approver were authorized.
 func (f *escalationFuzzer) review(author, name string) {
-	for _, d := range f.governance.changeRequests.List(review.Actor{}, "", false) {
+	for _, d := range f.governance.changeRequests.List(changerequest.Actor{}, "", false) {
 		if d.Targets[0].DataID != name {
 			continue
 		}

@@ -23,11 +23,11 @@ import (
 	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/notify"
-	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/rollout"
 	"github.com/pharos-registry/pharos/service/sla"
 )
@@ -65,7 +65,7 @@ type alarmHistory struct {
 type workflowChecks struct {
 	rollouts       *rollout.Service
 	configGuards   *rollout.Configs
-	changeRequests *review.Service
+	changeRequests *changerequest.Service
 	journal        *config.Applier
 }
 
@@ -130,7 +130,7 @@ func (p *alarmPart) consoleURL() string {
 
 // summarizeTargets returns the names of the first few configs in a change request, or its ID if it
 // has none.
-func summarizeTargets(d *review.Draft) string {
+func summarizeTargets(d *changerequest.Draft) string {
 	const maxNames = 3
 	var names []string
 	for _, t := range d.Targets[:min(maxNames, len(d.Targets))] {

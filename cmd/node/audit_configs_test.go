@@ -9,7 +9,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -59,7 +59,7 @@ func TestAuditSearchFindsIndirectConfigWrites(t *testing.T) {
 		expectOne("many-101", "ann", "apply")
 		st.Equal(t, "records of a large set", len(f.jobRecords("many-")), 2)
 
-		var d review.Draft
+		var d changerequest.Draft
 		f.mustSucceed("bob", f.submit(&preparedChange{request: configStep("approved.txt", "publish new")}), &d)
 		synctest.Wait()
 		st.Equal(t, "the approver", expectOne("approved.txt", "ann", "draft")["approver"], "bob")

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -93,7 +93,7 @@ func TestChangeRequestWaitsForInterruptedIntentionSave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newShopNode(t)
 		p := f.prepare("intentions")
-		var d review.Draft
+		var d changerequest.Draft
 		f.mustSucceed("ann", request{line: strings.Replace(p.line, "dubbo=a,b", "dubbo=c", 1)}.proposed(), &d)
 		resume := f.failWrites(p.Keys[1])
 		f.wantError("ann", p.request, "the server will complete them")
@@ -104,7 +104,7 @@ func TestChangeRequestWaitsForInterruptedIntentionSave(t *testing.T) {
 		time.Sleep(time.Minute)
 		st.Equal(t, "rules of the save", p.changed(f), [2]bool{true, true})
 		f.mustSucceed("ann", request{line: "GET /v3/admin/cs/draft?draftId=" + d.ID}, &d)
-		st.Equal(t, "state of the draft", d.State, review.Outdated)
+		st.Equal(t, "state of the draft", d.State, changerequest.Outdated)
 		f.stop()
 	})
 }
@@ -131,7 +131,7 @@ func TestInterruptedChangeRequestReportsMissingKey(t *testing.T) {
 				t.Errorf("%s does not name the key: %s", line, body)
 			}
 		}
-		var later review.Draft
+		var later changerequest.Draft
 		f.mustSucceed("ann", formRequest("POST /v3/console/ext/config/apply", "namespaceId", "shop", "content", `[{"groupName":"G","dataId":"c","expect":"any","content":"new"}]`).proposed(), &later)
 		f.wantError("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + later.ID}, reason)
 		f.wantError("ann", request{line: "PUT /v3/admin/governance/intention?namespaceId=shop&serviceName=pay&allow=app:web"}, reason)

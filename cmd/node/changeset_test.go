@@ -20,8 +20,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/rules"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/need"
@@ -121,7 +121,7 @@ func (p *preparedChange) changed(f *shopNode) [2]bool {
 func (s *shopNode) submit(p *preparedChange) request {
 	s.t.Helper()
 	s.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
-	var d review.Draft
+	var d changerequest.Draft
 	s.mustSucceed("ann", p.proposed(), &d)
 	s.run(s.governance.changeRequests.Run)
 	return request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}
@@ -268,8 +268,8 @@ func TestChangeSetCompletesAfterCrash(t *testing.T) {
 			wait.Equal(t, "sets in the journal", 0, f.pendingChangeSets)
 			st.Equal(t, "changed", p.changed(f), [2]bool{true, true})
 			st.Equal(t, "intentions", f.hasIntentions(), changeMethod == "intentions")
-			for _, d := range f.governance.changeRequests.List(review.Actor{}, "shop", true) {
-				st.Equal(t, "the draft", d.State, review.Applied)
+			for _, d := range f.governance.changeRequests.List(changerequest.Actor{}, "shop", true) {
+				st.Equal(t, "the draft", d.State, changerequest.Applied)
 			}
 		}
 	})

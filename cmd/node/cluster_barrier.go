@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/controller"
-	"github.com/pharos-registry/pharos/service/shared"
+	"github.com/pharos-registry/pharos/service/config/dbsync"
 )
 
 const (
@@ -30,7 +30,7 @@ type peerWrites struct {
 	barrier  *writebarrier.Barrier
 	log      *writebarrier.Source // the Raft log
 	external *writebarrier.Source // the external database
-	follower *shared.Follower
+	follower *dbsync.Follower
 }
 
 // open creates the barrier of a cluster member, with the Raft log as its first source.
@@ -95,7 +95,7 @@ func keepUp(ctx context.Context, p *clusterPart) {
 
 // addExternal makes the barrier wait until the peers have read this node's writes from the external
 // database.
-func (w *peerWrites) addExternal(f *shared.Follower) {
+func (w *peerWrites) addExternal(f *dbsync.Follower) {
 	if w.barrier != nil {
 		w.follower = f
 		w.external = w.barrier.Add(writebarrier.Replication{

@@ -9,9 +9,9 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/config/dbsync"
 	"github.com/pharos-registry/pharos/service/namespace"
-	"github.com/pharos-registry/pharos/service/review"
-	"github.com/pharos-registry/pharos/service/shared"
 )
 
 // configPart holds config management, including change sets and approval policies.
@@ -21,11 +21,11 @@ type configPart struct {
 	cluster *clusterPart
 
 	service      *config.Service
-	journal      *config.Applier // the change set journal
-	approvalGate *review.Gate    // enforces approval policies
-	longPolls    *park.Lot       // holds waiting long polls
+	journal      *config.Applier     // the change set journal
+	approvalGate *changerequest.Gate // enforces approval policies
+	longPolls    *park.Lot           // holds waiting long polls
 
-	follower *shared.Follower // nil without an external database
+	follower *dbsync.Follower // nil without an external database
 }
 
 type configDeps struct {
@@ -36,7 +36,7 @@ type configDeps struct {
 
 func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, deps *configDeps) (p *configPart, err error) {
 	p = &configPart{env: e, store: store, cluster: c}
-	if p.approvalGate, err = review.NewGate(ctx, p.store.recordStore(), p.store.mainDB != p.store.embeddedDB); err != nil {
+	if p.approvalGate, err = changerequest.NewGate(ctx, p.store.recordStore(), p.store.mainDB != p.store.embeddedDB); err != nil {
 		return nil, err
 	}
 	if err = p.loadConfigs(ctx, deps); err != nil {

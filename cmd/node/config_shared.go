@@ -9,8 +9,8 @@ import (
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/dbsync"
 	"github.com/pharos-registry/pharos/service/doctor"
-	"github.com/pharos-registry/pharos/service/shared"
 )
 
 // watchSharedDatabase registers the loop that picks up changes made to an external database by
@@ -19,7 +19,7 @@ func (p *configPart) watchSharedDatabase(users *auth.Service) {
 	if !p.store.mainDB.Shared() {
 		return
 	}
-	o := shared.Options{
+	o := dbsync.Options{
 		DB: p.store.mainDB, Config: p.service, Auth: users, Log: p.env.log, Peer: p.cluster.peer, Peers: p.cluster.peerAddresses,
 		Backlog: p.cluster.backlog,
 	}
@@ -32,14 +32,14 @@ func (p *configPart) watchSharedDatabase(users *auth.Service) {
 			return all
 		}
 	}
-	p.follower = shared.New(o)
+	p.follower = dbsync.New(o)
 	p.cluster.writes.addExternal(p.follower)
 	p.env.loops = append(p.env.loops, p.follower.Run)
 	p.env.warmUpHooks = append(p.env.warmUpHooks, p.follower.Join)
 }
 
-func (n *Node) missingDataResolver() *shared.Resolver {
-	return &shared.Resolver{Follower: n.config.follower, Listeners: n.governance.listeners, Writable: func() error { return n.cluster.check(noConfigWrites) }}
+func (n *Node) missingDataResolver() *dbsync.Resolver {
+	return &dbsync.Resolver{Follower: n.config.follower, Listeners: n.governance.listeners, Writable: func() error { return n.cluster.check(noConfigWrites) }}
 }
 
 // checkLostData reports the configs and changes that the external database no longer has.

@@ -14,8 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/live"
-	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/timeline"
 	"github.com/pharos-registry/pharos/service/transfer"
@@ -220,7 +220,7 @@ func TestNamesDeletedByAnEarlierRelease(t *testing.T) {
 
 func (s *shopNode) proposeChange(author string) request {
 	s.t.Helper()
-	var d review.Draft
+	var d changerequest.Draft
 	s.mustSucceed(author, request{line: "POST /v3/admin/cs/config/propose?content=by-" + author + "&" + secretKey}, &d)
 	return formRequest("POST /v3/admin/cs/draft/approve", "draftId", d.ID)
 }

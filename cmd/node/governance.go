@@ -5,18 +5,18 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/apply"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/apply"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/intention"
-	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/mcp"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/health"
 	"github.com/pharos-registry/pharos/service/naming/push"
-	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/rollout"
 	"github.com/pharos-registry/pharos/service/rules"
 	"github.com/pharos-registry/pharos/service/sla"
@@ -41,7 +41,7 @@ type governancePart struct {
 
 	usage          *usage.Service
 	listeners      *listeners.Service
-	changeRequests *review.Service
+	changeRequests *changerequest.Service
 	files          *apply.Service
 	catalog        *card.Service
 	rollouts       *rollout.Service
@@ -59,7 +59,7 @@ type governanceDeps struct {
 	timings       *sla.Timings
 	namingBarrier func(context.Context) error // nil on a standalone server
 	config        *config.Service
-	approvalGate  *review.Gate
+	approvalGate  *changerequest.Gate
 	auth          *auth.Service
 	queries       *usage.Queries
 	guardSources
@@ -122,7 +122,7 @@ func (p *governancePart) openMCP(tombstones *namespace.Tombstones) {
 }
 
 func (p *governancePart) openChangeRequests(ctx context.Context) (err error) {
-	p.changeRequests, err = review.New(ctx, review.Options{
+	p.changeRequests, err = changerequest.New(ctx, changerequest.Options{
 		Retention: p.env.retention,
 		Store:     p.store.recordStore(), Gate: p.deps.approvalGate, Configs: p.deps.config, Listeners: p.listeners, InstanceEffects: p.deps.naming.CompleteEffects,
 		Keys: p.store.keys, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, ContentWarnings: p.rules.Warnings,

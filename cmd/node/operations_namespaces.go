@@ -8,9 +8,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/service/timeline"
 )
@@ -47,7 +47,7 @@ type deletedNameDeps struct {
 	tombstones   *namespace.Tombstones
 	history      *timeline.Service
 	auth         *auth.Service
-	approvalGate *review.Gate
+	approvalGate *changerequest.Gate
 }
 
 // guardDeletedNames prevents a new namespace or user from inheriting the history or approvals of a

@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -78,7 +78,7 @@ func TestReturnToEarlierContentNamesTheKeysThatJavaClientsKeep(t *testing.T) {
 	st.Equal(t, "restore", leftover(f.preview("ann", restore)), want)
 	st.Equal(t, "undo", leftover(f.preview("ann", undoRequest(events[0]))), want)
 
-	var view review.View
+	var view changerequest.View
 	f.mustSucceed("ann", undoRequest(events[0]).proposed(), &view)
 	f.mustSucceed("bob", request{line: "GET /v3/admin/cs/draft?draftId=" + view.ID}, &view)
 	st.Equal(t, "proposed undo", leftover(view.Preview), want)

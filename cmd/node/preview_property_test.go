@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/timeline"
 	"github.com/pharos-registry/pharos/test/support/need"
@@ -271,7 +271,7 @@ func (s *changeSchedule) run(kind string, r request) bool {
 
 // approve makes a change through a change request, whose preview must equal the author's.
 func (s *changeSchedule) approve(r request, authors *service.Preview) {
-	var d review.View
+	var d changerequest.View
 	s.mustSucceed("ann", r.proposed(), &d)
 	s.mustSucceed("bob", request{line: "GET /v3/admin/cs/draft?draftId=" + d.ID}, &d)
 	describe := func(p *service.Preview) string {

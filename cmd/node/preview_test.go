@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -112,7 +112,7 @@ func TestApproverSeesRolloutAgainstStableVersion(t *testing.T) {
 	if !f.preview("ann", start).RequiresApproval {
 		t.Error("the preview of a new rollout does not require approval")
 	}
-	var d review.View
+	var d changerequest.View
 	f.mustSucceed("ann", start.proposed(), &d)
 	check := func(when string) {
 		t.Helper()

@@ -12,14 +12,14 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/timeline"
 	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/schedule"
 )
 
-func draftRequest(action string, d review.Draft) request {
+func draftRequest(action string, d changerequest.Draft) request {
 	return request{line: "POST /v3/admin/cs/draft/" + action + "?draftId=" + d.ID}
 }
 
@@ -31,20 +31,20 @@ func TestProposedRolloutDependsOnCurrentVersion(t *testing.T) {
 		"other-line": {"a=1;b=2", "a=2;b=2"},
 		"same-line":  {"a=3;b=1", ""},
 	} {
-		var proposed, next review.Draft
+		var proposed, next changerequest.Draft
 		f.mustSucceed("ann", configStep(name, "publish a=1;b=1"), nil)
 		f.mustSucceed("ann", configStep(name, "start share:10 a=2;b=1").proposed(), &proposed)
 		f.mustSucceed("ann", configStep(name, "publish "+c.hotfix), nil)
-		var view review.View
+		var view changerequest.View
 		get := request{line: "GET /v3/admin/cs/draft?draftId=" + proposed.ID}
 		f.mustSucceed("bob", get, &view)
 		st.Equal(t, name+": stale", view.Stale, []string{"G/" + name})
 		f.sendAs("bob", draftRequest("approve", proposed))
 		f.mustSucceed("bob", get, &view)
-		st.Equal(t, name+": state and config", []any{view.State, configState(f, name)}, []any{review.Outdated, c.hotfix})
+		st.Equal(t, name+": state and config", []any{view.State, configState(f, name)}, []any{changerequest.Outdated, c.hotfix})
 
 		if c.merged == "" {
-			var rebased review.Rebased
+			var rebased changerequest.Rebased
 			f.mustSucceed("ann", request{line: "GET /v3/admin/cs/draft/rebase?draftId=" + proposed.ID}, &rebased)
 			st.Equal(t, name+": the content to edit", strings.ReplaceAll(*rebased.Changes[0].Current, "\n", ";"), c.hotfix)
 			f.wantError("ann", draftRequest("resubmit", proposed), "resubmit_conflict")
@@ -60,7 +60,7 @@ func TestResubmittedRolloutStaysAutomatic(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)
 	f.run(f.governance.changeRequests.Run)
-	var proposed, next review.Draft
+	var proposed, next changerequest.Draft
 	f.mustSucceed("ann", configStep("app", "publish a=1;b=1"), nil)
 	start := configStep("app", "start share:10 a=2;b=1")
 	start.line += "&guard=back&seconds=600"
@@ -101,8 +101,8 @@ func TestProposedPromotionOfEqualContentIsNoRollback(t *testing.T) {
 		f.mustSucceed("ann", configStep("app", step), nil)
 	}
 	for step, want := range map[string]string{"promote": "rollout-promote", "abort": "rollout-abort"} {
-		var proposed review.Draft
-		var view review.View
+		var proposed changerequest.Draft
+		var view changerequest.View
 		f.mustSucceed("ann", configStep("app", step).proposed(), &proposed)
 		f.mustSucceed("bob", request{line: "GET /v3/admin/cs/draft?draftId=" + proposed.ID}, &view)
 		author := f.preview("ann", configStep("app", step))
@@ -117,7 +117,7 @@ type hotfixSchedule struct {
 
 	rand     *rand.Rand
 	hotfixes []string
-	pending  []review.Draft
+	pending  []changerequest.Draft
 	steps    []string
 }
 
@@ -198,7 +198,7 @@ func (s *hotfixSchedule) submit(name string, r request) {
 
 func (s *hotfixSchedule) propose(name string, r request) {
 	if body := s.send(name, "ann", r); body != "" {
-		var d review.Draft
+		var d changerequest.Draft
 		st.Must(s.t, json.Unmarshal([]byte(body), &struct{ Data any }{&d}))
 		s.pending = append(s.pending, d)
 	}

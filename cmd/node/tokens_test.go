@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/review"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -145,7 +145,7 @@ func TestTokenCannotActAsSecondApprover(t *testing.T) {
 	f.createToken("ann", "ci", "shop:*:*=rw")
 	f.createToken("ann", "other", "shop:*:*=rw")
 	f.createToken("bob", "root")
-	var d review.Draft
+	var d changerequest.Draft
 	f.mustSucceed("ci", formRequest("POST /v3/admin/cs/config/propose", "namespaceId", "shop", "groupName", "G", "dataId", "a", "content", "1"), &d)
 	st.Equal(t, "the author", d.Author, "ann (token ci)")
 	for caller, want := range map[string]string{"ann": "your own change request", "other": "your own change request", "root": "a named token cannot approve"} {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/timeline"
 )
@@ -150,7 +150,7 @@ func TestResubmitMergesOntoCurrentContent(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)
 	const base = " /v3/admin/cs/draft"
-	var old, next review.Draft
+	var old, next changerequest.Draft
 	f.mustSucceed("ann", configStep("app", "publish a=1;b=1"), nil)
 	f.mustSucceed("ann", configStep("app", "publish a=2;b=1").proposed(), &old)
 	resubmit := func(pairs ...string) request { return formRequest("POST"+base+"/resubmit?draftId="+old.ID, pairs...) }
@@ -158,10 +158,10 @@ func TestResubmitMergesOntoCurrentContent(t *testing.T) {
 	f.mustSucceed("bob", request{line: "POST" + base + "/reject?draftId=" + old.ID}, nil)
 	f.mustSucceed("ann", configStep("app", "publish a=1;b=2"), nil)
 
-	var view review.View
+	var view changerequest.View
 	f.mustSucceed("ann", request{line: "GET" + base + "?draftId=" + old.ID}, &view)
 	st.Equal(t, "canResubmit", view.CanResubmit, true)
-	var rebased review.Rebased
+	var rebased changerequest.Rebased
 	f.mustSucceed("ann", request{line: "GET" + base + "/rebase?draftId=" + old.ID}, &rebased)
 	st.Equal(t, "merged", *rebased.Changes[0].Merged, "a=2\nb=2")
 	f.mustSucceed("bob", resubmit(), &next)

@@ -3,7 +3,7 @@ package settings
 import (
 	"time"
 
-	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/config/mask"
 )
 
 // Values of Server.Function.

@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/notify"
-	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/team"
 )
 
@@ -32,7 +32,7 @@ func (h *teamHandlers) list(q *middleware.Request) (any, error) { return h.List(
 
 func (h *teamHandlers) participants(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	policy := &review.Policy{Namespace: f.Required("namespaceId"), Approvers: form.SplitList(f.Text("approvers"))}
+	policy := &changerequest.Policy{Namespace: f.Required("namespaceId"), Approvers: form.SplitList(f.Text("approvers"))}
 	var levels map[string]string
 	if text := f.Text("levels"); text != "" && json.Unmarshal([]byte(text), &levels) != nil {
 		f.Fail(service.BadParam, "levels must be a JSON object that maps team names to r, rp, rw or an empty string")

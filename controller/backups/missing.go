@@ -7,7 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/shared"
+	"github.com/pharos-registry/pharos/service/config/dbsync"
 )
 
 func (h *handlers) getMissing(q *middleware.Request) (any, error) {
@@ -34,7 +34,7 @@ func (h *handlers) takeOverCopy(q *middleware.Request) (any, error) {
 	}{kept, holdEnded}, err
 }
 
-func resolve(q *middleware.Request, decide func(context.Context, string, config.Author) (shared.Resolved, error)) (any, error) {
+func resolve(q *middleware.Request, decide func(context.Context, string, config.Author) (dbsync.Resolved, error)) (any, error) {
 	f := form.Of(q)
 	expect := f.Required("expect")
 	if f.Err != nil {

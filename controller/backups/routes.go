@@ -18,9 +18,9 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/config/dbsync"
+	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
-	"github.com/pharos-registry/pharos/service/shared"
 	"github.com/pharos-registry/pharos/service/timemachine"
 )
 
@@ -28,7 +28,7 @@ import (
 type Deps struct {
 	Backups     *backup.Service
 	TimeMachine *timemachine.Service
-	Missing     *shared.Resolver
+	Missing     *dbsync.Resolver
 	Copy        CopyHolder
 	Namespaces  *namespace.Service
 	Masker      *mask.Masker

@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/mask"
-	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/config/mask"
 )
 
 // importPlan is the result of an import dry run.
@@ -94,7 +94,7 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 
 // addPreview runs the import as a dry run, and adds its effects and warnings to the plan.
 func (a *consoleWriteAPI) addPreview(q *middleware.Request, file config.Source, plan *importPlan) {
-	actor := review.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, a.Masker), Address: q.Address()}
+	actor := changerequest.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, a.Masker), Address: q.Address()}
 	p, err := a.Previews.PreviewImport(q.Context(), actor, form.Tenant(q), file, mask.Reject)
 	if err != nil {
 		plan.PreviewError = err.Error()

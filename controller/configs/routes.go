@@ -20,13 +20,13 @@ import (
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/controller/park"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/apply"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/listeners"
-	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/config/apply"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/config/listeners"
+	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
-	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/rollout"
 	"github.com/pharos-registry/pharos/service/usage"
 )
@@ -37,9 +37,9 @@ type Deps struct {
 	Listeners  *listeners.Service
 	Namespaces *namespace.Service
 	Peers      *peers.Nodes
-	Previews   *review.Service // adds the dry run to an import preview; may be nil
-	Masker     *mask.Masker    // masks secrets in the console
-	Lot        *park.Lot       // holds the connections of waiting long polls
+	Previews   *changerequest.Service // adds the dry run to an import preview; may be nil
+	Masker     *mask.Masker           // masks secrets in the console
+	Lot        *park.Lot              // holds the connections of waiting long polls
 	Log        *slog.Logger
 	Queries    *usage.Queries // records config reads for dependency tracking
 

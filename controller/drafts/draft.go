@@ -10,16 +10,16 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 )
 
-func (h *handlers) actor(q *middleware.Request) review.Actor {
-	return review.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, h.Masker), Address: q.Address()}
+func (h *handlers) actor(q *middleware.Request) changerequest.Actor {
+	return changerequest.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, h.Masker), Address: q.Address()}
 }
 
 // auditChangeRequest adds a summary of d to the audit record, because the audit log outlives the
 // change request. It does nothing if d is nil.
-func auditChangeRequest(q *middleware.Request, d *review.Draft) {
+func auditChangeRequest(q *middleware.Request, d *changerequest.Draft) {
 	const maxListed = 20
 	if d != nil {
 		q.Params.Set("namespaceId", d.Namespace)
@@ -67,7 +67,7 @@ func (h *handlers) get(q *middleware.Request) (any, error) {
 	return h.Drafts.Get(q.Context(), h.actor(q), id)
 }
 
-func (h *handlers) decide(to review.State) middleware.Handler {
+func (h *handlers) decide(to changerequest.State) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
 		id := f.FullText("draftId")
@@ -82,7 +82,7 @@ func (h *handlers) decide(to review.State) middleware.Handler {
 
 func (h *handlers) listPolicies(q *middleware.Request) (any, error) {
 	who := q.Viewer()
-	return slices.DeleteFunc(h.Gate.Policies(), func(p *review.Policy) bool { return !who.Knows(config.Namespace(p.Namespace)) }), nil
+	return slices.DeleteFunc(h.Gate.Policies(), func(p *changerequest.Policy) bool { return !who.Knows(config.Namespace(p.Namespace)) }), nil
 }
 
 func (h *handlers) setPolicy(q *middleware.Request) (any, error) {
@@ -94,7 +94,7 @@ func (h *handlers) setPolicy(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	err = h.Gate.Require(q.Context(), h.actor(q), review.Policy{
+	err = h.Gate.Require(q.Context(), h.actor(q), changerequest.Policy{
 		Namespace: service.NamespaceID(space.ID), Approvers: optionalList(f.TextOrNil("approvers")), Exempt: optionalList(f.TextOrNil("exempt")),
 	})
 	if err == nil {

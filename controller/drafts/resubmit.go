@@ -6,7 +6,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 )
 
 // maxResubmitBody limits the body of a resubmit request, in bytes. It leaves room for the form
@@ -24,7 +24,7 @@ func (h *handlers) rebase(q *middleware.Request) (any, error) {
 
 func (h *handlers) resubmit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	r := review.Resubmission{ID: f.FullText("draftId"), Note: form.Signed(q).Note}
+	r := changerequest.Resubmission{ID: f.FullText("draftId"), Note: form.Signed(q).Note}
 	if contents := f.Text("contents"); contents != "" && json.Unmarshal([]byte(contents), &r.Contents) != nil {
 		f.Fail(service.BadParam, "contents must be a JSON object that maps GROUP/NAME to the edited content")
 	}

@@ -6,16 +6,16 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/doctor"
-	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
-	"github.com/pharos-registry/pharos/service/review"
 )
 
 // Deps holds the dependencies of the handlers.
 type Deps struct {
-	Drafts     *review.Service // manages change requests
-	Gate       *review.Gate    // holds the approval policies
+	Drafts     *changerequest.Service // manages change requests
+	Gate       *changerequest.Gate    // holds the approval policies
 	Namespaces *namespace.Service
 	Masker     *mask.Masker
 	Doctor     *doctor.Service // warns of references that match nothing; may be nil
@@ -38,9 +38,9 @@ func Routes(d Deps, routeTables [][]middleware.Route) []middleware.Route {
 	rows := dialect.V3Rows(middleware.Config, []middleware.Route{
 		{Method: get, Path: base, Access: read, Do: a.get},
 		{Method: get, Path: base + "/list", Access: read, Do: a.list},
-		{Method: post, Path: base + "/approve", Access: write, Do: a.decide(review.Approved)},
-		{Method: post, Path: base + "/reject", Access: write, Do: a.decide(review.Rejected)},
-		{Method: post, Path: base + "/withdraw", Access: write, Do: a.decide(review.Withdrawn)},
+		{Method: post, Path: base + "/approve", Access: write, Do: a.decide(changerequest.Approved)},
+		{Method: post, Path: base + "/reject", Access: write, Do: a.decide(changerequest.Rejected)},
+		{Method: post, Path: base + "/withdraw", Access: write, Do: a.decide(changerequest.Withdrawn)},
 		{Method: get, Path: base + "/rebase", Access: read, Do: a.rebase},
 		{Method: post, Path: base + "/resubmit", Access: write, MaxBody: maxResubmitBody, Do: a.resubmit},
 		{Method: get, Path: base + "/policy/list", Access: read, Do: a.listPolicies},

@@ -12,8 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/keypaths"
-	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/config/keypaths"
+	"github.com/pharos-registry/pharos/service/config/mask"
 )
 
 // Comparison limits: configs per namespace, bytes parsed per response, and keys listed per config

@@ -11,8 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/listeners"
-	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/config/listeners"
+	"github.com/pharos-registry/pharos/service/config/mask"
 )
 
 // Values of ConfigFilter.State.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/keypaths"
+	"github.com/pharos-registry/pharos/service/config/keypaths"
 )
 
 // Size limits of a ChangeSet.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/keypaths"
+	"github.com/pharos-registry/pharos/service/config/keypaths"
 )
 
 // Base describes the main version on which a canary version is based. It is derived from the config

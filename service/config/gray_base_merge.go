@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pharos-registry/pharos/service/keypaths"
+	"github.com/pharos-registry/pharos/service/config/keypaths"
 )
 
 // RolloutIncludes reports whether the content canary contains every change that the main version

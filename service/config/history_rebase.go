@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/persistence/textutil"
-	"github.com/pharos-registry/pharos/service/internal/merge"
-	"github.com/pharos-registry/pharos/service/keypaths"
+	"github.com/pharos-registry/pharos/service/config/keypaths"
+	"github.com/pharos-registry/pharos/service/config/merge"
 )
 
 // rebasedContent returns the content to publish when an undo restores a canary version. undone is the history

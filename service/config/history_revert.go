@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/internal/merge"
+	"github.com/pharos-registry/pharos/service/config/merge"
 )
 
 // Made is a change record: a past change to one version of a config. Before and After are MD5s or

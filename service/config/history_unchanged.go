@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/persistence/textutil"
-	"github.com/pharos-registry/pharos/service/internal/merge"
-	"github.com/pharos-registry/pharos/service/keypaths"
+	"github.com/pharos-registry/pharos/service/config/keypaths"
+	"github.com/pharos-registry/pharos/service/config/merge"
 )
 
 // ChangedNothing reports whether the history row nid is an update that left the content and all

@@ -13,7 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/stray"
+	"github.com/pharos-registry/pharos/service/config/stray"
 )
 
 // Size limits of an imported archive, in bytes. They are checked against the ZIP directory, so an

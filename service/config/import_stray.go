@@ -3,7 +3,7 @@ package config
 import (
 	"slices"
 
-	"github.com/pharos-registry/pharos/service/stray"
+	"github.com/pharos-registry/pharos/service/config/stray"
 )
 
 // isStray reports whether name looks like a stray file, such as a backup, that imports skip by

@@ -16,11 +16,11 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/config/dbsync"
 	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/review"
-	"github.com/pharos-registry/pharos/service/shared"
 )
 
 // Peer RPC names.
@@ -53,11 +53,11 @@ type Options struct {
 	Cards  *card.Service   // optional
 	Alarms *alarm.Service  // optional
 
-	Namespaces *namespace.Service // optional
-	Approvals  *review.Gate       // optional
-	Fleet      *fleet.Service     // optional
+	Namespaces *namespace.Service  // optional
+	Approvals  *changerequest.Gate // optional
+	Fleet      *fleet.Service      // optional
 
-	Follower    *shared.Follower // nil without an external database
+	Follower    *dbsync.Follower // nil without an external database
 	Unsupported *Unsupported     // optional
 
 	// The following fields are nil on a standalone server.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/shared"
+	"github.com/pharos-registry/pharos/service/config/dbsync"
 )
 
 // unclaimedRows returns the IDs of the history rows that this node did not write.
@@ -26,7 +26,7 @@ func (s *Service) checkOtherWriter(found *Findings, reports []nodeReport, viewer
 	if s.o.Follower == nil || len(reports) <= len(reports[0].Links) {
 		return
 	}
-	writes := slices.DeleteFunc(s.o.Follower.Unclaimed(), func(w shared.Write) bool {
+	writes := slices.DeleteFunc(s.o.Follower.Unclaimed(), func(w dbsync.Write) bool {
 		return !viewer.Sees(config.Resource(w.Key)) ||
 			slices.ContainsFunc(reports, func(r nodeReport) bool { return !slices.Contains(r.Unclaimed, w.NID) })
 	})

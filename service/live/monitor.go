@@ -9,14 +9,14 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/config/listeners"
+	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/fleet"
-	"github.com/pharos-registry/pharos/service/listeners"
-	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/push"
 	"github.com/pharos-registry/pharos/service/nodes"
-	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
@@ -28,11 +28,11 @@ type Options struct {
 	Naming     *naming.Service // nil if the naming module is disabled
 	Auth       *auth.Service
 	Namespaces *namespace.Service
-	Alarms     *alarm.Service     // optional
-	SLA        *sla.Service       // if nil, the state of every service is unknown
-	Drafts     *review.Service    // optional
-	Listeners  *listeners.Service // if nil, clients are not searched
-	Fleet      *fleet.Service     // if nil, client problems are not reported
+	Alarms     *alarm.Service         // optional
+	SLA        *sla.Service           // if nil, the state of every service is unknown
+	Drafts     *changerequest.Service // optional
+	Listeners  *listeners.Service     // if nil, clients are not searched
+	Fleet      *fleet.Service         // if nil, client problems are not reported
 	Pushes     *push.Stats
 	Hub        *push.Hub // if nil, push problems are not reported
 	Masker     *mask.Masker

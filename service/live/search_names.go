@@ -8,7 +8,7 @@ import (
 	"unicode"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/listeners"
+	"github.com/pharos-registry/pharos/service/config/listeners"
 )
 
 // Name search limits.

@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/internal/leftover"
+	"github.com/pharos-registry/pharos/service/config/leftover"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
 

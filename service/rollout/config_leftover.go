@@ -6,9 +6,9 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/internal/leftover"
-	"github.com/pharos-registry/pharos/service/internal/merge"
-	"github.com/pharos-registry/pharos/service/listeners"
+	"github.com/pharos-registry/pharos/service/config/leftover"
+	"github.com/pharos-registry/pharos/service/config/listeners"
+	"github.com/pharos-registry/pharos/service/config/merge"
 )
 
 // addedKeys holds the keys that a rollout adds to the main version. The leader finds them in advance,

@@ -11,9 +11,9 @@ import (
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/internal/leftover"
+	"github.com/pharos-registry/pharos/service/config/leftover"
+	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
-	"github.com/pharos-registry/pharos/service/listeners"
 )
 
 const (

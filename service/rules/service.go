@@ -14,8 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/textfile"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/keypaths"
-	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/config/keypaths"
+	"github.com/pharos-registry/pharos/service/config/mask"
 )
 
 // Service provides typed access to the configs that hold rules. It is safe for concurrent use.

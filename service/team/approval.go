@@ -6,7 +6,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 )
 
 // People lists users and groups.
@@ -24,7 +24,7 @@ type Participants struct {
 
 // Participants evaluates an approval policy, which need not be saved. levels holds unsaved values of
 // Rights.Config in the policy's namespace, by team. As in List, an owner sees only some names.
-func (s *Service) Participants(ctx context.Context, viewer auth.Viewer, p *review.Policy, levels map[string]string) (*Participants, error) {
+func (s *Service) Participants(ctx context.Context, viewer auth.Viewer, p *changerequest.Policy, levels map[string]string) (*Participants, error) {
 	s.Auth.Fresh(ctx, 0)
 	if err := viewer.MustOwn(p.Namespace); err != nil {
 		return nil, err

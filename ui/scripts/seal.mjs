@@ -7,7 +7,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
-const inputs = ['src', 'scripts', 'index.html', 'package.json', 'package-lock.json', 'tsconfig.json', 'vite.config.mjs', '../service/mask/rules.json'];
+const inputs = ['src', 'scripts', 'index.html', 'package.json', 'package-lock.json', 'tsconfig.json', 'vite.config.mjs', '../service/config/mask/rules.json'];
 const initialLimit = 250 * 1024; // bytes of gzipped JavaScript loaded before the first page renders
 const limit = 900 * 1024; // bytes of all gzipped JavaScript
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import names from '../../../service/mask/testdata/names.json';
+import names from '../../../service/config/mask/testdata/names.json';
 import { secretsIn } from './secrets';
 
 const found = (text: string) => secretsIn(text).map(({ from, to }) => text.slice(from, to));

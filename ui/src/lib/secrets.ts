@@ -1,4 +1,4 @@
-import rules from '../../../service/mask/rules.json';
+import rules from '../../../service/config/mask/rules.json';
 
 // The server's rules define which keys are secret. This file applies them to text that the user is viewing or typing.
 const keyword = new RegExp(rules.keywords.map((word) => [...word].join('[-_. ]?')).join('|'), 'i');

@@ -1,0 +1,124 @@
+// Package apply publishes config files. It replaces their masks with the current secrets, records what
+// each apply wrote, and rejects an apply that would undo a change that was made elsewhere.
+package apply
+
+import (
+	"context"
+	"errors"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/mask"
+	"github.com/pharos-registry/pharos/service/internal/tables"
+)
+
+// Service prepares the change sets that come from files.
+type Service struct {
+	configs *config.Service
+	masker  *mask.Masker
+	records tables.Table[record]
+	current func(context.Context) error // may be nil
+}
+
+// New loads the records of earlier applies.
+func New(ctx context.Context, store records.Store, configs *config.Service, masker *mask.Masker) (*Service, error) {
+	kind := records.Kind{Name: recordKind, Plural: "applied configs", Of: records.OfNamespace, Total: maxRecords, Bookkeeping: true}
+	records, err := records.Open(ctx, store, kind, records.Hooks[record]{})
+	s := &Service{configs: configs, masker: masker, records: records, current: store.Current}
+	configs.Finish(recordKind, config.Finisher{After: s.recordWritten})
+	return s, err
+}
+
+// Options selects how a change set treats the records of earlier applies.
+type Options struct {
+	Track bool // check for conflicts, and record the result
+	Force bool // with Track, overwrite conflicting changes
+}
+
+// Resolver returns the resolver for one change set.
+func (s *Service) Resolver(o Options) config.StepResolver { return &resolver{s: s, options: o} }
+
+type resolver struct {
+	s       *Service
+	options Options
+
+	written   written
+	conflicts conflictList
+}
+
+// Resolve implements [config.StepResolver].
+func (r *resolver) Resolve(ctx context.Context, k config.Key, step *config.Step, current *config.Row) (err error) {
+	c := comparison{key: k, file: step.Content, kind: step.Type}
+	if current != nil {
+		c.current, c.kind = current.Content, typeOf(current)
+	}
+	if step.Content, err = r.s.fill(k, c.kind, c.file, c.current); err != nil {
+		return err
+	}
+	if mask.Holds(c.file) && current != nil && current.MD5 != "" {
+		step.Expect = current.MD5 // a secret that is rotated meanwhile must not be put back
+	}
+	if !r.options.Track {
+		return nil
+	}
+	digest := config.ExpectAbsent
+	if !step.Remove {
+		c.resolved, digest = step.Content, config.Digest(step.Content)
+	}
+	r.written.Tenant = k.Tenant
+	r.written.Configs = append(r.written.Configs, Version{k.Group, k.DataID, digest})
+	if last := r.s.records.Read(recordKey(k)).Value; last != nil && !r.options.Force {
+		r.conflicts.add(ctx, r.s, &c, r.s.conflictingKeys(last, &c))
+	}
+	return nil
+}
+
+// Finish implements [config.StepResolver].
+func (r *resolver) Finish(set *config.Set) error {
+	if err := r.conflicts.err(); err != nil || !r.options.Track {
+		return err
+	}
+	err := set.Add(recordKind, r.written)
+	set.Extras[len(set.Extras)-1].Bookkeeping = true
+	return err
+}
+
+// FillPublish replaces the masks in a publish with the values of the version that it replaces, or of the
+// main version for a new rollout. It returns the precondition to use instead of expect.
+func (s *Service) FillPublish(ctx context.Context, p *config.Publish, expect string) (string, error) {
+	if !mask.Holds(p.Content) {
+		return expect, nil
+	}
+	main, err := s.configs.Detail(ctx, p.Key)
+	if err != nil {
+		return "", err
+	}
+	var current, digest string
+	if main != nil {
+		current, digest = main.Content, main.MD5
+	}
+	if name := config.GrayName(p.Tag, p.BetaIPs); name != "" {
+		canary, err := s.configs.Gray(ctx, p.Key, name)
+		if err != nil {
+			return "", err
+		}
+		digest = ""
+		if canary != nil {
+			current, digest = canary.Content, canary.MD5
+		}
+	}
+	if expect == config.ExpectAny && digest != "" { // a secret that is rotated meanwhile must not be put back
+		expect = digest
+	}
+	p.Content, err = s.fill(p.Key, typeOf(main), p.Content, current)
+	return expect, err
+}
+
+func (s *Service) fill(k config.Key, kind, file, current string) (string, error) {
+	content, err := s.masker.Fill(kind, k.DataID, file, current)
+	if e, ok := errors.AsType[*mask.FillError](err); ok {
+		return "", service.Errorf(service.BadParam, "%s/%s:%d: %s; nothing was written", k.Group, k.DataID, e.Line, e.Error()).Keyed("masked")
+	}
+	return content, mask.Reject(content)
+}

@@ -1,0 +1,149 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/keypaths"
+	"github.com/pharos-registry/pharos/service/config/mask"
+)
+
+// Limits on the description of conflicts.
+const (
+	maxListedConfigs    = 10
+	maxListedKeys       = 5
+	maxSearchedVersions = 20
+)
+
+// comparison holds the texts of one config. A text is empty if the config is absent.
+type comparison struct {
+	key            config.Key
+	kind           string
+	current        string
+	file, resolved string // before and after its masks are replaced
+}
+
+// values returns nil if the text cannot be parsed into keys, or is absent.
+func (s *Service) values(c *comparison, text string) map[string]keypaths.Value {
+	if text == "" {
+		return nil
+	}
+	return s.masker.Values(keypaths.Format(c.kind, c.key.DataID), text)
+}
+
+// conflictingKeys returns the labels, by key, of the values that differ on the server from both the record and
+// the file. A change of only a secret is no conflict where the file has a mask, which keeps that secret.
+func (s *Service) conflictingKeys(last *record, c *comparison) map[string]string {
+	if c.current == c.resolved || config.Digest(c.current) == last.MD5 {
+		return nil
+	}
+	recorded, hidden := last.digests(), s.masker.Hide(c.current).Shown
+	server, wanted := s.values(c, c.current), s.values(c, c.resolved)
+	if c.resolved == "" {
+		wanted = map[string]keypaths.Value{}
+	}
+	if !last.Keyed || server == nil || wanted == nil {
+		if mask.Holds(c.file) && s.masker.IsMasked(c.file) && recorded[valueDigest(wholeText, hidden)] {
+			return nil
+		}
+		return map[string]string{wholeText: "the content"}
+	}
+	conflicts, file, masked := map[string]string{}, s.values(c, c.file), s.values(c, hidden)
+	for key, v := range server {
+		onlySecretChanged := mask.Holds(file[key].Text) && recorded[valueDigest(key, masked[key].Text)]
+		if v.Text != wanted[key].Text && !recorded[valueDigest(key, v.Text)] && !onlySecretChanged {
+			conflicts[key] = v.Label
+		}
+	}
+	for key, v := range wanted {
+		if _, exists := server[key]; !exists && recorded[keyDigest(key)] {
+			conflicts[key] = v.Label
+		}
+	}
+	return conflicts
+}
+
+// conflictList describes the first conflicts of a change set, and counts all.
+type conflictList struct {
+	names, descriptions []string
+	count               int
+}
+
+func (l *conflictList) add(ctx context.Context, s *Service, c *comparison, keys map[string]string) {
+	if len(keys) == 0 {
+		return
+	}
+	l.count++
+	if l.count <= maxListedConfigs {
+		name := c.key.Group + "/" + c.key.DataID
+		l.names, l.descriptions = append(l.names, name), append(l.descriptions, name+": "+s.describe(ctx, c, keys))
+	}
+}
+
+func (l *conflictList) err() error {
+	if l.count == 0 {
+		return nil
+	}
+	text := strings.Join(l.descriptions, "; ")
+	if more := l.count - len(l.names); more > 0 {
+		text += fmt.Sprintf("; and %d more configs", more)
+	}
+	return service.Errorf(service.Conflict, "nothing was written, because this would undo changes that were made since the last apply: %s", text).
+		Keyed("changed_elsewhere", "configs", strings.Join(l.names, " "))
+}
+
+// describe says who changed each key, and when.
+func (s *Service) describe(ctx context.Context, c *comparison, labels map[string]string) string {
+	_, versions, _ := s.configs.Releases(ctx, c.key, 1, maxSearchedVersions) // without them, the author is unknown
+	versions = slices.DeleteFunc(versions, func(v config.Release) bool { return v.Gray != "" })
+	keys := slices.Sorted(maps.Keys(labels))
+	keys = keys[:min(len(keys), maxListedKeys)]
+	changes := s.lastChanges(ctx, c, versions, keys)
+	var parts []string
+	for _, key := range keys {
+		what := labels[key] + " was changed"
+		if c.current == "" {
+			what = "the config was deleted"
+		}
+		if v := changes[key]; v != nil {
+			what += " by " + cmp.Or(v.User, v.Address, "an unknown author") + " at " + time.UnixMilli(v.At).UTC().Format(time.DateTime) + " UTC"
+		} else {
+			what += " by an author that the recent history does not show"
+		}
+		parts = append(parts, what)
+	}
+	if more := len(labels) - len(keys); more > 0 {
+		parts = append(parts, fmt.Sprintf("and %d more keys", more))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// lastChanges returns the latest of versions that changed each key.
+func (s *Service) lastChanges(ctx context.Context, c *comparison, versions []config.Release, keys []string) map[string]*config.Release {
+	found := map[string]*config.Release{}
+	for i := 0; i < len(versions) && len(found) < len(keys); i++ {
+		nid, err := strconv.ParseInt(versions[i].NID, 10, 64)
+		if err != nil {
+			continue
+		}
+		v, err := s.configs.Release(ctx, c.key, nid)
+		if err != nil {
+			break
+		}
+		before, after := s.values(c, *cmp.Or(v.Replaced, new(string))), s.values(c, v.Content)
+		for _, key := range keys {
+			if found[key] == nil && (key == wholeText || before[key].Text != after[key].Text) {
+				found[key] = &versions[i]
+			}
+		}
+	}
+	return found
+}

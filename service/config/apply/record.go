@@ -1,0 +1,158 @@
+package apply
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/keypaths"
+)
+
+const (
+	recordKind        = "applied config"
+	maxRecords        = 200_000
+	concurrentRecords = 32 // lets Raft and the database batch the writes
+
+	digestSize = 6  // bytes of the digest of a key, and of a value
+	wholeText  = "" // the key under which the whole content is recorded
+)
+
+// record describes the content that apply last wrote to a config. It holds only digests, so that
+// purging a secret from the history leaves no copy.
+type record struct {
+	MD5   string `json:"md5"`
+	Keyed bool   `json:"keyed,omitempty"` // the content could be parsed into keys
+	// Values is a series of digest pairs: a key, and its value. A value with secrets also has a pair for
+	// its masked form.
+	Values []byte `json:"values"`
+}
+
+func keyDigest(key string) string {
+	sum := sha256.Sum256([]byte(key))
+	return string(sum[:digestSize])
+}
+
+func valueDigest(key, value string) string { return keyDigest(key) + keyDigest(key+"\x00"+value) }
+
+// digests returns the set of all keyDigest and valueDigest results that r holds.
+func (r *record) digests() map[string]bool {
+	all := map[string]bool{}
+	for pair := range slices.Chunk(r.Values, 2*digestSize) {
+		all[string(pair)], all[string(pair[:min(len(pair), digestSize)])] = true, true
+	}
+	return all
+}
+
+func (s *Service) newRecord(k config.Key, kind, content string) *record {
+	r, pairs := &record{MD5: config.Digest(content)}, map[string]bool{}
+	unlabeled := keypaths.Secrets{Spans: func(string) [][2]int { return nil }} // a record needs no labels
+	for i, text := range slices.Compact([]string{content, s.masker.Hide(content).Shown}) {
+		pairs[valueDigest(wholeText, text)] = true
+		values := unlabeled.Values(keypaths.Format(kind, k.DataID), text)
+		r.Keyed = r.Keyed || (i == 0 && values != nil)
+		for key, v := range values {
+			pairs[valueDigest(key, v.Text)] = true
+		}
+	}
+	r.Values = []byte(strings.Join(slices.Sorted(maps.Keys(pairs)), ""))
+	return r
+}
+
+func recordKey(k config.Key) records.Key {
+	return records.Key{Namespace: service.NamespaceID(k.Tenant), Name: k.Group + "/" + k.DataID}
+}
+
+// Version names the content that a file gives to a config.
+type Version struct {
+	Group  string `json:"groupName"`
+	DataID string `json:"dataId"`
+	MD5    string `json:"expect"` // config.ExpectAbsent if the config has no file
+}
+
+// written is the extra of a change set that lists the versions to record.
+type written struct {
+	Tenant  string
+	Configs []Version
+}
+
+func (s *Service) recordWritten(ctx context.Context, data []byte, _ *config.Applied) error {
+	var w written
+	if err := json.Unmarshal(data, &w); err != nil {
+		return err
+	}
+	return s.recordAll(ctx, w.Tenant, w.Configs)
+}
+
+// Record notes that configs already match their files, as if apply had written them. Otherwise a change
+// that was brought into Git would still conflict with the next change of that key. With prune, Record also
+// forgets the configs that no longer exist. It skips the configs that isAllowed rejects.
+func (s *Service) Record(ctx context.Context, tenant string, unchanged []Version, prune bool, isAllowed func(config.Key) bool) error {
+	for name := range s.records.Records {
+		group, dataID, _ := strings.Cut(name.Name, "/")
+		if prune && name.Namespace == service.NamespaceID(tenant) && s.configs.MD5(config.Key{Tenant: tenant, Group: group, DataID: dataID}, "") == "" {
+			unchanged = append(unchanged, Version{group, dataID, config.ExpectAbsent})
+		}
+	}
+	return s.recordAll(ctx, tenant, slices.DeleteFunc(unchanged, func(v Version) bool {
+		k := config.Key{Tenant: tenant, Group: v.Group, DataID: v.DataID}
+		last := s.records.Read(recordKey(k)).Value
+		return (last != nil && last.MD5 == v.MD5) || !isAllowed(k)
+	}))
+}
+
+func (s *Service) recordAll(ctx context.Context, tenant string, versions []Version) error {
+	if len(versions) == 0 {
+		return nil
+	}
+	if s.current != nil {
+		if err := s.current(ctx); err != nil {
+			return service.Stored(err)
+		}
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(concurrentRecords)
+	for _, v := range versions {
+		g.Go(func() error {
+			return s.recordOne(ctx, config.Key{Tenant: tenant, Group: v.Group, DataID: v.DataID}, v.MD5)
+		})
+	}
+	return g.Wait()
+}
+
+// recordOne records a config if it still has the given digest.
+func (s *Service) recordOne(ctx context.Context, k config.Key, digest string) error {
+	last := s.records.Read(recordKey(k))
+	row, err := s.configs.Detail(ctx, k)
+	var next *record
+	switch {
+	case err != nil:
+		return err
+	case row == nil && digest == config.ExpectAbsent && last.Value != nil:
+	case row != nil && config.Digest(row.Content) == digest && (last.Value == nil || last.Value.MD5 != digest):
+		next = s.newRecord(k, typeOf(row), row.Content)
+	default:
+		return nil
+	}
+	_, err = s.records.Put(ctx, recordKey(k), last.Revision, "", next)
+	if errors.Is(err, persistence.ErrConflict) { // another node completes the same change set
+		return nil
+	}
+	return err
+}
+
+func typeOf(row *config.Row) string {
+	if row == nil || row.Type == nil {
+		return ""
+	}
+	return *row.Type
+}

@@ -1,0 +1,113 @@
+package changerequest
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/keypaths"
+	"github.com/pharos-registry/pharos/service/config/merge"
+)
+
+// describeContent adds the changed values and the content warnings to an effect of c, and then
+// removes whatever the actor may not see. The secrets argument is that of maskEffect.
+func (s *Service) describeContent(actor Actor, c *configChange, e *service.Effect, secrets []string) {
+	if c.omitted || !actor.Viewer.Allows(config.Resource(c.key), auth.Read) {
+		e.Before, e.After, e.Attributes, e.Truncated = nil, nil, nil, true
+		return
+	}
+	before, after := textutil.Deref(e.Before), textutil.Deref(e.After)
+	actor.maskEffect(c.key, e, secrets)
+	if after == "" {
+		if e.Action == "delete" && e.Part == "" {
+			e.Warnings = append(e.Warnings, s.deletionWarnings(c)...)
+		}
+		return
+	}
+	// A warning can quote the content, which is safe only if the content has no masked secrets.
+	quotable := after == *e.After
+	oldType := cmp.Or(c.before[""].Attributes.Type, e.Type)
+	contentChanged := before != after
+	if !c.isEncrypted() && (contentChanged || oldType != e.Type) {
+		e.Warnings = append(e.Warnings, s.syntaxWarnings(c.key, e.Type, after, quotable)...)
+		format := keypaths.Format(e.Type, c.key.DataID)
+		e.Warnings = append(e.Warnings, byteOrderMarkWarnings(format, after)...)
+		// Values are compared only if the old content has the same format, or an unknown format.
+		if e.Before != nil && contentChanged && format == cmp.Or(keypaths.Format(oldType, c.key.DataID), format) {
+			e.Values = actor.Secrets.ChangedValues(c.key, format, before, after)
+			concealValues(e.Values, secrets)
+		}
+	}
+	if s.o.ContentWarnings != nil && quotable {
+		e.Warnings = append(e.Warnings, s.o.ContentWarnings(c.key, after)...)
+	}
+}
+
+// isEncrypted reports whether a client encrypted any of the changed versions.
+func (c *configChange) isEncrypted() bool {
+	return slices.ContainsFunc(c.changes, func(x *Change) bool { return merge.Encrypted(c.key.DataID, x.Before.content(), x.After.content()) })
+}
+
+// deletionWarnings returns a warning if a restore would not return all attributes of a config.
+func (s *Service) deletionWarnings(c *configChange) []service.Warning {
+	a := c.before[""].Attributes
+	typ, isGuess := s.o.Configs.RestoredType(c.key)
+	a.Type = strings.ToLower(cmp.Or(a.Type, typ))
+	restored := Attributes{Type: typ, App: a.App, DataKey: a.DataKey} // if the history does not record attributes
+	if !isGuess || a == restored {
+		return nil
+	}
+	return []service.Warning{{
+		Key: "attributes_not_restorable", Params: map[string]string{"type": typ, "tags": a.Tags},
+		Message: "a restore will not bring back the tags or the description, and will set the type to " + typ + ", because the history table predates Nacos 2.5",
+	}}
+}
+
+// syntaxWarnings returns a warning if clients cannot parse the content.
+func (s *Service) syntaxWarnings(k config.Key, typ, content string, quotable bool) []service.Warning {
+	faults := keypaths.Check(typ, k.DataID, content)
+	if len(faults) == 0 || s.o.Configs.Readable(k, typ, content) { // some clients accept more than the format allows
+		return nil
+	}
+	line, problem := strconv.Itoa(max(faults[0].Line, 1)), "invalid syntax"
+	if quotable {
+		problem = faults[0].Cause
+	}
+	return []service.Warning{{
+		Key: "invalid_syntax", Params: map[string]string{"line": line, "problem": problem},
+		Message: "clients may fail to read this content: line " + line + ": " + problem,
+	}}
+}
+
+// byteOrderMarkWarnings returns a warning if properties lose their first key to a byte order mark.
+func byteOrderMarkWarnings(format, content string) (all []service.Warning) {
+	if format != "properties" {
+		return nil
+	}
+	for _, f := range keypaths.Warnings(format, "", content) { // the format has no other warning
+		all = append(all, service.Warning{Key: "byte_order_mark", Message: f.Cause})
+	}
+	return all
+}
+
+// concealValues drops all values if the write replaces a secret. Each changed value then contains
+// that secret, possibly encoded.
+func concealValues(values *service.ValueChanges, secrets []string) {
+	if values == nil {
+		return
+	}
+	for _, secret := range secrets {
+		for i := range values.Keys {
+			v := &values.Keys[i]
+			v.Before, v.After, v.Secret = "", "", true
+			if secret != "" {
+				v.Key, v.Profile = strings.ReplaceAll(v.Key, secret, "…"), strings.ReplaceAll(v.Profile, secret, "…")
+			}
+		}
+	}
+}

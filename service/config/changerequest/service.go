@@ -1,0 +1,316 @@
+package changerequest
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/seal"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/listeners"
+	"github.com/pharos-registry/pharos/service/internal/tables"
+	"github.com/pharos-registry/pharos/service/internal/wallclock"
+)
+
+const (
+	draftKind = "draft"
+	liveTopic = "drafts" // for live updates in the console
+
+	maxDrafts      = 500 // per namespace
+	maxTotalDrafts = 10 * maxDrafts
+	maxOpenDrafts  = 50 // per author
+	maxChanges     = 200
+	maxBytes       = 8 << 20
+	maxNoteLength  = 500 // characters
+
+	outcomeTimeout      = 20 * time.Second // how long Decide waits for an approved request; shorter than the clients' request timeout
+	outcomePollInterval = 20 * time.Millisecond
+)
+
+// Options configures a Service.
+type Options struct {
+	Store   records.Store
+	Gate    *Gate
+	Configs *config.Service
+	Keys    *seal.Keyring          // encrypts the content of change requests at rest; may be nil
+	Leads   func() bool            // reports whether this node is the leader
+	Elected func() <-chan struct{} // signals that leadership may have changed
+
+	// InstanceEffects evaluates the instance writes of a preview. If it is nil, previews omit them.
+	InstanceEffects func(auth.Viewer, []service.Effect, map[persistence.ServiceKey][]persistence.Op) []service.Effect
+	// Listeners finds the clients that a preview reports. If it is nil, previews omit them.
+	Listeners *listeners.Service
+	// ContentWarnings returns the warnings about new content that a preview shows. It may be nil.
+	ContentWarnings func(k config.Key, content string) []service.Warning
+	// RolledBackWarnings returns the warnings about publishing content that has failed. It may be nil.
+	RolledBackWarnings func(k config.Key, md5 string) []service.Warning
+	// RolloutWarnings returns the warnings about sending a rollout to more clients. It may be nil.
+	RolloutWarnings func(ctx context.Context, k config.Key, name string, viewer auth.Viewer) []service.Warning
+	// GuardEffect describes the guard that an extra of an open change request sets, if any. It may be nil.
+	GuardEffect func(ctx context.Context, extra config.Extra, viewer auth.Viewer, mayApprove bool) *service.Effect
+
+	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
+}
+
+// Service manages change requests. Their metadata is held in memory, and their content is read from
+// the database on demand.
+type Service struct {
+	o        Options
+	drafts   tables.Table[Draft]
+	contents contentStore
+	wake     service.Signal // wakes Run
+}
+
+// New loads the change requests. The caller must also call Run, which applies the approved ones.
+func New(ctx context.Context, o Options) (s *Service, err error) {
+	if o.Store.Current == nil {
+		o.Store.Current = func(context.Context) error { return nil }
+	}
+	s = &Service{o: o, contents: contentStore{o.Store, o.Keys}, wake: make(service.Signal, 1)}
+	o.Configs.Finish(draftKind, config.Finisher{Before: s.beforeApply, After: s.afterApply})
+	s.drafts, err = records.Open(ctx, o.Store, records.Kind{
+		Name: draftKind, Plural: "open change requests", Limit: maxDrafts, Total: maxTotalDrafts, Topic: liveTopic,
+	}, records.Hooks[Draft]{
+		Namespace: func(d *Draft) string { return d.Namespace },
+		Changed:   func(records.Key, *Draft) { s.wake.Notify() },
+		Removing:  func(ctx context.Context, k records.Key) error { return s.contents.remove(ctx, k.Name) },
+	})
+	return s, err
+}
+
+// Propose calls the write function as a dry run, and saves its config changes as a change request.
+// As in a real request, that function must check the author's permissions. action names the operation,
+// so that the approver gets the same preview as the author; see [Service.Preview] for its values.
+func (s *Service) Propose(ctx context.Context, actor Actor, action, note string, write func(context.Context) error) (*Draft, error) {
+	if err := cmp.Or(actor.requireLogin(), checkNote(note), s.o.Store.Current(ctx)); err != nil {
+		return nil, err
+	}
+	r := &changeRecorder{configs: s.o.Configs, changes: map[Target]Change{}}
+	dry, set := s.o.Configs.Propose(ctx, r.record)
+	if err := write(dry); err != nil {
+		return nil, err
+	}
+	if c := r.sameRollout; c != nil && len(r.changes) == 0 && len(set.Extras) > 0 {
+		r.changes[c.Target] = *c
+	}
+	d, changes := r.newDraft(actor, note)
+	d.Action = action
+	if len(changes) == 0 {
+		return nil, service.Errorf(service.BadParam, "the request does not change any config, so there is nothing to approve").Keyed("review_empty")
+	}
+	text, err := s.contents.encode(d.ID, draftBody{changes, set.Extras})
+	if err == nil {
+		err = s.makeRoom(ctx, actor, d.Namespace)
+	}
+	if err == nil { // store the request before its content, because content is removed only when its request expires
+		err = s.drafts.Update(ctx, d.ID, func(*Draft) (*Draft, error) { return d, nil })
+	}
+	if err == nil {
+		err = s.contents.put(ctx, d.ID, 0, text)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.transition(ctx, d, func(d *Draft) { d.State = Open })
+}
+
+// makeRoom checks the limits for a new change request. If the namespace is full, it removes the
+// namespace's oldest closed request; if only the server is full, it removes the oldest closed
+// request of any namespace. It fails if there is no such request, or if the actor has too many open
+// requests.
+func (s *Service) makeRoom(ctx context.Context, actor Actor, namespace string) error {
+	namespaceFullErr, openCount := s.drafts.Room(namespace), 0
+	var oldest *Draft
+	for _, d := range s.drafts.All() {
+		if d.State == Open && actor.isUser(d.Author) {
+			openCount++
+		}
+		if d.State.Closed() && (namespaceFullErr == nil || d.Namespace == namespace) && (oldest == nil || d.Decided < oldest.Decided) {
+			oldest = d
+		}
+	}
+	switch {
+	case openCount >= maxOpenDrafts:
+		return service.Errorf(service.TooLarge, "you have reached the limit of %d open change requests; withdraw one or wait until one is approved or rejected", openCount)
+	case namespaceFullErr == nil && s.drafts.Len() < maxTotalDrafts:
+		return nil
+	case oldest == nil:
+		return service.Errorf(service.TooLarge, "too many open change requests; approve, reject or withdraw some first")
+	}
+	return s.remove(ctx, oldest.ID)
+}
+
+func (s *Service) remove(ctx context.Context, id string) error {
+	err := s.contents.remove(ctx, id)
+	if err == nil {
+		err = s.drafts.Remove(ctx, id)
+	}
+	if service.Is(err, service.NotFound) { // another node has already removed it
+		return nil
+	}
+	return err
+}
+
+// transition edits a change request if its state is still d.State. If concurrent callers change the
+// state, only one succeeds.
+func (s *Service) transition(ctx context.Context, d *Draft, edit func(*Draft)) (*Draft, error) {
+	var next Draft
+	err := s.drafts.Update(ctx, d.ID, func(old *Draft) (*Draft, error) {
+		switch {
+		case old == nil:
+			return nil, notFoundError()
+		case old.State != d.State:
+			return nil, notOpenError(old)
+		}
+		next = *old
+		edit(&next)
+		return &next, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &next, nil
+}
+
+func notFoundError() error {
+	return service.Errorf(service.NotFound, "change request not found, or you do not have permission to read all of its configs")
+}
+
+func notOpenError(d *Draft) error {
+	return service.Errorf(service.Conflict, "the change request is no longer open (state: %s)", d.State).Keyed("review_decided")
+}
+
+// List returns the change requests in a namespace that the actor may see, newest first. An empty
+// namespace selects all namespaces.
+func (s *Service) List(actor Actor, namespace string, includeClosed bool) []*Draft {
+	all := slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool {
+		return (namespace != "" && d.Namespace != namespace) || (d.State.Closed() && !includeClosed) || !actor.canView(d)
+	})
+	slices.SortStableFunc(all, func(a, b *Draft) int { return cmp.Compare(b.Created, a.Created) })
+	return all
+}
+
+// Waiting returns the open change requests of all namespaces.
+func (s *Service) Waiting() []*Draft {
+	return slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool { return d.State != Open })
+}
+
+// View is a change request as one actor sees it.
+type View struct {
+	*Draft
+
+	Changes []Change `json:"changes"`
+	Also    []string `json:"also,omitempty"`    // descriptions of the request's changes to anything other than configs
+	Stale   []string `json:"stale,omitempty"`   // open requests only: the configs that have changed since the submission
+	Gray    []string `json:"gray,omitempty"`    // open requests only: the canary versions of the request's configs that the request does not change
+	Refusal string   `json:"refusal,omitempty"` // the error key with which this actor's approval would be denied; empty if it is allowed
+
+	// Preview shows Changes as clients would see them.
+	Preview *service.Preview `json:"preview,omitempty"`
+
+	CanResubmit bool `json:"canResubmit"`
+}
+
+func (s *Service) find(ctx context.Context, actor Actor, id string) (*Draft, error) {
+	if err := s.o.Store.Current(ctx); err != nil {
+		return nil, err
+	}
+	if d := s.drafts.Get(id); actor.canView(d) {
+		return d, nil
+	}
+	return nil, notFoundError()
+}
+
+// Get returns a change request with its changes.
+func (s *Service) Get(ctx context.Context, actor Actor, id string) (v View, err error) {
+	if v.Draft, err = s.find(ctx, actor, id); err != nil {
+		return v, err
+	}
+	body, err := s.contents.read(ctx, id)
+	v.CanResubmit = err == nil && actor.checkResubmit(v.Draft, body) == nil
+	for _, x := range body.Extras {
+		v.Also = append(v.Also, x.Says...)
+	}
+	v.Changes = body.Changes
+	if err == nil && v.State == Open {
+		v.Stale, err = s.staleTargets(ctx, v.Draft, v.Changes)
+		v.Gray = s.unaffectedRollouts(v.Draft)
+	}
+	if err == nil {
+		v.Preview, err = s.previewOf(ctx, actor, v.Draft, v.Changes, body.Extras)
+	}
+	if e := actor.checkReview(v.Draft, s.o.Gate.policyOf(v.Namespace)); e != nil {
+		v.Refusal = e.Key
+	}
+	for i := range v.Changes {
+		v.Changes[i].Stable = nil
+		actor.maskChange(v.configKey(v.Changes[i].Target), &v.Changes[i])
+	}
+	return v, err
+}
+
+// unaffectedRollouts returns the names of the active rollouts whose clients will not receive the
+// content that a change request publishes.
+func (s *Service) unaffectedRollouts(d *Draft) (names []string) {
+	for _, t := range d.Targets {
+		if t.Gray != "" {
+			continue
+		}
+		for _, g := range s.o.Configs.Cache().Get(d.configKey(t)).Grays() {
+			if canary := (Target{t.Group, t.DataID, g.Name}); !slices.Contains(d.Targets, canary) {
+				names = append(names, canary.String())
+			}
+		}
+	}
+	return names
+}
+
+// Decide moves an open change request to Approved, Rejected or Withdrawn. After an approval, it
+// waits up to outcomeTimeout for the leader to apply the request, and returns both the request and
+// an error if the request fails or is outdated. The leader applies the request even if no caller is
+// waiting.
+func (s *Service) Decide(ctx context.Context, actor Actor, id string, to State, comment string) (*Draft, error) {
+	d, err := s.find(ctx, actor, id)
+	if err = cmp.Or(actor.requireLogin(), checkNote(comment), err); err != nil {
+		return nil, err
+	}
+	switch denial := actor.checkReview(d, s.o.Gate.policyOf(d.Namespace)); {
+	case to == Withdrawn && (!actor.isUser(d.Author) || (auth.Person(actor.name()) != actor.name() && actor.name() != d.Author)): // a token may withdraw only the requests that it submitted itself
+		return nil, service.Errorf(service.Forbidden, "only the author can withdraw a change request; reject it instead")
+	case to != Withdrawn && denial != nil:
+		return nil, denial
+	case d.State != Open:
+		return nil, notOpenError(d)
+	}
+	d, err = s.transition(ctx, d, func(d *Draft) {
+		d.State, d.Reviewer, d.Comment, d.Decided = to, actor.name(), comment, time.Now().UnixMilli()
+	})
+	if err != nil {
+		return nil, err
+	}
+	d = s.awaitOutcome(ctx, d)
+	if d.Problem != "" {
+		return d, service.Errorf(service.Conflict, "%s", d.Problem).Keyed("review_" + string(d.State))
+	}
+	if d.State.isInProgress() {
+		if err := s.o.Configs.Unlocked(ctx, config.Namespace(d.Namespace), journalLockName(d)); persistence.IsSealed(err) {
+			return d, service.Wrap(service.Unavailable, err, "the change request is approved and will be applied later, but "+service.Text(err))
+		}
+	}
+	return d, nil
+}
+
+func (s *Service) awaitOutcome(ctx context.Context, d *Draft) *Draft {
+	ctx, cancel := context.WithTimeout(ctx, outcomeTimeout)
+	defer cancel()
+	for tick := time.Tick(outcomePollInterval); d.State.isInProgress() && ctx.Err() == nil; {
+		<-tick
+		d = cmp.Or(s.drafts.Get(d.ID), d)
+	}
+	return d
+}

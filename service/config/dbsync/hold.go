@@ -1,0 +1,101 @@
+package dbsync
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/persistence"
+)
+
+// rpcExchange is the peer call that carries [persistence.DB.Exchange].
+const rpcExchange = "shared.exchange"
+
+// joinTimeout limits how long a starting node waits for the held data of its peers.
+const joinTimeout = 30 * time.Second
+
+func (f *Follower) handleExchange(ctx context.Context, request json.RawMessage) (json.RawMessage, error) {
+	response, differs, err := f.o.DB.AnswerExchange(ctx, request)
+	if differs {
+		f.holdsDiffer.Store(true)
+	}
+	return response, err
+}
+
+// exchange shares holds and decisions with every reachable peer. In a hold, a node continues to serve data
+// that has vanished from the database. If scan is true, each peer first looks for changes.
+func (f *Follower) exchange(ctx context.Context, scan bool) {
+	if f.o.Peer == nil {
+		return
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, addr := range f.o.Peers() {
+		wg.Go(func() {
+			if err := f.o.DB.Exchange(ctx, scan, func(ctx context.Context, request []byte) ([]byte, error) {
+				ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+				defer cancel()
+				return peer.Call[json.RawMessage, json.RawMessage](ctx, f.o.Peer, addr, rpcExchange, request)
+			}); err != nil {
+				f.o.Log.Debug("failed to compare held configs with peer; will retry", "peer", addr, "error", err)
+			}
+		})
+	}
+}
+
+// Join adopts the data that the peers hold, and reads the changes that they could not report to this node
+// yet. Call it before the node serves clients. It never fails, because Run repeats both steps.
+func (f *Follower) Join(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
+	defer cancel()
+	f.exchange(ctx, true)
+	scan, cancelScan := context.WithTimeout(ctx, reportTimeout)
+	defer cancelScan()
+	f.logFailure(scan, f.o.DB.Sync(scan, persistence.SyncScope{Modified: true}))
+	_ = f.CatchUp(scan) // no write has waited for the reports that arrived before this node was serving
+	return nil
+}
+
+// shareHolds calls exchange until ctx is canceled: promptly if the size of this node's hold has changed or a
+// peer has a different hold, and otherwise once per scan interval. It waits while the hold is shrinking.
+func (f *Follower) shareHolds(ctx context.Context) {
+	tick := time.NewTicker(f.o.Poll)
+	defer tick.Stop()
+	lastPeriodic := time.Now()
+	size := 0 // the number of held configs and tables
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		m := f.o.DB.Missing()
+		isDue := time.Since(lastPeriodic) >= f.o.Scan
+		previous := size
+		size = len(m.Configs) + len(m.Tables)
+		if 0 < size && size < previous {
+			continue // peers lag behind a shrinking hold, so every exchange would list all of it
+		}
+		if differ := f.holdsDiffer.Swap(false); size != previous || differ || isDue {
+			f.exchange(ctx, differ && isDue)
+			if isDue {
+				lastPeriodic = time.Now()
+			}
+		}
+	}
+}
+
+// Missing looks for changes on every node, and returns what the database has lost.
+func (f *Follower) Missing(ctx context.Context) (persistence.Missing, error) {
+	err := f.o.DB.Sync(persistence.OnPrimary(ctx), persistence.SyncScope{Modified: true, Tables: true})
+	f.exchange(ctx, true)
+	return f.o.DB.Missing(), err
+}
+
+// Resolve carries out a decision for the whole cluster. Call Missing first.
+func (f *Follower) Resolve(ctx context.Context, r persistence.Resolution, by persistence.Writer) error {
+	defer f.exchange(ctx, false)
+	return f.o.DB.Resolve(ctx, r, by)
+}
