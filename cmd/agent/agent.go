@@ -15,8 +15,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/controller/dns"
 	"github.com/pharos-registry/pharos/service/base/egress"
-	"github.com/pharos-registry/pharos/service/resolve"
-	"github.com/pharos-registry/pharos/service/upstream"
+	"github.com/pharos-registry/pharos/service/dns/forward"
+	"github.com/pharos-registry/pharos/service/dns/resolve"
 )
 
 // Options holds the settings for Run that do not come from the configuration file.
@@ -86,7 +86,7 @@ func newDNSServer(d *DNS, names *serviceCache, log *slog.Logger) *dns.Server {
 	unlimited, _ := egress.Parse(def.Unlimited) // defaults are valid
 	return dns.New(dns.Options{
 		Resolver: resolve.New(resolve.Options{Directory: names.directory, Source: names, TTL: *d.TTL, Answers: d.Answers, TXT: d.TXT}),
-		Forward:  upstream.Options{Rules: d.rules, Timeout: def.ForwardTimeout, Cache: def.ForwardCache},
+		Forward:  forward.Options{Rules: d.rules, Timeout: def.ForwardTimeout, Cache: def.ForwardCache},
 		Allow:    d.allow, ForwardAllow: d.allow, RateLimit: def.RateLimit, Unlimited: unlimited, Log: log,
 	})
 }

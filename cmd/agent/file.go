@@ -13,7 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/base/textfile"
-	"github.com/pharos-registry/pharos/service/upstream"
+	"github.com/pharos-registry/pharos/service/dns/forward"
 )
 
 // File is the agent's YAML file; docs/reference/agent-file.md describes its keys. Load fills in the defaults.
@@ -89,7 +89,7 @@ type DNS struct {
 	Forward []string      `yaml:"forward"` // upstream DNS servers
 	Allow   []string      `yaml:"allow"`   // client networks that may query
 
-	rules upstream.Rules
+	rules forward.Rules
 	allow egress.Networks
 }
 

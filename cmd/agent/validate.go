@@ -17,9 +17,9 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/service/base/egress"
+	"github.com/pharos-registry/pharos/service/dns/forward"
+	"github.com/pharos-registry/pharos/service/dns/zones"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/upstream"
-	"github.com/pharos-registry/pharos/service/zones"
 )
 
 // validate applies the defaults and checks the values.
@@ -272,7 +272,7 @@ func (p *fileParser) validateDNS(n *yaml.Node, d *DNS) {
 	if d.allow, err = egress.Parse(d.Allow); err != nil {
 		p.errorf(fieldNode(n, "allow"), "%v", err)
 	}
-	if d.rules, err = upstream.ParseRules(d.Forward); err != nil {
+	if d.rules, err = forward.ParseRules(d.Forward); err != nil {
 		p.errorf(fieldNode(n, "forward"), "%v", err)
 	}
 }

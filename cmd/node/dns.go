@@ -16,13 +16,13 @@ import (
 	"github.com/pharos-registry/pharos/controller/dns"
 	"github.com/pharos-registry/pharos/controller/domains"
 	"github.com/pharos-registry/pharos/service/base/egress"
+	"github.com/pharos-registry/pharos/service/dns/forward"
+	"github.com/pharos-registry/pharos/service/dns/resolve"
+	"github.com/pharos-registry/pharos/service/dns/zones"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/health"
-	"github.com/pharos-registry/pharos/service/resolve"
-	"github.com/pharos-registry/pharos/service/upstream"
 	"github.com/pharos-registry/pharos/service/usage"
-	"github.com/pharos-registry/pharos/service/zones"
 )
 
 // dnsPart holds the managed DNS zones, which every node stores, and the optional DNS server.
@@ -91,7 +91,7 @@ func dnsOptions(e *env) (o dns.Options, err error) {
 	set := e.settings.DNS
 	o = dns.Options{
 		RateLimit: set.RateLimit, LogEvery: set.LogEvery, Log: e.log,
-		Forward: upstream.Options{Timeout: set.ForwardTimeout, Cache: set.ForwardCache},
+		Forward: forward.Options{Timeout: set.ForwardTimeout, Cache: set.ForwardCache},
 	}
 	for to, list := range map[*egress.Networks][]string{&o.Allow: set.Allow, &o.ForwardAllow: set.ForwardAllow, &o.Unlimited: set.Unlimited} {
 		if *to, err = egress.Parse(list); err != nil {
@@ -99,7 +99,7 @@ func dnsOptions(e *env) (o dns.Options, err error) {
 		}
 	}
 	if set.Forward {
-		o.Forward.Rules, err = upstream.ParseRules(set.ForwardServers)
+		o.Forward.Rules, err = forward.ParseRules(set.ForwardServers)
 	}
 	return o, err
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/base/egress"
-	"github.com/pharos-registry/pharos/service/upstream"
-	"github.com/pharos-registry/pharos/service/zones"
+	"github.com/pharos-registry/pharos/service/dns/forward"
+	"github.com/pharos-registry/pharos/service/dns/zones"
 )
 
 // DNS holds the DNS server settings. The nacos.naming.dns.* keys match those of Nacos 3.3.
@@ -103,7 +103,7 @@ func upstreamList(ptr *[]string) value {
 	f.parse = func(s string) ([]string, error) {
 		all, err := words(s)
 		if err == nil {
-			_, err = upstream.ParseRules(all)
+			_, err = forward.ParseRules(all)
 		}
 		return all, err
 	}

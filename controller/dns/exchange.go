@@ -11,8 +11,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/pharos-registry/pharos/service/resolve"
-	"github.com/pharos-registry/pharos/service/upstream"
+	"github.com/pharos-registry/pharos/service/dns/forward"
+	"github.com/pharos-registry/pharos/service/dns/resolve"
 )
 
 // Message sizes, in bytes.
@@ -157,9 +157,9 @@ func (s *Server) readEDNS(x *exchange) int {
 	if opt == nil {
 		return dns.RcodeSuccess
 	}
-	x.opt = &dns.OPT{Hdr: dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT, Class: upstream.Payload}}
+	x.opt = &dns.OPT{Hdr: dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT, Class: forward.Payload}}
 	x.opt.SetDo(opt.Do())
-	x.maxSize = min(max(int(opt.UDPSize()), dns.MinMsgSize), upstream.Payload)
+	x.maxSize = min(max(int(opt.UDPSize()), dns.MinMsgSize), forward.Payload)
 	// A query may have only one OPT record, whose name must be the root. parseQuery allows at most two
 	// additional records, so a second OPT record would be the first of them.
 	if first, ok := x.query.Extra[0].(*dns.OPT); (ok && first != opt) || opt.Hdr.Name != "." {
@@ -241,7 +241,7 @@ func (s *Server) awaitRemote(ctx context.Context, x *exchange) {
 		return
 	}
 	m := &x.response
-	up, err := s.forwarder.Ask(ctx, upstream.Question{
+	up, err := s.forwarder.Ask(ctx, forward.Question{
 		Name: x.forwardName, Type: m.Question[0].Qtype, DNSSEC: x.opt != nil && x.opt.Do(), CheckingDisabled: m.CheckingDisabled,
 	})
 	s.Metrics.countForward(err)

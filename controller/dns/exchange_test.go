@@ -13,10 +13,10 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/pharos-registry/pharos/service/base/egress"
+	"github.com/pharos-registry/pharos/service/dns/forward"
+	"github.com/pharos-registry/pharos/service/dns/resolve"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/resolve"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/upstream"
 )
 
 // staticSource is a resolve.Source with a fixed set of services.
@@ -129,7 +129,7 @@ func FuzzMessage(f *testing.F) {
 	}
 	s := newServer(0)
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if m, size := roundTrip(t, s, b, allowedClient, false); size > upstream.Payload || (m != nil && m.Rcode == dns.RcodeServerFailure) {
+		if m, size := roundTrip(t, s, b, allowedClient, false); size > forward.Payload || (m != nil && m.Rcode == dns.RcodeServerFailure) {
 			t.Errorf("%d bytes: %v", size, m)
 		}
 		if m, size := roundTrip(t, s, b, deniedClient, false); size > len(b) || (m != nil && m.Rcode != dns.RcodeRefused) {

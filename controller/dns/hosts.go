@@ -12,8 +12,8 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/pharos-registry/pharos/service/resolve"
-	"github.com/pharos-registry/pharos/service/upstream"
+	"github.com/pharos-registry/pharos/service/dns/forward"
+	"github.com/pharos-registry/pharos/service/dns/resolve"
 )
 
 const (
@@ -104,7 +104,7 @@ func (s *Server) lookUpHost(ctx context.Context, name string) (found []netip.Add
 		return lookUpSystem(ctx, name)
 	}
 	for _, kind := range []uint16{dns.TypeA, dns.TypeAAAA} {
-		m, failed := s.forwarder.Ask(ctx, upstream.Question{Name: name, Type: kind})
+		m, failed := s.forwarder.Ask(ctx, forward.Question{Name: name, Type: kind})
 		if failed != nil && len(found) == 0 {
 			return nil, failed
 		} else if failed != nil { // some servers never respond to AAAA queries

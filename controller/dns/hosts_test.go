@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/resolve"
+	"github.com/pharos-registry/pharos/service/dns/resolve"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

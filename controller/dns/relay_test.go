@@ -7,7 +7,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/pharos-registry/pharos/service/resolve"
+	"github.com/pharos-registry/pharos/service/dns/resolve"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

@@ -1,5 +1,5 @@
 // Package dns serves DNS over UDP and TCP. It handles message encoding, EDNS, access control and
-// rate limiting. Package service/resolve decides what a name resolves to.
+// rate limiting. Package service/dns/resolve decides what a name resolves to.
 package dns
 
 import (
@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 
 	"github.com/pharos-registry/pharos/service/base/egress"
-	"github.com/pharos-registry/pharos/service/resolve"
-	"github.com/pharos-registry/pharos/service/upstream"
+	"github.com/pharos-registry/pharos/service/dns/forward"
+	"github.com/pharos-registry/pharos/service/dns/resolve"
 )
 
 // Options configures a Server.
@@ -25,8 +25,8 @@ type Options struct {
 
 	Substitute Substitute // nil on a standalone server
 
-	Forward      upstream.Options // upstream servers; without rules, no query is forwarded
-	ForwardAllow egress.Networks  // clients whose queries may be forwarded
+	Forward      forward.Options // upstream servers; without rules, no query is forwarded
+	ForwardAllow egress.Networks // clients whose queries may be forwarded
 
 	RateLimit int             // UDP responses per second to each client network; 0 means no limit
 	Unlimited egress.Networks // clients exempt from RateLimit
@@ -43,7 +43,7 @@ type Server struct {
 	Metrics *Metrics
 
 	o            Options
-	forwarder    *upstream.Forwarder
+	forwarder    *forward.Forwarder
 	hosts        *hostCache
 	limiter      *rateLimiter
 	cookies      *cookieSigner
@@ -57,7 +57,7 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{o: o, Metrics: newMetrics(), limiter: newLimiter(o.RateLimit), cookies: newCookieSigner(), waiting: make(chan struct{}, maxWaiting)}
 	o.Forward.Tried = s.Metrics.observeUpstream
-	s.forwarder = upstream.New(o.Forward)
+	s.forwarder = forward.New(o.Forward)
 	s.hosts = &hostCache{lookUp: s.lookUpHost, entries: map[string]*hostEntry{}}
 	return s
 }

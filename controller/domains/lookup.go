@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/resolve"
+	"github.com/pharos-registry/pharos/service/dns/resolve"
 )
 
 // stateView describes whether this node serves DNS, and on which address.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/resolve"
-	"github.com/pharos-registry/pharos/service/zones"
+	"github.com/pharos-registry/pharos/service/dns/resolve"
+	"github.com/pharos-registry/pharos/service/dns/zones"
 )
 
 // Deps holds the dependencies of the handlers.

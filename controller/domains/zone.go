@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/zones"
+	"github.com/pharos-registry/pharos/service/dns/zones"
 )
 
 // zoneView is a zone without its records.

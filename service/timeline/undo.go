@@ -12,8 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/dns/zones"
 	"github.com/pharos-registry/pharos/service/intention"
-	"github.com/pharos-registry/pharos/service/zones"
 )
 
 // MaxUndo is the maximum number of events in one undo.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/pharos-registry/pharos/service/dns/zones"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/zones"
 )
 
 // target is a parsed service name of the form [_port._tcp.][cluster. or address.]service.

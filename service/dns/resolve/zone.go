@@ -5,8 +5,8 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/pharos-registry/pharos/service/dns/zones"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/zones"
 )
 
 // answerInZone answers a query in a managed zone. name must be in lower case.

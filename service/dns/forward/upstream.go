@@ -1,6 +1,6 @@
-// Package upstream forwards DNS queries for external names to other servers, and caches their
+// Package forward forwards DNS queries for external names to other servers, and caches their
 // responses.
-package upstream
+package forward
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence/panics"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/zones"
+	"github.com/pharos-registry/pharos/service/dns/zones"
 )
 
 // Payload is the maximum UDP message size in bytes. It fits in the minimum IPv6 MTU of 1,280 bytes.

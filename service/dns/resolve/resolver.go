@@ -11,8 +11,8 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/pharos-registry/pharos/service/dns/zones"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/zones"
 )
 
 // Source provides the instances of services, from a server's registry or an agent's cache. Its

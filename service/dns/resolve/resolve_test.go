@@ -14,10 +14,10 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/pharos-registry/pharos/service/dns/resolve"
+	"github.com/pharos-registry/pharos/service/dns/zones"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/resolve"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/zones"
 )
 
 var scheme = resolve.Scheme{Suffix: "nacos.", Namespace: "public", Group: "G"}
