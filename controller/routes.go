@@ -17,8 +17,8 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/console/clients"
 	"github.com/pharos-registry/pharos/service/doctor"
-	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/intention"
 )
 
@@ -50,7 +50,7 @@ type Options struct {
 	Distro     *middleware.Distro // forwards writes to their owners; nil for a single node
 	Relay      *middleware.Relay  // relays requests that this node cannot serve; nil for a single node
 	Closing    <-chan struct{}    // closed when the long polls must end
-	Limiter    *fleet.Limiter     // if nil, requests are neither counted nor limited
+	Limiter    *clients.Limiter   // if nil, requests are neither counted nor limited
 	Audit      *audit.Log
 	Requests   *middleware.Metrics // request metrics; may be nil
 	Site       Site                // the web console; may be nil

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware/machine"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 )
 
 // GuardOptions configures a Guard.
@@ -36,7 +36,7 @@ type GuardOptions struct {
 type Guard struct {
 	opts           GuardOptions
 	machine        *machine.Machine
-	denials        *fleet.Denials
+	denials        *clients.Denials
 	denialCounters [Management + 1][Enforce + 1]prometheus.Counter
 
 	denialWarnings  [Enforce + 1]denialWarning // by effective mode
@@ -50,7 +50,7 @@ func NewGuard(o GuardOptions) *Guard {
 		Help: "Requests that were denied (mode enforce) or allowed only because no login was required (mode observe).",
 	}, []string{"class", "mode"})
 	o.Reg.MustRegister(c)
-	g := &Guard{opts: o, machine: machine.New(machine.HostsPath()), denials: fleet.NewDenials()}
+	g := &Guard{opts: o, machine: machine.New(machine.HostsPath()), denials: clients.NewDenials()}
 	for class, name := range map[Class]string{Client: "client", Management: "management"} {
 		g.denialCounters[class][Observe] = c.WithLabelValues(name, "observe")
 		g.denialCounters[class][Enforce] = c.WithLabelValues(name, "enforce")

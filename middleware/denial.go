@@ -7,7 +7,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 )
 
 // These response headers carry details for which Nacos response bodies have no field.
@@ -46,7 +46,7 @@ func (q *Request) checkPermission(r auth.Resource, action auth.Action, requested
 		return nil
 	}
 	if q.User != "" && q.shouldRecordDenial(err) { // Authorize has already recorded a failed authentication.
-		q.guard.denials.Record(q.newAttempt(r, action), q.User, fleet.MissingPermission)
+		q.guard.denials.Record(q.newAttempt(r, action), q.User, clients.MissingPermission)
 	}
 	err = q.guard.denyRequest(q, err)
 	if page, ok := errors.AsType[*PageError](err); ok {

@@ -7,11 +7,11 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 )
 
 // Denials returns the requests that were recently denied, or would have been denied.
-func (g *Guard) Denials() *fleet.Denials { return g.denials }
+func (g *Guard) Denials() *clients.Denials { return g.denials }
 
 // shouldRecordDenial reports whether the failed check err belongs in Guard.denials. Every would-be
 // denial does, because its caller notices nothing. A real denial does only if it denies a client
@@ -38,12 +38,12 @@ func (g *Guard) mayHaveDenied(remote string) bool {
 	return g.denials.Any() && g.denials.MayHave(hostOf(remote))
 }
 
-func (q *Request) newSender() fleet.Sender {
-	return fleet.Sender{Host: q.Address(), IP: q.ClientIP(), App: q.Caller().App, Agent: cmp.Or(q.Header("User-Agent"), q.Header("Client-Version"))}
+func (q *Request) newSender() clients.Sender {
+	return clients.Sender{Host: q.Address(), IP: q.ClientIP(), App: q.Caller().App, Agent: cmp.Or(q.Header("User-Agent"), q.Header("Client-Version"))}
 }
 
-func (q *Request) newAttempt(r auth.Resource, action auth.Action) *fleet.Attempt {
-	return &fleet.Attempt{Sender: q.newSender(), Resource: q.access.narrow(r), Action: action, Observed: q.mode == Observe, Polls: q.polls()}
+func (q *Request) newAttempt(r auth.Resource, action auth.Action) *clients.Attempt {
+	return &clients.Attempt{Sender: q.newSender(), Resource: q.access.narrow(r), Action: action, Observed: q.mode == Observe, Polls: q.polls()}
 }
 
 // polls reports whether q is a long poll, a heartbeat or the renewal of a subscription.
@@ -52,26 +52,26 @@ func (q *Request) polls() bool {
 	return q.Header("Long-Pulling-Timeout") != "" || (udpPort != "" && udpPort != "0") || (q.Route.Heartbeat != nil && q.Route.Heartbeat(q))
 }
 
-func (c *Call) newAttempt(mode Mode) *fleet.Attempt {
-	return &fleet.Attempt{
-		Sender:   fleet.Sender{Host: hostOf(c.Remote), Connection: c.Remote},
+func (c *Call) newAttempt(mode Mode) *clients.Attempt {
+	return &clients.Attempt{
+		Sender:   clients.Sender{Host: hostOf(c.Remote), Connection: c.Remote},
 		Resource: c.Access.narrow(c.Resource), Action: authAction(c.Access.Action), Observed: mode == Observe,
 	}
 }
 
 // reasonOfDenial classifies the failed check err. user is empty if authentication failed.
-func reasonOfDenial(err error, user string, hasToken, hasPassword bool) fleet.Reason {
+func reasonOfDenial(err error, user string, hasToken, hasPassword bool) clients.Reason {
 	switch e, ok := errors.AsType[*service.Error](err); {
 	case user != "":
-		return fleet.MissingPermission
+		return clients.MissingPermission
 	case ok && e.Key == "public_password":
-		return fleet.PublicPassword
+		return clients.PublicPassword
 	case hasToken:
-		return fleet.RejectedToken
+		return clients.RejectedToken
 	case hasPassword:
-		return fleet.RejectedPassword
+		return clients.RejectedPassword
 	}
-	return fleet.NoCredentials
+	return clients.NoCredentials
 }
 
 // recordRouteDenial records a denied request under the first of its resources that the caller cannot
@@ -80,7 +80,7 @@ func (g *Guard) recordRouteDenial(q *Request, err error) {
 	if !q.shouldRecordDenial(err) {
 		return
 	}
-	reason := fleet.NoCredentials
+	reason := clients.NoCredentials
 	if q.User != "" || !q.lacksCredentials() {
 		login := passwordLoginOf(q)
 		reason = reasonOfDenial(err, q.User, q.hasToken() || auth.IsNamed(login.password), login.user != "")

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 )
 
 // rateVerdict is the result of checking a request against the rate limit.
@@ -32,7 +32,7 @@ func isRateLimited(r *Route) bool { return r.Access.Class != Public && r.Session
 // the requests that failed before they reached reject, such as denied ones. It then delays the
 // response to any request that is over the limit, and keeps that response out of the latency
 // metrics. A denied request retains its own error, because a 403 makes SDKs log in again.
-func LimitRate(l *fleet.Limiter) (delay, reject Middleware) {
+func LimitRate(l *clients.Limiter) (delay, reject Middleware) {
 	reject = func(r *Route, next Handler) Handler {
 		if l == nil || !isRateLimited(r) {
 			return next
@@ -51,11 +51,11 @@ func LimitRate(l *fleet.Limiter) (delay, reject Middleware) {
 		}
 		return func(q *Request) (any, error) {
 			v, err := next(q)
-			if err == nil || !q.exceedsRate(l, fleet.StateRequest{}) {
+			if err == nil || !q.exceedsRate(l, clients.StateRequest{}) {
 				return v, err
 			}
 			q.ReleaseBody()
-			timer := time.NewTimer(fleet.OverLimitDelay)
+			timer := time.NewTimer(clients.OverLimitDelay)
 			defer timer.Stop()
 			select {
 			case <-timer.C:
@@ -70,7 +70,7 @@ func LimitRate(l *fleet.Limiter) (delay, reject Middleware) {
 
 // exceedsRate reports whether the request is over its client's limit. Only the first call counts
 // the request. A forwarded request was counted by the node that received it.
-func (q *Request) exceedsRate(l *fleet.Limiter, state fleet.StateRequest) bool {
+func (q *Request) exceedsRate(l *clients.Limiter, state clients.StateRequest) bool {
 	if q.rate == rateUnchecked {
 		q.rate = rateAllowed
 		exempt := q.FromPeer || (q.Route.Heartbeat != nil && q.Route.Heartbeat(q))
@@ -84,7 +84,7 @@ func (q *Request) exceedsRate(l *fleet.Limiter, state fleet.StateRequest) bool {
 // stateRequest describes q if it is a client's read of one config or service. It returns the zero value for any
 // other request, and if l.Limited is false. These reads are special because the Java 1.x SDK mistakes their
 // rejection for a missing config or an empty list. The 1.x SDKs retry or report all other rejected requests.
-func (q *Request) stateRequest(l *fleet.Limiter) (r fleet.StateRequest) {
+func (q *Request) stateRequest(l *clients.Limiter) (r clients.StateRequest) {
 	a := q.access
 	readsOneResource := a != nil && a.Class == Client && a.Action == Read && !a.Each && !a.Wide
 	if !l.Limited() || !readsOneResource {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/base/egress"
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 )
 
 // limitedRoute returns a function that sends a request to a route with a limit of one request, and
@@ -25,7 +25,7 @@ func limitedRoute(t *testing.T, deny error) func(ctx context.Context, forwardedF
 	}
 	var result error
 	r := &middleware.Route{Access: middleware.Access{Class: middleware.Client}, Dialect: func(_ *middleware.Request, _ any, err error) { result = err }}
-	delay, reject := middleware.LimitRate(fleet.NewLimiter(fleet.LimiterOptions{Rate: 1, Burst: 1, Proxies: proxies}))
+	delay, reject := middleware.LimitRate(clients.NewLimiter(clients.LimiterOptions{Rate: 1, Burst: 1, Proxies: proxies}))
 	h := reject(r, func(*middleware.Request) (any, error) { return "ok", nil })
 	if deny != nil {
 		h = func(*middleware.Request) (any, error) { return nil, deny }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 )
 
 const clientPageSize = 500 // the server's maximum
@@ -34,7 +34,7 @@ func clientCommands() []*Command {
 
 // clientList is the console's client list, or one page of it.
 type clientList struct {
-	PageItems      []*fleet.Client
+	PageItems      []*clients.Client
 	PagesAvailable int
 	Truncated      bool
 	Nodes          []peers.Answer
@@ -83,19 +83,19 @@ func listClients(ctx context.Context, c *Call) error {
 		err = Table(c, rows, "CLIENT\tAPP\tAGENT\tACCESS\tLAST\tREASON", deniedColumns)
 		list.noteCoverage(c)
 	} else {
-		err = Table(c, list.PageItems, "CLIENT\tAPP\tAGENT\tSTATE\tACCESS\tINSTANCES\tSUBSCRIBES\tCONFIGS", func(x *fleet.Client) []any {
+		err = Table(c, list.PageItems, "CLIENT\tAPP\tAGENT\tSTATE\tACCESS\tINSTANCES\tSUBSCRIBES\tCONFIGS", func(x *clients.Client) []any {
 			return []any{x.IP, cmp.Or(x.App, x.Name, "-"), cmp.Or(x.Agent, "-"), clientState(x), clientAccess(x), x.Registers, x.Subscribes, x.Listens + x.Reads}
 		})
 	}
 	return cmp.Or(err, list.checkComplete(denied))
 }
 
-func clientState(x *fleet.Client) string {
+func clientState(x *clients.Client) string {
 	names := map[string]string{"behind": "outdated", "gray": "canary", "off": "disabled", "missing": "config missing", "empty": "no instances", "reads": "not listening"}
 	return cmp.Or(names[x.State], x.State)
 }
 
-func clientAccess(x *fleet.Client) string {
+func clientAccess(x *clients.Client) string {
 	switch {
 	case x.Denial != nil:
 		return "denied"
@@ -107,17 +107,17 @@ func clientAccess(x *fleet.Client) string {
 
 // splitBySender returns a row for each agent and account of a client, because several applications
 // can share an address.
-func splitBySender(clients []*fleet.Client) (rows []*fleet.Client) {
-	for _, x := range clients {
+func splitBySender(all []*clients.Client) (rows []*clients.Client) {
+	for _, x := range all {
 		denials := x.Denials
 		if len(denials) == 0 && x.Denial != nil {
-			denials = []fleet.Denial{*x.Denial}
+			denials = []clients.Denial{*x.Denial}
 		}
-		bySender := map[[2]string]*fleet.Client{}
+		bySender := map[[2]string]*clients.Client{}
 		for _, d := range denials {
 			sender := [2]string{d.Agent, d.User}
 			if bySender[sender] == nil {
-				bySender[sender] = &fleet.Client{IP: x.IP, App: cmp.Or(x.App, x.Name), Agent: cmp.Or(d.Agent, x.Agent), Outdated: x.Outdated}
+				bySender[sender] = &clients.Client{IP: x.IP, App: cmp.Or(x.App, x.Name), Agent: cmp.Or(d.Agent, x.Agent), Outdated: x.Outdated}
 				rows = append(rows, bySender[sender])
 			}
 			row := bySender[sender]
@@ -135,7 +135,7 @@ func splitBySender(clients []*fleet.Client) (rows []*fleet.Client) {
 
 // deniedColumns describes everything that a sender lacks. A permission has the syntax of "pharos
 // token create".
-func deniedColumns(x *fleet.Client) []any {
+func deniedColumns(x *clients.Client) []any {
 	var reasons []string
 	for i := range x.Denials {
 		d := &x.Denials[i]
@@ -158,7 +158,7 @@ func (l *clientList) noteCoverage(c *Call) {
 	if l.Restricted {
 		c.Notef("The list covers only the resources that you can read. Log in as an administrator to see all clients.")
 	}
-	if age := time.Since(time.UnixMilli(l.ObservedSince)); l.ObservedSince != 0 && age < fleet.ObservedTTL {
+	if age := time.Since(time.UnixMilli(l.ObservedSince)); l.ObservedSince != 0 && age < clients.ObservedTTL {
 		c.Notef("The list covers only the last %s, since a node started. A client that has sent no request in that time is missing.", max(age, 0).Round(time.Second))
 	}
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/console/team"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/team"
 )
 
 // addOwner creates and logs in a user who owns a namespace and has no other permission.

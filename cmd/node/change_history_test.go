@@ -13,23 +13,23 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/console/changes"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/timeline"
 )
 
-func (s *shopNode) events(user, query string) []*timeline.Event {
+func (s *shopNode) events(user, query string) []*changes.Event {
 	s.t.Helper()
-	var p timeline.Page
+	var p changes.Page
 	s.mustSucceed(user, request{line: "GET /v3/console/ext/timeline?" + query}, &p)
 	return p.Items
 }
 
-func describeEvents(events []*timeline.Event) string {
-	return st.Join(events, func(e *timeline.Event) string { return e.User + " " + e.Action + " " + e.Subject.String() })
+func describeEvents(events []*changes.Event) string {
+	return st.Join(events, func(e *changes.Event) string { return e.User + " " + e.Action + " " + e.Subject.String() })
 }
 
-func undoRequest(events ...*timeline.Event) request {
-	return request{line: "POST /v3/console/ext/timeline/undo?ids=" + strings.ReplaceAll(st.Join(events, func(e *timeline.Event) string { return e.ID }), " ", "")}
+func undoRequest(events ...*changes.Event) request {
+	return request{line: "POST /v3/console/ext/timeline/undo?ids=" + strings.ReplaceAll(st.Join(events, func(e *changes.Event) string { return e.ID }), " ", "")}
 }
 
 const (
@@ -77,8 +77,8 @@ func TestEachChangeIsOneEventThatCanBeUndone(t *testing.T) {
 		}
 		before, known := state(), f.events("ann", "limit=500")
 		f.mustSucceed("bob", request{line: x.call}, nil)
-		added := slices.DeleteFunc(f.events("ann", "limit=500"), func(e *timeline.Event) bool {
-			return slices.ContainsFunc(known, func(old *timeline.Event) bool { return old.ID == e.ID })
+		added := slices.DeleteFunc(f.events("ann", "limit=500"), func(e *changes.Event) bool {
+			return slices.ContainsFunc(known, func(old *changes.Event) bool { return old.ID == e.ID })
 		})
 		st.Equal(t, x.call, describeEvents(added), "bob "+x.event)
 		if len(added) != 1 || state() == before {
@@ -135,8 +135,8 @@ func TestChangeHistoryPaginationAndBatchUndo(t *testing.T) {
 		f.mustDo(fmt.Sprint("PUT /v1/ns/instance", payInstanceQuery, "&weight=", i+2), fmt.Sprint("POST /v1/cs/configs", appQuery, "&content=", i))
 	}
 	all := f.events("ann", "")
-	var paged []*timeline.Event
-	for p := (timeline.Page{}); len(paged) == 0 || p.Next != ""; paged = append(paged, p.Items...) {
+	var paged []*changes.Event
+	for p := (changes.Page{}); len(paged) == 0 || p.Next != ""; paged = append(paged, p.Items...) {
 		p.Items = nil
 		f.mustSucceed("ann", request{line: "GET /v3/console/ext/timeline?limit=3&cursor=" + p.Next}, &p)
 	}

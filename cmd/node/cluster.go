@@ -19,7 +19,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/live"
+	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/ops"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/mask"
-	"github.com/pharos-registry/pharos/service/live"
+	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/service/preference"
+	"github.com/pharos-registry/pharos/service/console/preference"
 )
 
 func (tn testNode) putPreference(key, value string, set func(*http.Request)) *httptest.ResponseRecorder {

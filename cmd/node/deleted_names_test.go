@@ -14,8 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/console/changes"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/timeline"
 	"github.com/pharos-registry/pharos/service/transfer"
 	"github.com/pharos-registry/pharos/test/support/database"
 )
@@ -136,7 +136,7 @@ func checkHistoryIsSeparate(t *testing.T, f *shopNode) {
 	st.Equal(t, "the new owner sees the change request", f.responseContains("nina", "GET /v3/admin/cs/draft/list?namespaceId=shop&closed=true", "old-secret"), false)
 	f.wantError("nina", request{line: "GET " + item + "&at=" + old.at}, "only an administrator")
 	f.wantError("nina", request{line: "POST /v3/console/ext/timemachine/restore?namespaceId=shop&backup=" + old.backup}, "only an administrator")
-	undo := undoRequest(&timeline.Event{ID: "config-" + strconv.FormatInt(old.nid, 10)})
+	undo := undoRequest(&changes.Event{ID: "config-" + strconv.FormatInt(old.nid, 10)})
 	f.wantError("nina", undo, "event not found")
 
 	st.Equal(t, "the new owner sees the new history", f.responseContains("nina", "GET /v3/admin/cs/history/list?pageNo=1&pageSize=9&namespaceId=shop&groupName=G&dataId=fresh", `"totalCount":1`), true)

@@ -18,8 +18,8 @@ import (
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/bundle"
+	"github.com/pharos-registry/pharos/service/console/clients"
 	"github.com/pharos-registry/pharos/service/doctor"
-	"github.com/pharos-registry/pharos/service/fleet"
 )
 
 // env holds the process-wide values that every part shares, and the lifecycle hooks that the
@@ -35,11 +35,11 @@ type env struct {
 	metrics  *prometheus.Registry
 	observer middleware.Observer // slow request log and tracer; see openTelemetry
 	network  peer.Transport
-	dev      *Dev           // nil for a regular server
-	egress   egress.Rule    // restricts outgoing connections made on behalf of clients
-	limiter  *fleet.Limiter // counts and limits each client's HTTP and gRPC requests
-	memory   *conn.Memory   // limits the HTTP and gRPC requests in progress
-	inputs   inputs         // built from the settings by the startup checks
+	dev      *Dev             // nil for a regular server
+	egress   egress.Rule      // restricts outgoing connections made on behalf of clients
+	limiter  *clients.Limiter // counts and limits each client's HTTP and gRPC requests
+	memory   *conn.Memory     // limits the HTTP and gRPC requests in progress
+	inputs   inputs           // built from the settings by the startup checks
 
 	delaysStop bool // see Options.DelayStop
 

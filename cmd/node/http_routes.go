@@ -21,10 +21,10 @@ import (
 	"github.com/pharos-registry/pharos/controller/system"
 	"github.com/pharos-registry/pharos/controller/traffic"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/bykey"
-	"github.com/pharos-registry/pharos/service/catalog"
-	"github.com/pharos-registry/pharos/service/preference"
-	"github.com/pharos-registry/pharos/service/team"
+	"github.com/pharos-registry/pharos/service/console/lists"
+	"github.com/pharos-registry/pharos/service/console/preference"
+	"github.com/pharos-registry/pharos/service/console/replace"
+	"github.com/pharos-registry/pharos/service/console/team"
 )
 
 // openAPI builds the HTTP API, which serves both clients and requests forwarded by other nodes.
@@ -121,7 +121,7 @@ func (n *Node) namingRoutes() [][]middleware.Route {
 			Naming: n.naming.service, Nodes: n.operations.nodes, MaxMetadata: d.MaxMetadata, NoParamCheck: d.NoParamCheck,
 			Peers: n.cluster.allNodes, Auth: n.auth.service, Listeners: n.operations.enabled.listeners,
 			Acts: n.operations.bulkActions, Causes: n.naming.causes,
-			Availability: catalog.Availability{SLA: n.governance.sla, Cards: n.governance.catalog},
+			Availability: lists.Availability{SLA: n.governance.sla, Cards: n.governance.catalog},
 		}),
 	}
 	if n.env.settings.Metrics.Discovery {
@@ -136,7 +136,7 @@ func (n *Node) configRoutes() [][]middleware.Route {
 		Peers: n.cluster.allNodes, Masker: n.masker, Lot: n.config.longPolls, Queries: n.queries,
 		Previews: n.governance.changeRequests, Log: n.env.log, NoParamCheck: !n.env.settings.Naming.ParamCheck,
 	}
-	keys := console.KeyRoutes(bykey.New(n.config.service, n.governance.usage, n.masker, n.config.checkDirectWrite), n.operations.namespaces, n.masker)
+	keys := console.KeyRoutes(replace.New(n.config.service, n.governance.usage, n.masker, n.config.checkDirectWrite), n.operations.namespaces, n.masker)
 	return [][]middleware.Route{
 		configs.Routes(d), configs.ApplyRoutes(d, n.config.journal, n.governance.files),
 		configs.ConsoleRoutes(d, n.governance.configGuards, n.governance.files),
@@ -149,7 +149,7 @@ func (n *Node) governanceRoutes() [][]middleware.Route {
 		governance.Routes(governance.Deps{
 			Cards: n.governance.catalog, Usage: n.governance.usage, Naming: n.naming.service, Peers: n.cluster.allNodes,
 			Auth: n.auth.service, Gate: n.naming.intentions, Log: n.env.log, Namespaces: n.operations.namespaces,
-			Availability: catalog.Availability{SLA: n.governance.sla},
+			Availability: lists.Availability{SLA: n.governance.sla},
 		}),
 		governance.SteeringRoutes(governance.SteeringDeps{
 			Plans: n.governance.rollouts, Intentions: n.governance.intentions, Namespaces: n.operations.namespaces,

@@ -6,15 +6,15 @@ import (
 	"github.com/pharos-registry/pharos/controller/diagnosis"
 	"github.com/pharos-registry/pharos/service/agreement"
 	"github.com/pharos-registry/pharos/service/backup"
-	"github.com/pharos-registry/pharos/service/bulk"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/listeners"
-	"github.com/pharos-registry/pharos/service/fleet"
-	"github.com/pharos-registry/pharos/service/live"
+	"github.com/pharos-registry/pharos/service/console/bulk"
+	"github.com/pharos-registry/pharos/service/console/changes"
+	"github.com/pharos-registry/pharos/service/console/clients"
+	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
-	"github.com/pharos-registry/pharos/service/timeline"
 	"github.com/pharos-registry/pharos/service/timemachine"
 	"github.com/pharos-registry/pharos/service/transfer"
 )
@@ -26,14 +26,14 @@ type operations struct {
 	namespaces    *namespace.Service
 	consistency   *agreement.Auditor // nil on a standalone server
 	nodes         *nodes.Service
-	fleet         *fleet.Service
+	fleet         *clients.Service
 	backups       *backup.Service
 	timeMachine   *timemachine.Service
 	migration     *transfer.Server
 	diagnosisDeps diagnosis.Deps
 	bulkActions   *bulk.Acts
 	monitor       *live.Monitor
-	history       *timeline.Service
+	history       *changes.Service
 }
 
 // enabledServices holds the services that nacos.functionMode can disable. A disabled service is
@@ -79,7 +79,7 @@ func (n *Node) buildStatus() {
 		o.Self, o.Members = n.naming.nodeState, n.cluster.memberStates
 	}
 	n.operations.nodes = nodes.New(o)
-	n.operations.fleet = fleet.New(fleet.Options{
+	n.operations.fleet = clients.New(clients.Options{
 		Naming: n.operations.enabled.naming, Listeners: n.operations.enabled.listeners, Usage: n.governance.usage,
 		Intentions: n.naming.intentions, Peers: n.cluster.allNodes, Auth: n.auth.service, Connections: n.rpc.server.Clients,
 		Denials: n.auth.guard.Denials(), Namespaces: n.operations.namespaces, Limiter: n.env.limiter,

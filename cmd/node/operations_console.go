@@ -6,11 +6,11 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/base/records"
-	"github.com/pharos-registry/pharos/service/bulk"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/live"
+	"github.com/pharos-registry/pharos/service/console/bulk"
+	"github.com/pharos-registry/pharos/service/console/changes"
+	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/timeline"
 )
 
 // buildConsole builds the console's bulk actions and live updates.
@@ -116,14 +116,14 @@ const timelineFile = "timeline.bin"
 // buildTimeline builds the change history and the namespace service, which depend on each other.
 func (n *Node) buildTimeline() {
 	n.operations.namespaces = newNamespaces(n.store, n.cluster, n.naming.service, n.config.service, n.governance.sla)
-	n.operations.history = timeline.New(timeline.Options{
+	n.operations.history = changes.New(changes.Options{
 		File:  filepath.Join(n.env.settings.Data.Dir, timelineFile),
 		Peers: n.cluster.allNodes, Audit: n.auth.audit, Log: n.env.log, Masker: n.masker,
 		DB: n.store.embeddedDB, Write: n.store.writer(n.store.embeddedDB), Current: n.cluster.awaitCurrent, Records: &n.store.records,
 		Config: n.config.service, Naming: n.naming.service, Zones: n.dns.routeDeps.Zones, Namespaces: n.operations.namespaces,
 		Auth: n.auth.service, Intentions: n.governance.intentions, Rollouts: n.governance.rollouts, SLA: n.governance.sla,
 		Listeners: n.governance.listeners, Guards: n.governance.configGuards,
-		Changed: func(e *timeline.Event) {
+		Changed: func(e *changes.Event) {
 			n.operations.monitor.Events.Changed(live.Topic{Kind: live.Changes})
 			if x := e.Subject; x.Kind == "instance" { // refresh the service's activity list
 				n.operations.monitor.Events.Changed(serviceTopics(x.Namespace, x.Group, x.Name)...)

@@ -9,10 +9,10 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/console/changes"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/sla"
-	"github.com/pharos-registry/pharos/service/timeline"
 )
 
 func newNamespaces(store *dataStore, c *clusterPart, registry *naming.Service, configs *config.Service, objectives *sla.Service) *namespace.Service {
@@ -45,7 +45,7 @@ func clearNamespace(ctx context.Context, store *dataStore, c *clusterPart, objec
 type deletedNameDeps struct {
 	namespaces   *namespace.Service
 	tombstones   *namespace.Tombstones
-	history      *timeline.Service
+	history      *changes.Service
 	auth         *auth.Service
 	approvalGate *changerequest.Gate
 }

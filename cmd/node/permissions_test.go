@@ -11,8 +11,8 @@ import (
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/console/changes"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/timeline"
 )
 
 // sendPlain sends a request without the X-Console header, and returns the response body and the
@@ -162,7 +162,7 @@ func TestOwnersSeeWhoGrantedAccess(t *testing.T) {
 	st.Equal(t, "the namespace's events", describeEvents(f.events("ann", kinds+"&namespaceId=shop")), want)
 	st.Equal(t, "the owner's events in another namespace", describeEvents(f.events("olga", kinds+"&namespaceId=vault")), "")
 	st.Equal(t, "a member's events", describeEvents(f.events("mia", kinds)), "")
-	if slices.ContainsFunc(events, func(e *timeline.Event) bool { return e.Undoable || e.RoleNamespaces != nil }) {
+	if slices.ContainsFunc(events, func(e *changes.Event) bool { return e.Undoable || e.RoleNamespaces != nil }) {
 		t.Error("an event offers an undo to the owner, or reveals the role's other namespaces")
 	}
 	f.wantError("olga", undoRequest(events[0]), "requires an administrator")

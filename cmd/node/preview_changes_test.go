@@ -12,8 +12,8 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/console/changes"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/timeline"
 )
 
 // randomChange returns a kind of change and a request for it. The request can be invalid in the
@@ -21,7 +21,7 @@ import (
 func (s *changeSchedule) randomChange() (kind string, r request) {
 	switch s.rand.IntN(10) {
 	case 0, 1:
-		undoable := slices.DeleteFunc(s.events("ann", "namespaceId=shop&limit=12"), func(e *timeline.Event) bool {
+		undoable := slices.DeleteFunc(s.events("ann", "namespaceId=shop&limit=12"), func(e *changes.Event) bool {
 			_, known := s.changes[e.ID]
 			return !e.Undoable || !known
 		})

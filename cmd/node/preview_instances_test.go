@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/bulk"
-	"github.com/pharos-registry/pharos/service/live"
+	"github.com/pharos-registry/pharos/service/console/bulk"
+	"github.com/pharos-registry/pharos/service/console/live"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

@@ -18,8 +18,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/console/changes"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/timeline"
 	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/schedule"
 	"github.com/pharos-registry/pharos/test/support/wait"
@@ -286,7 +286,7 @@ func (s *changeSchedule) approve(r request, authors *service.Preview) {
 	s.mustSucceed("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}, nil)
 	// The leader's last write, which records the change set, can follow the response.
 	wait.Equal(s.t, "the change set is in the change history", true, func() bool {
-		return slices.ContainsFunc(s.events("ann", "kinds=change+set&limit=5"), func(e *timeline.Event) bool { return e.Subject.Part == d.ID })
+		return slices.ContainsFunc(s.events("ann", "kinds=change+set&limit=5"), func(e *changes.Event) bool { return e.Subject.Part == d.ID })
 	})
 }
 
@@ -335,7 +335,7 @@ func contentOf(s *string) string {
 func (s *changeSchedule) checkFailedUndo(r request, now storedState, status int, body string) {
 	_, id, _ := strings.Cut(r.line, "ids=")
 	events := s.events("ann", "limit=500")
-	i := slices.IndexFunc(events, func(e *timeline.Event) bool { return e.ID == id })
+	i := slices.IndexFunc(events, func(e *changes.Event) bool { return e.ID == id })
 	e, change := events[i], s.changes[id]
 	var conflict bool
 	switch e.Subject.Kind {
@@ -345,7 +345,7 @@ func (s *changeSchedule) checkFailedUndo(r request, now storedState, status int,
 	case "change set":
 		conflict = slices.ContainsFunc(e.Configs, func(m config.Made) bool { return change.overlaps(now, [2]string{m.DataID, m.Gray}) })
 	default:
-		conflict = slices.ContainsFunc(events[:i], func(later *timeline.Event) bool { return later.Subject == e.Subject })
+		conflict = slices.ContainsFunc(events[:i], func(later *changes.Event) bool { return later.Subject == e.Subject })
 	}
 	if status != http.StatusConflict || !conflict {
 		s.t.Fatalf("the undo of %s failed: %d %s\nbefore: %q\nafter:  %q\nnow:    %q", e.Subject, status, body, change.before, change.after, now)

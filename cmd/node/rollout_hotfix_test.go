@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/console/changes"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/timeline"
 	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/schedule"
 )
@@ -177,7 +177,7 @@ func (s *hotfixSchedule) step(name string, n int) {
 	case 7:
 		s.submit(name, configStep(name, []string{"promote", fmt.Sprint("widen share:", 10+n)}[s.rand.IntN(2)]))
 	case 8, 9:
-		events := slices.DeleteFunc(s.events("ann", "kinds=config&name="+name), func(e *timeline.Event) bool { return e.Subject.Part == "" })
+		events := slices.DeleteFunc(s.events("ann", "kinds=config&name="+name), func(e *changes.Event) bool { return e.Subject.Part == "" })
 		if len(events) > 0 {
 			from := s.rand.IntN(min(2, len(events)))
 			s.submit(name, undoRequest(events[from:min(from+1+s.rand.IntN(2), len(events))]...))

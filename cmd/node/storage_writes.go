@@ -7,7 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/timeline"
+	"github.com/pharos-registry/pharos/service/console/changes"
 )
 
 // dataStore gives services access to durable data. It hides whether a write goes through Raft or
@@ -24,7 +24,7 @@ type dataStore struct {
 	recoveryCopy *persistence.Copy // nil without an external database
 
 	// history is nil while the node is being built, because it depends on the services that write.
-	history *timeline.Service
+	history *changes.Service
 
 	testHookWrite func(_ context.Context, _ persistence.Op, next config.Writer) (persistence.Result, error)
 }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/console/team"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/team"
 )
 
 const (

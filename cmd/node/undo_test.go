@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/console/changes"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/timeline"
 )
 
 // configStep returns the request for a step such as "publish CONTENT" or "start TARGET CONTENT".
@@ -96,7 +96,7 @@ func TestUndoOfConfigChanges(t *testing.T) {
 			f.mustSucceed("ann", configStep(name, step), nil)
 		}
 		events, before := f.events("ann", "kinds=config&name="+name), configState(f, name)
-		var selected []*timeline.Event
+		var selected []*changes.Event
 		for _, i := range c.undo {
 			selected = append(selected, events[len(events)-1-i])
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
-	"github.com/pharos-registry/pharos/service/bulk"
+	"github.com/pharos-registry/pharos/service/console/bulk"
 )
 
 type bulkPlan struct {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/service/console/changes"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/timeline"
 )
 
 // callAs sends a request such as "PUT /v1/ns/instance?ip=…" with an access token.
@@ -36,7 +36,7 @@ func sendAs(t *testing.T, m *nodetest.Member, token string, lines ...string) (bo
 	return body
 }
 
-func asJSON(t *testing.T, events []*timeline.Event) string {
+func asJSON(t *testing.T, events []*changes.Event) string {
 	t.Helper()
 	b, err := json.Marshal(events)
 	st.Must(t, err)
@@ -44,14 +44,14 @@ func asJSON(t *testing.T, events []*timeline.Event) string {
 }
 
 // historyOf returns the events of one kind, and checks that all running nodes list the same.
-func historyOf(t *testing.T, l *nodetest.Lab, token, kind string) (events []*timeline.Event) {
+func historyOf(t *testing.T, l *nodetest.Lab, token, kind string) (events []*changes.Event) {
 	t.Helper()
 	first := true
 	for _, m := range l.Nodes {
 		if m.Node == nil {
 			continue
 		}
-		var page struct{ Data timeline.Page }
+		var page struct{ Data changes.Page }
 		st.Must(t, json.Unmarshal([]byte(sendAs(t, m, token, "GET /v3/console/ext/timeline?kinds="+url.QueryEscape(kind))), &page))
 		if !first {
 			st.Equal(t, kind+" events at "+m.Addr(), asJSON(t, page.Data.Items), asJSON(t, events))
@@ -87,7 +87,7 @@ func TestUnconfirmedWriteHasOneEvent(t *testing.T) {
 		l.Eventually(time.Minute, func() bool { return hasSplit(survivor) })
 
 		events := historyOf(t, l, admin, "split")
-		st.Equal(t, "events", st.Join(events, func(e *timeline.Event) string { return e.User + " " + e.Action + " at " + e.Node }), "nacos create at "+survivor.Addr())
+		st.Equal(t, "events", st.Join(events, func(e *changes.Event) string { return e.User + " " + e.Action + " at " + e.Node }), "nacos create at "+survivor.Addr())
 		l.Net.HealAll()
 		old.Start()
 		l.Ready()
@@ -107,7 +107,7 @@ func TestEveryNodeRecordsTheChangesThatItApplies(t *testing.T) {
 		const db = "?serviceName=db&ip=127.0.0.8&port=80&ephemeral=false"
 		const checker = "PUT /v1/ns/cluster?serviceName=db&clusterName=DEFAULT&useInstancePort4Check=true&healthChecker=%7B%22type%22:%22NONE%22%7D&checkPort="
 		sendAs(t, other, admin, "POST /v1/ns/instance"+db, checker+"1", "POST /v1/cs/configs?group=G&dataId=app&content=1", "POST /v1/auth/users?username=bob&password=the-one-of-bob")
-		changes := []struct{ kind, call string }{
+		writes := []struct{ kind, call string }{
 			{"instance", "PUT /v1/ns/instance" + db + "&weight=3"},
 			{"cluster", checker + "2"},
 			{"service", "PUT /v1/ns/service?serviceName=db&protectThreshold=0.5"},
@@ -121,18 +121,18 @@ func TestEveryNodeRecordsTheChangesThatItApplies(t *testing.T) {
 		}
 		time.Sleep(time.Second) // events of different nodes in one millisecond have no defined order
 		known := map[string]int{}
-		for _, c := range changes {
+		for _, c := range writes {
 			known[c.kind] = len(historyOf(t, l, admin, c.kind))
 		}
-		for _, c := range changes {
+		for _, c := range writes {
 			sendAs(t, m, admin, c.call)
 		}
 		m.Crash()
 		time.Sleep(10 * time.Second)
-		for _, c := range changes {
+		for _, c := range writes {
 			events := historyOf(t, l, admin, c.kind)
 			if len(events) != known[c.kind]+1 || events[0].User != "nacos" || events[0].Node != m.Addr() {
-				t.Fatalf("%s has the events %s", c.call, st.Join(events, func(e *timeline.Event) string { return e.Call }))
+				t.Fatalf("%s has the events %s", c.call, st.Join(events, func(e *changes.Event) string { return e.Call }))
 			}
 			sendAs(t, other, admin, "POST /v3/console/ext/timeline/undo?ids="+events[0].ID)
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -19,7 +19,7 @@ import (
 func deniedClients(t *testing.T, m *nodetest.Member, token string) string {
 	t.Helper()
 	var response struct {
-		Data struct{ PageItems []fleet.Client }
+		Data struct{ PageItems []clients.Client }
 	}
 	status, body := m.Get(consolePath+"/fleet", query("denied", "true"), "accessToken", token)
 	st.Equal(t, "status of the list", status, http.StatusOK)

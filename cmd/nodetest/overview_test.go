@@ -13,7 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/service/live"
+	"github.com/pharos-registry/pharos/service/console/live"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

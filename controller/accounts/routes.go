@@ -11,9 +11,9 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/live"
+	"github.com/pharos-registry/pharos/service/console/live"
+	"github.com/pharos-registry/pharos/service/console/preference"
 	"github.com/pharos-registry/pharos/service/namespace"
-	"github.com/pharos-registry/pharos/service/preference"
 )
 
 // Deps holds the dependencies of the handlers.

@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/console/team"
 	"github.com/pharos-registry/pharos/service/notify"
-	"github.com/pharos-registry/pharos/service/team"
 )
 
 type teamHandlers struct{ *team.Service }

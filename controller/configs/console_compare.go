@@ -8,36 +8,36 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/console/lists"
 )
 
 // comparison is one page of a comparison of the configs in two namespaces.
 type comparison struct {
-	Left      string          `json:"left"`
-	Right     string          `json:"right"`
-	OnlyLeft  []*catalog.Pair `json:"onlyLeft"`
-	OnlyRight []*catalog.Pair `json:"onlyRight"`
-	Different []*catalog.Pair `json:"different"`
-	Equal     []*catalog.Pair `json:"equal"`
-	Same      int             `json:"same"`
-	Counts    map[string]int  `json:"counts"`
-	Total     int64           `json:"totalCount"`
-	Page      int             `json:"pageNumber"`
-	Pages     int64           `json:"pagesAvailable"`
-	Nodes     []peers.Answer  `json:"nodes"`
+	Left      string         `json:"left"`
+	Right     string         `json:"right"`
+	OnlyLeft  []*lists.Pair  `json:"onlyLeft"`
+	OnlyRight []*lists.Pair  `json:"onlyRight"`
+	Different []*lists.Pair  `json:"different"`
+	Equal     []*lists.Pair  `json:"equal"`
+	Same      int            `json:"same"`
+	Counts    map[string]int `json:"counts"`
+	Total     int64          `json:"totalCount"`
+	Page      int            `json:"pageNumber"`
+	Pages     int64          `json:"pagesAvailable"`
+	Nodes     []peers.Answer `json:"nodes"`
 }
 
 // compare compares the configs of two namespaces.
 func (a *consoleReadAPI) compare(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	c := catalog.Comparing{
+	c := lists.Comparing{
 		Left: config.Namespace(f.FullText("left")), Right: config.Namespace(f.FullText("right")),
 		Any: f.Search("q"), Group: f.Search("groupName"), DataID: f.Search("dataId"), States: service.Items(f.Text("state")),
 	}
 	pageNo, size := f.Page()
 	if len(c.States) == 0 {
-		c.States = []string{catalog.Different, catalog.OnlyLeft, catalog.OnlyRight}
+		c.States = []string{lists.Different, lists.OnlyLeft, lists.OnlyRight}
 	}
 	if f.Err == nil {
 		f.Err = c.Check()
@@ -60,11 +60,11 @@ func (a *consoleReadAPI) compare(q *middleware.Request) (any, error) {
 	}
 	page := dialect.NewPage[any](r.Total, pageNo, size, nil)
 	out := comparison{
-		Left: service.NamespaceID(c.Left), Right: service.NamespaceID(c.Right), OnlyLeft: []*catalog.Pair{}, OnlyRight: []*catalog.Pair{}, Different: []*catalog.Pair{}, Equal: []*catalog.Pair{},
-		Counts: r.Counts, Same: r.Counts[catalog.Same], Total: page.TotalCount, Page: pageNo, Pages: page.PagesAvailable, Nodes: r.Nodes,
+		Left: service.NamespaceID(c.Left), Right: service.NamespaceID(c.Right), OnlyLeft: []*lists.Pair{}, OnlyRight: []*lists.Pair{}, Different: []*lists.Pair{}, Equal: []*lists.Pair{},
+		Counts: r.Counts, Same: r.Counts[lists.Same], Total: page.TotalCount, Page: pageNo, Pages: page.PagesAvailable, Nodes: r.Nodes,
 	}
-	lists := map[string]*[]*catalog.Pair{
-		catalog.OnlyLeft: &out.OnlyLeft, catalog.OnlyRight: &out.OnlyRight, catalog.Different: &out.Different, catalog.Same: &out.Equal,
+	lists := map[string]*[]*lists.Pair{
+		lists.OnlyLeft: &out.OnlyLeft, lists.OnlyRight: &out.OnlyRight, lists.Different: &out.Different, lists.Same: &out.Equal,
 	}
 	for _, p := range r.Pairs {
 		l := lists[p.State]

@@ -10,17 +10,17 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/config/mask"
+	"github.com/pharos-registry/pharos/service/console/lists"
 )
 
 // consoleReadAPI handles the Pharos console's read requests for configs and their listeners.
 type consoleReadAPI struct{ Deps }
 
-func (d Deps) catalog() catalog.Configs {
-	return catalog.Configs{Config: d.Config, Listeners: d.Listeners}
+func (d Deps) catalog() lists.Configs {
+	return lists.Configs{Config: d.Config, Listeners: d.Listeners}
 }
 
 func itoa(n int64) string { return strconv.FormatInt(n, 10) }
@@ -69,13 +69,13 @@ func newConfigRow(x config.Found, n listeners.Counts) configRow {
 // configsPage is one page of the config list, with optional facets for filtering.
 type configsPage struct {
 	dialect.Page[configRow]
-	Facets map[string][]catalog.Facet `json:"facets,omitempty"`
-	Nodes  []peers.Answer             `json:"nodes"`
+	Facets map[string][]lists.Facet `json:"facets,omitempty"`
+	Nodes  []peers.Answer           `json:"nodes"`
 }
 
 func (a *consoleReadAPI) listConfigs(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	query := catalog.ConfigQuery{Filter: f.ConfigFilter()}
+	query := lists.ConfigQuery{Filter: f.ConfigFilter()}
 	pageNo, size := f.Page()
 	query.By, query.Down = f.Order("dataId", "groupName", "type", "appName", "modified", "size", "listeners", "user").By, f.Text("order") == "desc"
 	query.Facets = f.Bool("facets", false)

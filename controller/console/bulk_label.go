@@ -7,8 +7,8 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/bulk"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/console/bulk"
 )
 
 // maxLabelBytes limits each value of a relabel action. No database column for these values is

@@ -10,9 +10,9 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/bulk"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/console/bulk"
+	"github.com/pharos-registry/pharos/service/console/lists"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -165,7 +165,7 @@ func (h *bulkHandlers) findConfigs(q *middleware.Request, f *form.Form, tenant s
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	found, err := catalog.Configs{Config: h.Config, Listeners: h.Listeners}.FindIn(q.Context(), q.Viewer(), form.Secrets(q, h.Masker), &filter, tenant)
+	found, err := lists.Configs{Config: h.Config, Listeners: h.Listeners}.FindIn(q.Context(), q.Viewer(), form.Secrets(q, h.Masker), &filter, tenant)
 	if err != nil {
 		return nil, err
 	}
@@ -190,11 +190,11 @@ func (h *bulkHandlers) instanceOperations(q *middleware.Request, f *form.Form, a
 		if f.Err != nil {
 			return nil, f.Err
 		}
-		found := catalog.Instances(h.Naming, q.Viewer(), &filter)
+		found := lists.Instances(h.Naming, q.Viewer(), &filter)
 		if len(found) > bulk.MaxItems {
 			return nil, tooManyItemsError()
 		}
-		slices.SortFunc(found, catalog.CompareInstances("serviceName"))
+		slices.SortFunc(found, lists.CompareInstances("serviceName"))
 		for _, p := range found {
 			in := p.Shown
 			chosen = append(chosen, bulk.Instance{Group: p.Key.Group, Service: p.Key.Service, Cluster: in.Cluster, IP: in.IP, Port: in.Port, Ephemeral: in.Ephemeral})
@@ -261,7 +261,7 @@ func (h *bulkHandlers) serviceOperations(q *middleware.Request, f *form.Form, _ 
 		if f.Err != nil {
 			return nil, f.Err
 		}
-		for _, v := range catalog.Services(h.Naming, q.Viewer(), &filter) {
+		for _, v := range lists.Services(h.Naming, q.Viewer(), &filter) {
 			if len(v.Instances) == 0 { // only empty services can be deleted
 				chosen = append(chosen, selectedService{v.Key.Group, v.Key.Service})
 			}

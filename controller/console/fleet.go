@@ -9,15 +9,15 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 )
 
-type fleetHandlers struct{ fleet *fleet.Service }
+type fleetHandlers struct{ fleet *clients.Service }
 
 // FleetRoutes returns the routes that list clients. For each client, a caller sees only the
 // services and configs that the caller may read. Request counts cover all namespaces, so they
 // require permission to read the cluster.
-func FleetRoutes(f *fleet.Service) []middleware.Route {
+func FleetRoutes(f *clients.Service) []middleware.Route {
 	const get = http.MethodGet
 	a, each := &fleetHandlers{f}, middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(
@@ -37,7 +37,7 @@ func (h *fleetHandlers) listClients(q *middleware.Request) (any, error) {
 	pageNo, size := f.Page()
 	f.Search("q") // only validates the length
 	f.Search("namespaceId")
-	filter := fleet.Filter{Namespace: f.Text("namespaceId"), Text: f.Text("q"), Denied: f.Flag("denied", false), Outdated: f.Flag("outdated", false)}
+	filter := clients.Filter{Namespace: f.Text("namespaceId"), Text: f.Text("q"), Denied: f.Flag("denied", false), Outdated: f.Flag("outdated", false)}
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -45,14 +45,14 @@ func (h *fleetHandlers) listClients(q *middleware.Request) (any, error) {
 	found := h.fleet.List(q.Context(), filter, end, q.Viewer())
 	from, to := dialect.Window(len(found.Clients), pageNo, size)
 	return struct {
-		dialect.Page[*fleet.Client]
+		dialect.Page[*clients.Client]
 
 		Truncated     bool           `json:"truncated"`
 		Nodes         []peers.Answer `json:"nodes"`
 		ObservedSince int64          `json:"observedSince"`
 		Restricted    bool           `json:"restricted"`
 	}{
-		dialect.NewPage(len(found.Clients)+found.More, pageNo, size, append([]*fleet.Client{}, found.Clients[from:to]...)),
+		dialect.NewPage(len(found.Clients)+found.More, pageNo, size, append([]*clients.Client{}, found.Clients[from:to]...)),
 		found.Truncated, found.Nodes, found.ObservedSince, !q.Viewer().Admin(),
 	}, nil
 }
@@ -69,7 +69,7 @@ func (h *fleetHandlers) getClient(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	return struct {
-		*fleet.Client
+		*clients.Client
 
 		Answered []peers.Answer `json:"answered"`
 	}{c, answered}, nil

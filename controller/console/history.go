@@ -10,18 +10,18 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/console/changes"
 	"github.com/pharos-registry/pharos/service/namespace"
-	"github.com/pharos-registry/pharos/service/timeline"
 )
 
 type historyHandlers struct {
-	timeline   *timeline.Service
+	timeline   *changes.Service
 	namespaces *namespace.Service
 }
 
 // TimelineRoutes returns the change history routes. Access to each event requires permission on the
 // resource that it changed.
-func TimelineRoutes(t *timeline.Service, namespaces *namespace.Service) []middleware.Route {
+func TimelineRoutes(t *changes.Service, namespaces *namespace.Service) []middleware.Route {
 	a := &historyHandlers{t, namespaces}
 	read, write := middleware.ManageEach(middleware.Read, "console/timeline"), middleware.ManageEach(middleware.Write, "console/timeline")
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
@@ -33,7 +33,7 @@ func TimelineRoutes(t *timeline.Service, namespaces *namespace.Service) []middle
 func (h *historyHandlers) list(q *middleware.Request) (any, error) {
 	const maxEvents = 500
 	f := form.Of(q)
-	query := timeline.Query{
+	query := changes.Query{
 		From: f.Moment("from"), To: f.Moment("to"), Namespace: f.Text("namespaceId"), Kinds: service.Items(f.Text("kinds")),
 		Group: f.Text("groupName"), Name: f.Text("name"), User: f.Text("user"), Cursor: f.Text("cursor"), Limit: f.Limit(maxEvents),
 		Without: service.Items(f.Text("without")),
@@ -46,7 +46,7 @@ func (h *historyHandlers) list(q *middleware.Request) (any, error) {
 
 func (h *historyHandlers) undo(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	u := timeline.Undoing{IDs: service.Items(f.FullText("ids")), By: form.Signed(q), Viewer: q.Viewer()}
+	u := changes.Undoing{IDs: service.Items(f.FullText("ids")), By: form.Signed(q), Viewer: q.Viewer()}
 	if f.Err != nil {
 		return nil, f.Err
 	}

@@ -10,23 +10,23 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/bykey"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/keypaths"
 	"github.com/pharos-registry/pharos/service/config/mask"
+	"github.com/pharos-registry/pharos/service/console/replace"
 	"github.com/pharos-registry/pharos/service/namespace"
 )
 
 // keyHandlers serves find, replace, compare and copy for individual keys within configs.
 type keyHandlers struct {
-	keys       *bykey.Service
+	keys       *replace.Service
 	namespaces *namespace.Service
 	masker     *mask.Masker
 }
 
 // KeyRoutes returns the routes that find, replace and copy config values. A value may be a secret,
 // so it is sent in the request body, in a parameter that is never logged.
-func KeyRoutes(keys *bykey.Service, spaces *namespace.Service, masker *mask.Masker) []middleware.Route {
+func KeyRoutes(keys *replace.Service, spaces *namespace.Service, masker *mask.Masker) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	a := &keyHandlers{keys, spaces, masker}
 	read, write := middleware.ManageEach(middleware.Read, middleware.ConfigResource), middleware.ManageEach(middleware.Write, middleware.ConfigResource)
@@ -54,9 +54,9 @@ func (h *keyHandlers) find(q *middleware.Request) (any, error) {
 	return h.keys.Find(q.Context(), form.Actor(q, h.masker), tenant, query)
 }
 
-func parseReplacement(q *middleware.Request) (*bykey.Replacement, error) {
+func parseReplacement(q *middleware.Request) (*replace.Replacement, error) {
 	f := form.Of(q)
-	r := &bykey.Replacement{Query: parseKeyQuery(&f), With: f.Declared("secretReplacement", "String")}
+	r := &replace.Replacement{Query: parseKeyQuery(&f), With: f.Declared("secretReplacement", "String")}
 	if json.Unmarshal([]byte(f.FullText("selection")), &r.Chosen) != nil {
 		f.Fail(service.BadParam, "selection must be a JSON array of configs, each with the hits to replace")
 	}
@@ -89,9 +89,9 @@ func (h *keyHandlers) replace(q *middleware.Request) (any, error) {
 	return out, err
 }
 
-func parseKeyCopy(q *middleware.Request, f *form.Form) *bykey.Transfer {
-	target := bykey.Copy{Namespace: service.NamespaceID(form.Tenant(q)), Group: f.FullText("groupName"), DataID: f.FullText("dataId")}
-	t := &bykey.Transfer{Source: target, Target: target}
+func parseKeyCopy(q *middleware.Request, f *form.Form) *replace.Transfer {
+	target := replace.Copy{Namespace: service.NamespaceID(form.Tenant(q)), Group: f.FullText("groupName"), DataID: f.FullText("dataId")}
+	t := &replace.Transfer{Source: target, Target: target}
 	t.Source.Namespace = f.FullText("sourceNamespaceId")
 	t.Source.Group, t.Source.DataID = cmp.Or(f.Text("sourceGroupName"), target.Group), cmp.Or(f.Text("sourceDataId"), target.DataID)
 	return t
@@ -106,7 +106,7 @@ func (h *keyHandlers) compare(q *middleware.Request) (any, error) {
 	return h.keys.Compare(q.Context(), form.Actor(q, h.masker), t)
 }
 
-func parseKeySelection(q *middleware.Request) (*bykey.Transfer, error) {
+func parseKeySelection(q *middleware.Request) (*replace.Transfer, error) {
 	f := form.Of(q)
 	t := parseKeyCopy(q, &f)
 	t.Source.MD5, t.Target.MD5 = f.FullText("sourceMd5"), f.FullText("targetMd5")

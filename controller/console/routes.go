@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/live"
+	"github.com/pharos-registry/pharos/service/console/live"
 )
 
 // Deps holds the dependencies of the handlers.

@@ -11,9 +11,9 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/bulk"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/mask"
+	"github.com/pharos-registry/pharos/service/console/bulk"
 	"github.com/pharos-registry/pharos/service/namespace"
 )
 

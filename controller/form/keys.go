@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/console/lists"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -127,23 +127,23 @@ func CheckConfigNames(q *middleware.Request, configs *config.Service, group stri
 }
 
 // ConfigFilter returns the filter for the console's config list.
-func (f *Form) ConfigFilter() catalog.ConfigFilter {
-	c := catalog.ConfigFilter{
+func (f *Form) ConfigFilter() lists.ConfigFilter {
+	c := lists.ConfigFilter{
 		Any: f.Search("q"), DataID: f.Search("dataId"), Group: f.Search("groupName"), App: f.Search("appName"), Desc: f.Search("desc"), User: f.Search("user"),
 		Types: service.Items(f.Text("type")), Tags: service.Items(f.Text("tags")), Content: []byte(f.Text("content")), After: f.Millis("changedAfter"), State: f.Text("state"),
 	}
 	if len(c.Content) > maxSearchBytes {
 		f.Fail(service.BadParam, "content is longer than %d bytes", maxSearchBytes)
 	}
-	if !slices.Contains([]string{"", catalog.ConfigGray, catalog.ConfigListened, catalog.ConfigBehind}, c.State) {
+	if !slices.Contains([]string{"", lists.ConfigGray, lists.ConfigListened, lists.ConfigBehind}, c.State) {
 		f.Fail(service.BadParam, "state must be gray, listened or behind")
 	}
 	return c
 }
 
 // InstanceFilter returns the filter for the console's instance list.
-func (f *Form) InstanceFilter() catalog.InstanceFilter {
-	c := catalog.InstanceFilter{
+func (f *Form) InstanceFilter() lists.InstanceFilter {
+	c := lists.InstanceFilter{
 		Namespace: f.Namespace(), Service: f.Text("serviceName"), Group: f.Text("groupName"), Cluster: f.Text("clusterName"),
 		Health: f.Text("health"), Enabled: f.Text("enabled"), Metadata: f.Text("metadata"), Any: f.Search("q"), IP: f.Search("ip"),
 		Host: f.Text("host"), All: f.AllNamespaces(),
@@ -158,11 +158,11 @@ func (f *Form) InstanceFilter() catalog.InstanceFilter {
 }
 
 // ServiceFilter returns the filter for the console's service list.
-func (f *Form) ServiceFilter() catalog.ServiceFilter {
-	c := catalog.ServiceFilter{
+func (f *Form) ServiceFilter() lists.ServiceFilter {
+	c := lists.ServiceFilter{
 		Namespace: f.Namespace(), All: f.AllNamespaces(), Any: f.Search("q"), Group: f.Search("groupName"), Kind: f.Text("kind"), Metadata: f.Text("metadata"), State: f.Text("state"),
 	}
-	if err := catalog.CheckServiceState(c.State); err != nil {
+	if err := lists.CheckServiceState(c.State); err != nil {
 		f.Keep(err)
 	}
 	return c

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/callers"
 	"github.com/pharos-registry/pharos/service/card"
-	"github.com/pharos-registry/pharos/service/catalog"
+	"github.com/pharos-registry/pharos/service/console/lists"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -32,7 +32,7 @@ type Deps struct {
 	Log    *slog.Logger
 
 	Namespaces   *namespace.Service // limits the visible history; may be nil
-	Availability catalog.Availability
+	Availability lists.Availability
 }
 
 type handlers struct {

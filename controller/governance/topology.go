@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/catalog"
-	"github.com/pharos-registry/pharos/service/live"
+	"github.com/pharos-registry/pharos/service/console/lists"
+	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/service/usage"
@@ -195,7 +195,7 @@ func parseNodeID(id string) live.GraphNode {
 // isolatedServices returns the visible services in ns that do not appear in g.
 func (h *handlers) isolatedServices(ctx context.Context, g *live.Graph, ns string, who auth.Viewer) (isolated []live.GraphNode) {
 	keys := slices.Clone(h.Naming.Names(ns))
-	for _, v := range h.Availability.Missed(ctx, h.Naming, who, &catalog.ServiceFilter{Namespace: ns}) {
+	for _, v := range h.Availability.Missed(ctx, h.Naming, who, &lists.ServiceFilter{Namespace: ns}) {
 		keys = append(keys, v.Key)
 	}
 	for _, k := range keys {

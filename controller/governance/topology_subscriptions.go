@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/live"
+	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 	"github.com/pharos-registry/pharos/service/naming/push"
 )
 
@@ -39,9 +39,9 @@ type Conn struct {
 	probing        atomic.Bool  // a liveness probe is awaiting its response
 	reportedActive int64        // lastActive as last reported to the registry; used only by checkConn
 
-	largeReads    pace.Serial     // see largeReadBytes
-	allowance     fleet.Allowance // for state requests over the rate limit
-	notifications atomic.Int32    // config change notifications sent; may wrap around
+	largeReads    pace.Serial       // see largeReadBytes
+	allowance     clients.Allowance // for state requests over the rate limit
+	notifications atomic.Int32      // config change notifications sent; may wrap around
 
 	tokens      credentials.Set // named tokens that the connection has used
 	users       credentials.Set // users that have subscribed or listened on the connection

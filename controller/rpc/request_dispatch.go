@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/audit"
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 )
 
 const (
@@ -40,7 +40,7 @@ func (t *transport) ServeUnary(stream *h2grpc.Stream, request []byte) (response 
 	response = t.server.handleRequest(stream, c)
 	if c.rate.exceeded {
 		select {
-		case <-time.After(fleet.OverLimitDelay):
+		case <-time.After(clients.OverLimitDelay):
 		case <-stream.Done():
 		}
 	}

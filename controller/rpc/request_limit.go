@@ -7,14 +7,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 )
 
 // rateCheck is one request's check against the rate limit.
 type rateCheck struct {
 	arrived  time.Time
 	counted  bool
-	exceeded bool // the response must be delayed by fleet.OverLimitDelay
+	exceeded bool // the response must be delayed by clients.OverLimitDelay
 }
 
 // apply counts c against its client's limit in l, which may be nil. It never blocks. It is called
@@ -24,10 +24,10 @@ type rateCheck struct {
 //
 // Health checks, server checks and the messages on the stream need no authorization, so they are
 // exempt.
-func (r *rateCheck) apply(l *fleet.Limiter, c *Call, denial error) error {
+func (r *rateCheck) apply(l *clients.Limiter, c *Call, denial error) error {
 	if l != nil && !r.counted {
 		// The Java SDK's redo task can duplicate a request, and the Rust SDK reads a config again to add a listener.
-		state := fleet.StateRequest{Connection: &c.Conn.allowance, Twice: true}
+		state := clients.StateRequest{Connection: &c.Conn.allowance, Twice: true}
 		if l.Limited() && denial == nil {
 			state.Key = c.stateKey()
 		}

@@ -19,8 +19,8 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/console/clients"
 	"github.com/pharos-registry/pharos/service/doctor"
-	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/push"
@@ -55,7 +55,7 @@ type Options struct {
 	Hub    *push.Hub
 
 	Guard    *middleware.Guard
-	Limiter  *fleet.Limiter // limits each client's request rate; may be nil
+	Limiter  *clients.Limiter // limits each client's request rate; may be nil
 	Audit    *audit.Log
 	Metrics  *Metrics
 	Requests *middleware.Metrics // request counters shared with the other protocols

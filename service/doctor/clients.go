@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -56,7 +56,7 @@ func forEachPoller(cache *config.Cache, viewer auth.Viewer, fn func(ip, agent st
 	}
 }
 
-func describeDenied(clients []fleet.DeniedClient) (names []string) {
+func describeDenied(clients []clients.DeniedClient) (names []string) {
 	for _, c := range clients {
 		names = append(names, strings.TrimPrefix(c.App+"@"+c.IP, "@")+" ("+c.Denial.Describe()+")")
 	}

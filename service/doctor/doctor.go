@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/config/dbsync"
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -55,7 +55,7 @@ type Options struct {
 
 	Namespaces *namespace.Service  // optional
 	Approvals  *changerequest.Gate // optional
-	Fleet      *fleet.Service      // optional
+	Fleet      *clients.Service    // optional
 
 	Follower    *dbsync.Follower // nil without an external database
 	Unsupported *Unsupported     // optional

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/health"
@@ -29,7 +29,7 @@ type Options struct {
 	Intentions *intention.Gate
 
 	// Denials returns the recorded denials of the clients at an IP address. It may be nil.
-	Denials func(ctx context.Context, ip string, viewer auth.Viewer) []fleet.Denial
+	Denials func(ctx context.Context, ip string, viewer auth.Viewer) []clients.Denial
 }
 
 // Service builds explanations.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/fleet"
+	"github.com/pharos-registry/pharos/service/console/clients"
 )
 
 // checkAccess reports whether the client may read r, and adds the steps that say why. It checks the
@@ -71,7 +71,7 @@ func (s *Service) checkAccount(e *builder, user string, r auth.Resource) bool {
 
 // addDenialSteps adds a step for each account that was denied read access to r, or would have been.
 // It reports false if a request was really denied.
-func (b *builder) addDenialSteps(denials []fleet.Denial, r auth.Resource) (allowed bool) {
+func (b *builder) addDenialSteps(denials []clients.Denial, r auth.Resource) (allowed bool) {
 	allowed = true
 	var steps []Step
 	for i := range denials {
@@ -92,25 +92,25 @@ func (b *builder) addDenialSteps(denials []fleet.Denial, r auth.Resource) (allow
 
 // deniesRead reports whether d applies to a read of r. A long poll that fails authentication is
 // recorded before its configs are known, so it applies to every config.
-func deniesRead(d *fleet.Denial, r auth.Resource) bool {
+func deniesRead(d *clients.Denial, r auth.Resource) bool {
 	if d.Action != string(auth.Read) {
 		return false
 	}
 	if r.Kind == auth.Config && d.User == "" && strings.HasSuffix(d.Resource, ":"+auth.Config+"/*") {
 		return true
 	}
-	return d.Resource == fleet.PermissionName(r)
+	return d.Resource == clients.PermissionName(r)
 }
 
-func (b *builder) describeDenial(d *fleet.Denial) string {
+func (b *builder) describeDenial(d *clients.Denial) string {
 	switch d.Reason {
-	case fleet.NoCredentials:
+	case clients.NoCredentials:
 		return b.sprintf("the client sends no credentials")
-	case fleet.RejectedToken:
+	case clients.RejectedToken:
 		return b.sprintf("the client's token is invalid, expired or revoked")
-	case fleet.RejectedPassword:
+	case clients.RejectedPassword:
 		return b.sprintf("the client's username or password is rejected")
-	case fleet.PublicPassword:
+	case clients.PublicPassword:
 		return b.sprintf("the client uses the public default password")
 	default:
 		return b.sprintf("%s lacks read permission on %s", d.User, d.Resource)

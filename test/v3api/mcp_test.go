@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/service/console/changes"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/timeline"
 	"github.com/pharos-registry/pharos/test/support/grpcclient"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
@@ -242,10 +242,10 @@ func checkMCPEditedConfigs(c caller) {
 // undoLast undoes all events of the latest request, as the console does.
 func (c caller) undoLast() {
 	c.t.Helper()
-	var page struct{ Data timeline.Page }
+	var page struct{ Data changes.Page }
 	st.Must(c.t, json.Unmarshal([]byte(c.expectOK("GET /v3/console/ext/timeline?namespaceId=public")), &page))
 	var ids []string
-	events := slices.DeleteFunc(page.Data.Items, func(e *timeline.Event) bool { return e.Subject.Kind == "config" })
+	events := slices.DeleteFunc(page.Data.Items, func(e *changes.Event) bool { return e.Subject.Kind == "config" })
 	for _, e := range events {
 		if e.Act == events[0].Act && e.Undoable {
 			ids = append(ids, e.ID)

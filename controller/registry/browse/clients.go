@@ -11,14 +11,14 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config/listeners"
+	"github.com/pharos-registry/pharos/service/console/lists"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 )
 
-// kindConnection is the kind of a gRPC client. Other clients are catalog.Ephemeral or
-// catalog.Persistent.
+// kindConnection is the kind of a gRPC client. Other clients are lists.Ephemeral or
+// lists.Persistent.
 const kindConnection = "connection"
 
 // maxDetailedPollers limits the clients whose subscriptions a node lists for the client table. Later rows
@@ -70,12 +70,12 @@ func (h *handlers) namingClient(who auth.Viewer, id, ns string) (clientDetail, b
 	if err != nil {
 		return clientDetail{}, false
 	}
-	d := clientDetail{clientLine: clientLine{ID: c.ID, IP: c.IP, Port: c.Port, Seen: c.Updated, Kind: catalog.Persistent, Node: h.Peers.Self()}, Published: []placeOf{}, Subscribed: []placeOf{}}
+	d := clientDetail{clientLine: clientLine{ID: c.ID, IP: c.IP, Port: c.Port, Seen: c.Updated, Kind: lists.Persistent, Node: h.Peers.Self()}, Published: []placeOf{}, Subscribed: []placeOf{}}
 	switch {
 	case c.Connected:
 		d.Kind = kindConnection
 	case c.Ephemeral:
-		d.Kind = catalog.Ephemeral
+		d.Kind = lists.Ephemeral
 	}
 	sees := visibleIn(who, ns)
 	published, err := h.Naming.Published(id)
@@ -216,7 +216,7 @@ func (h *handlers) localClients(f *clientFilter, who auth.Viewer, rows int) (out
 			out.Subscribed[id] = d.Subscribed
 		}
 	}
-	if f.Kind == "" || f.Kind == catalog.Ephemeral {
+	if f.Kind == "" || f.Kind == lists.Ephemeral {
 		out.Pollers = slices.DeleteFunc(h.Naming.PollersHere(scope).Clients, func(id string) bool { return !text.Match(id) })
 	}
 	return out
@@ -227,9 +227,9 @@ func kindOfClient(c *naming.ClientInfo) string {
 	case c.Connected:
 		return kindConnection
 	case c.Ephemeral:
-		return catalog.Ephemeral
+		return lists.Ephemeral
 	default:
-		return catalog.Persistent
+		return lists.Persistent
 	}
 }
 

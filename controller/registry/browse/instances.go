@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/bulk"
-	"github.com/pharos-registry/pharos/service/catalog"
+	"github.com/pharos-registry/pharos/service/console/bulk"
+	"github.com/pharos-registry/pharos/service/console/lists"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/health"
 )
@@ -83,7 +83,7 @@ func (h *handlers) listInstances(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	page, total := catalog.InstancePage(h.Naming, q.Viewer(), &filter, rowRange(o, pageNo, size))
+	page, total := lists.InstancePage(h.Naming, q.Viewer(), &filter, rowRange(o, pageNo, size))
 	lines := []instanceLine{}
 	for _, p := range page {
 		d := p.Detail()

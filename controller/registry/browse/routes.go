@@ -8,9 +8,9 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/bulk"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/config/listeners"
+	"github.com/pharos-registry/pharos/service/console/bulk"
+	"github.com/pharos-registry/pharos/service/console/lists"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/health"
 	"github.com/pharos-registry/pharos/service/nodes"
@@ -26,7 +26,7 @@ type Deps struct {
 	Causes    *health.Causes     // explains why instances are unhealthy
 	Acts      *bulk.Acts         // applies changes to instances
 
-	Availability catalog.Availability
+	Availability lists.Availability
 }
 
 type handlers struct{ Deps }

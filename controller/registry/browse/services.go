@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/card"
-	"github.com/pharos-registry/pharos/service/catalog"
+	"github.com/pharos-registry/pharos/service/console/lists"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/sla"
 )
@@ -52,7 +52,7 @@ func (h *handlers) serviceLineOf(v *naming.View) serviceLine {
 	health := st.HealthWith(int(st.Serving), len(v.Instances)-v.Standby())
 	return serviceLine{
 		Serving: int(st.Serving), Usual: int(st.Usual), State: st.State, Level: health.Level, Expected: health.Expected,
-		Namespace: v.Key.Namespace, Group: v.Key.Group, Name: v.Key.Service, Kind: catalog.KindOf(v), Clusters: len(v.Clusters()), Instances: len(v.Instances),
+		Namespace: v.Key.Namespace, Group: v.Key.Group, Name: v.Key.Service, Kind: lists.KindOf(v), Clusters: len(v.Clusters()), Instances: len(v.Instances),
 		Healthy: v.Healthy(), Disabled: v.Disabled(), Threshold: service.Float(v.Threshold()),
 		Protected: v.Overridden(), Described: v.Meta != nil, Registered: v.Exists,
 	}
@@ -61,15 +61,15 @@ func (h *handlers) serviceLineOf(v *naming.View) serviceLine {
 // servicesPage is a page of services, with a summary of the whole list.
 type servicesPage struct {
 	dialect.Page[serviceLine]
-	Summary catalog.Summary `json:"summary"`
-	Board   *sla.Board      `json:"board,omitempty"`
-	Nodes   []peers.Answer  `json:"nodes,omitempty"` // nodes queried for subscriber counts
+	Summary lists.Summary  `json:"summary"`
+	Board   *sla.Board     `json:"board,omitempty"`
+	Nodes   []peers.Answer `json:"nodes,omitempty"` // nodes queried for subscriber counts
 }
 
 // parseServiceQuery parses the service filters. If details is true, the query also matches services
 // that have only a catalog entry.
-func parseServiceQuery(f *form.Form, details bool) *catalog.ServiceQuery {
-	query := &catalog.ServiceQuery{ServiceFilter: f.ServiceFilter(), Name: f.Text("serviceName")}
+func parseServiceQuery(f *form.Form, details bool) *lists.ServiceQuery {
+	query := &lists.ServiceQuery{ServiceFilter: f.ServiceFilter(), Name: f.Text("serviceName")}
 	if details {
 		query.Cards = &card.Filter{Text: f.Search("text"), Lifecycle: f.Text("lifecycle"), Criticality: f.Text("criticality"), Unowned: f.Strict("unowned")}
 		f.Keep(query.Cards.Check())
@@ -113,9 +113,9 @@ func (h *handlers) listServices(q *middleware.Request) (any, error) {
 }
 
 // rowRange converts a sort order and page number to a row range.
-func rowRange(o form.Order, pageNo, size int) catalog.Rows {
+func rowRange(o form.Order, pageNo, size int) lists.Rows {
 	from, to := dialect.Window(math.MaxInt32, pageNo, size)
-	return catalog.Rows{From: from, To: to, By: o.By, Descending: o.Descending()}
+	return lists.Rows{From: from, To: to, By: o.By, Descending: o.Descending()}
 }
 
 func (h *handlers) addCards(q *middleware.Request, lines []serviceLine, keys []naming.Key) {

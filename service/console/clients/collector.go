@@ -1,0 +1,284 @@
+package clients
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/listeners"
+	"github.com/pharos-registry/pharos/service/internal/overlap"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/usage"
+)
+
+// readerTTL is how long a client is listed after a config read. A client that only reads gives no
+// other sign of life.
+const readerTTL = 24 * time.Hour
+
+// collector builds one node's partial client records, or parts. Merging the parts from all nodes
+// gives the complete records.
+type collector struct {
+	Options
+
+	viewer    auth.Viewer
+	namespace string // "" means all
+	onlyIP    string // IP address to collect details for; "" collects all clients without details
+
+	parts    map[clientIdentity]*Client
+	conns    map[string]*nodes.Client // gRPC connections, keyed by both ID and socket address
+	services map[naming.Key]*serviceState
+}
+
+func (s *Service) newCollector(q *clientsRequest, viewer auth.Viewer) *collector {
+	c := &collector{
+		Options: s.o, viewer: viewer, namespace: q.Namespace, onlyIP: q.Only,
+		parts: map[clientIdentity]*Client{}, conns: map[string]*nodes.Client{}, services: map[naming.Key]*serviceState{},
+	}
+	all := s.o.Connections()
+	for i := range all {
+		c.conns[all[i].ID], c.conns[all[i].Remote] = &all[i], &all[i]
+	}
+	return c
+}
+
+// localClients returns this node's partial client records, and the number of addresses that it
+// omitted. Only plain addresses can be omitted: those whose clients have no connection or
+// subscription, and register only fault-free instances in one namespace.
+func (s *Service) localClients(q *clientsRequest, roll naming.Roll) (parts []*Client, omitted int) {
+	c := s.newCollector(q, roll.Who)
+	if c.Naming != nil {
+		if info, err := c.Naming.Client(q.Only); err == nil { // q.Only is a client ID instead of an address
+			c.onlyIP = info.IP
+		}
+	}
+	if c.Listeners != nil {
+		c.addConfigs()
+	}
+	c.addDenials(q.NamespaceIDs)
+	var ids []string // the naming clients to add
+	switch {
+	case c.Naming == nil: // the naming module is disabled
+	case c.onlyIP != "":
+		ids = c.Naming.ClientsAt(c.onlyIP, c.viewer)
+	default:
+		for id := range c.parts { // an address that already has a record must not be omitted
+			roll.Also = append(roll.Also, id.ip)
+		}
+		ids, omitted = c.Naming.Roll(&roll)
+	}
+	for _, id := range ids {
+		c.addNamingClient(id)
+	}
+	return slices.Collect(maps.Values(c.parts)), omitted
+}
+
+func (c *collector) includesIP(ip string) bool { return c.onlyIP == "" || service.SameIP(ip, c.onlyIP) }
+
+func (c *collector) seesService(k naming.Key) bool { return c.viewer.Sees(k.Resource()) }
+
+func (c *collector) seesConfig(k config.Key) bool { return c.viewer.Sees(config.Resource(k)) }
+
+// partFor returns the partial record of a client, creating it if necessary.
+func (c *collector) partFor(id clientIdentity) *Client {
+	p := c.parts[id]
+	if p == nil {
+		p = &Client{IP: id.ip, App: id.app, State: stateReads, Nodes: []string{c.Peers.Self()}}
+		if c.onlyIP != "" {
+			p.Detail = &Detail{[]Connection{}, []Use{}, []Use{}, []listeners.Row{}}
+		}
+		c.parts[id] = p
+	}
+	return p
+}
+
+// namingPart returns the partial record for a naming client. The record's Persistent flag stays set
+// only while all of its naming clients are persistent. Persistent instances never share a record
+// with a denial.
+func (c *collector) namingPart(id clientIdentity, persistent bool) *Client {
+	id.persistent = persistent && c.parts[id] != nil && c.parts[id].Denial != nil
+	isNew := c.parts[id] == nil
+	p := c.partFor(id)
+	p.Persistent = persistent && (isNew || p.Persistent)
+	return p
+}
+
+// recordActivity records that p uses a namespace and has the given state there.
+func (c *collector) recordActivity(p *Client, namespace, state string) {
+	p.escalateState(state)
+	p.Hidden = false
+	p.Within = p.Within || c.namespace == "" || namespace == c.namespace
+}
+
+// addNamingClient adds a naming client's subscriptions and instances. It ignores a client that has
+// just disconnected.
+func (c *collector) addNamingClient(id string) {
+	info, err := c.Naming.Client(id)
+	if err != nil {
+		return
+	}
+	subscribed, _ := c.Naming.Subscribed(id)
+	subscribed = slices.DeleteFunc(subscribed, func(x naming.Subscriber) bool { return !c.seesService(x.Key) })
+	// Use the application and agent of the gRPC connection, or else of the first subscription that has them.
+	// newClientIdentity serves only to turn a placeholder application name into "".
+	var app, agent string
+	if conn := c.conns[id]; conn != nil {
+		app, agent = newClientIdentity("", conn.App).app, conn.Version
+	}
+	for i := range subscribed {
+		app = cmp.Or(app, newClientIdentity("", subscribed[i].App).app)
+		agent = cmp.Or(agent, subscribed[i].Agent)
+	}
+	p := c.namingPart(newClientIdentity(info.IP, app), !info.Ephemeral)
+	p.Agent = cmp.Or(agent, p.Agent)
+	p.Seen = max(p.Seen, info.Updated)
+	if p.Detail != nil {
+		p.Detail.Connections = append(p.Detail.Connections, Connection{id, c.Peers.Self(), info.Connected})
+	}
+	for i := range subscribed {
+		k := subscribed[i].Key
+		u := Use{Namespace: k.Namespace, Group: k.Group, Service: k.Service, State: c.serviceStateOf(k).stateFor(id)}
+		c.recordActivity(p, k.Namespace, u.State)
+		if !info.Connected { // an HTTP subscription, which another node may count too
+			p.shared.Subscribed = append(p.shared.Subscribed, overlap.ID(id, k.Namespace, k.Group, k.Service, subscribed[i].Clusters))
+		}
+		p.Subscribes++
+		if p.Detail != nil {
+			p.Detail.Subscriptions = append(p.Detail.Subscriptions, u)
+		}
+	}
+	if c.Naming.AnswersFor(id) { // otherwise the client's owner reports its instances
+		c.addInstances(p, id)
+	}
+}
+
+func (c *collector) addInstances(p *Client, id string) {
+	var namespace string
+	var seesAll bool // the viewer sees all of namespace, so per-service checks are skipped
+	c.Naming.EachPublished(id, func(k *naming.Key, in *naming.Instance, allServing bool) {
+		if k.Namespace != namespace {
+			namespace = k.Namespace
+			_, seesAll = c.viewer.SeesIn(namespace, auth.Naming)
+		}
+		if !seesAll && !c.seesService(*k) {
+			return
+		}
+		state := stateOK
+		if !allServing {
+			state = cmp.Or(c.serviceStateOf(*k).faults[naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}], stateOK)
+		}
+		c.recordActivity(p, k.Namespace, state)
+		if p.Service == "" {
+			p.Service = k.Service
+		}
+		p.Registers++
+		if p.Detail != nil {
+			p.Detail.Instances = append(p.Detail.Instances, Use{k.Namespace, k.Group, k.Service, in.IP, in.Port, state})
+		}
+	})
+}
+
+// serviceState holds the facts about a service that determine the states of its clients.
+type serviceState struct {
+	hasNoServing bool
+	faults       map[naming.At]string // states of the instances that are unhealthy, disabled or of weight 0
+	denied       map[string]bool      // whether an intention denies a subscriber, keyed by subscriber ID
+}
+
+func (s *serviceState) stateFor(subscriber string) string {
+	switch {
+	case s.denied[subscriber]:
+		return stateDenied
+	case s.hasNoServing:
+		return stateEmpty
+	default:
+		return stateOK
+	}
+}
+
+// serviceStateOf returns the state of a service, which it computes once per collector.
+func (c *collector) serviceStateOf(k naming.Key) *serviceState {
+	if o := c.services[k]; o != nil {
+		return o
+	}
+	v := c.Naming.View(k)
+	o := &serviceState{v.Serving() == 0, map[naming.At]string{}, map[string]bool{}}
+	for _, in := range v.Instances {
+		switch at := (naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}); {
+		case !in.Healthy:
+			o.faults[at] = stateUnhealthy
+		case !in.Serving():
+			o.faults[at] = stateDisabled
+		}
+	}
+	if c.Intentions.Covers(k) {
+		c.Naming.Followers(k, func(f naming.Follower) { o.denied[f.ClientID] = c.Intentions.Hides(k, f.By) })
+	}
+	c.services[k] = o
+	return o
+}
+
+// addConfigs adds config listeners and clients that have recently read a config.
+func (c *collector) addConfigs() {
+	type pair struct {
+		client clientIdentity
+		config config.Key
+	}
+	listened, now := map[pair]bool{}, time.Now()
+	lines := c.Listeners.AllHere(c.seesConfig)
+	for i := range lines {
+		l := &lines[i]
+		if !c.includesIP(l.IP) {
+			continue
+		}
+		id := newClientIdentity(l.IP, l.App)
+		p := c.addListener(id, l)
+		p.Seen = max(p.Seen, c.lastSeen(l, now))
+		p.Within = p.Within || (l.Troubled() && c.Listeners.Wants(l, config.Namespace(c.namespace), c.viewer))
+		if !listened[pair{id, l.Key()}] {
+			p.Listens++
+			p.shared.Listened = append(p.shared.Listened, configID(l.Key()))
+		}
+		listened[pair{id, l.Key()}] = true
+	}
+	reads, _ := c.Usage.ReadsHere(now.Add(-readerTTL), func(r *usage.Read) bool { return c.includesIP(r.IP) })
+	for _, r := range reads {
+		if id := newClientIdentity(r.IP, r.App); !listened[pair{id, r.Key}] && c.seesConfig(r.Key) {
+			p := c.addListener(id, &listeners.Line{
+				Namespace: service.NamespaceID(r.Key.Tenant), Group: r.Key.Group, DataID: r.Key.DataID, IP: r.IP, App: id.app, Node: c.Peers.Self(), State: stateReads, Since: r.Last,
+			})
+			p.Reads++
+			p.Seen = max(p.Seen, r.Last)
+			p.shared.Read = append(p.shared.Read, configID(r.Key))
+		}
+	}
+}
+
+func (c *collector) addListener(id clientIdentity, l *listeners.Line) *Client {
+	p := c.partFor(id)
+	c.recordActivity(p, l.Namespace, listenerState(l))
+	p.Outdated = p.Outdated || l.State == listeners.Behind
+	p.Agent = cmp.Or(p.Agent, l.Agent)
+	if p.Detail != nil {
+		p.Detail.Configs = append(p.Detail.Configs, listeners.Row{Line: *l})
+	}
+	return p
+}
+
+// lastSeen returns the time of a listener's last activity in Unix ms. A pending long poll counts as
+// current activity, and an outdated listener without a connection was last seen when it fell
+// behind.
+func (c *collector) lastSeen(l *listeners.Line, now time.Time) int64 {
+	switch conn := c.conns[l.Address]; {
+	case conn != nil:
+		return conn.Active.UnixMilli()
+	case l.State == listeners.Behind:
+		return l.Since
+	default:
+		return now.UnixMilli()
+	}
+}
