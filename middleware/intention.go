@@ -3,7 +3,7 @@ package middleware
 import (
 	"cmp"
 
-	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/governance/intention"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 

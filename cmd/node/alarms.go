@@ -21,14 +21,14 @@ import (
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/egress"
-	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/governance/catalog"
+	"github.com/pharos-registry/pharos/service/governance/rollout"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/notify"
-	"github.com/pharos-registry/pharos/service/rollout"
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
@@ -46,7 +46,7 @@ type alarmDeps struct {
 	auth         *auth.Service
 	naming       *naming.Service
 	config       *config.Service
-	catalog      *card.Service
+	catalog      *catalog.Service
 	sla          *sla.Service
 	history      alarmHistory
 	namespaces   *namespace.Service

@@ -19,10 +19,10 @@ import (
 	"github.com/pharos-registry/pharos/service/dns/forward"
 	"github.com/pharos-registry/pharos/service/dns/resolve"
 	"github.com/pharos-registry/pharos/service/dns/zones"
-	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/governance/intention"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/health"
-	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // dnsPart holds the managed DNS zones, which every node stores, and the optional DNS server.

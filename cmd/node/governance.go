@@ -6,21 +6,21 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/apply"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/config/listeners"
-	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/governance/catalog"
+	"github.com/pharos-registry/pharos/service/governance/intention"
+	"github.com/pharos-registry/pharos/service/governance/rollout"
+	"github.com/pharos-registry/pharos/service/governance/rules"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/mcp"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/health"
 	"github.com/pharos-registry/pharos/service/naming/push"
-	"github.com/pharos-registry/pharos/service/rollout"
-	"github.com/pharos-registry/pharos/service/rules"
 	"github.com/pharos-registry/pharos/service/sla"
-	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // Files in the data directory that persist this node's own observations.
@@ -43,7 +43,7 @@ type governancePart struct {
 	listeners      *listeners.Service
 	changeRequests *changerequest.Service
 	files          *apply.Service
-	catalog        *card.Service
+	catalog        *catalog.Service
 	rollouts       *rollout.Service
 	configGuards   *rollout.Configs
 	rules          *rules.Service
@@ -86,7 +86,7 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 	p.usage = usage.New(o)
 	p.listeners = listeners.New(p.deps.config, p.cluster.allNodes, p.deps.auth, p.usage.Namer)
 	p.deps.config.CheckContent(p.rules.CheckBlocking)
-	p.catalog, err = card.New(ctx, card.Options{
+	p.catalog, err = catalog.New(ctx, catalog.Options{
 		DB: p.store.embeddedDB, Write: p.store.writer(p.store.embeddedDB),
 		Current: p.store.readBarrier(p.store.embeddedDB), Records: &p.store.records, Naming: p.deps.naming,
 		Usage: p.usage, Log: p.env.log,
@@ -165,7 +165,7 @@ func (p *governancePart) openSLA(ctx context.Context) (err error) {
 		Majority: func() bool { return p.cluster.members == nil || hasQuorum(p.cluster.members.View()) },
 		Exempt: func(k naming.Key) bool {
 			c := p.catalog.Saved(k)
-			return c != nil && (c.Lifecycle == card.Planned || c.Lifecycle == card.Retired)
+			return c != nil && (c.Lifecycle == catalog.Planned || c.Lifecycle == catalog.Retired)
 		},
 		Superseded: func(ctx context.Context, k naming.Key) bool { return p.mcp != nil && p.mcp.Superseded(ctx, k) },
 	})

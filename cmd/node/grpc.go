@@ -16,12 +16,12 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/drain"
 	"github.com/pharos-registry/pharos/service/fuzzy"
-	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/governance/intention"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/lock"
 	"github.com/pharos-registry/pharos/service/mcp"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/push"
-	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // grpcLeaveTimeout limits the wait for gRPC connections to close during shutdown.

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/apply"
-	"github.com/pharos-registry/pharos/service/rollout"
+	"github.com/pharos-registry/pharos/service/governance/rollout"
 )
 
 // consoleWriteAPI handles the Pharos console's config writes. Most use optimistic concurrency: the

@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/listeners"
-	"github.com/pharos-registry/pharos/service/rollout"
+	"github.com/pharos-registry/pharos/service/governance/rollout"
 )
 
 // updateRollout changes which clients receive a config's beta version, the canary version that is

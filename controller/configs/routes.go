@@ -26,9 +26,9 @@ import (
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/config/mask"
+	"github.com/pharos-registry/pharos/service/governance/rollout"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/namespace"
-	"github.com/pharos-registry/pharos/service/rollout"
-	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // Deps holds the dependencies of the handlers.

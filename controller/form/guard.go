@@ -1,6 +1,6 @@
 package form
 
-import "github.com/pharos-registry/pharos/service/rollout"
+import "github.com/pharos-registry/pharos/service/governance/rollout"
 
 // Guard returns the parameters that change the guard of a rollout.
 func Guard(f *Form) rollout.GuardRequest {

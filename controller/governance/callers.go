@@ -7,8 +7,8 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/callers"
 	"github.com/pharos-registry/pharos/service/console/live"
+	"github.com/pharos-registry/pharos/service/governance/callers"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 

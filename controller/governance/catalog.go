@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/card"
+	"github.com/pharos-registry/pharos/service/governance/catalog"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -34,8 +34,8 @@ func parseServiceKey(f *form.Form) naming.Key {
 	return k
 }
 
-func parseCardRef(q *middleware.Request, f *form.Form) card.Ref {
-	ref := card.Ref{Key: parseServiceKey(f), Revision: card.AnyRevision, Author: q.User}
+func parseCardRef(q *middleware.Request, f *form.Form) catalog.Ref {
+	ref := catalog.Ref{Key: parseServiceKey(f), Revision: catalog.AnyRevision, Author: q.User}
 	if text := f.Optional("revision", ""); text != "" {
 		var err error
 		if ref.Revision, err = strconv.ParseInt(text, 10, 64); err != nil || ref.Revision < 0 {
@@ -52,14 +52,14 @@ const maxWarnings = 20
 // cardView is a catalog entry with the calls to or from its service that involve a deprecated
 // service.
 type cardView struct {
-	*card.Entry
+	*catalog.Entry
 
-	UsesDeprecated []card.Call `json:"usesDeprecated,omitempty"`
-	StillCalledBy  []card.Call `json:"stillCalledBy,omitempty"`
-	Callers        int         `json:"stillCalledByCount,omitempty"`
+	UsesDeprecated []catalog.Call `json:"usesDeprecated,omitempty"`
+	StillCalledBy  []catalog.Call `json:"stillCalledBy,omitempty"`
+	Callers        int            `json:"stillCalledByCount,omitempty"`
 }
 
-func newCardView(e *card.Entry, warnings map[naming.Key][]card.Call) cardView {
+func newCardView(e *catalog.Entry, warnings map[naming.Key][]catalog.Call) cardView {
 	v := cardView{Entry: e}
 	k := naming.Key{Namespace: e.Namespace, Group: e.Group, Service: e.Service}
 	for _, c := range warnings[k] {
@@ -87,8 +87,8 @@ func (h *handlers) getCard(q *middleware.Request) (any, error) {
 func (h *handlers) saveCard(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ref := parseCardRef(q, &f)
-	change := card.Change{}
-	for _, field := range card.Fields() {
+	change := catalog.Change{}
+	for _, field := range catalog.Fields() {
 		if text := f.TextOrNil(field); text != nil {
 			change[field] = *text
 		}
@@ -120,12 +120,12 @@ func (h *handlers) cardHistory(q *middleware.Request) (any, error) {
 	}
 	all, err := h.Cards.History(q.Context(), k)
 	start := h.Namespaces.VisibleHistory(q.Viewer(), k.Namespace).Time
-	return slices.DeleteFunc(all, func(v *card.Version) bool { return v.Modified < start }), err
+	return slices.DeleteFunc(all, func(v *catalog.Version) bool { return v.Modified < start }), err
 }
 
 // findEntries returns the catalog entries that match the request's filters.
-func (h *handlers) findEntries(q *middleware.Request, f *form.Form) ([]*card.Entry, error) {
-	filter := card.Filter{
+func (h *handlers) findEntries(q *middleware.Request, f *form.Form) ([]*catalog.Entry, error) {
+	filter := catalog.Filter{
 		Namespace: parseNamespace(f), Text: f.Search("q"), Unowned: f.Strict("unowned"), Team: f.Optional("team", ""), Tag: f.Optional("tag", ""),
 		Lifecycle: f.Optional("lifecycle", ""), Criticality: f.Optional("criticality", ""),
 	}
@@ -169,7 +169,7 @@ func (h *handlers) exportCards(q *middleware.Request) (any, error) {
 	}
 	return dialect.Download(q, h.Log, "catalog."+format, func(w io.Writer) error {
 		if format == "csv" {
-			return card.WriteCSV(w, all)
+			return catalog.WriteCSV(w, all)
 		}
 		return json.NewEncoder(w).Encode(all)
 	})

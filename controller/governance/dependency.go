@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/card"
-	"github.com/pharos-registry/pharos/service/usage"
+	"github.com/pharos-registry/pharos/service/governance/catalog"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 )
 
 // usageReport returns the recorded dependencies for the requested namespace and number of days.
@@ -59,7 +59,7 @@ func (h *handlers) getFindings(q *middleware.Request) (any, error) {
 	return struct {
 		usage.Coverage
 
-		Deprecated peers.Rows[card.Call]     `json:"deprecatedCalls"`
+		Deprecated peers.Rows[catalog.Call]  `json:"deprecatedCalls"`
 		Cycles     peers.Rows[[]usage.Party] `json:"cycles"`
 		Unused     peers.Rows[usage.Party]   `json:"unused"`
 	}{r.Coverage, truncateRows(h.Cards.DeprecatedCalls(r.Edges)), truncateRows(r.Cycles()), truncateRows(h.Usage.Unused(r))}, nil

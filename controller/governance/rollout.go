@@ -4,7 +4,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/rollout"
+	"github.com/pharos-registry/pharos/service/governance/rollout"
 )
 
 func parseSplit(f *form.Form) rollout.SplitRequest {

@@ -11,19 +11,19 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/callers"
-	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/console/lists"
-	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/governance/callers"
+	"github.com/pharos-registry/pharos/service/governance/catalog"
+	"github.com/pharos-registry/pharos/service/governance/intention"
+	"github.com/pharos-registry/pharos/service/governance/rollout"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/rollout"
-	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // Deps holds the dependencies of the handlers.
 type Deps struct {
-	Cards  *card.Service // manages catalog entries
+	Cards  *catalog.Service // manages catalog entries
 	Usage  *usage.Service
 	Naming *naming.Service
 	Peers  *peers.Nodes

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/rules"
+	"github.com/pharos-registry/pharos/service/governance/rules"
 )
 
 func (h *handlers) listKinds(*middleware.Request) (any, error) { return h.Rules.Catalog(), nil }

@@ -14,11 +14,11 @@ import (
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/config/dbsync"
 	"github.com/pharos-registry/pharos/service/console/clients"
+	"github.com/pharos-registry/pharos/service/governance/catalog"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -48,10 +48,10 @@ type Options struct {
 	Local   func(context.Context) Findings // checks the local machine and process
 
 	Auth   *auth.Service
-	Naming *naming.Service // nil if the naming module is disabled
-	Config *config.Service // nil if the config module is disabled
-	Cards  *card.Service   // optional
-	Alarms *alarm.Service  // optional
+	Naming *naming.Service  // nil if the naming module is disabled
+	Config *config.Service  // nil if the config module is disabled
+	Cards  *catalog.Service // optional
+	Alarms *alarm.Service   // optional
 
 	Namespaces *namespace.Service  // optional
 	Approvals  *changerequest.Gate // optional

@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/governance/catalog"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -174,8 +174,8 @@ func (s *referenceScan) mayBeTeam(name string) bool {
 		return true
 	}
 	for id := range s.namespaces {
-		entries, err := s.Cards.List(card.Filter{Namespace: id, Team: name}, auth.Viewer{})
-		if err != nil || slices.ContainsFunc(entries, func(e *card.Entry) bool { return e.Team == name }) {
+		entries, err := s.Cards.List(catalog.Filter{Namespace: id, Team: name}, auth.Viewer{})
+		if err != nil || slices.ContainsFunc(entries, func(e *catalog.Entry) bool { return e.Team == name }) {
 			return true
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 
 	"github.com/pharos-registry/pharos/service/config/keypaths"
-	"github.com/pharos-registry/pharos/service/rules"
+	"github.com/pharos-registry/pharos/service/governance/rules"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/need"
 )

@@ -57,7 +57,7 @@ test('why an instance is unhealthy is known as the server says it', () => {
 });
 
 test('the details in the messages of a guard are translated', () => {
-  const untried = /untriedMessage = "(.*)"/.exec(read('../../service/rollout/config_warnings.go'))[1];
+  const untried = /untriedMessage = "(.*)"/.exec(read('../../service/governance/rollout/config_warnings.go'))[1];
   const notFound = '(returned status 404); port 7031 does not serve this path, so set the health path to /manage/health and the health port to 7131 to match';
   for (const { guard } of [en, zh]) {
     expect(guard.causes.no_canary('', '', untried)).not.toMatch(/failed|故障/);
@@ -66,6 +66,6 @@ test('the details in the messages of a guard are translated', () => {
 });
 
 test('every reason for a verdict or a pause is translated', () => {
-  const reasons = [...read('../../service/rollout/config_health.go').matchAll(/^\treason\w+ += "(\w+)"/gm)].map(([, reason]) => reason);
+  const reasons = [...read('../../service/governance/rollout/config_health.go').matchAll(/^\treason\w+ += "(\w+)"/gm)].map(([, reason]) => reason);
   for (const { guard } of [en, zh]) expect(Object.keys(guard.causes).sort()).toEqual(reasons.sort());
 });

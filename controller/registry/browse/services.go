@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/console/lists"
+	"github.com/pharos-registry/pharos/service/governance/catalog"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/sla"
 )
@@ -41,7 +41,7 @@ type serviceLine struct {
 
 // cardLine is a catalog entry as shown in the service table.
 type cardLine struct {
-	card.Card
+	catalog.Card
 
 	UsesDeprecated []string `json:"usesDeprecated,omitempty"`
 	StillCalled    bool     `json:"stillCalled,omitempty"`
@@ -71,7 +71,7 @@ type servicesPage struct {
 func parseServiceQuery(f *form.Form, details bool) *lists.ServiceQuery {
 	query := &lists.ServiceQuery{ServiceFilter: f.ServiceFilter(), Name: f.Text("serviceName")}
 	if details {
-		query.Cards = &card.Filter{Text: f.Search("text"), Lifecycle: f.Text("lifecycle"), Criticality: f.Text("criticality"), Unowned: f.Strict("unowned")}
+		query.Cards = &catalog.Filter{Text: f.Search("text"), Lifecycle: f.Text("lifecycle"), Criticality: f.Text("criticality"), Unowned: f.Strict("unowned")}
 		f.Keep(query.Cards.Check())
 	}
 	return query
@@ -123,7 +123,7 @@ func (h *handlers) addCards(q *middleware.Request, lines []serviceLine, keys []n
 	if cards == nil {
 		return
 	}
-	warnings := map[string]map[naming.Key][]card.Call{}
+	warnings := map[string]map[naming.Key][]catalog.Call{}
 	for i, k := range keys {
 		if _, ok := warnings[k.Namespace]; !ok {
 			warnings[k.Namespace] = cards.Warnings(q.Context(), k.Namespace, q.Viewer())

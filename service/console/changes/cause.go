@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/usage"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/pharos-registry/pharos/service/base/audit"
-	"github.com/pharos-registry/pharos/service/rollout"
+	"github.com/pharos-registry/pharos/service/governance/rollout"
 )
 
 // recordDrain records the instances of a harmful address drain. It records the undo of a drain only

@@ -7,7 +7,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/rollout"
+	"github.com/pharos-registry/pharos/service/governance/rollout"
 )
 
 // newOperation returns an empty operation for the writes of a change set, which may be nil.

@@ -21,10 +21,10 @@ import (
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/dns/zones"
-	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/governance/intention"
+	"github.com/pharos-registry/pharos/service/governance/rollout"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/rollout"
 	"github.com/pharos-registry/pharos/service/sla"
 )
 

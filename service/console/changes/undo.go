@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/dns/zones"
-	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/governance/intention"
 )
 
 // MaxUndo is the maximum number of events in one undo.

@@ -15,11 +15,11 @@ import (
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/console/clients"
-	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/governance/intention"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // startCluster starts two nodes with clients in several states, and returns the first node's

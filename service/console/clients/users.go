@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/listeners"
-	"github.com/pharos-registry/pharos/service/usage"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 )
 
 // maxUsers limits each list in a Users response.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/card"
+	"github.com/pharos-registry/pharos/service/governance/catalog"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/sla"
 )
@@ -14,7 +14,7 @@ import (
 // service has the state sla.Unknown.
 type Availability struct {
 	SLA   *sla.Service
-	Cards *card.Service
+	Cards *catalog.Service
 }
 
 // Of returns a service's SLA status, updated with the current number of serving instances.

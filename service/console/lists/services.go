@@ -8,7 +8,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/card"
+	"github.com/pharos-registry/pharos/service/governance/catalog"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/sla"
 )
@@ -20,9 +20,9 @@ const stateDegraded = "degraded"
 type ServiceQuery struct {
 	ServiceFilter
 
-	Name  string       // exact service name
-	Cards *card.Filter // if nil, services that have only a catalog entry are omitted
-	Also  []naming.Key // extra services to list even if the registry has removed them
+	Name  string          // exact service name
+	Cards *catalog.Filter // if nil, services that have only a catalog entry are omitted
+	Also  []naming.Key    // extra services to list even if the registry has removed them
 }
 
 // isEmpty reports whether q matches every service in its namespaces.

@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/console/bulk"
-	"github.com/pharos-registry/pharos/service/usage"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 )
 
 // Reasons why a config version cannot be changed, or its keys compared.

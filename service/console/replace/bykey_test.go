@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/service/config/keypaths"
 	"github.com/pharos-registry/pharos/service/console/bulk"
 	"github.com/pharos-registry/pharos/service/console/replace"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/usage"
 )
 
 type fixture struct {

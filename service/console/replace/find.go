@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/keypaths"
 	"github.com/pharos-registry/pharos/service/console/bulk"
-	"github.com/pharos-registry/pharos/service/usage"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 )
 
 // Limits of a search.

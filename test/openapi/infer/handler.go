@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/controller/openapi"
-	"github.com/pharos-registry/pharos/service/card"
-	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/governance/catalog"
+	"github.com/pharos-registry/pharos/service/governance/intention"
 )
 
 const mediaJSON = "application/json"
@@ -105,7 +105,7 @@ func (f *frame) enter(fn *function, args []value) []value {
 	case fn.name == "middleware.Below":
 		return []value{{{function: &function{bases: args[0].element().constStrings()}}}}
 	case fn.name == "card.Fields":
-		return []value{stringSlice(card.Fields(), "")}
+		return []value{stringSlice(catalog.Fields(), "")}
 	case fn.name == "intention.Fields":
 		return []value{stringSlice(intention.Fields(), "")}
 	case fn.bases != nil:

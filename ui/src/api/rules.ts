@@ -5,7 +5,7 @@ import type { Page } from './types';
 
 const root = 'v3/admin/governance/rule';
 
-/** The schema of a rule value. See Field in service/rules. */
+/** The schema of a rule value. See Field in service/governance/rules. */
 export interface Schema {
   name: string;
   label: string;

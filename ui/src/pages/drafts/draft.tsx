@@ -27,9 +27,9 @@ import { DraftState, useTitle } from './parts';
 import { ResubmitDialog } from './resubmit';
 import { RolloutOutcome, wroteRollout } from './rollout';
 
-// The format of guardSettings.describe in service/rollout.
+// The format of guardSettings.describe in service/governance/rollout.
 const guardLine = /^If the new version fails: (do nothing|pause|roll back)(?: \(health path (?::(\d+))?(\/.*)\))?$/;
-// The format of Configs.propose in service/rollout.
+// The format of Configs.propose in service/governance/rollout.
 const autoLine = /^Reach all clients over (\d+) seconds, and then promote without another approval$/;
 
 /** Separates the guard of a proposed rollout from the other things that a change request does. */

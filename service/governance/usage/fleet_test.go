@@ -12,9 +12,9 @@ import (
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/naming"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/usage"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 	"github.com/pharos-registry/pharos/test/support/need"
 )

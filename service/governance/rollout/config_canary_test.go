@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/pharos-registry/pharos/service/rollout"
+	"github.com/pharos-registry/pharos/service/governance/rollout"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

@@ -43,7 +43,7 @@ func TestValidationProblems(t *testing.T) {
 }
 
 func TestConsoleHasAllLabels(t *testing.T) {
-	words, err := os.ReadFile("../../ui/src/i18n/en/rules.ts")
+	words, err := os.ReadFile("../../../ui/src/i18n/en/rules.ts")
 	st.Must(t, err)
 	_, labels, _ := strings.Cut(string(words), "labels: {")
 	catalog, err := json.Marshal(newCatalog())

@@ -1,4 +1,4 @@
-package card
+package catalog
 
 import (
 	"cmp"
@@ -10,9 +10,9 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/records"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // AnyRevision is the value of Ref.Revision that disables the revision check.

@@ -1,4 +1,4 @@
-package card
+package catalog
 
 import (
 	"context"
@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // Call is a dependency on a service that is deprecated or retired.

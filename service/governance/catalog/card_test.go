@@ -1,4 +1,4 @@
-package card_test
+package catalog_test
 
 import (
 	"context"
@@ -12,15 +12,15 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/card"
+	"github.com/pharos-registry/pharos/service/governance/catalog"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/naming"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/usage"
 )
 
 type fixture struct {
 	*st.Cluster
-	*card.Service
+	*catalog.Service
 
 	t       *testing.T
 	queries *usage.Queries
@@ -36,7 +36,7 @@ func withFixture(t *testing.T, test func(*fixture)) {
 		used := usage.New(usage.Options{Queries: l.queries, Naming: n.Naming, Peers: n.Peers, File: filepath.Join(t.TempDir(), "usage.bin"), Log: log})
 		l.open = func() {
 			var err error
-			l.Service, err = card.New(t.Context(), card.Options{DB: l.DB, Write: l.DB.Apply, Naming: n.Naming, Usage: used, Log: log})
+			l.Service, err = catalog.New(t.Context(), catalog.Options{DB: l.DB, Write: l.DB.Apply, Naming: n.Naming, Usage: used, Log: log})
 			st.Must(t, err)
 		}
 		l.open()
@@ -46,8 +46,8 @@ func withFixture(t *testing.T, test func(*fixture)) {
 
 func key(name string) naming.Key { return st.Service("public", name) }
 
-func (f *fixture) save(name string, change card.Change) error {
-	_, err := f.Save(f.t.Context(), card.Ref{Key: key(name), Revision: card.AnyRevision, Author: "ann"}, change)
+func (f *fixture) save(name string, change catalog.Change) error {
+	_, err := f.Save(f.t.Context(), catalog.Ref{Key: key(name), Revision: catalog.AnyRevision, Author: "ann"}, change)
 	return err
 }
 
@@ -58,33 +58,33 @@ func TestDerivedUntilSaved(t *testing.T) {
 			r.Metadata = `{"owner":"bo","a8r.io/owner":"second","organization":"shop","preserved.register.source":"SPRING_CLOUD","dubbo":"2.0.2",
 				"app.kubernetes.io/part-of":"store","criticality":"very","runbook":"javascript:x","a8r.io/repository":"https://git.example/a"}`
 		})
-		derived := card.Card{
-			Owner: "bo", Team: "shop", Tags: []string{"store", "spring-cloud", "dubbo"}, Lifecycle: card.Live,
-			Links: []card.Link{{Title: "repository", URL: "https://git.example/a"}},
+		derived := catalog.Card{
+			Owner: "bo", Team: "shop", Tags: []string{"store", "spring-cloud", "dubbo"}, Lifecycle: catalog.Live,
+			Links: []catalog.Link{{Title: "repository", URL: "https://git.example/a"}},
 		}
-		st.Equal(t, "derived", l.Get(key("a")).Version, card.Version{Card: derived})
+		st.Equal(t, "derived", l.Get(key("a")).Version, catalog.Version{Card: derived})
 		for range 2 {
-			st.Must(t, l.save("a", card.Change{"owner": ""}))
+			st.Must(t, l.save("a", catalog.Change{"owner": ""}))
 		}
 		l.open() // the entry must come from the database
-		saved := card.Version{Card: derived, Revision: 1, Author: "ann", Modified: time.Now().UnixMilli()}
+		saved := catalog.Version{Card: derived, Revision: 1, Author: "ann", Modified: time.Now().UnixMilli()}
 		saved.Owner = ""
 		st.Equal(t, "saved", l.Get(key("a")).Version, saved)
-		st.Refused(t, "an old revision", l.Remove(t.Context(), card.Ref{Key: key("a")}), service.Conflict)
-		st.Must(t, l.Remove(t.Context(), card.Ref{Key: key("a"), Revision: 1}))
-		st.Refused(t, "removed twice", l.Remove(t.Context(), card.Ref{Key: key("a")}), service.NotFound)
+		st.Refused(t, "an old revision", l.Remove(t.Context(), catalog.Ref{Key: key("a")}), service.Conflict)
+		st.Must(t, l.Remove(t.Context(), catalog.Ref{Key: key("a"), Revision: 1}))
+		st.Refused(t, "removed twice", l.Remove(t.Context(), catalog.Ref{Key: key("a")}), service.NotFound)
 		st.Equal(t, "derived again", l.Get(key("a")).Card, derived)
 		history, err := l.History(t.Context(), key("a"))
 		st.Must(t, err)
 		st.Equal(t, "removal in the history", history[0].Removed, true)
-		st.Equal(t, "before it", history[1:], []*card.Version{&saved})
+		st.Equal(t, "before it", history[1:], []*catalog.Version{&saved})
 	})
 }
 
 func TestRejectsInvalidEntries(t *testing.T) {
 	withFixture(t, func(l *fixture) {
 		t := l.t
-		for name, change := range map[string]card.Change{
+		for name, change := range map[string]catalog.Change{
 			"long":           {"description": strings.Repeat("长", 2001)},
 			"control":        {"owner": "a\nb"},
 			"no UTF-8":       {"team": "\xff"},
@@ -98,7 +98,7 @@ func TestRejectsInvalidEntries(t *testing.T) {
 		} {
 			st.Refused(t, name, l.save(name, change), service.BadParam)
 		}
-		st.Refused(t, "large", l.save("a", card.Change{"links": strings.Repeat("https://a.example/"+strings.Repeat("a", 900)+"\n", 20)}), service.TooLarge)
+		st.Refused(t, "large", l.save("a", catalog.Change{"links": strings.Repeat("https://a.example/"+strings.Repeat("a", 900)+"\n", 20)}), service.TooLarge)
 	})
 }
 
@@ -109,22 +109,22 @@ func TestCatalog(t *testing.T) {
 		l.Nodes[0].Register(key("b"), "10.1.0.2")
 		var writers sync.WaitGroup // concurrent saves must not overwrite each other
 		for field, text := range map[string]string{"team": "Payments", "tags": "pci, eu", "description": "=1+1", "criticality": "high"} {
-			writers.Go(func() { st.Equal(t, field, l.save("b", card.Change{field: text}), nil) })
+			writers.Go(func() { st.Equal(t, field, l.save("b", catalog.Change{field: text}), nil) })
 		}
 		writers.Wait()
-		st.Must(t, l.save("c", card.Change{"lifecycle": "planned", "tags": "eu"}))
-		for want, f := range map[string]card.Filter{
+		st.Must(t, l.save("c", catalog.Change{"lifecycle": "planned", "tags": "eu"}))
+		for want, f := range map[string]catalog.Filter{
 			"a, b, c": {}, "b": {Text: service.SearchFor("payM")}, "c": {Lifecycle: "planned"}, "b, c": {Tag: "eu"}, "a, c": {Unowned: true}, "": {Criticality: "low"},
 		} {
 			f.Namespace = "public"
 			all, err := l.List(f, auth.Viewer{})
 			st.Must(t, err)
-			st.Equal(t, "list", st.Join(all, func(e *card.Entry) string { return e.Service }), want)
+			st.Equal(t, "list", st.Join(all, func(e *catalog.Entry) string { return e.Service }), want)
 		}
-		all, err := l.List(card.Filter{Namespace: "public"}, l.User("r", "public:G:naming/b"))
+		all, err := l.List(catalog.Filter{Namespace: "public"}, l.User("r", "public:G:naming/b"))
 		st.Must(t, err)
 		var file strings.Builder
-		st.Must(t, card.WriteCSV(&file, all))
+		st.Must(t, catalog.WriteCSV(&file, all))
 		st.Equal(t, "export of a user", strings.Split(file.String(), "\n")[1:], []string{`public,G,b,1,'=1+1,,Payments,,,"pci, eu",high,live,,`, ""})
 	})
 }
@@ -137,11 +137,11 @@ func TestLifecycleWarnings(t *testing.T) {
 		l.queries.Service(key("new"), "10.1.0.1", "")
 		l.queries.Config(st.Config("", "old"), "10.1.0.1", "")
 		marks := func() string {
-			return st.Join(l.Warnings(t.Context(), "public", auth.Viewer{})[key("web")], func(c card.Call) string { return c.To.Name + " " + c.Sunset + " " + c.Successor })
+			return st.Join(l.Warnings(t.Context(), "public", auth.Viewer{})[key("web")], func(c catalog.Call) string { return c.To.Name + " " + c.Sunset + " " + c.Successor })
 		}
-		st.Must(t, l.save("old", card.Change{"lifecycle": "deprecated", "sunset": "2030-01-31", "successor": "new"}))
+		st.Must(t, l.save("old", catalog.Change{"lifecycle": "deprecated", "sunset": "2030-01-31", "successor": "new"}))
 		st.Equal(t, "marks", marks(), "old 2030-01-31 G@@new")
-		st.Must(t, l.save("old", card.Change{"lifecycle": "retired"}))
+		st.Must(t, l.save("old", catalog.Change{"lifecycle": "retired"}))
 		time.AfterFunc(12*time.Second, func() { l.Nodes[0].Register(key("old"), "10.1.0.2") })
 		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 		defer stop()
@@ -149,7 +149,7 @@ func TestLifecycleWarnings(t *testing.T) {
 		if log := l.log.String(); strings.Count(log, "\n") != 1 || !strings.Contains(log, "service=G@@old instances=[10.1.0.2:80] callers=[service:public/G@@web]") {
 			t.Errorf("log: %s", log)
 		}
-		st.Must(t, l.save("old", card.Change{"lifecycle": "live"}))
+		st.Must(t, l.save("old", catalog.Change{"lifecycle": "live"}))
 		st.Equal(t, "revived", marks()+l.Get(key("old")).Successor, "")
 	})
 }

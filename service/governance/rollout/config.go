@@ -21,9 +21,9 @@ import (
 	"github.com/pharos-registry/pharos/service/config/leftover"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/config/mask"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/usage"
 )
 
 const configGuardKind = "config guard"

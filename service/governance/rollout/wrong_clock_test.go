@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/rollout"
+	"github.com/pharos-registry/pharos/service/governance/rollout"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

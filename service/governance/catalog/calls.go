@@ -1,11 +1,11 @@
-package card
+package catalog
 
 import (
 	"context"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // AllDeprecatedCalls returns the calls to deprecated or retired services in all namespaces during

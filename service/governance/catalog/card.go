@@ -1,6 +1,6 @@
-// Package card implements the service catalog. A Card is a catalog entry, which records the
+// Package catalog implements the service catalog. A Card is a catalog entry, which records the
 // description, owner and lifecycle stage of a service.
-package card
+package catalog
 
 import (
 	"cmp"
