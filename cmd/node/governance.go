@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/governance/rollout"
 	"github.com/pharos-registry/pharos/service/governance/rules"
 	"github.com/pharos-registry/pharos/service/governance/usage"
-	"github.com/pharos-registry/pharos/service/mcp"
+	"github.com/pharos-registry/pharos/service/nacos3/mcp"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/health"

@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/fuzzy"
+	"github.com/pharos-registry/pharos/service/nacos3/fuzzy"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/lock"
+	"github.com/pharos-registry/pharos/service/nacos3/lock"
 	"github.com/pharos-registry/pharos/service/naming/push"
 )
 

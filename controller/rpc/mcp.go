@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/mcp"
+	"github.com/pharos-registry/pharos/service/nacos3/mcp"
 )
 
 // moduleAI is the "module" label of an AI registry client's connection.

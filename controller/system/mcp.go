@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/governance/intention"
-	"github.com/pharos-registry/pharos/service/mcp"
+	"github.com/pharos-registry/pharos/service/nacos3/mcp"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/mcp"
+	"github.com/pharos-registry/pharos/service/nacos3/mcp"
 )
 
 // The request types of the MCP registry.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/lock"
+	"github.com/pharos-registry/pharos/service/nacos3/lock"
 	"github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )

@@ -12,7 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/fuzzy"
+	"github.com/pharos-registry/pharos/service/nacos3/fuzzy"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/faketime"
