@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
-	"github.com/pharos-registry/pharos/service/backup"
+	"github.com/pharos-registry/pharos/service/operations/backup"
 )
 
 // stallUsage is the --timeout help text for commands whose requests have no total time limit.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/remote"
-	"github.com/pharos-registry/pharos/service/link"
-	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/service/operations/replication"
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
 // run connects to the link's source and target, then compares them, copies the data once, or syncs
@@ -37,14 +37,14 @@ func (s *linkSpec) run(ctx context.Context, c *Call) (err error) {
 	} else if from.Name == to.Name {
 		return Usagef("the source and the target are both %s; specify two different servers", to.Name)
 	}
-	var state *link.State
+	var state *replication.State
 	if !Flag[bool](c, "check") {
-		if state, err = link.OpenState(s.State, from.Name, to.Name); err != nil {
+		if state, err = replication.OpenState(s.State, from.Name, to.Name); err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, state.Close()) }()
 	}
-	l := link.New(from, to, s.Rules, state, slog.New(slog.NewTextHandler(c.Stderr, nil)))
+	l := replication.New(from, to, s.Rules, state, slog.New(slog.NewTextHandler(c.Stderr, nil)))
 	c.Notef("from %s (%s) to %s (%s)", from.Name, from.Product, to.Name, to.Product)
 	for _, limit := range l.Limits() {
 		c.Notef("not transferred: %s", limit)
@@ -62,11 +62,11 @@ func (s *linkSpec) run(ctx context.Context, c *Call) (err error) {
 	return ErrFindings
 }
 
-func (s *linkSpec) open(ctx context.Context, c *Call, e remote.Endpoint) (*link.Side, error) {
+func (s *linkSpec) open(ctx context.Context, c *Call, e remote.Endpoint) (*replication.Side, error) {
 	e.Timeout = s.Timeout
 	for first := true; ; first = false {
 		side, err := remote.Open(ctx, e)
-		if !s.waitForEndpoints || !errors.Is(err, link.ErrDown) {
+		if !s.waitForEndpoints || !errors.Is(err, replication.ErrDown) {
 			return side, err
 		} else if first {
 			c.Notef("waiting for %v", err)
@@ -79,10 +79,10 @@ func (s *linkSpec) open(ctx context.Context, c *Call, e remote.Endpoint) (*link.
 	}
 }
 
-func linkReport(s link.Status, from, to string) string {
+func linkReport(s replication.Status, from, to string) string {
 	const shown = 50
 	var b strings.Builder
-	list := func(prefix string, all []link.Difference) {
+	list := func(prefix string, all []replication.Difference) {
 		for _, d := range all[:min(len(all), shown)] {
 			fmt.Fprintln(&b, Printable(prefix+d.What+": "+d.Why))
 		}
@@ -109,20 +109,20 @@ func linkReport(s link.Status, from, to string) string {
 
 // followLink runs a link until ctx is canceled. If address is set, it also serves the link's status
 // and metrics.
-func followLink(ctx context.Context, l *link.Link, address string) error {
+func followLink(ctx context.Context, l *replication.Link, address string) error {
 	if address != "" {
 		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 		if err != nil {
 			return err
 		}
 		mux := http.NewServeMux()
-		serve := func(path, contentType string, render func(link.Status) string) {
+		serve := func(path, contentType string, render func(replication.Status) string) {
 			mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) {
 				w.Header().Set("Content-Type", contentType)
 				_, _ = w.Write([]byte(render(l.Status()))) // fails only if the client disconnected
 			})
 		}
-		serve("/status", "application/json", func(s link.Status) string { return transfer.JSON(s) + "\n" })
+		serve("/status", "application/json", func(s replication.Status) string { return transfer.JSON(s) + "\n" })
 		serve("/metrics", "text/plain; version=0.0.4", linkMetrics)
 		server := &http.Server{Handler: mux, ReadTimeout: time.Minute, WriteTimeout: time.Minute}
 		go func() { _ = server.Serve(listener) }() // returns when the server is closed
@@ -132,7 +132,7 @@ func followLink(ctx context.Context, l *link.Link, address string) error {
 	return nil
 }
 
-func linkMetrics(s link.Status) string {
+func linkMetrics(s replication.Status) string {
 	var b strings.Builder
 	metric := func(name, kind, help string, v any) {
 		fmt.Fprintf(&b, "# HELP pharos_link_%s %s\n# TYPE pharos_link_%[1]s %[3]s\npharos_link_%[1]s %[4]v\n", name, help, kind, v)

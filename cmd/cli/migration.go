@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/textfile"
-	"github.com/pharos-registry/pharos/service/link"
+	"github.com/pharos-registry/pharos/service/operations/replication"
 )
 
 func migrationCommands() []*Command {
@@ -32,11 +32,11 @@ func migrationCommands() []*Command {
 			f.Bool("follow", false, "keep running, and sync configs and instances in both directions")
 			f.Bool("records", false, "if the source is Pharos, also migrate catalog entries, intentions and availability objectives")
 			f.Bool("one-way", false, "with --follow, do not write configs or namespaces to the source")
-			f.String("conflict", link.Manual, "`side` that wins if an item changed on both servers: from, to or manual")
+			f.String("conflict", replication.Manual, "`side` that wins if an item changed on both servers: from, to or manual")
 			f.String("state", "pharos-migrate.db", "`file` that stores the sync state")
 			f.String("listen", "", "with --follow, serve /status and /metrics on this `address`")
-			f.Duration("interval", link.Defaults().Interval, "time between comparisons")
-			f.Duration("grace", link.Defaults().Grace, "how long to keep the last mirrored instances of a service after the originals disappear")
+			f.Duration("interval", replication.Defaults().Interval, "time between comparisons")
+			f.Duration("grace", replication.Defaults().Grace, "how long to keep the last mirrored instances of a service after the originals disappear")
 		}},
 		{Name: "replicate", Args: "FILE", Summary: "Replicate selected configs and services between two data centers", Offline: true, Run: replicate, Flags: shared},
 	}
@@ -45,7 +45,7 @@ func migrationCommands() []*Command {
 // linkSpec describes a migration or replication link. It is also the file format of pharos
 // replicate.
 type linkSpec struct {
-	link.Rules `yaml:",inline"`
+	replication.Rules `yaml:",inline"`
 
 	From    remote.Endpoint `yaml:"from"`
 	To      remote.Endpoint `yaml:"to"`
@@ -69,7 +69,7 @@ func migrate(ctx context.Context, c *Call) error {
 	}
 	text := func(name string) string { return Flag[string](c, name) }
 	s := linkSpec{
-		Rules: link.Defaults(), State: text("state"), Listen: text("listen"), Timeout: Flag[time.Duration](c, "timeout"),
+		Rules: replication.Defaults(), State: text("state"), Listen: text("listen"), Timeout: Flag[time.Duration](c, "timeout"),
 		To: remote.Endpoint{Address: p.Server, User: cmp.Or(p.User, "nacos"), Password: c.Getenv("PHAROS_PASSWORD"), Token: p.Token, CA: p.CA},
 		From: remote.Endpoint{
 			Address: text("from"), User: text("from-user"), Password: c.Getenv("PHAROS_FROM_PASSWORD"), CA: text("from-ca"),
@@ -82,13 +82,13 @@ func migrate(ctx context.Context, c *Call) error {
 	s.Mirror = Flag[bool](c, "follow")
 	s.Interval = Flag[time.Duration](c, "interval")
 	s.Grace = Flag[time.Duration](c, "grace")
-	chosen := link.Selection{Direction: link.Forward, Match: []string{cmp.Or(c.Group, "*") + "/*"}}
+	chosen := replication.Selection{Direction: replication.Forward, Match: []string{cmp.Or(c.Group, "*") + "/*"}}
 	if s.Mirror {
-		chosen.Direction = link.Both
+		chosen.Direction = replication.Both
 	}
 	s.Configs, s.Services = new(chosen), new(chosen)
 	if Flag[bool](c, "one-way") {
-		s.Configs.Direction = link.Forward
+		s.Configs.Direction = replication.Forward
 	}
 	if Flag[bool](c, "records") {
 		s.Records = new(*s.Configs)
@@ -115,7 +115,7 @@ func replicate(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	s := linkSpec{Rules: link.Defaults(), Timeout: 5 * time.Second, State: strings.TrimSuffix(filepath.Base(name), ".yaml") + ".db", waitForEndpoints: !Flag[bool](c, "check")}
+	s := linkSpec{Rules: replication.Defaults(), Timeout: 5 * time.Second, State: strings.TrimSuffix(filepath.Base(name), ".yaml") + ".db", waitForEndpoints: !Flag[bool](c, "check")}
 	if err := s.decode(ctx, fileName(name), text); err != nil {
 		return cmp.Or(context.Cause(ctx), Usagef("%w\nsee docs/reference/migration-file.md for the file format", err))
 	}

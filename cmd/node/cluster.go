@@ -20,8 +20,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/console/live"
-	"github.com/pharos-registry/pharos/service/nodes"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
 const (
@@ -47,7 +47,7 @@ type clusterPart struct {
 	mainDB     *persistence.DB // stores configs; replicated by Raft only if it is the embedded database
 
 	self     string // the address or host name that other nodes use
-	ops      *ops.Service
+	ops      *admin.Service
 	allNodes *peers.Nodes      // sends a request to every node
 	relay    *middleware.Relay // passes a client's request to another node; nil on a standalone server
 
@@ -103,7 +103,7 @@ func (p *clusterPart) open(ctx context.Context, recoveryCopy *persistence.Copy) 
 	if err := p.openMember(ctx, recoveryCopy); err != nil {
 		return err
 	}
-	p.ops = ops.New(ops.Self{IP: p.self, Port: p.env.settings.Server.Port}, p.explainer(notReady), p.env.level, p.adminOptions())
+	p.ops = admin.New(admin.Self{IP: p.self, Port: p.env.settings.Server.Port}, p.explainer(notReady), p.env.level, p.adminOptions())
 	p.allNodes = peers.Alone(p.ops.Address())
 	if p.peer != nil {
 		p.allNodes = peers.New(p.ops.Address(), p.members, p.peer)
@@ -236,11 +236,11 @@ func (p *clusterPart) leaderChanged() (changed <-chan struct{}) {
 
 // adminOptions returns the cluster components that the operator endpoints use, or nil on a
 // standalone server.
-func (p *clusterPart) adminOptions() *ops.Cluster {
+func (p *clusterPart) adminOptions() *admin.Cluster {
 	if p.raft == nil {
 		return nil
 	}
-	return &ops.Cluster{
+	return &admin.Cluster{
 		Peer: p.peer, Members: p.members, Log: p.raft, Version: p.env.version, Configs: p.mainDB == p.embeddedDB,
 		Lookup: func(kind string) (cluster.Source, error) {
 			if kind == "address-server" {

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/doctor"
-	"github.com/pharos-registry/pharos/service/drain"
+	"github.com/pharos-registry/pharos/service/operations/drain"
 )
 
 // This file has the observations behind the readiness table, and the functions that read the table.

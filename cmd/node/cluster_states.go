@@ -5,7 +5,7 @@ import (
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/drain"
+	"github.com/pharos-registry/pharos/service/operations/drain"
 )
 
 // effect is a set of restrictions that a state places on a node.

@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
 )
 
 // Operator is an administrative client for a cluster's peer ports. It authenticates with the nodes'
@@ -68,8 +68,8 @@ type closerFunc func() error
 func (f closerFunc) Close() error { return f() }
 
 // Survey returns the status of every member.
-func (o *Operator) Survey(ctx context.Context) ([]ops.Node, error) {
-	return ops.Survey(ctx, o.peer, o.seeds)
+func (o *Operator) Survey(ctx context.Context) ([]admin.Node, error) {
+	return admin.Survey(ctx, o.peer, o.seeds)
 }
 
 // Remove removes the member at addr from the cluster, by sending the request to a reachable member.
@@ -91,7 +91,7 @@ func (o *Operator) Remove(ctx context.Context, addr string) error {
 	if !isMember {
 		return errors.New(addr + " is not a member of the cluster; run \"pharos cluster status\" to list the nodes")
 	}
-	return ops.Remove(ctx, o.peer, reachable, addr)
+	return admin.Remove(ctx, o.peer, reachable, addr)
 }
 
 // Rescue recovers from a permanent loss of quorum by turning a stopped node into a single-node
@@ -188,7 +188,7 @@ func isPeerReachable(ctx context.Context, p *peer.Node, addr string) bool {
 	if err != nil {
 		return false
 	}
-	_, err = ops.Ask(ctx, p, m)
+	_, err = admin.Ask(ctx, p, m)
 	return err == nil || peer.CodeOf(err) != peer.Unreachable
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/backup"
+	"github.com/pharos-registry/pharos/service/operations/backup"
 )
 
 // restoreMarker is a file in the data directory that exists while a restore may have filled only

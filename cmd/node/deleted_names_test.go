@@ -15,8 +15,8 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/console/changes"
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/transfer"
 	"github.com/pharos-registry/pharos/test/support/database"
 )
 

@@ -14,7 +14,6 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/drain"
 	"github.com/pharos-registry/pharos/service/governance/intention"
 	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/nacos3/fuzzy"
@@ -22,6 +21,7 @@ import (
 	"github.com/pharos-registry/pharos/service/nacos3/mcp"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/push"
+	"github.com/pharos-registry/pharos/service/operations/drain"
 )
 
 // grpcLeaveTimeout limits the wait for gRPC connections to close during shutdown.

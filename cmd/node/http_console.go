@@ -6,7 +6,7 @@ import (
 	"github.com/pharos-registry/pharos/controller"
 	"github.com/pharos-registry/pharos/controller/console"
 	"github.com/pharos-registry/pharos/controller/site"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
 	"github.com/pharos-registry/pharos/ui"
 )
 
@@ -41,7 +41,7 @@ func openSite(e *env) (controller.Site, error) {
 func (n *Node) consoleAbout() console.About {
 	s := n.env.settings
 	a := console.About{
-		Version: n.env.version, Nacos: ops.Compatible, Mode: n.env.mode(), Function: s.Server.Function, AuthSystem: s.Auth.SystemType,
+		Version: n.env.version, Nacos: admin.Compatible, Mode: n.env.mode(), Function: s.Server.Function, AuthSystem: s.Auth.SystemType,
 		HasConfig: s.Server.HasConfig(), HasNaming: s.Server.HasNaming(),
 		Port: n.cluster.ops.Port(), ContextPath: s.Server.ContextPath, MaxContent: s.Config.MaxContent, MaxImport: s.Limits.Upload,
 		DNS: servesDNS(&s), MaskKeys: s.Console.MaskKeys,

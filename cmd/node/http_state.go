@@ -6,7 +6,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/controller/system"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
 )
 
 // serverState returns the response of the Nacos server/state endpoint. A nil value is encoded as
@@ -14,19 +14,19 @@ import (
 func (n *Node) serverState() map[string]*string {
 	set, c := n.env.settings, n.env.settings.Config
 	enforced, off := n.auth.guard.EnforcesClients(), set.Auth.Management() == settings.AuthOff
-	admin := n.auth.service.HasAdmin() || set.Auth.SystemType == "oidc"
+	hasAdmin := n.auth.service.HasAdmin() || set.Auth.SystemType == "oidc"
 	m := map[string]*string{"function_mode": nil}
 	if set.Server.Function != settings.FunctionAll {
 		m["function_mode"] = &set.Server.Function
 	}
 	for k, v := range map[string]string{
-		"version":                       ops.Compatible,
+		"version":                       admin.Compatible,
 		"startup_mode":                  n.env.mode(),
 		"server_port":                   strconv.Itoa(set.Server.Port),
 		"auth_enabled":                  strconv.FormatBool(enforced),
 		"login_page_enabled":            strconv.FormatBool(enforced || (n.auth.service.Settled() && !off)),
 		"auth_system_type":              set.Auth.SystemType,
-		"auth_admin_request":            strconv.FormatBool(enforced && !admin),
+		"auth_admin_request":            strconv.FormatBool(enforced && !hasAdmin),
 		"console_ui_enabled":            strconv.FormatBool(set.Console.UI),
 		"datasource_platform":           set.Storage.Platform,
 		"plugin_datasource_log_enabled": strconv.FormatBool(set.Storage.LogSQL),

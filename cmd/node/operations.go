@@ -4,8 +4,6 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/diagnosis"
-	"github.com/pharos-registry/pharos/service/agreement"
-	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/console/bulk"
@@ -14,9 +12,11 @@ import (
 	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/nodes"
-	"github.com/pharos-registry/pharos/service/timemachine"
-	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/service/operations/agreement"
+	"github.com/pharos-registry/pharos/service/operations/backup"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
+	"github.com/pharos-registry/pharos/service/operations/restore"
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
 // operations holds the services that span naming, config and governance. Each is constructed
@@ -28,7 +28,7 @@ type operations struct {
 	nodes         *nodes.Service
 	fleet         *clients.Service
 	backups       *backup.Service
-	timeMachine   *timemachine.Service
+	timeMachine   *restore.Service
 	migration     *transfer.Server
 	diagnosisDeps diagnosis.Deps
 	bulkActions   *bulk.Acts

@@ -8,11 +8,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/timemachine"
-	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/service/operations/backup"
+	"github.com/pharos-registry/pharos/service/operations/restore"
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
 func openBackupStore(set *settings.Settings) (backup.Store, error) {
@@ -44,7 +44,7 @@ func (n *Node) buildRecovery() {
 	n.env.loops = append(n.env.loops, n.operations.backups.Run)
 	n.env.closers = append(n.env.closers, n.operations.backups.Close)
 	registerBackupMetrics(n.env.metrics, n.operations.backups.Schedule)
-	n.operations.timeMachine = timemachine.New(timemachine.Options{
+	n.operations.timeMachine = restore.New(restore.Options{
 		Backups: n.operations.backups, Config: n.config.service, Records: &n.store.records,
 		Embedded: n.store.embeddedDB, Rows: n.store.mainDB,
 		WriteEmbedded: n.store.writer(n.store.embeddedDB),

@@ -8,9 +8,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
-	"github.com/pharos-registry/pharos/service/agreement"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/operations/agreement"
 )
 
 // Kinds of data that the consistency check compares.

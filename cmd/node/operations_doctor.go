@@ -20,13 +20,13 @@ import (
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/controller/diagnosis"
 	"github.com/pharos-registry/pharos/middleware/conn"
-	"github.com/pharos-registry/pharos/service/agreement"
 	"github.com/pharos-registry/pharos/service/alarm"
-	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/bundle"
 	"github.com/pharos-registry/pharos/service/doctor"
-	"github.com/pharos-registry/pharos/service/drain"
 	"github.com/pharos-registry/pharos/service/explain"
+	"github.com/pharos-registry/pharos/service/operations/agreement"
+	"github.com/pharos-registry/pharos/service/operations/backup"
+	"github.com/pharos-registry/pharos/service/operations/drain"
 )
 
 // buildDiagnosis builds the doctor and the services for explanations, drains and support bundles.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/operations/restore"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/timemachine"
 )
 
 func TestRestoreSelectedItems(t *testing.T) {
@@ -16,9 +16,9 @@ func TestRestoreSelectedItems(t *testing.T) {
 	f.mustSucceed("ann", request{line: "POST /v3/console/ext/backups"}, &made)
 	f.mustDo("POST /v1/cs/configs"+appQuery+"&content=2", "POST /v1/cs/configs"+appQuery+"2&content=2", "POST /v3/admin/core/namespace?namespaceId=late&namespaceName=late")
 
-	var saved []timemachine.Namespace
+	var saved []restore.Namespace
 	f.mustSucceed("ann", request{line: "GET /v3/console/ext/timemachine/namespaces?backup=" + made.Name}, &saved)
-	st.Equal(t, "the namespaces", st.Join(saved, func(n timemachine.Namespace) string { return n.ID }), "public, shop")
+	st.Equal(t, "the namespaces", st.Join(saved, func(n restore.Namespace) string { return n.ID }), "public, shop")
 
 	restore := func(items string) request {
 		return formRequest("POST /v3/console/ext/timemachine/restore/chosen", "namespaceId", "shop", "backup", made.Name, "items", items)

@@ -26,11 +26,11 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/naming/health"
 	"github.com/pharos-registry/pharos/service/notify"
+	"github.com/pharos-registry/pharos/service/operations/backup"
 )
 
 // inputs holds the objects that the startup checks build from the settings. The parts take these

@@ -15,7 +15,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/service/backup"
+	"github.com/pharos-registry/pharos/service/operations/backup"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

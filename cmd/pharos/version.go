@@ -8,7 +8,7 @@ import (
 	"runtime/debug"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
 )
 
 // release is the version of Pharos. It is defined only here; scripts/package reads this line.
@@ -26,7 +26,7 @@ var (
 // printVersion prints the version of this build and the Nacos version that it is compatible with.
 func printVersion(_ context.Context, c *cli.Call) error {
 	_, err := fmt.Fprintf(c.Stdout, "pharos %s (%s, %s/%s), compatible with Nacos %s\n",
-		currentVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH, ops.Compatible)
+		currentVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH, admin.Compatible)
 	return err
 }
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
-	"github.com/pharos-registry/pharos/service/link"
+	"github.com/pharos-registry/pharos/service/operations/replication"
 )
 
 // apiClient sends requests using the API version that the server supports.
@@ -36,7 +36,7 @@ func (a *apiClient) call(ctx context.Context, method, path string, p url.Values,
 	return b, classifyError(err)
 }
 
-// classifyError truncates long messages, and wraps the error with link.ErrDown if the server is
+// classifyError truncates long messages, and wraps the error with replication.ErrDown if the server is
 // unreachable or unavailable.
 func classifyError(err error) error {
 	const maxMessageLen = 300 // Nacos responses include stack traces
@@ -45,7 +45,7 @@ func classifyError(err error) error {
 		err = &client.Error{Status: e.Status, Code: e.Code, Msg: strings.ToValidUTF8(e.Msg[:maxMessageLen], "")}
 	}
 	if err != nil && (!responded || errors.Is(err, client.ErrUnavailable)) {
-		return fmt.Errorf("%w: %w", link.ErrDown, err)
+		return fmt.Errorf("%w: %w", replication.ErrDown, err)
 	}
 	return err
 }

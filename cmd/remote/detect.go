@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/link"
-	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/service/operations/replication"
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
 // useDatabaseHint is the suffix of the API limitations that do not apply when reading from the
@@ -19,7 +19,7 @@ const useDatabaseHint = " (use --from-db to include them)"
 const undeclaredNamespacesLimit = "services and instances in namespaces that were never created, unless --namespace lists those namespaces"
 
 // detect identifies the server's product and version by probing its endpoints, and fills in side.
-func detect(ctx context.Context, a *apiClient, side *link.Side) error {
+func detect(ctx context.Context, a *apiClient, side *replication.Side) error {
 	type state struct {
 		Version  string
 		Function string `json:"function_mode"`
@@ -76,7 +76,7 @@ func detect(ctx context.Context, a *apiClient, side *link.Side) error {
 		side.Limits = append(side.Limits, "the config fields use, effect and schema")
 	}
 	users, err := n.listAccounts(ctx, transfer.Key{Kind: transfer.User})
-	if errors.Is(err, link.ErrDown) {
+	if errors.Is(err, replication.ErrDown) {
 		return err
 	}
 	hasBcryptHash := func(u account) bool { return strings.HasPrefix(u.Password, "$2") }
@@ -87,7 +87,7 @@ func detect(ctx context.Context, a *apiClient, side *link.Side) error {
 	return nil
 }
 
-func detectRNacos(ctx context.Context, a *apiClient, side *link.Side) error {
+func detectRNacos(ctx context.Context, a *apiClient, side *replication.Side) error {
 	if _, err := a.call(ctx, http.MethodGet, "/health", nil, nil); isNoEndpoint(err) {
 		return errors.New("not a Nacos, r-nacos or Pharos server; check that the address uses the client port and includes the context path, such as /nacos")
 	} else if err != nil {

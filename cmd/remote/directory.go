@@ -12,8 +12,8 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/link"
-	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/service/operations/replication"
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
 // maxExportBytes limits the size of one table, or the total uncompressed size of all archives,
@@ -29,9 +29,9 @@ type export struct {
 	uncompressedBytes int
 }
 
-func openDirectory(dir string) (*link.Side, error) {
+func openDirectory(dir string) (*replication.Side, error) {
 	e := &export{records: map[transfer.Key]transfer.Record{}, history: map[transfer.Key][]*transfer.Version{}}
-	side := &link.Side{Source: e, Name: "export", Partial: true, Limits: []string{noServicesLimit}}
+	side := &replication.Side{Source: e, Name: "export", Partial: true, Limits: []string{noServicesLimit}}
 	if _, err := os.Stat(filepath.Join(dir, "columns.csv")); err == nil {
 		side.Product, side.Kinds = "Derby tables", slices.DeleteFunc(transfer.Durable(), transfer.Kind.IsNaming)
 		return side, e.readDerby(dir)

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
 // nacosClient reads from and writes to a server that has only the Nacos API.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
 const configsV1, configsV3 = "/v1/cs/configs", "/v3/admin/cs/config"

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
 const transferPath = "/v3/admin/core/transfer/"

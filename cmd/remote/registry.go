@@ -11,9 +11,9 @@ import (
 	"sync"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/link"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/service/operations/replication"
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
 // registryClient reads and writes a server's services and instances. It reads from the catalog
@@ -180,11 +180,11 @@ func (r *registryClient) fetchCatalogRNacos(ctx context.Context, namespace strin
 	return all, nil
 }
 
-func (r *registryClient) Instances(ctx context.Context, namespace string) (out []link.Instance, _ error) {
+func (r *registryClient) Instances(ctx context.Context, namespace string) (out []replication.Instance, _ error) {
 	all, err := r.fetchCatalog(ctx, namespace)
 	for k, hosts := range all {
 		for _, h := range hosts {
-			out = append(out, link.Instance{Key: h.key(k), Weight: h.Weight, Healthy: h.Healthy || h.Valid, Enabled: h.Enabled, Metadata: h.Metadata})
+			out = append(out, replication.Instance{Key: h.key(k), Weight: h.Weight, Healthy: h.Healthy || h.Valid, Enabled: h.Enabled, Metadata: h.Metadata})
 		}
 	}
 	return out, err
@@ -208,20 +208,20 @@ func (r *registryClient) writeInstance(ctx context.Context, method string, k tra
 	return r.write(ctx, method, r.byVersion(instanceV1, path), setParams(r.params(k), fields), nil)
 }
 
-func (r *registryClient) Register(ctx context.Context, in link.Instance) error {
+func (r *registryClient) Register(ctx context.Context, in replication.Instance) error {
 	return r.writeInstance(ctx, http.MethodPost, in.Key, (&host{Weight: in.Weight, Enabled: true, Metadata: in.Metadata}).record())
 }
 
 // Deregister removes an instance. It sends the origin metadata, so that Pharos removes the instance
 // only if it is a mirrored copy.
-func (r *registryClient) Deregister(ctx context.Context, in link.Instance) error {
+func (r *registryClient) Deregister(ctx context.Context, in replication.Instance) error {
 	mark := map[string]string{naming.MetaOrigin: in.Metadata[naming.MetaOrigin]}
 	return r.writeInstance(ctx, http.MethodDelete, in.Key, transfer.Record{"metadata": transfer.JSON(mark)})
 }
 
 // Renew keeps a mirrored instance alive. On r-nacos and Pharos, it registers the instance again, because
 // a heartbeat would recreate an expired instance without the metadata that marks it as a mirrored copy.
-func (r *registryClient) Renew(ctx context.Context, in link.Instance) error {
+func (r *registryClient) Renew(ctx context.Context, in replication.Instance) error {
 	if r.isRNacos || r.isPharos {
 		return r.Register(ctx, in)
 	}

@@ -21,8 +21,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
-	"github.com/pharos-registry/pharos/service/link"
-	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/service/operations/replication"
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
 // Endpoint holds the address and credentials of a link's source or target.
@@ -45,9 +45,9 @@ func (e Endpoint) IsServer() bool {
 
 const noServicesLimit = "services and instances: they can only be read from a running server"
 
-// Open connects to an endpoint and detects its product and capabilities. The returned link.Side is
+// Open connects to an endpoint and detects its product and capabilities. The returned replication.Side is
 // usable until ctx is canceled.
-func Open(ctx context.Context, e Endpoint) (*link.Side, error) {
+func Open(ctx context.Context, e Endpoint) (*replication.Side, error) {
 	switch {
 	case strings.HasPrefix(e.Address, "jdbc:"):
 		e.Database.URL = e.Address
@@ -74,7 +74,7 @@ func Open(ctx context.Context, e Endpoint) (*link.Side, error) {
 	return side, nil
 }
 
-func openDatabase(ctx context.Context, s jdbc.Source) (*link.Side, error) {
+func openDatabase(ctx context.Context, s jdbc.Source) (*replication.Side, error) {
 	targets, err := s.Targets()
 	if err != nil {
 		return nil, fmt.Errorf("invalid JDBC URL: %w", err)
@@ -86,7 +86,7 @@ func openDatabase(ctx context.Context, s jdbc.Source) (*link.Side, error) {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { _ = db.Close() }) // read-only
-	return &link.Side{
+	return &replication.Side{
 		Source: transfer.Rows{DB: db}, Name: targets[0].Addr + "/" + targets[0].DBName, Product: db.Product(),
 		Kinds: slices.DeleteFunc(transfer.Durable(), transfer.Kind.IsNaming), Limits: append(aiLimits(ctx, db), noServicesLimit),
 	}, nil
@@ -111,9 +111,9 @@ func aiLimits(ctx context.Context, db *persistence.DB) []string {
 // databaseBackedSource reads services and instances from the server, and everything else from its
 // database.
 type databaseBackedSource struct {
-	link.Source
+	replication.Source
 
-	server link.Source
+	server replication.Source
 }
 
 // Namespaces returns the namespaces of both the database and the server. It ignores database errors
@@ -140,12 +140,12 @@ func (s databaseBackedSource) Get(ctx context.Context, k transfer.Key) (transfer
 	return s.Source.Get(ctx, k)
 }
 
-func openServer(ctx context.Context, e Endpoint) (*link.Side, error) {
+func openServer(ctx context.Context, e Endpoint) (*replication.Side, error) {
 	u, err := url.Parse(e.Address)
 	if err != nil || u.User != nil || u.RawQuery != "" {
 		return nil, errors.New("server address must be a URL such as http://old:8848/nacos, without credentials or a query string")
 	}
-	side := &link.Side{Name: cmp.Or(e.Name, u.Host), Kinds: transfer.Durable(), Beat: 15 * time.Second, Anonymous: e.Password+e.Token == ""}
+	side := &replication.Side{Name: cmp.Or(e.Name, u.Host), Kinds: transfer.Durable(), Beat: 15 * time.Second, Anonymous: e.Password+e.Token == ""}
 	if len(side.Name) > transfer.MaxOrigin {
 		return nil, fmt.Errorf("server name is limited to %d bytes", transfer.MaxOrigin)
 	}

@@ -10,7 +10,7 @@ import (
 	"strconv"
 
 	"github.com/pharos-registry/pharos/cmd/client"
-	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
 func formatFloat(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }

@@ -16,18 +16,18 @@ import (
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config/dbsync"
 	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
-	"github.com/pharos-registry/pharos/service/timemachine"
+	"github.com/pharos-registry/pharos/service/operations/backup"
+	"github.com/pharos-registry/pharos/service/operations/restore"
 )
 
 // Deps holds the dependencies of the handlers.
 type Deps struct {
 	Backups     *backup.Service
-	TimeMachine *timemachine.Service
+	TimeMachine *restore.Service
 	Missing     *dbsync.Resolver
 	Copy        CopyHolder
 	Namespaces  *namespace.Service
@@ -110,9 +110,9 @@ func (h *handlers) download(q *middleware.Request) (any, error) {
 	return dialect.Download(q, h.Log, cmp.Or(name, "pharos-backup.zip"), func(w io.Writer) error { return h.Backups.Download(q.Context(), w, name) })
 }
 
-func (h *handlers) parseQuery(q *middleware.Request) (timemachine.Query, error) {
+func (h *handlers) parseQuery(q *middleware.Request) (restore.Query, error) {
 	f := form.Of(q)
-	query := timemachine.Query{
+	query := restore.Query{
 		Tenant: form.Tenant(q), Backup: q.Params.Get("backup"), At: f.Moment("at"), Group: q.Params.Get("groupName"), Name: q.Params.Get("name"),
 	}
 	query.Start = h.Namespaces.VisibleHistory(q.Viewer(), query.Tenant)
@@ -144,13 +144,13 @@ func (h *handlers) listNamespaces(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	all, err := h.TimeMachine.Namespaces(q.Context(), name)
-	return slices.DeleteFunc(all, func(n timemachine.Namespace) bool { return !q.Viewer().Owns(n.ID) }), err
+	return slices.DeleteFunc(all, func(n restore.Namespace) bool { return !q.Viewer().Owns(n.ID) }), err
 }
 
-func (h *handlers) parseRestoreRequest(q *middleware.Request) (*timemachine.Request, error) {
+func (h *handlers) parseRestoreRequest(q *middleware.Request) (*restore.Request, error) {
 	query, err := h.parseQuery(q)
 	f, in := form.Of(q), []string{query.Tenant}
-	r := timemachine.Request{Query: query, Prune: f.Flag("prune", false), Expect: q.Params.Get("expect"), By: form.Signed(q)}
+	r := restore.Request{Query: query, Prune: f.Flag("prune", false), Expect: q.Params.Get("expect"), By: form.Signed(q)}
 	return &r, cmp.Or(err, f.Err, h.Namespaces.Check(q.Context(), form.Consent(q), in, in))
 }
 
@@ -167,7 +167,7 @@ func (h *handlers) restoreSelected(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var chosen []timemachine.Key
+	var chosen []restore.Key
 	if json.Unmarshal([]byte(q.Params.Get("items")), &chosen) != nil {
 		return nil, service.Errorf(service.BadParam, "items must be a JSON array of objects with kind, groupName, name and part")
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/pharos-registry/pharos/service/bundle"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctor"
-	"github.com/pharos-registry/pharos/service/drain"
 	"github.com/pharos-registry/pharos/service/explain"
+	"github.com/pharos-registry/pharos/service/operations/drain"
 )
 
 // Deps holds the dependencies of the handlers.

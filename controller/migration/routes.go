@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/mask"
-	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
 // Deps holds the dependencies of the handlers.

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
 )
 
 // operatorHandlers serves the status, metrics and switches of service discovery.
@@ -113,7 +113,7 @@ func (h *operatorHandlers) metricsV3(q *middleware.Request) (any, error) {
 func (h *operatorHandlers) listServers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	healthy := f.Flag("healthy", false)
-	all := slices.DeleteFunc(h.Ops.Members(""), func(m ops.Member) bool { return healthy && m.State != ops.Up })
+	all := slices.DeleteFunc(h.Ops.Members(""), func(m admin.Member) bool { return healthy && m.State != admin.Up })
 	groups := h.Ops.Self().ExtendInfo.RaftMetaData.Groups
 	groups["naming_persistent_service"] = groups["naming_persistent_service_v2"] // nacos-operator reads the leader from this group
 	for i := range all {

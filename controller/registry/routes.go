@@ -13,15 +13,15 @@ import (
 	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/push"
-	"github.com/pharos-registry/pharos/service/nodes"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
 // Deps holds the dependencies of the handlers.
 type Deps struct {
 	Naming *naming.Service
 	Nodes  *nodes.Service
-	Ops    *ops.Service
+	Ops    *admin.Service
 	Pushes *push.Stats             // statistics of pushes to SDKs
 	Owner  func(tag string) string // returns the node that owns a client address
 

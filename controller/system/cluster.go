@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
 )
 
 // memberHandlers serves cluster membership.
@@ -35,7 +35,7 @@ func (h *memberHandlers) listV2(q *middleware.Request) (any, error) {
 func (h *memberHandlers) listAddresses(*middleware.Request) (any, error) {
 	var all []string
 	for _, m := range h.Ops.Members("") {
-		if m.State == ops.Up || m.State == ops.Suspicious {
+		if m.State == admin.Up || m.State == admin.Suspicious {
 			all = append(all, m.Address)
 		}
 	}
@@ -51,7 +51,7 @@ func (h *memberHandlers) serverList(q *middleware.Request) (any, error) {
 	var lines []string
 	for _, m := range h.Ops.Members("") {
 		switch {
-		case m.State != ops.Up && m.State != ops.Suspicious:
+		case m.State != admin.Up && m.State != admin.Suspicious:
 		case ports:
 			lines = append(lines, m.Address+"\n")
 		default:
@@ -70,7 +70,7 @@ func (h *memberHandlers) healthV2(*middleware.Request) (any, error) { return h.O
 // handleReport validates another node's state without storing it, and responds with this node's
 // state as a JSON-encoded string.
 func (h *memberHandlers) handleReport(q *middleware.Request) (any, error) {
-	var m ops.Member
+	var m admin.Member
 	if err := form.ReadJSON(q, &m); err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (h *memberHandlers) handleReport(q *middleware.Request) (any, error) {
 
 // updateV2 validates a member update and reports success, but changes nothing.
 func (h *memberHandlers) updateV2(q *middleware.Request) (any, error) {
-	var all []ops.Member
+	var all []admin.Member
 	if err := cmp.Or(requireJSON(q), form.ReadJSON(q, &all)); err != nil {
 		return nil, err
 	}

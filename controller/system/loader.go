@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
 // loaderHandlers serves the Nacos loader API, which balances gRPC connections across nodes.

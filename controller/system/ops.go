@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
 )
 
 // operatorHandlers serves operational endpoints: log levels, Raft commands, ID generators and
@@ -22,8 +22,8 @@ func (h *operatorHandlers) ids(*middleware.Request) (any, error) {
 
 func (h *operatorHandlers) idsV2(*middleware.Request) (any, error) {
 	type item struct {
-		Resource string `json:"resource"`
-		Info     ops.ID `json:"info"`
+		Resource string   `json:"resource"`
+		Info     admin.ID `json:"info"`
 	}
 	all := []item{}
 	for name, id := range h.Ops.IDs() {
@@ -35,7 +35,7 @@ func (h *operatorHandlers) idsV2(*middleware.Request) (any, error) {
 // runRaftCommand runs a Raft maintenance command. Failures are reported in the envelope, not in the
 // HTTP status.
 func (h *operatorHandlers) runRaftCommand(q *middleware.Request) (any, error) {
-	var c ops.RaftCommand
+	var c admin.RaftCommand
 	if err := form.ReadJSON(q, &c); err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func (h *operatorHandlers) setLogLevelV3(q *middleware.Request) (any, error) {
 // runRaftCommandV3 runs a Raft maintenance command given as JSON or a form. Unlike Nacos, it
 // reports failures.
 func (h *operatorHandlers) runRaftCommandV3(q *middleware.Request) (any, error) {
-	c := ops.RaftCommand{Group: q.Params.Get("groupId"), Command: q.Params.Get("command"), Value: q.Params.Get("value")}
+	c := admin.RaftCommand{Group: q.Params.Get("groupId"), Command: q.Params.Get("command"), Value: q.Params.Get("value")}
 	if c.Command == "" {
 		if err := form.ReadJSON(q, &c); err != nil {
 			return nil, err

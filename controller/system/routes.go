@@ -8,16 +8,16 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/agreement"
 	"github.com/pharos-registry/pharos/service/doctor"
 	"github.com/pharos-registry/pharos/service/namespace"
-	"github.com/pharos-registry/pharos/service/nodes"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
+	"github.com/pharos-registry/pharos/service/operations/agreement"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
 // Deps holds the dependencies of the handlers.
 type Deps struct {
-	Ops        *ops.Service
+	Ops        *admin.Service
 	Nodes      *nodes.Service
 	Agreement  *agreement.Auditor // consistency checker; nil in standalone mode
 	Namespaces *namespace.Service

@@ -7,8 +7,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/nodes"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
@@ -79,7 +79,7 @@ func NodeFindings(states []nodes.State) (found []Finding) {
 	for i := range states {
 		n := &states[i]
 		hasLeader = hasLeader || knowsLeader(n)
-		if n.State != ops.Up {
+		if n.State != admin.Up {
 			lostAt = max(lostAt, n.Seen)
 		}
 		if isDown(n) {
@@ -105,7 +105,7 @@ func NodeFindings(states []nodes.State) (found []Finding) {
 
 // isDown reports whether a node is unreachable. A node that is starting or has missed only a few
 // pings does not count as down.
-func isDown(n *nodes.State) bool { return n.State == ops.Down }
+func isDown(n *nodes.State) bool { return n.State == admin.Down }
 
 func knowsLeader(n *nodes.State) bool { return n.Raft != nil && n.Raft.Leader != "" }
 

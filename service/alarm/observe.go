@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 	"github.com/pharos-registry/pharos/service/sla"
 )
 

@@ -23,8 +23,8 @@ import (
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/notify"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 	"github.com/pharos-registry/pharos/service/sla"
 )
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/alarm"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
 )
 
 const minOpenFiles = 4096
@@ -103,7 +103,7 @@ func (list *Findings) Load(node string, open, maxOpen int) {
 		list.Add("connections_high", node, "open", strconv.Itoa(open), "limit", strconv.Itoa(maxOpen))
 	}
 	limit := memoryLimit(os.DirFS("/"))
-	if used := ops.ProcessMemory(); used > limit/10*9 {
+	if used := admin.ProcessMemory(); used > limit/10*9 {
 		list.Add("memory_high", node, "used", formatMegabytes(used), "limit", formatMegabytes(limit))
 	}
 }

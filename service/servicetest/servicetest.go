@@ -28,7 +28,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 
@@ -50,7 +50,7 @@ type Node struct {
 	Peer      *peer.Node
 	Members   *cluster.Membership
 	Peers     *peers.Nodes
-	Ops       *ops.Service
+	Ops       *admin.Service
 	Config    *config.Service
 	Naming    *naming.Service
 	Listeners *listeners.Service
@@ -99,7 +99,7 @@ func (c *Cluster) newNode(ip string, network *peertest.Network, list cluster.Sta
 	Must(t, err)
 	Must(t, n.Members.Load(t.Context()))
 	n.Peers = peers.New(n.Address, n.Members, n.Peer)
-	n.Ops = ops.New(ops.Self{IP: ip, Port: 8848}, func() error { return nil }, new(slog.LevelVar), nil)
+	n.Ops = admin.New(admin.Self{IP: ip, Port: 8848}, func() error { return nil }, new(slog.LevelVar), nil)
 	n.Config = config.New(config.Options{
 		DB: c.DB, Write: c.DB.Apply, Log: log, MaxContent: 1 << 20, MaxGray: 10, SearchQueue: 4, SearchThreads: 2, SearchWait: time.Second,
 	})

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
-	"github.com/pharos-registry/pharos/service/link"
+	"github.com/pharos-registry/pharos/service/operations/replication"
 	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
@@ -39,12 +39,12 @@ func TestReplicationAfterPartition(t *testing.T) {
 	d.write("link.yaml", manualBlocks(t, "replication.md", "yaml", "east:8848", east.Addr(), "west:8848", wan, "127.0.0.1:9850", listen)[0]+"interval: 100ms\ngrace: 5m\ntimeout: 2m\n")
 	monitor, err := client.New(client.Options{Server: "http://" + listen})
 	must(t, err)
-	status := func() (s link.Status) {
+	status := func() (s replication.Status) {
 		b, _ := monitor.Download(t.Context(), "/status", nil)
 		_ = json.Unmarshal(b, &s) // Up stays false until the monitor is listening
 		return s
 	}
-	settled := func() (s link.Status) {
+	settled := func() (s replication.Status) {
 		t.Helper()
 		since := time.Now()
 		wait.Equal(t, "differences", "true []", func() string {

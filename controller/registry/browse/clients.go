@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/console/lists"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
 // kindConnection is the kind of a gRPC client. Other clients are lists.Ephemeral or

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/console/lists"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/health"
-	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
 // Deps holds the dependencies of the handlers.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
 // Limits on the denials that a node stores. A denial beyond a limit is not recorded.

@@ -20,7 +20,7 @@ import (
 	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
 // Peer RPC names.

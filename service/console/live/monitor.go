@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/push"
-	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 	"github.com/pharos-registry/pharos/service/sla"
 )
 

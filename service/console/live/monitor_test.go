@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/naming/push"
-	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 	"github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )

@@ -17,8 +17,8 @@ import (
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/nodes"
-	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/operations/admin"
+	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
 // Glance is the console's overview: a snapshot of the cluster's health.
@@ -142,7 +142,7 @@ func (m *Monitor) addNamespaces(ctx context.Context, viewer auth.Viewer, o *Glan
 func (g *Glance) addNodes(all []nodes.State) {
 	up := 0
 	for i := range all {
-		if all[i].State == ops.Up {
+		if all[i].State == admin.Up {
 			up++
 		}
 	}
