@@ -237,9 +237,9 @@ fix: $(LINT) ui/node_modules/.stamp ## fix formatting and lint errors, and regen
 	go mod tidy
 	go test ./cmd/settings -run TestDocumentation -update
 	go test ./cmd/node -run 'Test(Metrics|Readiness)Reference' -update
-	go test ./cmd/pharos ./controller/openapi ./service/alarm ./service/doctor -run '^TestReference$$' -update
+	go test ./cmd/pharos ./controller/openapi ./service/monitoring/alarm ./service/monitoring/doctor -run '^TestReference$$' -update
 	go test ./test/doctor -run TestRulesFollowTheConditions -update
-	go test ./service/alarm ./service/doctor -run TestReference -update
+	go test ./service/monitoring/alarm ./service/monitoring/doctor -run TestReference -update
 
 # Only this module's packages are instrumented for fuzzing. With -fuzz, SQLite alone would take many
 # minutes to compile.

@@ -18,8 +18,8 @@ import (
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/console/clients"
-	"github.com/pharos-registry/pharos/service/doctor"
 	"github.com/pharos-registry/pharos/service/governance/intention"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // Options configures an API.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 )
 
 // Alarms fire and resolve after a delay, and some problems never fire. The console's Overview has

@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/cmd/client"
-	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 )
 
 const allNamespacesFlagName = "all-namespaces"

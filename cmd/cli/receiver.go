@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
-	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 )
 
 const (

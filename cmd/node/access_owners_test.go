@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/console/team"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/seal"
-	"github.com/pharos-registry/pharos/service/alarm"
-	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

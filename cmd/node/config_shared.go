@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/dbsync"
-	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // watchSharedDatabase registers the loop that picks up changes made to an external database by

@@ -17,9 +17,9 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/base/egress"
-	"github.com/pharos-registry/pharos/service/bundle"
 	"github.com/pharos-registry/pharos/service/console/clients"
-	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/bundle"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // env holds the process-wide values that every part shares, and the lifecycle hooks that the

@@ -15,12 +15,12 @@ import (
 	"github.com/pharos-registry/pharos/service/governance/rollout"
 	"github.com/pharos-registry/pharos/service/governance/rules"
 	"github.com/pharos-registry/pharos/service/governance/usage"
+	"github.com/pharos-registry/pharos/service/monitoring/sla"
 	"github.com/pharos-registry/pharos/service/nacos3/mcp"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/health"
 	"github.com/pharos-registry/pharos/service/naming/push"
-	"github.com/pharos-registry/pharos/service/sla"
 )
 
 // Files in the data directory that persist this node's own observations.

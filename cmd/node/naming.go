@@ -9,12 +9,12 @@ import (
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/governance/intention"
+	"github.com/pharos-registry/pharos/service/monitoring/sla"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/cmdb"
 	"github.com/pharos-registry/pharos/service/naming/health"
 	"github.com/pharos-registry/pharos/service/naming/push"
-	"github.com/pharos-registry/pharos/service/sla"
 )
 
 // namingPart holds service discovery: the registry, pushes, health checks and Distro.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // registerMetrics exports the results of local checks as metrics for Prometheus alerts.

@@ -10,9 +10,9 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/console/changes"
+	"github.com/pharos-registry/pharos/service/monitoring/sla"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/sla"
 )
 
 func newNamespaces(store *dataStore, c *clusterPart, registry *naming.Service, configs *config.Service, objectives *sla.Service) *namespace.Service {

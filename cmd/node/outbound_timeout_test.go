@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/remote"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/service/base/egress"
-	"github.com/pharos-registry/pharos/service/notify"
+	"github.com/pharos-registry/pharos/service/monitoring/notify"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/silent"

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

@@ -28,8 +28,8 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/config/mask"
+	"github.com/pharos-registry/pharos/service/monitoring/notify"
 	"github.com/pharos-registry/pharos/service/naming/health"
-	"github.com/pharos-registry/pharos/service/notify"
 	"github.com/pharos-registry/pharos/service/operations/backup"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // checkAIData adds a finding if db holds data of the Nacos 3 AI registry other than MCP servers.

@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/node/internal/nacosdata"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/alarm"
-	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // checkNacosSettings fails the first startup if this server would use different data or credentials

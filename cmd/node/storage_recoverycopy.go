@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/audit"
-	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/node/internal/repair"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // The pause after a scrub is scrubPauseFactor times as long as the scrub, within these limits.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/console/team"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/node"
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/need"
 )
@@ -34,7 +34,7 @@ var adviceTests = map[string]struct {
 }{
 	"change_set_stuck": {file: "cmd/node/changeset_interrupted_test.go", test: "TestInterruptedChangeRequestReportsMissingKey"},
 	"changes_lost":     {file: "test/cluster/routine_dba_test.go", test: "restoreWith"},
-	"clock_skew":       {file: "service/doctor/doctor_test.go", test: "TestClockSkewIsAttributedToTheOutlier"},
+	"clock_skew":       {file: "service/monitoring/doctor/doctor_test.go", test: "TestClockSkewIsAttributedToTheOutlier"},
 	"configs_vanished": {file: "test/cluster/routine_dba_test.go", test: "deleteByAccident"},
 	"copy_unheld":      {file: "test/cluster/routine_overlap_test.go", test: "shareForGood"},
 	"database_down":    {file: "test/cluster/routine_dba_test.go", test: "leaveReadOnly"},

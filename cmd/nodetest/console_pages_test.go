@@ -13,8 +13,8 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/service/monitoring/sla"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/sla"
 )
 
 // serviceCounts are the state and counts of a service that several endpoints return.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // Doctor holds the settings of the diagnostic checks.

@@ -24,7 +24,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/base/tracing"
-	"github.com/pharos-registry/pharos/service/bundle"
+	"github.com/pharos-registry/pharos/service/monitoring/bundle"
 )
 
 // flushTimeout limits how long a signal's final export may delay shutdown.

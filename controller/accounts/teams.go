@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/console/team"
-	"github.com/pharos-registry/pharos/service/notify"
+	"github.com/pharos-registry/pharos/service/monitoring/notify"
 )
 
 type teamHandlers struct{ *team.Service }

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/explain"
+	"github.com/pharos-registry/pharos/service/monitoring/explain"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/bundle"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctor"
-	"github.com/pharos-registry/pharos/service/explain"
+	"github.com/pharos-registry/pharos/service/monitoring/bundle"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/explain"
 	"github.com/pharos-registry/pharos/service/operations/drain"
 )
 

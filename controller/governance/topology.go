@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/service/console/lists"
 	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/governance/usage"
+	"github.com/pharos-registry/pharos/service/monitoring/sla"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/sla"
 )
 
 // Limits of the dependency graph.

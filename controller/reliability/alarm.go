@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/alarm"
-	"github.com/pharos-registry/pharos/service/notify"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
+	"github.com/pharos-registry/pharos/service/monitoring/notify"
 )
 
 func (h *handlers) listAlarms(q *middleware.Request) (any, error) {

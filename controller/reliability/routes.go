@@ -7,9 +7,9 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/alarm"
-	"github.com/pharos-registry/pharos/service/doctor"
-	"github.com/pharos-registry/pharos/service/sla"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/sla"
 )
 
 // Deps holds the dependencies of the handlers.

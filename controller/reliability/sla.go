@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/monitoring/sla"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/sla"
 )
 
 func parseServiceKey(q *middleware.Request) (naming.Key, error) {

@@ -6,7 +6,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // unsupportedRoutes returns stubs for the Nacos 3 features that Pharos lacks: plugins, and the AI

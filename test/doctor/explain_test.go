@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/service/explain"
+	"github.com/pharos-registry/pharos/service/monitoring/explain"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

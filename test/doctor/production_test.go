@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/internal/manual"
 	"github.com/pharos-registry/pharos/test/support/mariadb"

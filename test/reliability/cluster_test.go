@@ -14,8 +14,8 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/service/monitoring/sla"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/service/monitoring/sla"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 

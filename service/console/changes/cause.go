@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/governance/usage"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 )
 
 const (

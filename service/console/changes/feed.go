@@ -13,10 +13,10 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/internal/historytail"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 )
 
 const (

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/leftover"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/config/merge"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 )
 
 // leftoverTimeout limits the search for removed keys in one read of the feed.

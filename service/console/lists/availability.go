@@ -6,8 +6,8 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/governance/catalog"
+	"github.com/pharos-registry/pharos/service/monitoring/sla"
 	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/sla"
 )
 
 // Availability adds SLA status and catalog entries to service lists. With the zero value, every

@@ -3,7 +3,7 @@ package live
 import (
 	"testing"
 
-	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 )
 
 func TestIncidentStartsWithItsWorstProblem(t *testing.T) {

@@ -1,4 +1,4 @@
-/** The text and the fix of each check that a server reports, as in service/doctor/checks.go. */
+/** The text and the fix of each check that a server reports, as in service/monitoring/doctor/checks.go. */
 export const checks: Record<string, [string, string]> = {
   member_name: ['{from} 无法解析该节点的主机名。', '更正成员列表，或在每个节点的 DNS 或 /etc/hosts 中添加该主机名。'],
   ports_overlap: [
