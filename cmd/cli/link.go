@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/cmd/remote"
+	"github.com/pharos-registry/pharos/cmd/internal/remote"
 	"github.com/pharos-registry/pharos/service/operations/replication"
 	"github.com/pharos-registry/pharos/service/operations/transfer"
 )

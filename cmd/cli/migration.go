@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/cmd/remote"
+	"github.com/pharos-registry/pharos/cmd/internal/remote"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/textfile"

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 
-	"github.com/pharos-registry/pharos/cmd/telemetry"
+	"github.com/pharos-registry/pharos/cmd/internal/telemetry"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/service/base/slowlog"
 	"github.com/pharos-registry/pharos/service/base/tracing"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pharos-registry/pharos/cmd/remote"
+	"github.com/pharos-registry/pharos/cmd/internal/remote"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/monitoring/notify"

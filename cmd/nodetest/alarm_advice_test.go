@@ -79,7 +79,7 @@ var adviceTests = map[string]struct {
 		d.advises("Repair the instances")
 		d.send("POST" + payInstance + "3&healthy=true")
 	}},
-	"sync_stalled": {steps: func(d *drill) { // the tests of cmd/agent repair a sync; this one was removed
+	"sync_stalled": {steps: func(d *drill) { // the tests of cmd/internal/agent repair a sync; this one was removed
 		const pod = " /v1/ns/instance?serviceName=web&ip=192.0.2.1&port=80"
 		d.send("POST" + pod + "&metadata=pharos.origin=kubernetes/east,pharos.sync.current=true,preserved.ip.delete.timeout=3600000")
 		d.advises("removed the sync on purpose", "pharos instance delete")

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/pharos-registry/pharos/cmd/agent"
 	"github.com/pharos-registry/pharos/cmd/cli"
-	"github.com/pharos-registry/pharos/cmd/logging"
+	"github.com/pharos-registry/pharos/cmd/internal/agent"
+	"github.com/pharos-registry/pharos/cmd/internal/logging"
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 

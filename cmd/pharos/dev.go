@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/cmd/internal/demo"
 	"github.com/pharos-registry/pharos/cmd/internal/devserver"
+	"github.com/pharos-registry/pharos/cmd/internal/logging"
 	"github.com/pharos-registry/pharos/cmd/internal/parent"
-	"github.com/pharos-registry/pharos/cmd/logging"
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
-	"github.com/pharos-registry/pharos/cmd/logging"
+	"github.com/pharos-registry/pharos/cmd/internal/logging"
 	"github.com/pharos-registry/pharos/cmd/node"
 )
 

@@ -7,7 +7,7 @@ import (
 	"os"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
-	"github.com/pharos-registry/pharos/cmd/logging"
+	"github.com/pharos-registry/pharos/cmd/internal/logging"
 	"github.com/pharos-registry/pharos/cmd/node"
 )
 

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
-	"github.com/pharos-registry/pharos/cmd/logging"
+	"github.com/pharos-registry/pharos/cmd/internal/logging"
 	"github.com/pharos-registry/pharos/cmd/node"
 	"github.com/pharos-registry/pharos/cmd/settings"
 )

@@ -65,7 +65,7 @@ services:
 	checkEqual(t, "listed after the end", listed(), false)
 }
 
-// Set PHAROS_OUTAGE=5m for a longer outage. The cmd/agent tests cover a one-hour outage in fake
+// Set PHAROS_OUTAGE=5m for a longer outage. The cmd/internal/agent tests cover a one-hour outage in fake
 // time.
 func TestAgentSurvivesServerOutage(t *testing.T) {
 	t.Parallel()

@@ -13,8 +13,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/pharos-registry/pharos/cmd/agent/internal/kubesync"
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/cmd/internal/agent/internal/kubesync"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/cmd/logging"
+	"github.com/pharos-registry/pharos/cmd/internal/logging"
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
