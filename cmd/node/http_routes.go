@@ -7,12 +7,12 @@ import (
 
 	"github.com/pharos-registry/pharos/controller"
 	"github.com/pharos-registry/pharos/controller/accounts"
+	"github.com/pharos-registry/pharos/controller/approvals"
 	"github.com/pharos-registry/pharos/controller/backups"
 	"github.com/pharos-registry/pharos/controller/configs"
 	"github.com/pharos-registry/pharos/controller/console"
 	"github.com/pharos-registry/pharos/controller/diagnosis"
 	"github.com/pharos-registry/pharos/controller/domains"
-	"github.com/pharos-registry/pharos/controller/drafts"
 	"github.com/pharos-registry/pharos/controller/governance"
 	"github.com/pharos-registry/pharos/controller/migration"
 	"github.com/pharos-registry/pharos/controller/openapi"
@@ -84,7 +84,7 @@ func (n *Node) routes() [][]middleware.Route {
 	if n.governance.mcp != nil {
 		all = append(all, system.MCPRoutes(n.governance.mcp, n.naming.intentions, n.masker))
 	}
-	return append(all, drafts.Routes(drafts.Deps{
+	return append(all, approvals.Routes(approvals.Deps{
 		Drafts: n.governance.changeRequests, Gate: n.config.approvalGate, Namespaces: n.operations.namespaces, Masker: n.masker,
 		Doctor: n.operations.diagnosisDeps.Doctor,
 	}, all))

@@ -1,4 +1,4 @@
-package drafts
+package approvals
 
 import (
 	"encoding/json"

@@ -1,5 +1,5 @@
-// Package drafts implements the HTTP handlers for change requests, approval policies and dry runs.
-package drafts
+// Package approvals implements the HTTP handlers for change requests, approval policies and dry runs.
+package approvals
 
 import (
 	"net/http"
