@@ -204,7 +204,8 @@ race: modules h2spec ## run the tests of the server's packages, or of PACKAGES, 
 # services and cmd/nodetest. The slowest packages start first, and CI runs their tests only with the race detector.
 SLOW_SHARED_STATE := cmd/node persistence service/config/dbsync consistency/raftlog service/naming service/config
 SHARED_STATE := $(SLOW_SHARED_STATE) cmd/node/... persistence/... consistency/... controller/... middleware/... \
-	$(addprefix service/,auth/... doctable drain fuzzy health listeners live lock peers push resolve)
+	$(addprefix service/,auth/... base/peers base/records config/listeners console/live dns/resolve nacos3/fuzzy nacos3/lock) \
+	$(addprefix service/,naming/health naming/push operations/drain)
 .PHONY: race-shared
 race-shared: ## run the race detector on the packages that share state, as CI does
 	@$(MAKE) --no-print-directory race PACKAGES="$(SHARED_STATE:%=./%)"

@@ -3,7 +3,6 @@ package layout_test
 import (
 	"go/parser"
 	"go/token"
-	"maps"
 	"os"
 	"path"
 	"regexp"
@@ -36,41 +35,40 @@ func forEachImport(t *testing.T, folder string, fn func(file, imported string)) 
 }
 
 // subpackageOf returns x for a path such as service/x/y.go, and "" for service/y.go or service.
-// For service/internal/x it returns internal/x.
 func subpackageOf(name string) string {
-	if rest, ok := strings.CutPrefix(name, "service/internal/"); ok {
-		return "internal/" + subpackageOf("service/"+rest)
-	}
 	if parts := strings.Split(name, "/"); len(parts) > 1 && path.Ext(parts[1]) != ".go" {
 		return parts[1]
 	}
 	return ""
 }
 
-func TestServiceImportsFollowLayers(t *testing.T) {
-	groupOf, allowed, group := map[string]string{"": "base"}, map[string][]string{}, ""
-	for line := range strings.Lines(string(sources(t)["service/doc.go"])) {
-		switch words := strings.Fields(strings.TrimPrefix(line, "//")); {
-		case strings.HasPrefix(line, "//\t  "):
-			groupOf[words[0]] = group
-		case strings.HasPrefix(line, "//\t"):
-			group = strings.TrimSuffix(words[0], ":")
-			allowed[group] = append(words[1:], group)
-		}
+// areaOf returns the area of a path under service.
+func areaOf(name string) string {
+	if area := subpackageOf(name); area != "" && area != "internal" {
+		return area
 	}
-	unused := maps.Clone(groupOf)
+	return "base"
+}
+
+func TestServiceImportsFollowRanks(t *testing.T) {
+	ranks := map[string]int{
+		"base": 1, "auth": 2, "namespace": 3, "naming": 4, "config": 4, "dns": 5, "governance": 5, "nacos3": 5,
+		"operations": 6, "monitoring": 7, "console": 8,
+	}
 	forEachImport(t, "service/", func(file, imported string) {
-		from := groupOf[subpackageOf(file)]
-		delete(unused, subpackageOf(file))
-		switch {
-		case from == "" && imported == "":
-			t.Errorf("%s: add its package to the map in service/doc.go", file)
-		case strings.HasPrefix(imported, "service/") && !slices.Contains(allowed[from], groupOf[subpackageOf(imported)]):
-			t.Errorf("%s imports %s, but %s does not stand on %s: see service/doc.go", file, imported, from, groupOf[subpackageOf(imported)])
+		switch from, to := areaOf(file), areaOf(imported); {
+		case from == "servicetest":
+		case ranks[from] == 0:
+			t.Errorf("%s is in no area: see service/doc.go", file)
+		case strings.HasPrefix(imported, "service/") && from != to && (ranks[to] == 0 || ranks[to] >= ranks[from]):
+			t.Errorf("%s imports %s, but the area %s is not below %s: see service/doc.go", file, imported, to, from)
 		}
 	})
-	for name := range unused {
-		t.Errorf("service/doc.go names %s, which is no package", name)
+	all := sources(t)
+	for area := range ranks {
+		if all["service/"+area+"/doc.go"] == nil {
+			t.Errorf("the area %s has no doc.go", area)
+		}
 	}
 }
 

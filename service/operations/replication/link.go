@@ -1,4 +1,4 @@
-// Package replication keeps two servers in sync, for a migration or for replication between data centers.
+// Package replication keeps two servers in sync, for a migration or between data centers.
 // Each server is a side of the link.
 //
 // Durable records use a three-way merge against the digest that both sides last shared. This

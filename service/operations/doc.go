@@ -1,0 +1,3 @@
+// Package operations groups the work on servers and their data: administering members, node status,
+// replica comparison, node drains, backups, point-in-time restore, and migration and replication.
+package operations
