@@ -18,7 +18,7 @@
 //
 // Data is copied between the two kinds of database in four ways:
 //
-//   - The read cache ([ExternalOptions].Mirror) is a local copy of the external database that serves
+//   - The local copy ([ExternalOptions].Mirror) mirrors the external database, and serves
 //     reads during an outage or a hold.
 //   - The recovery copy ([Copy]) replicates embedded-only rows to the external database.
 //   - A backup image ([Image]) holds both databases in one SQLite file.
@@ -69,20 +69,14 @@
 //
 // # Files
 //
-// Start with op.go, db.go and txn.go, and then read table_config.go for a typical op. The other
-// files are grouped by prefix:
+// Start with op.go, db.go and db_txn.go, and then read table_config.go for a typical op. The jobs
+// share the transaction and the ops, so they are one package, and each file is named after its job:
 //
-//	table_*       ops and queries for each kind of data
-//	digest*       computing MD5s from content
-//	db_*          health, identity, row counts and preflight checks
-//	sqlite_*      the embedded database; start with sqlite_writer.go, and see internal/pagesum
-//	log*          the Raft state machine, snapshots, fences and annotations
-//	external*     MySQL and PostgreSQL: schema, layout and dumps; internal/dbhost has the connections
-//	feed.go       the change feed
-//	sync*         the SQL and background tasks of internal/reconcile, which follows an external database
-//	readcache*    the read cache
-//	replica*      the recovery copy
-//	backup*       backup images
-//	migrate*      migration to an external database
-//	encryption*   encryption at rest and key rotation
+//	db*            what both kinds of database share: transactions, dialects, the change feed and health
+//	table_*        ops and queries for each kind of data
+//	embedded_*     the embedded database and the Raft state machine; see also internal/pagesum
+//	external*      MySQL and PostgreSQL; see also internal/dbhost and internal/reconcile
+//	recoverycopy*  the recovery copy
+//	localcopy*     the local copy
+//	backup*        backup images
 package persistence

@@ -32,7 +32,7 @@
 // A [Tracker] holds the state of one node. It reads through [Database], and acts and tells the time
 // through [Node]. It starts no goroutine, so TestSchedules can run three trackers in an order that a
 // seed fixes. Calls to those interfaces must therefore not depend on the order of a map.
-// persistence/sync_ports.go implements them.
+// persistence/external_sync_ports.go implements them.
 //
 // A served version is replaced by a look at the database (look.go), a peer's publish (poll.go), a
 // local write (write.go), or a peer's held version (peers.go). Each of these applies rule 2. A node
