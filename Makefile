@@ -78,7 +78,7 @@ build: ## build the static binary ./bin/pharos
 # those of the releases that the upgrade tests build.
 modules:
 	@go list -deps -test ./... >/dev/null
-	@$(GC_ENV) go build -o $(BIN)/summary ./test/internal/summary
+	@$(GC_ENV) go build -o $(BIN)/summary ./test/support/summary
 	@for commit in $(or $(OLD),$(RELEASES)); do \
 		for f in mod sum; do git show $$commit:go.$$f >$(BIN)/older.$$f 2>/dev/null || continue 2; done; \
 		go mod download -modfile=$(BIN)/older.mod || echo "warning: failed to download the Go modules of commit $$commit"; \
@@ -95,8 +95,8 @@ format:
 
 # These packages are exhaustive, or mostly test clusters, storage or other products, so they are not compiled without FULL.
 FULL_ONLY := cmd/nodetest consistency/raftlog scripts/bench service/config/dbsync \
-	$(addprefix test/,backup cluster dns doctor integrations kube migration openapi operate packages preflight) \
-	$(addprefix test/,reliability review rewrites rollout sdk steering storage support/mariadb)
+	$(addprefix test/,approvals backup cluster dns doctor integrations kube migration openapi operate packages preflight) \
+	$(addprefix test/,reliability rewrites sdk storage support/mariadb traffic)
 test: export PHAROS_TESTS := $(or $(PHAROS_TESTS),$(if $(FULL),,quick))
 test: OMITTED = $(if $(filter quick,$(PHAROS_TESTS)),$(FULL_ONLY))
 # The proxy affects only the black-box suites, except the one that starts its own clusters.
@@ -218,7 +218,7 @@ lint: $(LINT) ## run the linters, including the checks of go vet and go fix
 TEST_ONLY := ^(test|cmd/nodetest|consistency/peer/peertest|service/servicetest)/| (Node[.]Handler|WithStalls|WithDelays)$$
 .PHONY: deadcode
 deadcode: $(DEADCODE) ## find functions that neither the binary nor cmd/pharostest reaches
-	@all=$$($(GC_ENV) $(DEADCODE) -tags nomsgpack ./test/internal/goapi $(addsuffix /...,./cmd ./consistency ./controller ./middleware ./persistence ./service)); \
+	@all=$$($(GC_ENV) $(DEADCODE) -tags nomsgpack ./test/support/goapi $(addsuffix /...,./cmd ./consistency ./controller ./middleware ./persistence ./service)); \
 		dead=$$(grep -Ev '$(TEST_ONLY)' <<<"$$all" || true); \
 		[ -z "$$dead" ] || { printf 'delete these functions, or move them to the tests that call them:\n%s\n' "$$dead"; exit 1; }
 
@@ -307,7 +307,7 @@ ui-check: ui/node_modules/.stamp ## run the console's format, lint and type chec
 e2e-ui: REPORTERS = $(if $(PROXY),$(foreach name,$(if $(MAKE_TERMOUT),spec,tap) ./test/console-ui/proxy-report.mjs,--test-reporter=$(name) --test-reporter-destination=stdout))
 e2e-ui: build ui/node_modules/.stamp ## test the console in Debian's Chromium, running FILES test files in parallel; PROXY=1 tests three nodes behind a proxy
 	node --input-type=module -e "import { prepare } from './test/console-ui/sdk.mjs'; prepare()"
-	$(if $(PROXY),go build -o $(BIN)/proxy ./test/internal/proxy)
+	$(if $(PROXY),go build -o $(BIN)/proxy ./test/support/proxy)
 	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos PHAROS_TEST_PROXY_BINARY=$(BIN)/proxy ALONE_INTERFACE=eth0 $(ALONE) \
 		node --test --test-concurrency=$(FILES) --test-timeout=900000 $(REPORTERS) $(PAGES)
 
@@ -350,8 +350,8 @@ ui/node_modules/.stamp: ui/package-lock.json
 $(BIN)/coredns: $(wildcard test/dns/coredns/*)
 	$(GC_ENV) go build -C test/dns/coredns -ldflags '-s -w' -o $@ .
 
-$(BIN)/h2spec: $(wildcard test/internal/h2spec/*)
-	$(GC_ENV) go build -C test/internal/h2spec -ldflags '-s -w' -o $@ github.com/summerwind/h2spec/cmd/h2spec
+$(BIN)/h2spec: $(wildcard test/support/h2spec/*)
+	$(GC_ENV) go build -C test/support/h2spec -ldflags '-s -w' -o $@ github.com/summerwind/h2spec/cmd/h2spec
 
 $(BIN)/mysql-$(MYSQL_VERSION)/bin/mysqld:
 	micromamba create -q -y -p $(BIN)/mysql-$(MYSQL_VERSION) --override-channels -c conda-forge mysql-server=$(MYSQL_VERSION) mysql-client=$(MYSQL_VERSION)

@@ -64,7 +64,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: 1.26.x
-      - run: go test -short -json -timeout 30m ./... | go run ./test/internal/summary
+      - run: go test -short -json -timeout 30m ./... | go run ./test/support/summary
 
   image:
     runs-on: ubuntu-24.04

@@ -3,7 +3,7 @@ package backup
 import (
 	"testing"
 
-	"github.com/pharos-registry/pharos/test/internal/manual"
+	"github.com/pharos-registry/pharos/test/support/manual"
 	"github.com/pharos-registry/pharos/test/support/server"
 )
 

@@ -37,7 +37,7 @@ export function binary() {
 function proxyBinary() {
   if (!process.env.PHAROS_TEST_PROXY_BINARY) {
     const file = path.join(root, '.bin', 'proxy');
-    execFileSync('go', ['build', '-o', file, './test/internal/proxy'], { cwd: root, stdio: 'inherit' });
+    execFileSync('go', ['build', '-o', file, './test/support/proxy'], { cwd: root, stdio: 'inherit' });
     process.env.PHAROS_TEST_PROXY_BINARY = file;
   }
   return process.env.PHAROS_TEST_PROXY_BINARY;

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/pharos-registry/pharos/test/internal/manual"
+	"github.com/pharos-registry/pharos/test/support/manual"
 	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/server"
 )

@@ -13,7 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/test/internal/manual"
+	"github.com/pharos-registry/pharos/test/support/manual"
 	"github.com/pharos-registry/pharos/test/support/need"
 )
 

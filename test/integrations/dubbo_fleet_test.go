@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/test/internal/grpctap"
 	"github.com/pharos-registry/pharos/test/support/grpcclient"
+	"github.com/pharos-registry/pharos/test/support/grpctap"
 	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"

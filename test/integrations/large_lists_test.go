@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/test/internal/grpctap"
+	"github.com/pharos-registry/pharos/test/support/grpctap"
 	"github.com/pharos-registry/pharos/test/support/need"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/test/internal/manual"
+	"github.com/pharos-registry/pharos/test/support/manual"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )

@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
-	"github.com/pharos-registry/pharos/test/internal/manual"
+	"github.com/pharos-registry/pharos/test/support/manual"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )

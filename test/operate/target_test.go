@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/pharos-registry/pharos/test/internal/manual"
+	"github.com/pharos-registry/pharos/test/support/manual"
 	"github.com/pharos-registry/pharos/test/support/server"
 )
 

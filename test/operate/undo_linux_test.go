@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/test/internal/manual"
+	"github.com/pharos-registry/pharos/test/support/manual"
 )
 
 func TestUndoPromptsOnATerminalBeforeItDeletes(t *testing.T) {

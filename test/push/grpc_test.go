@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/rpc/message"
-	"github.com/pharos-registry/pharos/test/internal/grpctap"
 	"github.com/pharos-registry/pharos/test/support/grpcclient"
+	"github.com/pharos-registry/pharos/test/support/grpctap"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )

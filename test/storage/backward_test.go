@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/test/internal/manual"
+	"github.com/pharos-registry/pharos/test/support/manual"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"

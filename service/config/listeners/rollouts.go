@@ -44,7 +44,7 @@ type Rollout struct {
 	MD5       string   `json:"md5"`
 	Modified  int64    `json:"modified"`
 	May       string   `json:"may"`             // the viewer's permissions on the config
-	State     string   `json:"state,omitempty"` // steady, failing or held; set by rollout.Configs, like Guard
+	State     string   `json:"state,omitempty"` // steady, failing or held; set by traffic.Configs, like Guard
 	Guard     string   `json:"guardAction,omitempty"`
 	Reach
 }

@@ -1,4 +1,4 @@
-// Package need is the only place that skips tests. It words the reasons so that test/internal/summary can
+// Package need is the only place that skips tests. It words the reasons so that test/support/summary can
 // collect them. If PHAROS_TEST_STRICT is set, as in .ci/run, a missing program, privilege or commit
 // fails the test instead.
 package need

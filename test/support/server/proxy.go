@@ -43,7 +43,7 @@ func OneNode(tb testing.TB, reason string) {
 }
 
 // usesProxy reports whether the test's servers must run behind the proxy. It logs the decision for
-// test/internal/summary.
+// test/support/summary.
 func usesProxy(tb testing.TB) bool {
 	tb.Helper()
 	if !ProxyEnabled() {
