@@ -14,7 +14,7 @@ FILES         ?= 1
 PAGES         ?= test/console-ui/*.test.mjs
 BENCH         ?= .
 PRODUCTS      ?= all
-DATABASES     ?= galera mysql-5.7 pgbouncer pgpool
+DATABASES     ?= mysql galera mysql-5.7 pgbouncer pgpool
 RUN           ?= .
 SUITES        ?=
 PROXY         ?= $(PHAROS_TEST_PROXY)
@@ -55,7 +55,7 @@ TEST_JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 5 ? n : 5)))
 # The compiler and the linker exit quickly, so they collect garbage only near GOMEMLIMIT.
 tests = $(GC_ENV) $(ALONE) go test -toolexec 'env GOGC=off' -json -vet=off -timeout $(if $(filter long,$(PHAROS_TESTS)),150m,40m) $(1) | $(BIN)/summary
 
-.PHONY: help modules run build check static format test test-long coredns h2spec race lint vuln fix fuzz bench e2e integrations integrations-prepare restarts crash schedules faults soak upgrade ui ui-check ui-lock e2e-ui timed
+.PHONY: help modules run build check static format test test-long coredns h2spec race lint vuln fix fuzz bench e2e integrations integrations-prepare ui ui-check ui-lock e2e-ui timed
 
 help: ## list the targets
 	@awk -F ':.*## ' -v first='run demo build test check fix' ' \
@@ -87,7 +87,8 @@ modules:
 check: static ## run all checks and tests that need no server; run this before each merge
 	@PHAROS_TESTS=check $(call tests,-timeout 10m ./...)
 
-static: format ui-check modules lint deadcode ## run the checks of "make check" without its Go tests, which "make test FULL=1" includes
+# Run the checks of "make check" without its Go tests, which "make test FULL=1" includes.
+static: format ui-check modules lint deadcode
 
 format:
 	@files=$$(find . \( -name '.?*' -o -name node_modules \) -prune -o -name '*.go' -exec gofmt -l {} +); \
@@ -126,8 +127,7 @@ test-long: workflows coredns h2spec mysql ## run the extended tests: more storag
 	$(MAKE) test SEPARATE=test/cluster
 	$(MAKE) test-cluster
 	PHAROS_TESTS= $(MAKE) test FULL=1 PROXY=1
-	$(MAKE) test-mysql
-	$(MAKE) test-mysql MYSQL_VERSION=9.6.0
+	$(MAKE) test-databases DATABASES=mysql MYSQL_VERSION=9.6.0
 	$(MAKE) test-databases
 	PHAROS_TESTS= $(MAKE) race
 	$(MAKE) fuzz FUZZTIME=1000x # a count, because a time limit can stop a worker mid-input, which is reported as a failure
@@ -146,7 +146,7 @@ test-long: workflows coredns h2spec mysql ## run the extended tests: more storag
 	$(MAKE) integrations-prepare PRODUCTS=rules-sentinel
 	$(MAKE) e2e-ui FILES=2
 	PHAROS_TESTS= $(MAKE) e2e-ui FILES=2 PROXY=1
-	$(MAKE) sso sso-dex login-policy
+	$(MAKE) sso
 	$(MAKE) packages-check kube
 
 # The long form limits interruptions and permits no warning about a slow node, so no other package runs beside it.
@@ -155,33 +155,36 @@ test-cluster: export PHAROS_TESTS := long
 test-cluster: build modules mysql ## run the long form of the cluster tests, or only the tests that match RUN
 	@PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-count=1 -run '$(RUN)' ./test/cluster)
 
-.PHONY: test-mysql
-test-mysql: build modules $(MYSQLD) ## run the storage tests on MySQL instead of MariaDB; uses the MYSQLD binary, or installs one with micromamba
-	@PHAROS_TEST_MYSQLD=$(MYSQLD) PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-skip 'Postgre|/PostgreSQL' ./persistence ./test/storage)
-
 .PHONY: test-databases
-test-databases: build modules ## run the storage tests on each of DATABASES: Galera, PgBouncer and Pgpool-II from Debian, and MySQL 5.7 from conda-forge
-	@for product in $(DATABASES); do PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(GC_ENV) test/support/database/run $$product || status=1; done; exit $${status:-0}
+test-databases: build modules $(if $(filter mysql,$(DATABASES)),$(MYSQLD)) ## run the storage tests on each of DATABASES: mysql (the MYSQLD binary), galera, mysql-5.7, pgbouncer, pgpool
+ifneq ($(filter mysql,$(DATABASES)),)
+	@PHAROS_TEST_MYSQLD=$(MYSQLD) PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-skip 'Postgre|/PostgreSQL' ./persistence ./test/storage)
+endif
+	@for product in $(filter-out mysql,$(DATABASES)); do PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(GC_ENV) test/support/database/run $$product || status=1; done; exit $${status:-0}
 
 .PHONY: mysql
-mysql: $(BIN)/mysql-$(MYSQL_VERSION)/bin/mysqld ## install the MySQL 8 server that the routine tests use, with micromamba
+# Install the MySQL 8 server that the routine tests use, with micromamba.
+mysql: $(BIN)/mysql-$(MYSQL_VERSION)/bin/mysqld
 
-coredns: $(BIN)/coredns ## build the CoreDNS binary that the DNS tests and benchmarks use
+# Build the CoreDNS binary that the DNS tests and benchmarks use.
+coredns: $(BIN)/coredns
 
-h2spec: $(BIN)/h2spec ## build the HTTP/2 conformance tool that the gRPC transport tests use
+# Build the HTTP/2 conformance tool that the gRPC transport tests use.
+h2spec: $(BIN)/h2spec
 
-.PHONY: packages packages-check packages-trial
+.PHONY: packages packages-check
 packages: ## build all release files in ./dist
 	scripts/package
 
-packages-check: modules ## package the server and test its image with Compose, and render the Helm chart; requires root
+packages-check: modules ## test the image, Compose and the chart; FULL=1 installs, upgrades and removes every package on a clean system; requires root
+ifeq ($(FULL),)
 	test/packages/prepare short
 	PHAROS_PACKAGES=short $(ALONE) go test -vet=off ./test/packages -count=1
-
-packages-trial: modules ## build all packages, then install, upgrade and remove each on a clean system; requires root
+else
 	test/packages/prepare full
 	@for os in darwin windows; do GOOS=$$os go list -deps ./cmd/pharos >/dev/null; done
 	PHAROS_PACKAGES=full $(ALONE) go test ./test/packages -count=1 -v -timeout 90m
+endif
 
 .PHONY: kube
 kube: build modules ## test the image and the Helm chart on a real Kubernetes node, or run only the tests that match RUN; requires root
@@ -207,7 +210,8 @@ SHARED_STATE := $(SLOW_SHARED_STATE) cmd/node/... persistence/... consistency/..
 	$(addprefix service/,auth/... base/peers base/records config/listeners console/live dns/resolve nacos3/fuzzy nacos3/lock) \
 	$(addprefix service/,naming/health naming/push operations/drain)
 .PHONY: race-shared
-race-shared: ## run the race detector on the packages that share state, as CI does
+# Run the race detector on the packages that share state, as CI does.
+race-shared:
 	@$(MAKE) --no-print-directory race PACKAGES="$(SHARED_STATE:%=./%)"
 
 lint: $(LINT) ## run the linters, including the checks of go vet and go fix
@@ -257,29 +261,52 @@ bench: $(STAT) modules ## run each Go benchmark COUNT times, and compare with .b
 	$(ALONE) go test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) ./... | tee $(BIN)/bench.new
 	$(STAT) $(wildcard $(BIN)/bench.base) $(BIN)/bench.new
 
-schedules: modules ## run SCHEDULES random fault schedules against each in-memory cluster, using simulated time
-	@for dir in $$(grep -rl --include='*_test.go' 'schedule[.]Each' . | xargs -n1 dirname | sort -u); do \
-		PHAROS_SCHEDULES=$(SCHEDULES) $(ALONE) go test -run '^TestSchedules$$' -count=1 -timeout 4h $$dir || exit 1; \
-	done
-
-crash: modules ## kill a process 1,000 times while it publishes configs, and verify the stored data
-	PHAROS_CRASH_ROUNDS=1000 $(ALONE) go test ./persistence -run '^TestCrash$$' -count=1 -v -timeout 60m
-
-.PHONY: backup-kills backup-s3
-backup-kills: modules ## kill backups and restores 20 times each, and verify the remaining data
-	PHAROS_KILLS=20 $(ALONE) go test ./test/backup -run '^Test(Kills|Database)$$' -count=1 -v -timeout 30m
-
+.PHONY: backup-s3
 backup-s3: modules ## test S3 backups against SeaweedFS; uses the WEED binary, or installs one with micromamba
 	$(if $(WEED),,test -x $(BIN)/seaweedfs/bin/weed || micromamba create -q -y -p $(BIN)/seaweedfs -c conda-forge seaweedfs)
 	PHAROS_WEED=$(or $(WEED),$(BIN)/seaweedfs/bin/weed) $(ALONE) go test ./test/backup -run '^TestSeaweedFS$$' -count=1 -v
 
-faults: modules ## inject FAULTS random faults into a three-node cluster under load, on every storage type or only on STORAGE (embedded, mariadb, postgresql)
+# The stress tests take from minutes to hours, so each runs only when it is named.
+STRESS := crash faults schedules soak restarts backup-kills migration upgrade
+.PHONY: stress $(STRESS:%=stress-%)
+stress: $(addprefix stress-,$(filter $(STRESS),$(NAME))) ## run the stress test NAME: crash, faults, schedules, soak, restarts, backup-kills, migration, upgrade
+	$(if $(filter $(STRESS),$(NAME)),,$(error set NAME to one of: $(STRESS)))
+
+# Kill a process 1,000 times while it publishes configs, and verify the stored data.
+stress-crash: modules
+	PHAROS_CRASH_ROUNDS=1000 $(ALONE) go test ./persistence -run '^TestCrash$$' -count=1 -v -timeout 60m
+
+# Inject FAULTS random faults into a three-node cluster under load, on every storage type or only on STORAGE (embedded, mariadb, postgresql).
+stress-faults: modules
 	PHAROS_FAULTS=$(FAULTS) PHAROS_STORAGE=$(STORAGE) $(ALONE) go test ./test/cluster -run '^TestExtendedFaults$$' -count=1 -parallel 3 -v -timeout 24h
 
-soak: modules mysql ## run routine operations on three nodes and MySQL 8 for the duration SOAK, and check responses, alarms and growth
+# Run SCHEDULES random fault schedules against each in-memory cluster, using simulated time.
+stress-schedules: modules
+	@for dir in $$(grep -rl --include='*_test.go' 'schedule[.]Each' . | xargs -n1 dirname | sort -u); do \
+		PHAROS_SCHEDULES=$(SCHEDULES) $(ALONE) go test -run '^TestSchedules$$' -count=1 -timeout 4h $$dir || exit 1; \
+	done
+
+# Run routine operations on three nodes and MySQL 8 for the duration SOAK, and check responses, alarms and growth.
+stress-soak: modules mysql
 	PHAROS_TESTS=long PHAROS_TEST_STRICT=1 PHAROS_SOAK=$(SOAK) $(ALONE) go test ./test/cluster -run '^TestSoak$$' -count=1 -v -timeout 0
 
-upgrade: modules mysql ## test a cluster upgrade under load from each release, or from the commit or tag OLD
+# Test the SDKs and Dubbo while a server or a whole cluster is killed and restarted ten times.
+stress-restarts: modules
+	PHAROS_SDK=1 PHAROS_TESTS=long go test ./test/sdk -run '^TestPrepare$$' -count=1 -timeout 20m
+	PHAROS_SDK=1 PHAROS_TESTS=long PHAROS_RESTARTS=10 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -run '^TestRestart' -count=1 -v -timeout 20m
+	mvn -q -B -f test/integrations/dubbo package
+	PHAROS_RESTARTS=10 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -count=1 -v -timeout 20m
+
+# Kill backups and restores 20 times each, and verify the remaining data.
+stress-backup-kills: modules
+	PHAROS_KILLS=20 $(ALONE) go test ./test/backup -run '^Test(Kills|Database)$$' -count=1 -v -timeout 30m
+
+# Test migration from every recorded database, and replication between three-node clusters.
+stress-migration: modules
+	PHAROS_TESTS=long $(ALONE) go test -count=1 ./test/migration
+
+# Test a cluster upgrade under load from each release, or from the commit or tag OLD.
+stress-upgrade: modules mysql
 	PHAROS_TESTS=long $(if $(OLD),PHAROS_OLD_REF=$(OLD)) $(ALONE) go test ./test/cluster -run '^TestUpgrade' -count=1 -v -timeout 20m
 
 e2e: modules ## test the Java, Go, Node.js and Python SDKs against the server
@@ -289,19 +316,15 @@ e2e: modules ## test the Java, Go, Node.js and Python SDKs against the server
 integrations: integrations-prepare ## test PRODUCTS (all, ci or a list of IDs) through failures of one and three nodes; "all" regenerates the compatibility page
 	PHAROS_PRODUCTS=$(PRODUCTS) ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -run '^Test(Products|Examples|JavaOverTLS|DrainUnderSpringCloudLoad|Parsers|LargeLists|DubboFleet|SpringGuard|SpringRepair)$$' -count=1 $(if $(CI),,-v) -timeout 40m
 
-integrations-prepare: modules ui/node_modules/.stamp ## download and build PRODUCTS without testing them
+# Download and build PRODUCTS without testing them.
+integrations-prepare: modules ui/node_modules/.stamp
 	PHAROS_PRODUCTS=$(PRODUCTS) go test ./test/integrations -run '^TestPrepare$$' -count=1 -v -timeout 60m
-
-restarts: modules ## test the SDKs and Dubbo while a server or a whole cluster is killed and restarted ten times
-	PHAROS_SDK=1 PHAROS_TESTS=long go test ./test/sdk -run '^TestPrepare$$' -count=1 -timeout 20m
-	PHAROS_SDK=1 PHAROS_TESTS=long PHAROS_RESTARTS=10 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -run '^TestRestart' -count=1 -v -timeout 20m
-	mvn -q -B -f test/integrations/dubbo package
-	PHAROS_RESTARTS=10 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -count=1 -v -timeout 20m
 
 ui: ui/node_modules/.stamp ## rebuild the console into ui/dist, which is committed
 	cd ui && npm run --silent test && npm run --silent build
 
-ui-check: ui/node_modules/.stamp ## run the console's format, lint and type checks and unit tests, and check that ui/dist is up to date
+# Run the console's format, lint and type checks and unit tests, and check that ui/dist is up to date.
+ui-check: ui/node_modules/.stamp
 	cd ui && npm run --silent lint && npm run --silent check && npm run --silent types && npm run --silent test
 
 e2e-ui: REPORTERS = $(if $(PROXY),$(foreach name,$(if $(MAKE_TERMOUT),spec,tap) ./test/console-ui/proxy-report.mjs,--test-reporter=$(name) --test-reporter-destination=stdout))
@@ -318,16 +341,11 @@ usual: build modules ui/node_modules/.stamp $(MYSQLD) ## test three nodes on MyS
 	PHAROS_TEST_MYSQLD=$(MYSQLD) PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-timeout=900000 test/usual/usual.test.mjs
 	@PHAROS_TEST_IDLE=1 PHAROS_TEST_MYSQLD=$(MYSQLD) PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-count=1 ./test/cluster -run 'BehindNginx|TestStopDelay|TestUnreadyNodeRelays|TestRestartsBehindHAProxy')
 
-.PHONY: sso sso-dex
-sso: build ui/node_modules/.stamp ## test single sign-on with Keycloak for the console, pharos login and the Java SDK; requires Java and Maven
+.PHONY: sso
+sso: build ui/node_modules/.stamp $(BIN)/dex ## test single sign-on with Keycloak and Dex, and the login policy; requires Java and Maven
 	mvn -q -B -f test/sso/java package
 	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-timeout=900000 test/sso/keycloak.test.mjs
-
-sso-dex: build ui/node_modules/.stamp $(BIN)/dex ## test single sign-on with Dex for the console and pharos login
 	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-timeout=900000 test/sso/dex.test.mjs
-
-.PHONY: login-policy
-login-policy: build ui/node_modules/.stamp ## test the login policy on three nodes with Chromium and the Java SDK; requires Java and Maven
 	mvn -q -B -f test/sso/java dependency:copy-dependencies@sdk
 	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-timeout=900000 test/sso/policy.test.mjs
 
@@ -340,7 +358,8 @@ timed: mysql ## measure console latency and how quickly SDKs receive changes and
 	TIMED=1 $(MAKE) integrations PRODUCTS=rules-sentinel,rules-dubbo,rules-gateway,spring-guard
 	TIMED=1 $(MAKE) e2e-ui PAGES="--test-name-pattern=^speed: $$(grep -l "'speed:" test/console-ui/*.test.mjs | xargs)"
 
-ui-lock: ## update the console's lock file after a change to ui/package.json
+# Update the console's lock file after a change to ui/package.json.
+ui-lock:
 	cd ui && npm install --package-lock-only && node scripts/lock-complete.mjs
 
 ui/node_modules/.stamp: ui/package-lock.json
@@ -377,7 +396,3 @@ $(VULN):
 
 $(STAT):
 	GOBIN=$(BIN) go install golang.org/x/perf/cmd/benchstat@$(STAT_VERSION)
-
-.PHONY: migration
-migration: modules ## test migration from every recorded database, and replication between three-node clusters
-	PHAROS_TESTS=long $(ALONE) go test -count=1 ./test/migration

@@ -25,7 +25,7 @@ const crashWriters = 8
 
 // TestCrash kills a publishing process at random times. Every acknowledged publish must survive
 // with its history row, and no publish may be partially applied. PHAROS_CRASH_ROUNDS sets the
-// number of rounds; make crash runs 1,000.
+// number of rounds; make stress NAME=crash runs 1,000.
 func TestCrash(t *testing.T) {
 	if path := os.Getenv("PHAROS_CRASH_CHILD"); path != "" {
 		publishForever(t, path)

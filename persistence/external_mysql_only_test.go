@@ -13,7 +13,7 @@ import (
 func startMySQL(t *testing.T, options ...string) *mariadb.Server {
 	t.Helper()
 	if !mariadb.IsMySQL() {
-		need.Target(t, "test-mysql")
+		need.Target(t, "test-databases DATABASES=mysql")
 	}
 	return mariadb.Start(t, options...)
 }

@@ -51,7 +51,7 @@ func TestExtendedFaults(t *testing.T) {
 			for remaining, seed := count, first; remaining > 0; remaining, seed = remaining-faultsPerCluster, seed+1 {
 				n := min(remaining, faultsPerCluster)
 				if !t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { injectRandom(t, kind, seed, n) }) {
-					t.Fatalf("run it again with PHAROS_SEED=%d make faults STORAGE=%s FAULTS=%d", seed, kind, n)
+					t.Fatalf("run it again with PHAROS_SEED=%d make stress NAME=faults STORAGE=%s FAULTS=%d", seed, kind, n)
 				}
 			}
 		})

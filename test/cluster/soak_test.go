@@ -22,7 +22,7 @@ import (
 //	PHAROS_SEED=n          the same order again
 func TestSoak(t *testing.T) {
 	if os.Getenv("PHAROS_SOAK") == "" {
-		need.Target(t, "soak")
+		need.Target(t, "stress NAME=soak")
 	}
 	length, err := time.ParseDuration(os.Getenv("PHAROS_SOAK"))
 	noError(t, err)

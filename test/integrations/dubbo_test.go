@@ -24,7 +24,7 @@ import (
 func TestDubboOverRestarts(t *testing.T) {
 	restarts, _ := strconv.Atoi(os.Getenv("PHAROS_RESTARTS"))
 	if restarts == 0 {
-		need.Target(t, "restarts")
+		need.Target(t, "stress NAME=restarts")
 	}
 	t.Run("standalone", func(t *testing.T) { checkDubboAcrossRestarts(t, restarts, server.Start(t, server.Options{})) })
 	t.Run("cluster", func(t *testing.T) {

@@ -16,7 +16,7 @@ func TestCommandsWithoutHistory(t *testing.T) {
 		line, want string
 		fails      bool
 	}{
-		{"make -n upgrade", "Missing history", true},
+		{"make -n stress NAME=upgrade", "Missing history", true},
 		{"CHROMIUM=/absent make -n e2e-ui", "Missing chromium", true},
 		{"make -n build", "scripts/build", false},
 		{"make", "Start here:\n  run ", false},

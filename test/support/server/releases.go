@@ -95,7 +95,7 @@ func buildRelease(tb testing.TB, hash string) (string, error) {
 		return path, nil
 	}
 	if os.Getenv("CGO_ENABLED") != "0" { // compiling every dependency again could exceed the default timeout of go test
-		need.Missing(tb, "the binaries of earlier releases (make upgrade builds them)")
+		need.Missing(tb, "the binaries of earlier releases (make stress NAME=upgrade builds them)")
 	}
 	dir := tb.TempDir()
 	files, unfinished := filepath.Join(dir, "files.tar"), fmt.Sprint(path, ".", os.Getpid())
