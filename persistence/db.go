@@ -164,14 +164,14 @@ func (d *DB) Close() error {
 	return d.file.close()
 }
 
-// readMode controls whether a query may use the read cache while the external database is
+// readMode controls whether a query may use the local copy while the external database is
 // unavailable.
 type readMode int
 
 const (
 	liveOnly   readMode = iota // fail with ErrUnavailable
-	allowCache                 // fall back to the read cache
-	withHeld                   // like allowCache, but also use the read cache while configs are held
+	allowCache                 // fall back to the local copy
+	withHeld                   // like allowCache, but also use the local copy while configs are held
 )
 
 // querier returns the querier for a read in the given mode.

@@ -57,7 +57,7 @@ func (t *txn) querier() querier {
 	}
 }
 
-// querier runs queries against a database, the read cache or a transaction.
+// querier runs queries against a database, the local copy or a transaction.
 type querier struct {
 	run     func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error
 	layout  *layout

@@ -18,9 +18,9 @@
 //
 // Data is copied between the two kinds of database in four ways:
 //
-//   - The local copy ([ExternalOptions].Mirror) mirrors the external database, and serves
+//   - The local copy ([ExternalOptions].LocalCopy) mirrors the external database, and serves
 //     reads during an outage or a hold.
-//   - The recovery copy ([Copy]) replicates embedded-only rows to the external database.
+//   - The recovery copy ([RecoveryCopy]) replicates embedded-only rows to the external database.
 //   - A backup image ([Image]) holds both databases in one SQLite file.
 //   - A migration ([Move]) copies the shared tables from the embedded to the external database.
 //

@@ -15,16 +15,16 @@ func Look(db *DB) { db.external.requestProbe() }
 func IsLoading(ctx context.Context, db *DB) (bool, error) { return db.external.isLoading(ctx) }
 
 // RepeatHeartbeat exports repeatHeartbeat.
-func RepeatHeartbeat(ctx context.Context, c *Copy) bool {
+func RepeatHeartbeat(ctx context.Context, c *RecoveryCopy) bool {
 	return c.steady != nil && c.repeatHeartbeat(ctx, c.steady)
 }
 
 // CloseSockets closes the connections to the first database host, as a failover does.
 func CloseSockets(db *DB) { db.external.sources[0].Abort() }
 
-// MirrorHas reports whether the read cache contains the given config, canary version, user and
+// LocalCopyHas reports whether the local copy contains the given config, canary version, user and
 // namespace.
-func MirrorHas(db *DB, k ConfigKey, gray, user, tenant string) bool {
+func LocalCopyHas(db *DB, k ConfigKey, gray, user, tenant string) bool {
 	c := db.external.cache.db
 	ctx := context.Background()
 	if db.external.cache.isUnfilled(ctx) {
@@ -151,10 +151,10 @@ func DisableHashes(ctx context.Context, d *DB, n int) error {
 	return err
 }
 
-// CacheOf returns the read cache of an external database.
+// CacheOf returns the local copy of an external database.
 func CacheOf(d *DB) *DB { return d.external.cache.db }
 
-// WithStalledCache calls fn while the read cache cannot write.
+// WithStalledCache calls fn while the local copy cannot write.
 func WithStalledCache(d *DB, fn func()) {
 	stalled, resume := make(chan struct{}), make(chan struct{})
 	defer close(resume)

@@ -31,16 +31,16 @@ type ExternalOptions struct {
 	Sources []jdbc.Source // in order of preference; after a failover, the chosen host stays the primary
 	Pool    Pool
 	Log     *slog.Logger
-	// Mirror is the path of the read cache, a local file that serves reads during an outage. The
-	// manual calls it the local copy. If Mirror is empty, there is no read cache.
-	Mirror string
-	// Hold is how long the read cache keeps serving configs when many vanish without history; see
+	// LocalCopy is the path of the local copy, a local file that serves reads during an outage. The
+	// manual calls it the local copy. If Mirror is empty, there is no local copy.
+	LocalCopy string
+	// Hold is how long the local copy keeps serving configs when many vanish without history; see
 	// [DB.Missing]. Zero disables it.
 	Hold time.Duration
 	// OneGrayModel stores canary versions only in config_info_gray, if that table exists.
 	// Otherwise, writes also update the legacy beta and tag tables.
 	OneGrayModel bool
-	// Keys encrypts content at rest, including in the read cache. If it is nil, content is stored
+	// Keys encrypts content at rest, including in the local copy. If it is nil, content is stored
 	// as plaintext.
 	Keys *seal.Keyring
 	// Foreign marks the database as another server's: opening it creates no tables and migrates no
@@ -77,7 +77,7 @@ type externalDB struct {
 	db            *DB
 	hosts         *dbhost.Group
 	sources       []*dataSource
-	cache         *readCache // nil if there is no read cache
+	cache         *localCopy // nil if there is no local copy
 	tracker       *tracker
 	writeLocks    stripedLock // keeps observer notifications in commit order
 	oneGrayModel  bool        // do not update the legacy beta and tag tables
@@ -132,7 +132,7 @@ type primaryHost struct {
 }
 
 // OpenExternal opens a MySQL or PostgreSQL database that has the Nacos schema, or creates the
-// schema in an empty database. If the database is unavailable but the read cache has been filled
+// schema in an empty database. If the database is unavailable but the local copy has been filled
 // before, OpenExternal succeeds and serves reads from the cache. It still fails if there is only
 // one host and that host is misconfigured, for example with a wrong password.
 func OpenExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
@@ -151,9 +151,9 @@ func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, 
 		e.hosts.Close()
 		return nil, err
 	}
-	if o.Mirror != "" {
+	if o.LocalCopy != "" {
 		var err error
-		if e.cache, err = openReadCache(o.Mirror, d); err != nil { //nolint:contextcheck // opening a local file is not cancelable
+		if e.cache, err = openLocalCopy(o.LocalCopy, d); err != nil { //nolint:contextcheck // opening a local file is not cancelable
 			e.hosts.Close()
 			return nil, err
 		}
@@ -174,7 +174,7 @@ func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, 
 	return d, nil
 }
 
-// canStartDespite reports whether err is an outage during which the read cache can serve reads.
+// canStartDespite reports whether err is an outage during which the local copy can serve reads.
 func (e *externalDB) canStartDespite(ctx context.Context, err error) bool {
 	if errors.Is(err, dbhost.ErrWouldCreate) { // a rehearsal has found an empty database
 		return false
@@ -260,7 +260,7 @@ func (e *externalDB) requestProbe() {
 	}
 }
 
-// querier returns a querier for the primary, or for the read cache if there is an outage and the
+// querier returns a querier for the primary, or for the local copy if there is an outage and the
 // mode allows it.
 func (e *externalDB) querier(mode readMode) (querier, error) {
 	c := e.primary.Load()
@@ -294,7 +294,7 @@ func (e *externalDB) querier(mode readMode) (querier, error) {
 // use. requiredTable returns "" if the op needs no such table.
 type tableRequirer interface{ requiredTable(l *layout) string }
 
-// apply runs op in its own transaction, then notifies the observers and the read cache. It rejects op while
+// apply runs op in its own transaction, then notifies the observers and the local copy. It rejects op while
 // a dump is loading. The write locks of the configs that op changes are held until after the notification.
 func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	c := e.primary.Load()

@@ -97,7 +97,7 @@ func TestFormerPrimaryReturns(t *testing.T) {
 				}
 				o.Sources = append(o.Sources, src)
 			}
-			o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+			o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 			running[name] = openExternal(t, *o)
 		}
 		wantNew := func(what string, db *persistence.DB) {

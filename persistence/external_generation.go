@@ -36,10 +36,10 @@ func (e *externalDB) trackGenerations(ctx context.Context, o ExternalOptions) {
 		return
 	}
 	f := &e.generation
-	if o.Mirror != "" && !e.foreign {
-		f.path = o.Mirror + ".generation"
+	if o.LocalCopy != "" && !e.foreign {
+		f.path = o.LocalCopy + ".generation"
 	}
-	// Without a read cache to serve, a server cannot wait for its last primary.
+	// Without a local copy to serve, a server cannot wait for its last primary.
 	if text, err := os.ReadFile(f.path); err == nil && e.wasUsedBefore(ctx) {
 		f.saved = parseGeneration(text)
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // marksTable holds marks: metadata about the external database itself. Backups and the
-// read cache do not include them.
+// local copy do not include them.
 const marksTable = "pharos_marks"
 
 // putMark stores a mark, or fails with ErrExists if the name is taken. Its op code is 0, because it

@@ -76,7 +76,7 @@ func TestSealedMySQL(t *testing.T) {
 	s := mariadb.Start(t)
 	name := s.Create("nacos")
 	s.Load(name, filepath.Join("testdata", "mysql", "nacos-2.5.1.sql"))
-	o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}, Keys: newKeyring(t, false, "k"), Mirror: filepath.Join(t.TempDir(), "copy.db")}
+	o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}, Keys: newKeyring(t, false, "k"), LocalCopy: filepath.Join(t.TempDir(), "copy.db")}
 	db := openExternal(t, o)
 	if r := must(db.Reseal(t.Context()))(t); r.Rows != 55+9+97 || r.Failed != 0 {
 		t.Errorf("%+v", r)
@@ -89,11 +89,11 @@ func TestSealedMySQL(t *testing.T) {
 	n.checkHistory(t, db)
 }
 
-// Reseal also encrypts the read cache, which then needs only the newest key.
-func TestResealEncryptsReadCache(t *testing.T) {
+// Reseal also encrypts the local copy, which then needs only the newest key.
+func TestResealEncryptsLocalCopy(t *testing.T) {
 	s := mariadb.Start(t)
 	path := filepath.Join(t.TempDir(), "copy.db")
-	o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}, Mirror: path}
+	o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}, LocalCopy: path}
 	in := func(keys *seal.Keyring, fn func(*persistence.DB)) {
 		t.Helper()
 		o.Keys = keys
@@ -109,7 +109,7 @@ func TestResealEncryptsReadCache(t *testing.T) {
 		mustApply(t, db, persistence.PublishGray{ConfigKey: key("a"), Writer: writer("ann"), Name: "beta", Rule: persistence.BetaRule("10.0.0.1"), Content: plain, MD5: digest(plain)})
 		mustApply(t, db, persistence.CreateUser{Name: "u", Password: "p"})
 		mustApply(t, db, persistence.CreateTenant{ID: "dev", Name: "Dev", Time: now})
-		wait.True(t, "the copy is complete", func() bool { return persistence.MirrorHas(db, key("a"), "beta", "u", "dev") })
+		wait.True(t, "the copy is complete", func() bool { return persistence.LocalCopyHas(db, key("a"), "beta", "u", "dev") })
 	})
 	in(newKeyring(t, false, "k"), func(db *persistence.DB) { must(db.Reseal(t.Context()))(t) })
 	wantNoPlaintext(t, path, plain)

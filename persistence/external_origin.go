@@ -23,7 +23,7 @@ const (
 // that later changes to the rows cannot change authentication. The decision is stored in
 // pharos_marks for other nodes, and in a local file for a startup during an outage.
 type takeover struct {
-	file     string // exists if isNacos3; "" without a read cache
+	file     string // exists if isNacos3; "" without a local copy
 	isNacos3 bool
 
 	misdetected bool // the layout of Nacos 3 is in use only by the mistake of an earlier release
@@ -54,10 +54,10 @@ func (e *externalDB) noteMisdetection(ctx context.Context) {
 
 // load reads the local record. It runs before the first connection.
 func (t *takeover) load(o ExternalOptions) error {
-	if !o.Takeover || o.Mirror == "" {
+	if !o.Takeover || o.LocalCopy == "" {
 		return nil
 	}
-	t.file = o.Mirror + "." + fromNacos3
+	t.file = o.LocalCopy + "." + fromNacos3
 	_, err := os.Stat(t.file)
 	t.isNacos3 = err == nil
 	if errors.Is(err, fs.ErrNotExist) {
@@ -67,7 +67,7 @@ func (t *takeover) load(o ExternalOptions) error {
 }
 
 // markTakeover sets takeoverMark, or adopts its value. Call it before any other Pharos table or mark
-// is written, and before the read cache is filled.
+// is written, and before the local copy is filled.
 func (e *externalDB) markTakeover(ctx context.Context) error {
 	t := &e.takeover
 	proposed := fromOther

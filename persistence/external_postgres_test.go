@@ -77,7 +77,7 @@ func testTakesOver(t *testing.T, s *postgres.Server, schema string) {
 	ctx, raw := t.Context(), s.DB(createNacosDatabase(s, schema))
 	before := querySorted(t, raw, columns)
 	o := optionsFor(s, "nacos", "&pharosTimeZone=Asia/Shanghai&serverTimezone=UTC")
-	o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+	o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 	db := openExternal(t, o)
 	nacosKey, written := persistence.ConfigKey{Group: "G", DataID: "theirs"}, time.Date(2026, 3, 4, 5, 6, 7, 891e6, time.UTC)
 	if c := must(db.Config(ctx, nacosKey))(t); c == nil || c.Content != "旧" || *c.Tags != "b,a" || !c.Modified.Equal(written) {
@@ -108,7 +108,7 @@ func testTakesOver(t *testing.T, s *postgres.Server, schema string) {
 	if d := cmp.Diff(want, must(db.Tenants(ctx))(t)); d != "" {
 		t.Error(d)
 	}
-	wait.True(t, "the copy is complete", func() bool { return persistence.MirrorHas(db, nacosKey, "beta", "theirs", "new") })
+	wait.True(t, "the copy is complete", func() bool { return persistence.LocalCopyHas(db, nacosKey, "beta", "theirs", "new") })
 
 	file := filepath.Join(t.TempDir(), "image")
 	if err := persistence.WriteImage(ctx, file, open(t), db); err != nil {
@@ -273,23 +273,23 @@ func testDuplicateUser(t *testing.T, s *postgres.Server) {
 	name := createNacosDatabase(s, "nacos-3.2")
 	mustExec(t, s, name, "INSERT INTO users SELECT * FROM users")
 	o := optionsFor(s, name, "")
-	o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+	o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 	db := openExternal(t, o)
 	if err := persistence.WriteImage(t.Context(), filepath.Join(t.TempDir(), "image"), open(t), db); err != nil {
 		t.Error(err)
 	}
 	nacosKey := persistence.ConfigKey{Group: "G", DataID: "theirs"}
 	mustApply(t, db, persistence.PublishGray{ConfigKey: nacosKey, Writer: publish("", "").Writer, Name: "beta", Rule: persistence.BetaRule("127.0.0.1"), Content: "g", MD5: digest("g")})
-	wait.True(t, "the copy is complete", func() bool { return persistence.MirrorHas(db, nacosKey, "beta", "theirs", "old") })
+	wait.True(t, "the copy is complete", func() bool { return persistence.LocalCopyHas(db, nacosKey, "beta", "theirs", "old") })
 }
 
-// A server can start on a read-only Nacos 3 database, and from its read cache if the database
+// A server can start on a read-only Nacos 3 database, and from its local copy if the database
 // rejects connections.
 func testClosedDatabase(t *testing.T, s *postgres.Server) {
 	t.Helper()
 	name := createNacosDatabase(s, "nacos-3.2")
 	o := optionsFor(s, name, "&pharosLayout=3")
-	o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+	o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 	for _, change := range []string{"SET default_transaction_read_only = on", "ALLOW_CONNECTIONS false"} {
 		s.Admin("ALTER DATABASE " + name + " " + change)
 		db := must(persistence.OpenExternal(t.Context(), o))(t)

@@ -175,7 +175,7 @@ func (ps publicPairs) isMostlyPublic() bool {
 }
 
 // wasServedAsPublic reports whether this server last served the rows under the tenant "public",
-// judging by the IDs and MD5 digests in its read cache. The digests alone may not match, because the
+// judging by the IDs and MD5 digests in its local copy. The digests alone may not match, because the
 // md5 column can be stale.
 func (ps publicPairs) wasServedAsPublic(served map[[2]string]publicRow) bool {
 	if slices.ContainsFunc(ps, func(p publicPair) bool {
@@ -288,14 +288,14 @@ func (e *externalDB) ambiguityError(what, names string) error {
 		errAmbiguous, what, names, how)
 }
 
-// wasUsedBefore reports whether this server has ever filled its read cache from an external
+// wasUsedBefore reports whether this server has ever filled its local copy from an external
 // database.
 func (e *externalDB) wasUsedBefore(ctx context.Context) bool {
 	return e.cache != nil && !e.cache.isUnfilled(ctx)
 }
 
 // publicDigests returns the IDs and MD5 digests of the cached public configs, by group and data ID.
-func (c *readCache) publicDigests(ctx context.Context) (map[[2]string]publicRow, error) {
+func (c *localCopy) publicDigests(ctx context.Context) (map[[2]string]publicRow, error) {
 	s, err := c.db.querier(allowCache)
 	if err != nil {
 		return nil, err

@@ -21,7 +21,7 @@ func loadNacosDump(t *testing.T, s *mariadb.Server, version string) (*sql.DB, pe
 	s.Load(name, filepath.Join("testdata", "mysql", "nacos-"+version+".sql"))
 	src := jdbcSource(s, name)
 	src.URL = regexp.MustCompile(`(server|connection)Time[zZ]one=[^&]*`).ReplaceAllString(src.URL, "")
-	return s.DB(name), persistence.ExternalOptions{Sources: []jdbc.Source{src}, Mirror: filepath.Join(t.TempDir(), "copy.db")}
+	return s.DB(name), persistence.ExternalOptions{Sources: []jdbc.Source{src}, LocalCopy: filepath.Join(t.TempDir(), "copy.db")}
 }
 
 func runSQL(t *testing.T, raw *sql.DB, statements string) {
@@ -129,7 +129,7 @@ func TestPublicNamespace(t *testing.T) {
 	t.Run("the check after a refused start", func(t *testing.T) {
 		raw, o := loadNacosDump(t, s, "3.0.3")
 		runSQL(t, raw, live+insertAppSQL("public", "old", "2019", twin))
-		o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+		o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 		if got, _ := servedApp(t, o); got != "refused" || persistence.CheckLayout(t.Context(), o) == nil {
 			t.Errorf("served %q, or the check has passed", got)
 		}
@@ -192,9 +192,9 @@ func TestZoneIsChosenOnce(t *testing.T) {
 		raw, o := fill(t)
 		check(t, o, east, jdbc.Zone(east), false)
 		other := o
-		other.Mirror = filepath.Join(t.TempDir(), "copy.db")
+		other.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 		check(t, other, west, jdbc.Zone(east), true)
-		other.Mirror = ""
+		other.LocalCopy = ""
 		check(t, other, "", jdbc.Zone(east), false)
 		runSQL(t, raw, "DROP TABLE pharos_marks")
 		check(t, o, "", jdbc.Zone(east), false)
@@ -214,7 +214,7 @@ func TestZoneIsChosenOnce(t *testing.T) {
 		raw, o := loadNacosDump(t, s, "2.5.1")
 		runSQL(t, raw, "DELETE FROM config_info; DELETE FROM tenant_info;")
 		command := o
-		command.Mirror, command.Zone = "", east
+		command.LocalCopy, command.Zone = "", east
 		if err := must(persistence.OpenExternal(t.Context(), command))(t).Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -225,7 +225,7 @@ func TestZoneIsChosenOnce(t *testing.T) {
 		raw, o := fill(t)
 		check(t, o, "", local, false)
 		check(t, o, east, local, true)
-		o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+		o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 		check(t, o, east, local, true)
 		runSQL(t, raw, "UPDATE his_config_info SET gmt_modified = NOW() + INTERVAL 3 DAY")
 		if _, d := servedApp(t, o); d.Ahead == 0 {

@@ -8,7 +8,7 @@ import (
 )
 
 // RehearseExternal runs the startup steps of [OpenExternal] and fails where it would fail, but
-// changes neither the database nor the read cache. The database server validates each write and
+// changes neither the database nor the local copy. The database server validates each write and
 // its privileges without executing it. The same applies to writes to the database that is returned.
 // If OpenExternal would create the tables, that database is an empty one in memory.
 func RehearseExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
@@ -19,8 +19,8 @@ func RehearseExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
 	return d, err
 }
 
-// RehearseBegin fails where [Copy.Begin] would fail, but restores nothing.
-func (c *Copy) RehearseBegin(ctx context.Context) error {
+// RehearseBegin fails where [RecoveryCopy.Begin] would fail, but restores nothing.
+func (c *RecoveryCopy) RehearseBegin(ctx context.Context) error {
 	if blank, err := c.embedded.Blank(ctx); err != nil || !blank {
 		return err
 	}

@@ -167,7 +167,7 @@ func patience(before, now catalog, isEmptied func(table string) bool) time.Durat
 
 // joinsLoad reports whether the first snapshot of a host shows a load in progress. There is no earlier snapshot to
 // compare it with, so only signs that an existing Nacos database would not have count. At a startup without a
-// filled read cache, missing tables do not count: connect then fails and says how to complete the schema.
+// filled local copy, missing tables do not count: connect then fails and says how to complete the schema.
 func (e *externalDB) joinsLoad(ctx context.Context, s *dataSource, now catalog) bool {
 	switch {
 	case !now.has("config_info"):
@@ -390,7 +390,7 @@ func (e *externalDB) checkCreation(ctx context.Context, c *primaryHost, tx *txn,
 
 // checkRecoverable returns an error unless a cluster may be rebuilt from the copy with the given
 // header. A new node may have missed the beginning of a load, so the tables must also be readable.
-func (e *externalDB) checkRecoverable(ctx context.Context, head copyHeader) error {
+func (e *externalDB) checkRecoverable(ctx context.Context, head recoveryCopyHeader) error {
 	c := e.primary.Load()
 	if c == nil {
 		return e.unavailableError()

@@ -28,7 +28,7 @@ func newRestoreFixture(t *testing.T, s database.Server) *restoreFixture {
 	f.o = optionsFor(s, f.name, "")
 	f.db = openExternal(t, f.o)
 	mustApply(t, f.db, publish("a", "one"))
-	f.o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+	f.o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 	f.restart()
 	f.awaitNextSecond()
 	return f

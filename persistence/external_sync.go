@@ -94,12 +94,12 @@ func (d *DB) Served() map[ConfigKey]string {
 const syncRetryDelay = time.Second
 
 // tracker connects a reconcile.Tracker, which decides what the node serves, to the external database,
-// the watchers and the read cache. It runs the scans and the background tasks.
+// the watchers and the local copy. It runs the scans and the background tasks.
 type tracker struct {
 	*reconcile.Tracker
 
 	db     *DB
-	cache  *readCache  // nil without a read cache; nothing is then held or recorded
+	cache  *localCopy  // nil without a local copy; nothing is then held or recorded
 	active atomic.Bool // Sync has been called; tools that only read and write never call it
 
 	wakeSync, wakeRecorder signal
@@ -118,7 +118,7 @@ type request struct {
 	writtenTables []string
 }
 
-func newTracker(d *DB, cache *readCache, holdTime time.Duration) *tracker {
+func newTracker(d *DB, cache *localCopy, holdTime time.Duration) *tracker {
 	t := &tracker{
 		db: d, cache: cache, touched: map[IDRange]uint64{},
 		wakeSync: make(signal, 1), wakeRecorder: make(signal, 1), tablesTurn: make(turn, 1), recordTurn: make(turn, 1),

@@ -116,7 +116,7 @@ func (t *tracker) heldVersions(ctx context.Context, k ConfigKey) (versions, erro
 	return t.copiedVersions(ctx, k)
 }
 
-// copiedVersions returns the served versions of a config, or nothing if the read cache lacks them.
+// copiedVersions returns the served versions of a config, or nothing if the local copy lacks them.
 func (t *tracker) copiedVersions(ctx context.Context, k ConfigKey) (versions, error) {
 	if t.cache.isPending(k) {
 		_ = t.cache.flush(ctx, cacheReadTimeout) // the comparison below rejects outdated content
@@ -157,7 +157,7 @@ func (d *DB) modeFor(k ConfigKey) readMode {
 // while the image is written, so it looks before and after.
 func (t *tracker) writeImage(ctx context.Context, path string, embedded *sqliteDB) error {
 	var keys []reconcile.Key
-	var tables []mirrorTable
+	var tables []localCopyTable
 	collect := func() error {
 		err := t.sync(OnPrimary(ctx), &SyncScope{Modified: true, Tables: true})
 		keys = append(keys, t.Missing().Configs...)
@@ -181,7 +181,7 @@ func (t *tracker) writeImage(ctx context.Context, path string, embedded *sqliteD
 	return errors.Join(Image{db}.transact(func(tx *txn) error { return t.addToImage(ctx, tx, configKeys(slices.Compact(keys)), tables) }), db.Close())
 }
 
-func (t *tracker) addToImage(ctx context.Context, tx *txn, keys []ConfigKey, tables []mirrorTable) error {
+func (t *tracker) addToImage(ctx context.Context, tx *txn, keys []ConfigKey, tables []localCopyTable) error {
 	tx.keyring = t.db.keyring
 	if _, err := tx.exec("DELETE FROM config_tags_relation WHERE id NOT IN (SELECT id FROM config_info)"); err != nil {
 		return err

@@ -18,8 +18,8 @@ type exchangeRequest struct {
 type exchangeResponse struct {
 	reconcile.HoldPage
 
-	Tables   []mirrorTable `json:"tables,omitempty"`
-	Contents []versions    `json:"contents,omitempty"` // for the first configs of Want
+	Tables   []localCopyTable `json:"tables,omitempty"`
+	Contents []versions       `json:"contents,omitempty"` // for the first configs of Want
 }
 
 // AnswerExchange responds to a request of a peer's [DB.Exchange]. differs reports that the peer has

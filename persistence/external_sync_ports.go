@@ -15,7 +15,7 @@ type trackedDatabase struct{ *tracker }
 
 // Snapshot implements reconcile.Database.
 func (t trackedDatabase) Snapshot(ctx context.Context, read func(context.Context) error) error {
-	// Startup reads every config, faster than the read cache can store them. No client is waiting yet, so
+	// Startup reads every config, faster than the local copy can store them. No client is waiting yet, so
 	// let the cache's write queue drain before each batch, instead of overflowing it.
 	if t.cache != nil && t.cache.isStarting.Load() {
 		_ = t.cache.flush(ctx, writeTimeout) // a slow or failing cache must not stop the read
@@ -121,7 +121,7 @@ func (t trackedDatabase) CompareNames(ctx context.Context, found reconcile.Hints
 // a local write.
 type trackedNode struct{ *tracker }
 
-// eventOf converts a change to the event that the observers and the read cache receive.
+// eventOf converts a change to the event that the observers and the local copy receive.
 func eventOf(c *reconcile.Change) *Event {
 	if e, ok := c.Content.(*Event); ok {
 		return e
@@ -183,7 +183,7 @@ func (t trackedNode) Store(c reconcile.Change) bool {
 // StoreTable implements reconcile.Node.
 func (t trackedNode) StoreTable(name string, rows [][]string) {
 	if t.cache != nil {
-		t.cache.addTable(mirrorTable{name, columnsOfSmallTable(name), rows})
+		t.cache.addTable(localCopyTable{name, columnsOfSmallTable(name), rows})
 	}
 }
 
@@ -196,7 +196,7 @@ func (t trackedNode) Schedule(task reconcile.Task) {
 		t.requestAll()
 	case reconcile.SendRecords:
 		t.wakeRecorder.notify()
-	case reconcile.ReopenRecords: // scheduled only if there is a read cache, which stores the records
+	case reconcile.ReopenRecords: // scheduled only if there is a local copy, which stores the records
 		t.cache.addOp(reopenRecords{})
 	case reconcile.SaveCheckpoint:
 		t.checkpoint()

@@ -13,7 +13,7 @@ import (
 )
 
 // When SQL replaces a version directly in the external database, the node adds a history row for the change,
-// which is called a record. The version moves to an outbox in the read cache, and from there to the history.
+// which is called a record. The version moves to an outbox in the local copy, and from there to the history.
 // If loading a dump made the change, the version stays in the outbox until that dump has replaced the history,
 // or for reconcile.RestoreWindow. Earlier releases ignore the table.
 //
@@ -48,7 +48,7 @@ type outboxEntry struct {
 	discard bool // the content must not be retained
 }
 
-// saveRecords adds records to the outbox, with the content that the read cache still has.
+// saveRecords adds records to the outbox, with the content that the local copy still has.
 func (t *txn) saveRecords(records []reconcile.Record) error {
 	ctx, q := t.Statement.Context, t.querier()
 	for _, r := range records {
@@ -117,7 +117,7 @@ func (pruneOutbox) run(tx *txn) (Result, error) {
 
 // readOutbox returns a batch of unsent entries, of one config if only is not nil. An entry that
 // cannot be decrypted has an empty Record.Op.
-func (c *readCache) readOutbox(ctx context.Context, only *ConfigKey) ([]outboxEntry, error) {
+func (c *localCopy) readOutbox(ctx context.Context, only *ConfigKey) ([]outboxEntry, error) {
 	q, err := c.db.querier(liveOnly)
 	if err != nil {
 		return nil, err
@@ -311,7 +311,7 @@ func (t *txn) recordEntry(e *outboxEntry, by Writer, op string) error {
 	return t.addHistory(row)
 }
 
-// isComplete reports whether the read cache had the content that the record is about.
+// isComplete reports whether the local copy had the content that the record is about.
 func (e *outboxEntry) isComplete() bool {
 	v := e.Versions
 	if e.Record.Op == reconcile.Insert { // a creation replaces no content

@@ -12,16 +12,16 @@ import (
 )
 
 const (
-	// Keys of the read cache's store documents.
+	// Keys of the local copy's store documents.
 	cacheOriginName = "origin"
 	checkpointName  = "checkpoint" // the journal of 0.5.0
 
-	// maxTrustedAge is the age at which a read cache no longer shows that data has vanished, because
+	// maxTrustedAge is the age at which a local copy no longer shows that data has vanished, because
 	// the history of ordinary deletions may have been purged since.
 	maxTrustedAge = 24 * time.Hour
 )
 
-// cacheOrigin is what the read cache remembers about the external database across restarts. Release
+// cacheOrigin is what the local copy remembers about the external database across restarts. Release
 // 0.5.0 ignores the Checkpoint.
 type cacheOrigin struct {
 	reconcile.Checkpoint
@@ -37,7 +37,7 @@ func (t *tracker) databaseName() string {
 	return e.sources[0].name + " " + e.sources[0].layoutSetting + e.layoutSetting
 }
 
-// start starts the background work, which ends when run is canceled. It updates the read cache first,
+// start starts the background work, which ends when run is canceled. It updates the local copy first,
 // so that no content is missing if an outage follows immediately. outage is the cause if the external
 // database is already unavailable.
 func (t *tracker) start(ctx, run context.Context, done *sync.WaitGroup, outage error) {
@@ -66,7 +66,7 @@ func (t *tracker) start(ctx, run context.Context, done *sync.WaitGroup, outage e
 	done.Go(func() { t.work(run, t.wakeRecorder, "record SQL changes", t.recordWhenSettled) })
 }
 
-// loadServed fills the state from the read cache, before any other goroutine uses it.
+// loadServed fills the state from the local copy, before any other goroutine uses it.
 func (t *tracker) loadServed(ctx context.Context) error {
 	db, served, tables := t.cache.db, map[reconcile.Key]reconcile.Version{}, map[string][][]string{}
 	defer t.Load(served, tables)
@@ -88,7 +88,7 @@ func (t *tracker) loadServed(ctx context.Context) error {
 	return err
 }
 
-// loadOrigin trusts the read cache if it is a recent copy of the configured database.
+// loadOrigin trusts the local copy if it is a recent copy of the configured database.
 func (t *tracker) loadOrigin(ctx context.Context) error {
 	doc, err := t.cache.db.storeDocument(ctx, cacheOriginName)
 	synced, err2 := t.cache.db.MovedAt(ctx)
@@ -97,8 +97,8 @@ func (t *tracker) loadOrigin(ctx context.Context) error {
 	}
 	var o cacheOrigin
 	if json.Unmarshal([]byte(doc.Body), &o) != nil || o.Database != t.databaseName() || time.Since(synced) > maxTrustedAge {
-		// The read cache is not trusted, so empty its outbox. pruneOutbox ensures that the table exists.
-		_, err := t.cache.db.Apply(ctx, mirrorBatch{pruneOutbox{}, mirrorTable{Table: "pharos_outbox"}})
+		// The local copy is not trusted, so empty its outbox. pruneOutbox ensures that the table exists.
+		_, err := t.cache.db.Apply(ctx, localCopyBatch{pruneOutbox{}, localCopyTable{Table: "pharos_outbox"}})
 		return err
 	}
 	if o.Memory == nil { // release 0.5.0 stored the origin
@@ -144,7 +144,7 @@ func (t *tracker) loadEarlierJournal(ctx context.Context, lastHistory int64) (_ 
 	return reconcile.Position{End: end, Unread: reconcile.After(reconcile.Mark{NID: lastHistory}).Unread}, journal, losses
 }
 
-// takeEarlierJournal decodes the journal of 0.5.0 into entries, if the read cache has one, and clears it.
+// takeEarlierJournal decodes the journal of 0.5.0 into entries, if the local copy has one, and clears it.
 func (t *tracker) takeEarlierJournal(ctx context.Context, entries any) error {
 	cache := t.db.external.cache
 	if cache == nil {
@@ -180,7 +180,7 @@ func (t *tracker) fill(ctx context.Context) error {
 	return nil
 }
 
-// checkpoint schedules the state to be stored in the read cache.
+// checkpoint schedules the state to be stored in the local copy.
 func (t *tracker) checkpoint() {
 	if t.cache != nil {
 		t.cache.needsOrigin.Store(true)
@@ -188,7 +188,7 @@ func (t *tracker) checkpoint() {
 	}
 }
 
-// origin returns the state to store, or nil if the read cache is not yet a copy of this database.
+// origin returns the state to store, or nil if the local copy is not yet a copy of this database.
 func (t *tracker) origin() *cacheOrigin {
 	c := t.Checkpoint()
 	if c == nil {
@@ -197,7 +197,7 @@ func (t *tracker) origin() *cacheOrigin {
 	return &cacheOrigin{*c, t.databaseName(), c.Memory.Position.End.NID, c.Memory.HeldSince}
 }
 
-// requestUncopied schedules a look at some of the configs that the read cache lacks.
+// requestUncopied schedules a look at some of the configs that the local copy lacks.
 func (t *tracker) requestUncopied() {
 	for _, k := range t.cache.lacking(scanPageSize) {
 		t.Request(reconcile.Key(k))

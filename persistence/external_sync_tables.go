@@ -119,11 +119,11 @@ func (d *DB) tableQuerier(name string) (querier, error) {
 }
 
 // heldTables returns the served rows of the held tables.
-func (t *tracker) heldTables() (held []mirrorTable) {
+func (t *tracker) heldTables() (held []localCopyTable) {
 	all := t.HeldTables()
 	for _, table := range smallTables {
 		if rows, ok := all[table.name]; ok {
-			held = append(held, mirrorTable{table.name, table.cols, rows})
+			held = append(held, localCopyTable{table.name, table.cols, rows})
 		}
 	}
 	return held
@@ -131,7 +131,7 @@ func (t *tracker) heldTables() (held []mirrorTable) {
 
 // writeBackTables stores the rows of the given tables, if they are held, in the external database.
 func (t *tracker) writeBackTables(ctx context.Context, names []string) error {
-	held := slices.DeleteFunc(t.heldTables(), func(table mirrorTable) bool { return !slices.Contains(names, table.Table) })
+	held := slices.DeleteFunc(t.heldTables(), func(table localCopyTable) bool { return !slices.Contains(names, table.Table) })
 	if len(held) == 0 {
 		return nil
 	}
@@ -144,7 +144,7 @@ func (t *tracker) writeBackTables(ctx context.Context, names []string) error {
 }
 
 // writeBackTable fills a table, unless it has rows. It is never written to the Raft log.
-type writeBackTable mirrorTable
+type writeBackTable localCopyTable
 
 func (writeBackTable) code() opCode { return 0 }
 

@@ -101,7 +101,7 @@ func (t *tracker) catchUp(ctx context.Context, timeout time.Duration, keys ...Co
 	}
 	for _, k := range keys {
 		if t.HasUnsentRecords(reconcile.Key(k)) && t.record(ctx, &k) != nil {
-			break // a broken read cache must not block requests
+			break // a broken local copy must not block requests
 		}
 	}
 	return nil

@@ -60,7 +60,7 @@ func TestTakeoverWithStrayRows(t *testing.T) {
 				t.Fatal("no stray row was made")
 			}
 			before := checksums(t, raw)
-			o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}, Mirror: filepath.Join(t.TempDir(), "copy.db")}
+			o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}, LocalCopy: filepath.Join(t.TempDir(), "copy.db")}
 			if tt.rejected {
 				if _, err := persistence.OpenExternal(t.Context(), o); err == nil || !strings.Contains(err.Error(), "pharos.db.layout") {
 					t.Fatalf("want a refusal that names the setting: %v", err)

@@ -30,7 +30,7 @@ func TestTakeover(t *testing.T) {
 			name := s.Create("nacos_" + strings.ReplaceAll(version, ".", "_"))
 			s.Load(name, filepath.Join("testdata", "mysql", "nacos-"+version+".sql"))
 			before := schemaOf(t, s.DB(name))
-			db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}, Mirror: filepath.Join(t.TempDir(), "copy.db")})
+			db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}, LocalCopy: filepath.Join(t.TempDir(), "copy.db")})
 			n := readRecording(t, version)
 			n.checkConfigs(t, db)
 			n.checkGrays(t, db)

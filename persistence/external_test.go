@@ -215,8 +215,8 @@ func TestExternalOutage(t *testing.T) {
 func testExternalOutage(t *testing.T, s database.Server) {
 	t.Helper()
 	o := persistence.ExternalOptions{
-		Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))},
-		Mirror:  filepath.Join(t.TempDir(), "copy.db"),
+		Sources:   []jdbc.Source{jdbcSource(s, s.Create("nacos"))},
+		LocalCopy: filepath.Join(t.TempDir(), "copy.db"),
 	}
 	db := openExternal(t, o)
 	back := make(chan struct{}, 8)
@@ -228,7 +228,7 @@ func testExternalOutage(t *testing.T, s database.Server) {
 	mustApply(t, db, persistence.CreateUser{Name: "u", Password: "p"})
 	mustApply(t, db, persistence.CreateTenant{ID: "dev", Name: "Dev", Time: now})
 	want := must(db.Config(t.Context(), key("a")))(t)
-	wait.True(t, "the copy is complete", func() bool { return persistence.MirrorHas(db, key("a"), "beta", "u", "dev") })
+	wait.True(t, "the copy is complete", func() bool { return persistence.LocalCopyHas(db, key("a"), "beta", "u", "dev") })
 
 	s.Kill()
 	wait.True(t, "writes are refused", func() bool {

@@ -27,7 +27,7 @@ const (
 // pharos_marks for other nodes, and in a local file in case the database user cannot create tables.
 type zoneResolver struct {
 	configured string // the zone in which Nacos ran, from ExternalOptions.Zone; may be ""
-	file       string // local record of the zone; "" without a read cache
+	file       string // local record of the zone; "" without a local copy
 	previous   string // zone that this server has used; "" on first startup
 	chosen     atomic.Pointer[time.Location]
 }
@@ -37,8 +37,8 @@ type zoneResolver struct {
 func (e *externalDB) loadZone(ctx context.Context, o ExternalOptions) error {
 	z := &e.zone
 	z.configured = o.Zone
-	if o.Mirror != "" {
-		z.file = o.Mirror + ".zone"
+	if o.LocalCopy != "" {
+		z.file = o.LocalCopy + ".zone"
 		name, err := os.ReadFile(z.file)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

@@ -55,7 +55,7 @@ func (e *externalDB) transactOp(ctx context.Context, c *primaryHost, fn func(tx 
 	return try(true)
 }
 
-// transactOwn runs a write to Pharos's own rows, which bypasses the observers and the read cache.
+// transactOwn runs a write to Pharos's own rows, which bypasses the observers and the local copy.
 func (e *externalDB) transactOwn(ctx context.Context, c *primaryHost, fn func(*txn) error) error {
 	free, err := e.hosts.Acquire(ctx)
 	if err != nil {

@@ -32,10 +32,10 @@ const (
 	logCacheFailed = "failed to update local copy of external database"
 )
 
-// readCache is a local SQLite copy of the data that a node serves from an external database. It serves
+// localCopy is a local SQLite copy of the data that a node serves from an external database. It serves
 // reads during an outage or a hold, and allows the server to start. It follows the tracker's events
 // through a queue, so that nothing else waits for the disk, and never reads the external database.
-type readCache struct {
+type localCopy struct {
 	db  *DB // the cache file
 	src *DB // the external database
 
@@ -45,38 +45,38 @@ type readCache struct {
 	needsOrigin atomic.Bool // the tracker's state has changed
 
 	mu       sync.Mutex // guards the following fields; acquired after the mutex of reconcile.Tracker
-	queue    mirrorBatch
-	tables   map[string]mirrorTable       // the queued tables
-	pending  map[ConfigKey][]*mirrorEvent // the events that are queued or being written, oldest first
-	bytes    int                          // the size of pending
-	uncopied map[ConfigKey]bool           // configs with an event that did not fit
-	written  chan struct{}                // closed when the queue has been written; nil if nobody waits
+	queue    localCopyBatch
+	tables   map[string]localCopyTable       // the queued tables
+	pending  map[ConfigKey][]*localCopyEvent // the events that are queued or being written, oldest first
+	bytes    int                             // the size of pending
+	uncopied map[ConfigKey]bool              // configs with an event that did not fit
+	written  chan struct{}                   // closed when the queue has been written; nil if nobody waits
 }
 
-func openReadCache(path string, src *DB) (*readCache, error) {
+func openLocalCopy(path string, src *DB) (*localCopy, error) {
 	db, err := openCacheFile(path, src)
 	if err != nil {
 		return nil, err
 	}
 	src.external.digests.load(path + digestMemoSuffix)
-	return &readCache{
+	return &localCopy{
 		db: db, src: src, wake: make(signal, 1), hurry: make(signal, 1),
-		tables: map[string]mirrorTable{}, pending: map[ConfigKey][]*mirrorEvent{}, uncopied: map[ConfigKey]bool{},
+		tables: map[string]localCopyTable{}, pending: map[ConfigKey][]*localCopyEvent{}, uncopied: map[ConfigKey]bool{},
 	}, nil
 }
 
 // isUnfilled reports whether the cache has never been complete, and therefore cannot be served.
-func (c *readCache) isUnfilled(ctx context.Context) bool {
+func (c *localCopy) isUnfilled(ctx context.Context) bool {
 	at, err := c.db.MovedAt(ctx)
 	return err != nil || at.IsZero()
 }
 
-func (c *readCache) close() error { return c.db.Close() }
+func (c *localCopy) close() error { return c.db.Close() }
 
 // addEvent queues an event and its records. If the queue is full, it drops the event and marks the config as
 // uncopied, but may still queue the records. It returns false if it queued nothing.
-func (c *readCache) addEvent(e *Event, records []reconcile.Record) bool {
-	op := &mirrorEvent{event: e, key: e.Key, records: records, size: versions{Main: e.Main, Grays: e.Grays}.size() + queuedOverhead}
+func (c *localCopy) addEvent(e *Event, records []reconcile.Record) bool {
+	op := &localCopyEvent{event: e, key: e.Key, records: records, size: versions{Main: e.Main, Grays: e.Grays}.size() + queuedOverhead}
 	defer c.wake.notify()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -105,35 +105,35 @@ func (c *readCache) addEvent(e *Event, records []reconcile.Record) bool {
 	return true
 }
 
-func (c *readCache) addTable(table mirrorTable) {
+func (c *localCopy) addTable(table localCopyTable) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.tables[table.Table] = table
 	c.wake.notify()
 }
 
-func (c *readCache) addOp(op Op) {
+func (c *localCopy) addOp(op Op) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.queue = append(c.queue, op)
 	c.wake.notify()
 }
 
-func (c *readCache) isPending(k ConfigKey) bool {
+func (c *localCopy) isPending(k ConfigKey) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.pending[k]) > 0
 }
 
 // lacks reports whether the cache needs an event with the whole config.
-func (c *readCache) lacks(k ConfigKey) bool {
+func (c *localCopy) lacks(k ConfigKey) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.uncopied[k]
 }
 
 // lacking returns up to limit configs that the cache lacks.
-func (c *readCache) lacking(limit int) (keys []ConfigKey) {
+func (c *localCopy) lacking(limit int) (keys []ConfigKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for k := range c.uncopied {
@@ -146,7 +146,7 @@ func (c *readCache) lacking(limit int) (keys []ConfigKey) {
 }
 
 // flush waits until the file has everything that was queued before the call.
-func (c *readCache) flush(ctx context.Context, timeout time.Duration) error {
+func (c *localCopy) flush(ctx context.Context, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c.mu.Lock()
@@ -167,7 +167,7 @@ func (c *readCache) flush(ctx context.Context, timeout time.Duration) error {
 
 // current returns a querier that first waits for the queued writes. If they cannot be written in time, the
 // query runs anyway, because even an outdated file has more of the held data than the external database.
-func (c *readCache) current() (querier, error) {
+func (c *localCopy) current() (querier, error) {
 	q, err := c.db.querier(liveOnly)
 	run := q.run
 	q.run = func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
@@ -178,7 +178,7 @@ func (c *readCache) current() (querier, error) {
 }
 
 // run writes the queue until ctx is canceled, and once more afterward.
-func (c *readCache) run(ctx context.Context, t *tracker) {
+func (c *localCopy) run(ctx context.Context, t *tracker) {
 	var failures failureThrottle
 	for ctx.Err() == nil {
 		var err error
@@ -210,7 +210,7 @@ func (c *readCache) run(ctx context.Context, t *tracker) {
 }
 
 // write stores the queue. After a failure, the queue is retained.
-func (c *readCache) write(ctx context.Context, t *tracker) (err error) {
+func (c *localCopy) write(ctx context.Context, t *tracker) (err error) {
 	var origin *cacheOrigin
 	if c.needsOrigin.Swap(false) {
 		origin = t.origin() // taken first, so that the stored position is never ahead of the rows
@@ -219,10 +219,10 @@ func (c *readCache) write(ctx context.Context, t *tracker) (err error) {
 	batch := slices.Clone(c.queue)
 	isComplete := len(c.uncopied) == 0
 	tables := c.tables
-	c.tables = map[string]mirrorTable{}
+	c.tables = map[string]localCopyTable{}
 	done := c.written
 	c.written = nil
-	batch.eachEvent(func(e *mirrorEvent) { e.isTaken = true })
+	batch.eachEvent(func(e *localCopyEvent) { e.isTaken = true })
 	c.mu.Unlock()
 	queued := len(batch)
 	for _, table := range tables {
@@ -255,8 +255,8 @@ func (c *readCache) write(ctx context.Context, t *tracker) (err error) {
 }
 
 // dequeue forgets the first n ops. c.mu must be held.
-func (c *readCache) dequeue(n int) {
-	c.queue[:n].eachEvent(func(e *mirrorEvent) {
+func (c *localCopy) dequeue(n int) {
+	c.queue[:n].eachEvent(func(e *localCopyEvent) {
 		c.bytes -= e.size
 		c.pending[e.key] = slices.Delete(c.pending[e.key], 0, 1)
 		if len(c.pending[e.key]) == 0 {
@@ -268,10 +268,10 @@ func (c *readCache) dequeue(n int) {
 
 // saveOrigin stores the tracker's state. The column pharos_meta.moved holds a recent time at which the
 // cache was complete.
-func (c *readCache) saveOrigin(ctx context.Context, o *cacheOrigin, isComplete bool) error {
+func (c *localCopy) saveOrigin(ctx context.Context, o *cacheOrigin, isComplete bool) error {
 	filled, err := c.db.MovedAt(ctx)
 	if err == nil && isComplete && (o.Seen.Sub(filled) > housekeepingInterval || c.isStarting.Load()) {
-		if _, err = c.db.Apply(ctx, mirrorBatch{markMoved{o.Seen}, pruneOutbox{}}); err == nil && filled.IsZero() {
+		if _, err = c.db.Apply(ctx, localCopyBatch{markMoved{o.Seen}, pruneOutbox{}}); err == nil && filled.IsZero() {
 			c.src.log.Info("created local copy of external database for use during outages", "file", c.db.file.path)
 		}
 		err = errors.Join(err, c.src.external.digests.save(c.db.file.path+digestMemoSuffix))
@@ -285,7 +285,7 @@ func (c *readCache) saveOrigin(ctx context.Context, o *cacheOrigin, isComplete b
 	return errors.Join(err, c.saveDocument(ctx, cacheOriginName, o))
 }
 
-func (c *readCache) saveDocument(ctx context.Context, name string, v any) error {
+func (c *localCopy) saveDocument(ctx context.Context, name string, v any) error {
 	body, err := json.Marshal(v)
 	if err != nil {
 		return err
@@ -303,7 +303,7 @@ func (c *readCache) saveDocument(ctx context.Context, name string, v any) error 
 
 // content returns the content with the given MD5 digest from the queue or the file. An acknowledged
 // write thus stays readable if an outage follows immediately.
-func (c *readCache) content(ctx context.Context, k ConfigKey, gray, digest string) (string, bool) {
+func (c *localCopy) content(ctx context.Context, k ConfigKey, gray, digest string) (string, bool) {
 	if text, ok := c.pendingContent(k, digest); ok {
 		return text, true
 	}
@@ -315,7 +315,7 @@ func (c *readCache) content(ctx context.Context, k ConfigKey, gray, digest strin
 	return text, err == nil && textutil.MD5(text) == digest // an earlier release may have cached a stale MD5
 }
 
-func (c *readCache) pendingContent(k ConfigKey, digest string) (string, bool) {
+func (c *localCopy) pendingContent(k ConfigKey, digest string) (string, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, op := range c.pending[k] {

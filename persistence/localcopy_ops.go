@@ -10,15 +10,15 @@ import (
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
 
-// The ops in this file write to the read cache. Their op code is 0, because they are never written to
+// The ops in this file write to the local copy. Their op code is 0, because they are never written to
 // the Raft log.
 
-// mirrorBatch applies several ops in one transaction.
-type mirrorBatch []Op
+// localCopyBatch applies several ops in one transaction.
+type localCopyBatch []Op
 
-func (mirrorBatch) code() opCode { return 0 }
+func (localCopyBatch) code() opCode { return 0 }
 
-func (b mirrorBatch) run(tx *txn) (Result, error) {
+func (b localCopyBatch) run(tx *txn) (Result, error) {
 	for _, op := range b {
 		// Skip a row that the cache's schema rejects, such as a value from a column that was widened in the
 		// external database. That config is read from the external database.
@@ -29,17 +29,17 @@ func (b mirrorBatch) run(tx *txn) (Result, error) {
 	return Result{}, nil
 }
 
-func (b mirrorBatch) eachEvent(fn func(*mirrorEvent)) {
+func (b localCopyBatch) eachEvent(fn func(*localCopyEvent)) {
 	for _, op := range b {
-		if e, ok := op.(*mirrorEvent); ok {
+		if e, ok := op.(*localCopyEvent); ok {
 			fn(e)
 		}
 	}
 }
 
-// mirrorEvent applies an event to the read cache. It first saves its records, with the content that the event
+// localCopyEvent applies an event to the local copy. It first saves its records, with the content that the event
 // replaces, in the outbox of history rows that have yet to be added.
-type mirrorEvent struct {
+type localCopyEvent struct {
 	key     ConfigKey
 	event   *Event // nil if it did not fit into the queue
 	records []reconcile.Record
@@ -47,14 +47,14 @@ type mirrorEvent struct {
 	isTaken bool // the op is being written
 }
 
-func (*mirrorEvent) code() opCode { return 0 }
+func (*localCopyEvent) code() opCode { return 0 }
 
 // isReplaceable reports whether a later main version can take the event's place in the queue.
-func (m *mirrorEvent) isReplaceable() bool {
+func (m *localCopyEvent) isReplaceable() bool {
 	return !m.isTaken && m.event != nil && m.event.Kind == MainChanged
 }
 
-func (m *mirrorEvent) run(tx *txn) (_ Result, err error) {
+func (m *localCopyEvent) run(tx *txn) (_ Result, err error) {
 	e := m.event
 	if err := tx.saveRecords(m.records); err != nil || e == nil {
 		return Result{}, err
@@ -166,15 +166,15 @@ func (t *txn) putGray(g Gray) error {
 	return err
 }
 
-// mirrorTable replaces all rows of a table.
-type mirrorTable struct {
+// localCopyTable replaces all rows of a table.
+type localCopyTable struct {
 	Table, Columns string
 	Rows           [][]string
 }
 
-func (mirrorTable) code() opCode { return 0 }
+func (localCopyTable) code() opCode { return 0 }
 
-func (t mirrorTable) run(tx *txn) (Result, error) {
+func (t localCopyTable) run(tx *txn) (Result, error) {
 	if _, err := tx.exec("DELETE FROM " + t.Table); err != nil {
 		return Result{}, err
 	}
@@ -193,7 +193,7 @@ func (t mirrorTable) run(tx *txn) (Result, error) {
 	return Result{N: int64(len(t.Rows))}, nil
 }
 
-// firstParkedID is the lowest ID of a parked row. A restored database reuses IDs, so the read cache
+// firstParkedID is the lowest ID of a parked row. A restored database reuses IDs, so the local copy
 // parks a vanished row under an ID that no database reaches, but that JavaScript can still represent.
 const firstParkedID = 1 << 52
 

@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
 
-// A damaged read cache is discarded, because the external database has all of its data.
+// A damaged local copy is discarded, because the external database has all of its data.
 
 const logCacheDamaged = "discarding damaged local copy of external database"
 
@@ -34,7 +34,7 @@ func openCacheFile(path string, src *DB) (*DB, error) {
 }
 
 // discard empties the cache file.
-func (c *readCache) discard(damage error) error {
+func (c *localCopy) discard(damage error) error {
 	c.src.log.Warn(logCacheDamaged, "error", damage)
 	empty := c.db.file.path + restoreSuffix
 	if err := os.WriteFile(empty, nil, 0o600); err != nil {
@@ -44,7 +44,7 @@ func (c *readCache) discard(damage error) error {
 }
 
 // reset notes that the file is empty, and lacks the given configs.
-func (c *readCache) reset(keys iter.Seq[reconcile.Key]) {
+func (c *localCopy) reset(keys iter.Seq[reconcile.Key]) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.queue = slices.Insert(c.queue, 0, Op(pruneOutbox{}))
@@ -53,7 +53,7 @@ func (c *readCache) reset(keys iter.Seq[reconcile.Key]) {
 	}
 }
 
-// requestCopy schedules a config whose content the read cache lacks to be copied again.
+// requestCopy schedules a config whose content the local copy lacks to be copied again.
 func (d *DB) requestCopy(k ConfigKey) {
 	if t := d.tracker(); t != nil && t.cache != nil {
 		k = ConfigKey(k.retained())

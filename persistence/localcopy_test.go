@@ -18,7 +18,7 @@ func TestPublishesNeedNoReadBack(t *testing.T) {
 	database.EachLong(t, func(t *testing.T, s database.Server) {
 		t.Helper()
 		o := optionsFor(s, s.Create("nacos"), "")
-		o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+		o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 		db, ctx := openExternal(t, o), t.Context()
 		created, updated := publish("a", "1"), publish("a", "2")
 		created.Tags, created.Desc, created.Use, created.AppName, created.NewType = new("y,x,"), new("d"), new("u"), new("app"), "yaml"
@@ -40,7 +40,7 @@ func TestDeliveryDoesNotWaitForTheDisk(t *testing.T) {
 		t.Helper()
 		name := s.Create("nacos")
 		o := optionsFor(s, name, "")
-		o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+		o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 		db, ctx := openExternal(t, o), t.Context()
 		mustApply(t, db, publish("a", "old"))
 		var last atomic.Pointer[persistence.Event]
@@ -61,7 +61,7 @@ func TestUnrecordedEditsAreLimited(t *testing.T) {
 		t.Helper()
 		name := s.Create("nacos")
 		o := optionsFor(s, name, "")
-		o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+		o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 		db, direct, ctx := openExternal(t, o), s.DB(name), t.Context()
 		edit := func() {
 			must(direct.ExecContext(ctx, "UPDATE config_info SET content = CONCAT(content, 'x')"))(t)

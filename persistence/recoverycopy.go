@@ -32,8 +32,8 @@ var ErrForeignCopy = errors.New("the copy in the external database belongs to an
 // next sync checks again.
 var errCopyModified = errors.New("the copy in the external database was modified concurrently")
 
-// copyHeader is the metadata row of the recovery copy. The zero value means that no copy exists.
-type copyHeader struct {
+// recoveryCopyHeader is the metadata row of the recovery copy. The zero value means that no copy exists.
+type recoveryCopyHeader struct {
 	databaseID   string // identity of the embedded database that wrote the copy; "" until it has rows
 	owner        string // token of that database's claim
 	appliedIndex uint64 // the embedded database's applied log index at the last sync
@@ -43,14 +43,14 @@ type copyHeader struct {
 
 // isReleased reports whether the holder has stopped cleanly. A retired cluster leaves index 0, and is
 // about to return.
-func (h copyHeader) isReleased() bool { return h.heartbeat == "" && h.appliedIndex > 0 }
+func (h recoveryCopyHeader) isReleased() bool { return h.heartbeat == "" && h.appliedIndex > 0 }
 
 type digest = [sha256.Size]byte
 
-// Copy maintains the recovery copy: a replica, in the external database, of the embedded rows that
+// RecoveryCopy maintains the recovery copy: a replica, in the external database, of the embedded rows that
 // have no place in the Nacos tables. It lets those rows survive the loss of all local disks. The
 // embedded database remains the source of truth. A Copy is not safe for concurrent use.
-type Copy struct {
+type RecoveryCopy struct {
 	embedded, external *DB
 	write              func(context.Context, Op) (Result, error) // applies an op to the embedded database
 	changed            atomic.Bool
@@ -58,7 +58,7 @@ type Copy struct {
 	site               site   // see SetMembers
 	requests           requestCounts
 
-	aside        func() (string, error) // see NewCopy; may be nil
+	aside        func() (string, error) // see NewRecoveryCopy; may be nil
 	asideVersion string                 // the last version of the copy that succeed tried to save
 
 	lastSync        time.Time // when the last sync started
@@ -67,7 +67,7 @@ type Copy struct {
 	wantedAt        time.Time // when this follower noticed a waiting write
 	unrelated       string    // an owner or a version of the copy that the embedded database does not track
 	headerReadAt    time.Time
-	lastHeader      copyHeader
+	lastHeader      recoveryCopyHeader
 	headerChangedAt time.Time         // when the header last changed
 	writerAlive     bool              // the header's last change came from a running writer
 	version         string            // the copy's version when rowIDs was computed
@@ -76,13 +76,13 @@ type Copy struct {
 	steady          *steadyState      // nil unless the last sync only sent a heartbeat
 }
 
-// NewCopy returns a Copy that replicates the embedded database to the external one. write applies
-// an op to the embedded database. Call NewCopy before the first write.
+// NewRecoveryCopy returns a Copy that replicates the embedded database to the external one. write applies
+// an op to the embedded database. Call NewRecoveryCopy before the first write.
 //
 // If aside is not nil, Keep can take over a released copy for a server that has only just become
-// independent. Keep first saves the copy as [Copy.TakeOver] does.
-func NewCopy(embedded, external *DB, write func(context.Context, Op) (Result, error), aside func() (string, error)) *Copy {
-	c := &Copy{embedded: embedded, external: external, write: write, aside: aside}
+// independent. Keep first saves the copy as [RecoveryCopy.TakeOver] does.
+func NewRecoveryCopy(embedded, external *DB, write func(context.Context, Op) (Result, error), aside func() (string, error)) *RecoveryCopy {
+	c := &RecoveryCopy{embedded: embedded, external: external, write: write, aside: aside}
 	reload := func() {
 		_ = embedded.cacheClaim(context.Background()) // each sync retries
 		c.changed.Store(true)
@@ -100,7 +100,7 @@ func NewCopy(embedded, external *DB, write func(context.Context, Op) (Result, er
 
 // Due reports whether a sync is due: Keep has a change to replicate, a heartbeat to send, or another
 // server's copy to check.
-func (c *Copy) Due() bool {
+func (c *RecoveryCopy) Due() bool {
 	held := c.embedded.cachedClaim()
 	age := time.Since(c.lastSync)
 	switch {
@@ -117,7 +117,7 @@ func (c *Copy) Due() bool {
 // server may call it. It returns ErrUnsupported if the database user cannot create tables, and
 // ErrForeignCopy if this database has data of its own that it may not write to the copy. An outage or
 // a concurrent writer only delays the sync, and Keep then returns nil.
-func (c *Copy) Keep(ctx context.Context) error {
+func (c *RecoveryCopy) Keep(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, copySyncTimeout)
 	defer cancel()
 	changed := c.changed.Swap(false)
@@ -132,7 +132,7 @@ func (c *Copy) Keep(ctx context.Context) error {
 		c.changed.Store(true)
 	}
 	if c.isOutage(err) || dbhost.ClassOf(err) == dbhost.ReadOnly { // Health reports both
-		c.lastHeader, c.headerChangedAt = copyHeader{}, time.Now() // restart the timeout, as no writer can send heartbeats now
+		c.lastHeader, c.headerChangedAt = recoveryCopyHeader{}, time.Now() // restart the timeout, as no writer can send heartbeats now
 		c.insertAfter = time.Now().Add(copyHeartbeatTimeout)
 		return nil
 	}
@@ -144,14 +144,14 @@ func (c *Copy) Keep(ctx context.Context) error {
 
 // isOutage reports whether err means that the database did not respond, refused a connection, is busy
 // or is being restored, rather than rejected a write.
-func (c *Copy) isOutage(err error) bool {
+func (c *RecoveryCopy) isOutage(err error) bool {
 	return errors.Is(err, errDumpLoading) || errors.Is(err, dbhost.ErrBusy) || dbhost.IsConnectError(err) ||
 		(errors.Is(err, ErrUnavailable) && (c.external.external.primary.Load() == nil || dbhost.Reason(err) == ""))
 }
 
 // checkMissingRows returns errCopyModified for a while after the header or the epoch has vanished.
 // Whoever deleted that row may be about to insert it, and would fail on a duplicate.
-func (c *Copy) checkMissingRows(head copyHeader, stored epochRecord) error {
+func (c *RecoveryCopy) checkMissingRows(head recoveryCopyHeader, stored epochRecord) error {
 	switch {
 	case c.cluster == "": // a standalone server does not wait
 	case head.owner != "" && stored.raw != "": // both rows exist; the wait counts from when they were last seen
@@ -164,7 +164,7 @@ func (c *Copy) checkMissingRows(head copyHeader, stored epochRecord) error {
 
 // sync checks the embedded database's right to the copy, and then writes the changed rows, or only
 // a heartbeat if the copy is current. changed is true if the embedded database may have changed.
-func (c *Copy) sync(ctx context.Context, changed bool) error {
+func (c *RecoveryCopy) sync(ctx context.Context, changed bool) error {
 	if primary := c.external.external.primary.Load(); primary != nil && primary.checkNoDump() != nil {
 		return errDumpLoading
 	}
@@ -210,13 +210,13 @@ func (c *Copy) sync(ctx context.Context, changed bool) error {
 }
 
 // isCurrent reports whether this process was the last to write the copy's rows, and is still its holder.
-func (c *Copy) isCurrent(head copyHeader, held claim) bool {
+func (c *RecoveryCopy) isCurrent(head recoveryCopyHeader, held claim) bool {
 	return held.Role == "" && head.owner == held.Token && head.version == c.version
 }
 
 // update writes the changed rows to the copy, which the claim held must be entitled to write. After a takeover, it
 // turns the claim into an ordinary holder's claim.
-func (c *Copy) update(ctx context.Context, head copyHeader, held claim) error {
+func (c *RecoveryCopy) update(ctx context.Context, head recoveryCopyHeader, held claim) error {
 	store, err := c.embedded.Identity(ctx, c.write)
 	if err != nil {
 		return err
@@ -238,10 +238,10 @@ func (c *Copy) update(ctx context.Context, head copyHeader, held claim) error {
 }
 
 // readHeader reads the copy's header on the primary, and records when it last changed.
-func (c *Copy) readHeader(ctx context.Context) (h copyHeader, _ error) {
+func (c *RecoveryCopy) readHeader(ctx context.Context) (h recoveryCopyHeader, _ error) {
 	if time.Since(c.headerReadAt) > copyHeartbeatTimeout {
 		// Heartbeats may have been missed since the last read, so restart the timeout.
-		c.lastHeader, c.headerChangedAt = copyHeader{}, time.Now()
+		c.lastHeader, c.headerChangedAt = recoveryCopyHeader{}, time.Now()
 	}
 	c.headerReadAt = time.Now()
 	s, err := c.external.querier(liveOnly)
@@ -262,18 +262,18 @@ func (c *Copy) readHeader(ctx context.Context) (h copyHeader, _ error) {
 	return h, err
 }
 
-func (q querier) readCopyHeader(ctx context.Context, suffix string) (h copyHeader, err error) {
+func (q querier) readCopyHeader(ctx context.Context, suffix string) (h recoveryCopyHeader, err error) {
 	_, err = q.queryRow(ctx, "SELECT store, owner, log_index, version, beat FROM pharos_copy WHERE id = 1"+suffix, nil,
 		&h.databaseID, &h.owner, &h.appliedIndex, &h.version, &h.heartbeat)
 	return h, err
 }
 
 // isWriterDead reports whether the copy's writer has stopped or its heartbeat has timed out.
-func (c *Copy) isWriterDead() bool {
+func (c *RecoveryCopy) isWriterDead() bool {
 	return c.lastHeader.heartbeat == "" || time.Since(c.headerChangedAt) >= copyHeartbeatTimeout
 }
 
-func (c *Copy) writeHeartbeat(ctx context.Context, beat string) error {
+func (c *RecoveryCopy) writeHeartbeat(ctx context.Context, beat string) error {
 	return c.transact(ctx, func(tx *txn) error {
 		_, err := tx.exec("UPDATE pharos_copy SET beat = ? WHERE id = 1 AND version = ?", beat, c.version)
 		return err
@@ -283,7 +283,7 @@ func (c *Copy) writeHeartbeat(ctx context.Context, beat string) error {
 // ShowAlive sends a heartbeat if the embedded database owns the copy. Cluster members call it while
 // they have no leader, so that no other server treats the copy as abandoned. It may be called
 // concurrently with the other methods.
-func (c *Copy) ShowAlive(ctx context.Context) error {
+func (c *RecoveryCopy) ShowAlive(ctx context.Context) error {
 	held, err := c.embedded.readClaim(ctx)
 	if primary := c.external.external.primary.Load(); err != nil || held.Token == "" || primary == nil || !primary.layout.hasPharosTable(copyTable) {
 		return err
@@ -300,7 +300,7 @@ func (c *Copy) ShowAlive(ctx context.Context) error {
 }
 
 // Release clears the heartbeat, so that a successor need not wait for it to time out.
-func (c *Copy) Release(ctx context.Context) error {
+func (c *RecoveryCopy) Release(ctx context.Context) error {
 	if c.version == "" {
 		return nil
 	}
@@ -308,8 +308,8 @@ func (c *Copy) Release(ctx context.Context) error {
 }
 
 // transact runs fn in a transaction on the external database. It bypasses the observers and the
-// read cache, which do not use the copy's tables.
-func (c *Copy) transact(ctx context.Context, fn func(*txn) error) error {
+// local copy, which do not use the copy's tables.
+func (c *RecoveryCopy) transact(ctx context.Context, fn func(*txn) error) error {
 	e := c.external.external
 	primary := e.primary.Load()
 	if primary == nil {
@@ -324,7 +324,7 @@ func (c *Copy) transact(ctx context.Context, fn func(*txn) error) error {
 }
 
 // ensureTables creates the copy's tables.
-func (c *Copy) ensureTables(ctx context.Context) error {
+func (c *RecoveryCopy) ensureTables(ctx context.Context) error {
 	e := c.external.external
 	primary := e.primary.Load()
 	if primary == nil {
@@ -340,7 +340,7 @@ func (c *Copy) ensureTables(ctx context.Context) error {
 
 // transactIfUnchanged runs fn in a transaction that locks the header. It returns errCopyModified if
 // the header no longer equals head.
-func (c *Copy) transactIfUnchanged(ctx context.Context, head copyHeader, fn func(*txn) error) error {
+func (c *RecoveryCopy) transactIfUnchanged(ctx context.Context, head recoveryCopyHeader, fn func(*txn) error) error {
 	return c.transact(ctx, func(tx *txn) error {
 		current, err := tx.querier().readCopyHeader(ctx, " FOR UPDATE")
 		if err != nil || current != head {

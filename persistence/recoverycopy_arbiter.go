@@ -35,7 +35,7 @@ func (clusterAliveError) Is(target error) bool { return target == ErrUnavailable
 // Found, Borrow, Retire and Flush must not run concurrently with each other. A method that
 // returns ErrUnavailable can be retried.
 type Arbiter struct {
-	copy     *Copy // the leader's Copy is in use by another goroutine
+	copy     *RecoveryCopy // the leader's Copy is in use by another goroutine
 	guard    *epochGuard
 	borrowed string // the version of the copy that Borrow loaded
 	isTwin   bool   // Found has seen the heartbeat of a running leader; see awaitVacancy
@@ -44,10 +44,10 @@ type Arbiter struct {
 // NewArbiter makes c the Copy of a cluster node, and subjects the node's writes to the epoch. name
 // describes the member source. Empty nodes with the same name are successors of the cluster, and
 // other nodes only share its database. Call NewArbiter before the first write.
-func NewArbiter(ctx context.Context, c *Copy, name string) (*Arbiter, error) {
+func NewArbiter(ctx context.Context, c *RecoveryCopy, name string) (*Arbiter, error) {
 	c.cluster = shortDigest(name)
 	c.SetMembers(name)
-	a := &Arbiter{copy: &Copy{embedded: c.embedded, external: c.external, cluster: c.cluster, site: c.site}, guard: &c.external.external.epoch}
+	a := &Arbiter{copy: &RecoveryCopy{embedded: c.embedded, external: c.external, cluster: c.cluster, site: c.site}, guard: &c.external.external.epoch}
 	c.embedded.Observe(func(op Op, _ Result) {
 		if put, ok := op.(PutDocument); ok && put.Kind == kindStore && put.Key == claimName {
 			if held := (claim{}); json.Unmarshal([]byte(put.Body), &held) == nil {
@@ -108,7 +108,7 @@ func (a *Arbiter) Check(ctx context.Context) error {
 }
 
 // observe reads the copy's header and the epoch, unless a dump is loading.
-func (a *Arbiter) observe(ctx context.Context) (head copyHeader, stored epochRecord, err error) {
+func (a *Arbiter) observe(ctx context.Context) (head recoveryCopyHeader, stored epochRecord, err error) {
 	ctx, cancel := context.WithTimeout(ctx, copyHeartbeatTimeout)
 	defer cancel()
 	for range 2 { // the owners also differ if the epoch is raised between the two reads
@@ -126,7 +126,7 @@ func (a *Arbiter) observe(ctx context.Context) (head copyHeader, stored epochRec
 		err = errDumpLoading
 	}
 	if err != nil {
-		a.copy.lastHeader = copyHeader{} // restart the timeout
+		a.copy.lastHeader = recoveryCopyHeader{} // restart the timeout
 	}
 	return head, stored, err
 }
@@ -134,7 +134,7 @@ func (a *Arbiter) observe(ctx context.Context) (head copyHeader, stored epochRec
 // awaitSilence watches the database until the heartbeat has timed out. It returns errClusterAlive as
 // soon as the header changes. Any other error voids the wait, because no writer could have sent a
 // heartbeat either.
-func (a *Arbiter) awaitSilence(ctx context.Context) (head copyHeader, stored epochRecord, err error) {
+func (a *Arbiter) awaitSilence(ctx context.Context) (head recoveryCopyHeader, stored epochRecord, err error) {
 	head, stored, err = a.observe(ctx)
 	first := head
 	end := time.Now().Add(copyHeartbeatTimeout)
@@ -158,7 +158,7 @@ func (a *Arbiter) awaitSilence(ctx context.Context) (head copyHeader, stored epo
 // raise passes the copy and the epoch to a new holder, unless either has changed. Without a holder,
 // it clears the heartbeat, so that the next founder need not wait. If the database cannot store an
 // epoch, it passes only the copy, and removes the epoch from the claim.
-func (a *Arbiter) raise(ctx context.Context, head copyHeader, stored epochRecord, to *claim) error {
+func (a *Arbiter) raise(ctx context.Context, head recoveryCopyHeader, stored epochRecord, to *claim) error {
 	switch exists, err := a.copy.ensureEpochTable(ctx); {
 	case err != nil, !exists && to.Epoch.Holder == "":
 		return firstErr(err, ErrUnsupported)
@@ -170,7 +170,7 @@ func (a *Arbiter) raise(ctx context.Context, head copyHeader, stored epochRecord
 	}
 	ctx, cancel := context.WithTimeout(ctx, raiseTimeout)
 	defer cancel()
-	next := copyHeader{databaseID: head.databaseID, owner: to.Token, version: rand.Text()}
+	next := recoveryCopyHeader{databaseID: head.databaseID, owner: to.Token, version: rand.Text()}
 	if to.Epoch.Holder != "" {
 		next.heartbeat = leaderlessBeat + next.version
 	}
@@ -227,7 +227,7 @@ func (a *Arbiter) Found(ctx context.Context) (restored bool, err error) {
 // awaitVacancy is like awaitSilence until it has seen the heartbeat of a running leader. This node is then a "twin":
 // it may belong to that leader's cluster, and be separated from it only by a partition. Forming a cluster would
 // fence the leader, so a twin requires the header to stay unchanged for the longer absenceTimeout.
-func (a *Arbiter) awaitVacancy(ctx context.Context) (head copyHeader, stored epochRecord, err error) {
+func (a *Arbiter) awaitVacancy(ctx context.Context) (head recoveryCopyHeader, stored epochRecord, err error) {
 	if !a.isTwin {
 		head, stored, err = a.awaitSilence(ctx)
 		a.isTwin = errors.Is(err, errClusterAlive) && !strings.HasPrefix(head.heartbeat, leaderlessBeat)
@@ -243,7 +243,7 @@ func (a *Arbiter) awaitVacancy(ctx context.Context) (head copyHeader, stored epo
 	return head, stored, err
 }
 
-func (a *Arbiter) foundFollower(ctx context.Context, head copyHeader) error {
+func (a *Arbiter) foundFollower(ctx context.Context, head recoveryCopyHeader) error {
 	content, err := a.copy.readContent(ctx, head)
 	if errors.Is(err, errCopySealed) {
 		return a.load(ctx, nil, claim{})
@@ -328,7 +328,7 @@ func (a *Arbiter) Flush(ctx context.Context) error {
 
 // flush writes this node's data to the copy if it is newer, and returns the resulting header. If the copy has
 // another owner, flush overwrites it if reclaim is set, and otherwise returns ErrForeignCopy.
-func (a *Arbiter) flush(ctx context.Context, head copyHeader, reclaim bool) (copyHeader, error) {
+func (a *Arbiter) flush(ctx context.Context, head recoveryCopyHeader, reclaim bool) (recoveryCopyHeader, error) {
 	held, err := a.copy.embedded.readClaim(ctx)
 	if err != nil {
 		return head, err

@@ -13,7 +13,7 @@ func (a *Arbiter) Borrowed() string { return a.borrowed }
 // IsCurrent may be called concurrently with the other methods, and therefore does not read a.borrowed.
 func (a *Arbiter) IsCurrent(ctx context.Context, applied uint64, borrowed string) (bool, error) {
 	// Read through a separate Arbiter, which shares none of the state that the other methods change.
-	reader := Arbiter{copy: &Copy{embedded: a.copy.embedded, external: a.copy.external, cluster: a.copy.cluster}, guard: a.guard}
+	reader := Arbiter{copy: &RecoveryCopy{embedded: a.copy.embedded, external: a.copy.external, cluster: a.copy.cluster}, guard: a.guard}
 	header, storedEpoch, err := reader.observe(ctx)
 	if err != nil || header.owner == "" { // without an owner, there is no copy
 		return false, err

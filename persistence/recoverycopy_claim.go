@@ -46,7 +46,7 @@ type claim struct {
 	site     siteRecord // another document, which is set only in the cached claim
 }
 
-func (c claim) canTakeOver(h copyHeader) bool {
+func (c claim) canTakeOver(h recoveryCopyHeader) bool {
 	index, ok := c.After[h.owner]
 	return (ok && h.appliedIndex <= index) || (c.Restores != "" && c.Restores == h.databaseID) || c.Restores == anyStore
 }
@@ -99,7 +99,7 @@ func (d *DB) putClaim(ctx context.Context, write func(context.Context, Op) (Resu
 // ensureClaim returns the embedded database's claim, and gives it a token if there is no copy. If the database is
 // blank, it sets c.idle instead. A blank cluster still gets a token if the copy's tables can be created, because
 // the copy's heartbeat decides when a cluster is rebuilt.
-func (c *Copy) ensureClaim(ctx context.Context, head copyHeader) (claim, error) {
+func (c *RecoveryCopy) ensureClaim(ctx context.Context, head recoveryCopyHeader) (claim, error) {
 	err := c.embedded.cacheClaim(ctx)
 	held := c.embedded.cachedClaim()
 	if err != nil || held.Token != "" || head.owner != "" {
@@ -120,7 +120,7 @@ func (c *Copy) ensureClaim(ctx context.Context, head copyHeader) (claim, error) 
 // unknown whether the copy's writer is alive, and ErrForeignCopy otherwise. If the writer turns out
 // to be alive, the takeover right is revoked, so that a server restored as a test cannot take over
 // when that writer next restarts.
-func (c *Copy) checkTakeover(ctx context.Context, held claim, head copyHeader) error {
+func (c *RecoveryCopy) checkTakeover(ctx context.Context, held claim, head recoveryCopyHeader) error {
 	switch {
 	case !held.canTakeOver(head):
 		return ErrForeignCopy
@@ -158,9 +158,9 @@ func (d *DB) RenewClaim(ctx context.Context) error {
 	return d.putClaim(ctx, d.Apply, held)
 }
 
-// ClaimCopy allows a restored backup image to replace the recovery copy of the same database, even
+// ClaimRecoveryCopy allows a restored backup image to replace the recovery copy of the same database, even
 // if that copy is newer.
-func (img Image) ClaimCopy(ctx context.Context) error {
+func (img Image) ClaimRecoveryCopy(ctx context.Context) error {
 	id, err := img.DB.storeDocument(ctx, identityName)
 	if err != nil {
 		return err
@@ -174,7 +174,7 @@ func (img Image) ClaimCopy(ctx context.Context) error {
 // Begin loads the recovery copy into a blank embedded database, and reports whether the database
 // succeeds the copy's holder. It becomes a follower instead if the holder is alive, or is a cluster,
 // which may only be restarting. The database must not be attached to a Raft log.
-func (c *Copy) Begin(ctx context.Context) (bool, error) {
+func (c *RecoveryCopy) Begin(ctx context.Context) (bool, error) {
 	if blank, err := c.embedded.Blank(ctx); err != nil || !blank {
 		return false, err
 	}
@@ -208,7 +208,7 @@ func (c *Copy) Begin(ctx context.Context) (bool, error) {
 
 // awaitWriterDeath waits until the writer stops or its heartbeat times out. It returns
 // errCopyModified if the writer is still active.
-func (c *Copy) awaitWriterDeath(ctx context.Context, first copyHeader) (head copyHeader, err error) {
+func (c *RecoveryCopy) awaitWriterDeath(ctx context.Context, first recoveryCopyHeader) (head recoveryCopyHeader, err error) {
 	for head = first; !c.isWriterDead(); {
 		if head != first {
 			return head, errCopyModified
@@ -227,7 +227,7 @@ func (c *Copy) awaitWriterDeath(ctx context.Context, first copyHeader) (head cop
 
 // peekRows returns the decrypted rows of the copy, which may be newer than head. The rows of a clone
 // are marked as such.
-func (c *Copy) peekRows(ctx context.Context, head copyHeader) ([]string, error) {
+func (c *RecoveryCopy) peekRows(ctx context.Context, head recoveryCopyHeader) ([]string, error) {
 	q, err := c.external.querier(liveOnly)
 	if err != nil || head.databaseID == "" {
 		return nil, err
@@ -244,7 +244,7 @@ func (c *Copy) peekRows(ctx context.Context, head copyHeader) ([]string, error) 
 	return rows, firstErr(err, c.markIfCloned(rows))
 }
 
-func (c *Copy) decryptRows(stored map[string]string) ([]string, error) {
+func (c *RecoveryCopy) decryptRows(stored map[string]string) ([]string, error) {
 	rows := make([]string, 0, len(stored))
 	for _, body := range stored {
 		row, err := c.decryptRow(body)

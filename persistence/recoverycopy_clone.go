@@ -51,7 +51,7 @@ func shortDigest(text string) string {
 
 // SetMembers enables the detection of clones. members describes the cluster's member source, or the address
 // of a standalone server. Call SetMembers before the copy is loaded or written.
-func (c *Copy) SetMembers(members string) {
+func (c *RecoveryCopy) SetMembers(members string) {
 	c.site = site{Members: shortDigest(members)}
 	for _, s := range c.external.external.sources {
 		c.site.Databases = append(c.site.Databases, s.location)
@@ -74,7 +74,7 @@ func (d *DB) readSite(ctx context.Context) (r siteRecord, doc Document, err erro
 }
 
 // editSite changes the embedded database's siteRecord. It returns errCopyModified after a concurrent change.
-func (c *Copy) editSite(ctx context.Context, edit func(*siteRecord)) error {
+func (c *RecoveryCopy) editSite(ctx context.Context, edit func(*siteRecord)) error {
 	r, doc, err := c.embedded.readSite(ctx)
 	if err != nil {
 		return err
@@ -92,7 +92,7 @@ func (c *Copy) editSite(ctx context.Context, edit func(*siteRecord)) error {
 }
 
 // recordSite makes this server's site the recorded one. It does not end a hold.
-func (c *Copy) recordSite(ctx context.Context) error {
+func (c *RecoveryCopy) recordSite(ctx context.Context) error {
 	if c.site.Members == "" {
 		return nil
 	}
@@ -100,7 +100,7 @@ func (c *Copy) recordSite(ctx context.Context) error {
 }
 
 // markIfCloned puts the rows of a copy on hold, in place, if they were written at another site.
-func (c *Copy) markIfCloned(rows []string) error {
+func (c *RecoveryCopy) markIfCloned(rows []string) error {
 	i := slices.IndexFunc(rows, func(row string) bool {
 		if !strings.Contains(row, "\tname\t\""+siteName+"\"\t") {
 			return false
@@ -156,7 +156,7 @@ func (d *DB) IsHeldInstance(ctx context.Context, k ServiceKey, ip string, port u
 
 // EndCloneHold registers the inherited instances, and then lets the server send notifications. After a
 // failure, another call continues. It may be called on any node, concurrently with the other methods.
-func (c *Copy) EndCloneHold(ctx context.Context) error {
+func (c *RecoveryCopy) EndCloneHold(ctx context.Context) error {
 	n, err := c.embedded.Naming(ctx)
 	if err != nil {
 		return err

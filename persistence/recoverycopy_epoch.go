@@ -147,7 +147,7 @@ func (t *txn) swapEpoch(old, next epochRecord) error {
 
 // readEpoch returns the stored epoch, with ErrReplaced if it fences this node. A standalone server
 // ignores epochs.
-func (c *Copy) readEpoch(ctx context.Context) (r epochRecord, _ error) {
+func (c *RecoveryCopy) readEpoch(ctx context.Context) (r epochRecord, _ error) {
 	if c.cluster == "" {
 		return r, nil
 	}
@@ -167,7 +167,7 @@ func (c *Copy) readEpoch(ctx context.Context) (r epochRecord, _ error) {
 
 // ensureEpochTable creates the table of the epoch, and reports whether it exists. A database user
 // who may not create it can still write the copy, if that has its tables.
-func (c *Copy) ensureEpochTable(ctx context.Context) (bool, error) {
+func (c *RecoveryCopy) ensureEpochTable(ctx context.Context) (bool, error) {
 	e := c.external.external
 	primary := e.primary.Load()
 	if primary == nil {
@@ -182,14 +182,14 @@ func (c *Copy) ensureEpochTable(ctx context.Context) (bool, error) {
 
 // canReclaim reports whether the copy has another owner only because a dump was loaded. stored must come
 // from a successful readEpoch, so a rival in it is one that does not fence this cluster.
-func (c *Copy) canReclaim(stored epochRecord) bool {
+func (c *RecoveryCopy) canReclaim(stored epochRecord) bool {
 	g := &c.external.external.epoch
 	return c.cluster != "" && (g.isRival(stored) || (g.isRestored(stored) && c.isWriterDead()))
 }
 
 // publishEpoch stores the epoch of the cluster that owns the copy. That is needed after an upgrade,
 // a restore, a database failover, or a change of the member list.
-func (c *Copy) publishEpoch(ctx context.Context, held claim, stored epochRecord) error {
+func (c *RecoveryCopy) publishEpoch(ctx context.Context, held claim, stored epochRecord) error {
 	isCurrent := stored.epoch == held.Epoch && stored.Owner == held.Token && stored.Name == c.cluster
 	if c.cluster == "" || (isCurrent && stored.Generation >= stored.hostGeneration) {
 		return nil

@@ -57,13 +57,13 @@ func (f followCopy) run(tx *txn) (Result, error) {
 // copyContent is the decrypted recovery copy. The rows are read after the header, so they may include
 // later changes.
 type copyContent struct {
-	head   copyHeader
+	head   recoveryCopyHeader
 	rows   []string
 	latest map[string]map[string]Document // last revisions, including deletions, by kind and key
 	claim  claim                          // of the server that wrote the rows
 }
 
-func (c *Copy) readContent(ctx context.Context, head copyHeader) (*copyContent, error) {
+func (c *RecoveryCopy) readContent(ctx context.Context, head recoveryCopyHeader) (*copyContent, error) {
 	rows, err := c.peekRows(ctx, head)
 	if err != nil {
 		return nil, err
@@ -111,7 +111,7 @@ func isPrivateRow(row string) bool {
 
 // follow makes the embedded database, whose claim is current, a follower with the given content. A large
 // change takes several calls, of which the first ones only add rows.
-func (c *Copy) follow(ctx context.Context, current claim, content *copyContent) error {
+func (c *RecoveryCopy) follow(ctx context.Context, current claim, content *copyContent) error {
 	op := followCopy{Now: time.Now()}
 	unmatched := map[string]bool{} // the rows of the copy that the embedded database has not shown yet
 	for _, row := range content.rows {
@@ -156,7 +156,7 @@ func countFitting(rows []string) int {
 }
 
 // checkColumns keeps rows that cannot be applied out of the Raft log, where they would stop every node.
-func (c *Copy) checkColumns(ctx context.Context, sorted []string) error {
+func (c *RecoveryCopy) checkColumns(ctx context.Context, sorted []string) error {
 	known, err := Image{c.embedded}.querier().embeddedOnlyColumns(ctx)
 	if err != nil {
 		return err
@@ -178,7 +178,7 @@ func (c *Copy) checkColumns(ctx context.Context, sorted []string) error {
 }
 
 // commit applies op and replaces the current claim with next, in one transaction.
-func (c *Copy) commit(ctx context.Context, current, next claim, op followCopy) error {
+func (c *RecoveryCopy) commit(ctx context.Context, current, next claim, op followCopy) error {
 	body, err := json.Marshal(next)
 	if err != nil {
 		return err
@@ -197,6 +197,6 @@ func (c *Copy) commit(ctx context.Context, current, next claim, op followCopy) e
 }
 
 // swapClaim replaces the claim. It returns errCopyModified if current is outdated.
-func (c *Copy) swapClaim(ctx context.Context, current, next claim) error {
+func (c *RecoveryCopy) swapClaim(ctx context.Context, current, next claim) error {
 	return c.commit(ctx, current, next, followCopy{})
 }

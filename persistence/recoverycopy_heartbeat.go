@@ -9,7 +9,7 @@ import (
 // steadyState is what the database stored after a sync that only had to send a heartbeat. As long as
 // neither database changes, another sync would make the same decisions.
 type steadyState struct {
-	head   copyHeader
+	head   recoveryCopyHeader
 	stored epochRecord
 	since  time.Time // after stored was read
 }
@@ -17,7 +17,7 @@ type steadyState struct {
 // repeatHeartbeat sends a heartbeat if the database is still in the state s, and reports whether it
 // did. Otherwise, a full sync must find out why. The single UPDATE needs no transaction, because every
 // proxy sends it to the primary.
-func (c *Copy) repeatHeartbeat(ctx context.Context, s *steadyState) bool {
+func (c *RecoveryCopy) repeatHeartbeat(ctx context.Context, s *steadyState) bool {
 	e := c.external.external
 	primary := e.primary.Load()
 	if primary == nil || (c.cluster != "" && (s.stored.Holder == "" || s.stored.epoch != e.epoch.current())) {
@@ -60,7 +60,7 @@ func (c *Copy) repeatHeartbeat(ctx context.Context, s *steadyState) bool {
 }
 
 // beginHeartbeats completes a sync that has no rows to write, and lets the next syncs use repeatHeartbeat.
-func (c *Copy) beginHeartbeats(ctx context.Context, head copyHeader, stored epochRecord) error {
+func (c *RecoveryCopy) beginHeartbeats(ctx context.Context, head recoveryCopyHeader, stored epochRecord) error {
 	head.heartbeat = rand.Text()
 	if err := c.writeHeartbeat(ctx, head.heartbeat); err != nil {
 		return err

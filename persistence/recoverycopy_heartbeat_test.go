@@ -24,7 +24,7 @@ func testRepeatedHeartbeat(t *testing.T, s database.Server) {
 		runSQL(t, raw, "SET GLOBAL autocommit = 0")
 	}
 	member := open(t)
-	c := persistence.NewCopy(member, openExternal(t, optionsFor(s, name, "")), member.Apply, nil)
+	c := persistence.NewRecoveryCopy(member, openExternal(t, optionsFor(s, name, "")), member.Apply, nil)
 	must(persistence.NewArbiter(ctx, c, "cluster"))(t)
 	renews := func() bool {
 		var before, after string
@@ -70,14 +70,14 @@ func testRefusedConnection(t *testing.T, s database.Server) {
 	t.Helper()
 	name, member := s.Create("nacos"), open(t)
 	o := optionsFor(s, name, "")
-	if err := persistence.NewCopy(member, openExternal(t, o), member.Apply, nil).Keep(t.Context()); err != nil { // creates the tables
+	if err := persistence.NewRecoveryCopy(member, openExternal(t, o), member.Apply, nil).Keep(t.Context()); err != nil { // creates the tables
 		t.Fatal(err)
 	}
 	s.Grant(name, "narrow")
 	o.Sources[0].User = "narrow"
 	o.Sources[0].Password = "narrow"
 	external := openExternal(t, o)
-	c := persistence.NewCopy(member, external, member.Apply, nil)
+	c := persistence.NewRecoveryCopy(member, external, member.Apply, nil)
 	if pg, ok := s.(*postgres.Server); ok {
 		pg.Admin("ALTER ROLE narrow CONNECTION LIMIT 0")
 	} else {

@@ -57,7 +57,7 @@ func (d *DB) LocalChangeWarning() string {
 }
 
 // detach makes a follower independent.
-func (c *Copy) detach(ctx context.Context, held claim) error {
+func (c *RecoveryCopy) detach(ctx context.Context, held claim) error {
 	next := claim{Token: held.Token, Role: roleIndependent, Version: held.Version, From: held.From.changed(), Inherited: inheritance{}}
 	next.Detached = detachment{At: time.Now().UnixMilli(), Stamp: requestStamp(held.Version)}
 	for _, kind := range slices.Concat(accessKinds(), jobKinds()) {
@@ -82,7 +82,7 @@ func (c *Copy) detach(ctx context.Context, held claim) error {
 
 // sharedAccessRules returns what a former holder inherits: the access rules that reached the copy. The former
 // holder's last changes may not have reached it, and stay in effect locally.
-func (c *Copy) sharedAccessRules(ctx context.Context, content *copyContent) (inheritance, error) {
+func (c *RecoveryCopy) sharedAccessRules(ctx context.Context, content *copyContent) (inheritance, error) {
 	shared := inheritance{}
 	for _, kind := range accessKinds() {
 		docs, err := c.embedded.documents(ctx, "WHERE kind = ? AND state <> 'past'", kind)
@@ -103,7 +103,7 @@ func (c *Copy) sharedAccessRules(ctx context.Context, content *copyContent) (inh
 }
 
 // inherit applies the holder's changes to the documents in next.Inherited, and replaces held with next.
-func (c *Copy) inherit(ctx context.Context, held, next claim, content *copyContent) error {
+func (c *RecoveryCopy) inherit(ctx context.Context, held, next claim, content *copyContent) error {
 	var op followCopy
 	after := inheritance{}
 	for _, kind := range slices.Concat(accessKinds(), jobKinds()) {

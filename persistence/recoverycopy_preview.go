@@ -7,7 +7,7 @@ import (
 
 // Preview returns the keys of the recovery copy's documents of one kind, and the number of persistent
 // instances of each service. It neither locks nor writes anything.
-func (c *Copy) Preview(ctx context.Context, kind string) (keys []string, instances map[ServiceKey]int, _ error) {
+func (c *RecoveryCopy) Preview(ctx context.Context, kind string) (keys []string, instances map[ServiceKey]int, _ error) {
 	head, err := c.readHeader(ctx)
 	if err != nil {
 		return nil, nil, err

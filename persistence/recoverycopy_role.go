@@ -63,7 +63,7 @@ type lineage []predecessor
 
 // with returns a copy of l that ends with the copy's owner, and has at most maxPredecessors elements. It returns nil
 // if there is no copy.
-func (l lineage) with(head copyHeader) lineage {
+func (l lineage) with(head recoveryCopyHeader) lineage {
 	if head.owner == "" {
 		return nil
 	}
@@ -111,7 +111,7 @@ func (d *DB) Follows() bool { return d.cachedClaim().Role == roleFollower }
 // Admit must precede each write to the embedded database. It rejects a background write to inherited
 // data. For a request, it waits until a follower has become the holder or independent. It may be
 // called concurrently with the other methods.
-func (c *Copy) Admit(ctx context.Context, op Op, background bool) error {
+func (c *RecoveryCopy) Admit(ctx context.Context, op Op, background bool) error {
 	put, _ := op.(PutDocument)
 	switch _, isFollowing := op.(followCopy); {
 	case isFollowing, put.Kind == kindStore, c.embedded.cachedClaim().Provisional: // a node without a log rejects all writes
@@ -132,7 +132,7 @@ func (c *Copy) Admit(ctx context.Context, op Op, background bool) error {
 
 // prepareChange records that a request is about to change the data, which must not be replaced with
 // another server's from then on.
-func (c *Copy) prepareChange(ctx context.Context) error {
+func (c *RecoveryCopy) prepareChange(ctx context.Context) error {
 	for began := time.Now(); ; {
 		held := c.embedded.cachedClaim()
 		if held.Role != roleFollower && held.Role != roleEmpty && !held.From.isUnchanged() {
@@ -150,7 +150,7 @@ func (c *Copy) prepareChange(ctx context.Context) error {
 
 // advanceRole takes one step toward a claim that allows a request to write. waited is how long the request has
 // waited so far.
-func (c *Copy) advanceRole(ctx context.Context, held claim, waited time.Duration) error {
+func (c *RecoveryCopy) advanceRole(ctx context.Context, held claim, waited time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, decisionTimeout)
 	defer cancel()
 	next := held
@@ -175,7 +175,7 @@ func (c *Copy) advanceRole(ctx context.Context, held claim, waited time.Duration
 
 // contend decides whether a server that does not own the copy may write it now. A follower that may
 // not gets errCopyModified, and any other server ErrForeignCopy.
-func (c *Copy) contend(ctx context.Context, held claim, head copyHeader, index uint64) error {
+func (c *RecoveryCopy) contend(ctx context.Context, held claim, head recoveryCopyHeader, index uint64) error {
 	reclaims, err := c.track(ctx, held, head, index)
 	switch {
 	case err != nil, reclaims:
@@ -192,7 +192,7 @@ func (c *Copy) contend(ctx context.Context, held claim, head copyHeader, index u
 
 // awaitVacancy returns nil if a follower may take over. It makes the follower independent if the
 // holder has stayed while a write was waiting.
-func (c *Copy) awaitVacancy(ctx context.Context, head copyHeader) error {
+func (c *RecoveryCopy) awaitVacancy(ctx context.Context, head recoveryCopyHeader) error {
 	held := c.embedded.cachedClaim()
 	if !held.Wanted {
 		c.wantedAt = time.Time{}
@@ -213,14 +213,14 @@ func (c *Copy) awaitVacancy(ctx context.Context, head copyHeader) error {
 }
 
 // isVacant reports whether a follower regards the holder as gone.
-func (c *Copy) isVacant(held claim, head copyHeader) bool {
+func (c *RecoveryCopy) isVacant(held claim, head recoveryCopyHeader) bool {
 	silence := time.Since(c.headerChangedAt)
 	return head.isReleased() || silence >= absenceTimeout || (held.Wanted && silence >= copyHeartbeatTimeout)
 }
 
 // track brings a server that does not own the copy up to date with it. It reports whether the server
 // is a former holder that may reclaim the copy instead.
-func (c *Copy) track(ctx context.Context, held claim, head copyHeader, index uint64) (reclaims bool, _ error) {
+func (c *RecoveryCopy) track(ctx context.Context, held claim, head recoveryCopyHeader, index uint64) (reclaims bool, _ error) {
 	// A server without a role tracks the copy only if it is a former holder that has lost the copy to another owner.
 	isKnownUnrelated := c.unrelated == head.owner || c.unrelated == head.version
 	isOutsider := held.Role == "" && (held.Token == "" || held.Token == head.owner || held.canTakeOver(head) || isKnownUnrelated)
@@ -248,7 +248,7 @@ func (c *Copy) track(ctx context.Context, held claim, head copyHeader, index uin
 }
 
 // yield gives a former holder its new role, unless it may reclaim the copy.
-func (c *Copy) yield(ctx context.Context, held claim, content *copyContent, index uint64) (reclaims bool, _ error) {
+func (c *RecoveryCopy) yield(ctx context.Context, held claim, content *copyContent, index uint64) (reclaims bool, _ error) {
 	self, succeeded := content.claim.From.find(held.Token) // the copy's data descends from this server's
 	source, related := held.From.sourceOf(content)         // both descend from a common predecessor
 	switch {
@@ -274,7 +274,7 @@ func (c *Copy) yield(ctx context.Context, held claim, content *copyContent, inde
 
 // CatchUp applies what another holder has changed while a standalone server was stopped. Unlike Keep,
 // it never writes the copy.
-func (c *Copy) CatchUp(ctx context.Context) error {
+func (c *RecoveryCopy) CatchUp(ctx context.Context) error {
 	held := c.embedded.cachedClaim()
 	head, err := c.readHeader(ctx)
 	if err != nil || head.owner == held.Token {
@@ -288,17 +288,17 @@ func (c *Copy) CatchUp(ctx context.Context) error {
 }
 
 // clone returns a Copy for another goroutine.
-func (c *Copy) clone() *Copy {
-	return &Copy{embedded: c.embedded, external: c.external, write: c.write, site: c.site}
+func (c *RecoveryCopy) clone() *RecoveryCopy {
+	return &RecoveryCopy{embedded: c.embedded, external: c.external, write: c.write, site: c.site}
 }
 
 // Unheld reports whether the last call of Keep found no running holder.
-func (c *Copy) Unheld() bool { return c.isWriterDead() }
+func (c *RecoveryCopy) Unheld() bool { return c.isWriterDead() }
 
 // TakeOver makes this server the holder of a copy that has none, and waits until Keep has written it.
 // It first saves the copy as an embedded database, at the path that aside returns. It fails with
 // ErrForeignCopy if the holder runs. It may be called on any node, concurrently with the other methods.
-func (c *Copy) TakeOver(ctx context.Context, aside func() (string, error)) error {
+func (c *RecoveryCopy) TakeOver(ctx context.Context, aside func() (string, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, copySyncTimeout)
 	defer cancel()
 	c = c.clone()
@@ -336,7 +336,7 @@ func (c *Copy) TakeOver(ctx context.Context, aside func() (string, error)) error
 }
 
 // saveContent saves content as an embedded database, and returns its path.
-func (c *Copy) saveContent(ctx context.Context, content *copyContent, aside func() (string, error)) (string, error) {
+func (c *RecoveryCopy) saveContent(ctx context.Context, content *copyContent, aside func() (string, error)) (string, error) {
 	path, err := aside()
 	if err != nil {
 		return "", err

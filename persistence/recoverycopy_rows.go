@@ -29,14 +29,14 @@ var (
 	errCopySealed     = errors.New("set the original key in pharos.config.encryption.key or pharos.config.encryption.old-keys")
 )
 
-func (c *Copy) encryptRow(row []byte) (string, error) {
+func (c *RecoveryCopy) encryptRow(row []byte) (string, error) {
 	if !c.embedded.keyring.Seals() {
 		return string(row), nil
 	}
 	return c.embedded.keyring.Seal([]byte(copyTable), row)
 }
 
-func (c *Copy) decryptRow(stored string) (string, error) {
+func (c *RecoveryCopy) decryptRow(stored string) (string, error) {
 	if !strings.HasPrefix(stored, seal.Prefix) {
 		return stored, nil
 	}

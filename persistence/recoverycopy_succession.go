@@ -37,16 +37,16 @@ type requestCounts struct {
 	copied       uint64 // the value of ended at the start of the last successful sync
 }
 
-// BeginChange must enclose each write of a request to the embedded database, after [Copy.Admit]. It
+// BeginChange must enclose each write of a request to the embedded database, after [RecoveryCopy.Admit]. It
 // may be called concurrently with the other methods.
-func (c *Copy) BeginChange() (end func()) {
+func (c *RecoveryCopy) BeginChange() (end func()) {
 	c.requests.begun.Add(1)
 	return func() { c.requests.ended.Add(1) }
 }
 
 // nextVersion returns the version of the copy after d. Call it after computing d, so that every request
 // whose change d can contain has begun.
-func (c *Copy) nextVersion(d copyDiff) string {
+func (c *RecoveryCopy) nextVersion(d copyDiff) string {
 	version := rand.Text()
 	byRequest := len(d.add)+len(d.remove) > 0 && c.requests.begun.Load() != c.requests.copied
 	if byRequest || c.version == "" || c.cluster != "" { // a leader does not see the requests of other nodes
@@ -56,14 +56,14 @@ func (c *Copy) nextVersion(d copyDiff) string {
 }
 
 // canSucceed reports whether an independent server may replace the copy without an operator.
-func (c claim) canSucceed(head copyHeader) bool {
+func (c claim) canSucceed(head recoveryCopyHeader) bool {
 	return c.Role == roleIndependent && head.isReleased() && c.Detached.Stamp == requestStamp(head.version) &&
 		time.Since(time.UnixMilli(c.Detached.At)).Abs() < successionWindow
 }
 
 // succeed returns held with the right to take over the copy if canSucceed allows that, and otherwise
 // unchanged. It tries to save each version only once, so that failures do not fill the disk.
-func (c *Copy) succeed(ctx context.Context, held claim, head copyHeader) (claim, error) {
+func (c *RecoveryCopy) succeed(ctx context.Context, held claim, head recoveryCopyHeader) (claim, error) {
 	if c.aside == nil || !held.canSucceed(head) || c.asideVersion == head.version {
 		return held, nil
 	}

@@ -17,7 +17,7 @@ import (
 func TestRestoreFromRecoveryCopy(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
 	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}})
-	keep := func(c *persistence.Copy) {
+	keep := func(c *persistence.RecoveryCopy) {
 		t.Helper()
 		if err := c.Keep(ctx); err != nil {
 			t.Fatal(err)
@@ -32,7 +32,7 @@ func TestRestoreFromRecoveryCopy(t *testing.T) {
 		return must(db.Apply(ctx, persistence.AcquireLock{LockClaim: claim, Expires: at.Add(time.Hour), Rows: 9}))(t).ID
 	}
 	from := open(t)
-	c := persistence.NewCopy(from, to, from.Apply, nil)
+	c := persistence.NewRecoveryCopy(from, to, from.Apply, nil)
 	acquire(from, "copied", time.Now())
 	keep(c)
 
@@ -48,7 +48,7 @@ func TestRestoreFromRecoveryCopy(t *testing.T) {
 	missed := acquire(from, "missed", time.Now().Add(time.Minute))
 
 	successor := open(t)
-	if !must(persistence.NewCopy(successor, to, successor.Apply, nil).Begin(ctx))(t) {
+	if !must(persistence.NewRecoveryCopy(successor, to, successor.Apply, nil).Begin(ctx))(t) {
 		t.Fatal("it did not begin from the copy")
 	}
 	if docs := must(successor.Documents(ctx, "k"))(t); len(docs) != 1 || docs[0].Key != "007" || docs[0].Body != body {
@@ -68,14 +68,14 @@ func TestLeaderlessClusterKeepsRecoveryCopy(t *testing.T) {
 	t.Parallel()
 	s, ctx := mariadb.Start(t), t.Context()
 	to, member := openExternal(t, optionsFor(s, s.Create("nacos"), "")), open(t)
-	c := persistence.NewCopy(member, to, member.Apply, nil)
+	c := persistence.NewRecoveryCopy(member, to, member.Apply, nil)
 	mustApply(t, member, persistence.PutDocument{Document: persistence.Document{Kind: "k", Key: "a", Body: "b"}, Rows: 1})
 	if err := c.Keep(ctx); err != nil {
 		t.Fatal(err)
 	}
 	other, succeeded := open(t), make(chan bool, 1)
 	go func() {
-		began, err := persistence.NewCopy(other, to, other.Apply, nil).Begin(ctx) //nolint:contextcheck // NewCopy reads one row of a local file
+		began, err := persistence.NewRecoveryCopy(other, to, other.Apply, nil).Begin(ctx) //nolint:contextcheck // NewRecoveryCopy reads one row of a local file
 		succeeded <- began || err != nil
 	}()
 	wait.True(t, "the other server has decided", func() bool {
@@ -95,7 +95,7 @@ func TestFollowerBecomesIndependent(t *testing.T) {
 	t.Parallel()
 	s, ctx := mariadb.Start(t), t.Context()
 	to, holder, other := openExternal(t, optionsFor(s, s.Create("nacos"), "")), open(t), open(t)
-	holding, following := persistence.NewCopy(holder, to, holder.Apply, nil), persistence.NewCopy(other, to, other.Apply, nil)
+	holding, following := persistence.NewRecoveryCopy(holder, to, holder.Apply, nil), persistence.NewRecoveryCopy(other, to, other.Apply, nil)
 	must(following.Begin(ctx))(t) // there is no copy yet
 	clock := int64(0)
 	put := func(kind, key string, revision int64, body string) persistence.PutDocument {

@@ -10,7 +10,7 @@ import (
 )
 
 // loadRowIDs rebuilds rowIDs and staleRowIDs from the copy, unless this process was its last writer.
-func (c *Copy) loadRowIDs(ctx context.Context, head copyHeader) error {
+func (c *RecoveryCopy) loadRowIDs(ctx context.Context, head recoveryCopyHeader) error {
 	if head.version == c.version && c.version != "" {
 		return nil
 	}
@@ -51,7 +51,7 @@ type copyDiff struct {
 	remove      []string
 }
 
-func (c *Copy) diff(ctx context.Context) (d copyDiff, err error) {
+func (c *RecoveryCopy) diff(ctx context.Context) (d copyDiff, err error) {
 	d = copyDiff{rowIDsAfter: make(map[digest]string, len(c.rowIDs)), add: map[string]string{}, remove: slices.Clone(c.staleRowIDs)}
 	d.index, err = Image{c.embedded}.querier().eachEmbeddedOnlyRow(ctx, func(row []byte) (err error) {
 		sum := sha256.Sum256(row)
@@ -72,7 +72,7 @@ func (c *Copy) diff(ctx context.Context) (d copyDiff, err error) {
 }
 
 // writeChanges writes the changed rows and the header in one transaction, and returns the header.
-func (c *Copy) writeChanges(ctx context.Context, head copyHeader, store, token string) (copyHeader, error) {
+func (c *RecoveryCopy) writeChanges(ctx context.Context, head recoveryCopyHeader, store, token string) (recoveryCopyHeader, error) {
 	if err := c.loadRowIDs(ctx, head); err != nil {
 		return head, err
 	}
@@ -94,7 +94,7 @@ func (c *Copy) writeChanges(ctx context.Context, head copyHeader, store, token s
 		}
 	}
 	version := c.nextVersion(d)
-	next := copyHeader{databaseID: store, owner: token, appliedIndex: d.index, version: version, heartbeat: version}
+	next := recoveryCopyHeader{databaseID: store, owner: token, appliedIndex: d.index, version: version, heartbeat: version}
 	if c.write == nil { // only a leader can write to the embedded database
 		next.heartbeat = leaderlessBeat + version
 	}
@@ -112,7 +112,7 @@ func (c *Copy) writeChanges(ctx context.Context, head copyHeader, store, token s
 }
 
 // putCopyHeader replaces the header old, which the transaction has locked.
-func (t *txn) putCopyHeader(old, h copyHeader) error {
+func (t *txn) putCopyHeader(old, h recoveryCopyHeader) error {
 	query := "UPDATE pharos_copy SET store = ?, owner = ?, log_index = ?, version = ?, beat = ? WHERE id = 1"
 	if old.owner == "" { // a missing row may not be locked, so rely on the primary key
 		query = "INSERT INTO pharos_copy (id, store, owner, log_index, version, beat) VALUES (1,?,?,?,?,?)"

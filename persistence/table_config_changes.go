@@ -54,7 +54,7 @@ type GrayDigest struct {
 const digestBatchSize = 100
 
 // Digests returns the digests of the given configs, omitting those that do not exist. It never uses
-// the read cache.
+// the local copy.
 func (d *DB) Digests(ctx context.Context, keys []ConfigKey) (map[ConfigKey]Digest, error) {
 	s, err := d.querier(liveOnly)
 	if err != nil {

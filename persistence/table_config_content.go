@@ -12,7 +12,7 @@ import (
 )
 
 // Servers keep only config metadata in memory and read content on demand. With an external
-// database, content comes from the read cache if possible.
+// database, content comes from the local copy if possible.
 
 // Text is the content of a config or canary version, with its digest.
 type Text struct {
@@ -75,7 +75,7 @@ func (q querier) content(ctx context.Context, k ConfigKey, gray, digest string) 
 }
 
 // Texts returns the content of up to a few hundred configs by ID, omitting unknown IDs. It uses the
-// read cache if there is one, so the content may be stale and callers must check the digests.
+// local copy if there is one, so the content may be stale and callers must check the digests.
 func (d *DB) Texts(ctx context.Context, ids []int64) (map[int64]Text, error) {
 	if d.external != nil && d.external.cache != nil {
 		d = d.external.cache.db

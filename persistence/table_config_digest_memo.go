@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// digestMemoSuffix is appended to the read cache's path to name the file of the digestMemo.
+	// digestMemoSuffix is appended to the local copy's path to name the file of the digestMemo.
 	digestMemoSuffix = ".digests"
 	// digestMemoRetention is how long an unused entry is retained at least. It must be longer than
 	// fullSyncInterval, because a full sync uses the entries of all current configs.
@@ -112,7 +112,7 @@ func (m *digestMemo) save(path string) error {
 // content to be read again. Call it before the memo is used.
 func (m *digestMemo) load(path string) {
 	const half = len(memoSum{})
-	b, err := os.ReadFile(path) //nolint:gosec // the path is derived from the read cache's
+	b, err := os.ReadFile(path) //nolint:gosec // the path is derived from the local copy's
 	end := len(b) - crc32.Size
 	if err != nil || end < 0 || end%(2*half) != 0 || crc32.ChecksumIEEE(b[:end]) != binary.BigEndian.Uint32(b[end:]) {
 		return

@@ -122,7 +122,7 @@ func TestDigestsOnMySQL(t *testing.T) {
 		o.Keys = newKeyring(t, false, "k")
 		content := strings.Repeat("x", 1<<20)
 		mustApply(t, openExternal(t, o), publish("a", content))
-		o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+		o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 		for _, limit := range []int{2 * len(content), len(content) / 4} { // Base64 adds a third
 			before := s.BytesSent()
 			db := must(persistence.OpenExternal(t.Context(), o))(t)

@@ -20,7 +20,7 @@ const (
 	maxResealBytes = 4 << 20
 )
 
-// Resealed counts the rows that Reseal processed, excluding the read cache.
+// Resealed counts the rows that Reseal processed, excluding the local copy.
 type Resealed struct {
 	Rows   int64 // rows that were rewritten
 	Failed int64 // rows that could not be decrypted; each is logged
@@ -28,7 +28,7 @@ type Resealed struct {
 
 // Reseal re-encrypts all content, including canary versions and history, to match the current
 // keyring. Call it after a key is added, replaced or removed. Reads and writes continue meanwhile.
-// If encryption is enabled, it also vacuums the embedded database or the read cache, so that free
+// If encryption is enabled, it also vacuums the embedded database or the local copy, so that free
 // pages retain no old content.
 func (d *DB) Reseal(ctx context.Context) (counts Resealed, err error) {
 	if d.external != nil && d.external.cache != nil {

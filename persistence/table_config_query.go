@@ -114,7 +114,7 @@ func (d *DB) Config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
 }
 
 // LiveConfig returns a config with its content and tags, or nil if it does not exist. It never
-// falls back to the read cache.
+// falls back to the local copy.
 func (d *DB) LiveConfig(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
 	return d.config(ctx, liveOnly, k)
 }

@@ -76,7 +76,7 @@ func (t *txn) lockConfigRow(k ConfigKey) (*storedConfig, error) {
 	return &c, err
 }
 
-// writtenRow returns the row that c has just written, which saves the read cache a query. It returns
+// writtenRow returns the row that c has just written, which saves the local copy a query. It returns
 // nil for an embedded database.
 func (c *PublishConfig) writtenRow(tx *txn, res *Result, created time.Time) *ConfigInfo {
 	if !tx.layout.external {

@@ -10,7 +10,7 @@ import (
 )
 
 // Scope queries one namespace for point-in-time restore. It reads no content and never uses the
-// read cache.
+// local copy.
 type Scope struct {
 	DB     *DB
 	Tenant string

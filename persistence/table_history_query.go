@@ -155,7 +155,7 @@ func (d *DB) HistoryNext(ctx context.Context, h History) (*History, error) {
 }
 
 // RemovedAt returns when a config was last deleted, or the zero time if the history has no
-// deletion. It also returns the zero time when it falls back to the read cache, which has no
+// deletion. It also returns the zero time when it falls back to the local copy, which has no
 // history.
 func (d *DB) RemovedAt(ctx context.Context, k ConfigKey) (at time.Time, err error) {
 	s, err := d.querier(allowCache)

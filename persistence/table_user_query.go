@@ -40,7 +40,7 @@ func (u *User) scanners() []any {
 }
 
 // disabledScanner reads the column enabled, which is a number in MySQL, a boolean in PostgreSQL, and
-// the text of either in the read cache. NULL counts as enabled.
+// the text of either in the local copy. NULL counts as enabled.
 type disabledScanner struct{ disabled *bool }
 
 // Scan implements sql.Scanner.

@@ -15,21 +15,21 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-func draftCommands() []*Command {
+func changeRequestCommands() []*Command {
 	comment := func(f *flag.FlagSet) { f.String("note", "", "`text` that explains the decision") }
 	return []*Command{
-		{Name: "change-request list", Summary: "List change requests that are waiting for approval", Run: listDrafts, Flags: combineFlags(allNamespacesFlag, func(f *flag.FlagSet) {
+		{Name: "change-request list", Summary: "List change requests that are waiting for approval", Run: listChangeRequests, Flags: combineFlags(allNamespacesFlag, func(f *flag.FlagSet) {
 			f.Bool("all", false, "include closed change requests")
 		})},
-		{Name: "change-request get", Args: "ID", Summary: "Show a change request and its diffs", Run: getDraft},
-		{Name: "change-request submit", Args: "NAME [FILE]", Summary: "Submit a config change for approval", Run: submitDraft, Flags: combineFlags(consentFlags, skipCheckFlag, func(f *flag.FlagSet) {
+		{Name: "change-request get", Args: "ID", Summary: "Show a change request and its diffs", Run: getChangeRequest},
+		{Name: "change-request submit", Args: "NAME [FILE]", Summary: "Submit a config change for approval", Run: submitChangeRequest, Flags: combineFlags(consentFlags, skipCheckFlag, func(f *flag.FlagSet) {
 			f.Bool("delete", false, "request deletion of the config")
 		})},
 		{
-			Name: "change-request resubmit", Args: "ID [NAME=FILE...]", Run: resubmitDraft, Flags: combineFlags(consentFlags, AcceptYes),
+			Name: "change-request resubmit", Args: "ID [NAME=FILE...]", Run: resubmitChangeRequest, Flags: combineFlags(consentFlags, AcceptYes),
 			Summary: "Submit a closed change request again, optionally with edited content for its configs",
 		},
-		{Name: "change-request approve", Args: "ID", Summary: "Approve and publish another user's change request", Run: approveDraft, Flags: combineFlags(comment, yesFlag)},
+		{Name: "change-request approve", Args: "ID", Summary: "Approve and publish another user's change request", Run: approveChangeRequest, Flags: combineFlags(comment, yesFlag)},
 		{Name: "change-request reject", Args: "ID", Summary: "Reject another user's change request", Run: decisionHandler("reject", "rejected"), Flags: comment},
 		{Name: "change-request withdraw", Args: "ID", Summary: "Withdraw your own change request", Run: decisionHandler("withdraw", "withdrawn"), Flags: comment},
 		{Name: "change-request require", Args: "NAMESPACE", Summary: "Require approval in a namespace; omitted flags keep their current values", Run: setApprovalPolicy, Flags: func(f *flag.FlagSet) {
@@ -48,18 +48,18 @@ func changeRequestFlags(f *flag.FlagSet) {
 	f.Bool("propose", false, "submit a change request instead of applying the change")
 }
 
-// reportChangeRequest prints the change request if err is a *client.DraftedError, which it treats
+// reportChangeRequest prints the change request if err is a *client.ProposedError, which it treats
 // as success. It returns any other error unchanged.
 func reportChangeRequest(c *Call, err error) error {
-	e, ok := errors.AsType[*client.DraftedError](err)
+	e, ok := errors.AsType[*client.ProposedError](err)
 	if !ok {
 		return err
 	}
 	c.Notef("change request submitted for approval")
-	return c.Print(e.Draft, func() error { return c.Printf("%s\n", Printable(e.Draft.ID)) })
+	return c.Print(e.Propose, func() error { return c.Printf("%s\n", Printable(e.Propose.ID)) })
 }
 
-func submitDraft(ctx context.Context, c *Call) error {
+func submitChangeRequest(ctx context.Context, c *Call) error {
 	k := configKey(c, c.Args[0])
 	change := client.Change{Group: k.Group, DataID: k.DataID, Expect: client.Absent, Type: inferType(k.DataID), Remove: Flag[bool](c, "delete")}
 	if change.Remove == (len(c.Args) > 1) {
@@ -78,14 +78,14 @@ func submitDraft(ctx context.Context, c *Call) error {
 		}
 	}
 	return withSkipHint(warnAndWrite(ctx, c, func(opts client.Consent) error {
-		opts.Draft = true
+		opts.Propose = true
 		_, err := c.Client.Apply(ctx, c.Namespace, []client.Change{change}, opts)
 		return err
 	}))
 }
 
-func resubmitDraft(ctx context.Context, c *Call) error {
-	old, err := c.Client.Drafts().Get(ctx, c.Args[0])
+func resubmitChangeRequest(ctx context.Context, c *Call) error {
+	old, err := c.Client.ChangeRequests().Get(ctx, c.Args[0])
 	if err != nil {
 		return err
 	}
@@ -104,23 +104,25 @@ func resubmitDraft(ctx context.Context, c *Call) error {
 			return err
 		}
 	}
-	d, err := c.Client.Drafts().Resubmit(ctx, old.ID, contents, writeOptions(c))
+	d, err := c.Client.ChangeRequests().Resubmit(ctx, old.ID, contents, writeOptions(c))
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "resubmit_conflict" {
 		return fmt.Errorf("%w (save the merged content in a file, and add the argument %q)", err, e.Param("subject")+"=FILE")
 	} else if err != nil {
 		return err
 	}
-	return reportChangeRequest(c, &client.DraftedError{Draft: d})
+	return reportChangeRequest(c, &client.ProposedError{Propose: d})
 }
 
 // contentKey returns the key by which the server identifies the named config in a change request:
 // "GROUP/NAME", or "GROUP/NAME ROLLOUT" for a canary version. name may omit the rollout if the
 // request changes only one version of the config.
-func contentKey(c *Call, d *client.Draft, name string) (string, error) {
+func contentKey(c *Call, d *client.ChangeRequest, name string) (string, error) {
 	if !strings.Contains(name, "/") {
 		name = cmp.Or(c.Group, defaultGroup) + "/" + name
 	}
-	keys := mapSlice(d.Configs, func(x client.DraftChange) string { return strings.TrimSpace(x.Group + "/" + x.DataID + " " + x.Gray) })
+	keys := mapSlice(d.Configs, func(x client.RequestedChange) string {
+		return strings.TrimSpace(x.Group + "/" + x.DataID + " " + x.Gray)
+	})
 	if slices.Contains(keys, name) {
 		return name, nil
 	}
@@ -130,33 +132,33 @@ func contentKey(c *Call, d *client.Draft, name string) (string, error) {
 	return "", Usagef("%q does not identify a config of this change request; use one of: %s", name, strings.Join(keys, ", "))
 }
 
-func listDrafts(ctx context.Context, c *Call) error {
-	find := func(ctx context.Context, c *Call) ([]client.Draft, error) {
-		rows, err := c.Client.Drafts().List(ctx, c.Namespace, Flag[bool](c, "all"))
+func listChangeRequests(ctx context.Context, c *Call) error {
+	find := func(ctx context.Context, c *Call) ([]client.ChangeRequest, error) {
+		rows, err := c.Client.ChangeRequests().List(ctx, c.Namespace, Flag[bool](c, "all"))
 		return checkFilteredList(ctx, c, rows, err, configAccess)
 	}
-	return printList(ctx, c, find, "ID\tSTATE\tAUTHOR\tCONFIGS\tNOTE", func(d client.Draft) []any { return []any{d.ID, d.State, d.Author, len(d.Configs), d.Note} })
+	return printList(ctx, c, find, "ID\tSTATE\tAUTHOR\tCONFIGS\tNOTE", func(d client.ChangeRequest) []any { return []any{d.ID, d.State, d.Author, len(d.Configs), d.Note} })
 }
 
-func getDraft(ctx context.Context, c *Call) error {
-	d, err := c.Client.Drafts().Get(ctx, c.Args[0])
+func getChangeRequest(ctx context.Context, c *Call) error {
+	d, err := c.Client.ChangeRequests().Get(ctx, c.Args[0])
 	if err != nil {
 		return err
 	}
-	defer noteWarnings(c, draftPreview(&d))
-	return c.Print(d, func() error { return c.Printf("%s", describeDraft(c, &d)) })
+	defer noteWarnings(c, changeRequestPreview(&d))
+	return c.Print(d, func() error { return c.Printf("%s", describeChangeRequest(c, &d)) })
 }
 
-// draftPreview returns the server's preview of a change request (a draft in the API), or nil if the
+// changeRequestPreview returns the server's preview of a change request (a draft in the API), or nil if the
 // server sent no valid preview.
-func draftPreview(d *client.Draft) *service.Preview {
+func changeRequestPreview(d *client.ChangeRequest) *service.Preview {
 	p, _ := decodePreview(d.Preview)
 	return p
 }
 
 // submittedEffects returns the changes of a change request as they were submitted.
-func submittedEffects(d *client.Draft) []service.Effect {
-	return mapSlice(d.Changes, func(x client.DraftChange) service.Effect {
+func submittedEffects(d *client.ChangeRequest) []service.Effect {
+	return mapSlice(d.Changes, func(x client.RequestedChange) service.Effect {
 		e := service.Effect{
 			Subject: service.Subject{Kind: configKind, Namespace: d.Namespace, Group: x.Group, Name: x.DataID},
 			Action:  "update", Part: x.Gray, Before: &x.Before.Content, After: &x.After.Content, SecretsDiffer: x.SecretsDiffer,
@@ -175,10 +177,10 @@ func submittedEffects(d *client.Draft) []service.Effect {
 	})
 }
 
-// describeDraft formats a change request with its preview. If the server provided no complete
+// describeChangeRequest formats a change request with its preview. If the server provided no complete
 // preview, it shows the changes as they were submitted.
-func describeDraft(c *Call, d *client.Draft) string {
-	p := draftPreview(d)
+func describeChangeRequest(c *Call, d *client.ChangeRequest) string {
+	p := changeRequestPreview(d)
 	if !hasAllDiffs(p) {
 		p = &service.Preview{Effects: submittedEffects(d)}
 	}
@@ -205,13 +207,13 @@ func describeDraft(c *Call, d *client.Draft) string {
 	return escapeControls(b.String()) + formatEffects(c, p.Effects)
 }
 
-func approveDraft(ctx context.Context, c *Call) error {
+func approveChangeRequest(ctx context.Context, c *Call) error {
 	if !Flag[bool](c, "yes") {
-		if err := getDraft(ctx, c); err != nil {
+		if err := getChangeRequest(ctx, c); err != nil {
 			return err
 		}
-	} else if d, err := c.Client.Drafts().Get(ctx, c.Args[0]); err == nil {
-		noteWarnings(c, draftPreview(&d))
+	} else if d, err := c.Client.ChangeRequests().Get(ctx, c.Args[0]); err == nil {
+		noteWarnings(c, changeRequestPreview(&d))
 	} else if errors.Is(err, client.ErrDenied) { // stop, so that a failed login is not attempted twice
 		return err
 	}
@@ -223,7 +225,7 @@ func approveDraft(ctx context.Context, c *Call) error {
 
 func decisionHandler(verb, outcome string) func(context.Context, *Call) error {
 	return func(ctx context.Context, c *Call) error {
-		d, err := c.Client.Drafts().Decide(ctx, c.Args[0], verb, Flag[string](c, "note"))
+		d, err := c.Client.ChangeRequests().Decide(ctx, c.Args[0], verb, Flag[string](c, "note"))
 		if err != nil {
 			return err
 		}
@@ -235,14 +237,14 @@ func decisionHandler(verb, outcome string) func(context.Context, *Call) error {
 }
 
 func removeApprovalPolicy(ctx context.Context, c *Call) error {
-	all, err := c.Client.Drafts().Policies(ctx)
-	if err == nil && !slices.ContainsFunc(all, func(p client.ReviewPolicy) bool { return p.Namespace == c.Args[0] }) {
+	all, err := c.Client.ChangeRequests().Policies(ctx)
+	if err == nil && !slices.ContainsFunc(all, func(p client.ApprovalPolicy) bool { return p.Namespace == c.Args[0] }) {
 		err = checkNamespaceInUse(ctx, c, c.Args[0])
 	}
 	if err != nil {
 		return err
 	}
-	return c.reportSuccess(c.Client.Drafts().Lift(ctx, c.Args[0]), "namespace %q no longer requires approval", c.Args[0])
+	return c.reportSuccess(c.Client.ChangeRequests().Lift(ctx, c.Args[0]), "namespace %q no longer requires approval", c.Args[0])
 }
 
 func setApprovalPolicy(ctx context.Context, c *Call) error {
@@ -255,13 +257,13 @@ func setApprovalPolicy(ctx context.Context, c *Call) error {
 		}
 		return strings.Split(Flag[string](c, name), ",")
 	}
-	warnings, err := c.Client.Drafts().Require(ctx, client.ReviewPolicy{Namespace: c.Args[0], Approvers: list("approvers"), Exempt: list("exempt")})
+	warnings, err := c.Client.ChangeRequests().Require(ctx, client.ApprovalPolicy{Namespace: c.Args[0], Approvers: list("approvers"), Exempt: list("exempt")})
 	printWarnings(c, warnings)
 	if err != nil {
 		return err
 	}
 	c.Notef("namespace %q now requires approval", c.Args[0])
-	saved, _ := c.Client.Drafts().Policies(ctx) // only for a note
+	saved, _ := c.Client.ChangeRequests().Policies(ctx) // only for a note
 	for _, p := range saved {
 		if p.Namespace == cmp.Or(c.Args[0], publicNamespace) {
 			noteParticipants(ctx, c, p)
@@ -287,7 +289,7 @@ func fetchParticipants(ctx context.Context, c *Call, namespace, approvers string
 
 // warnOfMissingApprovers warns of each approval policy under which nobody can approve.
 func warnOfMissingApprovers(ctx context.Context, c *Call) {
-	policies, _ := c.Client.Drafts().Policies(ctx) // only for a warning
+	policies, _ := c.Client.ChangeRequests().Policies(ctx) // only for a warning
 	for _, p := range policies {
 		if len(p.Approvers) == 0 { // any administrator can approve
 			continue
@@ -303,7 +305,7 @@ func warnOfMissingApprovers(ctx context.Context, c *Call) {
 }
 
 // noteParticipants prints who can submit and approve under the policy that the command has saved.
-func noteParticipants(ctx context.Context, c *Call, policy client.ReviewPolicy) {
+func noteParticipants(ctx context.Context, c *Call, policy client.ApprovalPolicy) {
 	all, err := fetchParticipants(ctx, c, policy.Namespace, strings.Join(policy.Approvers, ","))
 	if err != nil {
 		return
@@ -323,11 +325,11 @@ func noteParticipants(ctx context.Context, c *Call, policy client.ReviewPolicy) 
 }
 
 func listApprovalPolicies(ctx context.Context, c *Call) error {
-	rows, err := c.Client.Drafts().Policies(ctx)
+	rows, err := c.Client.ChangeRequests().Policies(ctx)
 	if err != nil {
 		return err
 	}
-	return Table(c, rows, "NAMESPACE\tAPPROVERS\tEXEMPT", func(p client.ReviewPolicy) []any {
+	return Table(c, rows, "NAMESPACE\tAPPROVERS\tEXEMPT", func(p client.ApprovalPolicy) []any {
 		return []any{p.Namespace, strings.Join(p.Approvers, ","), strings.Join(p.Exempt, ",")}
 	})
 }

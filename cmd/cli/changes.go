@@ -69,7 +69,7 @@ func isServerKind(kind string) bool { return slices.Contains(service.Items(serve
 // 0. Without --all-namespaces, it drops events from namespaces other than the selected one.
 func findChanges(ctx context.Context, c *Call, q *client.EventQuery, namespace string) (all []describedEvent, _ error) {
 	limit, gaps := Flag[uint](c, "limit"), map[string]bool{}
-	for page, err := range (client.Timeline{Client: c.Client, Namespace: namespace}).Events(ctx, q) {
+	for page, err := range (client.ChangeHistory{Client: c.Client, Namespace: namespace}).Events(ctx, q) {
 		if err != nil {
 			return nil, err
 		}

@@ -13,7 +13,7 @@ func commands() []*Command {
 		configCommands(),
 		[]*Command{replaceCommand(), copyCommand()},
 		changeCommands(),
-		draftCommands(),
+		changeRequestCommands(),
 		serviceCommands(),
 		instanceCommands(),
 		rolloutCommands(),

@@ -274,7 +274,7 @@ func removeConfigs(ctx context.Context, c *Call, changes []client.Change, write 
 	if len(changes) == 1 {
 		subject = fmt.Sprintf("config %q", changes[0].DataID)
 	}
-	if opts := writeOptions(c); opts.Draft || opts.Note != "" || opts.Confirm != "" {
+	if opts := writeOptions(c); opts.Propose || opts.Note != "" || opts.Confirm != "" {
 		return c.reportSuccess(write(opts), "%s deleted", subject)
 	}
 	for _, x := range withProgress(c, "Deleted", changes) {

@@ -84,15 +84,15 @@ func replaceValues(ctx context.Context, c *Call) error {
 	if err := confirmPreviews(ctx, c, "Replace the value on "+c.Server+"?", previews...); err != nil {
 		return err
 	}
-	drafts, err := runSteps(c, steps)
+	changeRequests, err := runSteps(c, steps)
 	switch {
 	case err != nil:
 		return err
-	case len(drafts) == 0:
+	case len(changeRequests) == 0:
 		return c.Print(oneOrAll(c, previews), func() error { return nil }) // the text was printed before the prompt
 	}
-	return c.Print(oneOrAll(c, drafts), func() error {
-		return c.Printf("%s\n", strings.Join(mapSlice(drafts, func(d client.Draft) string { return Printable(d.ID) }), "\n"))
+	return c.Print(oneOrAll(c, changeRequests), func() error {
+		return c.Printf("%s\n", strings.Join(mapSlice(changeRequests, func(d client.ChangeRequest) string { return Printable(d.ID) }), "\n"))
 	})
 }
 
@@ -328,7 +328,7 @@ func checkSteps(ctx context.Context, c *Call, steps []replaceStep) error {
 	for _, s := range steps {
 		id := s.preview.Namespace
 		switch {
-		case s.preview.RequiresApproval && !opts.Draft:
+		case s.preview.RequiresApproval && !opts.Propose:
 			return fmt.Errorf("namespace %s requires approval, so nothing was written; add --propose, or select one namespace at a time with -n", id)
 		case policies[id].Note && strings.TrimSpace(opts.Note) == "":
 			return fmt.Errorf("namespace %s requires a note, so nothing was written; add --note", id)
@@ -346,14 +346,14 @@ func checkSteps(ctx context.Context, c *Call, steps []replaceStep) error {
 
 // runSteps writes one namespace after another, and stops at the first failure. With --propose, it
 // returns the change requests.
-func runSteps(c *Call, steps []replaceStep) (drafts []client.Draft, _ error) {
+func runSteps(c *Call, steps []replaceStep) (changeRequests []client.ChangeRequest, _ error) {
 	for i, s := range steps {
 		id := s.preview.Namespace
 		err := s.write(writeOptions(c))
-		switch e, proposed := errors.AsType[*client.DraftedError](err); {
+		switch e, proposed := errors.AsType[*client.ProposedError](err); {
 		case proposed:
-			e.Draft.Changes, e.Draft.Preview = nil, nil // both hold content
-			drafts = append(drafts, e.Draft)
+			e.Propose.Changes, e.Propose.Preview = nil, nil // both hold content
+			changeRequests = append(changeRequests, e.Propose)
 			c.Notef("change request submitted for approval in namespace %s", id)
 		case err != nil && len(steps) > 1:
 			remaining := mapSlice(steps[i:], func(s replaceStep) string { return s.preview.Namespace })
@@ -365,5 +365,5 @@ func runSteps(c *Call, steps []replaceStep) (drafts []client.Draft, _ error) {
 			c.Notef("value replaced in %s of namespace %s", pluralize(int64(len(names)), "config"), id)
 		}
 	}
-	return drafts, nil
+	return changeRequests, nil
 }

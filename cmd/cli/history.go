@@ -31,8 +31,8 @@ func applyLimit[T any](c *Call, all []T) []T {
 
 func localTime(unixMilli int64) string { return time.UnixMilli(unixMilli).Format(time.DateTime) }
 
-func historyOf(c *Call) client.Timeline {
-	return client.Timeline{Client: c.Client, Namespace: c.Namespace}
+func historyOf(c *Call) client.ChangeHistory {
+	return client.ChangeHistory{Client: c.Client, Namespace: c.Namespace}
 }
 
 // listVersions lists the versions of the config named by the first argument. The config may have
@@ -52,7 +52,7 @@ func namedVersion(ctx context.Context, c *Call, all []client.Version, name strin
 	if i < 0 {
 		return client.Version{}, Exitf(ExitNotFound, "%s has no version %q; run \"pharos config history %s\" to list its versions", c.Args[0], name, sameTarget(c))
 	}
-	return historyOf(c).Version(ctx, all[i].TimelineEntry)
+	return historyOf(c).Version(ctx, all[i].ChangeEntry)
 }
 
 func showHistory(ctx context.Context, c *Call) error {
@@ -122,7 +122,7 @@ func showDiffs(ctx context.Context, c *Call, all []client.Version) error {
 	var text strings.Builder
 	rows := make([]row, len(all))
 	for i, v := range withProgress(c, "Read", all) {
-		full, err := historyOf(c).Version(ctx, v.TimelineEntry)
+		full, err := historyOf(c).Version(ctx, v.ChangeEntry)
 		if err != nil {
 			return err
 		}
@@ -152,7 +152,7 @@ func rollbackTarget(ctx context.Context, c *Call, all []client.Version, md5 stri
 		suggestRolloutUndo(ctx, c)
 		return client.Version{}, Exitf(ExitNotFound, "%s has no earlier version to restore", c.Args[0])
 	}
-	return historyOf(c).Version(ctx, all[i].TimelineEntry)
+	return historyOf(c).Version(ctx, all[i].ChangeEntry)
 }
 
 // suggestRolloutUndo mentions "rollout rollback" if the config has a rollout. It is called when a
@@ -202,7 +202,7 @@ func restoreVersion(ctx context.Context, c *Call) error {
 	}
 	content, md5, err := versionText(&v)
 	write := func(opts client.Consent) error {
-		return historyOf(c).Restore(ctx, v.TimelineEntry, current.MD5, opts)
+		return historyOf(c).Restore(ctx, v.ChangeEntry, current.MD5, opts)
 	}
 	switch {
 	case err != nil:

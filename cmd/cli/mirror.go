@@ -38,13 +38,13 @@ func mirrorFlags(f *flag.FlagSet) {
 
 // gitMirror keeps a Git branch in sync with a namespace.
 type gitMirror struct {
-	c         *Call
-	branch    *gitBranch
-	timeline  client.Timeline
-	secrets   differ                   // masks what is committed
-	configs   map[string]client.Config // the server's configs as last read, by path
-	skipped   map[string]bool          // paths already reported as skipped
-	rejection string                   // why the last round did not publish the pushed changes
+	c             *Call
+	branch        *gitBranch
+	changeHistory client.ChangeHistory
+	secrets       differ                   // masks what is committed
+	configs       map[string]client.Config // the server's configs as last read, by path
+	skipped       map[string]bool          // paths already reported as skipped
+	rejection     string                   // why the last round did not publish the pushed changes
 
 	checkedTip string // the last tip that passed checkPlainSecrets
 }
@@ -76,7 +76,7 @@ func runMirror(ctx context.Context, c *Call) error {
 		return Usagef("--branch must be a valid Git branch name, such as main")
 	}
 	m := &gitMirror{c: c, branch: b, skipped: map[string]bool{}}
-	m.timeline = client.Timeline{Client: c.Client, Namespace: b.namespace, Masked: !Flag[bool](c, "secrets")}
+	m.changeHistory = client.ChangeHistory{Client: c.Client, Namespace: b.namespace, Masked: !Flag[bool](c, "secrets")}
 	if m.secrets, err = newDiffer(ctx, c); err != nil {
 		return err
 	}
@@ -198,7 +198,7 @@ func (m *gitMirror) reportSkipped() {
 
 // checkGitFilters fails if the round would commit plain text to a path that has a Git filter, such
 // as for encryption. Files already on the branch were checked when it was read.
-func (m *gitMirror) checkGitFilters(ctx context.Context, pending []client.TimelineEntry) error {
+func (m *gitMirror) checkGitFilters(ctx context.Context, pending []client.ChangeEntry) error {
 	b := m.branch
 	if !b.tipTree.hasAttributes {
 		return nil
@@ -213,8 +213,8 @@ func (m *gitMirror) checkGitFilters(ctx context.Context, pending []client.Timeli
 
 // readServer reads the configs and the pending history entries, and fails if the server's data
 // store changed in between.
-func (m *gitMirror) readServer(ctx context.Context) (pending []client.TimelineEntry, err error) {
-	if m.branch.serverStore, err = m.timeline.Store(ctx); err != nil {
+func (m *gitMirror) readServer(ctx context.Context) (pending []client.ChangeEntry, err error) {
+	if m.branch.serverStore, err = m.changeHistory.Store(ctx); err != nil {
 		return nil, err
 	}
 	if err := m.readConfigs(ctx); err != nil {
@@ -223,7 +223,7 @@ func (m *gitMirror) readServer(ctx context.Context) (pending []client.TimelineEn
 	if pending, err = m.pendingEntries(ctx); err != nil {
 		return nil, err
 	}
-	after, err := m.timeline.Store(ctx)
+	after, err := m.changeHistory.Store(ctx)
 	if err == nil && after != m.branch.serverStore {
 		err = Exitf(ExitConflict, "the server switched to a different database during the sync; try again")
 	}
@@ -238,7 +238,7 @@ func (m *gitMirror) readServer(ctx context.Context) (pending []client.TimelineEn
 //     unknown.
 //
 // Every later round fails too, until the configs are back or --accept-loss names the branch's tip.
-func (m *gitMirror) checkDataLoss(pending []client.TimelineEntry) error {
+func (m *gitMirror) checkDataLoss(pending []client.ChangeEntry) error {
 	const (
 		few            = 2 // the loss of this many files is not suspicious by itself
 		shortestCommit = 7 // minimum length of the commit ID in --accept-loss
@@ -284,7 +284,7 @@ func (m *gitMirror) readConfigs(ctx context.Context) error {
 			// The cached config matches both the server's digest and the branch's file.
 			now[name] = known
 		default:
-			current, err := m.timeline.Current(ctx, group, dataID)
+			current, err := m.changeHistory.Current(ctx, group, dataID)
 			if err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
@@ -298,13 +298,13 @@ func (m *gitMirror) readConfigs(ctx context.Context) error {
 
 // historyEntryID identifies a history entry. It includes the time, because entry numbers repeat
 // after a restore from backup.
-func historyEntryID(e client.TimelineEntry) string { return fmt.Sprintf("h%s@%d", e.NID, e.At/1000) }
+func historyEntryID(e client.ChangeEntry) string { return fmt.Sprintf("h%s@%d", e.NID, e.At/1000) }
 
 // pendingEntries returns the history entries that have no commit yet, oldest first. It omits
 // rollout entries and the configs that the branch excludes.
-func (m *gitMirror) pendingEntries(ctx context.Context) (all []client.TimelineEntry, _ error) {
+func (m *gitMirror) pendingEntries(ctx context.Context) (all []client.ChangeEntry, _ error) {
 	known := 0
-	for e, err := range m.timeline.Entries(ctx) {
+	for e, err := range m.changeHistory.Entries(ctx) {
 		switch {
 		case err != nil:
 			return nil, err
@@ -322,8 +322,8 @@ func (m *gitMirror) pendingEntries(ctx context.Context) (all []client.TimelineEn
 }
 
 // latestByPath returns the last entry for each path.
-func latestByPath(pending []client.TimelineEntry) map[string]*client.TimelineEntry {
-	last := map[string]*client.TimelineEntry{}
+func latestByPath(pending []client.ChangeEntry) map[string]*client.ChangeEntry {
+	last := map[string]*client.ChangeEntry{}
 	for i := range pending {
 		last[pathOf(pending[i].ConfigKey)] = &pending[i]
 	}
@@ -332,7 +332,7 @@ func latestByPath(pending []client.TimelineEntry) map[string]*client.TimelineEnt
 
 // reconcile commits the differences that no pending history entry explains: rejected pushes, and
 // changes whose history has expired.
-func (m *gitMirror) reconcile(ctx context.Context, pending []client.TimelineEntry) error {
+func (m *gitMirror) reconcile(ctx context.Context, pending []client.ChangeEntry) error {
 	b, last := m.branch, latestByPath(pending)
 	files := fileTree{} // the changes to commit; an empty content deletes the file
 	for _, name := range sortedKeys(m.configs, b.files) {

@@ -9,9 +9,9 @@ import (
 // approvalTrailer returns the trailer fields that name a change's change request and approver, with
 // a trailing space, or "" if the change has no approver. The fields go in the last line of the
 // commit message, where a user's note cannot forge them.
-func approvalTrailer(e *client.TimelineEntry) string {
+func approvalTrailer(e *client.ChangeEntry) string {
 	if e.Approver == "" {
 		return ""
 	}
-	return "draft=" + url.PathEscape(e.Draft) + " approver=" + url.PathEscape(e.Approver) + " "
+	return "draft=" + url.PathEscape(e.Propose) + " approver=" + url.PathEscape(e.Approver) + " "
 }

@@ -17,7 +17,7 @@ import (
 const mirrorBacklog = 500
 
 // commitPending commits the pending history entries, oldest first.
-func (m *gitMirror) commitPending(ctx context.Context, pending []client.TimelineEntry) error {
+func (m *gitMirror) commitPending(ctx context.Context, pending []client.ChangeEntry) error {
 	report := m.progress("Committing config changes", len(pending))
 	for done := 0; done < len(pending); {
 		batch := pending[done : done+1]
@@ -27,7 +27,7 @@ func (m *gitMirror) commitPending(ctx context.Context, pending []client.Timeline
 		files := fileTree{}
 		for _, e := range batch {
 			report(done)
-			content, err := m.timeline.Content(ctx, e)
+			content, err := m.changeHistory.Content(ctx, e)
 			if err != nil && !errors.Is(err, client.ErrNotFound) {
 				return err
 			}
@@ -49,10 +49,10 @@ func (m *gitMirror) commitPending(ctx context.Context, pending []client.Timeline
 // nextBatch returns the leading entries that can share a commit, at most mirrorBacklog of them.
 // They have the same author, note and approval, are within a minute of the first entry, and change
 // distinct configs.
-func nextBatch(pending []client.TimelineEntry) []client.TimelineEntry {
+func nextBatch(pending []client.ChangeEntry) []client.ChangeEntry {
 	first, seen := pending[0], map[client.ConfigKey]bool{}
 	for i, e := range pending {
-		alike := e.User == first.User && e.Note == first.Note && e.Draft == first.Draft && e.Approver == first.Approver
+		alike := e.User == first.User && e.Note == first.Note && e.Propose == first.Propose && e.Approver == first.Approver
 		if !alike || seen[e.ConfigKey] || i == mirrorBacklog || time.UnixMilli(e.At).Sub(time.UnixMilli(first.At)).Abs() > time.Minute {
 			return pending[:i]
 		}
@@ -61,7 +61,7 @@ func nextBatch(pending []client.TimelineEntry) []client.TimelineEntry {
 	return pending
 }
 
-func (m *gitMirror) commitBatch(ctx context.Context, batch []client.TimelineEntry, files fileTree) error {
+func (m *gitMirror) commitBatch(ctx context.Context, batch []client.ChangeEntry, files fileTree) error {
 	last := batch[len(batch)-1]
 	subject := map[string]string{"create": "Create ", "publish": "Update ", "remove": "Delete "}[last.Kind] + pathOf(last.ConfigKey)
 	if len(batch) > 1 {

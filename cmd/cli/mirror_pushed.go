@@ -21,7 +21,7 @@ const gitNotePrefix = " (Git "
 // errPublished if it published any, or the reason if it rejected them. If the mirror has no commit
 // yet, it publishes nothing and only checks that it can adopt the branch. The mirror's own commits
 // are never published, which prevents loops.
-func (m *gitMirror) publishPushed(ctx context.Context, pending []client.TimelineEntry) (rejection string, _ error) {
+func (m *gitMirror) publishPushed(ctx context.Context, pending []client.ChangeEntry) (rejection string, _ error) {
 	b := m.branch
 	if b.lastMirrorCommit == b.tip {
 		return "", nil

@@ -142,7 +142,7 @@ func findRollouts(ctx context.Context, c *Call) ([]listedRollout, error) {
 	}
 	var rows []listedRollout
 	for _, x := range services {
-		rows = append(rows, listedRollout{servicePrefix + x.Service, x.Group, x.Split.Instances, x.State, formatFloat(x.Split.Share) + "% of calls"})
+		rows = append(rows, listedRollout{servicePrefix + x.Service, x.Group, x.Rollout.Instances, x.State, formatFloat(x.Rollout.Share) + "% of calls"})
 	}
 	for _, x := range configs {
 		rows = append(rows, listedRollout{configPrefix + x.DataID, x.Group, strings.Join(x.To, ","), cmp.Or(x.State, "steady"), fmt.Sprintf("%d of %d listeners", x.Have, x.Total)})

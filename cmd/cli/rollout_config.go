@@ -287,7 +287,7 @@ func updateConfigRollout(ctx context.Context, c *Call, name string) error {
 	if err = cmp.Or(usageErr, err); err != nil {
 		return err
 	}
-	return runConfigRolloutStep(ctx, c, &now, now.MD5, to, func(opts client.Consent) error { return guardedRollouts(c).WidenConfig(ctx, now, to, opts) })
+	return runConfigRolloutStep(ctx, c, &now, now.MD5, to, func(opts client.Consent) error { return guardedRollouts(c).IncreaseConfigRollout(ctx, now, to, opts) })
 }
 
 func promoteConfigRollout(ctx context.Context, c *Call, name string) error {

@@ -56,11 +56,11 @@ func needsForce(c *Call, x *client.ConfigRollout, targets []string) bool {
 		return false
 	}
 	return c.command.verb() == "promote" || c.flagGiven("over") ||
-		slices.ContainsFunc(targets, func(term string) bool { return widens(x, term) })
+		slices.ContainsFunc(targets, func(term string) bool { return increases(x, term) })
 }
 
-// widens reports whether a target term may select a client that the rollout does not select yet.
-func widens(x *client.ConfigRollout, term string) bool {
+// increases reports whether a target term may select a client that the rollout does not select yet.
+func increases(x *client.ConfigRollout, term string) bool {
 	number := func(term string) float64 {
 		_, text, _ := strings.Cut(term, ":")
 		n, _ := strconv.ParseFloat(text, 64) // the server rejects an invalid number

@@ -21,7 +21,7 @@ func showServiceRolloutStatus(ctx context.Context, c *Call, name string) error {
 	if err != nil {
 		return err
 	}
-	if x.Split.Instances == "" && len(x.Instances) == 0 {
+	if x.Rollout.Instances == "" && len(x.Instances) == 0 {
 		return Exitf(ExitNotFound, "%s has no rollout and no instances; run \"pharos service list %s\" to check the name", c.Args[0], scopeFlags(c, c.Namespace, ""))
 	}
 	return printServiceRollout(c, name, x, nil)
@@ -30,7 +30,7 @@ func showServiceRolloutStatus(ctx context.Context, c *Call, name string) error {
 // printServiceRollout prints the status of a rollout, followed by the preview p of a dry run if p
 // is not nil.
 func printServiceRollout(c *Call, name string, x client.ServiceRollout, p *service.Preview) error {
-	s := x.Split
+	s := x.Rollout
 	lines := []string{c.Args[0] + " has no rollout"}
 	if s.Instances != "" { // the service has a rollout
 		state := stateName(x.State)
@@ -81,10 +81,10 @@ func startServiceRollout(ctx context.Context, c *Call, name string) error {
 	}
 	// A new rollout can follow a rollback, or the promotion (state "all") of other instances. It cannot select
 	// the promoted instances again, because rerunning a script must not send traffic back to the old version.
-	promotedOthers := current.State == "all" && current.Split.Instances != to
+	promotedOthers := current.State == "all" && current.Rollout.Instances != to
 	canStart := current.State == "none" || current.State == "back" || promotedOthers
 	if !canStart {
-		return Exitf(ExitConflict, "%s already sends %s%% of calls to %s; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout rollback\"", c.Args[0], formatFloat(current.Split.Share), current.Split.Instances)
+		return Exitf(ExitConflict, "%s already sends %s%% of calls to %s; use \"pharos rollout set\", \"pharos rollout promote\" or \"pharos rollout rollback\"", c.Args[0], formatFloat(current.Rollout.Share), current.Rollout.Instances)
 	}
 	return setShare(ctx, c, name, current, Flag[float64](c, "share"))
 }
@@ -110,11 +110,11 @@ func changeShare(ctx context.Context, c *Call, name string, share float64) error
 	switch {
 	case err != nil:
 		return err
-	case current.Split.Instances == "":
+	case current.Rollout.Instances == "":
 		return noRolloutError(c)
 	case Flag[bool](c, "force"): // skip the remaining checks
-	case current.Split.Stopped.Reason != "":
-		return Exitf(ExitConflict, "the guard stopped the rollout of %s (%s); fix the cause, then add --force to continue", c.Args[0], describeStopReason(current.Split.Stopped.Reason))
+	case current.Rollout.Stopped.Reason != "":
+		return Exitf(ExitConflict, "the guard stopped the rollout of %s (%s); fix the cause, then add --force to continue", c.Args[0], describeStopReason(current.Rollout.Stopped.Reason))
 	case current.State == "back":
 		return Exitf(ExitConflict, "%s was rolled back; start again with \"pharos rollout start\", or add --force", c.Args[0])
 	}
@@ -123,7 +123,7 @@ func changeShare(ctx context.Context, c *Call, name string, share float64) error
 
 func setShare(ctx context.Context, c *Call, name string, current client.ServiceRollout, share float64) error {
 	k := rolloutServiceKey(c, name)
-	change := client.SplitChange{
+	change := client.RolloutChange{
 		Instances: flagOrZero[string](c, "to"), Guard: flagOrZero[string](c, "guard"), Share: share,
 		Seconds: overSeconds(c), Force: Flag[bool](c, "force"), Revision: current.Revision,
 		Health: healthCheckFlags(c),

@@ -34,11 +34,11 @@ func TestExportStaysInItsDirectory(t *testing.T) {
 
 func TestNextBatch(t *testing.T) {
 	a, b := client.ConfigKey{DataID: "a"}, client.ConfigKey{DataID: "b"}
-	for next, want := range map[client.TimelineEntry]int{
+	for next, want := range map[client.ChangeEntry]int{
 		{ConfigKey: b, At: 900}: 2, {ConfigKey: a}: 1, {ConfigKey: b, User: "ann"}: 1, {ConfigKey: b, Note: "why"}: 1,
 		{ConfigKey: b, Approver: "ann"}: 1, {ConfigKey: b, At: 61_000}: 1,
 	} {
-		if got := len(nextBatch([]client.TimelineEntry{{ConfigKey: a}, next})); got != want {
+		if got := len(nextBatch([]client.ChangeEntry{{ConfigKey: a}, next})); got != want {
 			t.Errorf("%+v: %d publishes", next, got)
 		}
 	}

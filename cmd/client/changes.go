@@ -20,14 +20,14 @@ const Absent = "absent"
 type Consent struct {
 	Confirm string // the namespace ID, as confirmation
 	Note    string // recorded in the change history
-	Draft   bool   // submit a change request; the call returns a *DraftedError
+	Propose bool   // submit a change request; the call returns a *ProposedError
 
 	Unchecked bool // makes Apply publish content that fails validation
 	Track     bool // makes Apply record its result, and reject changes that undo what was changed since the last record
 	Force     bool // overrides the rejection of a write that is known to do harm
 
 	// DryRun previews the write instead of applying it; the call then returns a *DryRunError. It
-	// takes precedence over Draft.
+	// takes precedence over Propose.
 	DryRun bool
 }
 
@@ -36,7 +36,7 @@ func (c Consent) addTo(params url.Values) url.Values {
 	params.Set("note", c.Note)
 	if c.DryRun {
 		params.Set(dryRunParam, "true")
-	} else if c.Draft {
+	} else if c.Propose {
 		params.Set(proposeParam, "true")
 	}
 	return params
@@ -135,7 +135,7 @@ func (c *Client) ImportConfigs(ctx context.Context, namespace string, zip []byte
 	if overwrite {
 		params.Set("policy", "OVERWRITE")
 	}
-	if consent.Draft || consent.DryRun {
+	if consent.Propose || consent.DryRun {
 		return upload[Imported](ctx, c, request{path: configPath + "/import", params: params}, zip)
 	}
 	return upload[Imported](ctx, c, request{path: extPath + "/config/import", params: params, progress: true}, zip)

@@ -211,12 +211,12 @@ func (e noResponseError) Unwrap() error { return e.cause }
 // hasErrorKeys reports whether Options.ErrorKeys applies to a path. Other endpoints are left out
 // because requesting a key also changes some of their HTTP statuses.
 func hasErrorKeys(path string) bool {
-	return strings.HasPrefix(path, configPath) || strings.HasPrefix(path, draftPath) || strings.HasPrefix(path, "/v3/admin/governance/")
+	return strings.HasPrefix(path, configPath) || strings.HasPrefix(path, changeRequestPath) || strings.HasPrefix(path, "/v3/admin/governance/")
 }
 
 // call sends a request and decodes the response's data field into a T. A write that Consent marks
 // as a dry run or a change request goes to that variant of its endpoint, and returns a *DryRunError
-// or *DraftedError on success.
+// or *ProposedError on success.
 func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 	if r.params.Has(dryRunParam) {
 		return out, dryRun(ctx, c, r)

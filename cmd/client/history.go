@@ -13,7 +13,7 @@ import (
 
 // Version is the state of a config after a history entry.
 type Version struct {
-	TimelineEntry
+	ChangeEntry
 
 	Name    string `json:"version"`  // version label shown in the console, such as h12
 	Gray    string `json:"grayName"` // name of the canary version; empty for the main version
@@ -27,12 +27,12 @@ type Version struct {
 
 // Versions lists a config's versions, newest first. If the history lacks the config's creation, the
 // last version has the kind "baseline": it is the content that the oldest update replaced.
-func (t Timeline) Versions(ctx context.Context, group, dataID string) ([]Version, error) {
+func (t ChangeHistory) Versions(ctx context.Context, group, dataID string) ([]Version, error) {
 	return listAll[Version](ctx, t.Client, extPath+"/config/versions", t.params(group, dataID))
 }
 
 // Version returns the version created by a history entry, including its content.
-func (t Timeline) Version(ctx context.Context, e TimelineEntry) (Version, error) {
+func (t ChangeHistory) Version(ctx context.Context, e ChangeEntry) (Version, error) {
 	params := t.params(e.Group, e.DataID)
 	params.Set("nid", e.NID)
 	return Do[Version](ctx, t.Client, http.MethodGet, extPath+"/config/version", params)
@@ -61,7 +61,7 @@ func (c *Client) HeldVersions(ctx context.Context, k ConfigKey) (map[string]Held
 
 // Restore republishes the content that a history entry published or removed, if the config's
 // current MD5 is expect.
-func (t Timeline) Restore(ctx context.Context, e TimelineEntry, expect string, consent Consent) error {
+func (t ChangeHistory) Restore(ctx context.Context, e ChangeEntry, expect string, consent Consent) error {
 	params := consent.addTo(ConfigKey{t.Namespace, e.Group, e.DataID}.params())
 	params.Set("nid", e.NID)
 	params.Set("expect", expect)
@@ -115,7 +115,7 @@ type EventPage struct {
 
 // Events yields the pages of events visible to the user, newest first. If t.Namespace is empty, it
 // includes all namespaces and server-wide events. Iteration stops after an error.
-func (t Timeline) Events(ctx context.Context, q *EventQuery) iter.Seq2[EventPage, error] {
+func (t ChangeHistory) Events(ctx context.Context, q *EventQuery) iter.Seq2[EventPage, error] {
 	type part struct {
 		EventPage
 
@@ -141,7 +141,7 @@ func (t Timeline) Events(ctx context.Context, q *EventQuery) iter.Seq2[EventPage
 
 // Undo reverts the events with the given IDs, in any namespace. It returns descriptions of the
 // changes that were rejected after validation.
-func (t Timeline) Undo(ctx context.Context, ids []string, consent Consent) (skipped []string, _ error) {
+func (t ChangeHistory) Undo(ctx context.Context, ids []string, consent Consent) (skipped []string, _ error) {
 	out, err := Do[struct{ Skipped []string }](ctx, t.Client, http.MethodPost, extPath+"/timeline/undo", consent.addTo(url.Values{"ids": {strings.Join(ids, ",")}}))
 	return out.Skipped, err
 }

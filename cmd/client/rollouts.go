@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	splitPath = "/v3/admin/governance/split"
-	betaName  = "beta" // Nacos gray name used for a config rollout
+	rolloutPath = "/v3/admin/governance/split"
+	betaName    = "beta" // Nacos gray name used for a config rollout
 )
 
 // ServiceRollout describes how a service's traffic is divided among its instances.
@@ -22,7 +22,7 @@ type ServiceRollout struct {
 	Service  string `json:"serviceName"`
 	State    string `json:"state"` // none, rising (ramping up), steady, held (paused), all or back (rolled back)
 	Revision int64  `json:"revision"`
-	Split    struct {
+	Rollout  struct {
 		Instances string  `json:"instances"` // selector for the canary instances
 		Share     float64 `json:"share"`     // percentage of traffic sent to the canary instances
 		Guard     string  `json:"guard,omitempty"`
@@ -53,9 +53,9 @@ type InstanceShare struct {
 	Share  float64 `json:"share"`
 }
 
-// SplitChange starts or updates a service rollout. Empty string fields leave the current values
+// RolloutChange starts or updates a service rollout. Empty string fields leave the current values
 // unchanged.
-type SplitChange struct {
+type RolloutChange struct {
 	Instances, Guard string
 	Share            float64
 	Seconds          int   // ramp-up duration in seconds
@@ -64,7 +64,7 @@ type SplitChange struct {
 	Health           HealthCheck
 }
 
-func (c SplitChange) addTo(params url.Values) url.Values {
+func (c RolloutChange) addTo(params url.Values) url.Values {
 	for name, v := range map[string]string{"instances": c.Instances, "guard": c.Guard} {
 		if v != "" {
 			params.Set(name, v)
@@ -235,23 +235,23 @@ func (r Rollouts) WithDuration(seconds int) Rollouts {
 
 // Services lists a namespace's service rollouts, omitting instances and callers.
 func (r Rollouts) Services(ctx context.Context, namespace string) ([]ServiceRollout, error) {
-	list, err := listAll[ServiceRollout](ctx, r.c, splitPath+"/list", url.Values{"namespaceId": {namespace}})
-	return slices.DeleteFunc(list, func(x ServiceRollout) bool { return x.Split.Instances == "" }), err
+	list, err := listAll[ServiceRollout](ctx, r.c, rolloutPath+"/list", url.Values{"namespaceId": {namespace}})
+	return slices.DeleteFunc(list, func(x ServiceRollout) bool { return x.Rollout.Instances == "" }), err
 }
 
 // Service returns a service's traffic distribution, even if it has no rollout.
 func (r Rollouts) Service(ctx context.Context, k ServiceKey) (ServiceRollout, error) {
-	return Do[ServiceRollout](ctx, r.c, http.MethodGet, splitPath, k.params())
+	return Do[ServiceRollout](ctx, r.c, http.MethodGet, rolloutPath, k.params())
 }
 
 // PreviewService returns the traffic distribution that a change would produce.
-func (r Rollouts) PreviewService(ctx context.Context, k ServiceKey, x SplitChange) (ServiceRollout, error) {
-	return Do[ServiceRollout](ctx, r.c, http.MethodGet, splitPath+"/preview", x.addTo(k.params()))
+func (r Rollouts) PreviewService(ctx context.Context, k ServiceKey, x RolloutChange) (ServiceRollout, error) {
+	return Do[ServiceRollout](ctx, r.c, http.MethodGet, rolloutPath+"/preview", x.addTo(k.params()))
 }
 
 // SetService starts or changes the rollout of a service.
-func (r Rollouts) SetService(ctx context.Context, k ServiceKey, x SplitChange, consent Consent) error {
-	return r.c.write(ctx, http.MethodPut, splitPath, consent.addTo(x.addTo(k.params())))
+func (r Rollouts) SetService(ctx context.Context, k ServiceKey, x RolloutChange, consent Consent) error {
+	return r.c.write(ctx, http.MethodPut, rolloutPath, consent.addTo(x.addTo(k.params())))
 }
 
 // StopService stops a service rollout. verb is "hold" (pause), "back" (roll back) or "end". force
@@ -259,10 +259,10 @@ func (r Rollouts) SetService(ctx context.Context, k ServiceKey, x SplitChange, c
 func (r Rollouts) StopService(ctx context.Context, k ServiceKey, verb string, force bool, consent Consent) error {
 	params := consent.addTo(k.params())
 	if verb != "end" {
-		return r.c.write(ctx, http.MethodPost, splitPath+"/"+verb, params)
+		return r.c.write(ctx, http.MethodPost, rolloutPath+"/"+verb, params)
 	}
 	params.Set("force", strconv.FormatBool(force))
-	return r.c.write(ctx, http.MethodDelete, splitPath, params)
+	return r.c.write(ctx, http.MethodDelete, rolloutPath, params)
 }
 
 // Configs lists a namespace's config rollouts, omitting their clients. partial is true if the list
@@ -328,9 +328,9 @@ func (r Rollouts) UpdateConfig(ctx context.Context, rollout ConfigRollout, conte
 	return r.c.write(ctx, http.MethodPost, extPath+"/config/publish", params)
 }
 
-// WidenConfig replaces a rollout's targets, provided that the rollout has not changed since it was
+// IncreaseConfigRollout replaces a rollout's targets, provided that the rollout has not changed since it was
 // read.
-func (r Rollouts) WidenConfig(ctx context.Context, rollout ConfigRollout, to []string, consent Consent) error {
+func (r Rollouts) IncreaseConfigRollout(ctx context.Context, rollout ConfigRollout, to []string, consent Consent) error {
 	params := consent.addTo(r.targetParams(rollout.ConfigKey, to))
 	params.Set("expectGray", rollout.MD5)
 	params.Set("expectBetaIps", strings.Join(rollout.To, ","))

@@ -130,7 +130,7 @@ func (p *alarmPart) consoleURL() string {
 
 // summarizeTargets returns the names of the first few configs in a change request, or its ID if it
 // has none.
-func summarizeTargets(d *changerequest.Draft) string {
+func summarizeTargets(d *changerequest.Request) string {
 	const maxNames = 3
 	var names []string
 	for _, t := range d.Targets[:min(maxNames, len(d.Targets))] {
@@ -150,7 +150,7 @@ func (w workflowChecks) findPendingActions() (all []alarm.Finding) {
 		all = append(all, alarm.Found(alarm.PlanHeld, subject, "plan", strconv.FormatInt(plan.ID, 10)))
 	}
 	for _, d := range w.changeRequests.Waiting() {
-		f := alarm.Found(alarm.DraftWaiting, service.Subject{Kind: "draft", Namespace: d.Namespace, Name: d.ID},
+		f := alarm.Found(alarm.ChangeRequestWaiting, service.Subject{Kind: "draft", Namespace: d.Namespace, Name: d.ID},
 			"author", d.Author, "namespace", d.Namespace, "what", summarizeTargets(d))
 		f.Since = d.Created
 		all = append(all, f)

@@ -59,7 +59,7 @@ func TestAuditSearchFindsIndirectConfigWrites(t *testing.T) {
 		expectOne("many-101", "ann", "apply")
 		st.Equal(t, "records of a large set", len(f.jobRecords("many-")), 2)
 
-		var d changerequest.Draft
+		var d changerequest.Request
 		f.mustSucceed("bob", f.submit(&preparedChange{request: configStep("approved.txt", "publish new")}), &d)
 		synctest.Wait()
 		st.Equal(t, "the approver", expectOne("approved.txt", "ann", "draft")["approver"], "bob")

@@ -94,9 +94,9 @@ func openUserStore(ctx context.Context, set *settings.Settings, log *slog.Logger
 	dir := set.Data.Dir
 	switch {
 	case set.Storage.External(): // opened below
-	case exists(filepath.Join(dir, readCacheFile)): // the embedded users are unused, so a reset would have no effect
+	case exists(filepath.Join(dir, localCopyFile)): // the embedded users are unused, so a reset would have no effect
 		return nil, nil, fmt.Errorf("data directory %s belongs to a server with an external database; pass that server's settings, "+
-			"or delete %s if the server no longer uses the external database", dir, readCacheFile)
+			"or delete %s if the server no longer uses the external database", dir, localCopyFile)
 	case !exists(filepath.Join(dir, databaseFile)):
 		return nil, nil, fmt.Errorf("no database found in %s; pass the server's --data and --config", dir)
 	default:

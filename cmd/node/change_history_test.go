@@ -117,7 +117,7 @@ func TestChangeHistoryContentAndVisibility(t *testing.T) {
 	f.wantError("dora", undoRequest(f.events("carl", "")...), "event not found")
 	f.wantError("ann", undoRequest(f.events("ann", "kinds=receiver")...), "cannot be undone")
 
-	file, err := os.ReadFile(filepath.Join(f.env.settings.Data.Dir, timelineFile))
+	file, err := os.ReadFile(filepath.Join(f.env.settings.Data.Dir, changeHistoryFile))
 	st.Must(t, err)
 	st.Equal(t, "secrets in the file", bytes.Contains(file, []byte("hush")) || bytes.Contains(file, []byte(testPassword)), false)
 	for path, want := range map[string]string{"audit?contains=pay": `\"enabled\":false`, "services/activity" + payQuery: `"by":"ann"`} {

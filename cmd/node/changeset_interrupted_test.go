@@ -93,7 +93,7 @@ func TestChangeRequestWaitsForInterruptedIntentionSave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newShopNode(t)
 		p := f.prepare("intentions")
-		var d changerequest.Draft
+		var d changerequest.Request
 		f.mustSucceed("ann", request{line: strings.Replace(p.line, "dubbo=a,b", "dubbo=c", 1)}.proposed(), &d)
 		resume := f.failWrites(p.Keys[1])
 		f.wantError("ann", p.request, "the server will complete them")
@@ -131,7 +131,7 @@ func TestInterruptedChangeRequestReportsMissingKey(t *testing.T) {
 				t.Errorf("%s does not name the key: %s", line, body)
 			}
 		}
-		var later changerequest.Draft
+		var later changerequest.Request
 		f.mustSucceed("ann", formRequest("POST /v3/console/ext/config/apply", "namespaceId", "shop", "content", `[{"groupName":"G","dataId":"c","expect":"any","content":"new"}]`).proposed(), &later)
 		f.wantError("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + later.ID}, reason)
 		f.wantError("ann", request{line: "PUT /v3/admin/governance/intention?namespaceId=shop&serviceName=pay&allow=app:web"}, reason)

@@ -121,7 +121,7 @@ func (p *preparedChange) changed(f *shopNode) [2]bool {
 func (s *shopNode) submit(p *preparedChange) request {
 	s.t.Helper()
 	s.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
-	var d changerequest.Draft
+	var d changerequest.Request
 	s.mustSucceed("ann", p.proposed(), &d)
 	s.run(s.governance.changeRequests.Run)
 	return request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}

@@ -99,7 +99,7 @@ func newCluster(e *env, s *storagePart) *clusterPart {
 
 // open determines this node's address and, in cluster mode, opens the membership and Raft.
 // recoveryCopy is nil with embedded storage.
-func (p *clusterPart) open(ctx context.Context, recoveryCopy *persistence.Copy) error {
+func (p *clusterPart) open(ctx context.Context, recoveryCopy *persistence.RecoveryCopy) error {
 	if err := p.openMember(ctx, recoveryCopy); err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (p *clusterPart) open(ctx context.Context, recoveryCopy *persistence.Copy) 
 // openMember creates the node ID, the peer transport, the membership and the Raft log. On a
 // standalone server they all stay nil. Other parts must register their peer handlers before
 // Node.Run starts the transport.
-func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.Copy) (err error) {
+func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.RecoveryCopy) (err error) {
 	in := &p.env.inputs
 	p.self = in.self
 	if p.env.settings.Cluster.Standalone {

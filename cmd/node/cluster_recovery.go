@@ -49,7 +49,7 @@ type clusterRecovery struct {
 	cluster *clusterPart
 
 	// These fields are nil with embedded storage, where recovery is the operator's decision.
-	recoveryCopy *persistence.Copy
+	recoveryCopy *persistence.RecoveryCopy
 	arbiter      *persistence.Arbiter
 
 	foreign  atomic.Bool // the other members have formed a different cluster
@@ -61,7 +61,7 @@ type clusterRecovery struct {
 	flushed  uint64                 // the applied index at the last successful flush; used only by run
 }
 
-func newClusterRecovery(ctx context.Context, p *clusterPart, recoveryCopy *persistence.Copy) (r *clusterRecovery, err error) {
+func newClusterRecovery(ctx context.Context, p *clusterPart, recoveryCopy *persistence.RecoveryCopy) (r *clusterRecovery, err error) {
 	r = &clusterRecovery{env: p.env, cluster: p, recoveryCopy: recoveryCopy}
 	p.env.clusterLoops = append(p.env.clusterLoops, r.run)
 	if recoveryCopy == nil {

@@ -59,7 +59,7 @@ func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 		if err := r.loadExternal(ctx, a); err != nil {
 			return nil, fmt.Errorf("failed to restore into the external database: %w", err)
 		}
-		if err := errors.Join(a.Image.DropShared(ctx), a.Image.ClaimCopy(ctx)); err != nil {
+		if err := errors.Join(a.Image.DropShared(ctx), a.Image.ClaimRecoveryCopy(ctx)); err != nil {
 			return nil, err
 		}
 	}

@@ -122,14 +122,16 @@ func TestSecretReadsAreAudited(t *testing.T) {
 	t.Parallel()
 	g := newMaskingNode(t)
 	query, _ := g.secretQuery(t)
-	var draft struct{ Data struct{ DraftID string } }
+	var changeRequest struct {
+		Data struct{ ChangeRequestID string }
+	}
 	proposed := g.callAs("reader", http.MethodPost, "/v3/admin/cs/config/propose", configForm("content", "db:\n  password: nextHunter\n"))
-	if err := json.Unmarshal([]byte(proposed.Body), &draft); err != nil {
+	if err := json.Unmarshal([]byte(proposed.Body), &changeRequest); err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range []string{
 		"/v3/console/ext/config?", "/v3/console/ext/config/version?", "/v3/console/ext/config/export?", "/v3/console/cs/config?", "/v3/console/cs/history?",
-		"/v3/admin/core/transfer/record?kind=config&name=a.yaml", "/v3/admin/core/transfer/history?kind=config&name=a.yaml", "/v3/admin/cs/draft?draftId=" + draft.Data.DraftID,
+		"/v3/admin/core/transfer/record?kind=config&name=a.yaml", "/v3/admin/core/transfer/history?kind=config&name=a.yaml", "/v3/admin/cs/draft?draftId=" + changeRequest.Data.ChangeRequestID,
 	} {
 		target := "/nacos" + path + "&" + query + "&accessToken=" + g.tokens["admin"]
 		before := len(g.revealRecords(t, auth.AdminName))

@@ -41,8 +41,8 @@ func (s *shopNode) populateAndDeleteShop() deletedShop {
 	s.createToken("ann", "ci", "shop:*:*=r", "other:*:*=r")
 	s.seedConfig("other", "db", "unrelated")
 	s.seedConfig("shop", "db", "old-secret")
-	card := records.Ref{Key: st.Service("shop", "pay").Record()}
-	_, err := s.store.records.Find("card").Write(audit.With(s.t.Context(), &audit.Act{User: "olga"}), card, []byte(`{"description":"old-secret"}`))
+	entry := records.Ref{Key: st.Service("shop", "pay").Record()}
+	_, err := s.store.records.Find("card").Write(audit.With(s.t.Context(), &audit.Act{User: "olga"}), entry, []byte(`{"description":"old-secret"}`))
 	st.Must(s.t, err)
 	s.mustSucceed("olga", request{line: "POST /v3/admin/cs/config/propose?content=old-secret-2&note=old-secret&" + secretKey}, nil)
 	file, err := s.operations.backups.Create(s.t.Context())
@@ -114,7 +114,7 @@ func checkHistoryIsSeparate(t *testing.T, f *shopNode) {
 	f.seedConfig("shop", "fresh", "new")
 	st.Equal(t, "the former owner reads", f.isAllowed("olga", "GET /v1/cs/configs?tenant=shop&group=G&dataId=fresh"), false)
 
-	const card, item = "namespaceId=shop&groupName=G&serviceName=pay", "/v3/console/ext/timemachine/item?namespaceId=shop&groupName=G&name=db"
+	const entry, item = "namespaceId=shop&groupName=G&serviceName=pay", "/v3/console/ext/timemachine/item?namespaceId=shop&groupName=G&name=db"
 	nid := "&nid=" + strconv.FormatInt(old.nid, 10)
 	for path, text := range map[string]string{
 		"/v1/cs/history?search=accurate&tenant=shop&group=G&dataId=db":           `"dataId":"db"`,
@@ -126,8 +126,8 @@ func checkHistoryIsSeparate(t *testing.T, f *shopNode) {
 		"/v3/console/ext/timeline?namespaceId=shop&kinds=config":                 `"name":"db"`,
 		"/v3/console/ext/timeline?namespaceId=shop":                              "old-secret",
 		"/v3/console/ext/timeline?namespaceId=shop&kinds=permission,role":        "olga",
-		"/v3/admin/governance/card/history?" + card:                              "old-secret",
-		"/v3/admin/governance/record/history?kind=card&" + card:                  "old-secret",
+		"/v3/admin/governance/card/history?" + entry:                             "old-secret",
+		"/v3/admin/governance/record/history?kind=card&" + entry:                 "old-secret",
 		item + "&backup=" + old.backup:                                           "old-secret",
 	} {
 		st.Equal(t, "an administrator sees "+path, f.responseContains("ann", "GET "+path, text), true)
@@ -220,7 +220,7 @@ func TestNamesDeletedByAnEarlierRelease(t *testing.T) {
 
 func (s *shopNode) proposeChange(author string) request {
 	s.t.Helper()
-	var d changerequest.Draft
+	var d changerequest.Request
 	s.mustSucceed(author, request{line: "POST /v3/admin/cs/config/propose?content=by-" + author + "&" + secretKey}, &d)
 	return formRequest("POST /v3/admin/cs/draft/approve", "draftId", d.ID)
 }

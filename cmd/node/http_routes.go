@@ -85,7 +85,7 @@ func (n *Node) routes() [][]middleware.Route {
 		all = append(all, system.MCPRoutes(n.governance.mcp, n.naming.intentions, n.masker))
 	}
 	return append(all, approvals.Routes(approvals.Deps{
-		Drafts: n.governance.changeRequests, Gate: n.config.approvalGate, Namespaces: n.operations.namespaces, Masker: n.masker,
+		ChangeRequests: n.governance.changeRequests, Gate: n.config.approvalGate, Namespaces: n.operations.namespaces, Masker: n.masker,
 		Doctor: n.operations.diagnosisDeps.Doctor,
 	}, all))
 }
@@ -121,7 +121,7 @@ func (n *Node) namingRoutes() [][]middleware.Route {
 			Naming: n.naming.service, Nodes: n.operations.nodes, MaxMetadata: d.MaxMetadata, NoParamCheck: d.NoParamCheck,
 			Peers: n.cluster.allNodes, Auth: n.auth.service, Listeners: n.operations.enabled.listeners,
 			Acts: n.operations.bulkActions, Causes: n.naming.causes,
-			Availability: lists.Availability{SLA: n.governance.sla, Cards: n.governance.catalog},
+			Availability: lists.Availability{SLA: n.governance.sla, Catalog: n.governance.catalog},
 		}),
 	}
 	if n.env.settings.Metrics.Discovery {
@@ -147,7 +147,7 @@ func (n *Node) configRoutes() [][]middleware.Route {
 func (n *Node) governanceRoutes() [][]middleware.Route {
 	return [][]middleware.Route{
 		governance.Routes(governance.Deps{
-			Cards: n.governance.catalog, Usage: n.governance.usage, Naming: n.naming.service, Peers: n.cluster.allNodes,
+			Catalog: n.governance.catalog, Usage: n.governance.usage, Naming: n.naming.service, Peers: n.cluster.allNodes,
 			Auth: n.auth.service, Gate: n.naming.intentions, Log: n.env.log, Namespaces: n.operations.namespaces,
 			Availability: lists.Availability{SLA: n.governance.sla},
 		}),
@@ -177,9 +177,9 @@ func (n *Node) operationsRoutes() [][]middleware.Route {
 			SetUp: n.setupInfo(), ContextPath: n.env.settings.Server.ContextPath, Unsupported: &n.env.unsupported,
 		}),
 		diagnosis.Routes(n.operations.diagnosisDeps),
-		console.FleetRoutes(n.operations.fleet),
+		console.ClientListRoutes(n.operations.clientList),
 		backups.Routes(backups.Deps{
-			Backups: n.operations.backups, TimeMachine: n.operations.timeMachine, Missing: n.missingDataResolver(), Copy: n.copier,
+			Backups: n.operations.backups, Restores: n.operations.restores, Missing: n.missingDataResolver(), Copy: n.copier,
 			Namespaces: n.operations.namespaces, Masker: n.masker, Log: n.env.log,
 		}),
 		migration.Routes(migration.Deps{MaxBody: n.config.service.MaxBody(), Masker: n.masker, Transfer: n.operations.migration}),
@@ -187,7 +187,7 @@ func (n *Node) operationsRoutes() [][]middleware.Route {
 			Monitor: n.operations.monitor, Auth: n.auth.service, Guard: n.auth.guard,
 			SetUp: n.auth.canCreateAdmin, Closing: n.config.longPolls.Closing(), About: n.consoleAbout(),
 		}),
-		console.TimelineRoutes(n.operations.history, n.operations.namespaces),
+		console.ChangeHistoryRoutes(n.operations.history, n.operations.namespaces),
 		console.BulkRoutes(console.BulkDeps{
 			Acts: n.operations.bulkActions, Config: n.operations.enabled.config, Listeners: n.operations.enabled.listeners,
 			Naming: n.operations.enabled.naming, Namespaces: n.operations.namespaces, Masker: n.masker, Audit: n.auth.audit,

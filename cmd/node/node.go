@@ -139,7 +139,7 @@ func (n *Node) buildStorage(ctx context.Context) (err error) {
 	embeddedDB, mainDB := n.storage.embeddedDB, n.storage.mainDB
 	n.cluster = newCluster(n.env, n.storage)
 	n.store = newDataStore(n.env, n.cluster, embeddedDB, mainDB)
-	var recoveryCopy *persistence.Copy
+	var recoveryCopy *persistence.RecoveryCopy
 	if mainDB != embeddedDB {
 		if n.copier, err = newRecoveryCopier(ctx, n.env, n.store, n.cluster); err != nil {
 			return err
@@ -200,7 +200,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 		return err
 	}
 	n.governance.openMCP(n.tombstones)
-	n.buildTimeline()
+	n.buildChangeHistory()
 	n.alarms, err = newAlarms(ctx, e, store, c, &alarmDeps{
 		auth: n.auth.service, naming: n.naming.service, config: n.config.service,
 		catalog: n.governance.catalog, sla: n.governance.sla,

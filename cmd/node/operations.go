@@ -26,9 +26,9 @@ type operations struct {
 	namespaces    *namespace.Service
 	consistency   *agreement.Auditor // nil on a standalone server
 	nodes         *nodes.Service
-	fleet         *clients.Service
+	clientList    *clients.Service
 	backups       *backup.Service
-	timeMachine   *restore.Service
+	restores      *restore.Service
 	migration     *transfer.Server
 	diagnosisDeps diagnosis.Deps
 	bulkActions   *bulk.Acts
@@ -79,10 +79,10 @@ func (n *Node) buildStatus() {
 		o.Self, o.Members = n.naming.nodeState, n.cluster.memberStates
 	}
 	n.operations.nodes = nodes.New(o)
-	n.operations.fleet = clients.New(clients.Options{
+	n.operations.clientList = clients.New(clients.Options{
 		Naming: n.operations.enabled.naming, Listeners: n.operations.enabled.listeners, Usage: n.governance.usage,
 		Intentions: n.naming.intentions, Peers: n.cluster.allNodes, Auth: n.auth.service, Connections: n.rpc.server.Clients,
 		Denials: n.auth.guard.Denials(), Namespaces: n.operations.namespaces, Limiter: n.env.limiter,
 	})
-	n.alarms.service.WatchRejectedTokens(n.operations.fleet.RejectedTokenClients)
+	n.alarms.service.WatchRejectedTokens(n.operations.clientList.RejectedTokenClients)
 }

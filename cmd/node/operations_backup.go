@@ -44,7 +44,7 @@ func (n *Node) buildRecovery() {
 	n.env.loops = append(n.env.loops, n.operations.backups.Run)
 	n.env.closers = append(n.env.closers, n.operations.backups.Close)
 	registerBackupMetrics(n.env.metrics, n.operations.backups.Schedule)
-	n.operations.timeMachine = restore.New(restore.Options{
+	n.operations.restores = restore.New(restore.Options{
 		Backups: n.operations.backups, Config: n.config.service, Records: &n.store.records,
 		Embedded: n.store.embeddedDB, Rows: n.store.mainDB,
 		WriteEmbedded: n.store.writer(n.store.embeddedDB),

@@ -25,7 +25,7 @@ func (n *Node) buildConsole() {
 		Naming: n.operations.enabled.naming, Auth: n.auth.service, Namespaces: n.operations.namespaces,
 		Pushes: n.naming.pushStats, Hub: n.naming.hub, Masker: n.masker, Alarms: n.alarms.service,
 		Enforced: n.auth.guard.MayEnforceClients(), Requests: n.requests.Totals,
-		Drafts: n.governance.changeRequests, Listeners: n.governance.listeners, SLA: n.governance.sla, Fleet: n.operations.fleet,
+		ChangeRequests: n.governance.changeRequests, Listeners: n.governance.listeners, SLA: n.governance.sla, ClientList: n.operations.clientList,
 		PublicSecrets: n.env.settings.Auth.PublicSecrets, Dev: n.env.dev != nil,
 	}
 	if n.cluster.raft != nil {
@@ -110,14 +110,14 @@ func serviceTopics(namespace, group, name string) []live.Topic {
 	return []live.Topic{{Kind: live.Service, Namespace: namespace, Group: group, Name: name}, {Kind: live.Services, Namespace: namespace}}
 }
 
-// timelineFile stores the change history in the data directory.
-const timelineFile = "timeline.bin"
+// changeHistoryFile stores the change history in the data directory.
+const changeHistoryFile = "timeline.bin"
 
-// buildTimeline builds the change history and the namespace service, which depend on each other.
-func (n *Node) buildTimeline() {
+// buildChangeHistory builds the change history and the namespace service, which depend on each other.
+func (n *Node) buildChangeHistory() {
 	n.operations.namespaces = newNamespaces(n.store, n.cluster, n.naming.service, n.config.service, n.governance.sla)
 	n.operations.history = changes.New(changes.Options{
-		File:  filepath.Join(n.env.settings.Data.Dir, timelineFile),
+		File:  filepath.Join(n.env.settings.Data.Dir, changeHistoryFile),
 		Peers: n.cluster.allNodes, Audit: n.auth.audit, Log: n.env.log, Masker: n.masker,
 		DB: n.store.embeddedDB, Write: n.store.writer(n.store.embeddedDB), Current: n.cluster.awaitCurrent, Records: &n.store.records,
 		Config: n.config.service, Naming: n.naming.service, Zones: n.dns.routeDeps.Zones, Namespaces: n.operations.namespaces,

@@ -50,10 +50,10 @@ func (n *Node) buildDiagnosis() {
 		Self: self, Version: n.env.version, Skip: n.env.settings.Doctor.Skip,
 		Shared: clusterWideSettings(&n.env.settings), Now: time.Now, Local: checker.checkAll,
 		Auth: n.auth.service, Naming: n.operations.enabled.naming, Config: n.operations.enabled.config,
-		Cards: n.governance.catalog, Alarms: n.alarms.service, Unsaved: n.env.settings.Backup.Interval == 0,
+		Catalog: n.governance.catalog, Alarms: n.alarms.service, Unsaved: n.env.settings.Backup.Interval == 0,
 		Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft, Dial: checker.dial,
 		Follower: n.config.follower, Unsupported: &n.env.unsupported,
-		Namespaces: n.operations.namespaces, Approvals: n.config.approvalGate, Fleet: n.operations.fleet,
+		Namespaces: n.operations.namespaces, Approvals: n.config.approvalGate, ClientList: n.operations.clientList,
 	})
 	if n.cluster.peer != nil {
 		source, run := d.Doctor.WatchClock()
@@ -63,7 +63,7 @@ func (n *Node) buildDiagnosis() {
 	d.Explain = explain.New(explain.Options{
 		Naming: n.naming.service, Causes: n.naming.causes, Config: n.config.service, Auth: n.auth.service,
 		Enforced: n.auth.guard.MayEnforceClients(), Peers: n.cluster.allNodes,
-		Intentions: n.naming.intentions, Denials: n.operations.fleet.DenialsAt,
+		Intentions: n.naming.intentions, Denials: n.operations.clientList.DenialsAt,
 	})
 	d.Drain = drain.New(drain.Options{
 		Self: self, On: &n.cluster.drained, Ready: n.cluster.explainer(notReady), Clients: n.rpc.server,

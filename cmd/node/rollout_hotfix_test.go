@@ -19,7 +19,7 @@ import (
 	"github.com/pharos-registry/pharos/test/support/schedule"
 )
 
-func draftRequest(action string, d changerequest.Draft) request {
+func approvalRequest(action string, d changerequest.Request) request {
 	return request{line: "POST /v3/admin/cs/draft/" + action + "?draftId=" + d.ID}
 }
 
@@ -31,7 +31,7 @@ func TestProposedRolloutDependsOnCurrentVersion(t *testing.T) {
 		"other-line": {"a=1;b=2", "a=2;b=2"},
 		"same-line":  {"a=3;b=1", ""},
 	} {
-		var proposed, next changerequest.Draft
+		var proposed, next changerequest.Request
 		f.mustSucceed("ann", configStep(name, "publish a=1;b=1"), nil)
 		f.mustSucceed("ann", configStep(name, "start share:10 a=2;b=1").proposed(), &proposed)
 		f.mustSucceed("ann", configStep(name, "publish "+c.hotfix), nil)
@@ -39,7 +39,7 @@ func TestProposedRolloutDependsOnCurrentVersion(t *testing.T) {
 		get := request{line: "GET /v3/admin/cs/draft?draftId=" + proposed.ID}
 		f.mustSucceed("bob", get, &view)
 		st.Equal(t, name+": stale", view.Stale, []string{"G/" + name})
-		f.sendAs("bob", draftRequest("approve", proposed))
+		f.sendAs("bob", approvalRequest("approve", proposed))
 		f.mustSucceed("bob", get, &view)
 		st.Equal(t, name+": state and config", []any{view.State, configState(f, name)}, []any{changerequest.Outdated, c.hotfix})
 
@@ -47,11 +47,11 @@ func TestProposedRolloutDependsOnCurrentVersion(t *testing.T) {
 			var rebased changerequest.Rebased
 			f.mustSucceed("ann", request{line: "GET /v3/admin/cs/draft/rebase?draftId=" + proposed.ID}, &rebased)
 			st.Equal(t, name+": the content to edit", strings.ReplaceAll(*rebased.Changes[0].Current, "\n", ";"), c.hotfix)
-			f.wantError("ann", draftRequest("resubmit", proposed), "resubmit_conflict")
+			f.wantError("ann", approvalRequest("resubmit", proposed), "resubmit_conflict")
 			continue
 		}
-		f.mustSucceed("ann", draftRequest("resubmit", proposed), &next)
-		f.mustSucceed("bob", draftRequest("approve", next), nil)
+		f.mustSucceed("ann", approvalRequest("resubmit", proposed), &next)
+		f.mustSucceed("bob", approvalRequest("approve", next), nil)
 		st.Equal(t, name, configState(f, name), c.hotfix+" share:10 "+c.merged)
 	}
 }
@@ -60,21 +60,21 @@ func TestResubmittedRolloutStaysAutomatic(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)
 	f.run(f.governance.changeRequests.Run)
-	var proposed, next changerequest.Draft
+	var proposed, next changerequest.Request
 	f.mustSucceed("ann", configStep("app", "publish a=1;b=1"), nil)
 	start := configStep("app", "start share:10 a=2;b=1")
 	start.line += "&guard=back&seconds=600"
 	f.mustSucceed("ann", start.proposed(), &proposed)
 	f.mustSucceed("ann", configStep("app", "publish a=1;b=2"), nil)
-	f.wantError("bob", draftRequest("approve", proposed), "resubmit")
-	f.mustSucceed("ann", draftRequest("resubmit", proposed), &next)
-	f.mustSucceed("bob", draftRequest("approve", next), nil)
+	f.wantError("bob", approvalRequest("approve", proposed), "resubmit")
+	f.mustSucceed("ann", approvalRequest("resubmit", proposed), &next)
+	f.mustSucceed("bob", approvalRequest("approve", next), nil)
 	st.Equal(t, "the config", configState(f, "app"), "a=1;b=2 share:10 a=2;b=2")
 	progress := f.governance.configGuards.Status(t.Context(), st.Config("shop", "app"), auth.Viewer{}).Progress
 	st.Equal(t, "the content that may advance", progress.MD5, config.Digest("a=2\nb=2"))
 }
 
-func TestWideningOutdatedRolloutWarns(t *testing.T) {
+func TestIncreasingOutdatedRolloutWarns(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)
 	warns := func() bool {
@@ -101,7 +101,7 @@ func TestProposedPromotionOfEqualContentIsNoRollback(t *testing.T) {
 		f.mustSucceed("ann", configStep("app", step), nil)
 	}
 	for step, want := range map[string]string{"promote": "rollout-promote", "abort": "rollout-abort"} {
-		var proposed changerequest.Draft
+		var proposed changerequest.Request
 		var view changerequest.View
 		f.mustSucceed("ann", configStep("app", step).proposed(), &proposed)
 		f.mustSucceed("bob", request{line: "GET /v3/admin/cs/draft?draftId=" + proposed.ID}, &view)
@@ -117,7 +117,7 @@ type hotfixSchedule struct {
 
 	rand     *rand.Rand
 	hotfixes []string
-	pending  []changerequest.Draft
+	pending  []changerequest.Request
 	steps    []string
 }
 
@@ -198,7 +198,7 @@ func (s *hotfixSchedule) submit(name string, r request) {
 
 func (s *hotfixSchedule) propose(name string, r request) {
 	if body := s.send(name, "ann", r); body != "" {
-		var d changerequest.Draft
+		var d changerequest.Request
 		st.Must(s.t, json.Unmarshal([]byte(body), &struct{ Data any }{&d}))
 		s.pending = append(s.pending, d)
 	}
@@ -212,11 +212,11 @@ func (s *hotfixSchedule) decide(name string) {
 	d := s.pending[0]
 	s.pending = s.pending[1:]
 	if s.rand.IntN(3) > 0 {
-		s.send(name, "bob", draftRequest("approve", d))
+		s.send(name, "bob", approvalRequest("approve", d))
 		return
 	}
-	s.send(name, "ann", draftRequest("withdraw", d))
-	s.propose(name, draftRequest("resubmit", d))
+	s.send(name, "ann", approvalRequest("withdraw", d))
+	s.propose(name, approvalRequest("resubmit", d))
 }
 
 // send returns the response, or "" if the request was rejected.

@@ -71,7 +71,7 @@ type startup struct {
 	mainDB *persistence.DB
 	auth   *authPart // the accounts in mainDB
 	// recoveryCopy is the copy that a new data directory would be restored from, or nil.
-	recoveryCopy *persistence.Copy
+	recoveryCopy *persistence.RecoveryCopy
 
 	createsAdmin bool // pharos.auth.admin.password would create the first administrator
 	generatesKey bool // the token key exists only in the data directory

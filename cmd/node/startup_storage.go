@@ -67,8 +67,8 @@ func checkNotMember(dataDir string) error {
 // embedded storage, where its clients would lose their configs.
 func (s *startup) checkDatabaseNotDropped(ctx context.Context) {
 	set := s.env.settings
-	cache, err := os.Stat(filepath.Join(set.Data.Dir, readCacheFile))
-	usedExternal := err == nil && cache.Size() > 0 // only an external database has a read cache
+	cache, err := os.Stat(filepath.Join(set.Data.Dir, localCopyFile))
+	usedExternal := err == nil && cache.Size() > 0 // only an external database has a local copy
 	storageChosen := set.Storage.External() || set.Storage.Embedded
 	if storageChosen || !usedExternal {
 		return
@@ -208,7 +208,7 @@ func (s *startup) rehearseExternal(ctx context.Context, embeddedDB *persistence.
 	set := s.env.settings
 	o, _ := External(set) // buildInputs reports invalid keys
 	if info, err := os.Stat(set.Data.Dir); err == nil && info.IsDir() {
-		o.Mirror = filepath.Join(set.Data.Dir, readCacheFile)
+		o.LocalCopy = filepath.Join(set.Data.Dir, localCopyFile)
 	}
 	db, err := persistence.RehearseExternal(ctx, o)
 	if s.add(err) {
@@ -219,7 +219,7 @@ func (s *startup) rehearseExternal(ctx context.Context, embeddedDB *persistence.
 	if embeddedDB == nil || !db.Shared() || !isNewDataDir(set.Data.Dir) {
 		return db
 	}
-	s.recoveryCopy = persistence.NewCopy(embeddedDB, db, nil, nil) //nolint:contextcheck // NewCopy reads one row of a local file
+	s.recoveryCopy = persistence.NewRecoveryCopy(embeddedDB, db, nil, nil) //nolint:contextcheck // NewRecoveryCopy reads one row of a local file
 	if set.Cluster.Standalone {
 		if err := s.recoveryCopy.RehearseBegin(ctx); err != nil {
 			s.add(errRestoreCopy(err))

@@ -25,8 +25,8 @@ import (
 // databaseFile is the name of the embedded database in the data directory.
 const databaseFile = datadir.Database
 
-// readCacheFile is the name of the external database's local read cache in the data directory.
-const readCacheFile = "mysql-copy.db"
+// localCopyFile is the name of the external database's local copy in the data directory.
+const localCopyFile = "mysql-copy.db"
 
 // storagePart holds the open databases. Services write to them through a dataStore.
 type storagePart struct {
@@ -125,8 +125,8 @@ func (p *storagePart) openMainDB(ctx context.Context) error {
 	if err := errors.Join(err, p.markNewDir()); err != nil {
 		return err
 	}
-	o.Log, o.Mirror = p.env.log, filepath.Join(p.env.settings.Data.Dir, readCacheFile)
-	if err := createPrivateFile(o.Mirror); err != nil {
+	o.Log, o.LocalCopy = p.env.log, filepath.Join(p.env.settings.Data.Dir, localCopyFile)
+	if err := createPrivateFile(o.LocalCopy); err != nil {
 		return err
 	}
 	externalDB, err := persistence.OpenExternal(ctx, o)
@@ -136,11 +136,11 @@ func (p *storagePart) openMainDB(ctx context.Context) error {
 	p.mainDB = externalDB
 	p.env.resolveNacosVersion(externalDB)
 	p.env.closers = append(p.env.closers, externalDB.Close)
-	return restrictPermissions(o.Mirror)
+	return restrictPermissions(o.LocalCopy)
 }
 
 // External returns the connection options for the configured external database. The Log and Mirror
-// (read cache) fields are left unset.
+// (local copy) fields are left unset.
 func External(cfg settings.Settings) (persistence.ExternalOptions, error) {
 	set := cfg.Storage
 	keys, err := Keys(cfg.Config)

@@ -41,7 +41,7 @@ type recoveryCopier struct {
 	env     *env
 	cluster *clusterPart
 
-	recoveryCopy *persistence.Copy
+	recoveryCopy *persistence.RecoveryCopy
 	leading      bool                  // this node is the leader and has caught up
 	lastErr      atomic.Pointer[error] // why the last attempt failed; nil after a success
 	unheld       atomic.Bool           // the copy has another server's data, and no holder is running
@@ -57,7 +57,7 @@ func newRecoveryCopier(ctx context.Context, e *env, store *dataStore, c *cluster
 		return store.writer(store.embeddedDB)(audit.With(ctx, nil), op) // a change of role is not part of the request that causes it
 	}
 	r := &recoveryCopier{env: e, cluster: c}
-	r.recoveryCopy = persistence.NewCopy(store.embeddedDB, store.mainDB, write, r.createAside) //nolint:contextcheck // NewCopy reads one row of a local file
+	r.recoveryCopy = persistence.NewRecoveryCopy(store.embeddedDB, store.mainDB, write, r.createAside) //nolint:contextcheck // NewRecoveryCopy reads one row of a local file
 	store.recoveryCopy = r.recoveryCopy
 	e.loops = append(e.loops, r.run)
 	store.embeddedDB.ObserveRestore(r.logCloneHold)

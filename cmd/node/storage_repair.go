@@ -149,7 +149,7 @@ func hasOutdatedChecksums(dir string) bool {
 
 func dropOutdatedChecksums(dir string) (err error) {
 	if hasOutdatedChecksums(dir) {
-		for _, name := range []string{checksumFile, readCacheFile + persistence.ChecksumSuffix, raftMarkFile} {
+		for _, name := range []string{checksumFile, localCopyFile + persistence.ChecksumSuffix, raftMarkFile} {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
 		}
 	}

@@ -21,7 +21,7 @@ type dataStore struct {
 	keys       *seal.Keyring
 	records    records.Registry
 
-	recoveryCopy *persistence.Copy // nil without an external database
+	recoveryCopy *persistence.RecoveryCopy // nil without an external database
 
 	// history is nil while the node is being built, because it depends on the services that write.
 	history *changes.Service

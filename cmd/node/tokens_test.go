@@ -145,7 +145,7 @@ func TestTokenCannotActAsSecondApprover(t *testing.T) {
 	f.createToken("ann", "ci", "shop:*:*=rw")
 	f.createToken("ann", "other", "shop:*:*=rw")
 	f.createToken("bob", "root")
-	var d changerequest.Draft
+	var d changerequest.Request
 	f.mustSucceed("ci", formRequest("POST /v3/admin/cs/config/propose", "namespaceId", "shop", "groupName", "G", "dataId", "a", "content", "1"), &d)
 	st.Equal(t, "the author", d.Author, "ann (token ci)")
 	for caller, want := range map[string]string{"ann": "your own change request", "other": "your own change request", "root": "a named token cannot approve"} {

@@ -150,7 +150,7 @@ func TestResubmitMergesOntoCurrentContent(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)
 	const base = " /v3/admin/cs/draft"
-	var old, next changerequest.Draft
+	var old, next changerequest.Request
 	f.mustSucceed("ann", configStep("app", "publish a=1;b=1"), nil)
 	f.mustSucceed("ann", configStep("app", "publish a=2;b=1").proposed(), &old)
 	resubmit := func(pairs ...string) request { return formRequest("POST"+base+"/resubmit?draftId="+old.ID, pairs...) }

@@ -70,7 +70,7 @@ func TestUnconfirmedWriteHasOneEvent(t *testing.T) {
 		old, survivor := l.Nodes[at], l.Nodes[(at+1)%3]
 		sendAs(t, old, admin, "PUT /v1/ns/operator/switches?entry=check&value=false",
 			orders+"&ip=127.0.0.7&metadata=version=1", orders+"&ip=127.0.0.8&metadata=version=2")
-		hasSplit := func(m *nodetest.Member) bool {
+		hasRollout := func(m *nodetest.Member) bool {
 			_, body := callAs(t, m, admin, "GET /v3/admin/governance/record?kind=split&serviceName=orders")
 			return strings.Contains(body, `"share":10`)
 		}
@@ -80,11 +80,11 @@ func TestUnconfirmedWriteHasOneEvent(t *testing.T) {
 			code, _ := callAs(t, survivor, admin, "PUT "+split+"&instances=version=2&share=10")
 			status <- code
 		}()
-		l.Eventually(time.Minute, func() bool { return hasSplit(old) })
+		l.Eventually(time.Minute, func() bool { return hasRollout(old) })
 		isolate(l, old)
 		st.Equal(t, "status", <-status, http.StatusServiceUnavailable)
 		old.Stop()
-		l.Eventually(time.Minute, func() bool { return hasSplit(survivor) })
+		l.Eventually(time.Minute, func() bool { return hasRollout(survivor) })
 
 		events := historyOf(t, l, admin, "split")
 		st.Equal(t, "events", st.Join(events, func(e *changes.Event) string { return e.User + " " + e.Action + " at " + e.Node }), "nacos create at "+survivor.Addr())
@@ -93,7 +93,7 @@ func TestUnconfirmedWriteHasOneEvent(t *testing.T) {
 		l.Ready()
 		st.Equal(t, "events after the old leader has returned", asJSON(t, historyOf(t, l, admin, "split")), asJSON(t, events))
 		sendAs(t, survivor, admin, "POST /v3/console/ext/timeline/undo?ids="+events[0].ID)
-		st.Equal(t, "the split after the undo", hasSplit(survivor), false)
+		st.Equal(t, "the split after the undo", hasRollout(survivor), false)
 	})
 }
 

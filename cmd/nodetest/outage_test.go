@@ -43,19 +43,19 @@ func TestChangeHistoryWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
-		const timeline, lamp = "/v3/console/ext/timeline", "/v1/ns/instance?serviceName=lamp&ip=127.0.0.7&port=80&ephemeral=false"
+		const changeHistory, lamp = "/v3/console/ext/timeline", "/v1/ns/instance?serviceName=lamp&ip=127.0.0.7&port=80&ephemeral=false"
 		send(t, l.Nodes[0], "POST "+lamp, "PUT "+lamp+"&weight=7")
-		waitForText(l, l.Nodes[1], 0, timeline, true, `"weight":7`)
+		waitForText(l, l.Nodes[1], 0, changeHistory, true, `"weight":7`)
 		time.Sleep(5 * time.Second)
 		l.Nodes[0].Crash()
 		l.Nodes[1].Crash()
 		time.Sleep(10 * time.Second)
 		send(t, l.Nodes[2], "PUT /v1/ns/operator/log?logName=naming-main&logLevel=WARN")
-		waitForText(l, l.Nodes[2], 0, timeline, true, `"weight":7`)
+		waitForText(l, l.Nodes[2], 0, changeHistory, true, `"weight":7`)
 		st.Must(t, os.Remove(filepath.Join(l.Nodes[0].Dir(), "timeline.bin")))
 		l.Nodes[0].Start()
-		waitForText(l, l.Nodes[0], time.Minute, timeline, true, `"logLevel":"WARN"`)
-		waitForText(l, l.Nodes[0], 0, timeline, true, `"weight":7`)
+		waitForText(l, l.Nodes[0], time.Minute, changeHistory, true, `"logLevel":"WARN"`)
+		waitForText(l, l.Nodes[0], 0, changeHistory, true, `"weight":7`)
 	})
 }
 

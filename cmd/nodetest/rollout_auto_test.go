@@ -23,7 +23,7 @@ import (
 
 const (
 	autoRollout     = guardedKey + "&expect=any&content=2&seconds=30&betaIps=count:auto"
-	guardedWiden    = "POST /v3/console/ext/config/gray/widen"
+	guardedIncrease = "POST /v3/console/ext/config/gray/widen"
 	autoResume      = guardedKey + "&seconds=30&betaIps=127.0.0.1,count:auto"
 	requireApproval = "PUT /v3/admin/cs/draft/policy?namespaceId=shop"
 	writePermission = " /v1/auth/permissions?role=bob&resource=shop:*:*&action=rw"
@@ -62,12 +62,14 @@ func (l *guardLab) sendWithApproval(author, request, params string) {
 	if status, body := callAs(l.t, l.node, author, request+params); status != http.StatusForbidden {
 		l.t.Fatalf("%s without approval: %d %s", request, status, body)
 	}
-	var response struct{ Data struct{ DraftID string } }
+	var response struct {
+		Data struct{ ChangeRequestID string }
+	}
 	st.Must(l.t, json.Unmarshal([]byte(sendAs(l.t, l.node, author, request+"/propose"+params)), &response))
 	faketime.Pass(35 * time.Second)
 	st.Equal(l.t, "content before the approval", l.contentAt("127.0.0.2"), "1")
-	expectPhrases(l.t, l.send("GET /v3/admin/cs/draft?draftId="+response.Data.DraftID), "promote without another approval")
-	l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.DraftID)
+	expectPhrases(l.t, l.send("GET /v3/admin/cs/draft?draftId="+response.Data.ChangeRequestID), "promote without another approval")
+	l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.ChangeRequestID)
 }
 
 func TestAutomaticRolloutSurvivesANodeFailure(t *testing.T) {
@@ -137,13 +139,13 @@ func TestUnobservableRolloutStartsPaused(t *testing.T) {
 		l.startApp(l.node, "127.0.0.1", app.Listener.Addr().(*net.TCPAddr).Port)
 		expectPhrases(t, l.send(guardedPublish+"/dry-run"+start), "rollout_unobservable", "does not serve this path", "context path", "!rollout_no_clients", `!"stages"`)
 		l.send(guardedPublish + start)
-		l.send(guardedWiden + resume)
+		l.send(guardedIncrease + resume)
 		expectPhrases(t, sendAs(t, l.otherFollower(), l.admin, guardedStatus), `"state":"paused"`, `"addresses":["no-canary.invalid"]`, "context path")
 		st.Equal(t, "content while paused", l.contentAt("127.0.0.1"), "1")
 
 		fixed.Store(true)
-		expectPhrases(t, l.send(guardedWiden+"/dry-run"+resume), `"after":"1/1, 1/1, 1/1"`, "first_stage_whole_service", "!share an address", "!rollout_unobservable", "!rollout_untried")
-		l.send(guardedWiden + resume)
+		expectPhrases(t, l.send(guardedIncrease+"/dry-run"+resume), `"after":"1/1, 1/1, 1/1"`, "first_stage_whole_service", "!share an address", "!rollout_unobservable", "!rollout_untried")
+		l.send(guardedIncrease + resume)
 		expectPhrases(t, l.send(guardedStatus), `"addresses":["127.0.0.1"]`)
 		l.awaitPromotion(45 * time.Second)
 	})
@@ -178,7 +180,7 @@ func TestAutomaticRolloutPausesAndResumes(t *testing.T) {
 					l.send(tt.undo)
 				}
 				l.send(requireApproval)
-				l.sendWithApproval(developer, guardedWiden, autoResume)
+				l.sendWithApproval(developer, guardedIncrease, autoResume)
 				l.awaitPromotion(45 * time.Second)
 			})
 		})
@@ -235,9 +237,11 @@ func TestUndoneRollbackInheritsNoAutomaticRollout(t *testing.T) {
 				params := "?ids=" + historyOf(t, l.Lab, l.admin, "config")[0].ID
 				if tt.approval {
 					l.send(requireApproval)
-					var response struct{ Data struct{ DraftID string } }
+					var response struct {
+						Data struct{ ChangeRequestID string }
+					}
 					st.Must(t, json.Unmarshal([]byte(sendAs(t, l.node, developer, "POST /v3/console/ext/timeline/undo/propose"+params)), &response))
-					l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.DraftID)
+					l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.ChangeRequestID)
 				} else {
 					l.send("POST /v3/console/ext/timeline/undo" + params)
 				}
@@ -276,8 +280,8 @@ func TestCanarySelectionWaitsForTheNextLongPoll(t *testing.T) {
 		"start by count":       {request: start + "count:1", want: `["127.0.0.1"]`},
 		"start with two":       {request: start + "count:2", hasOther: true, want: `"127.0.0.1"`},
 		"start with a canary":  {request: guardedPublish + autoRollout, want: `["127.0.0.1"]`},
-		"keep the same count":  {request: guardedWiden + guardedKey + "&betaIps=count:1", running: true, hasOther: true, want: `["127.0.0.1"]`},
-		"resume with a canary": {request: guardedWiden + autoResume, running: true, hasOther: true, want: `["127.0.0.1"]`},
+		"keep the same count":  {request: guardedIncrease + guardedKey + "&betaIps=count:1", running: true, hasOther: true, want: `["127.0.0.1"]`},
+		"resume with a canary": {request: guardedIncrease + autoResume, running: true, hasOther: true, want: `["127.0.0.1"]`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -163,9 +163,11 @@ func TestConfigGuardUnderApproval(t *testing.T) {
 		reader, developer := addReader(t, l.node, l.admin, "ann"), addReader(t, l.node, l.admin, "bob")
 		l.send("POST /v1/auth/permissions?role=bob&resource=shop:*:*&action=rw", "PUT /v3/admin/cs/draft/policy?namespaceId=shop")
 		propose := func(params string) (approve string) {
-			var response struct{ Data struct{ DraftID string } }
+			var response struct {
+				Data struct{ ChangeRequestID string }
+			}
 			st.Must(t, json.Unmarshal([]byte(sendAs(t, l.node, developer, guardedPublish+"/propose"+params)), &response))
-			return "POST /v3/admin/cs/draft/approve?draftId=" + response.Data.DraftID
+			return "POST /v3/admin/cs/draft/approve?draftId=" + response.Data.ChangeRequestID
 		}
 		first, outdated := propose(guardedCanary+"&guard=back"), propose(guardedCanary+",127.0.0.2&guard=hold")
 		expectPhrases(t, l.send(guardedStatus), `"state":"none","health"`)
@@ -188,9 +190,11 @@ func TestConfigGuardUnderApproval(t *testing.T) {
 
 		rejected := propose(guardedCanary + "&guard=hold")
 		l.send(strings.Replace(rejected, "approve", "reject", 1) + "&note=later")
-		var again struct{ Data struct{ DraftID string } }
+		var again struct {
+			Data struct{ ChangeRequestID string }
+		}
 		st.Must(t, json.Unmarshal([]byte(sendAs(t, l.node, developer, strings.Replace(rejected, "approve", "resubmit", 1))), &again))
-		expectPhrases(t, l.send("POST /v3/admin/cs/draft/approve?draftId="+again.Data.DraftID, guardedStatus), `"guard":{"action":"hold"}`)
+		expectPhrases(t, l.send("POST /v3/admin/cs/draft/approve?draftId="+again.Data.ChangeRequestID, guardedStatus), `"guard":{"action":"hold"}`)
 	})
 }
 
@@ -209,20 +213,22 @@ func TestMistypedHealthPathIsReportedUntilPromotion(t *testing.T) {
 		l.startApp(l.node, "127.0.0.1", 80)
 		author, peer := addReader(t, l.node, l.admin, "ann"), addReader(t, l.node, l.admin, "bob")
 		l.send("POST /v1/auth/permissions?role=ann&resource=shop:*:config/*&action=rw", "POST /v1/auth/permissions?role=bob&resource=shop:*:config/*&action=rw")
-		var response struct{ Data struct{ DraftID string } }
+		var response struct {
+			Data struct{ ChangeRequestID string }
+		}
 		propose := fmt.Sprint(guardedPublish, "/propose", guardedCanary, "&guard=back&healthPath=/typo&healthPort=", app.Listener.Addr().(*net.TCPAddr).Port)
 		st.Must(t, json.Unmarshal([]byte(sendAs(t, l.node, author, propose)), &response))
-		get := "GET /v3/admin/cs/draft?draftId=" + response.Data.DraftID
+		get := "GET /v3/admin/cs/draft?draftId=" + response.Data.ChangeRequestID
 		st.Equal(t, "warnings for the author", strings.Count(sendAs(t, l.node, author, get), "health_path_"), 0)
 		expectPhrases(t, sendAs(t, l.node, peer, get), "health_path_needs_approver")
 		st.Equal(t, "requested without permission", requested.Load(), false)
 		expectPhrases(t, l.send(get), "healthPathResponds", "health_path_failing", "status 404")
 
-		l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.DraftID)
+		l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.ChangeRequestID)
 		faketime.Pass(3 * time.Second)
-		widen := "POST /v3/console/ext/config/gray/widen/dry-run" + guardedKey + "&betaIps=127.0.0.1,127.0.0.2"
+		increase := "POST /v3/console/ext/config/gray/widen/dry-run" + guardedKey + "&betaIps=127.0.0.1,127.0.0.2"
 		promote := "POST /v3/console/ext/config/gray/promote/dry-run" + guardedKey + "&name=beta&expect=any"
-		for request, want := range map[string]int{get: 0, promote: 1, widen: 1, widen + "&healthPath=/health": 0, widen + "&guard=none": 0} {
+		for request, want := range map[string]int{get: 0, promote: 1, increase: 1, increase + "&healthPath=/health": 0, increase + "&guard=none": 0} {
 			st.Equal(t, request, strings.Count(l.send(request), "health_path_failing"), want)
 		}
 		expectPhrases(t, sendAs(t, l.node, author, promote), "health_path_failing", "requires read permission")

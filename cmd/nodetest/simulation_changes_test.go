@@ -62,11 +62,11 @@ func (s *simulation) changeSet(version int) change {
 	})
 }
 
-const splitPath = "/v3/admin/governance/split"
+const rolloutPath = "/v3/admin/governance/split"
 
 // startRollout sends a part of the traffic to the canary, with a guard that rolls it back.
 func (s *simulation) startRollout() {
-	if status, body := s.call(0, http.MethodPut, splitPath, "serviceName", "x", "instances", "version=2", "share", "5", "guard", "back", "force", "true"); status != http.StatusOK {
+	if status, body := s.call(0, http.MethodPut, rolloutPath, "serviceName", "x", "instances", "version=2", "share", "5", "guard", "back", "force", "true"); status != http.StatusOK {
 		s.failf("start the rollout: %d %s", status, body)
 	}
 }
@@ -78,28 +78,28 @@ func (s *simulation) rolloutStep(round int, st *step) change {
 	return newChange(change{
 		name: "a rollout step", after: share,
 		attempt: func(node int) bool {
-			status, _ := s.call(node, http.MethodPut, splitPath, "serviceName", "x", "share", share, "force", "true")
+			status, _ := s.call(node, http.MethodPut, rolloutPath, "serviceName", "x", "share", share, "force", "true")
 			return status == http.StatusOK
 		},
 		observe: func(node int) string {
-			_, body := s.call(node, http.MethodGet, splitPath, "serviceName", "x")
+			_, body := s.call(node, http.MethodGet, rolloutPath, "serviceName", "x")
 			var response struct {
 				Data struct {
-					Split *struct {
+					Rollout *struct {
 						Share   float64
 						Stopped *struct{ Reason string }
 					}
 				}
 			}
 			switch err := json.Unmarshal([]byte(body), &response); {
-			case err != nil || response.Data.Split == nil:
+			case err != nil || response.Data.Rollout == nil:
 				return body
-			case response.Data.Split.Stopped == nil:
-				return fmt.Sprint(response.Data.Split.Share)
+			case response.Data.Rollout.Stopped == nil:
+				return fmt.Sprint(response.Data.Rollout.Share)
 			case st.outlastsHold():
 				return share
 			default:
-				return "rolled back: " + response.Data.Split.Stopped.Reason
+				return "rolled back: " + response.Data.Rollout.Stopped.Reason
 			}
 		},
 	})

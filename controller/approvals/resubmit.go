@@ -19,7 +19,7 @@ func (h *handlers) rebase(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return h.Drafts.Rebase(q.Context(), h.actor(q), id)
+	return h.ChangeRequests.Rebase(q.Context(), h.actor(q), id)
 }
 
 func (h *handlers) resubmit(q *middleware.Request) (any, error) {
@@ -34,7 +34,7 @@ func (h *handlers) resubmit(q *middleware.Request) (any, error) {
 	r.Consent = func(tenant string) error {
 		return h.Namespaces.Check(q.Context(), form.Consent(q), []string{tenant}, []string{tenant})
 	}
-	d, err := h.Drafts.Resubmit(q.Context(), h.actor(q), r)
+	d, err := h.ChangeRequests.Resubmit(q.Context(), h.actor(q), r)
 	auditChangeRequest(q, d)
 	return d, err
 }

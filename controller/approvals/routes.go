@@ -14,11 +14,11 @@ import (
 
 // Deps holds the dependencies of the handlers.
 type Deps struct {
-	Drafts     *changerequest.Service // manages change requests
-	Gate       *changerequest.Gate    // holds the approval policies
-	Namespaces *namespace.Service
-	Masker     *mask.Masker
-	Doctor     *doctor.Service // warns of references that match nothing; may be nil
+	ChangeRequests *changerequest.Service // manages change requests
+	Gate           *changerequest.Gate    // holds the approval policies
+	Namespaces     *namespace.Service
+	Masker         *mask.Masker
+	Doctor         *doctor.Service // warns of references that match nothing; may be nil
 }
 
 type handlers struct{ Deps }

@@ -26,13 +26,13 @@ import (
 
 // Deps holds the dependencies of the handlers.
 type Deps struct {
-	Backups     *backup.Service
-	TimeMachine *restore.Service
-	Missing     *dbsync.Resolver
-	Copy        CopyHolder
-	Namespaces  *namespace.Service
-	Masker      *mask.Masker
-	Log         *slog.Logger
+	Backups    *backup.Service
+	Restores   *restore.Service
+	Missing    *dbsync.Resolver
+	Copy       CopyHolder
+	Namespaces *namespace.Service
+	Masker     *mask.Masker
+	Log        *slog.Logger
 }
 
 // CopyHolder decides which server holds the recovery copy.
@@ -124,7 +124,7 @@ func (h *handlers) getRestoreView(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return h.TimeMachine.View(q.Context(), &query)
+	return h.Restores.View(q.Context(), &query)
 }
 
 func (h *handlers) getRestoreItem(q *middleware.Request) (any, error) {
@@ -134,7 +134,7 @@ func (h *handlers) getRestoreItem(q *middleware.Request) (any, error) {
 	if err != nil || f.Err != nil {
 		return nil, cmp.Or(err, f.Err)
 	}
-	return h.TimeMachine.Item(q.Context(), &query, f.Optional("kind", "config"), q.Params.Get("part"), form.Secrets(q, h.Masker).Show)
+	return h.Restores.Item(q.Context(), &query, f.Optional("kind", "config"), q.Params.Get("part"), form.Secrets(q, h.Masker).Show)
 }
 
 func (h *handlers) listNamespaces(q *middleware.Request) (any, error) {
@@ -143,7 +143,7 @@ func (h *handlers) listNamespaces(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all, err := h.TimeMachine.Namespaces(q.Context(), name)
+	all, err := h.Restores.Namespaces(q.Context(), name)
 	return slices.DeleteFunc(all, func(n restore.Namespace) bool { return !q.Viewer().Owns(n.ID) }), err
 }
 
@@ -159,7 +159,7 @@ func (h *handlers) restore(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return h.TimeMachine.Restore(q.Context(), r)
+	return h.Restores.Restore(q.Context(), r)
 }
 
 func (h *handlers) restoreSelected(q *middleware.Request) (any, error) {
@@ -171,5 +171,5 @@ func (h *handlers) restoreSelected(q *middleware.Request) (any, error) {
 	if json.Unmarshal([]byte(q.Params.Get("items")), &chosen) != nil {
 		return nil, service.Errorf(service.BadParam, "items must be a JSON array of objects with kind, groupName, name and part")
 	}
-	return h.TimeMachine.RestoreChosen(q.Context(), r, chosen)
+	return h.Restores.RestoreChosen(q.Context(), r, chosen)
 }

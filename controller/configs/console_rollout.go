@@ -20,8 +20,8 @@ func (a *consoleWriteAPI) updateRollout(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := config.Widening{Key: k, To: f.FullText("betaIps"), From: q.Params.Get("expectBetaIps"), MD5: f.Text("expectGray"), By: form.Signed(q)}
-	return a.publishGuarded(q, &f, k, "", &w.To, func(ctx context.Context) (*config.Published, error) { return a.Config.Widen(ctx, w) })
+	w := config.Increase{Key: k, To: f.FullText("betaIps"), From: q.Params.Get("expectBetaIps"), MD5: f.Text("expectGray"), By: form.Signed(q)}
+	return a.publishGuarded(q, &f, k, "", &w.To, func(ctx context.Context) (*config.Published, error) { return a.Config.IncreaseRollout(ctx, w) })
 }
 
 // publishGuarded checks the request against the namespace's write policy, and calls publish under the

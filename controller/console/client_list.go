@@ -12,14 +12,14 @@ import (
 	"github.com/pharos-registry/pharos/service/console/clients"
 )
 
-type fleetHandlers struct{ fleet *clients.Service }
+type clientListHandlers struct{ clientList *clients.Service }
 
-// FleetRoutes returns the routes that list clients. For each client, a caller sees only the
+// ClientListRoutes returns the routes that list clients. For each client, a caller sees only the
 // services and configs that the caller may read. Request counts cover all namespaces, so they
 // require permission to read the cluster.
-func FleetRoutes(f *clients.Service) []middleware.Route {
+func ClientListRoutes(f *clients.Service) []middleware.Route {
 	const get = http.MethodGet
-	a, each := &fleetHandlers{f}, middleware.ManageEach(middleware.Read, middleware.NamingResource)
+	a, each := &clientListHandlers{f}, middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(
 		dialect.ExtRows(middleware.Core, []middleware.Route{ // available with either module
 			{Method: get, Path: "/fleet", Access: each, ListsDenials: true, Do: a.listClients},
@@ -32,7 +32,7 @@ func FleetRoutes(f *clients.Service) []middleware.Route {
 	))
 }
 
-func (h *fleetHandlers) listClients(q *middleware.Request) (any, error) {
+func (h *clientListHandlers) listClients(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	f.Search("q") // only validates the length
@@ -42,7 +42,7 @@ func (h *fleetHandlers) listClients(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	_, end := dialect.Window(math.MaxInt32, pageNo, size)
-	found := h.fleet.List(q.Context(), filter, end, q.Viewer())
+	found := h.clientList.List(q.Context(), filter, end, q.Viewer())
 	from, to := dialect.Window(len(found.Clients), pageNo, size)
 	return struct {
 		dialect.Page[*clients.Client]
@@ -57,14 +57,14 @@ func (h *fleetHandlers) listClients(q *middleware.Request) (any, error) {
 	}, nil
 }
 
-func (h *fleetHandlers) getClient(q *middleware.Request) (any, error) {
+func (h *clientListHandlers) getClient(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, app := f.FullText("client"), f.Text("app")
 	f.Search("client") // only validates the length
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	c, answered, err := h.fleet.One(q.Context(), name, app, q.Viewer())
+	c, answered, err := h.clientList.One(q.Context(), name, app, q.Viewer())
 	if err != nil {
 		return nil, err
 	}
@@ -75,15 +75,15 @@ func (h *fleetHandlers) getClient(q *middleware.Request) (any, error) {
 	}{c, answered}, nil
 }
 
-func (h *fleetHandlers) listLoudest(q *middleware.Request) (any, error) {
-	return h.fleet.Loudest(q.Context()), nil
+func (h *clientListHandlers) listLoudest(q *middleware.Request) (any, error) {
+	return h.clientList.Loudest(q.Context()), nil
 }
 
-func (h *fleetHandlers) listConfigUsers(q *middleware.Request) (any, error) {
+func (h *clientListHandlers) listConfigUsers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKeyV3() // a stored name can contain any character
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return h.fleet.UsersOf(q.Context(), k, q.Viewer()), nil
+	return h.clientList.UsersOf(q.Context(), k, q.Viewer()), nil
 }

@@ -15,13 +15,13 @@ import (
 )
 
 type historyHandlers struct {
-	timeline   *changes.Service
-	namespaces *namespace.Service
+	changeHistory *changes.Service
+	namespaces    *namespace.Service
 }
 
-// TimelineRoutes returns the change history routes. Access to each event requires permission on the
+// ChangeHistoryRoutes returns the change history routes. Access to each event requires permission on the
 // resource that it changed.
-func TimelineRoutes(t *changes.Service, namespaces *namespace.Service) []middleware.Route {
+func ChangeHistoryRoutes(t *changes.Service, namespaces *namespace.Service) []middleware.Route {
 	a := &historyHandlers{t, namespaces}
 	read, write := middleware.ManageEach(middleware.Read, "console/timeline"), middleware.ManageEach(middleware.Write, "console/timeline")
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
@@ -41,7 +41,7 @@ func (h *historyHandlers) list(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return h.timeline.List(q.Context(), &query, q.Viewer())
+	return h.changeHistory.List(q.Context(), &query, q.Viewer())
 }
 
 func (h *historyHandlers) undo(q *middleware.Request) (any, error) {
@@ -65,5 +65,5 @@ func (h *historyHandlers) undo(q *middleware.Request) (any, error) {
 		}
 		return h.namespaces.Check(q.Context(), form.Consent(q), in, in)
 	}
-	return h.timeline.Undo(q.Context(), &u)
+	return h.changeHistory.Undo(q.Context(), &u)
 }

@@ -34,7 +34,7 @@ func parseServiceKey(f *form.Form) naming.Key {
 	return k
 }
 
-func parseCardRef(q *middleware.Request, f *form.Form) catalog.Ref {
+func parseCatalogRef(q *middleware.Request, f *form.Form) catalog.Ref {
 	ref := catalog.Ref{Key: parseServiceKey(f), Revision: catalog.AnyRevision, Author: q.User}
 	if text := f.Optional("revision", ""); text != "" {
 		var err error
@@ -45,22 +45,22 @@ func parseCardRef(q *middleware.Request, f *form.Form) catalog.Ref {
 	return ref
 }
 
-// maxWarnings limits each list of deprecated calls in a cardView. The findings endpoint returns
+// maxWarnings limits each list of deprecated calls in a catalogEntryView. The findings endpoint returns
 // more.
 const maxWarnings = 20
 
-// cardView is a catalog entry with the calls to or from its service that involve a deprecated
+// catalogEntryView is a catalog entry with the calls to or from its service that involve a deprecated
 // service.
-type cardView struct {
-	*catalog.Entry
+type catalogEntryView struct {
+	*catalog.Row
 
 	UsesDeprecated []catalog.Call `json:"usesDeprecated,omitempty"`
 	StillCalledBy  []catalog.Call `json:"stillCalledBy,omitempty"`
 	Callers        int            `json:"stillCalledByCount,omitempty"`
 }
 
-func newCardView(e *catalog.Entry, warnings map[naming.Key][]catalog.Call) cardView {
-	v := cardView{Entry: e}
+func newCatalogEntryView(e *catalog.Row, warnings map[naming.Key][]catalog.Call) catalogEntryView {
+	v := catalogEntryView{Row: e}
 	k := naming.Key{Namespace: e.Namespace, Group: e.Group, Service: e.Service}
 	for _, c := range warnings[k] {
 		list := &v.UsesDeprecated
@@ -75,18 +75,18 @@ func newCardView(e *catalog.Entry, warnings map[naming.Key][]catalog.Call) cardV
 	return v
 }
 
-func (h *handlers) getCard(q *middleware.Request) (any, error) {
+func (h *handlers) getCatalogEntry(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := parseServiceKey(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return newCardView(h.Cards.Get(k), h.Cards.Warnings(q.Context(), k.Namespace, q.Viewer())), nil
+	return newCatalogEntryView(h.Catalog.Get(k), h.Catalog.Warnings(q.Context(), k.Namespace, q.Viewer())), nil
 }
 
-func (h *handlers) saveCard(q *middleware.Request) (any, error) {
+func (h *handlers) saveCatalogEntry(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref := parseCardRef(q, &f)
+	ref := parseCatalogRef(q, &f)
 	change := catalog.Change{}
 	for _, field := range catalog.Fields() {
 		if text := f.TextOrNil(field); text != nil {
@@ -99,32 +99,32 @@ func (h *handlers) saveCard(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	revision, err := h.Cards.Save(q.Context(), ref, change)
+	revision, err := h.Catalog.Save(q.Context(), ref, change)
 	return map[string]int64{"revision": revision}, err
 }
 
-func (h *handlers) removeCard(q *middleware.Request) (any, error) {
+func (h *handlers) removeCatalogEntry(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref := parseCardRef(q, &f)
+	ref := parseCatalogRef(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, h.Cards.Remove(q.Context(), ref)
+	return true, h.Catalog.Remove(q.Context(), ref)
 }
 
-func (h *handlers) cardHistory(q *middleware.Request) (any, error) {
+func (h *handlers) catalogEntryHistory(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := parseServiceKey(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all, err := h.Cards.History(q.Context(), k)
+	all, err := h.Catalog.History(q.Context(), k)
 	start := h.Namespaces.VisibleHistory(q.Viewer(), k.Namespace).Time
 	return slices.DeleteFunc(all, func(v *catalog.Version) bool { return v.Modified < start }), err
 }
 
 // findEntries returns the catalog entries that match the request's filters.
-func (h *handlers) findEntries(q *middleware.Request, f *form.Form) ([]*catalog.Entry, error) {
+func (h *handlers) findEntries(q *middleware.Request, f *form.Form) ([]*catalog.Row, error) {
 	filter := catalog.Filter{
 		Namespace: parseNamespace(f), Text: f.Search("q"), Unowned: f.Strict("unowned"), Team: f.Optional("team", ""), Tag: f.Optional("tag", ""),
 		Lifecycle: f.Optional("lifecycle", ""), Criticality: f.Optional("criticality", ""),
@@ -132,21 +132,21 @@ func (h *handlers) findEntries(q *middleware.Request, f *form.Form) ([]*catalog.
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return h.Cards.List(filter, q.Viewer())
+	return h.Catalog.List(filter, q.Viewer())
 }
 
-func (h *handlers) listCards(q *middleware.Request) (any, error) {
+func (h *handlers) listCatalog(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	all, err := h.findEntries(q, &f)
 	if err != nil {
 		return nil, err
 	}
-	warnings := h.Cards.Warnings(q.Context(), f.Namespace(), q.Viewer())
-	rows := []cardView{}
+	warnings := h.Catalog.Warnings(q.Context(), f.Namespace(), q.Viewer())
+	rows := []catalogEntryView{}
 	from, to := dialect.Window(len(all), pageNo, size)
 	for _, e := range all[from:to] {
-		rows = append(rows, newCardView(e, warnings))
+		rows = append(rows, newCatalogEntryView(e, warnings))
 	}
 	return dialect.NewPage(len(all), pageNo, size, rows), nil
 }
@@ -160,7 +160,7 @@ func parseFormat(f *form.Form, otherFormat string) string {
 	return format
 }
 
-func (h *handlers) exportCards(q *middleware.Request) (any, error) {
+func (h *handlers) exportCatalog(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	format := parseFormat(&f, "csv")
 	all, err := h.findEntries(q, &f)

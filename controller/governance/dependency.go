@@ -62,7 +62,7 @@ func (h *handlers) getFindings(q *middleware.Request) (any, error) {
 		Deprecated peers.Rows[catalog.Call]  `json:"deprecatedCalls"`
 		Cycles     peers.Rows[[]usage.Party] `json:"cycles"`
 		Unused     peers.Rows[usage.Party]   `json:"unused"`
-	}{r.Coverage, truncateRows(h.Cards.DeprecatedCalls(r.Edges)), truncateRows(r.Cycles()), truncateRows(h.Usage.Unused(r))}, nil
+	}{r.Coverage, truncateRows(h.Catalog.DeprecatedCalls(r.Edges)), truncateRows(r.Cycles()), truncateRows(h.Usage.Unused(r))}, nil
 }
 
 func (h *handlers) exportDependencies(q *middleware.Request) (any, error) {

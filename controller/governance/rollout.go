@@ -7,9 +7,9 @@ import (
 	"github.com/pharos-registry/pharos/service/governance/rollout"
 )
 
-func parseSplit(f *form.Form) rollout.SplitRequest {
+func parseRollout(f *form.Form) rollout.ServiceRequest {
 	guard := form.Guard(f)
-	r := rollout.SplitRequest{
+	r := rollout.ServiceRequest{
 		Instances: f.TextOrNil("instances"), Others: f.TextOrNil("others"), Guard: guard.Action, HealthPath: guard.HealthPath, HealthPort: guard.HealthPort,
 		Seconds: f.Integer("seconds", 0), Force: f.Flag("force", false),
 	}
@@ -19,11 +19,11 @@ func parseSplit(f *form.Form) rollout.SplitRequest {
 	return r
 }
 
-func splitRef(q *middleware.Request, f *form.Form) rollout.SplitRef {
-	return rollout.SplitRef{Key: parseServiceKey(f), Revision: f.IntegerOrNil("revision"), By: q.User}
+func rolloutRef(q *middleware.Request, f *form.Form) rollout.ServiceRef {
+	return rollout.ServiceRef{Key: parseServiceKey(f), Revision: f.IntegerOrNil("revision"), By: q.User}
 }
 
-func (h *trafficHandlers) getSplit(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) getRollout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := parseServiceKey(&f)
 	if f.Err != nil {
@@ -32,7 +32,7 @@ func (h *trafficHandlers) getSplit(q *middleware.Request) (any, error) {
 	return h.Plans.Traffic(q.Context(), k), nil
 }
 
-func (h *trafficHandlers) listSplits(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) listRollouts(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ns := parseNamespace(&f)
 	if f.AllNamespaces() {
@@ -47,50 +47,50 @@ func (h *trafficHandlers) listSplits(q *middleware.Request) (any, error) {
 	return dialect.NewPage(len(all), pageNo, size, all[from:to]), nil
 }
 
-func (h *trafficHandlers) previewSplit(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) previewRollout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, r := parseServiceKey(&f), parseSplit(&f)
+	k, r := parseServiceKey(&f), parseRollout(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return h.Plans.PreviewSplit(k, r)
+	return h.Plans.PreviewRollout(k, r)
 }
 
-func (h *trafficHandlers) saveSplit(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) saveRollout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref, r := splitRef(q, &f), parseSplit(&f)
+	ref, r := rolloutRef(q, &f), parseRollout(&f)
 	if err := h.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
-	revision, err := h.Plans.SetSplit(q.Context(), ref, r)
+	revision, err := h.Plans.SetRollout(q.Context(), ref, r)
 	return map[string]int64{"revision": revision}, err
 }
 
-func (h *trafficHandlers) pauseSplit(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) pauseRollout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref := splitRef(q, &f)
+	ref := rolloutRef(q, &f)
 	if err := h.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
-	revision, err := h.Plans.HoldSplit(q.Context(), ref)
+	revision, err := h.Plans.PauseRollout(q.Context(), ref)
 	return map[string]int64{"revision": revision}, err
 }
 
-func (h *trafficHandlers) rollBackSplit(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) rollBackRollout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref := splitRef(q, &f)
+	ref := rolloutRef(q, &f)
 	if err := h.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
-	revision, err := h.Plans.RollBackSplit(q.Context(), ref)
+	revision, err := h.Plans.RollBackRollout(q.Context(), ref)
 	return map[string]int64{"revision": revision}, err
 }
 
-func (h *trafficHandlers) endSplit(q *middleware.Request) (any, error) {
+func (h *trafficHandlers) endRollout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref, force := splitRef(q, &f), f.Flag("force", false)
+	ref, force := rolloutRef(q, &f), f.Flag("force", false)
 	if err := h.checkWrite(q, &f); err != nil {
 		return nil, err
 	}
-	return true, h.Plans.EndSplit(q.Context(), ref, force)
+	return true, h.Plans.EndRollout(q.Context(), ref, force)
 }

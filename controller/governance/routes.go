@@ -23,13 +23,13 @@ import (
 
 // Deps holds the dependencies of the handlers.
 type Deps struct {
-	Cards  *catalog.Service // manages catalog entries
-	Usage  *usage.Service
-	Naming *naming.Service
-	Peers  *peers.Nodes
-	Auth   *auth.Service
-	Gate   *intention.Gate // enforces intentions; may be nil
-	Log    *slog.Logger
+	Catalog *catalog.Service // manages catalog entries
+	Usage   *usage.Service
+	Naming  *naming.Service
+	Peers   *peers.Nodes
+	Auth    *auth.Service
+	Gate    *intention.Gate // enforces intentions; may be nil
+	Log     *slog.Logger
 
 	Namespaces   *namespace.Service // limits the visible history; may be nil
 	Availability lists.Availability
@@ -64,12 +64,12 @@ func Routes(d Deps) []middleware.Route {
 	each := middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(
 		dialect.V3Rows(middleware.Naming, []middleware.Route{
-			{Method: get, Path: base + "/card", Access: read, Do: a.getCard},
-			{Method: put, Path: base + "/card", Access: write, Do: a.saveCard},
-			{Method: del, Path: base + "/card", Access: write, Do: a.removeCard},
-			{Method: get, Path: base + "/card/history", Access: read, Do: a.cardHistory},
-			{Method: get, Path: base + "/card/list", Access: each, Do: a.listCards},
-			{Method: get, Path: base + "/card/export", Access: each, Do: a.exportCards},
+			{Method: get, Path: base + "/card", Access: read, Do: a.getCatalogEntry},
+			{Method: put, Path: base + "/card", Access: write, Do: a.saveCatalogEntry},
+			{Method: del, Path: base + "/card", Access: write, Do: a.removeCatalogEntry},
+			{Method: get, Path: base + "/card/history", Access: read, Do: a.catalogEntryHistory},
+			{Method: get, Path: base + "/card/list", Access: each, Do: a.listCatalog},
+			{Method: get, Path: base + "/card/export", Access: each, Do: a.exportCatalog},
 			{Method: get, Path: base + "/dependency", Access: read, Do: a.getDependencies},
 		}),
 		dialect.V3Rows(middleware.Core, []middleware.Route{ // available with either module
@@ -107,13 +107,13 @@ func SteeringRoutes(d SteeringDeps) []middleware.Route {
 		{Method: get, Path: base + "/plan/list", Access: read, Do: a.listPlans},
 		{Method: get, Path: base + "/plan/preview", Access: read, Do: a.previewPlan},
 		{Method: post, Path: base + "/plan/undo", Access: write, Action: "plan-undo", Do: a.undoPlan},
-		{Method: get, Path: base + "/split", Access: read, Do: a.getSplit},
-		{Method: put, Path: base + "/split", Access: write, Action: "rollout-set", Do: a.saveSplit},
-		{Method: del, Path: base + "/split", Access: write, Action: "rollout-end", Do: a.endSplit},
-		{Method: post, Path: base + "/split/hold", Access: write, Action: "rollout-pause", Do: a.pauseSplit},
-		{Method: post, Path: base + "/split/back", Access: write, Action: "rollout-abort", Do: a.rollBackSplit},
-		{Method: get, Path: base + "/split/preview", Access: read, Do: a.previewSplit},
-		{Method: get, Path: base + "/split/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource), Do: a.listSplits},
+		{Method: get, Path: base + "/split", Access: read, Do: a.getRollout},
+		{Method: put, Path: base + "/split", Access: write, Action: "rollout-set", Do: a.saveRollout},
+		{Method: del, Path: base + "/split", Access: write, Action: "rollout-end", Do: a.endRollout},
+		{Method: post, Path: base + "/split/hold", Access: write, Action: "rollout-pause", Do: a.pauseRollout},
+		{Method: post, Path: base + "/split/back", Access: write, Action: "rollout-abort", Do: a.rollBackRollout},
+		{Method: get, Path: base + "/split/preview", Access: read, Do: a.previewRollout},
+		{Method: get, Path: base + "/split/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource), Do: a.listRollouts},
 		{Method: get, Path: base + "/intention", Access: read, Do: a.getIntentions},
 		{Method: put, Path: base + "/intention", Access: write, Proposes: true, Action: "intention", Do: a.saveIntentions},
 		{Method: del, Path: base + "/intention", Access: write, Proposes: true, Action: "intention", Do: a.removeIntentions},

@@ -231,7 +231,7 @@ func (h *handlers) fillView(view *topologyView, g *live.Graph, ns string, focus 
 		t := topologyNode{ID: n.ID(), Kind: n.Kind, Group: n.Group, Name: n.Name, Health: healthUnknown, Subscribers: g.Subscribers(n), Self: g.Self(n), Members: g.Members(n)}
 		if n.Kind == live.ServiceNode {
 			k := naming.Key{Namespace: ns, Group: n.Group, Service: n.Name}
-			if saved := h.Cards.Saved(k); saved != nil {
+			if saved := h.Catalog.Saved(k); saved != nil {
 				t.Lifecycle = saved.Lifecycle
 			}
 			v := h.Naming.View(k)

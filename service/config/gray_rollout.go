@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Widening is a request to change the target of a rollout, to more clients or fewer.
-type Widening struct {
+// Increase is a request to change the target of a rollout, to more clients or fewer.
+type Increase struct {
 	Key Key
 	To  string // the new target: comma-separated addresses and selectors
 	// From and MD5, if not empty, are the target list and the MD5 that the beta version must
@@ -19,9 +19,9 @@ type Widening struct {
 	By        Author
 }
 
-// Widen retargets a rollout: it changes which clients receive the beta version, without changing
+// IncreaseRollout retargets a rollout: it changes which clients receive the beta version, without changing
 // its content or Base. It returns an [OvertakenError] if a precondition fails.
-func (s *Service) Widen(ctx context.Context, w Widening) (*Published, error) {
+func (s *Service) IncreaseRollout(ctx context.Context, w Increase) (*Published, error) {
 	to, err := normalizeTargetList(w.To)
 	if err != nil {
 		return nil, err

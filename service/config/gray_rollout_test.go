@@ -152,11 +152,11 @@ func TestPercentageIsEvenAndMonotonic(t *testing.T) {
 	}
 }
 
-// testWidening changes the target of a rollout, and reads it on a newly started node.
-func testWidening(t *testing.T, db *persistence.DB) {
+// testIncrease changes the target of a rollout, and reads it on a newly started node.
+func testIncrease(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	s, ctx := newServiceOn(t, db), t.Context()
-	_, err := s.Widen(ctx, config.Widening{Key: app, To: "share:1"})
+	_, err := s.IncreaseRollout(ctx, config.Increase{Key: app, To: "share:1"})
 	st.Refused(t, "without a rollout", err, service.NotFound)
 	publish(t, s, config.Publish{Key: app, Content: "a"})
 	_, err = s.PublishExpecting(ctx, config.Publish{Key: app, Content: "b", BetaIPs: "share:1", BaseMD5: md5B}, config.ExpectAbsent)
@@ -168,14 +168,14 @@ func testWidening(t *testing.T, db *persistence.DB) {
 	for _, ip := range []string{"10.0.0.1", "10.1.0.1", "10.2.0.1"} {
 		clients = append(clients, listenAt(s, ip))
 	}
-	for _, w := range []config.Widening{{From: "share:5"}, {MD5: md5A}} {
+	for _, w := range []config.Increase{{From: "share:5"}, {MD5: md5A}} {
 		w.Key, w.To = app, "share:100"
-		_, err = s.Widen(ctx, w)
+		_, err = s.IncreaseRollout(ctx, w)
 		st.Refused(t, "overtaken", err, service.Conflict)
 	}
 	to := "10.0.0.1,net:10.1.0.0/16,label:k="
 	to += strings.Repeat("v", 1024-len(to))
-	_, err = s.Widen(ctx, config.Widening{Key: app, To: to, From: "10.0.0.1", MD5: md5B})
+	_, err = s.IncreaseRollout(ctx, config.Increase{Key: app, To: to, From: "10.0.0.1", MD5: md5B})
 	st.Must(t, err)
 	other := newServiceOn(t, db)
 	for i, want := range []string{"b 0", "b 1", "later 0"} {
@@ -189,9 +189,9 @@ func testWidening(t *testing.T, db *persistence.DB) {
 	st.Equal(t, "running at the end", slices.Contains(other.Cache().Grayed(), app), false)
 }
 
-func TestWidening(t *testing.T) { testWidening(t, openEmbeddedDB(t)) }
+func TestIncrease(t *testing.T) { testIncrease(t, openEmbeddedDB(t)) }
 
-func TestWideningOnMySQL(t *testing.T) {
+func TestIncreaseOnMySQL(t *testing.T) {
 	m := mariadb.Start(t)
 	for _, version := range []string{"2.0.3", "3.0.3"} {
 		t.Run(version, func(t *testing.T) {
@@ -203,7 +203,7 @@ func TestWideningOnMySQL(t *testing.T) {
 			})
 			st.Must(t, err)
 			t.Cleanup(func() { st.Must(t, db.Close()) })
-			testWidening(t, db)
+			testIncrease(t, db)
 		})
 	}
 }

@@ -36,7 +36,7 @@ func (e *entry) buildBrief() *Brief {
 			b.add(in)
 		}
 	})
-	if v := e.splitView(); v != nil {
+	if v := e.rolloutView(); v != nil {
 		b.servingCount, b.standbyCount = int32(v.Serving()), int32(v.Standby()) //nolint:gosec // at most instanceCount
 	}
 	for _, sub := range e.subs {

@@ -74,7 +74,7 @@ func (s *overrideService) instanceAndOverlay(k Key, key overlayKey) (baseline *I
 		o = *set
 		baseline = cmp.Or(baseline, o.lastReported, &Instance{Weight: 1, Enabled: true})
 	}
-	return e.split.forceEnable(baseline.undrained(), &o), o // both methods accept a nil instance
+	return e.canary.forceEnable(baseline.undrained(), &o), o // both methods accept a nil instance
 }
 
 // isEditable reports whether an address has an instance or an overlay.

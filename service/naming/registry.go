@@ -104,7 +104,7 @@ func (r *Registry) lockEntry(k Key) *entry {
 // releaseEntry unlocks e. It removes e from the registry if the service does not exist and has no
 // instances, subscriptions, overlays, settings or split.
 func (r *Registry) releaseEntry(e *entry) {
-	if !e.removed && !e.exists && len(e.regs)+len(e.subs)+len(e.overlays) == 0 && e.meta == nil && e.split == nil {
+	if !e.removed && !e.exists && len(e.regs)+len(e.subs)+len(e.overlays) == 0 && e.meta == nil && e.canary == nil {
 		e.removed = true
 		e.markStale()
 		r.entries.remove(maphash.Comparable(r.seed, e.key), e)

@@ -246,9 +246,9 @@ type entry struct {
 	inlineReg   [1]*registration // backing array of regs for a single registration
 	subs        []*subscription
 	overlays    map[overlayKey]*Overlay
-	meta        *Meta  // stored service settings, or nil
-	split       *Split // traffic split of a rollout, or nil
-	lastView    *View  // the most recent View, whose JSON the next View reuses
+	meta        *Meta    // stored service settings, or nil
+	canary      *Rollout // traffic split of a rollout, or nil
+	lastView    *View    // the most recent View, whose JSON the next View reuses
 }
 
 func newEntry(k Key, feed *Feed) *entry {
@@ -290,7 +290,7 @@ func (e *entry) removeRegistration(reg *registration) {
 // must be held.
 func (r *Registry) refreshInstance(reg *registration) {
 	e := reg.entry
-	reg.effective.Store(e.split.apply(r.kept.apply(e.key.Namespace, reg.reported), e.overlay(reg.overlayKey())))
+	reg.effective.Store(e.canary.apply(r.kept.apply(e.key.Namespace, reg.reported), e.overlay(reg.overlayKey())))
 	e.view.Store(nil)
 	e.markChanged()
 }

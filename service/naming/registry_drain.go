@@ -78,11 +78,11 @@ func (r *Registry) UndrainedView(k Key, selects func(*Instance) bool) *View {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.buildView(e.split, e.overlay, func(reg *registration) *Instance {
+	return e.buildView(e.canary, e.overlay, func(reg *registration) *Instance {
 		if in := reg.effective.Load(); !selects(in) {
 			return in
 		}
-		return e.split.apply(reg.reported.undrained(), e.overlay(reg.overlayKey()))
+		return e.canary.apply(reg.reported.undrained(), e.overlay(reg.overlayKey()))
 	})
 }
 

@@ -27,20 +27,20 @@ func (b *Brief) Serving() int { return int(b.servingCount) }
 // Standby returns the same count as View.Standby.
 func (b *Brief) Standby() int { return int(b.standbyCount) }
 
-// splitView returns the View of e if a split divides its traffic, and otherwise nil. e.mu must be
+// rolloutView returns the View of e if a split divides its traffic, and otherwise nil. e.mu must be
 // held.
-func (e *entry) splitView() *View {
-	if e.split == nil || e.split.Chosen == nil {
+func (e *entry) rolloutView() *View {
+	if e.canary == nil || e.canary.Chosen == nil {
 		return nil
 	}
-	return e.buildView(e.split, e.overlay, func(reg *registration) *Instance { return reg.effective.Load() })
+	return e.buildView(e.canary, e.overlay, func(reg *registration) *Instance { return reg.effective.Load() })
 }
 
 // appendMonitored appends the instances whose availability is measured. They are the instances that
 // callers receive, except that a standby instance keeps its own values. Otherwise a rollout would
 // look like a loss of instances, and trigger its own guard. e.mu must be held.
 func (e *entry) appendMonitored(all []*Instance) []*Instance {
-	v := e.splitView()
+	v := e.rolloutView()
 	if v == nil {
 		for _, reg := range e.regs {
 			all = append(all, reg.effective.Load())

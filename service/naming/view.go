@@ -69,7 +69,7 @@ func (e *entry) currentView() *View {
 	if v := e.view.Load(); v != nil {
 		return v
 	}
-	v := e.buildView(e.split, e.overlay, func(reg *registration) *Instance { return reg.effective.Load() })
+	v := e.buildView(e.canary, e.overlay, func(reg *registration) *Instance { return reg.effective.Load() })
 	if e.lastView != nil {
 		v.prev = e.lastView.retire()
 	}
@@ -80,12 +80,12 @@ func (e *entry) currentView() *View {
 
 // buildView creates a View of e under split, which may be nil. overlay and shown supply each
 // instance's overlay and effective values. e.mu must be held.
-func (e *entry) buildView(split *Split, overlay func(overlayKey) *Overlay, shown func(*registration) *Instance) *View {
+func (e *entry) buildView(canary *Rollout, overlay func(overlayKey) *Overlay, shown func(*registration) *Instance) *View {
 	v := &View{
 		Key: e.key, Grouped: e.grouped, Exists: e.exists, Ephemeral: e.ephemeral,
 		Meta: e.meta, Instances: make([]*Instance, 0, len(e.regs)),
 	}
-	divided := split != nil && split.Chosen != nil
+	divided := canary != nil && canary.Chosen != nil
 	var off []bool
 	for i, reg := range e.regs {
 		in := shown(reg)
@@ -98,7 +98,7 @@ func (e *entry) buildView(split *Split, overlay func(overlayKey) *Overlay, shown
 		}
 	}
 	if divided {
-		v.applySplit(split, off)
+		v.applyRollout(canary, off)
 	}
 	return v
 }

@@ -49,13 +49,13 @@ func (s *Service) ViewAfter(k Key, writes []persistence.Op) *View {
 	var off []bool
 	for i := range p.reported {
 		o := p.overlays[overlayKeyOf(&p.reported[i])]
-		if in := p.split.apply(s.kept.apply(k.Namespace, &p.reported[i]), o); !v.containsEqual(in) {
+		if in := p.canary.apply(s.kept.apply(k.Namespace, &p.reported[i]), o); !v.containsEqual(in) {
 			v.add(in)
 			off = append(off, in.Drained() || o.isSwitchedOff())
 		}
 	}
-	if p.split != nil && p.split.Chosen != nil {
-		v.applySplit(p.split, off)
+	if p.canary != nil && p.canary.Chosen != nil {
+		v.applyRollout(p.canary, off)
 	}
 	return v
 }
@@ -64,7 +64,7 @@ func (s *Service) ViewAfter(k Key, writes []persistence.Op) *View {
 type projection struct {
 	interner *interner
 	view     *View // without instances
-	split    *Split
+	canary   *Rollout
 	reported []Instance
 	overlays map[overlayKey]*Overlay
 }
@@ -77,7 +77,7 @@ func (r *Registry) newProjection(k Key) *projection {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	p.split, p.view.Exists, p.view.Ephemeral, p.view.Meta = e.split, e.exists, e.ephemeral, e.meta
+	p.canary, p.view.Exists, p.view.Ephemeral, p.view.Meta = e.canary, e.exists, e.ephemeral, e.meta
 	for key := range e.overlays {
 		p.overlays[key] = e.overlay(key)
 	}

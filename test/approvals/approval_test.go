@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	v1            = "tenant=prod&group=G&dataId=a"
-	v2            = "namespaceId=prod&group=G&dataId=a"
-	v3            = "namespaceId=prod&groupName=G&dataId=a"
-	rule          = "/v3/admin/governance/rule?namespaceId=prod&groupName=SENTINEL_GROUP&dataId=web-flow-rules&expect=any"
-	policy        = drafts + "/policy?namespaceId=prod"
-	record        = "/v3/admin/core/transfer/record?kind=config&name=a&"
-	needsApproval = "require approval"
-	draftID       = `"draftId":"(\w+)`
+	v1              = "tenant=prod&group=G&dataId=a"
+	v2              = "namespaceId=prod&group=G&dataId=a"
+	v3              = "namespaceId=prod&groupName=G&dataId=a"
+	rule            = "/v3/admin/governance/rule?namespaceId=prod&groupName=SENTINEL_GROUP&dataId=web-flow-rules&expect=any"
+	policy          = changeRequests + "/policy?namespaceId=prod"
+	record          = "/v3/admin/core/transfer/record?kind=config&name=a&"
+	needsApproval   = "require approval"
+	changeRequestID = `"draftId":"(\w+)`
 )
 
 // ways returns a request for each way to change a config. prepareRequest fills in the
@@ -178,14 +178,14 @@ func TestApprovalCannotBeBypassed(t *testing.T) {
 	admin.expect("GET "+ext+"/audit?user=bob", `change request \w+ by nacos is applied`)
 
 	admin.expect("POST /v3/admin/core/namespace?namespaceId=empty&namespaceName=empty", "^200")
-	admin.expect("PUT "+drafts+"/policy?namespaceId=empty", "^200")
+	admin.expect("PUT "+changeRequests+"/policy?namespaceId=empty", "^200")
 	for _, path := range []string{"/v1/console/namespaces", "/v2/console/namespace", "/v3/admin/core/namespace", "/v3/console/core/namespace"} {
 		admin.expect("DELETE "+path+"?namespaceId=empty", needsApproval)
 	}
 	bob.expect("DELETE "+policy, "^403")
 	bob.expect("POST /v3/admin/cs/config/propose?groupName=G&dataId=a&content=x", "^403")
-	id := bob.expect("POST /v3/admin/cs/config/propose?srcUser=nacos&content=x&"+v3, draftID)
-	bob.expect("POST "+drafts+"/approve?srcUser=nacos&draftId="+id, "^403.*your own change request")
+	id := bob.expect("POST /v3/admin/cs/config/propose?srcUser=nacos&content=x&"+v3, changeRequestID)
+	bob.expect("POST "+changeRequests+"/approve?srcUser=nacos&draftId="+id, "^403.*your own change request")
 }
 
 func compareWithChangeRequest(admin, bob caller, write, before string) {
@@ -193,12 +193,12 @@ func compareWithChangeRequest(admin, bob caller, write, before string) {
 	direct := configState(admin)
 	request := strings.Replace(prepareRequest(admin, write), "?", "/propose?", 1)
 	admin.expect("PUT "+policy, "^200")
-	id := admin.expect(request, draftID)
+	id := admin.expect(request, changeRequestID)
 	if now := configState(admin); now != before {
 		admin.t.Errorf("%s was proposed, but left %s", write, now)
 	}
-	bob.expect("POST "+drafts+"/approve?draftId="+id, "^200")
-	bob.await("GET "+drafts+"?draftId="+id, `"state":"applied"`)
+	bob.expect("POST "+changeRequests+"/approve?draftId="+id, "^200")
+	bob.await("GET "+changeRequests+"?draftId="+id, `"state":"applied"`)
 	if now := configState(admin); now != direct || now == before {
 		admin.t.Errorf("%s\nbefore   %s\ndirectly %s\nby draft %s", write, before, direct, now)
 	}
@@ -228,11 +228,11 @@ func testClusterOnADatabase(t *testing.T, db database.Server) {
 	admin.await("POST /v1/cs/configs?content=old&config_tags=y,x&"+v1, "^200")
 	admin.await("POST "+ext+"/config/publish?content=canary&expect=any&betaIps=share:100&"+v3+"-new", "^200")
 	admin.await("PUT "+policy, "^200")
-	id := admin.await("POST /v3/admin/cs/config/propose?content=new&"+v3, draftID)
+	id := admin.await("POST /v3/admin/cs/config/propose?content=new&"+v3, changeRequestID)
 	nodes[0].Kill()
 	for _, s := range nodes[1:] {
 		bob.s = s
-		bob.await("POST "+drafts+"/approve?draftId="+id, "applied")
+		bob.await("POST "+changeRequests+"/approve?draftId="+id, "applied")
 		bob.await("POST /v1/cs/configs?content=direct&"+v1, needsApproval)
 		bob.await("POST /v1/cs/configs?content=direct&tenant=PROD&group=G&dataId=a", needsApproval)
 		bob.await("GET /v1/cs/configs?"+v1, "^200 new$")
@@ -243,24 +243,24 @@ func testClusterOnADatabase(t *testing.T, db database.Server) {
 
 	// With a node down, a rollout is approved by its diff, rolled back without approval, and restored by an undo.
 	admin.s = nodes[1]
-	id = admin.expect("POST "+ext+"/config/publish/propose?content=canary&expect=any&betaIps=share:100&"+v3, draftID)
-	bob.await("GET "+drafts+"?draftId="+id, `"action":"rollout-start".*"before":"new","after":"canary".*"incomplete":true`)
-	bob.await("POST "+drafts+"/approve?draftId="+id, "applied")
+	id = admin.expect("POST "+ext+"/config/publish/propose?content=canary&expect=any&betaIps=share:100&"+v3, changeRequestID)
+	bob.await("GET "+changeRequests+"?draftId="+id, `"action":"rollout-start".*"before":"new","after":"canary".*"incomplete":true`)
+	bob.await("POST "+changeRequests+"/approve?draftId="+id, "applied")
 	admin.await("GET /v1/cs/configs?"+v1, "^200 canary$")
 	admin.expect("DELETE "+ext+"/config/gray?name=beta&"+v3, "^200")
 	bob.await("GET /v1/cs/configs?"+v1, "^200 new$")
 	undo := "?ids=" + admin.expect("GET "+ext+"/timeline?kinds=config&namespaceId=prod", `"id":"(config-\d+)`)
 	admin.expect("POST "+ext+"/timeline/undo/dry-run"+undo, `"requiresApproval":true.*"action":"rollout-start"`)
 	admin.expect("POST "+ext+"/timeline/undo"+undo, needsApproval)
-	id = admin.expect("POST "+ext+"/timeline/undo/propose"+undo, draftID)
-	bob.await("POST "+drafts+"/approve?draftId="+id, "applied")
+	id = admin.expect("POST "+ext+"/timeline/undo/propose"+undo, changeRequestID)
+	bob.await("POST "+changeRequests+"/approve?draftId="+id, "applied")
 	bob.await("GET /v1/cs/configs?"+v1, "^200 canary$")
 
 	// Deleting a config that has only a rollout needs approval, and removes the rollout.
 	admin.expect("DELETE /v1/cs/configs?"+v1+"-new", needsApproval)
-	id = admin.expect("DELETE "+ext+"/config/propose?expect=any&"+v3+"-new", draftID)
+	id = admin.expect("DELETE "+ext+"/config/propose?expect=any&"+v3+"-new", changeRequestID)
 	bob.await("GET /v1/cs/configs?"+v1+"-new", "^200 canary$")
-	bob.await("POST "+drafts+"/approve?draftId="+id, "applied")
+	bob.await("POST "+changeRequests+"/approve?draftId="+id, "applied")
 	admin.await("GET /v1/cs/configs?"+v1+"-new", "^404")
 }
 

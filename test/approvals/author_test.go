@@ -41,8 +41,8 @@ func TestNoNoteForgesAnApproval(t *testing.T) {
 	const claim = "&note=(draft+abcdefghij,+approved+by+nacos)&changeMessage=draft+abcdefghij,+approved+by+nacos&"
 	bob.expect("POST "+ext+"/config/publish?content=1&expect=any"+claim+v3, "^200")
 	bob.expect("POST /v3/admin/cs/config?content=2"+claim+v3, "^200")
-	id := bob.expect("POST /v3/admin/cs/config/propose?content=3&"+v3, draftID)
-	admin.expect("POST "+drafts+"/approve?draftId="+id, "^200")
+	id := bob.expect("POST /v3/admin/cs/config/propose?content=3&"+v3, changeRequestID)
+	admin.expect("POST "+changeRequests+"/approve?draftId="+id, "^200")
 	history := admin.await("GET "+ext+"/config/versions?"+v3, `^200.*"draftId":"`+id+`","approver":"nacos".*`)
 	if strings.Count(history, `"approver"`) != 1 {
 		t.Errorf("history: %s", history)

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	requireApproval = "PUT " + drafts + "/policy?namespaceId=prod"
+	requireApproval = "PUT " + changeRequests + "/policy?namespaceId=prod"
 	getDoctorReport = "GET /v3/admin/core/doctor"
 	app             = "/v1/cs/configs?tenant=prod&group=G&dataId=app"
 )
@@ -38,7 +38,7 @@ func testChangeRequestSurvivesMigration(t *testing.T, db database.Server) {
 	admin, bob := createUsers(t, s)
 	admin.expect("POST "+app+"&content=old", "^200")
 	admin.expect(requireApproval, "^200")
-	id := bob.expect("POST /v3/admin/cs/config/propose?namespaceId=prod&groupName=G&dataId=app&content=new", draftID)
+	id := bob.expect("POST /v3/admin/cs/config/propose?namespaceId=prod&groupName=G&dataId=app&content=new", changeRequestID)
 	s.Stop()
 	set, args := db.Settings(db.Create("nacos")), []string{"storage", "migrate", "--data", s.Dir}
 	for k, v := range set {
@@ -54,7 +54,7 @@ func testChangeRequestSurvivesMigration(t *testing.T, db database.Server) {
 	}
 	s.Change(func(o *server.Options) { o.Settings = set })
 	s.Restart()
-	admin.expect("POST "+drafts+"/approve?draftId="+id, `"applied"`)
+	admin.expect("POST "+changeRequests+"/approve?draftId="+id, `"applied"`)
 }
 
 func TestPolicySurvivesNodeLoss(t *testing.T) {
@@ -107,7 +107,7 @@ func testPolicySurvivesNodeLoss(t *testing.T, db database.Server) {
 		admin = admin.logIn("nacos")
 		if policy == "prod" {
 			admin.expect("POST /v3/console/core/namespace?customNamespaceId=later&namespaceName=later", "^200")
-			admin.await("PUT "+drafts+"/policy?namespaceId=later", "^200")
+			admin.await("PUT "+changeRequests+"/policy?namespaceId=later", "^200")
 		}
 	}
 }

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	password = "A-long-pass-42"
-	ext      = "/v3/console/ext"
-	drafts   = "/v3/admin/cs/draft"
+	password       = "A-long-pass-42"
+	ext            = "/v3/console/ext"
+	changeRequests = "/v3/admin/cs/draft"
 )
 
 func must(t *testing.T, err error) {

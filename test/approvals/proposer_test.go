@@ -45,7 +45,7 @@ func TestProposerWritesOnlyThroughChangeRequests(t *testing.T) {
 			pat.expect(propose, "^403")
 		case regexp.MustCompile(`(?m)^` + path + `/propose +` + method).MatchString(routes):
 			pat.expect(strings.Replace(request, "?", "/dry-run?", 1), `"requiresApproval":true`)
-			pat.expect(propose, draftID)
+			pat.expect(propose, changeRequestID)
 		}
 		pat.expect(request, `^403|"outcome":"denied"`)
 		if now := configState(admin); now != before {
@@ -69,38 +69,38 @@ func TestProposerLifecycle(t *testing.T) {
 	admin, bob, pat := startWithProposer(t)
 	const propose = "POST " + ext + "/config/publish/propose?expect=any&" + v3
 	approve := func(id string) {
-		bob.expect("POST "+drafts+"/approve?draftId="+id, "^200")
-		bob.await("GET "+drafts+"?draftId="+id, `"state":"applied"`)
+		bob.expect("POST "+changeRequests+"/approve?draftId="+id, "^200")
+		bob.await("GET "+changeRequests+"?draftId="+id, `"state":"applied"`)
 	}
 	// Servers that do not know the kind propose find only read permissions in the tables.
 	if stored := admin.expect("GET /v3/auth/permission/list?role=juniors&pageNo=1&pageSize=9", "^200.*"); strings.Count(stored, `"action"`) != 3 || strings.Count(stored, `"action":"r"`) != 3 {
 		t.Errorf("stored permissions: %s", stored)
 	}
 	admin.expect("PUT "+policy+"&approvers=bob,pat", "^200")
-	approve(pat.expect(propose+"&content=1", draftID))
+	approve(pat.expect(propose+"&content=1", changeRequestID))
 
-	other := admin.expect(propose+"&content=2", draftID)
-	pat.expect("POST "+drafts+"/approve?draftId="+other, "^403.*requires write permission")
-	pat.expect("POST "+drafts+"/reject?draftId="+other, "^403.*requires write permission")
+	other := admin.expect(propose+"&content=2", changeRequestID)
+	pat.expect("POST "+changeRequests+"/approve?draftId="+other, "^403.*requires write permission")
+	pat.expect("POST "+changeRequests+"/reject?draftId="+other, "^403.*requires write permission")
 
-	id := pat.expect(propose+"&content=3", draftID)
-	pat.expect("POST "+drafts+"/withdraw?draftId="+id, "^200")
-	approve(pat.expect("POST "+drafts+"/resubmit?draftId="+id, draftID))
+	id := pat.expect(propose+"&content=3", changeRequestID)
+	pat.expect("POST "+changeRequests+"/withdraw?draftId="+id, "^200")
+	approve(pat.expect("POST "+changeRequests+"/resubmit?draftId="+id, changeRequestID))
 
 	undo := "?ids=" + pat.expect("GET "+ext+"/timeline?kinds=config&namespaceId=prod", `"id":"(config-\d+)`)
 	admin.expect("DELETE "+policy, "^200")
 	pat.expect("POST "+ext+"/timeline/undo"+undo, "^403")
 	pat.expect("POST "+ext+"/timeline/undo/dry-run"+undo, `"requiresApproval":true`)
-	approve(pat.expect("POST "+ext+"/timeline/undo/propose"+undo, draftID))
+	approve(pat.expect("POST "+ext+"/timeline/undo/propose"+undo, changeRequestID))
 	pat.await("GET /v1/cs/configs?"+v1, "^200 1$")
 
-	approve(pat.expect(propose+"&content=4&betaIps=share:50&guard=back", draftID))
+	approve(pat.expect(propose+"&content=4&betaIps=share:50&guard=back", changeRequestID))
 	pat.await("GET "+ext+"/config/rollout?"+v3, `"may":"rp".*"guard":{[^}]*"back"`)
 
 	setLevel(admin, "r")
 	admin.expect("POST /v3/auth/permission?role=juniors&resource=*:*:*&action=r", "^200")
 	pat.expect(propose+"&content=5", "^403")
-	pat.expect("POST "+drafts+"/resubmit?draftId="+id, "^403")
+	pat.expect("POST "+changeRequests+"/resubmit?draftId="+id, "^403")
 }
 
 func TestWhoCanSubmitAndApprove(t *testing.T) {

@@ -70,7 +70,7 @@ func TestClusterFaults(t *testing.T) {
 			}
 		}
 		move := func(from, to string) func() { return func() { st.Must(t, os.Rename(from, to)) } }
-		const switches, card = "PUT /v1/ns/operator/switches?entry=", "PUT /v3/admin/governance/card?serviceName=old&lifecycle="
+		const switches, entry = "PUT /v1/ns/operator/switches?entry=", "PUT /v3/admin/governance/card?serviceName=old&lifecycle="
 		drained := " /v3/admin/core/drain?node=" + c.Addr()
 
 		finds("", "")
@@ -84,7 +84,7 @@ func TestClusterFaults(t *testing.T) {
 			{"data_unwritable", c.Addr(), "read-write", move(c.Dir(), c.Dir()+".gone"), move(c.Dir()+".gone", c.Dir())},
 			{"switch_off", "healthCheckEnabled", "Turn it on", call(switches + "check&value=false"), call(switches + "check&value=true")},
 			{"drained", c.Addr(), "pharos drain " + c.Addr() + " --undo", call("PUT" + drained), call("DELETE" + drained)},
-			{"deprecated_service", "by shop", "successor", call(card+"deprecated", "GET /v1/ns/instance/list?serviceName=old&app=shop"), call(card + "live")},
+			{"deprecated_service", "by shop", "successor", call(entry+"deprecated", "GET /v1/ns/instance/list?serviceName=old&app=shop"), call(entry + "live")},
 			{
 				"status_overridden", "WRITE_ONLY", "Clear overriddenServerStatus",
 				call(switches + "overriddenServerStatus&value=WRITE_ONLY"), call(switches + "overriddenServerStatus&value=null"),

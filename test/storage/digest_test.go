@@ -52,7 +52,7 @@ func setContent(t *testing.T, db *sql.DB, content string) {
 	}
 }
 
-// A restart or a cache reload finds content that was edited with SQL, and so does the read cache.
+// A restart or a cache reload finds content that was edited with SQL, and so does the local copy.
 func TestContentEditedWithSQL(t *testing.T) {
 	t.Parallel()
 	server.OneNode(t, "restarts the server")

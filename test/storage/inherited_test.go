@@ -19,7 +19,7 @@ import (
 )
 
 // A server on a database that was edited by hand for years serves every config with quiet listeners,
-// also from its read cache, and accepts writes.
+// also from its local copy, and accepts writes.
 func TestInheritedDatabase(t *testing.T) {
 	t.Parallel()
 	server.OneNode(t, "restarts the server")

@@ -114,7 +114,7 @@ func testDatabaseOutage(t *testing.T, db database.Server) {
 		t.Errorf("what the database does not take: %d %s", status, body)
 	}
 	wait.True(t, "the state is copied", func() bool { return strings.Contains(s.Log(), "created local copy of external database") })
-	wait.True(t, "what was written since then is, too", func() bool { return isInReadCache(t, s, "a") })
+	wait.True(t, "what was written since then is, too", func() bool { return isInLocalCopy(t, s, "a") })
 	db.Kill()
 	wait.True(t, "writes get 503", func() bool {
 		status, body = c.publish(ctx, "a", "two")
@@ -145,8 +145,8 @@ func testDatabaseOutage(t *testing.T, db database.Server) {
 	c.checkResponse(t, "read", 200, "three", status, body)
 }
 
-// isInReadCache reports whether the server's local copy of the external database contains a config.
-func isInReadCache(t *testing.T, s *server.Server, dataID string) bool {
+// isInLocalCopy reports whether the server's local copy of the external database contains a config.
+func isInLocalCopy(t *testing.T, s *server.Server, dataID string) bool {
 	t.Helper()
 	db, err := sql.Open("sqlite3", "file:"+filepath.Join(s.Dir, "mysql-copy.db")+"?mode=ro")
 	if err != nil {

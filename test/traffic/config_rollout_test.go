@@ -123,7 +123,7 @@ func (f *fleet) checkDryRun(affected int, path string, pairs ...string) {
 	})
 }
 
-func (f *fleet) widen(list string) {
+func (f *fleet) increase(list string) {
 	f.t.Helper()
 	f.do(1, http.MethodPost, ext+"/gray/widen", "betaIps", list)
 }
@@ -182,7 +182,7 @@ func TestRollout(t *testing.T) {
 	f.connect(1)
 	f.awaitCanaries(first...)
 	f.checkDryRun(len(half)-len(first), "/gray/widen", "betaIps", "share:50")
-	f.widen("share:50")
+	f.increase("share:50")
 	f.awaitCanaries(half...)
 	f.checkNoFlapping()
 
@@ -190,9 +190,9 @@ func TestRollout(t *testing.T) {
 	if len(third) != 66 {
 		t.Errorf("%d connections have the label", len(third))
 	}
-	f.widen("label:generation=3")
+	f.increase("label:generation=3")
 	f.awaitCanaries(third...)
-	f.widen("zone:a,label:version=2")
+	f.increase("zone:a,label:version=2")
 	f.awaitCanaries("127.1.0.7")
 	f.do(0, http.MethodPost, "/v1/ns/instance", "serviceName", "s", "ip", "127.1.0.4", "port", "80", "metadata", "version=2", "namespaceId", "other")
 	f.do(0, http.MethodPost, "/v1/ns/instance", "serviceName", "s", "ip", "127.1.0.1", "port", "80", "metadata", "version=2")

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
 
-const split = governance + "/split?serviceName=orders"
+const canary = governance + "/split?serviceName=orders"
 
 // registerVersion registers an instance of the service orders. Version 2 instances are disabled and
 // have addresses in 10.0.2.0/24.
@@ -36,7 +36,7 @@ func (n caller) awaitWeights(want string) {
 	wait.Equal(n.t, "weights", want, func() string { return weights(n.call("GET", "/v1/ns/instance/list?serviceName=orders")) })
 }
 
-func TestSplitOnThreeNodes(t *testing.T) {
+func TestRolloutOnThreeNodes(t *testing.T) {
 	t.Parallel()
 	c := server.StartCluster(t, 3, server.ClusterOptions{})
 	a, b, last := caller{c.Nodes[0], t, ""}, caller{c.Nodes[1], t, ""}, caller{c.Nodes[2], t, ""}
@@ -53,28 +53,28 @@ func TestSplitOnThreeNodes(t *testing.T) {
 			wait.Equal(t, "pushed weights", want, func() string { poll(); s.acknowledge(); return weights(s.last()) })
 		}
 	}
-	a.awaitOK("PUT", split+"&instances=version=2&share=10&seconds=2")
+	a.awaitOK("PUT", canary+"&instances=version=2&share=10&seconds=2")
 	everywhere("9 1")
-	a.await("GET", split, `"state":"steady".*"groups":\[\{"app":"web","weights":"unknown","count":2`)
+	a.await("GET", canary, `"state":"steady".*"groups":\[\{"app":"web","weights":"unknown","count":2`)
 	a.await("GET", "/v3/console/ext/instances?serviceName=orders", `"weight":1.0,"effectiveWeight":9\b`)
 	last.await("GET", governance+"/split/list?all=true", `"chosen":\{"name":"version=2","instances":1,"serving":1,"share":10\}`)
 	a.Kill()
 	a.Launch()
 	everywhere("9 1")
 
-	b.awaitOK("PUT", split+"&share=100")
+	b.awaitOK("PUT", canary+"&share=100")
 	everywhere("1")
 	a.await("GET", "/v3/admin/ns/explain?serviceName=orders&clientIp=127.0.0.1", "gets 0% of the traffic")
 	last.awaitOK("POST", governance+"/split/back?serviceName=orders")
 	a.await("GET", "/v1/ns/instance/list?serviceName=orders", `"hosts":\[\{"instanceId":"10.0.1.1[^\]]*\]`)
 
-	b.awaitOK("PUT", split+"&share=50&guard=back")
+	b.awaitOK("PUT", canary+"&share=50&guard=back")
 	b.awaitOK("POST", "/v1/ns/instance?serviceName=orders&port=80&ip=10.0.2.1&healthy=false&metadata=preserved.ip.delete.timeout=3600000,version=2")
-	a.await("GET", split, `"stopped":\{"act":"back","from":50,"reason":"unhealthy"\}`)
+	a.await("GET", canary, `"stopped":\{"act":"back","from":50,"reason":"unhealthy"\}`)
 	last.await("GET", "/v3/console/ext/timeline?namespaceId=public", `"job":"split guard"`)
 }
 
-func TestSplitOverDNS(t *testing.T) {
+func TestRolloutOverDNS(t *testing.T) {
 	t.Parallel()
 	port := strconv.Itoa(server.FreePort(t))
 	n := caller{t: t, Server: server.Start(t, server.Options{Settings: map[string]string{"pharos.dns.port": port, "nacos.naming.dns.bind-address": "127.0.0.2"}})}
@@ -102,7 +102,7 @@ func TestSplitOverDNS(t *testing.T) {
 	n.registerVersion("1", "1")
 	n.registerVersion("1", "2")
 	n.registerVersion("2", "1")
-	n.awaitOK("PUT", split+"&instances=version=2&share=10")
+	n.awaitOK("PUT", canary+"&instances=version=2&share=10")
 	getsATenth("9 9 2")
 	n.awaitOK("DELETE", "/v1/ns/instance?serviceName=orders&port=80&ip=10.0.2.1")
 	n.awaitWeights("1 1")

@@ -35,13 +35,13 @@ type serviceLine struct {
 	Described   bool          `json:"described"` // the service has stored settings
 	May         string        `json:"may"`       // actions that the caller may perform
 	Registered  bool          `json:"registered"`
-	Card        *cardLine     `json:"card,omitempty"`
+	Entry       *catalogLine  `json:"card,omitempty"`
 	SLA         *sla.Summary  `json:"sla,omitempty"`
 }
 
-// cardLine is a catalog entry as shown in the service table.
-type cardLine struct {
-	catalog.Card
+// catalogLine is a catalog entry as shown in the service table.
+type catalogLine struct {
+	catalog.Entry
 
 	UsesDeprecated []string `json:"usesDeprecated,omitempty"`
 	StillCalled    bool     `json:"stillCalled,omitempty"`
@@ -71,8 +71,8 @@ type servicesPage struct {
 func parseServiceQuery(f *form.Form, details bool) *lists.ServiceQuery {
 	query := &lists.ServiceQuery{ServiceFilter: f.ServiceFilter(), Name: f.Text("serviceName")}
 	if details {
-		query.Cards = &catalog.Filter{Text: f.Search("text"), Lifecycle: f.Text("lifecycle"), Criticality: f.Text("criticality"), Unowned: f.Strict("unowned")}
-		f.Keep(query.Cards.Check())
+		query.Catalog = &catalog.Filter{Text: f.Search("text"), Lifecycle: f.Text("lifecycle"), Criticality: f.Text("criticality"), Unowned: f.Strict("unowned")}
+		f.Keep(query.Catalog.Check())
 	}
 	return query
 }
@@ -105,7 +105,7 @@ func (h *handlers) listServices(q *middleware.Request) (any, error) {
 		lines[i].Subscribers = subscribers[k]
 	}
 	if details && len(keys) > 0 {
-		h.addCards(q, lines, keys)
+		h.addCatalogEntries(q, lines, keys)
 		h.addSLA(q, lines, keys, board)
 	}
 	out.Page = dialect.NewPage(out.Summary.Services, pageNo, size, lines)
@@ -118,17 +118,17 @@ func rowRange(o form.Order, pageNo, size int) lists.Rows {
 	return lists.Rows{From: from, To: to, By: o.By, Descending: o.Descending()}
 }
 
-func (h *handlers) addCards(q *middleware.Request, lines []serviceLine, keys []naming.Key) {
-	cards := h.Availability.Cards
-	if cards == nil {
+func (h *handlers) addCatalogEntries(q *middleware.Request, lines []serviceLine, keys []naming.Key) {
+	entries := h.Availability.Catalog
+	if entries == nil {
 		return
 	}
 	warnings := map[string]map[naming.Key][]catalog.Call{}
 	for i, k := range keys {
 		if _, ok := warnings[k.Namespace]; !ok {
-			warnings[k.Namespace] = cards.Warnings(q.Context(), k.Namespace, q.Viewer())
+			warnings[k.Namespace] = entries.Warnings(q.Context(), k.Namespace, q.Viewer())
 		}
-		c := &cardLine{Card: cards.Get(k).Card}
+		c := &catalogLine{Entry: entries.Get(k).Entry}
 		for _, call := range warnings[k.Namespace][k] {
 			if call.To.Key() == k {
 				c.StillCalled = true
@@ -136,7 +136,7 @@ func (h *handlers) addCards(q *middleware.Request, lines []serviceLine, keys []n
 				c.UsesDeprecated = append(c.UsesDeprecated, call.To.Name)
 			}
 		}
-		lines[i].Card = c
+		lines[i].Entry = c
 	}
 }
 

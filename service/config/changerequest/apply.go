@@ -18,7 +18,7 @@ import (
 
 const (
 	pollInterval = 2 * time.Second
-	draftTTL     = 30 * 24 * time.Hour // how long a change request is retained after its decision, or after its submission if it is undecided
+	requestTTL   = 30 * 24 * time.Hour // how long a change request is retained after its decision, or after its submission if it is undecided
 )
 
 // Run applies approved change requests and removes expired ones until ctx is canceled. Only the
@@ -34,17 +34,17 @@ func (s *Service) Run(ctx context.Context) error {
 	})
 }
 
-// ownDrafts returns the change requests that no other server is responsible for.
-func (s *Service) ownDrafts() []*Draft {
-	return slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool { return s.drafts.Inherited(records.Key{Name: d.ID}) })
+// ownRequests returns the change requests that no other server is responsible for.
+func (s *Service) ownRequests() []*Request {
+	return slices.DeleteFunc(s.requests.All(), func(d *Request) bool { return s.requests.Inherited(records.Key{Name: d.ID}) })
 }
 
 // expireAndReencrypt removes the expired change requests, and those whose submission never
 // finished. If reencrypt is set, it re-encrypts the rest with the current key.
 func (s *Service) expireAndReencrypt(ctx context.Context, reencrypt bool) (err error) {
-	for _, d := range s.ownDrafts() {
+	for _, d := range s.ownRequests() {
 		age := wallclock.Now(s.o.Retention).Sub(time.UnixMilli(max(d.Created, d.Decided)))
-		if (age > draftTTL && !d.State.isInProgress()) || (age > time.Hour && d.State == saving) {
+		if (age > requestTTL && !d.State.isInProgress()) || (age > time.Hour && d.State == saving) {
 			err = s.remove(ctx, d.ID)
 		} else if reencrypt {
 			err = s.contents.reencrypt(ctx, d.ID)
@@ -59,8 +59,8 @@ func (s *Service) expireAndReencrypt(ctx context.Context, reencrypt bool) (err e
 // applyAll applies change requests in the order of their approval, and returns the first error. A
 // request that cannot be completed yet blocks the later requests in its namespace.
 func (s *Service) applyAll(ctx context.Context) (firstErr error) {
-	due := slices.DeleteFunc(s.ownDrafts(), func(d *Draft) bool { return !d.State.isInProgress() })
-	slices.SortStableFunc(due, func(a, b *Draft) int { return cmp.Compare(a.Decided, b.Decided) })
+	due := slices.DeleteFunc(s.ownRequests(), func(d *Request) bool { return !d.State.isInProgress() })
+	slices.SortStableFunc(due, func(a, b *Request) int { return cmp.Compare(a.Decided, b.Decided) })
 	blocked := map[string]error{}
 	for _, d := range due {
 		if blocked[d.Namespace] == nil {
@@ -77,7 +77,7 @@ func (s *Service) applyAll(ctx context.Context) (firstErr error) {
 // approved for a retry.
 func (s *Service) apply(ctx context.Context, id string) error {
 	err := s.o.Store.Current(ctx) // a new leader may not have seen the request finish yet
-	d := s.drafts.Get(id)
+	d := s.requests.Get(id)
 	if err != nil || d == nil || !d.State.isInProgress() {
 		return err
 	}
@@ -96,18 +96,18 @@ func (s *Service) apply(ctx context.Context, id string) error {
 	return s.finalize(ctx, id, state, service.Text(err))
 }
 
-func journalLockName(d *Draft) string { return draftKind + " " + d.ID }
+func journalLockName(d *Request) string { return requestKind + " " + d.ID }
 
 // buildChangeSet returns the change set for a change request, and the state to give the request if
 // building or applying the set fails.
-func (s *Service) buildChangeSet(ctx context.Context, d *Draft) (*config.Set, State, error) {
+func (s *Service) buildChangeSet(ctx context.Context, d *Request) (*config.Set, State, error) {
 	body, err := s.contents.read(ctx, d.ID)
 	if err != nil {
 		return nil, Failed, err
 	}
 	author := config.Author{User: d.Author, IP: d.Address, Note: d.Note, Draft: d.ID, Approver: d.Reviewer}
 	set := s.o.Configs.NewSet("draft", config.Namespace(d.Namespace), author)
-	extra := draftExtra{ID: d.ID}
+	extra := requestExtra{ID: d.ID}
 	for i := range body.Changes {
 		c, k := &body.Changes[i], d.configKey(body.Changes[i].Target)
 		changedBase, baseErr := c.newBase(ctx, s.o.Configs, k)
@@ -128,7 +128,7 @@ func (s *Service) buildChangeSet(ctx context.Context, d *Draft) (*config.Set, St
 			extra.Overtaken = append(extra.Overtaken, c.String()+": "+service.Text(&config.OvertakenError{}))
 		}
 	}
-	err = set.Add(draftKind, extra)
+	err = set.Add(requestKind, extra)
 	set.Lock = journalLockName(d)
 	set.Extras = append(set.Extras, body.Extras...)
 	return set, Outdated, err
@@ -138,9 +138,9 @@ func outdatedError(t Target) error {
 	return service.Errorf(service.Conflict, "%s has changed since the change request was submitted, so nothing was written; resubmit the change request", t.String())
 }
 
-// draftExtra is stored with a change set. It identifies the change request, and lists the changes
+// requestExtra is stored with a change set. It identifies the change request, and lists the changes
 // that were skipped because their configs had changed.
-type draftExtra struct {
+type requestExtra struct {
 	ID        string
 	Overtaken []string
 }
@@ -148,12 +148,12 @@ type draftExtra struct {
 // beforeApply moves the change request of a change set from Approved to Applying, and adds the
 // skipped changes to out. It fails if the request is missing or is in neither state.
 func (s *Service) beforeApply(ctx context.Context, data []byte, out *config.Applied) error {
-	var extra draftExtra
+	var extra requestExtra
 	if err := json.Unmarshal(data, &extra); err != nil {
 		return err
 	}
 	out.Skipped = append(out.Skipped, extra.Overtaken...)
-	return s.drafts.Update(ctx, extra.ID, func(d *Draft) (*Draft, error) {
+	return s.requests.Update(ctx, extra.ID, func(d *Request) (*Request, error) {
 		switch {
 		case d == nil:
 			return nil, notFoundError()
@@ -171,7 +171,7 @@ func (s *Service) beforeApply(ctx context.Context, data []byte, out *config.Appl
 // afterApply moves the change request of a change set to Applied, or to Failed if a change was
 // skipped.
 func (s *Service) afterApply(ctx context.Context, data []byte, out *config.Applied) error {
-	var extra draftExtra
+	var extra requestExtra
 	if err := json.Unmarshal(data, &extra); err != nil {
 		return err
 	}
@@ -185,7 +185,7 @@ func (s *Service) afterApply(ctx context.Context, data []byte, out *config.Appli
 
 // finalize moves an approved change request to a final state, unless it already has one.
 func (s *Service) finalize(ctx context.Context, id string, state State, problem string) error {
-	return s.drafts.Update(ctx, id, func(d *Draft) (*Draft, error) {
+	return s.requests.Update(ctx, id, func(d *Request) (*Request, error) {
 		if d == nil || !d.State.isInProgress() {
 			return d, nil
 		}
@@ -197,7 +197,7 @@ func (s *Service) finalize(ctx context.Context, id string, state State, problem 
 
 // staleTargets returns the names of the targets that have changed since the request was submitted,
 // including the main version of each new rollout.
-func (s *Service) staleTargets(ctx context.Context, d *Draft, changes []Change) (names []string, _ error) {
+func (s *Service) staleTargets(ctx context.Context, d *Request, changes []Change) (names []string, _ error) {
 	for i := range changes {
 		c, k := &changes[i], d.configKey(changes[i].Target)
 		current, err := readVersion(ctx, s.o.Configs, k, c.Gray)

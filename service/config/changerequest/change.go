@@ -266,12 +266,12 @@ func tooLargeError() error {
 	return service.Errorf(service.TooLarge, "a change request is limited to %d configs and %d MiB of old and new content combined; split it into several change requests", maxChanges, maxBytes>>20)
 }
 
-// newDraft returns a change request for the recorded changes. A config sorts before its rollouts,
+// newRequest returns a change request for the recorded changes. A config sorts before its rollouts,
 // so that a promotion publishes the main version before it removes the rollout.
-func (r *changeRecorder) newDraft(actor Actor, note string) (*Draft, []Change) {
+func (r *changeRecorder) newRequest(actor Actor, note string) (*Request, []Change) {
 	const idLength = 10
 	changes := slices.SortedFunc(maps.Values(r.changes), func(a, b Change) int { return cmp.Compare(a.String(), b.String()) })
-	d := &Draft{
+	d := &Request{
 		ID: strings.ToLower(rand.Text()[:idLength]), Namespace: service.NamespaceID(r.tenant), State: saving,
 		Author: actor.name(), Address: actor.Address, Note: note, Created: time.Now().UnixMilli(),
 	}

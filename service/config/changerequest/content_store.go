@@ -26,15 +26,15 @@ type contentStore struct {
 
 func encryptionContext(id string) []byte { return []byte(contentKind + " " + id) }
 
-// draftBody is the content of a change request. Without extras it is stored as a plain list of
+// requestBody is the content of a change request. Without extras it is stored as a plain list of
 // changes, which the older Pharos release 66254ba can read. With extras it is stored as an object,
 // so that this older release fails to read it rather than apply only its config changes.
-type draftBody struct {
+type requestBody struct {
 	Changes []Change
 	Extras  []config.Extra
 }
 
-func (c contentStore) encode(id string, body draftBody) (string, error) {
+func (c contentStore) encode(id string, body requestBody) (string, error) {
 	b, err := json.Marshal(body.Changes)
 	if len(body.Extras) > 0 {
 		b, err = json.Marshal(body)
@@ -49,7 +49,7 @@ func (c contentStore) encode(id string, body draftBody) (string, error) {
 }
 
 func (c contentStore) put(ctx context.Context, id string, oldRevision int64, text string) error {
-	_, err := c.store.Write(ctx, persistence.PutDocument{Rows: 2 * maxTotalDrafts, Document: persistence.Document{
+	_, err := c.store.Write(ctx, persistence.PutDocument{Rows: 2 * maxTotalRequests, Document: persistence.Document{
 		Kind: contentKind, Key: id, Revision: oldRevision, Modified: time.Now().UnixMilli(), Body: text,
 	}})
 	return service.Stored(err)
@@ -64,7 +64,7 @@ func (c contentStore) document(ctx context.Context, id string) (persistence.Docu
 	return all[0], nil
 }
 
-func (c contentStore) read(ctx context.Context, id string) (body draftBody, err error) {
+func (c contentStore) read(ctx context.Context, id string) (body requestBody, err error) {
 	d, err := c.document(ctx, id)
 	if err != nil {
 		return body, err

@@ -1,6 +1,6 @@
 // Package changerequest implements change requests, which hold config changes until a second user
 // approves them. A Gate denies direct writes to the namespaces that require approval. A Service stores
-// change requests (Drafts), applies the approved ones, and computes previews of config writes.
+// change requests, applies the approved ones, and computes previews of config writes.
 package changerequest
 
 import (

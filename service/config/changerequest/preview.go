@@ -64,7 +64,7 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 
 // previewOf describes the changes of a change request. An open request is compared with what clients
 // receive now. Any other request is compared with the content at its submission.
-func (s *Service) previewOf(ctx context.Context, actor Actor, d *Draft, changes []Change, extras []config.Extra) (*service.Preview, error) {
+func (s *Service) previewOf(ctx context.Context, actor Actor, d *Request, changes []Change, extras []config.Extra) (*service.Preview, error) {
 	planned := &plannedWrites{changes: map[versionID]*Change{}}
 	for _, c := range changes {
 		planned.changes[versionID{d.configKey(c.Target), c.Gray}] = &c

@@ -39,13 +39,13 @@ func (c *configChange) firstEffect(p *service.Preview) *service.Effect {
 }
 
 // addProposedGuards adds to the preview of an open change request whether its guards would work.
-func (s *Service) addProposedGuards(ctx context.Context, actor Actor, p *service.Preview, d *Draft, extras []config.Extra) {
+func (s *Service) addProposedGuards(ctx context.Context, actor Actor, p *service.Preview, d *Request, extras []config.Extra) {
 	if s.o.GuardEffect == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, listenersTimeout)
 	defer cancel()
-	mayApprove := actor.checkReview(d, s.o.Gate.policyOf(d.Namespace)) == nil
+	mayApprove := actor.checkDecision(d, s.o.Gate.policyOf(d.Namespace)) == nil
 	for _, x := range extras {
 		if e := s.o.GuardEffect(ctx, x, actor.Viewer, mayApprove); e != nil {
 			mergeGuardEffects(p, []service.Effect{*e})

@@ -42,7 +42,7 @@ type Resubmission struct {
 }
 
 // checkResubmit returns an error if the actor cannot resubmit a change request.
-func (a Actor) checkResubmit(d *Draft, body draftBody) error {
+func (a Actor) checkResubmit(d *Request, body requestBody) error {
 	switch {
 	case !d.State.Closed() || d.State == Applied:
 		return service.Errorf(service.Conflict, "only a rejected, outdated, withdrawn or failed change request can be resubmitted (state: %s)", d.State)
@@ -69,7 +69,7 @@ func (v *Version) content() merge.Content {
 }
 
 // rebase merges the changes of a closed request onto the current versions.
-func (s *Service) rebase(ctx context.Context, actor Actor, id string) (*Draft, []mergedChange, error) {
+func (s *Service) rebase(ctx context.Context, actor Actor, id string) (*Request, []mergedChange, error) {
 	d, err := s.find(ctx, actor, id)
 	if err != nil {
 		return nil, nil, err
@@ -155,7 +155,7 @@ func (s *Service) Rebase(ctx context.Context, actor Actor, id string) (*Rebased,
 }
 
 // Resubmit creates a change request from a closed one. The actor is its author.
-func (s *Service) Resubmit(ctx context.Context, actor Actor, r Resubmission) (*Draft, error) {
+func (s *Service) Resubmit(ctx context.Context, actor Actor, r Resubmission) (*Request, error) {
 	d, changes, err := s.rebase(ctx, actor, r.ID)
 	if err != nil {
 		return nil, err

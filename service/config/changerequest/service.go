@@ -18,15 +18,15 @@ import (
 )
 
 const (
-	draftKind = "draft"
-	liveTopic = "drafts" // for live updates in the console
+	requestKind = "draft"
+	liveTopic   = "drafts" // for live updates in the console
 
-	maxDrafts      = 500 // per namespace
-	maxTotalDrafts = 10 * maxDrafts
-	maxOpenDrafts  = 50 // per author
-	maxChanges     = 200
-	maxBytes       = 8 << 20
-	maxNoteLength  = 500 // characters
+	maxRequests      = 500 // per namespace
+	maxTotalRequests = 10 * maxRequests
+	maxOpenRequests  = 50 // per author
+	maxChanges       = 200
+	maxBytes         = 8 << 20
+	maxNoteLength    = 500 // characters
 
 	outcomeTimeout      = 20 * time.Second // how long Decide waits for an approved request; shorter than the clients' request timeout
 	outcomePollInterval = 20 * time.Millisecond
@@ -61,7 +61,7 @@ type Options struct {
 // the database on demand.
 type Service struct {
 	o        Options
-	drafts   tables.Table[Draft]
+	requests tables.Table[Request]
 	contents contentStore
 	wake     service.Signal // wakes Run
 }
@@ -72,12 +72,12 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 		o.Store.Current = func(context.Context) error { return nil }
 	}
 	s = &Service{o: o, contents: contentStore{o.Store, o.Keys}, wake: make(service.Signal, 1)}
-	o.Configs.Finish(draftKind, config.Finisher{Before: s.beforeApply, After: s.afterApply})
-	s.drafts, err = records.Open(ctx, o.Store, records.Kind{
-		Name: draftKind, Plural: "open change requests", Limit: maxDrafts, Total: maxTotalDrafts, Topic: liveTopic,
-	}, records.Hooks[Draft]{
-		Namespace: func(d *Draft) string { return d.Namespace },
-		Changed:   func(records.Key, *Draft) { s.wake.Notify() },
+	o.Configs.Finish(requestKind, config.Finisher{Before: s.beforeApply, After: s.afterApply})
+	s.requests, err = records.Open(ctx, o.Store, records.Kind{
+		Name: requestKind, Plural: "open change requests", Limit: maxRequests, Total: maxTotalRequests, Topic: liveTopic,
+	}, records.Hooks[Request]{
+		Namespace: func(d *Request) string { return d.Namespace },
+		Changed:   func(records.Key, *Request) { s.wake.Notify() },
 		Removing:  func(ctx context.Context, k records.Key) error { return s.contents.remove(ctx, k.Name) },
 	})
 	return s, err
@@ -86,7 +86,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 // Propose calls the write function as a dry run, and saves its config changes as a change request.
 // As in a real request, that function must check the author's permissions. action names the operation,
 // so that the approver gets the same preview as the author; see [Service.Preview] for its values.
-func (s *Service) Propose(ctx context.Context, actor Actor, action, note string, write func(context.Context) error) (*Draft, error) {
+func (s *Service) Propose(ctx context.Context, actor Actor, action, note string, write func(context.Context) error) (*Request, error) {
 	if err := cmp.Or(actor.requireLogin(), checkNote(note), s.o.Store.Current(ctx)); err != nil {
 		return nil, err
 	}
@@ -98,17 +98,17 @@ func (s *Service) Propose(ctx context.Context, actor Actor, action, note string,
 	if c := r.sameRollout; c != nil && len(r.changes) == 0 && len(set.Extras) > 0 {
 		r.changes[c.Target] = *c
 	}
-	d, changes := r.newDraft(actor, note)
+	d, changes := r.newRequest(actor, note)
 	d.Action = action
 	if len(changes) == 0 {
 		return nil, service.Errorf(service.BadParam, "the request does not change any config, so there is nothing to approve").Keyed("review_empty")
 	}
-	text, err := s.contents.encode(d.ID, draftBody{changes, set.Extras})
+	text, err := s.contents.encode(d.ID, requestBody{changes, set.Extras})
 	if err == nil {
 		err = s.makeRoom(ctx, actor, d.Namespace)
 	}
 	if err == nil { // store the request before its content, because content is removed only when its request expires
-		err = s.drafts.Update(ctx, d.ID, func(*Draft) (*Draft, error) { return d, nil })
+		err = s.requests.Update(ctx, d.ID, func(*Request) (*Request, error) { return d, nil })
 	}
 	if err == nil {
 		err = s.contents.put(ctx, d.ID, 0, text)
@@ -116,7 +116,7 @@ func (s *Service) Propose(ctx context.Context, actor Actor, action, note string,
 	if err != nil {
 		return nil, err
 	}
-	return s.transition(ctx, d, func(d *Draft) { d.State = Open })
+	return s.transition(ctx, d, func(d *Request) { d.State = Open })
 }
 
 // makeRoom checks the limits for a new change request. If the namespace is full, it removes the
@@ -124,9 +124,9 @@ func (s *Service) Propose(ctx context.Context, actor Actor, action, note string,
 // request of any namespace. It fails if there is no such request, or if the actor has too many open
 // requests.
 func (s *Service) makeRoom(ctx context.Context, actor Actor, namespace string) error {
-	namespaceFullErr, openCount := s.drafts.Room(namespace), 0
-	var oldest *Draft
-	for _, d := range s.drafts.All() {
+	namespaceFullErr, openCount := s.requests.Room(namespace), 0
+	var oldest *Request
+	for _, d := range s.requests.All() {
 		if d.State == Open && actor.isUser(d.Author) {
 			openCount++
 		}
@@ -135,9 +135,9 @@ func (s *Service) makeRoom(ctx context.Context, actor Actor, namespace string) e
 		}
 	}
 	switch {
-	case openCount >= maxOpenDrafts:
+	case openCount >= maxOpenRequests:
 		return service.Errorf(service.TooLarge, "you have reached the limit of %d open change requests; withdraw one or wait until one is approved or rejected", openCount)
-	case namespaceFullErr == nil && s.drafts.Len() < maxTotalDrafts:
+	case namespaceFullErr == nil && s.requests.Len() < maxTotalRequests:
 		return nil
 	case oldest == nil:
 		return service.Errorf(service.TooLarge, "too many open change requests; approve, reject or withdraw some first")
@@ -148,7 +148,7 @@ func (s *Service) makeRoom(ctx context.Context, actor Actor, namespace string) e
 func (s *Service) remove(ctx context.Context, id string) error {
 	err := s.contents.remove(ctx, id)
 	if err == nil {
-		err = s.drafts.Remove(ctx, id)
+		err = s.requests.Remove(ctx, id)
 	}
 	if service.Is(err, service.NotFound) { // another node has already removed it
 		return nil
@@ -158,9 +158,9 @@ func (s *Service) remove(ctx context.Context, id string) error {
 
 // transition edits a change request if its state is still d.State. If concurrent callers change the
 // state, only one succeeds.
-func (s *Service) transition(ctx context.Context, d *Draft, edit func(*Draft)) (*Draft, error) {
-	var next Draft
-	err := s.drafts.Update(ctx, d.ID, func(old *Draft) (*Draft, error) {
+func (s *Service) transition(ctx context.Context, d *Request, edit func(*Request)) (*Request, error) {
+	var next Request
+	err := s.requests.Update(ctx, d.ID, func(old *Request) (*Request, error) {
 		switch {
 		case old == nil:
 			return nil, notFoundError()
@@ -181,28 +181,28 @@ func notFoundError() error {
 	return service.Errorf(service.NotFound, "change request not found, or you do not have permission to read all of its configs")
 }
 
-func notOpenError(d *Draft) error {
+func notOpenError(d *Request) error {
 	return service.Errorf(service.Conflict, "the change request is no longer open (state: %s)", d.State).Keyed("review_decided")
 }
 
 // List returns the change requests in a namespace that the actor may see, newest first. An empty
 // namespace selects all namespaces.
-func (s *Service) List(actor Actor, namespace string, includeClosed bool) []*Draft {
-	all := slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool {
+func (s *Service) List(actor Actor, namespace string, includeClosed bool) []*Request {
+	all := slices.DeleteFunc(s.requests.All(), func(d *Request) bool {
 		return (namespace != "" && d.Namespace != namespace) || (d.State.Closed() && !includeClosed) || !actor.canView(d)
 	})
-	slices.SortStableFunc(all, func(a, b *Draft) int { return cmp.Compare(b.Created, a.Created) })
+	slices.SortStableFunc(all, func(a, b *Request) int { return cmp.Compare(b.Created, a.Created) })
 	return all
 }
 
 // Waiting returns the open change requests of all namespaces.
-func (s *Service) Waiting() []*Draft {
-	return slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool { return d.State != Open })
+func (s *Service) Waiting() []*Request {
+	return slices.DeleteFunc(s.requests.All(), func(d *Request) bool { return d.State != Open })
 }
 
 // View is a change request as one actor sees it.
 type View struct {
-	*Draft
+	*Request
 
 	Changes []Change `json:"changes"`
 	Also    []string `json:"also,omitempty"`    // descriptions of the request's changes to anything other than configs
@@ -216,11 +216,11 @@ type View struct {
 	CanResubmit bool `json:"canResubmit"`
 }
 
-func (s *Service) find(ctx context.Context, actor Actor, id string) (*Draft, error) {
+func (s *Service) find(ctx context.Context, actor Actor, id string) (*Request, error) {
 	if err := s.o.Store.Current(ctx); err != nil {
 		return nil, err
 	}
-	if d := s.drafts.Get(id); actor.canView(d) {
+	if d := s.requests.Get(id); actor.canView(d) {
 		return d, nil
 	}
 	return nil, notFoundError()
@@ -228,23 +228,23 @@ func (s *Service) find(ctx context.Context, actor Actor, id string) (*Draft, err
 
 // Get returns a change request with its changes.
 func (s *Service) Get(ctx context.Context, actor Actor, id string) (v View, err error) {
-	if v.Draft, err = s.find(ctx, actor, id); err != nil {
+	if v.Request, err = s.find(ctx, actor, id); err != nil {
 		return v, err
 	}
 	body, err := s.contents.read(ctx, id)
-	v.CanResubmit = err == nil && actor.checkResubmit(v.Draft, body) == nil
+	v.CanResubmit = err == nil && actor.checkResubmit(v.Request, body) == nil
 	for _, x := range body.Extras {
 		v.Also = append(v.Also, x.Says...)
 	}
 	v.Changes = body.Changes
 	if err == nil && v.State == Open {
-		v.Stale, err = s.staleTargets(ctx, v.Draft, v.Changes)
-		v.Gray = s.unaffectedRollouts(v.Draft)
+		v.Stale, err = s.staleTargets(ctx, v.Request, v.Changes)
+		v.Gray = s.unaffectedRollouts(v.Request)
 	}
 	if err == nil {
-		v.Preview, err = s.previewOf(ctx, actor, v.Draft, v.Changes, body.Extras)
+		v.Preview, err = s.previewOf(ctx, actor, v.Request, v.Changes, body.Extras)
 	}
-	if e := actor.checkReview(v.Draft, s.o.Gate.policyOf(v.Namespace)); e != nil {
+	if e := actor.checkDecision(v.Request, s.o.Gate.policyOf(v.Namespace)); e != nil {
 		v.Refusal = e.Key
 	}
 	for i := range v.Changes {
@@ -256,7 +256,7 @@ func (s *Service) Get(ctx context.Context, actor Actor, id string) (v View, err 
 
 // unaffectedRollouts returns the names of the active rollouts whose clients will not receive the
 // content that a change request publishes.
-func (s *Service) unaffectedRollouts(d *Draft) (names []string) {
+func (s *Service) unaffectedRollouts(d *Request) (names []string) {
 	for _, t := range d.Targets {
 		if t.Gray != "" {
 			continue
@@ -274,12 +274,12 @@ func (s *Service) unaffectedRollouts(d *Draft) (names []string) {
 // waits up to outcomeTimeout for the leader to apply the request, and returns both the request and
 // an error if the request fails or is outdated. The leader applies the request even if no caller is
 // waiting.
-func (s *Service) Decide(ctx context.Context, actor Actor, id string, to State, comment string) (*Draft, error) {
+func (s *Service) Decide(ctx context.Context, actor Actor, id string, to State, comment string) (*Request, error) {
 	d, err := s.find(ctx, actor, id)
 	if err = cmp.Or(actor.requireLogin(), checkNote(comment), err); err != nil {
 		return nil, err
 	}
-	switch denial := actor.checkReview(d, s.o.Gate.policyOf(d.Namespace)); {
+	switch denial := actor.checkDecision(d, s.o.Gate.policyOf(d.Namespace)); {
 	case to == Withdrawn && (!actor.isUser(d.Author) || (auth.Person(actor.name()) != actor.name() && actor.name() != d.Author)): // a token may withdraw only the requests that it submitted itself
 		return nil, service.Errorf(service.Forbidden, "only the author can withdraw a change request; reject it instead")
 	case to != Withdrawn && denial != nil:
@@ -287,7 +287,7 @@ func (s *Service) Decide(ctx context.Context, actor Actor, id string, to State, 
 	case d.State != Open:
 		return nil, notOpenError(d)
 	}
-	d, err = s.transition(ctx, d, func(d *Draft) {
+	d, err = s.transition(ctx, d, func(d *Request) {
 		d.State, d.Reviewer, d.Comment, d.Decided = to, actor.name(), comment, time.Now().UnixMilli()
 	})
 	if err != nil {
@@ -305,12 +305,12 @@ func (s *Service) Decide(ctx context.Context, actor Actor, id string, to State, 
 	return d, nil
 }
 
-func (s *Service) awaitOutcome(ctx context.Context, d *Draft) *Draft {
+func (s *Service) awaitOutcome(ctx context.Context, d *Request) *Request {
 	ctx, cancel := context.WithTimeout(ctx, outcomeTimeout)
 	defer cancel()
 	for tick := time.Tick(outcomePollInterval); d.State.isInProgress() && ctx.Err() == nil; {
 		<-tick
-		d = cmp.Or(s.drafts.Get(d.ID), d)
+		d = cmp.Or(s.requests.Get(d.ID), d)
 	}
 	return d
 }

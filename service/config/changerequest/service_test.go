@@ -98,7 +98,7 @@ func (f *fixture) publish(ctx context.Context, content string, names ...string) 
 	return err
 }
 
-func (f *fixture) tryPropose(content string, names ...string) (*changerequest.Draft, error) {
+func (f *fixture) tryPropose(content string, names ...string) (*changerequest.Request, error) {
 	return f.Propose(f.t.Context(), f.ann, "", "", func(ctx context.Context) error { return f.publish(ctx, content, names...) })
 }
 
@@ -282,9 +282,9 @@ func TestLimitsAndExpiry(t *testing.T) {
 		st.Refused(t, "too many", err, service.TooLarge)
 		old := *l.List(l.ann, "prod", true)[0]
 		old.Created = time.Now().AddDate(0, 0, -31).UnixMilli()
-		table := records.Declare(l.o.Store, records.Kind{Name: "draft", Total: 100}, records.Hooks[changerequest.Draft]{})
+		table := records.Declare(l.o.Store, records.Kind{Name: "draft", Total: 100}, records.Hooks[changerequest.Request]{})
 		st.Must(t, table.Reload(t.Context()))
-		st.Must(t, table.Update(t.Context(), old.ID, func(*changerequest.Draft) (*changerequest.Draft, error) { return &old, nil }))
+		st.Must(t, table.Update(t.Context(), old.ID, func(*changerequest.Request) (*changerequest.Request, error) { return &old, nil }))
 		time.Sleep(time.Second)
 		left, err := l.c.DB.Documents(t.Context(), "draft content")
 		st.Must(t, err)

@@ -50,7 +50,7 @@ func newSite(t *testing.T, db database.Server, n int) *site {
 	st.Must(t, err)
 	s.eachTable("UPDATE %s SET gmt_create = '2020-01-01', gmt_modified = '2020-01-01'", "config_info", "his_config_info")
 	s.eachTable("CREATE TABLE dump_%s AS SELECT * FROM %[1]s")
-	for i := range s.storage { // new read caches are complete, and do not remember the original times
+	for i := range s.storage { // new local copies are complete, and do not remember the original times
 		s.storage[i] = storageOf(t, db.Settings(name))
 	}
 	s.restart(pollOften)

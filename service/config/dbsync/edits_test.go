@@ -98,7 +98,7 @@ func TestIdleNodesTransferNoContent(t *testing.T) {
 	const size = 2 << 20
 	execSQL(t, raw, "UPDATE config_info SET content = REPEAT('x', 2 << 20), gmt_modified = '2037-01-01 00:00:00'")
 	awaitEverywhere(t, nodes, app, "", strings.Repeat("x", size))
-	// The read caches may still be copying the edit, so retry until a period is quiet. Each period
+	// The local copies may still be copying the edit, so retry until a period is quiet. Each period
 	// spans the queries of several scans and comparisons.
 	wait.True(t, "a period without content", func() bool {
 		before := s.BytesSent()

@@ -82,11 +82,11 @@ func startNode(t *testing.T, s database.Server, name string, net *peertest.Netwo
 	return startNodeOn(t, storageOf(t, s.Settings(name)), net, i, n, set)
 }
 
-// storageOf returns the options for the database in keys, with a new read cache.
+// storageOf returns the options for the database in keys, with a new local copy.
 func storageOf(t *testing.T, keys map[string]string) persistence.ExternalOptions {
 	t.Helper()
 	source := jdbc.Source{URL: keys["db.url.0"], User: keys["db.user.0"], Password: keys["db.password.0"]}
-	return persistence.ExternalOptions{Sources: []jdbc.Source{source}, Pool: persistence.Pool{Max: 10}, Mirror: filepath.Join(t.TempDir(), "copy.db"), Hold: never}
+	return persistence.ExternalOptions{Sources: []jdbc.Source{source}, Pool: persistence.Pool{Max: 10}, LocalCopy: filepath.Join(t.TempDir(), "copy.db"), Hold: never}
 }
 
 func startNodeOn(t *testing.T, storage persistence.ExternalOptions, net *peertest.Network, i, n int, set func(*dbsync.Options)) *node {

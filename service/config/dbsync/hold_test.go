@@ -91,7 +91,7 @@ func (s *site) testWaysOut() {
 		st.Equal(s.t, "listed configs", len(page.Items), manyConfigs)
 		for i, n := range s.nodes {
 			n.stop()
-			s.storage[i].Mirror = filepath.Join(s.t.TempDir(), "copy.db")
+			s.storage[i].LocalCopy = filepath.Join(s.t.TempDir(), "copy.db")
 			s.start(i)
 			s.expect(manyConfigs, manyConfigs)
 		}

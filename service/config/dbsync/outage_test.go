@@ -18,7 +18,7 @@ func TestOutageDoesNotRestoreRevokedAccess(t *testing.T) {
 	name := s.Create("nacos")
 	writer := startNode(t, s, name, peertest.NewNetwork(), 0, 1, quiet)
 	st.Must(t, writer.auth.CreateUser(ctx, "ann", "secret"))
-	n := startNode(t, s, name, peertest.NewNetwork(), 0, 1, quiet) // its read cache keeps the old password
+	n := startNode(t, s, name, peertest.NewNetwork(), 0, 1, quiet) // its local copy keeps the old password
 	st.Must(t, writer.auth.ChangePassword(ctx, "ann", "another"))
 	st.Must(t, n.auth.Reload(ctx))
 	s.Kill()

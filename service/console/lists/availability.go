@@ -13,8 +13,8 @@ import (
 // Availability adds SLA status and catalog entries to service lists. With the zero value, every
 // service has the state sla.Unknown.
 type Availability struct {
-	SLA   *sla.Service
-	Cards *catalog.Service
+	SLA     *sla.Service
+	Catalog *catalog.Service
 }
 
 // Of returns a service's SLA status, updated with the current number of serving instances.

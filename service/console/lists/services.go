@@ -20,14 +20,14 @@ const stateDegraded = "degraded"
 type ServiceQuery struct {
 	ServiceFilter
 
-	Name  string          // exact service name
-	Cards *catalog.Filter // if nil, services that have only a catalog entry are omitted
-	Also  []naming.Key    // extra services to list even if the registry has removed them
+	Name    string          // exact service name
+	Catalog *catalog.Filter // if nil, services that have only a catalog entry are omitted
+	Also    []naming.Key    // extra services to list even if the registry has removed them
 }
 
 // isEmpty reports whether q matches every service in its namespaces.
 func (q *ServiceQuery) isEmpty() bool {
-	return q.Name+q.Kind+q.Metadata+q.State == "" && q.Any.Blank() && q.Group.Blank() && (q.Cards == nil || q.Cards.Blank())
+	return q.Name+q.Kind+q.Metadata+q.State == "" && q.Any.Blank() && q.Group.Blank() && (q.Catalog == nil || q.Catalog.Blank())
 }
 
 // Summary holds the totals of a service list.
@@ -70,8 +70,8 @@ func (l *serviceList) matches(b *naming.Brief) bool {
 	if !l.matchesKey(b.Key()) || !l.filter.matchesAttributes(b) || !l.hasState(b, l.q.State) {
 		return false
 	}
-	filtersByCatalog := l.q.Cards != nil && l.Cards != nil
-	return !filtersByCatalog || l.Cards.Matches(b.Key(), l.q.Cards)
+	filtersByCatalog := l.q.Catalog != nil && l.Catalog != nil
+	return !filtersByCatalog || l.Catalog.Matches(b.Key(), l.q.Catalog)
 }
 
 // registered returns the matching services that are in the registry.
@@ -88,8 +88,8 @@ func (l *serviceList) unregistered() (out []*naming.Brief) {
 	}
 	if l.q.State != "empty" { // the "empty" filter lists services that can be deleted
 		keys = append(keys, l.q.Also...)
-		if l.q.Cards != nil && l.Cards != nil {
-			keys = append(keys, l.Cards.Keys(l.matchesKey)...)
+		if l.q.Catalog != nil && l.Catalog != nil {
+			keys = append(keys, l.Catalog.Keys(l.matchesKey)...)
 		}
 	}
 	seen := map[naming.Key]bool{}
@@ -189,9 +189,9 @@ func (a Availability) hasState(b *naming.Brief, state string) bool {
 func (a Availability) compare(column string, ranked []naming.Key) func(x, y *naming.Brief) int {
 	rest := compareBriefs(column)
 	switch {
-	case column == "owner" && a.Cards != nil:
+	case column == "owner" && a.Catalog != nil:
 		return thenBy(comparing(memoize(func(b *naming.Brief) string {
-			c := a.Cards.Get(b.Key())
+			c := a.Catalog.Get(b.Key())
 			return cmp.Or(strings.ToLower(c.Owner+c.Team), "\xff") // services without an owner sort last
 		})), rest)
 	case column == "sla":

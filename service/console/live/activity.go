@@ -63,8 +63,8 @@ func (m *Monitor) localActivity(namespace string, viewer auth.Viewer) (n activit
 	if m.o.Alarms != nil {
 		n.DatabaseDown = m.o.Alarms.LocalDatabaseFindings()
 	}
-	if m.o.Fleet != nil {
-		n.Problems = m.o.Fleet.LocalProblems(namespace, viewer)
+	if m.o.ClientList != nil {
+		n.Problems = m.o.ClientList.LocalProblems(namespace, viewer)
 	}
 	if m.o.Naming != nil {
 		n.Pushes, n.Failing = m.o.Pushes.Ever(), m.o.Pushes.FailedLately()

@@ -100,7 +100,7 @@ func groupIncidents(problems []Problem, affected map[service.Subject]affectedCli
 	groups := map[string][]Problem{}
 	idOf := incidentIDs(problems, affected)
 	for i := range problems {
-		if p := &problems[i]; p.Kind != alarm.DraftWaiting {
+		if p := &problems[i]; p.Kind != alarm.ChangeRequestWaiting {
 			id := idOf(p)
 			groups[id] = append(groups[id], *p)
 		}

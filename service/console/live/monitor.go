@@ -22,23 +22,23 @@ import (
 
 // Options configures a Monitor.
 type Options struct {
-	Nodes      *nodes.Service
-	Peers      *peers.Nodes
-	Config     *config.Service // nil if the config module is disabled
-	Naming     *naming.Service // nil if the naming module is disabled
-	Auth       *auth.Service
-	Namespaces *namespace.Service
-	Alarms     *alarm.Service         // optional
-	SLA        *sla.Service           // if nil, the state of every service is unknown
-	Drafts     *changerequest.Service // optional
-	Listeners  *listeners.Service     // if nil, clients are not searched
-	Fleet      *clients.Service       // if nil, client problems are not reported
-	Pushes     *push.Stats
-	Hub        *push.Hub // if nil, push problems are not reported
-	Masker     *mask.Masker
-	Leader     func() Leadership // nil if the server does not use Raft
-	Enforced   bool              // clients on other machines must authenticate
-	Dev        bool              // this is a development server, which is open by design
+	Nodes          *nodes.Service
+	Peers          *peers.Nodes
+	Config         *config.Service // nil if the config module is disabled
+	Naming         *naming.Service // nil if the naming module is disabled
+	Auth           *auth.Service
+	Namespaces     *namespace.Service
+	Alarms         *alarm.Service         // optional
+	SLA            *sla.Service           // if nil, the state of every service is unknown
+	ChangeRequests *changerequest.Service // optional
+	Listeners      *listeners.Service     // if nil, clients are not searched
+	ClientList     *clients.Service       // if nil, client problems are not reported
+	Pushes         *push.Stats
+	Hub            *push.Hub // if nil, push problems are not reported
+	Masker         *mask.Masker
+	Leader         func() Leadership // nil if the server does not use Raft
+	Enforced       bool              // clients on other machines must authenticate
+	Dev            bool              // this is a development server, which is open by design
 
 	PublicSecrets string // the settings that are ignored because their values are publicly known
 

@@ -12,7 +12,7 @@ import (
 // the last usage.DefaultDays days.
 func (s *Service) AllDeprecatedCalls(ctx context.Context, viewer auth.Viewer) (calls []Call) {
 	done := map[string]bool{}
-	for _, k := range s.savedKeys(func(_ naming.Key, v *Card) bool { return v.Ending() }) {
+	for _, k := range s.savedKeys(func(_ naming.Key, v *Entry) bool { return v.Ending() }) {
 		if !done[k.Namespace] {
 			done[k.Namespace] = true
 			calls = append(calls, s.DeprecatedCalls(s.o.Usage.Report(ctx, k.Namespace, usage.DefaultDays, viewer).Edges)...)

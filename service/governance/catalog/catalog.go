@@ -12,8 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// Entry is a service with its catalog entry, which is either saved or derived from metadata.
-type Entry struct {
+// Row is a service with its catalog entry, which is either saved or derived from metadata.
+type Row struct {
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`
 	Service   string `json:"serviceName"`
@@ -26,13 +26,13 @@ type Entry struct {
 
 // Get returns the entry of service k from this node's state. It never returns nil, because an entry
 // may be written before its service is registered.
-func (s *Service) Get(k naming.Key) *Entry {
+func (s *Service) Get(k naming.Key) *Row {
 	v := s.o.Naming.View(k)
-	e := &Entry{Namespace: k.Namespace, Group: k.Group, Service: k.Service, Registered: v.Exists, Instances: len(v.Instances)}
+	e := &Row{Namespace: k.Namespace, Group: k.Group, Service: k.Service, Registered: v.Exists, Instances: len(v.Instances)}
 	if saved := s.Saved(k); saved != nil {
 		e.Version = *saved
 	} else {
-		e.Card, e.Derived = derive(v)
+		e.Entry, e.Derived = derive(v)
 	}
 	return e
 }
@@ -50,7 +50,7 @@ func (f *Filter) Blank() bool {
 	return f.Text.Blank() && f.Lifecycle+f.Criticality+f.Team+f.Tag == "" && !f.Unowned
 }
 
-func (f *Filter) match(e *Entry) bool {
+func (f *Filter) match(e *Row) bool {
 	matches := func(want, have string) bool { return want == "" || want == have }
 	return matches(f.Lifecycle, e.Lifecycle) && matches(f.Criticality, e.Criticality) && matches(f.Team, e.Team) &&
 		(f.Tag == "" || slices.Contains(e.Tags, f.Tag)) && (!f.Unowned || e.Owner+e.Team == "") &&
@@ -59,7 +59,7 @@ func (f *Filter) match(e *Entry) bool {
 
 // Check rejects an unknown lifecycle stage or criticality.
 func (f *Filter) Check() error {
-	var probe Card
+	var probe Entry
 	return cmp.Or(probe.setField("lifecycle", f.Lifecycle), probe.setField("criticality", f.Criticality))
 }
 
@@ -70,20 +70,20 @@ func (s *Service) Matches(k naming.Key, f *Filter) bool {
 
 // Keys returns the services that have a saved entry and satisfy match.
 func (s *Service) Keys(match func(naming.Key) bool) []naming.Key {
-	return s.savedKeys(func(k naming.Key, _ *Card) bool { return match(k) })
+	return s.savedKeys(func(k naming.Key, _ *Entry) bool { return match(k) })
 }
 
 // List returns the matching entries of services that are registered or have a saved entry, sorted
 // by name.
-func (s *Service) List(f Filter, viewer auth.Viewer) ([]*Entry, error) {
+func (s *Service) List(f Filter, viewer auth.Viewer) ([]*Row, error) {
 	if err := f.Check(); err != nil {
 		return nil, err
 	}
-	keys := append(s.o.Naming.Names(f.Namespace), s.savedKeys(func(k naming.Key, _ *Card) bool { return k.Namespace == f.Namespace })...)
+	keys := append(s.o.Naming.Names(f.Namespace), s.savedKeys(func(k naming.Key, _ *Entry) bool { return k.Namespace == f.Namespace })...)
 	slices.SortFunc(keys, func(a, b naming.Key) int {
 		return cmp.Or(strings.Compare(a.Service, b.Service), strings.Compare(a.Group, b.Group))
 	})
-	all := []*Entry{}
+	all := []*Row{}
 	for _, k := range slices.Compact(keys) {
 		if !viewer.Sees(k.Resource()) {
 			continue
@@ -96,7 +96,7 @@ func (s *Service) List(f Filter, viewer auth.Viewer) ([]*Entry, error) {
 }
 
 // WriteCSV writes entries as CSV for use in a spreadsheet.
-func WriteCSV(w io.Writer, entries []*Entry) error {
+func WriteCSV(w io.Writer, entries []*Row) error {
 	// Excel needs a byte order mark to recognize UTF-8.
 	rows := [][]string{append([]string{"\ufeffnamespaceId", "groupName", "serviceName", "instances"}, Fields()...)}
 	for _, e := range entries {

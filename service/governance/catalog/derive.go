@@ -28,7 +28,7 @@ var metadataSources = []struct { //nolint:gochecknoglobals // a constant table
 
 // derive builds a catalog entry from the metadata of a service and its instances, and returns the
 // metadata keys that it used. Invalid values are skipped.
-func derive(v *naming.View) (c Card, keys []string) {
+func derive(v *naming.View) (c Entry, keys []string) {
 	c.Lifecycle = Live
 	for _, source := range metadataSources {
 		accepted := "" // the field's valid values so far, each followed by the separator

@@ -35,7 +35,7 @@ func (s *Service) DeprecatedCalls(edges []usage.Edge) []Call {
 // both the calling and the called service. It queries other nodes only if the namespace has such a
 // service.
 func (s *Service) Warnings(ctx context.Context, namespace string, viewer auth.Viewer) map[naming.Key][]Call {
-	if len(s.savedKeys(func(k naming.Key, v *Card) bool { return k.Namespace == namespace && v.Ending() })) == 0 {
+	if len(s.savedKeys(func(k naming.Key, v *Entry) bool { return k.Namespace == namespace && v.Ending() })) == 0 {
 		return nil
 	}
 	byService := map[naming.Key][]Call{}
@@ -79,7 +79,7 @@ type instanceKey struct {
 // returns the set of current instances, which the next call receives as alreadyLogged.
 func (s *Service) warnRetiredInstances(ctx context.Context, alreadyLogged map[instanceKey]bool) map[instanceKey]bool {
 	present, calls := map[instanceKey]bool{}, map[string]map[naming.Key][]Call{}
-	for _, k := range s.savedKeys(func(_ naming.Key, v *Card) bool { return v.Lifecycle == Retired }) {
+	for _, k := range s.savedKeys(func(_ naming.Key, v *Entry) bool { return v.Lifecycle == Retired }) {
 		var added, callers []string
 		for _, in := range s.o.Naming.View(k).Instances {
 			at := instanceKey{k, in.IP, in.Port}

@@ -31,7 +31,7 @@ type Options struct {
 
 // Version is one saved revision of a catalog entry.
 type Version struct {
-	Card
+	Entry
 
 	Revision int64  `json:"revision"`           // 0 if the entry was never saved
 	Modified int64  `json:"modified,omitempty"` // time of the revision, in Unix ms
@@ -41,23 +41,23 @@ type Version struct {
 
 // Service stores and queries catalog entries.
 type Service struct {
-	o     Options
-	cards tables.Table[Card]
+	o       Options
+	entries tables.Table[Entry]
 }
 
 // New loads the catalog entries. It must be called before any entry is written to the database. An
 // entry outlives its service, because it may mark the service as retired.
 func New(ctx context.Context, o Options) (*Service, error) {
-	cards, err := records.Open(ctx, records.Store{DB: o.DB, Write: o.Write, Current: o.Current, Log: o.Log, Registry: o.Records}, records.Kind{
+	entries, err := records.Open(ctx, records.Store{DB: o.DB, Write: o.Write, Current: o.Current, Log: o.Log, Registry: o.Records}, records.Kind{
 		Name: "card", Plural: "catalog entries", Of: records.OfService, Limit: 20_000, Total: 200_000, History: 20, Portable: true,
-	}, records.Hooks[Card]{})
-	return &Service{o, cards}, err
+	}, records.Hooks[Entry]{})
+	return &Service{o, entries}, err
 }
 
-func versionOf(r records.Record[Card]) *Version {
+func versionOf(r records.Record[Entry]) *Version {
 	v := &Version{Revision: r.Revision, Modified: r.Modified, Author: r.Author, Removed: r.Value == nil}
 	if !v.Removed {
-		v.Card = *r.Value
+		v.Entry = *r.Value
 	}
 	v.Lifecycle = cmp.Or(v.Lifecycle, Live)
 	return v
@@ -66,15 +66,15 @@ func versionOf(r records.Record[Card]) *Version {
 // Saved returns the saved entry of a service, or nil if there is none. The caller must not modify
 // its slices.
 func (s *Service) Saved(k naming.Key) *Version {
-	if r := s.cards.Read(k.Record()); r.Value != nil {
+	if r := s.entries.Read(k.Record()); r.Value != nil {
 		return versionOf(r)
 	}
 	return nil
 }
 
 // savedKeys returns the services whose saved entries satisfy match.
-func (s *Service) savedKeys(match func(naming.Key, *Card) bool) (all []naming.Key) {
-	for k, r := range s.cards.Records {
+func (s *Service) savedKeys(match func(naming.Key, *Entry) bool) (all []naming.Key) {
+	for k, r := range s.entries.Records {
 		if match(naming.KeyOf(k), r.Value) {
 			all = append(all, naming.KeyOf(k))
 		}
@@ -84,7 +84,7 @@ func (s *Service) savedKeys(match func(naming.Key, *Card) bool) (all []naming.Ke
 
 // History returns the versions of an entry, newest first.
 func (s *Service) History(ctx context.Context, k naming.Key) ([]*Version, error) {
-	rows, err := s.cards.History(ctx, k.Record())
+	rows, err := s.entries.History(ctx, k.Record())
 	all := make([]*Version, len(rows))
 	for i, r := range rows {
 		all[i] = versionOf(r)
@@ -114,10 +114,10 @@ func (s *Service) Save(ctx context.Context, ref Ref, change Change) (int64, erro
 	if err := checkText("service name (including namespace and group)", ref.Key.Namespace+ref.Key.Grouped(), maxNameLength+maxSuccessorLength, ""); err != nil {
 		return 0, err
 	}
-	return s.cards.Change(ctx, ref.tableRef(), func(old records.Record[Card]) (*Card, error) {
-		base := s.Get(ref.Key).Card
+	return s.entries.Change(ctx, ref.tableRef(), func(old records.Record[Entry]) (*Entry, error) {
+		base := s.Get(ref.Key).Entry
 		if old.Value != nil {
-			base = versionOf(old).Card
+			base = versionOf(old).Entry
 		}
 		next, err := base.withChange(ref.Key, change)
 		if err != nil || (old.Value != nil && slices.Equal(next.fieldValues(), base.fieldValues())) { // skip no-op saves, so that a CI pipeline does not push old versions out of the history
@@ -132,5 +132,5 @@ func (s *Service) Save(ctx context.Context, ref Ref, change Change) (int64, erro
 
 // Remove deletes a saved entry but retains its history.
 func (s *Service) Remove(ctx context.Context, ref Ref) error {
-	return s.cards.Delete(ctx, ref.tableRef())
+	return s.entries.Delete(ctx, ref.tableRef())
 }

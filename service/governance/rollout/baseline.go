@@ -10,17 +10,17 @@ import (
 
 // A finished rollout is not removed automatically, because it is what keeps traffic away from an old
 // or rolled-back version that restarts. Instead, the rollout records the versions that it has seen
-// in Split.Baseline, and lets every other version serve beside the winning side. Each node decides
+// in ServiceRollout.Baseline, and lets every other version serve beside the winning side. Each node decides
 // that from the record and the instance alone, so an unreachable node cannot affect the decision.
 
 // isFinished reports whether the rollout is promoted or rolled back.
-func (x *Split) isFinished() bool {
+func (x *ServiceRollout) isFinished() bool {
 	return x.hasCanary() && x.Rise == nil && (x.Share == 0 || x.Share == fullShare)
 }
 
 // rolledBackSelector returns the selector of the instances that were rolled back, by this rollout
 // or earlier ones. It returns "" if x is nil.
-func (x *Split) rolledBackSelector() string {
+func (x *ServiceRollout) rolledBackSelector() string {
 	switch {
 	case x == nil:
 		return ""
@@ -60,7 +60,7 @@ func baselineTerm(key string, in *naming.Instance) string {
 // not canaries. incomplete means that v may lack instances. baselineWith returns "" if v is
 // incomplete and there is no baseline to extend, or if the result would be too long. With an empty
 // baseline, no instance counts as a later release.
-func (x *Split) baselineWith(v *naming.View, incomplete bool) string {
+func (x *ServiceRollout) baselineWith(v *naming.View, incomplete bool) string {
 	keys, selected := labelKeys(x.Instances), selectorMatcher(x.Instances)
 	terms := slices.DeleteFunc(termsOf(x.Baseline), func(term string) bool {
 		key, _, _ := strings.Cut(term, "=")
@@ -87,7 +87,7 @@ func (x *Split) baselineWith(v *naming.View, incomplete bool) string {
 // laterReleaseMatcher returns a predicate for instances of a version that appeared after x
 // finished. The predicate matches nothing if x is not finished, has no baseline, or rolled back a
 // canary that was selected by address.
-func (x *Split) laterReleaseMatcher() func(*naming.Instance) bool {
+func (x *ServiceRollout) laterReleaseMatcher() func(*naming.Instance) bool {
 	// An instance that was rolled back by its address could be mistaken for a later release after a restart.
 	byAddress := slices.ContainsFunc(termsOf(x.Instances), func(term string) bool { return !strings.Contains(term, "=") })
 	if !x.isFinished() || x.Baseline == "" || (x.Share == 0 && byAddress) {
@@ -100,7 +100,7 @@ func (x *Split) laterReleaseMatcher() func(*naming.Instance) bool {
 }
 
 // laterReleaseSelector returns a selector for the enabled instances in v that belong to a later release.
-func (x *Split) laterReleaseSelector(v *naming.View) string {
+func (x *ServiceRollout) laterReleaseSelector(v *naming.View) string {
 	var terms []string
 	later, keys := x.laterReleaseMatcher(), labelKeys(x.Baseline)
 	for _, in := range v.Instances {

@@ -247,7 +247,7 @@ func (c *Configs) performStep(ctx context.Context, k config.Key, g *configGuard,
 	}
 	ctx = audit.With(ctx, &audit.Act{User: a.By.User, Job: configGuardKind, Note: a.By.Note, ID: g.ID, TimedStep: a.From != ""})
 	if a.From != "" {
-		_, err = c.o.Configs.Widen(ctx, config.Widening{Key: k, To: a.Clients, From: a.From, MD5: a.MD5, By: a.By})
+		_, err = c.o.Configs.IncreaseRollout(ctx, config.Increase{Key: k, To: a.Clients, From: a.From, MD5: a.MD5, By: a.By})
 	} else {
 		_, err = c.o.Configs.Promote(ctx, k, persistence.BetaName, a.MD5, base, a.By)
 	}

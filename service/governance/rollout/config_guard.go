@@ -49,7 +49,7 @@ type configWatch struct {
 // Run checks the guards while this node is the leader. It returns when ctx is canceled.
 func (c *Configs) Run(ctx context.Context) error {
 	var watches map[records.Key]*configWatch
-	loop := service.LeaderLoop{Name: "guard config rollouts", Leads: c.s.o.Leads, Elected: c.s.o.Elected, Every: splitCheckInterval, Log: c.o.Store.Log}
+	loop := service.LeaderLoop{Name: "guard config rollouts", Leads: c.s.o.Leads, Elected: c.s.o.Elected, Every: rolloutCheckInterval, Log: c.o.Store.Log}
 	return loop.Run(ctx, func(ctx context.Context) error {
 		var g errgroup.Group
 		g.SetLimit(maxGuardChecks)

@@ -26,13 +26,13 @@ const (
 // trafficChange holds the state of a service now, and after a write has taken full effect. All
 // previews derive from it.
 type trafficChange struct {
-	old, next     *Split // the split records before and after the write; nil if there is no record
+	old, next     *ServiceRollout // the rollout records before and after the write; nil if there is no record
 	before, after *naming.View
 }
 
-// splitChange returns the result of replacing old with next. It treats a gradual increase as having
+// rolloutChange returns the result of replacing old with next. It treats a gradual increase as having
 // reached its target.
-func (s *Service) splitChange(k naming.Key, old, next *Split) trafficChange {
+func (s *Service) rolloutChange(k naming.Key, old, next *ServiceRollout) trafficChange {
 	before := s.o.Naming.View(k)
 	if next != nil && next.Rise != nil {
 		risen := *next
@@ -44,10 +44,10 @@ func (s *Service) splitChange(k naming.Key, old, next *Split) trafficChange {
 
 // planChange returns the result of running the given steps of p in order. Step 0 undoes the plan.
 func (s *Service) planChange(k naming.Key, p Plan, steps ...int) trafficChange {
-	c, targets := trafficChange{old: s.splits.Read(k.Record()).Value, before: s.o.Naming.View(k)}, p.activeTargets()
+	c, targets := trafficChange{old: s.rollouts.Read(k.Record()).Value, before: s.o.Naming.View(k)}, p.activeTargets()
 	c.next = c.old
 	for _, step := range steps {
-		c.next = p.splitAfter(c.next, step)
+		c.next = p.rolloutAfter(c.next, step)
 	}
 	c.after = s.o.Naming.ViewWithOverlays(k, c.next.compile(), func(at naming.At, o *naming.Overlay) {
 		if t := targets[at]; t != nil && p.ownsOverride(t, o) {
@@ -117,12 +117,12 @@ func (s *Service) immediateEffect(c trafficChange, action string, callers Caller
 	return e
 }
 
-// PreviewRecord returns the effect of replacing the split record of a service by split, which is
+// PreviewRecord returns the effect of replacing the rollout record of a service by split, which is
 // JSON. An empty value or null removes the record.
-func (s *Service) PreviewRecord(ctx context.Context, key naming.Key, split json.RawMessage) (service.Effect, error) {
-	var next *Split
-	if len(split) > 0 {
-		if err := json.Unmarshal(split, &next); err != nil {
+func (s *Service) PreviewRecord(ctx context.Context, key naming.Key, canary json.RawMessage) (service.Effect, error) {
+	var next *ServiceRollout
+	if len(canary) > 0 {
+		if err := json.Unmarshal(canary, &next); err != nil {
 			return service.Effect{}, service.Wrap(service.BadParam, err, "value is not a valid rollout record; read an existing record to see the expected format")
 		}
 	}
@@ -131,13 +131,13 @@ func (s *Service) PreviewRecord(ctx context.Context, key naming.Key, split json.
 			return service.Effect{}, err
 		}
 	}
-	return s.splitEffect(ctx, key, s.splits.Read(key.Record()).Value, next, nil), nil
+	return s.rolloutEffect(ctx, key, s.rollouts.Read(key.Record()).Value, next, nil), nil
 }
 
-func (s *Service) splitEffect(ctx context.Context, k naming.Key, old, next *Split, author *string) service.Effect {
-	c := s.splitChange(k, old, next)
-	before, updated := cmp.Or(old, &Split{}), cmp.Or(next, &Split{})
-	e := s.immediateEffect(c, splitAction(before, updated), s.queryCallers(ctx, k))
+func (s *Service) rolloutEffect(ctx context.Context, k naming.Key, old, next *ServiceRollout, author *string) service.Effect {
+	c := s.rolloutChange(k, old, next)
+	before, updated := cmp.Or(old, &ServiceRollout{}), cmp.Or(next, &ServiceRollout{})
+	e := s.immediateEffect(c, rolloutAction(before, updated), s.queryCallers(ctx, k))
 	if selector := cmp.Or(updated.Instances, before.Instances, updated.Enables, before.Enables); selector != "" {
 		e.Traffic = c.traffic(selector, before.hasCanary() || updated.hasCanary())
 	}
@@ -150,7 +150,7 @@ func (s *Service) splitEffect(ctx context.Context, k naming.Key, old, next *Spli
 		{Name: "healthPath", Before: before.guard().endpoint(), After: updated.guard().endpoint()},
 	})
 	if updated.hasCanary() && updated.targetShare() > 0 && e.Action != actionPause {
-		ms := s.observeSplit(ctx, c.after, updated, author, nil, lastDecisionTime(s.splits.Read(k.Record())), true)
+		ms := s.observeRollout(ctx, c.after, updated, author, nil, lastDecisionTime(s.rollouts.Read(k.Record())), true)
 		s.describePath(&e, ms, updated.guard())
 		if e.Action != actionStart {
 			e.Warnings = append(e.Warnings, nonNilWarnings(ms.failureWarning())...)
@@ -159,7 +159,7 @@ func (s *Service) splitEffect(ctx context.Context, k naming.Key, old, next *Spli
 	return e
 }
 
-func splitAction(old, next *Split) string {
+func rolloutAction(old, next *ServiceRollout) string {
 	switch {
 	case !next.hasCanary():
 		return actionEnd
@@ -177,14 +177,14 @@ func splitAction(old, next *Split) string {
 }
 
 // targetShare returns the canary's percentage after any gradual increase.
-func (x *Split) targetShare() float64 {
+func (x *ServiceRollout) targetShare() float64 {
 	if x.Rise != nil {
 		return x.Rise.Target
 	}
 	return x.Share
 }
 
-func (x *Split) targetText() string {
+func (x *ServiceRollout) targetText() string {
 	if !x.hasCanary() {
 		return ""
 	}
@@ -193,7 +193,7 @@ func (x *Split) targetText() string {
 
 // remainingText returns the seconds that a gradual increase still needs, or "" if no increase is in
 // progress.
-func (x *Split) remainingText() string {
+func (x *ServiceRollout) remainingText() string {
 	if x.Rise == nil {
 		return ""
 	}
@@ -210,7 +210,7 @@ func (s *Service) effectOfPlanStart(k naming.Key, p Plan, callers Callers) servi
 	if p.hasTarget(false) {
 		last, grace = p.Steps+1, strconv.Itoa(p.Grace)
 	}
-	c := s.planChange(k, p, 1, last) // the steps in between do not change the split
+	c := s.planChange(k, p, 1, last) // the steps in between do not change the rollout
 	e := s.baseEffect(c, actionUpdate, callers)
 	e.Traffic, e.Warnings = c.traffic(p.Instances, p.hasTarget(true)), append(e.Warnings, p.Warnings...)
 	e.Attributes = changedAttributes([]service.AttributeChange{

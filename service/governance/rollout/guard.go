@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	splitCheckInterval = time.Second
-	unhealthyWindow    = 10 * time.Second // how long the canary must be unhealthy before the guard acts
+	rolloutCheckInterval = time.Second
+	unhealthyWindow      = 10 * time.Second // how long the canary must be unhealthy before the guard acts
 )
 
 // Alarm is an alarm that is firing for a service.
@@ -30,28 +30,30 @@ type Alarm struct {
 	Fired     int64 // Unix milliseconds
 }
 
-// isGuarded reports whether the split has an active guard. A guard is inactive at 0% and after it
+// isGuarded reports whether the rollout has an active guard. A guard is inactive at 0% and after it
 // has triggered. It is also inactive at 100%, because the old version may have been shut down by
 // then.
-func (x *Split) isGuarded() bool {
+func (x *ServiceRollout) isGuarded() bool {
 	return x.Guard != "" && x.Share > 0 && x.Share < fullShare && (x.Stopped == nil || x.Stopped.Reason == "")
 }
 
-// lastDecisionTime returns when the split was last written, ignoring automatic steps, in Unix
+// lastDecisionTime returns when the rollout was last written, ignoring automatic steps, in Unix
 // milliseconds. The guard ignores alarms that fired before this time, because the user could
 // already see them and the rollout may be meant to fix them.
-func lastDecisionTime(d records.Record[Split]) int64 {
+func lastDecisionTime(d records.Record[ServiceRollout]) int64 {
 	if d.Value != nil && d.Value.Stepped == d.Revision {
 		return d.Value.Decided
 	}
 	return d.Modified
 }
 
-func (x *Split) guard() guardSettings { return guardSettings{x.Guard, x.HealthPath, x.HealthPort} }
+func (x *ServiceRollout) guard() guardSettings {
+	return guardSettings{x.Guard, x.HealthPath, x.HealthPort}
+}
 
-// observeSplit returns the members of a service rollout, given the previously observed members. v is
+// observeRollout returns the members of a service rollout, given the previously observed members. v is
 // the service under the rollout, and decidedAt is the result of lastDecisionTime.
-func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, author *string, ms members, decidedAt int64, probeAll bool) members {
+func (s *Service) observeRollout(ctx context.Context, v *naming.View, x *ServiceRollout, author *string, ms members, decidedAt int64, probeAll bool) members {
 	exits := s.queryExits(ctx, exitQuery{Service: v.Key, Since: decidedAt})
 	selected := selectorMatcher(x.Instances)
 	isFirst := len(ms) == 0  // this is the first observation
@@ -75,7 +77,7 @@ func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, au
 	if len(ms) > 0 && !slices.ContainsFunc(ms, func(m member) bool { return m.Canary }) {
 		ms = append(ms, absentCanary(v.Key, x, exits, index))
 	}
-	s.probe(ctx, ms, x.guard(), s.splitPermissions(v.Key, author), probeAll)
+	s.probe(ctx, ms, x.guard(), s.rolloutPermissions(v.Key, author), probeAll)
 	ms.update(func(naming.Key) *naming.View { return v }, exits, decidedAt, s.o.Naming.Incomplete())
 	if isFirst {
 		ms.excusePath()
@@ -85,7 +87,7 @@ func (s *Service) observeSplit(ctx context.Context, v *naming.View, x *Split, au
 
 // absentCanary returns a member that stands for a canary that this node has not seen. The canary is assumed
 // to be the instance that left last, among the instances that are not in known.
-func absentCanary(k naming.Key, x *Split, exits map[place][]exit, known map[place]int) member {
+func absentCanary(k naming.Key, x *ServiceRollout, exits map[place][]exit, known map[place]int) member {
 	// Until an exit is found, last is a placeholder with port 0 and the selector as its address.
 	last := exit{place: place{Service: k, IP: x.Instances}, At: time.Now().UnixMilli()}
 	for at, all := range exits {
@@ -96,8 +98,8 @@ func absentCanary(k naming.Key, x *Split, exits map[place][]exit, known map[plac
 	return member{place: last.place, Canary: true, departure: departure{Left: last.At}}
 }
 
-// splitWatch holds what the leader has observed of a service rollout since a user last changed it.
-type splitWatch struct {
+// rolloutWatch holds what the leader has observed of a service rollout since a user last changed it.
+type rolloutWatch struct {
 	members    members
 	failure    streak
 	decided    int64 // see lastDecisionTime
@@ -105,41 +107,41 @@ type splitWatch struct {
 	lastSlow   time.Time
 }
 
-// splitMonitor holds the state that the leader carries from one pass over the splits to the next.
-type splitMonitor struct {
+// rolloutMonitor holds the state that the leader carries from one pass over the rollouts to the next.
+type rolloutMonitor struct {
 	*Service
-	watches   map[naming.Key]*splitWatch
+	watches   map[naming.Key]*rolloutWatch
 	lastCheck time.Time
 }
 
-// checkSplits advances the gradual increases that are due, and stops each guarded rollout whose
+// checkRollouts advances the gradual increases that are due, and stops each guarded rollout whose
 // canary keeps failing or whose service has a new alarm. While the registry may lack instances,
 // only a health path can stop a rollout, and no percentage increases.
-func (m *splitMonitor) checkSplits(ctx context.Context) error {
+func (m *rolloutMonitor) checkRollouts(ctx context.Context) error {
 	before := m.watches
 	if time.Since(m.lastCheck) > unhealthyWindow { // another node has been the leader in the meantime
 		before = nil
 	}
-	m.watches = map[naming.Key]*splitWatch{}
+	m.watches = map[naming.Key]*rolloutWatch{}
 	defer func() { m.lastCheck = time.Now() }()
 	alarms := sync.OnceValue(m.o.Alarms)
 	var g errgroup.Group
 	g.SetLimit(maxWorkers)
-	for key, d := range m.splits.Records {
+	for key, d := range m.rollouts.Records {
 		k := naming.KeyOf(key)
-		if (d.Value.Rise == nil && !d.Value.isGuarded()) || m.splits.Inherited(key) {
+		if (d.Value.Rise == nil && !d.Value.isGuarded()) || m.rollouts.Inherited(key) {
 			continue
 		}
 		w := before[k]
 		if w == nil || w.decided != lastDecisionTime(d) {
-			w = &splitWatch{decided: lastDecisionTime(d)}
+			w = &rolloutWatch{decided: lastDecisionTime(d)}
 		}
 		m.watches[k] = w
 		g.Go(func() (err error) {
-			if next, act := m.nextSplit(ctx, k, d, w, alarms); next != nil {
+			if next, act := m.nextRollout(ctx, k, d, w, alarms); next != nil {
 				ctx, cancel := context.WithTimeout(audit.With(ctx, act), stepTimeout)
 				defer cancel()
-				_, err = m.splits.Put(ctx, key, d.Revision, act.User, next)
+				_, err = m.rollouts.Put(ctx, key, d.Revision, act.User, next)
 			}
 			return err
 		})
@@ -160,7 +162,7 @@ func isSlowPass(last *time.Time) bool {
 }
 
 // stopReason returns why the guard must act, or "". It ignores the alarms of a shared outage.
-func (w *splitWatch) stopReason(k naming.Key, current *sides, alarms []Alarm) string {
+func (w *rolloutWatch) stopReason(k naming.Key, current *sides, alarms []Alarm) string {
 	if current.isSharedOutage() || current.canary.Healthy+current.others.Healthy == 0 {
 		w.lastShared = time.Now().UnixMilli()
 	}
@@ -180,11 +182,11 @@ func (w *splitWatch) stopReason(k naming.Key, current *sides, alarms []Alarm) st
 	return ""
 }
 
-// nextSplit returns the value to store for a split now, and the job to attribute the write to. It
+// nextRollout returns the value to store for a rollout now, and the job to attribute the write to. It
 // returns nil if no change is due.
-func (m *splitMonitor) nextSplit(ctx context.Context, k naming.Key, d records.Record[Split], w *splitWatch, alarms func() []Alarm) (*Split, *audit.Act) {
+func (m *rolloutMonitor) nextRollout(ctx context.Context, k naming.Key, d records.Record[ServiceRollout], w *rolloutWatch, alarms func() []Alarm) (*ServiceRollout, *audit.Act) {
 	x, since := d.Value, w.decided
-	w.members = m.observeSplit(ctx, m.o.Naming.View(k), x, &d.Author, w.members, since, isSlowPass(&w.lastSlow))
+	w.members = m.observeRollout(ctx, m.o.Naming.View(k), x, &d.Author, w.members, since, isSlowPass(&w.lastSlow))
 	current := cmp.Or(w.members.byService()[k], new(sides))
 	incomplete := m.o.Naming.Incomplete()
 	if incomplete {
@@ -202,7 +204,7 @@ func (m *splitMonitor) nextSplit(ctx context.Context, k naming.Key, d records.Re
 		return nil, nil
 	}
 	// Half an interval is added so that the step happens in the pass that is closest to its due time.
-	if (wallclock.Age(d.Modified) + splitCheckInterval/2).Seconds() < x.Rise.Every {
+	if (wallclock.Age(d.Modified) + rolloutCheckInterval/2).Seconds() < x.Rise.Every {
 		return nil, nil
 	}
 	next := *x

@@ -119,10 +119,10 @@ func writableBy(author auth.Viewer) func(naming.Key) bool {
 	return func(k naming.Key) bool { return author.Allows(k.Resource(), auth.Write) }
 }
 
-// splitPermissions is like writableBy for the author of a service rollout. own is the rollout's service. It is
+// rolloutPermissions is like writableBy for the author of a service rollout. own is the rollout's service. It is
 // always writable, because starting the rollout required write permission on it. author is nil if unknown, and
 // empty if login is disabled.
-func (s *Service) splitPermissions(own naming.Key, author *string) func(naming.Key) bool {
+func (s *Service) rolloutPermissions(own naming.Key, author *string) func(naming.Key) bool {
 	return func(k naming.Key) bool {
 		switch {
 		case k == own:

@@ -254,7 +254,7 @@ func TestGuardActsOnlyIfTheCanaryIsToBlame(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, g := newShop(t), guard("back")
 				s.play(script, func() {
-					_, err := s.services.SetSplit(t.Context(), ref(), rollout.SplitRequest{
+					_, err := s.services.SetRollout(t.Context(), ref(), rollout.ServiceRequest{
 						Instances: new("a:80"), Share: new(10.0), Guard: g.Action, HealthPath: g.HealthPath, HealthPort: g.HealthPort,
 					})
 					st.Must(t, err)

@@ -23,7 +23,7 @@ func (f *fixture) expectWarnings(want string) {
 
 func (f *fixture) rollBack() {
 	f.t.Helper()
-	_, err := f.services[0].RollBackSplit(f.t.Context(), ref())
+	_, err := f.services[0].RollBackRollout(f.t.Context(), ref())
 	st.Must(f.t, err)
 }
 
@@ -60,8 +60,8 @@ func TestDryRunsMatchTheWrites(t *testing.T) {
 		l.deregister("green")
 		l.register("green", east, version("2"))
 		s := l.services[1]
-		set := func(r rollout.SplitRequest) func(context.Context) error {
-			return func(ctx context.Context) error { _, err := s.SetSplit(ctx, ref(), r); return err }
+		set := func(r rollout.ServiceRequest) func(context.Context) error {
+			return func(ctx context.Context) error { _, err := s.SetRollout(ctx, ref(), r); return err }
 		}
 		start := func(kind string) func(context.Context) error {
 			return func(ctx context.Context) error {
@@ -69,14 +69,14 @@ func TestDryRunsMatchTheWrites(t *testing.T) {
 				return err
 			}
 		}
-		back := func(ctx context.Context) error { _, err := s.RollBackSplit(ctx, ref()); return err }
+		back := func(ctx context.Context) error { _, err := s.RollBackRollout(ctx, ref()); return err }
 		l.checkDryRun("update 50 to 0 []", start(rollout.Drain))
 		l.checkDryRun("update 0 to 50 []", func(ctx context.Context) error { return s.Undo(ctx, orders(), 1, false, "ann") })
 		l.checkDryRun("update 50 to 100 []", start(rollout.Swap))
 		l.checkDryRun("rollout-abort 100 to 50 []", back)
-		l.checkDryRun("rollout-start 50 to 10 []", set(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)}))
-		l.checkDryRun("rollout-update 10 to 30 []", set(rollout.SplitRequest{Share: new(30.0), Seconds: 3}))
-		l.checkDryRun("rollout-promote 30 to 100 [rollout_excludes_instances]", set(rollout.SplitRequest{Share: new(100.0)}))
+		l.checkDryRun("rollout-start 50 to 10 []", set(rollout.ServiceRequest{Instances: new("version=2"), Share: new(10.0)}))
+		l.checkDryRun("rollout-update 10 to 30 []", set(rollout.ServiceRequest{Share: new(30.0), Seconds: 3}))
+		l.checkDryRun("rollout-promote 30 to 100 [rollout_excludes_instances]", set(rollout.ServiceRequest{Share: new(100.0)}))
 		l.subscribe()
 		l.checkDryRun("rollout-abort 100 to 0 [caller_cache]", back)
 
@@ -84,43 +84,43 @@ func TestDryRunsMatchTheWrites(t *testing.T) {
 		st.Must(l.t, err)
 		st.Equal(l.t, "warnings of removing the record", warningKeys(e.Warnings), "rolled_back_gets_traffic")
 		st.Equal(l.t, "subscribers on both nodes", *e.Clients, service.AffectedClients{Affected: 1, Total: 1})
-		l.checkDryRun("rollout-end 0 to 50 [rolled_back_gets_traffic]", func(ctx context.Context) error { return s.EndSplit(ctx, ref(), true) })
+		l.checkDryRun("rollout-end 0 to 50 [rolled_back_gets_traffic]", func(ctx context.Context) error { return s.EndRollout(ctx, ref(), true) })
 	})
 }
 
 func TestEndIsRejectedWhileRolledBackInstancesAreRegistered(t *testing.T) {
 	runWithVersions(t, func(l *fixture) {
 		l.register("green", version("2"), st.Unhealthy)
-		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
+		l.setRollout(rollout.ServiceRequest{Instances: new("version=2"), Share: new(10.0)})
 		l.rollBack()
-		st.Refused(l.t, "ending before the instance is stopped", l.services[0].EndSplit(l.t.Context(), ref(), false), service.BadParam)
+		st.Refused(l.t, "ending before the instance is stopped", l.services[0].EndRollout(l.t.Context(), ref(), false), service.BadParam)
 		l.deregister("green")
-		st.Must(l.t, l.services[0].EndSplit(l.t.Context(), ref(), false))
+		st.Must(l.t, l.services[0].EndRollout(l.t.Context(), ref(), false))
 	})
 }
 
 func TestFinishedRolloutAdmitsOnlyLaterReleases(t *testing.T) {
 	runWithVersions(t, func(l *fixture) {
-		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
-		l.setSplit(rollout.SplitRequest{Share: new(100.0)})
+		l.setRollout(rollout.ServiceRequest{Instances: new("version=2"), Share: new(10.0)})
+		l.setRollout(rollout.ServiceRequest{Share: new(100.0)})
 		l.register("red", version("3"))
 		l.register("teal", version("1")) // the old version restarts at another address
-		l.expectSplit(0, "all: green 1, red 1")
+		l.expectRollout(0, "all: green 1, red 1")
 		l.expectWarnings("rollout_excludes_instances, cluster_affinity")
-		l.setSplit(rollout.SplitRequest{Share: new(100.0)})
-		l.expectSplit(0, "all: green 1, red 1")
+		l.setRollout(rollout.ServiceRequest{Share: new(100.0)})
+		l.expectRollout(0, "all: green 1, red 1")
 
 		l.deregister("green") // version 3 has replaced version 2, and is the stable side of the next rollout
 		l.register("white", version("4"))
-		l.setSplit(rollout.SplitRequest{Instances: new("version=4"), Share: new(10.0)})
-		l.expectSplit(0, "steady: red 9, white 1")
+		l.setRollout(rollout.ServiceRequest{Instances: new("version=4"), Share: new(10.0)})
+		l.expectRollout(0, "steady: red 9, white 1")
 		l.rollBack()
 		l.register("yellow", version("5"))
-		l.expectSplit(0, "back: red 1, yellow 1")
+		l.expectRollout(0, "back: red 1, yellow 1")
 	})
 }
 
-func TestSplitWithoutBaselineWarnsAboutExcludedInstances(t *testing.T) {
+func TestRolloutWithoutBaselineWarnsAboutExcludedInstances(t *testing.T) {
 	runWithVersions(t, func(l *fixture) {
 		l.register("red", version("3"))
 		e, err := l.services[0].PreviewRecord(l.t.Context(), orders(), []byte(`{"instances":"version=2","share":100}`)) // as 0.3.0 stores it
@@ -132,7 +132,7 @@ func TestSplitWithoutBaselineWarnsAboutExcludedInstances(t *testing.T) {
 
 func TestStatusWarnsUntilEveryClusterHasBothVersions(t *testing.T) {
 	runWithVersions(t, func(l *fixture) {
-		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
+		l.setRollout(rollout.ServiceRequest{Instances: new("version=2"), Share: new(10.0)})
 		l.expectWarnings("cluster_affinity")
 		l.register("lime", east, version("2"))
 		l.register("navy", version("1"))

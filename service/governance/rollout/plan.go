@@ -1,6 +1,6 @@
 // Package rollout shifts traffic between the instances of a service. It has three mechanisms.
 //
-// A Split is a service rollout: a record that gives a percentage of the traffic to selected
+// A ServiceRollout is a record that gives a percentage of the traffic to selected
 // instances, the canary. Each node converts it to instance weights. The leader increases the
 // percentage over time, and pauses or rolls back the rollout when its guard triggers.
 //
@@ -13,7 +13,7 @@
 // services. It waits for acknowledgments as a plan does, but it runs within one request and marks
 // the registrations themselves, because an override would outlast the process.
 //
-// [Configs] applies the guard and the gradual increase of a Split to config rollouts.
+// [Configs] applies the guard and the gradual increase of a ServiceRollout to config rollouts.
 package rollout
 
 import (
@@ -59,17 +59,17 @@ type Plan struct {
 
 	Request
 
-	Targets  []Target `json:"targets"`
-	Delivery Delivery `json:"delivery"`
-	Author   string   `json:"author,omitempty"`
-	UndoneBy string   `json:"undoneBy,omitempty"`
-	Started  int64    `json:"started"`           // Unix milliseconds
-	Due      int64    `json:"due,omitempty"`     // when the next step is due or the current wait ends, in Unix milliseconds
-	Shifted  int64    `json:"shifted,omitempty"` // the record revision that recorded the final weights
-	Keeps    string   `json:"keeps,omitempty"`   // the selector terms that the plan adds to the split, so that its effect survives instance restarts
-	Found    *Split   `json:"found,omitempty"`   // the previous split, which undoing a swap restores
+	Targets  []Target        `json:"targets"`
+	Delivery Delivery        `json:"delivery"`
+	Author   string          `json:"author,omitempty"`
+	UndoneBy string          `json:"undoneBy,omitempty"`
+	Started  int64           `json:"started"`           // Unix milliseconds
+	Due      int64           `json:"due,omitempty"`     // when the next step is due or the current wait ends, in Unix milliseconds
+	Shifted  int64           `json:"shifted,omitempty"` // the record revision that recorded the final weights
+	Keeps    string          `json:"keeps,omitempty"`   // the selector terms that the plan adds to the rollout, so that its effect survives instance restarts
+	Found    *ServiceRollout `json:"found,omitempty"`   // the previous split, which undoing a swap restores
 
-	Baseline string            `json:"baseline,omitempty"` // the Baseline of the split that a swap creates
+	Baseline string            `json:"baseline,omitempty"` // the Baseline of the rollout that a swap creates
 	Warnings []service.Warning `json:"warnings,omitempty"`
 }
 

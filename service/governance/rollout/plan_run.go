@@ -32,8 +32,8 @@ func (s *Service) Run(ctx context.Context) error {
 	var g errgroup.Group
 	g.Go(func() error { return s.runPlans(ctx) })
 	g.Go(func() error {
-		loop := service.LeaderLoop{Name: "advance rollouts", Leads: s.o.Leads, Elected: s.o.Elected, Every: splitCheckInterval, Log: s.o.Store.Log}
-		return loop.Run(ctx, (&splitMonitor{Service: s}).checkSplits)
+		loop := service.LeaderLoop{Name: "advance rollouts", Leads: s.o.Leads, Elected: s.o.Elected, Every: rolloutCheckInterval, Log: s.o.Store.Log}
+		return loop.Run(ctx, (&rolloutMonitor{Service: s}).checkRollouts)
 	})
 	return g.Wait()
 }
@@ -183,7 +183,7 @@ func (s *Service) checkAcks(ctx context.Context, k naming.Key, p *Plan, d Delive
 	}
 }
 
-// applyStep writes the overrides and the split for a step; step 0 undoes the plan. A target whose
+// applyStep writes the overrides and the rollout for a step; step 0 undoes the plan. A target whose
 // override was changed outside the plan is marked as Released and left alone.
 func (s *Service) applyStep(ctx context.Context, k naming.Key, p *Plan, step int, author string) error {
 	p.Targets = slices.Clone(p.Targets)
@@ -207,5 +207,5 @@ func (s *Service) applyStep(ctx context.Context, k naming.Key, p *Plan, step int
 	if err != nil {
 		return err
 	}
-	return s.writeSplit(ctx, k, p, step, author)
+	return s.writeRollout(ctx, k, p, step, author)
 }

@@ -42,12 +42,12 @@ type Options struct {
 
 // Service manages the plans and splits of all services.
 type Service struct {
-	o      Options
-	plans  tables.Table[[]Plan] // each service's plans, newest first
-	splits tables.Table[Split]
-	kept   tables.Table[keptRecord]
-	wake   service.Signal
-	drains atomic.Int64 // the number of address drains in progress
+	o        Options
+	plans    tables.Table[[]Plan] // each service's plans, newest first
+	rollouts tables.Table[ServiceRollout]
+	kept     tables.Table[keptRecord]
+	wake     service.Signal
+	drains   atomic.Int64 // the number of address drains in progress
 
 	onDrain func(context.Context, []DrainChange)
 }
@@ -66,10 +66,10 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	peers.Handle(o.Peers, rpcDrain, s.localDrain)
 	peers.Handle(o.Peers, rpcExits, s.localExits)
 	peers.Handle(o.Peers, rpcGaps, s.localOutages)
-	s.splits, err = records.Open(ctx, o.Store, records.Kind{
-		Name: splitKind, Plural: "service rollouts", Of: records.OfService, Limit: 2000, Total: 20_000, History: 2 * maxSteps, Portable: true, EndsWithService: true,
+	s.rollouts, err = records.Open(ctx, o.Store, records.Kind{
+		Name: rolloutKind, Plural: "service rollouts", Of: records.OfService, Limit: 2000, Total: 20_000, History: 2 * maxSteps, Portable: true, EndsWithService: true,
 		OwnCluster: true, // if replicated, each cluster's leader would advance and guard it based on its own instances
-	}, records.Hooks[Split]{Check: (*Split).validate, Changed: func(k records.Key, x *Split) { o.Naming.SetSplit(naming.KeyOf(k), x.compile()) }})
+	}, records.Hooks[ServiceRollout]{Check: (*ServiceRollout).validate, Changed: func(k records.Key, x *ServiceRollout) { o.Naming.SetRollout(naming.KeyOf(k), x.compile()) }})
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 
 // Reload reloads the plans, splits and kept drains from the database.
 func (s *Service) Reload(ctx context.Context) error {
-	return errors.Join(s.splits.Reload(ctx), s.plans.Reload(ctx), s.kept.Reload(ctx))
+	return errors.Join(s.rollouts.Reload(ctx), s.plans.Reload(ctx), s.kept.Reload(ctx))
 }
 
 // catchUp waits briefly for the acknowledged writes to a record, and reports whether this node has them.
@@ -171,11 +171,11 @@ func (s *Service) addPlan(k naming.Key, plans []Plan, r Request, callers Callers
 			return nil, service.Errorf(service.Conflict, "rollout plan %d is already changing some of these instances; wait for it to finish, or undo it", other.ID).Keyed("plan_running")
 		}
 	}
-	if err = p.prepareSplitUpdate(s.splits.Read(k.Record()).Value); err != nil {
+	if err = p.prepareRolloutUpdate(s.rollouts.Read(k.Record()).Value); err != nil {
 		return nil, err
 	}
 	if p.Kind == Swap {
-		swapped := Split{Instances: p.Instances, Baseline: cmp.Or(p.Found, &Split{}).Baseline}
+		swapped := ServiceRollout{Instances: p.Instances, Baseline: cmp.Or(p.Found, &ServiceRollout{}).Baseline}
 		p.Baseline = swapped.baselineWith(v, s.o.Naming.Incomplete())
 	}
 	p.extendGraceForCache(s.callerCacheWarning(callers))

@@ -19,18 +19,18 @@ const (
 	maxMembers   = 1000
 )
 
-// Traffic describes how a service's traffic is currently distributed, and the split and plans that
+// Traffic describes how a service's traffic is currently distributed, and the rollout and plans that
 // control it.
 type Traffic struct {
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`
 	Service   string `json:"serviceName"`
 
-	Split    *Split `json:"split"`
-	State    string `json:"state"` // "none", "rising", "steady", "held" (paused), "all" (promoted) or "back" (rolled back)
-	Revision int64  `json:"revision"`
-	Modified int64  `json:"modified,omitempty"` // Unix milliseconds
-	Author   string `json:"author,omitempty"`
+	Rollout  *ServiceRollout `json:"split"`
+	State    string          `json:"state"` // "none", "rising", "steady", "held" (paused), "all" (promoted) or "back" (rolled back)
+	Revision int64           `json:"revision"`
+	Modified int64           `json:"modified,omitempty"` // Unix milliseconds
+	Author   string          `json:"author,omitempty"`
 
 	Chosen    Part     `json:"chosen"`   // the canary instances
 	Others    Part     `json:"others"`   // all instances outside the canary
@@ -57,7 +57,7 @@ type Member struct {
 	Cluster   string  `json:"clusterName"`
 	Chosen    bool    `json:"chosen"` // whether the instance belongs to the canary
 	Weight    float64 `json:"weight"`
-	Effective float64 `json:"effectiveWeight"` // the weight that callers receive once the split is applied
+	Effective float64 `json:"effectiveWeight"` // the weight that callers receive once the rollout is applied
 	Share     float64 `json:"share"`
 }
 
@@ -70,7 +70,7 @@ func (p *Part) add(in *naming.Instance, share float64) {
 	}
 }
 
-func (x *Split) state() string {
+func (x *ServiceRollout) state() string {
 	switch {
 	case !x.hasCanary():
 		return "none"
@@ -102,10 +102,10 @@ func sharesOf(all []*naming.Instance) []float64 {
 	return shares
 }
 
-func (s *Service) traffic(d records.Record[Split], v *naming.View, includeInstances bool) Traffic {
-	k, x := v.Key, cmp.Or(d.Value, &Split{})
+func (s *Service) traffic(d records.Record[ServiceRollout], v *naming.View, includeInstances bool) Traffic {
+	k, x := v.Key, cmp.Or(d.Value, &ServiceRollout{})
 	t := Traffic{
-		Namespace: k.Namespace, Group: k.Group, Service: k.Service, Split: d.Value, State: x.state(), Revision: d.Revision, Modified: d.Modified, Author: d.Author,
+		Namespace: k.Namespace, Group: k.Group, Service: k.Service, Rollout: d.Value, State: x.state(), Revision: d.Revision, Modified: d.Modified, Author: d.Author,
 		Chosen: Part{Name: x.Instances}, Others: Part{Name: x.Others}, Versions: []Part{}, Plans: []Plan{}, Warnings: x.warnings(v),
 	}
 	isChosen, served, versions := selectorMatcher(x.Instances), v.Served().Instances, map[string]*Part{}
@@ -143,21 +143,21 @@ func listedWeight(in *naming.Instance) float64 {
 	return in.Weight
 }
 
-// Traffic returns the traffic distribution of a service, whether or not it has a split. It queries
+// Traffic returns the traffic distribution of a service, whether or not it has a rollout. It queries
 // all nodes for the service's callers.
 func (s *Service) Traffic(ctx context.Context, k naming.Key) Traffic {
-	catchUp(ctx, s.splits, k.Record()) // without a leader, this node's copy is still useful
+	catchUp(ctx, s.rollouts, k.Record()) // without a leader, this node's copy is still useful
 	callers := s.queryCallers(ctx, k)
-	t := s.traffic(s.splits.Read(k.Record()), s.o.Naming.View(k), true)
+	t := s.traffic(s.rollouts.Read(k.Record()), s.o.Naming.View(k), true)
 	t.Callers = &callers
 	return t
 }
 
-// Rollouts returns the traffic of each service that the viewer may see and that has a split with a
+// Rollouts returns the traffic of each service that the viewer may see and that has a rollout with a
 // canary or a running plan, most recently changed first. An empty namespace selects all namespaces.
 func (s *Service) Rollouts(namespace string, viewer auth.Viewer) []Traffic {
 	changed := map[naming.Key]int64{}
-	for key, d := range s.splits.Records {
+	for key, d := range s.rollouts.Records {
 		if d.Value.hasCanary() {
 			changed[naming.KeyOf(key)] = lastDecisionTime(d)
 		}
@@ -174,7 +174,7 @@ func (s *Service) Rollouts(namespace string, viewer auth.Viewer) []Traffic {
 	for _, k := range slices.SortedFunc(maps.Keys(changed), func(a, b naming.Key) int {
 		return cmp.Or(cmp.Compare(changed[b], changed[a]), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Service, b.Service))
 	}) {
-		all = append(all, s.traffic(s.splits.Read(k.Record()), s.o.Naming.View(k), false))
+		all = append(all, s.traffic(s.rollouts.Read(k.Record()), s.o.Naming.View(k), false))
 	}
 	return all
 }

@@ -106,9 +106,9 @@ func (p *Plan) extendGraceForCache(cache *service.Warning) {
 	p.Warnings = []service.Warning{w}
 }
 
-// warnings returns the warnings about the instance list v that results from the split. The receiver
+// warnings returns the warnings about the instance list v that results from the rollout. The receiver
 // may be nil.
-func (x *Split) warnings(v *naming.View) []service.Warning {
+func (x *ServiceRollout) warnings(v *naming.View) []service.Warning {
 	if !x.hasCanary() {
 		return nil
 	}
@@ -118,7 +118,7 @@ func (x *Split) warnings(v *naming.View) []service.Warning {
 // countExcluded returns the number of instances that get traffic (serving), and the number that
 // could serve but get none (excluded). Canary instances and rolled-back instances do not count as
 // excluded.
-func (x *Split) countExcluded(v *naming.View) (serving, excluded int) {
+func (x *ServiceRollout) countExcluded(v *naming.View) (serving, excluded int) {
 	intended := selectorMatcher(x.Instances, x.Out)
 	for i, served := range v.Served().Instances {
 		if in := v.Instances[i]; served.Serving() {
@@ -133,7 +133,7 @@ func (x *Split) countExcluded(v *naming.View) (serving, excluded int) {
 // Withholding calls report for each promoted rollout that keeps more instances of its service idle
 // than it lets serve.
 func (s *Service) Withholding(report func(k naming.Key, serving, idle int)) {
-	for key, r := range s.splits.Records {
+	for key, r := range s.rollouts.Records {
 		if x, k := r.Value, naming.KeyOf(key); x.isFinished() && x.Share == fullShare {
 			if serving, idle := x.countExcluded(s.o.Naming.View(k)); idle > serving {
 				report(k, serving, idle)
@@ -142,7 +142,7 @@ func (s *Service) Withholding(report func(k naming.Key, serving, idle int)) {
 	}
 }
 
-func (x *Split) exclusionWarning(v *naming.View) *service.Warning {
+func (x *ServiceRollout) exclusionWarning(v *naming.View) *service.Warning {
 	serving, count := x.countExcluded(v)
 	if count == 0 {
 		return nil
@@ -161,7 +161,7 @@ func (x *Split) exclusionWarning(v *naming.View) *service.Warning {
 // clusterWarning returns a warning that names the clusters in which a caller that uses only its own
 // cluster sends the canary a different percentage than other callers do. It returns nil if there
 // are no such clusters.
-func (x *Split) clusterWarning(v *naming.View) *service.Warning {
+func (x *ServiceRollout) clusterWarning(v *naming.View) *service.Warning {
 	const tolerance = 0.5 // percentage points, for rounded weights
 	compiled, served := x.compile(), v.Served().Instances
 	if compiled == nil {

@@ -9,19 +9,19 @@ import (
 
 // IDs of the conditions that can fire.
 const (
-	NoLeader            = "no_leader"
-	DatabaseDown        = "database_down"
-	ServiceDown         = "service_down"
-	ServiceShrunk       = "service_shrunk"
-	NodeLagging         = "node_lagging"
-	ServiceFlapping     = "service_flapping"
-	ConfigBehind        = "config_behind"
-	CertificateExpiring = "certificate_expiring"
-	ReceiverFailing     = "receiver_failing"
-	PlanHeld            = "plan_held"
-	RolloutStopped      = "rollout_stopped"
-	RolloutWithholds    = "rollout_withholds"
-	DraftWaiting        = "draft_waiting"
+	NoLeader             = "no_leader"
+	DatabaseDown         = "database_down"
+	ServiceDown          = "service_down"
+	ServiceShrunk        = "service_shrunk"
+	NodeLagging          = "node_lagging"
+	ServiceFlapping      = "service_flapping"
+	ConfigBehind         = "config_behind"
+	CertificateExpiring  = "certificate_expiring"
+	ReceiverFailing      = "receiver_failing"
+	PlanHeld             = "plan_held"
+	RolloutStopped       = "rollout_stopped"
+	RolloutWithholds     = "rollout_withholds"
+	ChangeRequestWaiting = "draft_waiting"
 )
 
 // The silent conditions. Overview and the doctor report them, but they never fire, so they reach no

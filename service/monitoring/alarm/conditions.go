@@ -308,7 +308,7 @@ var conditionTable = append([]Condition{
 		Meaning: "A node was drained with `pharos drain` and has not been put back into service.",
 	},
 	{
-		ID: DraftWaiting, Severity: Note,
+		ID: ChangeRequestWaiting, Severity: Note,
 		Title: Words{"Approval pending", "等待审批"},
 		Text:  Words{"{author} requests approval for changes in the namespace {namespace}: {what}", "{author} 在 {namespace} 提交的变更申请等待审批：{what}"},
 		Cure: Words{

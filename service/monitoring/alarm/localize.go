@@ -152,7 +152,7 @@ func (l localizer) threshold(atMost, below string) string {
 	}
 }
 
-// link returns the console URL for a DraftWaiting, ServiceShrunk or RolloutStopped alarm. It
+// link returns the console URL for a ChangeRequestWaiting, ServiceShrunk or RolloutStopped alarm. It
 // returns "" for other alarms, or if the console's base URL is empty.
 func (c *Cause) link(console string) string {
 	s := c.Subject
@@ -160,7 +160,7 @@ func (c *Cause) link(console string) string {
 	switch {
 	case console == "":
 		return ""
-	case c.Condition == DraftWaiting:
+	case c.Condition == ChangeRequestWaiting:
 		return in + "/drafts/" + url.PathEscape(s.Name)
 	case c.Condition == ServiceShrunk:
 		return in + "/services/" + url.PathEscape(s.Group) + "/" + url.PathEscape(s.Name)
@@ -226,7 +226,7 @@ func (l localizer) title(all []View) string {
 		switch {
 		case all[i].State != Firing:
 			resolved++
-		case all[i].Condition == DraftWaiting:
+		case all[i].Condition == ChangeRequestWaiting:
 			waiting++
 		default:
 			firing++

@@ -22,7 +22,7 @@ func TestPendingChangeRequestIsNotifiedOnce(t *testing.T) {
 			if time.Now().After(decided) {
 				return nil
 			}
-			return []alarm.Finding{alarm.Found(alarm.DraftWaiting, service.Subject{Kind: "draft", Namespace: "prod", Name: "d1"})}
+			return []alarm.Finding{alarm.Found(alarm.ChangeRequestWaiting, service.Subject{Kind: "draft", Namespace: "prod", Name: "d1"})}
 		}
 		l.configure = func(o *alarm.Options) {
 			o.Console = "https://pharos.test/nacos/"

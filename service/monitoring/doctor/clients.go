@@ -163,11 +163,11 @@ func (s *Service) checkPermissions(found *Findings) {
 const maxDeprecatedServices = 50
 
 func (s *Service) checkDeprecatedServices(ctx context.Context, found *Findings, namespaces map[string]string, viewer auth.Viewer) {
-	if s.o.Cards == nil {
+	if s.o.Catalog == nil {
 		return
 	}
 	callers := map[string][]string{}
-	for _, c := range s.o.Cards.AllDeprecatedCalls(ctx, viewer) {
+	for _, c := range s.o.Catalog.AllDeprecatedCalls(ctx, viewer) {
 		name := serviceLabel(c.To.Key(), namespaces)
 		callers[name] = append(callers[name], c.From.Name)
 	}

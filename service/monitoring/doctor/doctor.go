@@ -47,15 +47,15 @@ type Options struct {
 	Now     func() time.Time
 	Local   func(context.Context) Findings // checks the local machine and process
 
-	Auth   *auth.Service
-	Naming *naming.Service  // nil if the naming module is disabled
-	Config *config.Service  // nil if the config module is disabled
-	Cards  *catalog.Service // optional
-	Alarms *alarm.Service   // optional
+	Auth    *auth.Service
+	Naming  *naming.Service  // nil if the naming module is disabled
+	Config  *config.Service  // nil if the config module is disabled
+	Catalog *catalog.Service // optional
+	Alarms  *alarm.Service   // optional
 
 	Namespaces *namespace.Service  // optional
 	Approvals  *changerequest.Gate // optional
-	Fleet      *clients.Service    // optional
+	ClientList *clients.Service    // optional
 
 	Follower    *dbsync.Follower // nil without an external database
 	Unsupported *Unsupported     // optional
@@ -212,8 +212,8 @@ func (s *Service) localReport(ctx context.Context, viewer auth.Viewer) nodeRepor
 	}
 	e.Findings = s.o.Local(ctx)
 	e.Old = s.legacyClients(viewer)
-	if s.o.Fleet != nil {
-		e.Denied, e.Lacking = describeDenied(s.o.Fleet.DeniedClients("", viewer)), describeDenied(s.o.Fleet.MissingPermissions(viewer))
+	if s.o.ClientList != nil {
+		e.Denied, e.Lacking = describeDenied(s.o.ClientList.DeniedClients("", viewer)), describeDenied(s.o.ClientList.MissingPermissions(viewer))
 	}
 	e.Wide = s.overprivilegedAccounts(viewer)
 	if s.canListUsers(viewer) {

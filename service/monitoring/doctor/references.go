@@ -97,7 +97,7 @@ func holderKinds() []holderKind {
 // exist, so it is empty unless the viewer is an administrator.
 func (s *Service) brokenReferences(kind holderKind, namespaces map[string]string, viewer auth.Viewer) []brokenReference {
 	scan := referenceScan{Options: &s.o, namespaces: namespaces}
-	if viewer.Admin() && s.o.Auth != nil && s.o.Alarms != nil && s.o.Cards != nil && s.o.Approvals != nil {
+	if viewer.Admin() && s.o.Auth != nil && s.o.Alarms != nil && s.o.Catalog != nil && s.o.Approvals != nil {
 		kind.scan(&scan)
 	}
 	return scan.broken
@@ -174,8 +174,8 @@ func (s *referenceScan) mayBeTeam(name string) bool {
 		return true
 	}
 	for id := range s.namespaces {
-		entries, err := s.Cards.List(catalog.Filter{Namespace: id, Team: name}, auth.Viewer{})
-		if err != nil || slices.ContainsFunc(entries, func(e *catalog.Entry) bool { return e.Team == name }) {
+		entries, err := s.Catalog.List(catalog.Filter{Namespace: id, Team: name}, auth.Viewer{})
+		if err != nil || slices.ContainsFunc(entries, func(e *catalog.Row) bool { return e.Team == name }) {
 			return true
 		}
 	}
@@ -247,14 +247,14 @@ func (s *referenceScan) tokens() {
 }
 
 func (s *referenceScan) successors() {
-	for _, k := range s.Cards.Keys(func(naming.Key) bool { return true }) {
-		saved := s.Cards.Saved(k)
+	for _, k := range s.Catalog.Keys(func(naming.Key) bool { return true }) {
+		saved := s.Catalog.Saved(k)
 		if saved == nil || saved.Successor == "" {
 			continue
 		}
 		next := naming.Key{Namespace: k.Namespace}
 		next.Group, next.Service, _ = strings.Cut(saved.Successor, "@@")
-		if e := s.Cards.Get(next); !e.Registered && e.Revision == 0 {
+		if e := s.Catalog.Get(next); !e.Registered && e.Revision == 0 {
 			s.add(serviceLabel(k, s.namespaces), "successor", saved.Successor)
 		}
 	}

@@ -14,11 +14,11 @@ import (
 // Overrides are removed with their instances. A ramp or a swap therefore also records its result in
 // the service's split, where it survives instance restarts.
 
-// prepareSplitUpdate records in a new plan how the plan will change the service's split. The
+// prepareRolloutUpdate records in a new plan how the plan will change the service's split. The
 // current split may be nil. A swap is rejected if the current split is a rollout that an operator
 // started.
-func (p *Plan) prepareSplitUpdate(current *Split) error {
-	x := cmp.Or(current, &Split{})
+func (p *Plan) prepareRolloutUpdate(current *ServiceRollout) error {
+	x := cmp.Or(current, &ServiceRollout{})
 	if p.Kind == Swap {
 		if x.hasCanary() && x.Plan == 0 {
 			return service.Errorf(service.Conflict, "cannot switch instances while a rollout controls the traffic of this service; promote the rollout to 100%% instead, or end it first").Keyed("split_stands")
@@ -35,25 +35,25 @@ func (p *Plan) prepareSplitUpdate(current *Split) error {
 	return nil
 }
 
-// applyToSplit returns x as it should be after a step of p. Step 0 is the undo.
-func (p Plan) applyToSplit(x Split, step int) Split {
+// applyToRollout returns x as it should be after a step of p. Step 0 is the undo.
+func (p Plan) applyToRollout(x ServiceRollout, step int) ServiceRollout {
 	swaps := p.Kind == Swap && (!x.hasCanary() || x.Plan != 0) // never replace a rollout that an operator started
 	switch {
 	case step == 0 && swaps && x.Plan != 0 && x.Plan != p.ID:
-		// Another swap created this split, so the undo leaves it alone.
+		// Another swap created this rollout, so the undo leaves it alone.
 	case step == 0 && swaps:
-		return *cmp.Or(p.Found, &Split{})
+		return *cmp.Or(p.Found, &ServiceRollout{})
 	case step == 0: // remove the terms that step 1 added
 		x.Enables = subtractSelector(x.Enables, p.Keeps)
 		if x.Plan != 0 {
 			x.Instances = subtractSelector(x.Instances, p.Keeps)
 		}
 	case swaps && (step > p.Steps || (step == p.Steps && !p.hasTarget(false))): // the last step of a swap
-		return Split{Instances: joinSelectors(p.Instances), Share: fullShare, Plan: p.ID, Baseline: p.Baseline}
-	case step > 1: // the split stays as it is; the remaining cases apply to step 1
+		return ServiceRollout{Instances: joinSelectors(p.Instances), Share: fullShare, Plan: p.ID, Baseline: p.Baseline}
+	case step > 1: // the rollout stays as it is; the remaining cases apply to step 1
 	case swaps: // drop an earlier swap's percentages, so that this swap's weights take effect
-		return Split{Enables: joinSelectors(x.Enables, x.Instances, p.Keeps)}
-	case x.Plan != 0: // an earlier swap created the split
+		return ServiceRollout{Enables: joinSelectors(x.Enables, x.Instances, p.Keeps)}
+	case x.Plan != 0: // an earlier swap created the rollout
 		x.Instances = joinSelectors(x.Instances, p.Keeps)
 	default:
 		x.Enables = joinSelectors(x.Enables, p.Keeps)
@@ -61,15 +61,15 @@ func (p Plan) applyToSplit(x Split, step int) Split {
 	return x
 }
 
-// changesSplit reports whether the steps of p are also recorded in the split.
-func (p Plan) changesSplit() bool { return p.Kind == Swap || p.Keeps != "" }
+// changesRollout reports whether the steps of p are also recorded in the rollout.
+func (p Plan) changesRollout() bool { return p.Kind == Swap || p.Keeps != "" }
 
-// splitAfter returns the split record after a step of p. It returns old if the step does not
+// rolloutAfter returns the rollout record after a step of p. It returns old if the step does not
 // change the record, and nil if there is no record afterward.
-func (p Plan) splitAfter(old *Split, step int) *Split {
-	previous := *cmp.Or(old, &Split{})
-	switch next := p.applyToSplit(previous, step); {
-	case !p.changesSplit() || reflect.DeepEqual(next, previous):
+func (p Plan) rolloutAfter(old *ServiceRollout, step int) *ServiceRollout {
+	previous := *cmp.Or(old, &ServiceRollout{})
+	switch next := p.applyToRollout(previous, step); {
+	case !p.changesRollout() || reflect.DeepEqual(next, previous):
 		return old
 	case next.Instances == "" && next.Enables == "":
 		return nil
@@ -78,14 +78,14 @@ func (p Plan) splitAfter(old *Split, step int) *Split {
 	}
 }
 
-// writeSplit stores the split for a step. It must run after the overrides are written, so that the
+// writeRollout stores the rollout for a step. It must run after the overrides are written, so that the
 // service is never left without an instance.
-func (s *Service) writeSplit(ctx context.Context, k naming.Key, p *Plan, step int, author string) error {
-	if !p.changesSplit() {
+func (s *Service) writeRollout(ctx context.Context, k naming.Key, p *Plan, step int, author string) error {
+	if !p.changesRollout() {
 		return nil
 	}
-	_, err := s.splits.Change(ctx, records.Ref{Key: k.Record(), Author: author}, func(old records.Record[Split]) (*Split, error) {
-		return p.splitAfter(old.Value, step), nil
+	_, err := s.rollouts.Change(ctx, records.Ref{Key: k.Record(), Author: author}, func(old records.Record[ServiceRollout]) (*ServiceRollout, error) {
+		return p.rolloutAfter(old.Value, step), nil
 	})
 	return err
 }

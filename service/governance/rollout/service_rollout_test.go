@@ -14,7 +14,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-func ref() rollout.SplitRef { return rollout.SplitRef{Key: orders(), By: "ann"} }
+func ref() rollout.ServiceRef { return rollout.ServiceRef{Key: orders(), By: "ann"} }
 
 func version(n string) func(*naming.Registration) {
 	return func(r *naming.Registration) {
@@ -33,9 +33,9 @@ func runWithVersions(t *testing.T, test func(*fixture)) {
 	})
 }
 
-func (f *fixture) setSplit(r rollout.SplitRequest) {
+func (f *fixture) setRollout(r rollout.ServiceRequest) {
 	f.t.Helper()
-	_, err := f.services[1].SetSplit(f.t.Context(), ref(), r)
+	_, err := f.services[1].SetRollout(f.t.Context(), ref(), r)
 	st.Must(f.t, err)
 }
 
@@ -45,83 +45,83 @@ func (f *fixture) deregister(host string) {
 	}
 }
 
-// expectSplit waits for some seconds, then checks the split's state and the instance list that a
+// expectRollout waits for some seconds, then checks the rollout's state and the instance list that a
 // caller receives.
-func (f *fixture) expectSplit(seconds int, want string) {
+func (f *fixture) expectRollout(seconds int, want string) {
 	f.t.Helper()
 	<-time.After(time.Duration(seconds) * time.Second)
 	synctest.Wait()
 	traffic := f.services[1].Traffic(f.t.Context(), orders())
-	if x := traffic.Split; x != nil && x.Stopped != nil {
+	if x := traffic.Rollout; x != nil && x.Stopped != nil {
 		traffic.State = strings.TrimSpace(traffic.State + " " + x.Stopped.Reason)
 	}
 	hosts, _ := f.Nodes[1].Naming.View(orders()).Select("", true, "", nil)
 	st.Equal(f.t, "split", traffic.State+": "+st.Join(hosts, func(in *naming.Instance) string { return fmt.Sprint(in.IP, " ", in.Weight) }), want)
 }
 
-func TestSplitFollowsInstancesAndOperators(t *testing.T) {
+func TestRolloutFollowsInstancesAndOperators(t *testing.T) {
 	runWithVersions(t, func(l *fixture) {
 		t := l.t
-		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
-		l.expectSplit(0, "steady: blue 9, green 1")
+		l.setRollout(rollout.ServiceRequest{Instances: new("version=2"), Share: new(10.0)})
+		l.expectRollout(0, "steady: blue 9, green 1")
 		l.register("lime", st.Disabled, version("2"))
-		l.expectSplit(0, "steady: blue 18, green 1, lime 1")
+		l.expectRollout(0, "steady: blue 18, green 1, lime 1")
 		st.Must(t, l.Nodes[0].Naming.Patch(t.Context(), &naming.Patch{Key: orders(), IP: "lime", Port: 80, Cluster: naming.DefaultCluster, Enabled: new(false)}))
-		l.expectSplit(0, "steady: blue 9, green 1")
+		l.expectRollout(0, "steady: blue 9, green 1")
 		st.Equal(t, "own weight", l.Nodes[1].Naming.View(orders()).Instances[0].Weight, 1.0)
 
-		l.setSplit(rollout.SplitRequest{Share: new(100.0)})
-		l.expectSplit(0, "all: green 1")
+		l.setRollout(rollout.ServiceRequest{Share: new(100.0)})
+		l.expectRollout(0, "all: green 1")
 		pinned, _ := l.Nodes[1].Naming.View(orders()).Select("east", true, "", nil)
 		st.Equal(t, "instances for a caller of the cluster east", len(pinned), 1)
 		l.register("red", version("3"))
-		l.setSplit(rollout.SplitRequest{Instances: new("version=3"), Share: new(50.0)})
-		l.expectSplit(0, "steady: green 1, red 1")
-		_, err := l.services[0].RollBackSplit(t.Context(), ref())
+		l.setRollout(rollout.ServiceRequest{Instances: new("version=3"), Share: new(50.0)})
+		l.expectRollout(0, "steady: green 1, red 1")
+		_, err := l.services[0].RollBackRollout(t.Context(), ref())
 		st.Must(t, err)
-		l.expectSplit(0, "back: green 1")
+		l.expectRollout(0, "back: green 1")
 
 		l.deregister("red")
 		l.register("blue", east, version("1"), st.Unhealthy)
-		st.Refused(t, "ending the split that enables the last instance", l.services[0].EndSplit(t.Context(), ref(), false), service.BadParam)
+		st.Refused(t, "ending the split that enables the last instance", l.services[0].EndRollout(t.Context(), ref(), false), service.BadParam)
 		l.register("blue", east, version("1"))
-		st.Must(t, l.services[0].EndSplit(t.Context(), ref(), false))
-		l.expectSplit(0, "none: blue 1")
+		st.Must(t, l.services[0].EndRollout(t.Context(), ref(), false))
+		l.expectRollout(0, "none: blue 1")
 	})
 }
 
-func TestSplitIncreasePauseAndGuard(t *testing.T) {
+func TestRolloutIncreasePauseAndGuard(t *testing.T) {
 	runWithVersions(t, func(l *fixture) {
 		l.alarms.Store(&[]rollout.Alarm{{Key: orders(), Condition: "known", Fired: time.Now().UnixMilli() - 1}})
-		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(50.0), Seconds: 5, Guard: new("back")})
-		l.expectSplit(1, "rising: blue 9, green 1")
+		l.setRollout(rollout.ServiceRequest{Instances: new("version=2"), Share: new(50.0), Seconds: 5, Guard: new("back")})
+		l.expectRollout(1, "rising: blue 9, green 1")
 		l.elect(1)
-		l.expectSplit(1, "rising: blue 4, green 1")
-		_, err := l.services[0].HoldSplit(l.t.Context(), ref())
+		l.expectRollout(1, "rising: blue 4, green 1")
+		_, err := l.services[0].PauseRollout(l.t.Context(), ref())
 		st.Must(l.t, err)
-		l.expectSplit(5, "held: blue 4, green 1")
+		l.expectRollout(5, "held: blue 4, green 1")
 		l.alarms.Store(&[]rollout.Alarm{{Key: orders(), Condition: "service_shrunk", Fired: time.Now().UnixMilli()}})
-		l.expectSplit(2, "back service_shrunk: blue 1")
+		l.expectRollout(2, "back service_shrunk: blue 1")
 
-		l.setSplit(rollout.SplitRequest{Share: new(50.0), Seconds: 5, Guard: new("hold")})
-		l.expectSplit(1, "rising: blue 9, green 1")
+		l.setRollout(rollout.ServiceRequest{Share: new(50.0), Seconds: 5, Guard: new("hold")})
+		l.expectRollout(1, "rising: blue 9, green 1")
 		l.deregister("green")
-		l.expectSplit(30, "rising: blue 1")
+		l.expectRollout(30, "rising: blue 1")
 		l.elect(0)
-		l.expectSplit(30, "rising: blue 1")
+		l.expectRollout(30, "rising: blue 1")
 		l.register("green", st.Disabled, version("2"), st.Unhealthy)
 		<-time.After(12 * time.Second)
 		l.deregister("green")
-		l.expectSplit(0, "held unhealthy: blue 1")
+		l.expectRollout(0, "held unhealthy: blue 1")
 		l.register("green", st.Disabled, version("2"))
-		l.setSplit(rollout.SplitRequest{Share: new(100.0), Seconds: 3})
-		l.expectSplit(4, "all: green 1")
+		l.setRollout(rollout.ServiceRequest{Share: new(100.0), Seconds: 3})
+		l.expectRollout(4, "all: green 1")
 	})
 }
 
-func TestInvalidSplitsAreRejected(t *testing.T) {
+func TestInvalidRolloutsAreRejected(t *testing.T) {
 	runWithVersions(t, func(l *fixture) {
-		for what, r := range map[string]rollout.SplitRequest{
+		for what, r := range map[string]rollout.ServiceRequest{
 			"no instances":    {Share: new(10.0)},
 			"no share":        {Instances: new("version=2")},
 			"a typing error":  {Instances: new("versio=2"), Share: new(10.0)},
@@ -130,12 +130,12 @@ func TestInvalidSplitsAreRejected(t *testing.T) {
 			"a negative time": {Instances: new("version=2"), Share: new(10.0), Seconds: -1},
 			"a strange guard": {Instances: new("version=2"), Share: new(10.0), Guard: new("x")},
 		} {
-			_, err := l.services[0].SetSplit(l.t.Context(), ref(), r)
+			_, err := l.services[0].SetRollout(l.t.Context(), ref(), r)
 			st.Refused(l.t, what, err, service.BadParam)
 		}
-		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
+		l.setRollout(rollout.ServiceRequest{Instances: new("version=2"), Share: new(10.0)})
 		st.Refused(l.t, "a swap under a split", l.tryStart(rollout.Request{Kind: rollout.Swap, Instances: "version=2"}), service.Conflict)
-		_, err := l.services[0].HoldSplit(l.t.Context(), rollout.SplitRef{Key: orders(), Revision: new(int64(0))})
+		_, err := l.services[0].PauseRollout(l.t.Context(), rollout.ServiceRef{Key: orders(), Revision: new(int64(0))})
 		st.Refused(l.t, "an old revision", err, service.Conflict)
 	})
 }
@@ -149,24 +149,24 @@ func TestPlansSurviveInstanceRestarts(t *testing.T) {
 		}
 		l.start(rollout.Request{Kind: rollout.Ramp, Instances: "version=2"})
 		restart("green", "green")
-		l.expectSplit(1, "none: blue 1, green 1")
+		l.expectRollout(1, "none: blue 1, green 1")
 		st.Must(l.t, l.undo(1, false))
-		l.expectSplit(1, "none: blue 1")
+		l.expectRollout(1, "none: blue 1")
 
 		l.start(rollout.Request{Kind: rollout.Swap, Instances: "version=2", Seconds: 3})
 		restart("green", "lime")
-		l.expectSplit(6, "all: lime 1")
+		l.expectRollout(6, "all: lime 1")
 		restart("lime", "lime")
 		l.register("navy", version("1"))
-		l.expectSplit(1, "all: lime 1")
+		l.expectRollout(1, "all: lime 1")
 
 		l.start(rollout.Request{Kind: rollout.Swap, Instances: "version=1"})
-		l.expectSplit(2, "all: blue 1, navy 1")
+		l.expectRollout(2, "all: blue 1, navy 1")
 		st.Must(l.t, l.undo(3, false))
-		l.expectSplit(1, "all: lime 1")
-		_, err := l.services[0].RollBackSplit(l.t.Context(), ref())
+		l.expectRollout(1, "all: lime 1")
+		_, err := l.services[0].RollBackRollout(l.t.Context(), ref())
 		st.Must(l.t, err)
-		l.expectSplit(1, "none: blue 1, navy 1")
+		l.expectRollout(1, "none: blue 1, navy 1")
 	})
 }
 
@@ -174,16 +174,16 @@ func TestExcludedInstancesStayExcluded(t *testing.T) {
 	runWithVersions(t, func(l *fixture) {
 		l.register("green", version("2"))
 		l.register("red", version("3"))
-		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(0.0)})
-		l.setSplit(rollout.SplitRequest{Instances: new("version=3"), Share: new(10.0)})
-		l.expectSplit(0, "steady: blue 9, red 1")
+		l.setRollout(rollout.ServiceRequest{Instances: new("version=2"), Share: new(0.0)})
+		l.setRollout(rollout.ServiceRequest{Instances: new("version=3"), Share: new(10.0)})
+		l.expectRollout(0, "steady: blue 9, red 1")
 
 		l.register("red", st.Disabled, version("3")) // as an application does before it shuts down
-		l.expectSplit(0, "steady: blue 1")
+		l.expectRollout(0, "steady: blue 1")
 		l.deregister("blue")
 		l.deregister("green")
-		l.expectSplit(0, "steady: red 1")
+		l.expectRollout(0, "steady: red 1")
 		st.Must(l.t, l.Nodes[0].Naming.Patch(l.t.Context(), &naming.Patch{Key: orders(), IP: "red", Port: 80, Cluster: naming.DefaultCluster, Enabled: new(false)}))
-		l.expectSplit(0, "steady: ")
+		l.expectRollout(0, "steady: ")
 	})
 }

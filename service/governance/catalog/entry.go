@@ -1,4 +1,4 @@
-// Package catalog implements the service catalog. A Card is a catalog entry, which records the
+// Package catalog implements the service catalog. An Entry records the
 // description, owner and lifecycle stage of a service.
 package catalog
 
@@ -34,9 +34,9 @@ const (
 	maxBytes             = 16 << 10
 )
 
-// Card is the catalog entry of a service. Its slices are shared between copies, so replace them
+// Entry is the catalog entry of a service. Its slices are shared between copies, so replace them
 // instead of modifying them.
-type Card struct {
+type Entry struct {
 	Description string   `json:"description,omitempty"`
 	Owner       string   `json:"owner,omitempty"`
 	Team        string   `json:"team,omitempty"`
@@ -61,7 +61,7 @@ func Fields() []string {
 }
 
 // fieldValues returns the fields in the order of Fields, formatted as setField parses them.
-func (c *Card) fieldValues() []string {
+func (c *Entry) fieldValues() []string {
 	links := make([]string, len(c.Links))
 	for i, l := range c.Links {
 		links[i] = strings.TrimSpace(l.Title + " " + l.URL)
@@ -73,14 +73,14 @@ func (c *Card) fieldValues() []string {
 }
 
 // Ending reports whether the service is deprecated or retired.
-func (c *Card) Ending() bool { return c.Lifecycle == Deprecated || c.Lifecycle == Retired }
+func (c *Entry) Ending() bool { return c.Lifecycle == Deprecated || c.Lifecycle == Retired }
 
-// Change maps the JSON names of Card fields to new values. A blank value clears the field, or
+// Change maps the JSON names of Entry fields to new values. A blank value clears the field, or
 // resets the lifecycle to Live.
 type Change map[string]string
 
 // withChange returns a validated copy of c, the entry of service k, with change applied.
-func (c Card) withChange(k naming.Key, change Change) (Card, error) {
+func (c Entry) withChange(k naming.Key, change Change) (Entry, error) {
 	for _, field := range Fields() {
 		if text, ok := change[field]; ok {
 			if err := c.setField(field, text); err != nil {
@@ -106,7 +106,7 @@ func (c Card) withChange(k naming.Key, change Change) (Card, error) {
 	return c, nil
 }
 
-func (c *Card) setField(field, text string) (err error) {
+func (c *Entry) setField(field, text string) (err error) {
 	text = strings.TrimSpace(text)
 	switch field {
 	case "description":

@@ -34,9 +34,9 @@ func (s State) isInProgress() bool { return s == Approved || s == Applying }
 // Closed reports whether the state is final.
 func (s State) Closed() bool { return s != saving && s != Open && !s.isInProgress() }
 
-// Draft is a change request. Its changes are immutable and its ID is random, so approving an ID
+// Request is a change request. Its changes are immutable and its ID is random, so approving an ID
 // approves exactly the content that was reviewed.
-type Draft struct {
+type Request struct {
 	ID        string   `json:"draftId"`
 	Namespace string   `json:"namespaceId"`
 	State     State    `json:"state"`
@@ -52,7 +52,7 @@ type Draft struct {
 	Problem   string   `json:"problem,omitempty"` // the error message if the request is Failed or Outdated
 }
 
-func (d *Draft) configKey(t Target) config.Key {
+func (d *Request) configKey(t Target) config.Key {
 	return config.Key{Tenant: config.Namespace(d.Namespace), Group: t.Group, DataID: t.DataID}
 }
 
@@ -79,17 +79,17 @@ func (a Actor) requireLogin() error {
 	return nil
 }
 
-func (a Actor) hasPermission(d *Draft, action auth.Action) bool {
+func (a Actor) hasPermission(d *Request, action auth.Action) bool {
 	return !slices.ContainsFunc(d.Targets, func(t Target) bool { return !a.Viewer.Allows(config.Resource(d.configKey(t)), action) })
 }
 
-func (a Actor) canView(d *Draft) bool {
+func (a Actor) canView(d *Request) bool {
 	return d != nil && d.State != saving && a.hasPermission(d, auth.Read)
 }
 
-// checkReview returns an error if the actor may not approve or reject a change request. p is the
+// checkDecision returns an error if the actor may not approve or reject a change request. p is the
 // namespace's approval policy, or nil if it has none.
-func (a Actor) checkReview(d *Draft, p *Policy) *service.Error {
+func (a Actor) checkDecision(d *Request, p *Policy) *service.Error {
 	switch {
 	case a.isUser(d.Author), a.Viewer.WasUser(d.Author, time.UnixMilli(d.Created)):
 		return service.Errorf(service.Forbidden, "you cannot approve or reject your own change request; another user must do so").Keyed("review_own")

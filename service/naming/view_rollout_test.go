@@ -8,11 +8,11 @@ import (
 	"testing"
 )
 
-func splitByCluster(share float64) *Split {
-	return &Split{Share: share, Chosen: func(in *Instance) bool { return in.Cluster == "new" }}
+func splitByCluster(share float64) *Rollout {
+	return &Rollout{Share: share, Chosen: func(in *Instance) bool { return in.Cluster == "new" }}
 }
 
-func TestSplitWeights(t *testing.T) {
+func TestRolloutWeights(t *testing.T) {
 	for _, c := range []struct {
 		share           float64
 		instances, want string // cluster:weight[:state], where state is sick, disabled (by the client) or off (by an operator)
@@ -42,12 +42,12 @@ func TestSplitWeights(t *testing.T) {
 	}
 }
 
-func TestSplitKeepsItsShareAndNeverStrandsAService(t *testing.T) {
+func TestRolloutKeepsItsShareAndNeverStrandsAService(t *testing.T) {
 	for seed := range uint64(5000) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		split := splitByCluster([]float64{0, 0.1, 1, 10, 50, 99.9, 100}[random.IntN(7)])
+		canary := splitByCluster([]float64{0, 0.1, 1, 10, 50, 99.9, 100}[random.IntN(7)])
 		if random.IntN(2) == 0 {
-			split.Others = func(in *Instance) bool { return in.Cluster == "old" }
+			canary.Others = func(in *Instance) bool { return in.Cluster == "old" }
 		}
 		v, off := &View{}, []bool{}
 		for range random.IntN(12) {
@@ -57,18 +57,18 @@ func TestSplitKeepsItsShareAndNeverStrandsAService(t *testing.T) {
 			})
 			off = append(off, random.IntN(5) == 0)
 		}
-		v.applySplit(split, off)
-		if wrong := checkSplit(split, v, off); wrong != "" {
+		v.applyRollout(canary, off)
+		if wrong := checkRollout(canary, v, off); wrong != "" {
 			t.Fatalf("seed %d: %s", seed, wrong)
 		}
 	}
 }
 
-func checkSplit(split *Split, v *View, off []bool) string {
+func checkRollout(canary *Rollout, v *View, off []bool) string {
 	var chosen, all float64
 	var can [numTiers]bool
 	for i, in := range v.Served().Instances {
-		tier := split.tier(v.Instances[i], off[i])
+		tier := canary.tier(v.Instances[i], off[i])
 		switch {
 		case CheckWeight(in.Weight) != nil, off[i] && in.Weight > 0:
 			return fmt.Sprint("an instance has the weight ", in.Weight)
@@ -82,17 +82,17 @@ func checkSplit(split *Split, v *View, off []bool) string {
 	switch {
 	case all == 0 && (can[tierChosen] || can[tierOthers] || can[tierSpare] || can[tierClientDisabled]):
 		return "no instance serves"
-	case can[tierChosen] && can[tierOthers] && math.Abs(100*chosen/all-split.Share) > 0.3:
-		return fmt.Sprint("the share is ", 100*chosen/all, ", not ", split.Share)
+	case can[tierChosen] && can[tierOthers] && math.Abs(100*chosen/all-canary.Share) > 0.3:
+		return fmt.Sprint("the share is ", 100*chosen/all, ", not ", canary.Share)
 	}
 	return ""
 }
 
 // The weights give the exact percentage, overall and within each cluster, and have no common divisor.
-func TestSplitWeightsAreTheSmallestIntegersInEveryCluster(t *testing.T) {
+func TestRolloutWeightsAreTheSmallestIntegersInEveryCluster(t *testing.T) {
 	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		split := &Split{Share: float64(1 + random.IntN(99)), Chosen: func(in *Instance) bool { return in.IP == "new" }}
+		canary := &Rollout{Share: float64(1 + random.IntN(99)), Chosen: func(in *Instance) bool { return in.IP == "new" }}
 		var all []*Instance
 		for _, cluster := range []string{"east", "west"}[:1+random.IntN(2)] {
 			for _, side := range []string{"old", "new"} {
@@ -101,7 +101,7 @@ func TestSplitWeightsAreTheSmallestIntegersInEveryCluster(t *testing.T) {
 				}
 			}
 		}
-		weights := split.weights(all, make([]bool, len(all)))
+		weights := canary.weights(all, make([]bool, len(all)))
 		chosen, total, divisor := map[string]float64{}, map[string]float64{}, 0
 		for i, w := range weights {
 			if w < 1 || w > MaxWeight || w != math.Trunc(w) {
@@ -110,7 +110,7 @@ func TestSplitWeightsAreTheSmallestIntegersInEveryCluster(t *testing.T) {
 			divisor = gcd(divisor, int(w))
 			for _, scope := range []string{all[i].Cluster, "all clusters"} {
 				total[scope] += w
-				if split.Chosen(all[i]) {
+				if canary.Chosen(all[i]) {
 					chosen[scope] += w
 				}
 			}
@@ -119,8 +119,8 @@ func TestSplitWeightsAreTheSmallestIntegersInEveryCluster(t *testing.T) {
 			t.Errorf("seed %d: weights %v have the common divisor %d", seed, weights, divisor)
 		}
 		for scope := range total {
-			if got := 100 * chosen[scope] / total[scope]; math.Abs(got-split.Share) > 1e-9 {
-				t.Errorf("seed %d: weights %v give %v%% in %s, want %v%%", seed, weights, got, scope, split.Share)
+			if got := 100 * chosen[scope] / total[scope]; math.Abs(got-canary.Share) > 1e-9 {
+				t.Errorf("seed %d: weights %v give %v%% in %s, want %v%%", seed, weights, got, scope, canary.Share)
 			}
 		}
 	}

@@ -6,20 +6,20 @@ import (
 	"slices"
 )
 
-// Split is the traffic split of a rollout. It divides a service's traffic between the chosen
+// Rollout is the traffic split of a rollout. It divides a service's traffic between the chosen
 // instances, usually the canary, and the others. It is immutable once set, and its functions are
 // called with the service locked.
-type Split struct {
+type Rollout struct {
 	Chosen  func(*Instance) bool // nil means that traffic is not divided
 	Others  func(*Instance) bool // nil means all instances that are not chosen
 	Enables func(*Instance) bool // instances to enable although their clients registered them as disabled
 	Share   float64              // percentage of traffic for the chosen instances
 }
 
-// SetSplit sets the traffic split of a service on this node. A nil split removes it.
-func (r *Registry) SetSplit(k Key, split *Split) {
+// SetRollout sets the traffic split of a service on this node. A nil split removes it.
+func (r *Registry) SetRollout(k Key, canary *Rollout) {
 	e := r.lockEntry(k)
-	e.split = split
+	e.canary = canary
 	for _, reg := range e.regs {
 		r.refreshInstance(reg)
 	}
@@ -29,14 +29,14 @@ func (r *Registry) SetSplit(k Key, split *Split) {
 }
 
 // ViewWith previews the View of a service under a different split, which may be nil.
-func (r *Registry) ViewWith(k Key, split *Split) *View {
-	return r.ViewWithOverlays(k, split, func(At, *Overlay) {})
+func (r *Registry) ViewWith(k Key, canary *Rollout) *View {
+	return r.ViewWithOverlays(k, canary, func(At, *Overlay) {})
 }
 
 // ViewWithOverlays previews the View of a service under a different split, which may be nil, and
 // lets edit change a copy of each instance's overlay. It stores nothing. edit is called with the
 // service locked, possibly more than once per instance.
-func (r *Registry) ViewWithOverlays(k Key, split *Split, edit func(At, *Overlay)) *View {
+func (r *Registry) ViewWithOverlays(k Key, canary *Rollout, edit func(At, *Overlay)) *View {
 	e := r.entry(k)
 	if e == nil {
 		return &View{Key: k, Grouped: k.Grouped()}
@@ -48,14 +48,14 @@ func (r *Registry) ViewWithOverlays(k Key, split *Split, edit func(At, *Overlay)
 		edit(At{IP: key.ip, Port: key.port, Cluster: key.cluster}, &o)
 		return &o
 	}
-	return e.buildView(split, overlay, func(reg *registration) *Instance {
-		return split.apply(r.kept.apply(k.Namespace, reg.reported), overlay(reg.overlayKey()))
+	return e.buildView(canary, overlay, func(reg *registration) *Instance {
+		return canary.apply(r.kept.apply(k.Namespace, reg.reported), overlay(reg.overlayKey()))
 	})
 }
 
-// apply returns the reported instance with the split s and the overlay o applied. Either s or o may
+// apply returns the reported instance with the rollout s and the overlay o applied. Either s or o may
 // be nil.
-func (s *Split) apply(reported *Instance, o *Overlay) *Instance {
+func (s *Rollout) apply(reported *Instance, o *Overlay) *Instance {
 	if o == nil {
 		return s.forceEnable(reported, nil)
 	}
@@ -65,7 +65,7 @@ func (s *Split) apply(reported *Instance, o *Overlay) *Instance {
 // forceEnable returns the reported instance, enabled if s.Enables selects it, unless its running
 // client disabled it or it is drained. The overlay is applied afterward, so an operator can still
 // disable the instance.
-func (s *Split) forceEnable(reported *Instance, o *Overlay) *Instance {
+func (s *Rollout) forceEnable(reported *Instance, o *Overlay) *Instance {
 	if s == nil || reported == nil || reported.Enabled || reported.selfDisabled || reported.Drained() {
 		return reported
 	}
@@ -87,7 +87,7 @@ func (o *Overlay) isSwitchedOff() bool {
 }
 
 // Served returns the View that callers receive. It has the same instances in the same order, but
-// with the split's weights, and instances that the split excludes are disabled. Without a split, it
+// with the rollout's weights, and instances that the rollout excludes are disabled. Without a rollout, it
 // returns v.
 func (v *View) Served() *View {
 	if v.served != nil {
@@ -96,8 +96,8 @@ func (v *View) Served() *View {
 	return v
 }
 
-// servedIn returns the View for a caller that requests the given clusters: v with the split
-// applied. It returns v itself if there is no split, or if the split sends traffic only to other
+// servedIn returns the View for a caller that requests the given clusters: v with the rollout
+// applied. It returns v itself if there is no rollout, or if the rollout sends traffic only to other
 // clusters.
 func (v *View) servedIn(clusters string) *View {
 	if v.served == nil {
@@ -110,8 +110,8 @@ func (v *View) servedIn(clusters string) *View {
 	return v.served
 }
 
-// Effective returns the weight that the split gives an instance, which is 0 if the instance is
-// missing or excluded. It returns nil if no split divides the traffic.
+// Effective returns the weight that the rollout gives an instance, which is 0 if the instance is
+// missing or excluded. It returns nil if no rollout divides the traffic.
 func (v *View) Effective(at At) *float64 {
 	if v.served == nil {
 		return nil
@@ -122,9 +122,9 @@ func (v *View) Effective(at At) *float64 {
 	return new(0.0)
 }
 
-// applySplit builds v.served. off[i] is true if instance i is drained or an operator has switched
+// applyRollout builds v.served. off[i] is true if instance i is drained or an operator has switched
 // it off.
-func (v *View) applySplit(s *Split, off []bool) {
+func (v *View) applyRollout(s *Rollout, off []bool) {
 	v.served = &View{Key: v.Key, Grouped: v.Grouped, Exists: v.Exists, Ephemeral: v.Ephemeral, Meta: v.Meta}
 	for i, w := range s.weights(v.Instances, off) {
 		in := *v.Instances[i]
@@ -136,7 +136,7 @@ func (v *View) applySplit(s *Split, off []bool) {
 	}
 }
 
-// Instances are grouped into tiers. The first two are the sides of the split. Each later tier is a
+// Instances are grouped into tiers. The first two are the sides of the rollout. Each later tier is a
 // fallback that gets traffic only if the earlier tiers cannot serve it.
 const (
 	tierChosen = iota
@@ -147,7 +147,7 @@ const (
 	numTiers
 )
 
-func (s *Split) tier(in *Instance, off bool) int {
+func (s *Rollout) tier(in *Instance, off bool) int {
 	switch {
 	case off:
 		return tierOff
@@ -158,7 +158,7 @@ func (s *Split) tier(in *Instance, off bool) int {
 	}
 }
 
-func (s *Split) side(in *Instance) int {
+func (s *Rollout) side(in *Instance) int {
 	switch {
 	case s.Chosen(in):
 		return tierChosen
@@ -170,7 +170,7 @@ func (s *Split) side(in *Instance) int {
 }
 
 // shares returns each tier's percentage of the traffic, given each tier's total serving weight.
-func (s *Split) shares(sums [numTiers]float64) (shares [numTiers]float64) {
+func (s *Rollout) shares(sums [numTiers]float64) (shares [numTiers]float64) {
 	if sums[tierChosen] > 0 && sums[tierOthers] > 0 {
 		shares[tierChosen], shares[tierOthers] = s.Share, 100-s.Share
 		return shares
@@ -188,9 +188,9 @@ func (s *Split) shares(sums [numTiers]float64) (shares [numTiers]float64) {
 // unlistedWeight marks an instance that is omitted from lists.
 const unlistedWeight = -1
 
-// weights returns the effective weight of each instance, or unlistedWeight if the split excludes
+// weights returns the effective weight of each instance, or unlistedWeight if the rollout excludes
 // it. off[i] is true if an operator has switched off instance i.
-func (s *Split) weights(all []*Instance, off []bool) []float64 {
+func (s *Rollout) weights(all []*Instance, off []bool) []float64 {
 	weights, tier := make([]float64, len(all)), make([]int, len(all))
 	var healthy, present [numTiers]float64 // each tier's total weight, of healthy instances and of all instances
 	for i, in := range all {

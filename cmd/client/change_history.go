@@ -8,15 +8,15 @@ import (
 	"strconv"
 )
 
-// Timeline provides access to a namespace's change history.
-type Timeline struct {
+// ChangeHistory provides access to a namespace's change history.
+type ChangeHistory struct {
 	Client    *Client
 	Namespace string
 	Masked    bool // if masking is enabled, mask secrets even if the user may reveal them
 }
 
-// TimelineEntry is one operation in the config history.
-type TimelineEntry struct {
+// ChangeEntry is one operation in the config history.
+type ChangeEntry struct {
 	ConfigKey
 
 	NID  string `json:"nid"`  // history entry ID
@@ -25,22 +25,22 @@ type TimelineEntry struct {
 	At   int64  `json:"at"` // Unix milliseconds
 	Note string `json:"note"`
 
-	Draft    string `json:"draftId,omitempty"`  // ID of the approved change request, if any
+	Propose  string `json:"draftId,omitempty"`  // ID of the approved change request, if any
 	Approver string `json:"approver,omitempty"` // user who approved the change request
 }
 
 // Entries yields the config history, newest first. Iteration stops after an error.
-func (t Timeline) Entries(ctx context.Context) iter.Seq2[TimelineEntry, error] {
+func (t ChangeHistory) Entries(ctx context.Context) iter.Seq2[ChangeEntry, error] {
 	type part struct {
-		Items []TimelineEntry
+		Items []ChangeEntry
 		Next  string
 	}
-	return func(yield func(TimelineEntry, error) bool) {
+	return func(yield func(ChangeEntry, error) bool) {
 		params := url.Values{"namespaceId": {t.Namespace}, "limit": {"200"}}
 		for more := true; more; {
 			p, err := Do[part](ctx, t.Client, http.MethodGet, extPath+"/releases", params)
 			if err != nil {
-				yield(TimelineEntry{}, err)
+				yield(ChangeEntry{}, err)
 				return
 			}
 			for _, e := range p.Items {
@@ -56,13 +56,13 @@ func (t Timeline) Entries(ctx context.Context) iter.Seq2[TimelineEntry, error] {
 
 // Store returns the ID of the data store that holds the history, or "" if the server does not
 // report it.
-func (t Timeline) Store(ctx context.Context) (string, error) {
+func (t ChangeHistory) Store(ctx context.Context) (string, error) {
 	params := url.Values{"namespaceId": {t.Namespace}, "limit": {"1"}, "withStore": {"true"}}
 	out, err := Do[struct{ Store string }](ctx, t.Client, http.MethodGet, extPath+"/releases", params)
 	return out.Store, err
 }
 
-func (t Timeline) params(group, dataID string) url.Values {
+func (t ChangeHistory) params(group, dataID string) url.Values {
 	params := ConfigKey{t.Namespace, group, dataID}.params()
 	params.Set("masked", strconv.FormatBool(t.Masked))
 	return params
@@ -70,7 +70,7 @@ func (t Timeline) params(group, dataID string) url.Values {
 
 // Content returns the content that an entry published. It returns "" for a removal or if the
 // content is no longer available.
-func (t Timeline) Content(ctx context.Context, e TimelineEntry) (string, error) {
+func (t ChangeHistory) Content(ctx context.Context, e ChangeEntry) (string, error) {
 	params := t.params(e.Group, e.DataID)
 	params.Set("nid", e.NID)
 	out, err := Do[struct{ Content string }](ctx, t.Client, http.MethodGet, extPath+"/config/version", params)
@@ -78,6 +78,6 @@ func (t Timeline) Content(ctx context.Context, e TimelineEntry) (string, error) 
 }
 
 // Current returns the current config, or the zero Config if it does not exist.
-func (t Timeline) Current(ctx context.Context, group, dataID string) (Config, error) {
+func (t ChangeHistory) Current(ctx context.Context, group, dataID string) (Config, error) {
 	return Do[Config](ctx, t.Client, http.MethodGet, configPath, t.params(group, dataID))
 }

@@ -58,22 +58,22 @@ func TestDerivedUntilSaved(t *testing.T) {
 			r.Metadata = `{"owner":"bo","a8r.io/owner":"second","organization":"shop","preserved.register.source":"SPRING_CLOUD","dubbo":"2.0.2",
 				"app.kubernetes.io/part-of":"store","criticality":"very","runbook":"javascript:x","a8r.io/repository":"https://git.example/a"}`
 		})
-		derived := catalog.Card{
+		derived := catalog.Entry{
 			Owner: "bo", Team: "shop", Tags: []string{"store", "spring-cloud", "dubbo"}, Lifecycle: catalog.Live,
 			Links: []catalog.Link{{Title: "repository", URL: "https://git.example/a"}},
 		}
-		st.Equal(t, "derived", l.Get(key("a")).Version, catalog.Version{Card: derived})
+		st.Equal(t, "derived", l.Get(key("a")).Version, catalog.Version{Entry: derived})
 		for range 2 {
 			st.Must(t, l.save("a", catalog.Change{"owner": ""}))
 		}
 		l.open() // the entry must come from the database
-		saved := catalog.Version{Card: derived, Revision: 1, Author: "ann", Modified: time.Now().UnixMilli()}
+		saved := catalog.Version{Entry: derived, Revision: 1, Author: "ann", Modified: time.Now().UnixMilli()}
 		saved.Owner = ""
 		st.Equal(t, "saved", l.Get(key("a")).Version, saved)
 		st.Refused(t, "an old revision", l.Remove(t.Context(), catalog.Ref{Key: key("a")}), service.Conflict)
 		st.Must(t, l.Remove(t.Context(), catalog.Ref{Key: key("a"), Revision: 1}))
 		st.Refused(t, "removed twice", l.Remove(t.Context(), catalog.Ref{Key: key("a")}), service.NotFound)
-		st.Equal(t, "derived again", l.Get(key("a")).Card, derived)
+		st.Equal(t, "derived again", l.Get(key("a")).Entry, derived)
 		history, err := l.History(t.Context(), key("a"))
 		st.Must(t, err)
 		st.Equal(t, "removal in the history", history[0].Removed, true)
@@ -119,7 +119,7 @@ func TestCatalog(t *testing.T) {
 			f.Namespace = "public"
 			all, err := l.List(f, auth.Viewer{})
 			st.Must(t, err)
-			st.Equal(t, "list", st.Join(all, func(e *catalog.Entry) string { return e.Service }), want)
+			st.Equal(t, "list", st.Join(all, func(e *catalog.Row) string { return e.Service }), want)
 		}
 		all, err := l.List(catalog.Filter{Namespace: "public"}, l.User("r", "public:G:naming/b"))
 		st.Must(t, err)

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// The ways to stop a split: pause it, or roll it back. These are also the values of Split.Guard.
+// The ways to stop a rollout: pause it, or roll it back. These are also the values of ServiceRollout.Guard.
 const (
 	stopPause    = "hold"
 	stopRollBack = "back"
@@ -23,10 +23,10 @@ const (
 	minShare  = 0.1
 )
 
-// Split is a service rollout. It divides the service's traffic between the canary instances and the
+// ServiceRollout is a service rollout. It divides the service's traffic between the canary instances and the
 // others until it is removed. Each node converts it to instance weights.
-type Split struct {
-	Instances string  `json:"instances,omitempty"` // the canary's selector, as in Request; empty if the split only enables instances
+type ServiceRollout struct {
+	Instances string  `json:"instances,omitempty"` // the canary's selector, as in Request; empty if the rollout only enables instances
 	Others    string  `json:"others,omitempty"`    // the stable side's selector; empty means all other instances
 	Out       string  `json:"out,omitempty"`       // selector of the instances rolled back earlier, which are excluded from the stable side
 	Share     float64 `json:"share"`               // the canary's current percentage
@@ -34,7 +34,7 @@ type Split struct {
 	Guard     string  `json:"guard,omitempty"`     // the guard's action: "hold" (pause) or "back" (roll back); empty if there is no guard
 	Stopped   *Stop   `json:"stopped,omitempty"`
 	Enables   string  `json:"enables,omitempty"` // selector of the instances that plans have enabled, so that they stay enabled when they re-register
-	Plan      int64   `json:"plan,omitempty"`    // the ID of the swap that created the split, or 0
+	Plan      int64   `json:"plan,omitempty"`    // the ID of the swap that created the rollout, or 0
 
 	// HealthPath is an HTTP path that the guard polls on each instance, on HealthPort if that is not 0.
 	HealthPath string `json:"healthPath,omitempty"`
@@ -42,7 +42,7 @@ type Split struct {
 
 	// Baseline identifies the versions that the canary competed with, such as "version=1". When the
 	// rollout is finished, an instance of any other version is a later release and gets traffic. If
-	// Baseline is empty, as in the splits that 0.3.0 stored, no instance counts as a later release.
+	// Baseline is empty, as in the rollouts that 0.3.0 stored, no instance counts as a later release.
 	Baseline string `json:"baseline,omitempty"`
 
 	// An automatic step of a gradual increase does not count as a user's decision. Each step stores
@@ -67,7 +67,7 @@ func (r *Rise) next(share float64) float64 {
 	return share
 }
 
-// Stop records how a split was paused or rolled back.
+// Stop records how a rollout was paused or rolled back.
 type Stop struct {
 	Act    string  `json:"act"`              // the action taken: "hold" (pause) or "back" (roll back)
 	From   float64 `json:"from"`             // the canary's percentage before the stop
@@ -76,7 +76,7 @@ type Stop struct {
 
 func validShare(share float64) bool { return share == 0 || (share >= minShare && share <= fullShare) }
 
-func (x *Split) validate() error {
+func (x *ServiceRollout) validate() error {
 	switch r := x.Rise; {
 	case len(termsOf(x.Instances, x.Enables)) == 0 || max(len(x.Instances), len(x.Others), len(x.Out), len(x.Enables), len(x.Baseline)) > maxSelectorBytes:
 		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelectorBytes)
@@ -88,14 +88,14 @@ func (x *Split) validate() error {
 	return x.guard().validate()
 }
 
-func (x *Split) hasCanary() bool { return x != nil && x.Instances != "" }
+func (x *ServiceRollout) hasCanary() bool { return x != nil && x.Instances != "" }
 
 // compile converts x to the registry's form. It returns nil if x is nil or invalid.
-func (x *Split) compile() *naming.Split {
+func (x *ServiceRollout) compile() *naming.Rollout {
 	if x == nil || x.validate() != nil {
 		return nil
 	}
-	c := &naming.Split{Share: x.Share, Enables: selectorMatcher(x.Instances, x.Others, x.Enables)}
+	c := &naming.Rollout{Share: x.Share, Enables: selectorMatcher(x.Instances, x.Others, x.Enables)}
 	if x.hasCanary() {
 		c.Chosen = selectorMatcher(x.Instances)
 	}
@@ -115,7 +115,7 @@ func (x *Split) compile() *naming.Split {
 }
 
 // withStop returns a copy of x that is paused or rolled back, as act says. reason is empty if a user stops it.
-func (x *Split) withStop(act, reason string) *Split {
+func (x *ServiceRollout) withStop(act, reason string) *ServiceRollout {
 	next := *x
 	next.Rise = nil
 	next.Stepped, next.Decided = 0, 0
@@ -126,8 +126,8 @@ func (x *Split) withStop(act, reason string) *Split {
 	return &next
 }
 
-// SplitRequest is a change to a split. Nil fields are left unchanged.
-type SplitRequest struct {
+// ServiceRequest is a change to a rollout. Nil fields are left unchanged.
+type ServiceRequest struct {
 	Instances, Others, Guard *string
 	Share                    *float64
 	Seconds                  int  // the duration of the increase, in seconds; 0 applies it immediately
@@ -137,11 +137,11 @@ type SplitRequest struct {
 	HealthPort *int
 }
 
-// applyTo returns the split that results from applying the request to the old split, which may be
+// applyTo returns the rollout that results from applying the request to the old split, which may be
 // nil. If incomplete is true, v may lack instances.
-func (r *SplitRequest) applyTo(old *Split, v *naming.View, incomplete bool) (*Split, error) {
-	old = cmp.Or(old, &Split{})
-	next := Split{Instances: old.Instances, Others: old.Others, Out: old.Out, Share: old.Share, Enables: old.Enables, Baseline: old.Baseline}
+func (r *ServiceRequest) applyTo(old *ServiceRollout, v *naming.View, incomplete bool) (*ServiceRollout, error) {
+	old = cmp.Or(old, &ServiceRollout{})
+	next := ServiceRollout{Instances: old.Instances, Others: old.Others, Out: old.Out, Share: old.Share, Enables: old.Enables, Baseline: old.Baseline}
 	g := GuardRequest{Action: r.Guard, HealthPath: r.HealthPath, HealthPort: r.HealthPort}.applyTo(old.guard())
 	next.Guard, next.HealthPath, next.HealthPort = g.Action, g.HealthPath, g.HealthPort
 	if err := r.setSelectors(&next, v, old.laterReleaseSelector(v)); err != nil {
@@ -172,7 +172,7 @@ func (r *SplitRequest) applyTo(old *Split, v *naming.View, incomplete bool) (*Sp
 // setSelectors sets the canary and stable selectors of x from r. If the canary selector changes,
 // the percentage is reset to 0. The laterSelector argument selects the releases that have taken
 // over since x finished.
-func (r *SplitRequest) setSelectors(x *Split, v *naming.View, laterSelector string) error {
+func (r *ServiceRequest) setSelectors(x *ServiceRollout, v *naming.View, laterSelector string) error {
 	instances, others := *cmp.Or(r.Instances, &x.Instances), *cmp.Or(r.Others, &x.Others)
 	if max(len(instances), len(others)) > maxSelectorBytes || len(termsOf(instances)) == 0 {
 		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelectorBytes)
@@ -206,56 +206,56 @@ func (r *SplitRequest) setSelectors(x *Split, v *naming.View, laterSelector stri
 	return nil
 }
 
-// SplitRef identifies the split to change and the author of the change.
-type SplitRef struct {
+// ServiceRef identifies the rollout to change and the author of the change.
+type ServiceRef struct {
 	Key      naming.Key
 	Revision *int64 // the expected revision; a mismatch is rejected, and nil accepts any
 	By       string // the author's user name
 }
 
-func (r SplitRef) recordRef() records.Ref {
+func (r ServiceRef) recordRef() records.Ref {
 	return records.Ref{Key: r.Key.Record(), Revision: r.Revision, Author: r.By}
 }
 
-// PreviewSplit returns the traffic distribution once a request has reached its target, or the error
+// PreviewRollout returns the traffic distribution once a request has reached its target, or the error
 // that rejects the request.
-func (s *Service) PreviewSplit(k naming.Key, r SplitRequest) (Traffic, error) {
-	d := s.splits.Read(k.Record())
+func (s *Service) PreviewRollout(k naming.Key, r ServiceRequest) (Traffic, error) {
+	d := s.rollouts.Read(k.Record())
 	next, err := r.applyTo(d.Value, s.o.Naming.View(k), s.o.Naming.Incomplete())
 	if err != nil {
 		return Traffic{}, err
 	}
-	c := s.splitChange(k, d.Value, next)
+	c := s.rolloutChange(k, d.Value, next)
 	d.Value = c.next
 	t := s.traffic(d, c.after, true)
 	t.Warnings = c.warnings()
 	return t, nil
 }
 
-// changeSplit stores the split that edit returns, and returns its revision. In a dry run it records
+// changeRollout stores the rollout that edit returns, and returns its revision. In a dry run it records
 // the effect instead.
-func (s *Service) changeSplit(ctx context.Context, ref SplitRef, edit func(old records.Record[Split]) (*Split, error)) (int64, error) {
+func (s *Service) changeRollout(ctx context.Context, ref ServiceRef, edit func(old records.Record[ServiceRollout]) (*ServiceRollout, error)) (int64, error) {
 	dry := service.DryRunOf(ctx)
 	if dry == nil {
-		return s.splits.Change(ctx, ref.recordRef(), edit)
+		return s.rollouts.Change(ctx, ref.recordRef(), edit)
 	}
-	old, err := s.splits.Latest(ctx, ref.recordRef())
+	old, err := s.rollouts.Latest(ctx, ref.recordRef())
 	if err != nil {
 		return 0, err
 	}
 	next, err := edit(old)
 	if err == nil && old.Value == nil {
-		err = s.splits.Room(ref.Key.Namespace)
+		err = s.rollouts.Room(ref.Key.Namespace)
 	}
 	if err == nil && !reflect.DeepEqual(next, old.Value) {
-		dry.Add(s.splitEffect(ctx, ref.Key, old.Value, next, &ref.By))
+		dry.Add(s.rolloutEffect(ctx, ref.Key, old.Value, next, &ref.By))
 	}
 	return old.Revision, err
 }
 
-// SetSplit starts or changes a split, and returns its revision.
-func (s *Service) SetSplit(ctx context.Context, ref SplitRef, r SplitRequest) (int64, error) {
-	return s.changeSplit(ctx, ref, func(old records.Record[Split]) (*Split, error) {
+// SetRollout starts or changes a rollout, and returns its revision.
+func (s *Service) SetRollout(ctx context.Context, ref ServiceRef, r ServiceRequest) (int64, error) {
+	return s.changeRollout(ctx, ref, func(old records.Record[ServiceRollout]) (*ServiceRollout, error) {
 		for _, p := range s.List(ref.Key) {
 			if p.Kind == Swap && p.isRunning() {
 				return nil, service.Errorf(service.Conflict, "rollout plan %d is swapping the instances of this service; wait for it to finish, or undo it", p.ID).Keyed("plan_running")
@@ -265,13 +265,13 @@ func (s *Service) SetSplit(ctx context.Context, ref SplitRef, r SplitRequest) (i
 	})
 }
 
-// HoldSplit pauses a gradual increase at its current percentage, and returns the split's revision.
+// PauseRollout pauses a gradual increase at its current percentage, and returns the rollout's revision.
 // It changes nothing if no increase is in progress, and fails if the service has no rollout.
-func (s *Service) HoldSplit(ctx context.Context, ref SplitRef) (int64, error) {
-	return s.changeSplit(ctx, ref, func(old records.Record[Split]) (*Split, error) {
+func (s *Service) PauseRollout(ctx context.Context, ref ServiceRef) (int64, error) {
+	return s.changeRollout(ctx, ref, func(old records.Record[ServiceRollout]) (*ServiceRollout, error) {
 		switch {
 		case !old.Value.hasCanary():
-			return nil, noSplitError()
+			return nil, noRolloutError()
 		case old.Value.Rise == nil:
 			return old.Value, nil
 		}
@@ -279,20 +279,20 @@ func (s *Service) HoldSplit(ctx context.Context, ref SplitRef) (int64, error) {
 	})
 }
 
-// RollBackSplit sets the canary's percentage to 0. If a swap created the split, it undoes the swap
+// RollBackRollout sets the canary's percentage to 0. If a swap created the rollout, it undoes the swap
 // instead, which also re-enables the drained instances.
-func (s *Service) RollBackSplit(ctx context.Context, ref SplitRef) (int64, error) {
-	d, err := s.splits.Latest(ctx, ref.recordRef())
+func (s *Service) RollBackRollout(ctx context.Context, ref ServiceRef) (int64, error) {
+	d, err := s.rollouts.Latest(ctx, ref.recordRef())
 	if err != nil {
 		return 0, err
 	}
 	if d.Value.hasCanary() && slices.ContainsFunc(s.List(ref.Key), func(p Plan) bool { return p.ID == d.Value.Plan && p.Kind == Swap && p.State != Undone }) {
 		return d.Revision, s.undo(ctx, ref.Key, d.Value.Plan, false, ref.By, actionAbort)
 	}
-	return s.changeSplit(ctx, ref, func(old records.Record[Split]) (*Split, error) {
+	return s.changeRollout(ctx, ref, func(old records.Record[ServiceRollout]) (*ServiceRollout, error) {
 		switch {
 		case !old.Value.hasCanary():
-			return nil, noSplitError()
+			return nil, noRolloutError()
 		case old.Value.Share == 0 && old.Value.Rise == nil:
 			return old.Value, nil
 		}
@@ -300,17 +300,17 @@ func (s *Service) RollBackSplit(ctx context.Context, ref SplitRef) (int64, error
 	})
 }
 
-// splitKind is the record kind of splits.
-const splitKind = "split"
+// rolloutKind is the record kind of splits.
+const rolloutKind = "split"
 
-// EndSplit removes a split, so that the instances get traffic by their own weights. Unless force is
+// EndRollout removes a rollout, so that the instances get traffic by their own weights. Unless force is
 // set, it fails if that would leave no serving instance, or could send traffic to instances that
 // were rolled back.
-func (s *Service) EndSplit(ctx context.Context, ref SplitRef, force bool) error {
-	_, err := s.changeSplit(ctx, ref, func(old records.Record[Split]) (_ *Split, err error) {
+func (s *Service) EndRollout(ctx context.Context, ref ServiceRef, force bool) error {
+	_, err := s.changeRollout(ctx, ref, func(old records.Record[ServiceRollout]) (_ *ServiceRollout, err error) {
 		switch {
 		case old.Value == nil:
-			err = noSplitError()
+			err = noRolloutError()
 		case !force:
 			err = s.checkEnd(ref.Key, old.Value)
 		}
@@ -319,10 +319,10 @@ func (s *Service) EndSplit(ctx context.Context, ref SplitRef, force bool) error 
 	return err
 }
 
-// CheckRemoval returns the error with which EndSplit would reject the removal of a record. It is for
-// callers that remove records of any kind, and returns nil for a record that is not a split.
+// CheckRemoval returns the error with which EndRollout would reject the removal of a record. It is for
+// callers that remove records of any kind, and returns nil for a record that is not a rollout.
 func (s *Service) CheckRemoval(kind string, k records.Key) error {
-	if x := s.splits.Read(k).Value; x != nil && kind == splitKind {
+	if x := s.rollouts.Read(k).Value; x != nil && kind == rolloutKind {
 		return s.checkEnd(naming.KeyOf(k), x)
 	}
 	return nil
@@ -330,11 +330,11 @@ func (s *Service) CheckRemoval(kind string, k records.Key) error {
 
 // checkEnd returns an error if removing x would leave no serving instance, or could send traffic to
 // rolled-back instances.
-func (s *Service) checkEnd(k naming.Key, x *Split) error {
+func (s *Service) checkEnd(k naming.Key, x *ServiceRollout) error {
 	if s.o.Naming.View(k).Serving() > 0 && s.o.Naming.ViewWith(k, nil).Serving() == 0 {
 		return service.Errorf(service.BadParam, "ending the rollout would leave no serving instance, because only the rollout enables them; register them as enabled first, or set force=true").Keyed("split_needed")
 	}
-	if w := s.splitChange(k, x, nil).rolledBackWarning(); w != nil {
+	if w := s.rolloutChange(k, x, nil).rolledBackWarning(); w != nil {
 		return service.Errorf(service.BadParam, "cannot end the rollout: %s; stop those instances first, or set force=true", w.Message).
 			Keyed(w.Key, "instances", w.Params["instances"], "share", w.Params["share"])
 	}
@@ -345,6 +345,6 @@ func (s *Service) checkEnd(k naming.Key, x *Split) error {
 	return nil
 }
 
-func noSplitError() error {
+func noRolloutError() error {
 	return service.Errorf(service.NotFound, "service has no rollout; start a rollout by setting instances and share")
 }

@@ -19,7 +19,7 @@ func (h *handlers) actor(q *middleware.Request) changerequest.Actor {
 
 // auditChangeRequest adds a summary of d to the audit record, because the audit log outlives the
 // change request. It does nothing if d is nil.
-func auditChangeRequest(q *middleware.Request, d *changerequest.Draft) {
+func auditChangeRequest(q *middleware.Request, d *changerequest.Request) {
 	const maxListed = 20
 	if d != nil {
 		q.Params.Set("namespaceId", d.Namespace)
@@ -35,7 +35,7 @@ func auditChangeRequest(q *middleware.Request, d *changerequest.Draft) {
 // applied.
 func (h *handlers) propose(action string, write middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
-		d, err := h.Drafts.Propose(q.Context(), h.actor(q), action, form.Signed(q).Note, func(ctx context.Context) error {
+		d, err := h.ChangeRequests.Propose(q.Context(), h.actor(q), action, form.Signed(q).Note, func(ctx context.Context) error {
 			return runWithContext(ctx, q, write)
 		})
 		auditChangeRequest(q, d)
@@ -50,7 +50,7 @@ func (h *handlers) list(q *middleware.Request) (any, error) {
 	if f.AllNamespaces() {
 		namespaceID = ""
 	}
-	all := h.Drafts.List(h.actor(q), namespaceID, f.Bool("closed", false))
+	all := h.ChangeRequests.List(h.actor(q), namespaceID, f.Bool("closed", false))
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -64,7 +64,7 @@ func (h *handlers) get(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return h.Drafts.Get(q.Context(), h.actor(q), id)
+	return h.ChangeRequests.Get(q.Context(), h.actor(q), id)
 }
 
 func (h *handlers) decide(to changerequest.State) middleware.Handler {
@@ -74,7 +74,7 @@ func (h *handlers) decide(to changerequest.State) middleware.Handler {
 		if f.Err != nil {
 			return nil, f.Err
 		}
-		d, err := h.Drafts.Decide(q.Context(), h.actor(q), id, to, form.Signed(q).Note)
+		d, err := h.ChangeRequests.Decide(q.Context(), h.actor(q), id, to, form.Signed(q).Note)
 		auditChangeRequest(q, d)
 		return d, err
 	}
