@@ -94,7 +94,7 @@ type SteeringDeps struct {
 
 type trafficHandlers struct{ SteeringDeps }
 
-// SteeringRoutes returns the traffic control routes: service rollouts (splits), rollout plans and
+// SteeringRoutes returns the traffic control routes: service rollouts, rollout plans and
 // intentions. They require permission on the service.
 func SteeringRoutes(d SteeringDeps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete

@@ -22,7 +22,7 @@ type View struct {
 
 	healthyCount, disabledCount int // counts over Instances
 
-	served         *View    // the View with the split applied; nil without a split
+	served         *View    // the View with the rollout applied; nil without a rollout
 	servedClusters []string // clusters in which served has a serving instance
 
 	defaultResponse atomic.Pointer[Answer] // the cached response to an unfiltered request
@@ -78,7 +78,7 @@ func (e *entry) currentView() *View {
 	return v
 }
 
-// buildView creates a View of e under split, which may be nil. overlay and shown supply each
+// buildView creates a View of e under a rollout, which may be nil. overlay and shown supply each
 // instance's overlay and effective values. e.mu must be held.
 func (e *entry) buildView(canary *Rollout, overlay func(overlayKey) *Overlay, shown func(*registration) *Instance) *View {
 	v := &View{

@@ -16,7 +16,7 @@ type Rollout struct {
 	Share   float64              // percentage of traffic for the chosen instances
 }
 
-// SetRollout sets the traffic split of a service on this node. A nil split removes it.
+// SetRollout sets the traffic split of a service on this node. A nil rollout removes it.
 func (r *Registry) SetRollout(k Key, canary *Rollout) {
 	e := r.lockEntry(k)
 	e.canary = canary
@@ -28,12 +28,12 @@ func (r *Registry) SetRollout(k Key, canary *Rollout) {
 	r.notify("", k)
 }
 
-// ViewWith previews the View of a service under a different split, which may be nil.
+// ViewWith previews the View of a service under a different rollout, which may be nil.
 func (r *Registry) ViewWith(k Key, canary *Rollout) *View {
 	return r.ViewWithOverlays(k, canary, func(At, *Overlay) {})
 }
 
-// ViewWithOverlays previews the View of a service under a different split, which may be nil, and
+// ViewWithOverlays previews the View of a service under a different rollout, which may be nil, and
 // lets edit change a copy of each instance's overlay. It stores nothing. edit is called with the
 // service locked, possibly more than once per instance.
 func (r *Registry) ViewWithOverlays(k Key, canary *Rollout, edit func(At, *Overlay)) *View {

@@ -91,7 +91,7 @@ func (c trafficChange) traffic(selector string, canary bool) []service.TrafficCh
 	return []service.TrafficChange{own, others}
 }
 
-// baseEffect returns the parts of an effect that splits and plans have in common: the subject, the
+// baseEffect returns the parts of an effect that rollouts and plans have in common: the subject, the
 // action, the subscriber count and the traffic warnings.
 func (s *Service) baseEffect(c trafficChange, action string, callers Callers) service.Effect {
 	k, subscribers := c.before.Key, 0
@@ -117,7 +117,7 @@ func (s *Service) immediateEffect(c trafficChange, action string, callers Caller
 	return e
 }
 
-// PreviewRecord returns the effect of replacing the rollout record of a service by split, which is
+// PreviewRecord returns the effect of replacing the rollout record of a service by canary, which is
 // JSON. An empty value or null removes the record.
 func (s *Service) PreviewRecord(ctx context.Context, key naming.Key, canary json.RawMessage) (service.Effect, error) {
 	var next *ServiceRollout

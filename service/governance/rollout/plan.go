@@ -67,7 +67,7 @@ type Plan struct {
 	Due      int64           `json:"due,omitempty"`     // when the next step is due or the current wait ends, in Unix milliseconds
 	Shifted  int64           `json:"shifted,omitempty"` // the record revision that recorded the final weights
 	Keeps    string          `json:"keeps,omitempty"`   // the selector terms that the plan adds to the rollout, so that its effect survives instance restarts
-	Found    *ServiceRollout `json:"found,omitempty"`   // the previous split, which undoing a swap restores
+	Found    *ServiceRollout `json:"found,omitempty"`   // the previous rollout, which undoing a swap restores
 
 	Baseline string            `json:"baseline,omitempty"` // the Baseline of the rollout that a swap creates
 	Warnings []service.Warning `json:"warnings,omitempty"`

@@ -12,10 +12,10 @@ import (
 )
 
 // Overrides are removed with their instances. A ramp or a swap therefore also records its result in
-// the service's split, where it survives instance restarts.
+// the service's rollout, where it survives instance restarts.
 
-// prepareRolloutUpdate records in a new plan how the plan will change the service's split. The
-// current split may be nil. A swap is rejected if the current split is a rollout that an operator
+// prepareRolloutUpdate records in a new plan how the plan will change the service's rollout. The
+// current rollout may be nil. A swap is rejected if the current rollout is one that an operator
 // started.
 func (p *Plan) prepareRolloutUpdate(current *ServiceRollout) error {
 	x := cmp.Or(current, &ServiceRollout{})

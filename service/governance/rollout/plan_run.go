@@ -26,7 +26,7 @@ const (
 	planTTL          = 7 * 24 * time.Hour // how long a service's plans are retained after the last one ends
 )
 
-// Run executes plans, and advances and guards splits, while this node is the leader. It returns
+// Run executes plans, and advances and guards rollouts, while this node is the leader. It returns
 // when ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
 	var g errgroup.Group

@@ -40,7 +40,7 @@ type Options struct {
 	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 }
 
-// Service manages the plans and splits of all services.
+// Service manages the plans and rollouts of all services.
 type Service struct {
 	o        Options
 	plans    tables.Table[[]Plan] // each service's plans, newest first
@@ -52,7 +52,7 @@ type Service struct {
 	onDrain func(context.Context, []DrainChange)
 }
 
-// New loads the plans and splits. Call it before the node serves requests.
+// New loads the plans and rollouts. Call it before the node serves requests.
 //
 // Plan records are not portable, because a restored plan would run again. They retain no earlier
 // revisions, because each record already lists past plans.
@@ -82,7 +82,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	return s, err
 }
 
-// Reload reloads the plans, splits and kept drains from the database.
+// Reload reloads the plans, rollouts and kept drains from the database.
 func (s *Service) Reload(ctx context.Context) error {
 	return errors.Join(s.rollouts.Reload(ctx), s.plans.Reload(ctx), s.kept.Reload(ctx))
 }

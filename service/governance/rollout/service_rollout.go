@@ -137,7 +137,7 @@ type ServiceRequest struct {
 	HealthPort *int
 }
 
-// applyTo returns the rollout that results from applying the request to the old split, which may be
+// applyTo returns the rollout that results from applying the request to the old rollout, which may be
 // nil. If incomplete is true, v may lack instances.
 func (r *ServiceRequest) applyTo(old *ServiceRollout, v *naming.View, incomplete bool) (*ServiceRollout, error) {
 	old = cmp.Or(old, &ServiceRollout{})
@@ -300,7 +300,7 @@ func (s *Service) RollBackRollout(ctx context.Context, ref ServiceRef) (int64, e
 	})
 }
 
-// rolloutKind is the record kind of splits.
+// rolloutKind is the record kind of rollouts.
 const rolloutKind = "split"
 
 // EndRollout removes a rollout, so that the instances get traffic by their own weights. Unless force is
