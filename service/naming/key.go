@@ -31,12 +31,12 @@ func (k Key) Resource() auth.Resource {
 	return auth.Resource{Namespace: k.Namespace, Group: k.Group, Kind: auth.Naming, Name: k.Service}
 }
 
-// Record returns the doctable key of the service.
+// Record returns the record key of the service.
 func (k Key) Record() records.Key {
 	return records.Key{Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 }
 
-// KeyOf converts a doctable key to a service key.
+// KeyOf converts a record key to a service key.
 func KeyOf(k records.Key) Key { return Key{Namespace: k.Namespace, Group: k.Group, Service: k.Name} }
 
 // clone returns a copy of k that shares no memory with the request. It interns the namespace and

@@ -38,7 +38,7 @@ func reachableTypes(found map[reflect.Type]string, typ reflect.Type, route strin
 
 func TestServicePartsAreSeparate(t *testing.T) {
 	forbidden := map[string][]string{ // types and packages, by field of Service
-		"ephemeral":  {"persistence", "raftlog", "doctable", "sql"},
+		"ephemeral":  {"persistence", "raftlog", "records", "sql"},
 		"persistent": {"persistence.DB", "naming.ephemeralService", "naming.overrideService"},
 		"overrides":  {"persistence.DB", "naming.ephemeralService", "naming.persistentService"},
 	}

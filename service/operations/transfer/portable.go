@@ -30,7 +30,7 @@ func (s *Server) ensureRecordsCurrent(ctx context.Context) error {
 	return s.CurrentRecords(ctx)
 }
 
-// ListRecords lists the doctable records that can be replicated, such as catalog entries and
+// ListRecords lists the records that can be replicated, such as catalog entries and
 // intentions. They have a separate listing because most links do not replicate them.
 // Listing.Entries is omitted if the checksum equals knownChecksum.
 func (s *Server) ListRecords(ctx context.Context, knownChecksum string) (l Listing, err error) {

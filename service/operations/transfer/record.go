@@ -30,7 +30,7 @@ const (
 	Cluster    Kind = "cluster"    // a cluster's settings; uses Namespace, Group, Name and Part (the cluster name)
 	Persistent Kind = "persistent" // a persistent instance; uses Namespace, Group, Name and Part (cluster/ip:port)
 	Ephemeral  Kind = "instance"   // an ephemeral instance; uses Namespace, Group, Name and Part (cluster/ip:port)
-	Governing  Kind = "record"     // a doctable record, such as a catalog entry; uses Namespace, Group, Name and Part (its kind)
+	Governing  Kind = "record"     // a record, such as a catalog entry; uses Namespace, Group, Name and Part (its kind)
 	User       Kind = "user"       // uses Name
 	Role       Kind = "role"       // a role binding; Name is the role and Part is the user
 	Permission Kind = "permission" // Group is the role, Name the resource, Part the action
