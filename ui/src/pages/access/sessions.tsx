@@ -15,7 +15,7 @@ import { Card } from '../../ui/page';
 import { Blank } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
-import { Partial } from '../config/listenerstab';
+import { Partial } from '../configs/listenerstab';
 
 /** The sessions to revoke: a single session, or all sessions of a user except the current one. */
 type Ending = { one: SessionRow } | { all: string };

@@ -12,7 +12,7 @@ import { Card } from '../../ui/page';
 import { Loaded, Strip } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { Partial } from '../config/listenerstab';
+import { Partial } from '../configs/listenerstab';
 import { LifecycleBadge, PartyName, Successor, useCardRef, usePolling } from './parts';
 
 const periods = [1, 7, 30, 90];

@@ -21,7 +21,7 @@ import { buttonLink, linkLook } from '../../ui/link';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { say } from '../../ui/toast';
-import { offerRepair } from '../config/repair';
+import { offerRepair } from '../configs/repair';
 import { PreviewPane } from '../preview/preview';
 import { actionName, deletes } from '../preview/words';
 import { isConfig, isOfNamespace, isSet, laterThan, ruledApps, subjectName, undoable, type Row } from './rows';

@@ -5,7 +5,7 @@ import { absolute } from '../../lib/time';
 import { ConfigLink } from '../../ui/link';
 import { Card } from '../../ui/page';
 import { Badge } from '../../ui/status';
-import { KindBadge } from '../config/history';
+import { KindBadge } from '../configs/history';
 
 /** Lists the chart annotations, with links. */
 export function MarkList({ marks }: { marks: Marks }) {

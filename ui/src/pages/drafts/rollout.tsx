@@ -9,7 +9,7 @@ import { buttonLink } from '../../ui/link';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
-import { failureText, pauseText } from '../config/health';
+import { failureText, pauseText } from '../configs/health';
 import { GuardSummary } from '../traffic/guard';
 import { outcomeOf } from './outcome';
 

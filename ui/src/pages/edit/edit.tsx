@@ -6,7 +6,7 @@ import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { typeOf } from '../../lib/lint/check';
 import { Loaded } from '../../ui/states';
-import { useMayReveal } from '../config/secrets';
+import { useMayReveal } from '../configs/secrets';
 import { EditForm } from './form';
 import type { Base } from './types';
 

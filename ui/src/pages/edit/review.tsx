@@ -11,7 +11,7 @@ import type { Problem } from '../../lib/lint/found';
 import { Button } from '../../ui/button';
 import { Dialog } from '../../ui/dialog';
 import { buttonLink } from '../../ui/link';
-import { useTarget } from '../config/audience';
+import { useTarget } from '../configs/audience';
 import { PreviewPane } from '../preview/preview';
 import { spreadsFailure } from '../preview/words';
 import { mergeFields } from './fields';

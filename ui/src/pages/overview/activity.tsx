@@ -10,7 +10,7 @@ import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { useChanges } from '../changes/list';
 import { summary } from '../changes/sentence';
-import { ConfigRollouts } from '../config/rollouts';
+import { ConfigRollouts } from '../configs/rollouts';
 import { ServiceRollouts } from '../traffic/running';
 
 const maxApprovals = 3;

@@ -10,7 +10,7 @@ import { useStore } from '../../lib/store';
 import { PageHead } from '../../ui/page';
 import { CardSkeleton, Loaded, Strip } from '../../ui/states';
 import { Time } from '../../ui/time';
-import { Partial } from '../config/listenerstab';
+import { Partial } from '../configs/listenerstab';
 import { Activity, Approvals } from './activity';
 import { TopAlarms } from './alarms';
 import { Figures } from './figures';

@@ -1,8 +1,8 @@
 import type { AttributeChange, Effect, Preview, Warning } from '../../api/preview';
 import type { Dictionary } from '../../i18n/dictionary';
 import { number } from '../../lib/time';
-import { audienceText } from '../config/audience';
-import { causeText } from '../config/health';
+import { audienceText } from '../configs/audience';
+import { causeText } from '../configs/health';
 
 const lookUp = <T>(table: Record<string, T>, key: string) => (Object.hasOwn(table, key) ? table[key] : undefined);
 

@@ -10,7 +10,7 @@ import { Blank, Loaded, Strip } from '../../ui/states';
 import { State, type Level } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { Partial } from '../config/listenerstab';
+import { Partial } from '../configs/listenerstab';
 
 const levels: Record<Happening['kind'], Level> = {
   registered: 'ok',

@@ -18,7 +18,7 @@ import { Blank, Loaded, Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { Partial } from '../config/listenerstab';
+import { Partial } from '../configs/listenerstab';
 import { DenialAnswer, ObservedDenials, observedOf } from '../why/denial';
 import { Listeners } from '../why/listeners';
 import { addressOf, ClientLink, ConfigCell, levels } from '../why/parts';

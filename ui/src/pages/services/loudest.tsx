@@ -6,7 +6,7 @@ import { number } from '../../lib/time';
 import { Card } from '../../ui/page';
 import { Blank, Loaded } from '../../ui/states';
 import { Table, type Column } from '../../ui/table';
-import { Partial } from '../config/listenerstab';
+import { Partial } from '../configs/listenerstab';
 
 const muted = (text: string) => <span className="text-fg-3">{text}</span>;
 

@@ -18,7 +18,7 @@ import { Card, PageHead } from '../../ui/page';
 import { Blank } from '../../ui/states';
 import { PlanDialog } from '../bulk/plan';
 import { CardForm } from '../catalog/cardform';
-import { Partial } from '../config/listenerstab';
+import { Partial } from '../configs/listenerstab';
 import { ExportButton } from '../catalog/parts';
 import { Counts } from '../sla/counts';
 import { useRefresh } from '../sla/parts';

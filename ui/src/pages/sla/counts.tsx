@@ -3,7 +3,7 @@ import { useT } from '../../i18n';
 import { number } from '../../lib/time';
 import { Strip } from '../../ui/states';
 import { State } from '../../ui/status';
-import { Partial } from '../config/listenerstab';
+import { Partial } from '../configs/listenerstab';
 import { Tile } from './parts';
 
 const tiles = [

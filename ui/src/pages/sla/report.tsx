@@ -14,7 +14,7 @@ import { Loaded, Strip } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { useCardRef } from '../catalog/parts';
-import { Partial } from '../config/listenerstab';
+import { Partial } from '../configs/listenerstab';
 import { Refusal } from '../dns/write';
 import { levelOf, stateWord } from '../services/health';
 import { Budget, dayLooks, Days, percent, StateName, Tile, useRefresh } from './parts';

@@ -17,7 +17,7 @@ import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { usePolling } from '../catalog/parts';
-import { Partial } from '../config/listenerstab';
+import { Partial } from '../configs/listenerstab';
 import { wordFor } from '../rules/values';
 import { parseCaller } from './intentionform';
 

@@ -15,7 +15,7 @@ import { Blank, Loaded, Strip } from '../../ui/states';
 import { State } from '../../ui/status';
 import { Findings, Period, useDays } from '../catalog/dependencies';
 import { ExportButton } from '../catalog/parts';
-import { Partial } from '../config/listenerstab';
+import { Partial } from '../configs/listenerstab';
 import { Graph } from './graph';
 import { NodeList } from './list';
 import { Shortcuts } from './shortcuts';

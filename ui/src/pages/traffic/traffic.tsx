@@ -5,7 +5,7 @@ import { useT } from '../../i18n';
 import { buttonLink } from '../../ui/link';
 import { Card, PageHead } from '../../ui/page';
 import { Blank, Failure } from '../../ui/states';
-import { ConfigRollouts } from '../config/rollouts';
+import { ConfigRollouts } from '../configs/rollouts';
 import { keyOf, rests, Rollout, ServiceRollouts, useSplits } from './running';
 
 export function TrafficPage() {

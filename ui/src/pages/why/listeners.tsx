@@ -9,7 +9,7 @@ import { SearchInput, Select } from '../../ui/field';
 import { Listing } from '../../ui/listing';
 import { Card } from '../../ui/page';
 import { Blank } from '../../ui/states';
-import { listenerColumns, Partial } from '../config/listenerstab';
+import { listenerColumns, Partial } from '../configs/listenerstab';
 
 /** Lists the clients that lack a config. On request, or during a search, it lists all listeners. */
 export function Listeners() {
