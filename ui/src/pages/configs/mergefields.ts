@@ -1,4 +1,4 @@
-import type { Written } from './types';
+import type { Written } from './edittypes';
 
 /** Returns mine, with each metadata field that I did not change taken from theirs. The content is merged separately. */
 export function mergeFields(base: Written, mine: Written, theirs: Written): Written {

@@ -12,7 +12,7 @@ import { CodeDiff } from '../../ui/code/lazy';
 import { cx } from '../../ui/cx';
 import { Dialog } from '../../ui/dialog';
 import { Strip } from '../../ui/states';
-import type { Base } from './types';
+import type { Base } from './edittypes';
 
 interface Props {
   dataId: string;

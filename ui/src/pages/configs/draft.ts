@@ -1,6 +1,6 @@
 import { recall, remember } from '../../lib/persist';
-import { mergeFields } from './fields';
-import type { Base, Written } from './types';
+import { mergeFields } from './mergefields';
+import type { Base, Written } from './edittypes';
 
 /** Unpublished edits, stored in this browser until they are published or discarded. */
 export interface Draft {

@@ -6,9 +6,9 @@ import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { typeOf } from '../../lib/lint/check';
 import { Loaded } from '../../ui/states';
-import { useMayReveal } from '../configs/secrets';
-import { EditForm } from './form';
-import type { Base } from './types';
+import { useMayReveal } from './secrets';
+import { EditForm } from './editform';
+import type { Base } from './edittypes';
 
 const blank: Base = { exists: false, md5: '', content: '', type: 'text', desc: '', app: '', tags: '', user: '', listeners: 0, gray: [] };
 

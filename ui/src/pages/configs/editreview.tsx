@@ -11,11 +11,11 @@ import type { Problem } from '../../lib/lint/found';
 import { Button } from '../../ui/button';
 import { Dialog } from '../../ui/dialog';
 import { buttonLink } from '../../ui/link';
-import { useTarget } from '../configs/audience';
+import { useTarget } from './audience';
 import { PreviewPane } from '../preview/preview';
 import { spreadsFailure } from '../preview/words';
-import { mergeFields } from './fields';
-import type { Base, Written } from './types';
+import { mergeFields } from './mergefields';
+import type { Base, Written } from './edittypes';
 import { Merge } from './merge';
 
 interface Props {

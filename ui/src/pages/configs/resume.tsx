@@ -4,7 +4,7 @@ import { relative } from '../../lib/time';
 import { Button } from '../../ui/button';
 import { Strip } from '../../ui/states';
 import type { Draft } from './draft';
-import type { Base } from './types';
+import type { Base } from './edittypes';
 
 /** Offers to restore the unpublished edits from an earlier visit. */
 export function ResumeStrip({ draft, base, onTake, onDrop }: { draft: Draft; base: Base; onTake: () => void; onDrop: () => void }) {
