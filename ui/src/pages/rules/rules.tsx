@@ -15,7 +15,7 @@ import { Card, PageHead } from '../../ui/page';
 import { Blank, Loaded } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
-import { useCardRef } from '../catalog/parts';
+import { useCardRef } from '../services/catalogparts';
 import { NewRule, PresetDialog } from './start';
 import { wordFor } from './values';
 

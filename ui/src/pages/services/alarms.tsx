@@ -6,7 +6,7 @@ import { useStore } from '../../lib/store';
 import { Strip } from '../../ui/states';
 import { AlarmList } from '../alarms/list';
 import { CauseLine } from '../alarms/possiblecause';
-import { useCardRef } from '../catalog/parts';
+import { useCardRef } from './catalogparts';
 import { useRefresh } from '../sla/parts';
 
 /** The firing alarms of the current service. A possible cause is shown even before an alarm fires. */

@@ -7,7 +7,7 @@ import { IconButton } from '../../ui/button';
 import { ServiceLink } from '../../ui/link';
 import { Badge, Share } from '../../ui/status';
 import type { Column } from '../../ui/table';
-import { LifecycleBadge } from '../catalog/parts';
+import { LifecycleBadge } from './catalogparts';
 import { Budget, Days, percent } from '../sla/parts';
 import { isOffline, levelOf, Protected, StateOf } from './health';
 

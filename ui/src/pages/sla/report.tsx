@@ -13,7 +13,7 @@ import { Card, Facts } from '../../ui/page';
 import { Loaded, Strip } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
-import { useCardRef } from '../catalog/parts';
+import { useCardRef } from '../services/catalogparts';
 import { Partial } from '../configs/listenerstab';
 import { Refusal } from '../dns/write';
 import { levelOf, stateWord } from '../services/health';

@@ -15,8 +15,8 @@ import { Blank, Loaded, Strip } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { Covered, InTopology, Period, useDays, Uses } from '../catalog/dependencies';
-import { PartyName, useCardRef, usePolling } from '../catalog/parts';
+import { Covered, InTopology, Period, useDays, Uses } from '../services/dependencies';
+import { PartyName, useCardRef, usePolling } from '../services/catalogparts';
 import { Fold } from '../services/fold';
 import { useIntentions, WhoMayCall } from './intentions';
 

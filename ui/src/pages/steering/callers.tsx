@@ -16,7 +16,7 @@ import { Blank, Loaded, Strip } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { usePolling } from '../catalog/parts';
+import { usePolling } from '../services/catalogparts';
 import { Partial } from '../configs/listenerstab';
 import { wordFor } from '../rules/values';
 import { parseCaller } from './intentionform';

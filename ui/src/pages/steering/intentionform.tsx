@@ -8,7 +8,7 @@ import { Button, IconButton } from '../../ui/button';
 import { FormDialog } from '../../ui/dialog';
 import { Field, Input, Select } from '../../ui/field';
 import { Strip } from '../../ui/states';
-import { useCardRef } from '../catalog/parts';
+import { useCardRef } from '../services/catalogparts';
 import { useLimitWrite } from './limitwrite';
 
 const actions = ['allow', 'deny'] as const;

@@ -11,7 +11,7 @@ import { Card, Facts } from '../../ui/page';
 import { Loaded, Strip } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Time } from '../../ui/time';
-import { useCardRef, usePolling } from '../catalog/parts';
+import { useCardRef, usePolling } from '../services/catalogparts';
 import { IntentionForm, parseCaller } from './intentionform';
 import { useLimitWrite } from './limitwrite';
 

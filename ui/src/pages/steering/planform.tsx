@@ -8,7 +8,7 @@ import { Checkbox } from '../../ui/choice';
 import { Field, Input, Select } from '../../ui/field';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
-import { useCardRef } from '../catalog/parts';
+import { useCardRef } from '../services/catalogparts';
 import { PreviewDialog } from '../preview/preview';
 import { useSplitWrite } from '../traffic/parts';
 import { isUnsafe, Refusal } from './write';

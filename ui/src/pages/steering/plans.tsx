@@ -11,7 +11,7 @@ import { Progress } from '../../ui/progress';
 import { Loaded, Strip } from '../../ui/states';
 import { State } from '../../ui/status';
 import { Time } from '../../ui/time';
-import { useCardRef, usePolling } from '../catalog/parts';
+import { useCardRef, usePolling } from '../services/catalogparts';
 import { Warnings } from '../preview/effect';
 import { PreviewDialog } from '../preview/preview';
 import { refOf, useSplitWrite } from '../traffic/parts';

@@ -7,7 +7,7 @@ import { shortenNames } from '../../lib/shorten';
 import { relative } from '../../lib/time';
 import { IconButton } from '../../ui/button';
 import { cx } from '../../ui/cx';
-import { isEnding } from '../catalog/parts';
+import { isEnding } from '../services/catalogparts';
 import { busiest, crowded } from './shortcuts';
 import { facts, levelOf, nameOf } from './words';
 

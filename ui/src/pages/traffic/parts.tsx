@@ -9,7 +9,7 @@ import { useT } from '../../i18n';
 import { Shares } from '../../ui/shares';
 import { Strip } from '../../ui/states';
 import { State, type Level } from '../../ui/status';
-import { useCardRef, usePolling } from '../catalog/parts';
+import { useCardRef, usePolling } from '../services/catalogparts';
 import { Warnings } from '../preview/effect';
 
 export const refOf = ({ namespaceId, groupName, serviceName }: CardRef): CardRef => ({ namespaceId, groupName, serviceName });

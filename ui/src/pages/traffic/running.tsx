@@ -5,7 +5,7 @@ import { may, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
 import { ServiceLink } from '../../ui/link';
 import { Badge } from '../../ui/status';
-import { usePolling } from '../catalog/parts';
+import { usePolling } from '../services/catalogparts';
 import { PlanLine } from '../steering/plans';
 import { SplitActs } from './acts';
 import { SplitNotes, SplitState, TrafficShares } from './parts';

@@ -12,8 +12,8 @@ import { Card, Facts } from '../../ui/page';
 import { Loaded } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
-import { CardForm, textsOf, type FieldName } from './cardform';
-import { isEnding, LifecycleBadge, Successor, useCard, useCardRef } from './parts';
+import { CardForm, textsOf, type FieldName } from './catalogform';
+import { isEnding, LifecycleBadge, Successor, useCard, useCardRef } from './catalogparts';
 
 function Changes({ version, before }: { version: CardVersion; before: CardVersion | undefined }) {
   const t = useT();

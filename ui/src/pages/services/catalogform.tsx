@@ -10,7 +10,7 @@ import { FormDialog } from '../../ui/dialog';
 import { Area, Field, Input, Select } from '../../ui/field';
 import { Strip } from '../../ui/states';
 import { Refusal } from '../dns/write';
-import { isEnding } from './parts';
+import { isEnding } from './catalogparts';
 
 export type FieldName = keyof Dictionary['cards']['fields'];
 

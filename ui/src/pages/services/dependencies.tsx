@@ -13,7 +13,7 @@ import { Loaded, Strip } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { Partial } from '../configs/listenerstab';
-import { LifecycleBadge, PartyName, Successor, useCardRef, usePolling } from './parts';
+import { LifecycleBadge, PartyName, Successor, useCardRef, usePolling } from './catalogparts';
 
 const periods = [1, 7, 30, 90];
 const step = 50; // number of rows shown initially
