@@ -13,7 +13,7 @@ import { Select } from '../../ui/field';
 import { Card, PageHead } from '../../ui/page';
 import { Pager } from '../../ui/pager';
 import { Blank, Loaded, RowSkeleton, Strip } from '../../ui/states';
-import { useRefresh } from '../sla/parts';
+import { useRefresh } from '../services/slaparts';
 import { currentEntries, type Entry } from './entries';
 import { AlarmList } from './list';
 import { MissingDialog } from './missing';

@@ -15,7 +15,7 @@ import { Blank, Loaded } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { Refusal } from '../dns/write';
-import { useRefresh } from '../sla/parts';
+import { useRefresh } from '../services/slaparts';
 import { useConditions } from './conditions';
 import { useDraft } from './draft';
 import type { Entry } from './entries';

@@ -7,7 +7,7 @@ import { Strip } from '../../ui/states';
 import { AlarmList } from '../alarms/list';
 import { CauseLine } from '../alarms/possiblecause';
 import { useCardRef } from './catalogparts';
-import { useRefresh } from '../sla/parts';
+import { useRefresh } from './slaparts';
 
 /** The firing alarms of the current service. A possible cause is shown even before an alarm fires. */
 export function ServiceAlarms() {

@@ -8,7 +8,7 @@ import { ServiceLink } from '../../ui/link';
 import { Badge, Share } from '../../ui/status';
 import type { Column } from '../../ui/table';
 import { LifecycleBadge } from './catalogparts';
-import { Budget, Days, percent } from '../sla/parts';
+import { Budget, Days, percent } from './slaparts';
 import { isOffline, levelOf, Protected, StateOf } from './health';
 
 export const views = ['state', 'owners', 'sla'] as const;

@@ -18,7 +18,7 @@ import { Badge } from '../../ui/status';
 import { CardHistory } from './catalogentry';
 import { LifecycleStrips, useCard } from './catalogparts';
 import { ChangeList } from '../changes/list';
-import { useRefresh } from '../sla/parts';
+import { useRefresh } from './slaparts';
 import { CallersTab } from '../steering/callerlist';
 import { useDenied, useIntentions } from '../steering/intentions';
 import { TrafficTab } from '../traffic/tab';

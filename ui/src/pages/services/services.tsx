@@ -20,8 +20,8 @@ import { PlanDialog } from '../bulk/plan';
 import { CardForm } from './catalogform';
 import { Partial } from '../configs/listenerstab';
 import { ExportButton } from './catalogparts';
-import { Counts } from '../sla/counts';
-import { useRefresh } from '../sla/parts';
+import { Counts } from './slacounts';
+import { useRefresh } from './slaparts';
 import { columns, views, type View } from './columns';
 import { ServiceForm } from './serviceform';
 

@@ -18,7 +18,7 @@ import { ChangeList } from '../changes/list';
 import { NamesTab } from '../dns/names';
 import { Copyable } from '../dns/state';
 import { Samples } from '../samples/samples';
-import { SlaBrief, SlaReport } from '../sla/report';
+import { SlaBrief, SlaReport } from './slareport';
 import { useCallers, Verdict } from '../steering/callerlist';
 import { Versions } from '../traffic/versions';
 import { Fold } from './fold';

@@ -4,7 +4,7 @@ import { number } from '../../lib/time';
 import { Strip } from '../../ui/states';
 import { State } from '../../ui/status';
 import { Partial } from '../configs/listenerstab';
-import { Tile } from './parts';
+import { Tile } from './slaparts';
 
 const tiles = [
   ['down', 'bad'],

@@ -13,11 +13,11 @@ import { Card, Facts } from '../../ui/page';
 import { Loaded, Strip } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
-import { useCardRef } from '../services/catalogparts';
+import { useCardRef } from './catalogparts';
 import { Partial } from '../configs/listenerstab';
 import { Refusal } from '../dns/write';
-import { levelOf, stateWord } from '../services/health';
-import { Budget, dayLooks, Days, percent, StateName, Tile, useRefresh } from './parts';
+import { levelOf, stateWord } from './health';
+import { Budget, dayLooks, Days, percent, StateName, Tile, useRefresh } from './slaparts';
 
 function ObjectiveForm({ objective, onClose }: { objective: Objective; onClose: () => void }) {
   const t = useT();
