@@ -15,7 +15,7 @@ import { Field, Input, Select } from '../../ui/field';
 import { linkLook } from '../../ui/link';
 import { Facts } from '../../ui/page';
 import { Failure, Loaded } from '../../ui/states';
-import { Sentences } from '../teams/sentences';
+import { Sentences } from './teamsentences';
 import { LastLogin, useLoginReport } from './login';
 
 function Answer({ said }: { said: Explanation }) {

@@ -6,7 +6,7 @@ import { owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { buttonLink } from '../../ui/link';
 import { Strip } from '../../ui/states';
-import { listed } from '../teams/sentences';
+import { listed } from '../access/teamsentences';
 
 /** Warns if no other user can approve the current user's change requests in a namespace. */
 export function ApproverWarning({ ns }: { ns: string }) {

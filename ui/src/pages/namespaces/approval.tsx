@@ -8,8 +8,8 @@ import { errorText } from '../../i18n/errors';
 import { Select } from '../../ui/field';
 import { linkLook } from '../../ui/link';
 import { Strip } from '../../ui/states';
-import { LevelOptions, Part } from '../teams/parts';
-import { listed, useTeamTitles } from '../teams/sentences';
+import { LevelOptions, Part } from '../access/teamparts';
+import { listed, useTeamTitles } from '../access/teamsentences';
 import type { Staffing } from './staffing';
 
 /** Unsaved config access in one namespace, by team name. */

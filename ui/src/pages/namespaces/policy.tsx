@@ -19,8 +19,8 @@ import { optionsOf, Picker } from '../../ui/picker';
 import { Badge } from '../../ui/status';
 import { useNewUsers } from '../access/newusers';
 import { Refusal } from '../dns/write';
-import { Part } from '../teams/parts';
-import { listed, useTeamTitles } from '../teams/sentences';
+import { Part } from '../access/teamparts';
+import { listed, useTeamTitles } from '../access/teamsentences';
 import { Participants, rightsIn, TeamAccess, type Levels } from './approval';
 import { access, canApprove, isChanged, planStaffing, saveStaffing, withPicks, type Picks } from './staffing';
 

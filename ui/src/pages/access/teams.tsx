@@ -14,10 +14,10 @@ import { SearchInput } from '../../ui/field';
 import { Card, PageHead } from '../../ui/page';
 import { Pager } from '../../ui/pager';
 import { Blank, Loaded, NoMatch, RowSkeleton } from '../../ui/states';
-import { RoleLinks } from '../access/rolelinks';
+import { RoleLinks } from './rolelinks';
 import { SetUpApproval } from '../namespaces/setup';
-import { TeamForm } from './form';
-import { listed, Sentences, useTeamTitles } from './sentences';
+import { TeamForm } from './teamform';
+import { listed, Sentences, useTeamTitles } from './teamsentences';
 
 function Row({ team, writes }: { team: Team; writes: boolean }) {
   const t = useT();

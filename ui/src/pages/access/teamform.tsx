@@ -20,8 +20,8 @@ import { Badge } from '../../ui/status';
 import { useDraft } from '../alarms/draft';
 import { Refusal } from '../dns/write';
 import { Approvers } from '../namespaces/approval';
-import { Adder, LevelOptions, Part } from './parts';
-import { listed, Sentences, useTeamTitles } from './sentences';
+import { Adder, LevelOptions, Part } from './teamparts';
+import { listed, Sentences, useTeamTitles } from './teamsentences';
 
 const blank: Team = { name: '', admin: false, members: [], rights: [], other: [], receivers: [], mayStaff: true };
 
