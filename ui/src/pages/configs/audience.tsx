@@ -13,7 +13,7 @@ import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { Area, Field, Input, Select } from '../../ui/field';
 import { Strip } from '../../ui/states';
-import { useGuard } from '../traffic/guard';
+import { useGuard } from '../rollouts/guard';
 import { Partial } from './listenerstab';
 
 export const byAddress = new Intl.Collator('en', { numeric: true }).compare;

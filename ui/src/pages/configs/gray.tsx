@@ -24,7 +24,7 @@ import { State } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { PreviewPane } from '../preview/preview';
-import { GuardSummary } from '../traffic/guard';
+import { GuardSummary } from '../rollouts/guard';
 import { audienceText, byAddress, Matches, useTarget } from './audience';
 import { failureText, HealthCard, healthColumn, pauseText } from './health';
 import { Partial } from './listenerstab';

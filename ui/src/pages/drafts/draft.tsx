@@ -21,7 +21,7 @@ import { Card, Facts, PageHead } from '../../ui/page';
 import { Loaded, Strip } from '../../ui/states';
 import { Time } from '../../ui/time';
 import { PreviewView } from '../preview/preview';
-import { GuardSummary } from '../traffic/guard';
+import { GuardSummary } from '../rollouts/guard';
 import { ApproverWarning } from './approver';
 import { DraftState, useTitle } from './parts';
 import { ResubmitDialog } from './resubmit';

@@ -10,7 +10,7 @@ import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { failureText, pauseText } from '../configs/health';
-import { GuardSummary } from '../traffic/guard';
+import { GuardSummary } from '../rollouts/guard';
 import { outcomeOf } from './outcome';
 
 const levels = { unknown: 'info', running: 'gray', failing: 'bad', held: 'warn', back: 'bad', promoted: 'ok', replaced: 'unknown' } as const;

@@ -11,7 +11,7 @@ import { Time } from '../../ui/time';
 import { useChanges } from '../changes/list';
 import { summary } from '../changes/sentence';
 import { ConfigRollouts } from '../configs/rollouts';
-import { ServiceRollouts } from '../traffic/running';
+import { ServiceRollouts } from '../rollouts/running';
 
 const maxApprovals = 3;
 const maxChanges = 10;

@@ -21,7 +21,7 @@ import { ChangeList } from '../changes/list';
 import { useRefresh } from './slaparts';
 import { CallersTab } from '../steering/callerlist';
 import { useDenied, useIntentions } from '../steering/intentions';
-import { TrafficTab } from '../traffic/tab';
+import { TrafficTab } from '../rollouts/tab';
 import { ActivityTab } from './activity';
 import { ClustersTab } from './clusters';
 import { Fold, tabOf } from './fold';

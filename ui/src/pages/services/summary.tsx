@@ -20,7 +20,7 @@ import { Copyable } from '../dns/state';
 import { Samples } from '../samples/samples';
 import { SlaBrief, SlaReport } from './slareport';
 import { useCallers, Verdict } from '../steering/callerlist';
-import { Versions } from '../traffic/versions';
+import { Versions } from '../rollouts/versions';
 import { Fold } from './fold';
 
 const few = 6; // rows shown of a list whose full version is on another tab
