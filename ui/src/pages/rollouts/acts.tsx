@@ -6,7 +6,7 @@ import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { PreviewDialog } from '../preview/preview';
-import { Refusal } from '../steering/write';
+import { Refusal } from './write';
 import { AdjustRollout } from './form';
 import { refOf, useSplitWrite } from './parts';
 

@@ -4,8 +4,8 @@ import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Field, Input, Select } from '../../ui/field';
 import { PreviewDialog } from '../preview/preview';
-import { InstanceChoice, usePlanForm } from '../steering/planform';
-import { Refusal } from '../steering/write';
+import { InstanceChoice, usePlanForm } from './planform';
+import { Refusal } from './write';
 import { useGuard } from './guard';
 import { Ignoring, refOf, useSplitWrite } from './parts';
 

@@ -6,7 +6,7 @@ import { useT } from '../../i18n';
 import { ServiceLink } from '../../ui/link';
 import { Badge } from '../../ui/status';
 import { usePolling } from '../services/catalogparts';
-import { PlanLine } from '../steering/plans';
+import { PlanLine } from './plans';
 import { SplitActs } from './acts';
 import { SplitNotes, SplitState, TrafficShares } from './parts';
 

@@ -7,7 +7,7 @@ import { number } from '../../lib/time';
 import { Card } from '../../ui/page';
 import { Badge } from '../../ui/status';
 import { ServiceRules } from '../rules/rules';
-import { PlansTab } from '../steering/plans';
+import { PlansTab } from './plans';
 import { useTraffic } from './parts';
 import { Versions } from './versions';
 

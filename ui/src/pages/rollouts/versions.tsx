@@ -6,7 +6,7 @@ import { Button } from '../../ui/button';
 import { Card } from '../../ui/page';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/time';
-import { PlanLine } from '../steering/plans';
+import { PlanLine } from './plans';
 import { SplitActs } from './acts';
 import { StartRollout } from './form';
 import { GuardSummary } from './guard';

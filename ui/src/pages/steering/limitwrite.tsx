@@ -7,7 +7,7 @@ import { useConsent } from '../../app/consent';
 import { useAct } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { Strip } from '../../ui/states';
-import { Refusal } from './write';
+import { Refusal } from '../rollouts/write';
 import { ApproverWarning } from '../drafts/approver';
 
 interface Options {

@@ -14,7 +14,7 @@ import { Time } from '../../ui/time';
 import { useCardRef, usePolling } from '../services/catalogparts';
 import { Warnings } from '../preview/effect';
 import { PreviewDialog } from '../preview/preview';
-import { refOf, useSplitWrite } from '../rollouts/parts';
+import { refOf, useSplitWrite } from './parts';
 import { DrainForm, Targets } from './planform';
 import { isUnsafe, Refusal } from './write';
 

@@ -10,7 +10,7 @@ import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { useCardRef } from '../services/catalogparts';
 import { PreviewDialog } from '../preview/preview';
-import { useSplitWrite } from '../rollouts/parts';
+import { useSplitWrite } from './parts';
 import { isUnsafe, Refusal } from './write';
 
 const shownTargets = 12;
