@@ -19,7 +19,7 @@ import { NamesTab } from '../dns/names';
 import { Copyable } from '../dns/state';
 import { Samples } from '../samples/samples';
 import { SlaBrief, SlaReport } from './slareport';
-import { useCallers, Verdict } from '../steering/callerlist';
+import { useCallers, Verdict } from '../callers/callerlist';
 import { Versions } from '../rollouts/versions';
 import { Fold } from './fold';
 
