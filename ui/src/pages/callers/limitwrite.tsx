@@ -8,7 +8,7 @@ import { useAct } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { Strip } from '../../ui/states';
 import { Refusal } from '../rollouts/write';
-import { ApproverWarning } from '../drafts/approver';
+import { ApproverWarning } from '../change-requests/approver';
 
 interface Options {
   ns: string;

@@ -11,7 +11,7 @@ import { cx } from '../../ui/cx';
 import { FormDialog } from '../../ui/dialog';
 import { Skeleton, Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
-import { ApproverWarning } from '../drafts/approver';
+import { ApproverWarning } from '../change-requests/approver';
 import { EffectView } from './effect';
 import { spreadsFailure } from './words';
 

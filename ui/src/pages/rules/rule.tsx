@@ -17,7 +17,7 @@ import { Badge } from '../../ui/status';
 import { RuleForm } from './form';
 import { useReview } from './review';
 import { initial, membersOf, wordFor } from './values';
-import { ApproverWarning } from '../drafts/approver';
+import { ApproverWarning } from '../change-requests/approver';
 
 function Crumbs() {
   const t = useT();
