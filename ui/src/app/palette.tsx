@@ -23,7 +23,7 @@ import { useEffect, useRef, useState } from 'react';
 import { search, type Found } from '../api/session';
 import { useT } from '../i18n';
 import { change, settings } from '../lib/settings';
-import { handed } from '../pages/keys/link';
+import { handed } from '../pages/replace/link';
 import { cx } from '../ui/cx';
 import { Dialog } from '../ui/dialog';
 import { SearchInput } from '../ui/field';

@@ -10,8 +10,8 @@ import { Button } from '../../ui/button';
 import { Dialog } from '../../ui/dialog';
 import { SearchInput, Select } from '../../ui/field';
 import { Loaded } from '../../ui/states';
-import { CopyDiff, KeyChoice, transferOf, useSideNames } from '../keys/copy';
-import { NamespaceName } from '../keys/parts';
+import { CopyDiff, KeyChoice, transferOf, useSideNames } from '../replace/copy';
+import { NamespaceName } from '../replace/parts';
 import { closestFirst, stemOf } from './siblings';
 
 // Searches all readable configs. Until the user types, it suggests configs with similar names.

@@ -7,7 +7,7 @@ import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Chips } from '../../ui/chips';
 import { Field, Input, SearchInput, Select } from '../../ui/field';
-import { FindLink } from '../keys/link';
+import { FindLink } from '../replace/link';
 import { Views } from './views';
 
 export const filterNames = ['q', 'id', 'group', 'app', 'type', 'tags', 'desc', 'content', 'by', 'changed', 'state'] as const;

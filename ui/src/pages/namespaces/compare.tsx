@@ -20,7 +20,7 @@ import { Blank, Loaded, Strip } from '../../ui/states';
 import { Badge, type Level } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { PlanDialog } from '../bulk/plan';
-import { CopyDiff, KeyChoice, transferOf } from '../keys/copy';
+import { CopyDiff, KeyChoice, transferOf } from '../replace/copy';
 
 const levels: Record<PairState, Level> = { left: 'ok', right: 'gray', different: 'warn', same: 'unknown' };
 const states = ['different', 'left', 'right', 'same'] as const;

@@ -15,7 +15,7 @@ import { Name } from '../../ui/name';
 import { Card } from '../../ui/page';
 import { Loaded, RowSkeleton } from '../../ui/states';
 import { State } from '../../ui/status';
-import { grouped } from '../keys/parts';
+import { grouped } from '../replace/parts';
 import { stateWord } from '../services/health';
 
 /** With more services than this, the map is grouped by namespace. */
