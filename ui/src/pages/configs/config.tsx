@@ -23,7 +23,7 @@ import { Time } from '../../ui/time';
 import { CloneDialog } from './clone';
 import { DeleteConfigs } from './delete';
 import { Samples } from '../samples/samples';
-import { UsedBy } from '../why/usedby';
+import { UsedBy } from '../explain/usedby';
 import { CompareWith } from './comparewith';
 import { GrayTab, RolloutStrip } from './gray';
 import { HistoryTab } from './history';

@@ -5,7 +5,7 @@ import { ServiceLink } from '../../ui/link';
 import { Card } from '../../ui/page';
 import { Badge, State } from '../../ui/status';
 import type { Column } from '../../ui/table';
-import { addressOf } from '../why/parts';
+import { addressOf } from '../explain/parts';
 
 const maxDetails = 5; // instances for each version
 

@@ -17,9 +17,9 @@ import { Blank, Loaded, Strip } from '../../ui/states';
 import { State } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { ClientLink, ConfigCell, levels, pathOf } from '../why/parts';
-import { Readers, useUsers } from '../why/usedby';
-import { ListenerState } from '../why/why';
+import { ClientLink, ConfigCell, levels, pathOf } from '../explain/parts';
+import { Readers, useUsers } from '../explain/usedby';
+import { ListenerState } from '../explain/explain';
 import { HealthCard, healthColumn } from './health';
 import { hasJavaClients, hasRepairableFormat, RepairOffer } from './repair';
 

@@ -19,10 +19,10 @@ import { Badge } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { Partial } from '../configs/listenerstab';
-import { DenialAnswer, ObservedDenials, observedOf } from '../why/denial';
-import { Listeners } from '../why/listeners';
-import { addressOf, ClientLink, ConfigCell, levels } from '../why/parts';
-import { ClientState, ListenerState, UseState } from '../why/why';
+import { DenialAnswer, ObservedDenials, observedOf } from '../explain/denial';
+import { Listeners } from '../explain/listeners';
+import { addressOf, ClientLink, ConfigCell, levels } from '../explain/parts';
+import { ClientState, ListenerState, UseState } from '../explain/explain';
 import { Loudest } from './loudest';
 import { MoveDialog } from './moveclient';
 

@@ -19,7 +19,7 @@ import { Blank } from '../../ui/states';
 import { State } from '../../ui/status';
 import type { Column } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { WhyInstance } from '../why/why';
+import { WhyInstance } from '../explain/explain';
 import { InstanceActs, InstanceBar, type InstanceAsk } from './instancebar';
 import { InstanceForm } from './instanceform';
 import { useInstanceWrite } from './instancewrite';
