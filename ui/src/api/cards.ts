@@ -12,7 +12,7 @@ export interface Stage {
   successor?: string;
 }
 
-export interface CardVersion extends Stage {
+export interface CatalogEntryVersion extends Stage {
   description?: string;
   owner?: string;
   team?: string;
@@ -27,9 +27,9 @@ export interface CardVersion extends Stage {
   removed?: boolean;
 }
 
-export type CardRef = Record<'namespaceId' | 'groupName' | 'serviceName', string>;
+export type ServiceRef = Record<'namespaceId' | 'groupName' | 'serviceName', string>;
 
-export interface ServiceCard extends CardVersion, CardRef {
+export interface CatalogEntry extends CatalogEntryVersion, ServiceRef {
   derivedFrom?: string[];
   registered: boolean;
   instances: number;
@@ -70,12 +70,12 @@ export interface Coverage {
 
 const root = 'v3/admin/governance';
 
-export const cardKeys = { all: ['cards'] as const, of: (what: string, asked: Params) => ['cards', what, asked] as const };
+export const catalogKeys = { all: ['cards'] as const, of: (what: string, asked: Params) => ['cards', what, asked] as const };
 
-export const getCard = (ref: CardRef) => get<ServiceCard>(`${root}/card`, ref);
-export const getCardHistory = (ref: CardRef) => get<CardVersion[]>(`${root}/card/history`, ref);
-export const saveCard = (ref: CardRef, fields: Params) => put(`${root}/card`, { ...ref, ...fields });
-export const deleteCard = (ref: CardRef, revision: number) => del(`${root}/card`, { ...ref, revision });
+export const getCatalogEntry = (ref: ServiceRef) => get<CatalogEntry>(`${root}/card`, ref);
+export const getCatalogEntryHistory = (ref: ServiceRef) => get<CatalogEntryVersion[]>(`${root}/card/history`, ref);
+export const saveCatalogEntry = (ref: ServiceRef, fields: Params) => put(`${root}/card`, { ...ref, ...fields });
+export const deleteCatalogEntry = (ref: ServiceRef, revision: number) => del(`${root}/card`, { ...ref, revision });
 export const getDependencies = (asked: Params) =>
   get<Coverage & { usedBy: Rows<Edge>; uses: Rows<Edge>; impact: Rows<Party & { distance: number }> }>(`${root}/dependency`, asked);
 export const getFindings = (asked: Params) =>

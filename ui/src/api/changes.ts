@@ -66,7 +66,7 @@ export interface PossibleCause {
   others?: Omit<PossibleCause, 'others'>[];
 }
 
-export interface Timeline {
+export interface ChangeHistory {
   items: ChangeEvent[];
   next: string;
   nodes: Answering[] | null;
@@ -87,7 +87,7 @@ export const maxUndo = 200;
 /** The query key of the change history. It is also the name of the live update topic. */
 export const changesKey = ['changes'] as const;
 
-export const listChanges = (asked: Asked, signal?: AbortSignal) => get<Timeline>(root, asked, signal);
+export const listChanges = (asked: Asked, signal?: AbortSignal) => get<ChangeHistory>(root, asked, signal);
 
 export const undoChanges = (events: ChangeEvent[]): Write => ({
   method: 'POST',

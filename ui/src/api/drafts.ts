@@ -9,7 +9,7 @@ export interface Target {
   grayName?: string;
 }
 
-export interface Draft {
+export interface ChangeRequest {
   draftId: string;
   namespaceId: string;
   state: 'open' | 'approved' | 'applying' | 'applied' | 'failed' | 'outdated' | 'rejected' | 'withdrawn';
@@ -34,7 +34,7 @@ export interface RebasedChange extends Target {
   conflict: boolean;
 }
 
-export interface DraftView extends Draft {
+export interface ChangeRequestView extends ChangeRequest {
   preview?: Preview;
   canResubmit?: boolean;
   stale?: string[];
@@ -44,7 +44,7 @@ export interface DraftView extends Draft {
   refusal?: 'review_own' | 'review_permission' | 'review_approver';
 }
 
-export interface ReviewPolicy {
+export interface ApprovalPolicy {
   namespaceId: string;
   approvers?: string[];
   exempt?: string[];
@@ -54,24 +54,24 @@ export type Verdict = 'approve' | 'reject' | 'withdraw';
 
 const root = 'v3/admin/cs/draft';
 
-export const draftKeys = { all: ['drafts'] as const, policies: ['drafts', 'policies'] as const };
+export const changeRequestKeys = { all: ['drafts'] as const, policies: ['drafts', 'policies'] as const };
 
 /** Reports whether a write created a change request instead of being applied. */
-export const isProposal = (answer: unknown): answer is Draft =>
-  typeof answer === 'object' && answer !== null && 'draftId' in answer && (answer as Draft).state === 'open';
+export const isChangeRequest = (answer: unknown): answer is ChangeRequest =>
+  typeof answer === 'object' && answer !== null && 'draftId' in answer && (answer as ChangeRequest).state === 'open';
 
 /** Lists change requests. An empty namespaceId selects all namespaces. */
-export const listDrafts = (namespaceId: string, closed: boolean) =>
-  get<Page<Draft>>(`${root}/list`, everywhere({ namespaceId, closed, pageNo: 1, pageSize: 500 }));
-export const getDraft = (draftId: string) => get<DraftView>(root, { draftId, masked: true });
-export const decide = (draftId: string, verdict: Verdict, note: string) => post<Draft>(`${root}/${verdict}`, { draftId, note });
-export const rebaseDraft = (draftId: string, masked: boolean) => get<{ changes: RebasedChange[] }>(`${root}/rebase`, { draftId, masked });
+export const listChangeRequests = (namespaceId: string, closed: boolean) =>
+  get<Page<ChangeRequest>>(`${root}/list`, everywhere({ namespaceId, closed, pageNo: 1, pageSize: 500 }));
+export const getChangeRequest = (draftId: string) => get<ChangeRequestView>(root, { draftId, masked: true });
+export const decide = (draftId: string, verdict: Verdict, note: string) => post<ChangeRequest>(`${root}/${verdict}`, { draftId, note });
+export const rebaseChangeRequest = (draftId: string, masked: boolean) => get<{ changes: RebasedChange[] }>(`${root}/rebase`, { draftId, masked });
 
-/** Returns a target's key in the contents argument of resubmitDraft. */
+/** Returns a target's key in the contents argument of resubmitChangeRequest. */
 export const targetKey = ({ groupName, dataId, grayName }: Target) => `${groupName}/${dataId}${grayName ? ` ${grayName}` : ''}`;
 
-export const resubmitDraft = (draftId: string, contents: Record<string, string | undefined>, said: Said) =>
-  post<Draft>(`${root}/resubmit`, { draftId, contents: JSON.stringify(contents), ...said });
-export const listReviewPolicies = () => get<ReviewPolicy[]>(`${root}/policy/list`);
-export const requireReview = (namespaceId: string, approvers: string, exempt: string) => put(`${root}/policy`, { namespaceId, approvers, exempt });
-export const liftReview = (namespaceId: string) => del(`${root}/policy`, { namespaceId });
+export const resubmitChangeRequest = (draftId: string, contents: Record<string, string | undefined>, said: Said) =>
+  post<ChangeRequest>(`${root}/resubmit`, { draftId, contents: JSON.stringify(contents), ...said });
+export const listApprovalPolicies = () => get<ApprovalPolicy[]>(`${root}/policy/list`);
+export const requireApproval = (namespaceId: string, approvers: string, exempt: string) => put(`${root}/policy`, { namespaceId, approvers, exempt });
+export const liftApproval = (namespaceId: string) => del(`${root}/policy`, { namespaceId });

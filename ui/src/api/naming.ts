@@ -1,4 +1,4 @@
-import type { CardVersion } from './cards';
+import type { CatalogEntryVersion } from './cards';
 import { del, get, post, put } from './http';
 import type { Write } from './preview';
 import type { Board, Summary } from './reliability';
@@ -94,7 +94,7 @@ export interface ServiceRow {
   /** False if the service went down and was removed, or has only a catalog entry. */
   registered: boolean;
   /** Present only if the request sets details. */
-  card?: Omit<CardVersion, 'revision' | 'modified' | 'author' | 'removed'> & { usesDeprecated?: string[]; stillCalled?: boolean };
+  card?: Omit<CatalogEntryVersion, 'revision' | 'modified' | 'author' | 'removed'> & { usesDeprecated?: string[]; stillCalled?: boolean };
   sla?: Summary;
 }
 

@@ -1,5 +1,5 @@
 import type { PossibleCause } from './changes';
-import type { Draft } from './drafts';
+import type { ChangeRequest } from './drafts';
 import type { Answering } from './types';
 import { get } from './http';
 
@@ -90,7 +90,7 @@ export interface Pending {
   warnings: number;
   waiting: number;
   /** The change requests that have waited longest. */
-  approvals: Draft[];
+  approvals: ChangeRequest[];
 }
 
 export interface Metrics {

@@ -1,4 +1,4 @@
-import type { CardRef } from './cards';
+import type { ServiceRef } from './cards';
 import type { PossibleCause } from './changes';
 import { del, get, post, put, type Params } from './http';
 import type { HealthLevel } from './overview';
@@ -17,7 +17,7 @@ interface Tally {
   timeToNotify?: Timing;
 }
 
-export interface Summary extends Tally, CardRef {
+export interface Summary extends Tally, ServiceRef {
   state: ServiceState;
   serving: number;
   usual: number;
@@ -110,9 +110,9 @@ const alarm = 'v3/admin/governance/alarm';
 export const slaKey = ['sla'];
 export const alarmsKey = ['alarms'];
 
-export const getReport = (ref: CardRef) => get<Report>(sla, ref);
+export const getReport = (ref: ServiceRef) => get<Report>(sla, ref);
 export const saveObjective = (fields: Params) => put(`${sla}/objective`, fields);
-export const resetObjective = (ref: CardRef) => del(`${sla}/objective`, ref);
+export const resetObjective = (ref: ServiceRef) => del(`${sla}/objective`, ref);
 
 export const listAlarms = (asked: Params) => get<Page<Alarm>>(`${alarm}/list`, asked);
 export const getCause = (asked: Params) => get<{ possibleCause?: PossibleCause }>(`${alarm}/cause`, asked);

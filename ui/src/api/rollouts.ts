@@ -142,7 +142,7 @@ export const rolloutsQuery = (ns: string) => ({
 /** Returns the query keys that a rollout action invalidates. */
 export const staleAfter = (c: ConfigName) => [configKeys.one(c), ['configs', c.ns], ['releases', c.ns], ['overview']];
 
-export const widen = (rollout: Rollout, betaIps: string, guard: Params): Write => ({
+export const adjustRollout = (rollout: Rollout, betaIps: string, guard: Params): Write => ({
   method: 'POST',
   path: `${root}/gray/widen`,
   params: { ...named(configOf(rollout)), ...guard, betaIps, expectBetaIps: rollout.addresses?.join(','), expectGray: rollout.md5 },

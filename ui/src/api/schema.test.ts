@@ -175,7 +175,7 @@ function check({ endpoint, response }: Call): ReturnType<typeof compare> {
   if (!route) return { mismatches: ['the endpoint does not exist, or its path is not a constant'], untyped: [] };
   if (!response || endpoint.endsWith('/propose')) return { mismatches: [], untyped: [] };
   // A write that needs approval returns a change request instead of its result.
-  const proposed = response.isUnionType() && response.getTypes().some((type) => type.getSymbol()?.name === 'Draft');
+  const proposed = response.isUnionType() && response.getTypes().some((type) => type.getSymbol()?.name === 'ChangeRequest');
   return compare(response, [route, ...(proposed ? [routes['* /propose']!] : [])].flatMap(responsesOf));
 }
 

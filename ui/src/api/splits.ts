@@ -1,11 +1,11 @@
-import type { CardRef } from './cards';
+import type { ServiceRef } from './cards';
 import { get, type Params } from './http';
 import type { Warning, Write } from './preview';
 import type { Guard } from './rollouts';
 import type { Plan } from './steering';
 import { everywhere, type Page } from './types';
 
-export interface Split {
+export interface ServiceRollout {
   instances?: string;
   others?: string;
   share: number;
@@ -18,7 +18,7 @@ export interface Split {
   plan?: number;
 }
 
-export const guardOf = (split: Split | null): Guard => ({ ...split, action: split?.guard });
+export const guardOf = (rollout: ServiceRollout | null): Guard => ({ ...rollout, action: rollout?.guard });
 
 export interface Side {
   name: string;
@@ -27,8 +27,8 @@ export interface Side {
   share: number;
 }
 
-export interface Traffic extends CardRef {
-  split: Split | null;
+export interface Traffic extends ServiceRef {
+  split: ServiceRollout | null;
   state: 'none' | 'rising' | 'steady' | 'held' | 'all' | 'back';
   revision: number;
   modified?: number;
@@ -48,13 +48,13 @@ export interface Traffic extends CardRef {
 const root = 'v3/admin/governance/split';
 
 /** These keys share their prefixes with the keys that live updates invalidate. */
-export const splitKeys = {
-  of: (ref: CardRef) => ['service', ref.namespaceId, ref.groupName, ref.serviceName, 'split'] as const,
+export const serviceRolloutKeys = {
+  of: (ref: ServiceRef) => ['service', ref.namespaceId, ref.groupName, ref.serviceName, 'split'] as const,
   list: (ns: string) => ['services', ns, 'splits'] as const,
 };
 
-export const getTraffic = (ref: CardRef) => get<Traffic>(root, ref);
-export const listSplits = (namespaceId: string) => get<Page<Traffic>>(`${root}/list`, everywhere({ namespaceId, pageSize: 200 }));
-export const saveSplit = (params: Params): Write => ({ method: 'PUT', path: root, params });
-export const stopSplit = (act: 'hold' | 'back', params: Params): Write => ({ method: 'POST', path: `${root}/${act}`, params });
-export const endSplit = (params: Params): Write => ({ method: 'DELETE', path: root, params });
+export const getTraffic = (ref: ServiceRef) => get<Traffic>(root, ref);
+export const listServiceRollouts = (namespaceId: string) => get<Page<Traffic>>(`${root}/list`, everywhere({ namespaceId, pageSize: 200 }));
+export const saveServiceRollout = (params: Params): Write => ({ method: 'PUT', path: root, params });
+export const stopServiceRollout = (action: 'hold' | 'back', params: Params): Write => ({ method: 'POST', path: `${root}/${action}`, params });
+export const endServiceRollout = (params: Params): Write => ({ method: 'DELETE', path: root, params });

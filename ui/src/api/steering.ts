@@ -1,4 +1,4 @@
-import type { CardRef, Coverage, Edge, Party } from './cards';
+import type { ServiceRef, Coverage, Edge, Party } from './cards';
 import { del, get, post, put, type Params } from './http';
 import type { Warning, Write } from './preview';
 import type { Answering, Page } from './types';
@@ -85,19 +85,19 @@ export interface KeptDrain {
 
 const root = 'v3/admin/governance';
 
-export const steeringKeys = { all: ['steering'] as const, of: (what: string, asked: Params) => ['steering', what, asked] as const };
+export const trafficKeys = { all: ['traffic'] as const, of: (what: string, asked: Params) => ['traffic', what, asked] as const };
 
-export const listPlans = (ref: CardRef) => get<Plan[]>(`${root}/plan/list`, ref);
+export const listPlans = (ref: ServiceRef) => get<Plan[]>(`${root}/plan/list`, ref);
 export const previewPlan = (asked: Params) => get<Plan>(`${root}/plan/preview`, asked);
 export const startPlan = (params: Params): Write => ({ method: 'POST', path: `${root}/plan`, params });
 export const undoPlan = (params: Params): Write => ({ method: 'POST', path: `${root}/plan/undo`, params });
 export const listKeptDrains = (asked: Params) => get<KeptDrain[]>(`${root}/drain/list`, asked);
 export const startKeptDrain = (asked: Params) => post(`${root}/drain`, asked);
 export const endKeptDrain = (asked: Params) => del(`${root}/drain`, asked);
-export const getIntentions = (ref: CardRef) => get<Intentions>(`${root}/intention`, ref);
+export const getIntentions = (ref: ServiceRef) => get<Intentions>(`${root}/intention`, ref);
 export const saveIntentions = (asked: Params) => put(`${root}/intention`, asked);
 export const deleteIntentions = (asked: Params) => del(`${root}/intention`, asked);
-export const getDenied = (ref: CardRef) => get<{ callers: Denial[]; lossy: boolean; answered: Answering[] }>(`${root}/intention/denied`, ref);
+export const getDenied = (ref: ServiceRef) => get<{ callers: Denial[]; lossy: boolean; answered: Answering[] }>(`${root}/intention/denied`, ref);
 export const listIntentions = (asked: Params) => get<Page<Limit>>(`${root}/intention/list`, asked);
 export const listCallers = (asked: Params, signal: AbortSignal) =>
   get<Page<CallerRow> & Coverage & { mode?: Mode; denied: number; incomplete: boolean }>('v3/console/ext/callers', asked, signal);

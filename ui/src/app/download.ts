@@ -1,6 +1,6 @@
 import { getFile } from '../api/http';
 import { follow, saveFile } from '../lib/save';
-import { useAct } from './mutate';
+import { useAction } from './mutate';
 import { useMe } from './server';
 
 /**
@@ -9,7 +9,7 @@ import { useMe } from './server';
  */
 export function useDownload() {
   const { loginRequired } = useMe();
-  return useAct({
+  return useAction({
     run: async (url: string) => {
       if (loginRequired) return follow(url);
       const file = await getFile(url);

@@ -13,7 +13,7 @@ import { Checkbox } from '../ui/choice';
 import { CopyButton } from '../ui/copybutton';
 import { Field, Input, Password } from '../ui/field';
 import { Logo } from './header';
-import { useAct } from './mutate';
+import { useAction } from './mutate';
 import { usePasswordRules } from './password';
 import { caller, server, useServer } from './server';
 import { hasProvider, leaveToLogIn, logInBeside, ofProvider, onLoginBeside, outcome } from './sso';
@@ -85,7 +85,7 @@ function ExpiredForm({ username, old, onChanged, onCancel }: { username: string;
   const { hint, weak } = usePasswordRules();
   const [next, setNext] = useState('');
   const [again, setAgain] = useState('');
-  const save = useAct({ run: () => changeExpiredPassword(username, old, next), then: () => onChanged(next) });
+  const save = useAction({ run: () => changeExpiredPassword(username, old, next), then: () => onChanged(next) });
   const why = weak(next) || (next !== again && t.login.differ);
   return (
     <form

@@ -1,6 +1,6 @@
 import { useMutation } from '@tanstack/react-query';
 import { useRouter } from '@tanstack/react-router';
-import { draftKeys, isProposal } from '../api/drafts';
+import { changeRequestKeys, isChangeRequest } from '../api/drafts';
 import { ApiError } from '../api/errors';
 import { overviewKeys } from '../api/overview';
 import { policiesKey } from '../api/policy';
@@ -11,7 +11,7 @@ import { client } from './client';
 // The error keys for a missing confirmation or note that the namespace policy requires.
 const asked = ['unconfirmed', 'note_required'];
 
-export interface Act<T, R> {
+export interface Action<T, R> {
   run: (input: T) => Promise<R>;
   /** The success message. */
   done?: string | ((result: R, input: T) => string);
@@ -27,15 +27,15 @@ export interface Act<T, R> {
 }
 
 /** Returns a mutation that reports its outcome and invalidates the affected queries. */
-export function useAct<T = void, R = unknown>({ run, done, stale = [], then, proposed, stays, fail }: Act<T, R>) {
+export function useAction<T = void, R = unknown>({ run, done, stale = [], then, proposed, stays, fail }: Action<T, R>) {
   const router = useRouter({ warn: false }); // the login page has no router
   return useMutation<R, unknown, T>({
     mutationFn: run,
     onSuccess: async (result, input) => {
-      if (isProposal(result)) {
+      if (isChangeRequest(result)) {
         proposed?.();
-        say(texts().drafts.submitted);
-        void client.invalidateQueries({ queryKey: draftKeys.all });
+        say(texts().changeRequests.submitted);
+        void client.invalidateQueries({ queryKey: changeRequestKeys.all });
         if (stays) return client.invalidateQueries({ queryKey: overviewKeys.pending });
         return router.navigate({ to: '/ns/$ns/drafts/$name', params: { ns: result.namespaceId, name: result.draftId }, ignoreBlocker: true });
       }
@@ -46,7 +46,7 @@ export function useAct<T = void, R = unknown>({ run, done, stale = [], then, pro
     },
     onError: (error) => {
       if (error instanceof ApiError && asked.includes(error.key)) void client.invalidateQueries({ queryKey: policiesKey }); // the policy has changed since it was loaded
-      if (error instanceof ApiError && error.key === 'review_required') void client.invalidateQueries({ queryKey: draftKeys.policies });
+      if (error instanceof ApiError && error.key === 'review_required') void client.invalidateQueries({ queryKey: changeRequestKeys.policies });
       if (!fail?.(error)) complain(error);
     },
   });

@@ -166,15 +166,15 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
       };
     });
   const { live } = settings.get();
-  const act = (key: string, title: string, icon: LucideIcon, run: () => void): Option => ({ key, section: t.palette.actions, title, icon, run });
-  const acts = [
-    ...(may(me, ns, 'config', 'w') ? [act('new', `${t.configs.create} (${nameOf(ns)})`, FilePlus, go(`/ns/${encodeURIComponent(ns)}/configs/new`))] : []),
-    ...(ownsSome(me) ? [act('approval', t.drafts.setUp, ShieldCheck, go('/namespaces', { approval: '*' }))] : []),
-    act('settings', t.nav.settings, Settings, go('/settings')),
-    act('live', live ? t.nav.pause : t.nav.resume, live ? Pause : Play, () => change({ live: !live })),
-    ...(['light', 'dark', 'contrast'] as const).map((theme) => act(theme, `${t.nav.theme}: ${t.nav.themes[theme]}`, SunMoon, () => change({ theme }))),
-    act('zh', `${t.nav.language}: 中文`, Globe, () => change({ language: 'zh' })),
-    act('en', `${t.nav.language}: English`, Globe, () => change({ language: 'en' })),
+  const action = (key: string, title: string, icon: LucideIcon, run: () => void): Option => ({ key, section: t.palette.actions, title, icon, run });
+  const actions = [
+    ...(may(me, ns, 'config', 'w') ? [action('new', `${t.configs.create} (${nameOf(ns)})`, FilePlus, go(`/ns/${encodeURIComponent(ns)}/configs/new`))] : []),
+    ...(ownsSome(me) ? [action('approval', t.changeRequests.setUp, ShieldCheck, go('/namespaces', { approval: '*' }))] : []),
+    action('settings', t.nav.settings, Settings, go('/settings')),
+    action('live', live ? t.nav.pause : t.nav.resume, live ? Pause : Play, () => change({ live: !live })),
+    ...(['light', 'dark', 'contrast'] as const).map((theme) => action(theme, `${t.nav.theme}: ${t.nav.themes[theme]}`, SunMoon, () => change({ theme }))),
+    action('zh', `${t.nav.language}: 中文`, Globe, () => change({ language: 'zh' })),
+    action('en', `${t.nav.language}: English`, Globe, () => change({ language: 'en' })),
   ].filter((one) => wanted && distance(wanted, one.title, actionKeywords[one.key]) < Infinity);
   const services = called ? names.items.filter((found) => found.kind === 'service') : [];
   const limits = things(t.intentions.title, services).map((one, i) => ({
@@ -212,7 +212,7 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
       : [];
   const entries: Option[] = [
     ...limits,
-    ...(meansPage ? [...pages, ...acts, ...found] : [...found, ...pages, ...acts]),
+    ...(meansPage ? [...pages, ...actions, ...found] : [...found, ...pages, ...actions]),
     ...things(t.palette.contents, contents.items),
     ...(offersContent ? [searchContent] : []),
     ...deeper,

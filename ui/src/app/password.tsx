@@ -4,7 +4,7 @@ import { useT } from '../i18n';
 import { FormDialog } from '../ui/dialog';
 import { Field, Password } from '../ui/field';
 import { reconnect } from './live';
-import { useAct } from './mutate';
+import { useAction } from './mutate';
 import { useServer } from './server';
 
 const classes = [/\p{Ll}/u, /\p{Lu}/u, /\p{Nd}/u, /[^\p{Ll}\p{Lu}\p{Nd}]/u];
@@ -34,7 +34,7 @@ function PasswordForm({ onClose }: { onClose: () => void }) {
   const [next, setNext] = useState('');
   const [again, setAgain] = useState('');
   // A password change replaces the session that opened the live update stream.
-  const save = useAct({ run: () => changePassword(old, next).then(reconnect), done: t.login.passwordChanged, then: onClose });
+  const save = useAction({ run: () => changePassword(old, next).then(reconnect), done: t.login.passwordChanged, then: onClose });
   const why = !old ? t.login.currentMissing : weak(next) || (next !== again && t.login.differ);
   return (
     <FormDialog

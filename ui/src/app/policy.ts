@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { draftKeys, listReviewPolicies, type ReviewPolicy } from '../api/drafts';
+import { changeRequestKeys, listApprovalPolicies, type ApprovalPolicy } from '../api/drafts';
 import { listPolicies, policiesKey, type Policy } from '../api/policy';
 
 /** Queries all namespace policies. */
@@ -14,7 +14,7 @@ export function usePolicy(ns: string): Policy {
 }
 
 /** Returns a namespace's approval policy. It is null if no approval is required, and undefined while unknown. */
-export function useReviewPolicy(ns: string | undefined): ReviewPolicy | null | undefined {
-  const { data } = useQuery({ queryKey: draftKeys.policies, queryFn: listReviewPolicies, staleTime: 60_000, enabled: ns !== undefined });
+export function useApprovalPolicy(ns: string | undefined): ApprovalPolicy | null | undefined {
+  const { data } = useQuery({ queryKey: changeRequestKeys.policies, queryFn: listApprovalPolicies, staleTime: 60_000, enabled: ns !== undefined });
   return ns === undefined ? null : data && (data.find((one) => one.namespaceId === (ns || 'public')) ?? null);
 }

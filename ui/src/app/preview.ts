@@ -4,11 +4,11 @@ import { ApiError } from '../api/errors';
 import { dryRun, perform, type Preview, type Write } from '../api/preview';
 import { useT } from '../i18n';
 import { errorText } from '../i18n/errors';
-import { widensFailure } from '../lib/audience';
+import { spreadsFailure } from '../lib/audience';
 import { useDebounced } from '../lib/debounce';
 import { useConsent, type ConsentOptions } from './consent';
 import { useFailureGate } from './failure';
-import { useAct, type Act } from './mutate';
+import { useAction, type Action } from './mutate';
 import { hasInvalidSyntax, useSyntaxGate, withEditorCheck } from './syntax';
 
 export interface Previews {
@@ -47,7 +47,7 @@ export function usePreviews(writes: Write[]): Previews {
   if (!loading) shown.current = wanted && !error ? results.map((one) => one.data!) : undefined;
   const data = shown.current;
   const syntax = useSyntaxGate(data?.some(hasInvalidSyntax) ?? false);
-  const failure = useFailureGate(data?.some(({ effects }) => widensFailure(effects)));
+  const failure = useFailureGate(data?.some(({ effects }) => spreadsFailure(effects)));
   return {
     data,
     error,
@@ -65,7 +65,7 @@ export function usePreviews(writes: Write[]): Previews {
   };
 }
 
-interface Options<R> extends Omit<Act<void, R>, 'run'> {
+interface Options<R> extends Omit<Action<void, R>, 'run'> {
   consent?: ConsentOptions;
   /** Replaces the default request, for example to add parameters that the dry run must not get. */
   send?: (write: Write, said: object) => Promise<R>;
@@ -78,7 +78,7 @@ interface Options<R> extends Omit<Act<void, R>, 'run'> {
 export function usePreviewedWrite<R = unknown>(ns: string, write: Write | undefined, { consent: options, send = perform, fail, ...rest }: Options<R>) {
   const preview = usePreviews(write ? [write] : []);
   const consent = useConsent(ns, { ...options, approval: preview.data?.[0]?.requiresApproval ?? false });
-  const act = useAct<void, R>({
+  const action = useAction<void, R>({
     ...rest,
     run: () => send(write!, consent.said),
     fail: (error) => {
@@ -86,7 +86,7 @@ export function usePreviewedWrite<R = unknown>(ns: string, write: Write | undefi
       return fail?.(error) ?? false;
     },
   });
-  return { preview, consent, act, effects: preview.data?.[0]?.effects ?? [], why: preview.why || consent.why };
+  return { preview, consent, action, effects: preview.data?.[0]?.effects ?? [], why: preview.why || consent.why };
 }
 
-export type PreviewedWrite = Pick<ReturnType<typeof usePreviewedWrite>, 'preview' | 'consent' | 'why'> & { act: { isPending: boolean; mutate: () => void } };
+export type PreviewedWrite = Pick<ReturnType<typeof usePreviewedWrite>, 'preview' | 'consent' | 'why'> & { action: { isPending: boolean; mutate: () => void } };

@@ -1,11 +1,11 @@
 import { admin } from './en/admin';
 import { backups } from './en/backups';
-import { cards } from './en/cards';
+import { catalog } from './en/cards';
 import { changes } from './en/changes';
 import { common } from './en/common';
 import { configs } from './en/configs';
 import { dns } from './en/dns';
-import { drafts } from './en/drafts';
+import { changeRequests } from './en/drafts';
 import { flow } from './en/flow';
 import { byKey } from './en/keys';
 import { lint } from './en/lint';
@@ -17,8 +17,8 @@ import { reliability } from './en/reliability';
 import { rollouts } from './en/rollouts';
 import { rules } from './en/rules';
 import { shell } from './en/shell';
-import { splits } from './en/splits';
-import { steering } from './en/steering';
+import { serviceRollouts } from './en/splits';
+import { traffic } from './en/steering';
 import { summary } from './en/summary';
 import { teams } from './en/teams';
 import { tokens } from './en/tokens';
@@ -31,20 +31,20 @@ export const en = {
   ...naming,
   ...mcp,
   ...backups,
-  ...cards,
+  ...catalog,
   ...dns,
-  ...drafts,
+  ...changeRequests,
   ...flow,
   ...lint,
   ...reliability,
   ...rules,
-  ...steering,
+  ...traffic,
   ...admin,
   ...changes,
   ...byKey,
   ...preview,
   ...rollouts,
-  ...splits,
+  ...serviceRollouts,
   ...summary,
   ...teams,
   ...tokens,

@@ -1,12 +1,12 @@
 import type { Dictionary } from './dictionary';
 import { admin } from './zh/admin';
 import { backups } from './zh/backups';
-import { cards } from './zh/cards';
+import { catalog } from './zh/cards';
 import { changes } from './zh/changes';
 import { common } from './zh/common';
 import { configs } from './zh/configs';
 import { dns } from './zh/dns';
-import { drafts } from './zh/drafts';
+import { changeRequests } from './zh/drafts';
 import { flow } from './zh/flow';
 import { byKey } from './zh/keys';
 import { lint } from './zh/lint';
@@ -18,8 +18,8 @@ import { reliability } from './zh/reliability';
 import { rollouts } from './zh/rollouts';
 import { rules } from './zh/rules';
 import { shell } from './zh/shell';
-import { splits } from './zh/splits';
-import { steering } from './zh/steering';
+import { serviceRollouts } from './zh/splits';
+import { traffic } from './zh/steering';
 import { summary } from './zh/summary';
 import { teams } from './zh/teams';
 import { tokens } from './zh/tokens';
@@ -32,20 +32,20 @@ export const zh: Dictionary = {
   ...naming,
   ...mcp,
   ...backups,
-  ...cards,
+  ...catalog,
   ...dns,
-  ...drafts,
+  ...changeRequests,
   ...flow,
   ...lint,
   ...reliability,
   ...rules,
-  ...steering,
+  ...traffic,
   ...admin,
   ...changes,
   ...byKey,
   ...preview,
   ...rollouts,
-  ...splits,
+  ...serviceRollouts,
   ...summary,
   ...teams,
   ...tokens,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { audienceOf, faultOf, listOf, toggled, widensFailure, wider } from './audience';
+import { audienceOf, faultOf, listOf, toggled, spreadsFailure, wider } from './audience';
 
 test('a list of terms comes back from the form as it was', () => {
   const list = 'share:2.5,label:a/b=c=d,label:v=2,zone:hz,net:10.0.0.0/8,fe80::1';
@@ -26,7 +26,7 @@ test.each([
   ['fewer but other clients', '10.0.0.9', 10, 2, true],
   ['a lower percentage', 'share:10', 10, 1, false],
   ['one of its clients', '10.0.0.1', 10, 1, false],
-])('whether a failing rollout widens with %s', (_, target, after, effects, widens) => {
+])('whether a failing rollout spreads with %s', (_, target, after, effects, spreads) => {
   const effect = {
     kind: 'config',
     name: 'a.yaml',
@@ -36,6 +36,6 @@ test.each([
     attributes: [{ name: 'target', before: 'share:20', after: target }],
     traffic: [{ name: 'beta', before: 20, after }],
   };
-  expect(widensFailure([{ ...effect, warnings: [{ key: 'canary_failing', message: '' }] }, effect].slice(0, effects))).toBe(widens);
-  expect(widensFailure([effect])).toBe(false);
+  expect(spreadsFailure([{ ...effect, warnings: [{ key: 'canary_failing', message: '' }] }, effect].slice(0, effects))).toBe(spreads);
+  expect(spreadsFailure([effect])).toBe(false);
 });

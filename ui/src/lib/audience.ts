@@ -60,7 +60,7 @@ export const wider = (audience: Audience): Audience =>
   audience.share ? { ...audience, share: String(steps.find((step) => step > Number(audience.share)) ?? 100) } : audience;
 
 /** Reports whether a write sends a failing config version to more clients, now or in the later stages of an automatic rollout. */
-export function widensFailure(effects: Effect[] = [], automatic = false): boolean {
+export function spreadsFailure(effects: Effect[] = [], automatic = false): boolean {
   const shareOf = (list: string) => Number(audienceOf(list.split(',')).share ?? 0);
   return effects.some(
     ({ kind, name, action, warnings, attributes = [], traffic = [] }) =>

@@ -160,7 +160,7 @@ export const admin = {
       `${leader} is the leader (term ${term}). ${up} of ${voters} voters are up. ${tolerates > 0 ? `Tolerates ${s(tolerates, 'failure', 'failures')}.` : 'No fault tolerance: another failure will block writes.'}`,
     noLeader: 'No leader. The cluster can serve reads but not writes.',
     answered: (ok: number, of: number) => `${ok} of ${of} nodes responded.`,
-    sights: 'Node connectivity',
+    connectivity: 'Node connectivity',
     seenBy: 'Seen by',
     itself: 'self',
     stranger: 'unknown node',

@@ -49,7 +49,7 @@ export const backups = {
     acceptAccounts: 'All local accounts lose their access, including administrators.',
     done: { writeBack: 'Data written back.', accept: 'Deletion accepted.', dismiss: 'Lost changes dismissed.' },
   },
-  timeMachine: {
+  restore: {
     title: 'Point-in-time restore',
     text: 'Restore a namespace to an earlier state. Configs need no backup; services do.',
     namespace: 'Namespace',

@@ -1,8 +1,8 @@
 const n = new Intl.NumberFormat('en');
 const s = (count: number, one: string, many: string) => `${n.format(count)} ${count === 1 ? one : many}`;
 
-export const cards = {
-  cards: {
+export const catalog = {
+  catalog: {
     catalog: 'Catalog',
     text: 'The description, owner and lifecycle stage of each service.',
     fields: {

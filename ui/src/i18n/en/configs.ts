@@ -77,7 +77,7 @@ export const configs = {
     leave: 'No change',
     replace: (label: string) => `Replace ${label.toLowerCase()}`,
     blank: 'Leave blank to clear',
-    tagActs: { addTags: 'Add tags', removeTags: 'Remove tags', setTags: 'Replace all tags' },
+    tagActions: { addTags: 'Add tags', removeTags: 'Remove tags', setTags: 'Replace all tags' },
     tagList: 'Tags (comma-separated)',
     tagsMissing: 'Enter at least one tag',
     nothing: 'Select at least one field to change',

@@ -1,5 +1,5 @@
-export const drafts = {
-  drafts: {
+export const changeRequests = {
+  changeRequests: {
     title: 'Change requests',
     one: 'Change request',
     changeOf: (name: string, others: number) => `Change to ${name}${others > 0 ? ` and ${others} more` : ''}`,

@@ -50,10 +50,10 @@ export const byKey = {
     valueFirst: 'Enter the new value',
     review: (count: number) => `Review ${s(count, 'change', 'changes')}`,
     reviewTitle: (count: number) => `Replace in ${s(count, 'config', 'configs')}?`,
-    reviewText: (direct: number, reviewed: number) =>
+    reviewText: (direct: number, needApproval: number) =>
       [
         direct && `Clients in ${s(direct, 'namespace', 'namespaces')} will receive the change immediately.`,
-        reviewed && `Changes in ${s(reviewed, 'namespace', 'namespaces')} must be approved first.`,
+        needApproval && `Changes in ${s(needApproval, 'namespace', 'namespaces')} must be approved first.`,
       ]
         .filter(Boolean)
         .join(' '),

@@ -1,5 +1,5 @@
-export const splits = {
-  splits: {
+export const serviceRollouts = {
+  serviceRollouts: {
     title: 'Rollouts',
     text: 'A rollout sends a new version of a service or a config to some clients first.',
     running: 'Active',
@@ -24,7 +24,7 @@ export const splits = {
       ramp: 'Ramp up: increase the weight gradually',
       swap: 'Blue-green: switch all traffic, drain the rest',
     },
-    widenTitle: (name: string) => `Adjust traffic to ${name}`,
+    adjustTitle: (name: string) => `Adjust traffic to ${name}`,
     newInstances: 'New version',
     share: 'Traffic (%)',
     pace: 'Shift traffic',
@@ -45,7 +45,7 @@ export const splits = {
     swapBack: (name: string) => `This undoes the blue-green switch. All instances, including those of ${name}, return to their earlier weights.`,
     enables: (names: string) => `An earlier ramp-up or switch keeps ${names} enabled, even after a restart.`,
     forceEnd: 'Send traffic to the rolled-back version anyway',
-    acts: { widen: 'Adjust', hold: 'Pause', all: 'Promote', back: 'Roll back', end: 'End' },
+    actions: { adjust: 'Adjust', hold: 'Pause', all: 'Promote', back: 'Roll back', end: 'End' },
     titles: {
       hold: (name: string) => `Pause the rollout of ${name}`,
       all: (name: string) => `Promote the new version of ${name}`,

@@ -1,4 +1,4 @@
-export const steering = {
+export const traffic = {
   plans: {
     title: 'Drains and ramp-ups',
     kinds: { ramp: 'Ramp up', drain: 'Drain', swap: 'Blue-green switch', zone: 'Drain other zones' },

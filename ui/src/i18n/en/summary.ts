@@ -24,7 +24,7 @@ export const summary = {
     settings: 'Settings',
     code: 'Code samples',
     happenings: 'Registrations and failures',
-    cardHistory: 'Catalog entry history',
+    catalogEntryHistory: 'Catalog entry history',
   },
   callers: {
     title: 'Callers',

@@ -161,7 +161,7 @@ export const admin: Pick<
       `Leader 为 ${leader}（任期 ${term}）。${voters} 个投票节点中 ${up} 个在线；${tolerates > 0 ? `还可承受 ${tolerates} 个节点故障。` : '再有一个节点故障将无法写入。'}`,
     noLeader: '没有 Leader：可以读取，无法写入。',
     answered: (ok, of) => `${of} 个节点中 ${ok} 个已响应。`,
-    sights: '节点连通性',
+    connectivity: '节点连通性',
     seenBy: '观察者',
     itself: '自身',
     stranger: '未知节点',

@@ -1,6 +1,6 @@
 import type { Dictionary } from '../dictionary';
 
-export const backups: Pick<Dictionary, 'backups' | 'missingData' | 'timeMachine'> = {
+export const backups: Pick<Dictionary, 'backups' | 'missingData' | 'restore'> = {
   backups: {
     title: '备份',
     text: '全部持久化数据的副本，无需停机即可生成。',
@@ -50,7 +50,7 @@ export const backups: Pick<Dictionary, 'backups' | 'missingData' | 'timeMachine'
     acceptAccounts: '包括管理员在内的所有本地账号都将失去访问权限。',
     done: { writeBack: '数据已写回。', accept: '已接受删除。', dismiss: '已忽略丢失的变更。' },
   },
-  timeMachine: {
+  restore: {
     title: '按时间点恢复',
     text: '将命名空间恢复到之前的状态：恢复配置无需备份，恢复服务需要备份。',
     namespace: '命名空间',

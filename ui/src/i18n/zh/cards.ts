@@ -1,7 +1,7 @@
 import type { Dictionary } from '../dictionary';
 
-export const cards: Pick<Dictionary, 'cards' | 'usage'> = {
-  cards: {
+export const catalog: Pick<Dictionary, 'catalog' | 'usage'> = {
+  catalog: {
     catalog: '服务目录',
     text: '每个服务的用途、负责人及其所处的生命周期阶段。',
     fields: {

@@ -95,7 +95,7 @@ export const configs: Pick<Dictionary, Part> = {
     leave: '保持不变',
     replace: (label) => `替换：${label}`,
     blank: '留空则清除',
-    tagActs: { addTags: '添加标签', removeTags: '移除标签', setTags: '替换全部标签' },
+    tagActions: { addTags: '添加标签', removeTags: '移除标签', setTags: '替换全部标签' },
     tagList: '标签，用英文逗号分隔',
     tagsMissing: '请填写标签',
     nothing: '请选择要修改的内容',

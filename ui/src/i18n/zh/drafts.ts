@@ -1,7 +1,7 @@
 import type { Dictionary } from '../dictionary';
 
-export const drafts: Pick<Dictionary, 'drafts'> = {
-  drafts: {
+export const changeRequests: Pick<Dictionary, 'changeRequests'> = {
+  changeRequests: {
     title: '变更申请',
     one: '变更申请',
     changeOf: (name, others) => (others > 0 ? `变更 ${name} 等 ${others + 1} 个配置` : `变更 ${name}`),

@@ -46,8 +46,8 @@ export const byKey: Pick<Dictionary, 'byKey'> = {
     valueFirst: '请输入新值',
     review: (count) => `预览 ${count} 处变更`,
     reviewTitle: (count) => `在 ${count} 个配置中替换？`,
-    reviewText: (direct, reviewed) =>
-      [direct && `${direct} 个命名空间的客户端将立即收到。`, reviewed && `${reviewed} 个命名空间需等待审批。`].filter(Boolean).join(''),
+    reviewText: (direct, needApproval) =>
+      [direct && `${direct} 个命名空间的客户端将立即收到。`, needApproval && `${needApproval} 个命名空间需等待审批。`].filter(Boolean).join(''),
     secretDiff: '旧值和新值都是敏感值，已被隐藏。新值需要引号时会自动加上。',
     blocked: (count) => `有 ${count} 个配置无法修改，因此不会写入任何内容。`,
     noteLeaks: '说明会显示在“变更”页面，请勿写入敏感值。',

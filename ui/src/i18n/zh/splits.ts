@@ -1,7 +1,7 @@
 import type { Dictionary } from '../dictionary';
 
-export const splits: Pick<Dictionary, 'splits'> = {
-  splits: {
+export const serviceRollouts: Pick<Dictionary, 'serviceRollouts'> = {
+  serviceRollouts: {
     title: '灰度发布',
     text: '只对部分调用方生效的服务新版本和配置变更。',
     running: '进行中',
@@ -22,7 +22,7 @@ export const splits: Pick<Dictionary, 'splits'> = {
     startText: '实例启动、停止或重启时，比例保持不变。所选实例如以下线状态注册，会自动上线。',
     strategy: '发布策略',
     strategies: { canary: '按比例灰度：分配部分流量', ramp: '预热上线：逐步提高权重', swap: '蓝绿切换：切换全部流量，其余实例摘流' },
-    widenTitle: (name) => `调整 ${name} 的流量比例`,
+    adjustTitle: (name) => `调整 ${name} 的流量比例`,
     newInstances: '新版本',
     share: '比例（%）',
     pace: '放量节奏',
@@ -43,7 +43,7 @@ export const splits: Pick<Dictionary, 'splits'> = {
     swapBack: (name) => `将撤销蓝绿切换。所有实例（包括 ${name} 的实例）都会恢复为切换前的权重。`,
     enables: (names) => `之前的预热或切换使 ${names} 保持启用，重启后也是如此。`,
     forceEnd: '仍然向已回滚的版本发送流量',
-    acts: { widen: '调整', hold: '暂停', all: '全量发布', back: '回滚', end: '结束' },
+    actions: { adjust: '调整', hold: '暂停', all: '全量发布', back: '回滚', end: '结束' },
     titles: {
       hold: (name) => `暂停 ${name} 的灰度`,
       all: (name) => `将 ${name} 全量切到新版本`,

@@ -1,6 +1,6 @@
 import type { Dictionary } from '../dictionary';
 
-export const steering: Pick<Dictionary, 'plans' | 'intentions'> = {
+export const traffic: Pick<Dictionary, 'plans' | 'intentions'> = {
   plans: {
     title: '摘流与预热',
     kinds: { ramp: '预热上线', drain: '摘流下线', swap: '蓝绿切换', zone: '摘除其他可用区' },

@@ -23,7 +23,7 @@ export const summary: Pick<Dictionary, 'summary' | 'callers'> = {
     settings: '设置',
     code: '示例代码',
     happenings: '注册与故障记录',
-    cardHistory: '服务目录条目的历史',
+    catalogEntryHistory: '服务目录条目的历史',
   },
   callers: {
     title: '调用方',

@@ -65,7 +65,7 @@ function Check({ user }: { user: string }) {
     name: '',
   });
   const groupName = question.type === 'ai' ? 'DEFAULT_GROUP' : question.groupName; // MCP servers have no group of their own
-  const act = useMutation({ mutationFn: explain });
+  const action = useMutation({ mutationFn: explain });
   const set = (part: Partial<Question>) => setQuestion({ ...question, ...part });
   return (
     <details className="border-t border-line pt-3">
@@ -75,7 +75,7 @@ function Check({ user }: { user: string }) {
           className="grid gap-4 sm:grid-cols-2"
           onSubmit={(event) => {
             event.preventDefault();
-            act.mutate({ ...question, groupName });
+            action.mutate({ ...question, groupName });
           }}
         >
           <Field label={t.access.action}>
@@ -125,11 +125,11 @@ function Check({ user }: { user: string }) {
               )
             }
           </Field>
-          <Button look="primary" type="submit" busy={act.isPending} onClick={() => undefined} className="sm:col-span-2 sm:justify-self-start">
+          <Button look="primary" type="submit" busy={action.isPending} onClick={() => undefined} className="sm:col-span-2 sm:justify-self-start">
             {t.access.askButton}
           </Button>
         </form>
-        {act.data ? <Answer said={act.data} /> : act.error && <Failure error={act.error} />}
+        {action.data ? <Answer said={action.data} /> : action.error && <Failure error={action.error} />}
       </div>
     </details>
   );

@@ -3,7 +3,7 @@ import { KeyRound, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { accessKeys, grant, listPermissions, revoke } from '../../api/access';
 import type { PermissionRow } from '../../api/types';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespaces } from '../../app/namespace';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { ServiceInput, TeamInput } from '../../app/references';
@@ -34,13 +34,13 @@ function GrantForm({ onClose }: { onClose: () => void }) {
   const group = kind === 'ai' ? star : typedGroup; // MCP servers have no group of their own
   const what = kind === star ? star : `${kind}/${name || star}`;
   const resource = `${ns}:${group || star}:${what}`;
-  const act = useAct({
+  const mutation = useAction({
     run: () => grant({ role, resource, action }),
     done: (warning) => (warning ? '' : t.access.granted(role, resource)),
     stale: [accessKeys.all],
     then: (warning) => warning || onClose(),
   });
-  if (act.data) {
+  if (mutation.data) {
     return (
       <Dialog
         open
@@ -53,7 +53,7 @@ function GrantForm({ onClose }: { onClose: () => void }) {
           </Button>
         }
       >
-        <NeverMatches warning={act.data} />
+        <NeverMatches warning={mutation.data} />
       </Dialog>
     );
   }
@@ -65,8 +65,8 @@ function GrantForm({ onClose }: { onClose: () => void }) {
       title={t.access.grant}
       submit={t.common.add}
       why={!role && t.access.roleMissing}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={mutation.isPending}
+      onSubmit={() => mutation.mutate()}
     >
       <div className="grid gap-4 sm:grid-cols-2">
         <Field label={t.access.role} hint={t.access.roleFirst}>
@@ -137,7 +137,7 @@ export function PermissionsTab() {
     queryFn: () => listPermissions(search.q ?? '', page, size),
     placeholderData: keepPreviousData,
   });
-  const take = useAct({ run: (row: PermissionRow) => revoke(row), done: t.common.saved, stale: [accessKeys.all], then: () => setTaking(undefined) });
+  const take = useAction({ run: (row: PermissionRow) => revoke(row), done: t.common.saved, stale: [accessKeys.all], then: () => setTaking(undefined) });
   const why = !mayGlobal(me, 'permissions', 'w') && t.errors.forbidden;
   return (
     <Card flush>
@@ -171,7 +171,7 @@ export function PermissionsTab() {
             cell: (row) => <Badge level={row.action.includes('w') ? 'info' : 'unknown'}>{t.access.actions[row.action as 'r'] ?? row.action}</Badge>,
           },
           {
-            key: 'acts',
+            key: 'actions',
             title: t.common.actions,
             quiet: true,
             width: '3.5rem',

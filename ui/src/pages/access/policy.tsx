@@ -4,7 +4,7 @@ import { ApiError } from '../../api/errors';
 import { changeLoginPolicy, type LoginAccount, type LoginPolicy, type LoginRules, loginPolicyQuery, unlockUser } from '../../api/loginpolicy';
 import { getCapabilities } from '../../api/session';
 import { client } from '../../app/client';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { server, useServer } from '../../app/server';
 import { hasProvider } from '../../app/sso';
 import { useT } from '../../i18n';
@@ -31,7 +31,7 @@ function useAccountTypes(accounts: LoginAccount[], onClose: () => void) {
   const words = useT().loginPolicy;
   const [marks, setMarks] = useState(new Map<string, string>());
   const [newAdmin, setNewAdmin] = useState<string>(); // undefined until the server requires one
-  const save = useAct({
+  const save = useAction({
     run: async (rules: Partial<LoginRules>) => {
       await changeLoginPolicy(rules, marks, newAdmin ?? '');
     },
@@ -173,7 +173,7 @@ export function AccountBadge({ account, now }: { account: LoginAccount; now: num
 /** Lists the locked accounts. They have their own list because the user table lacks some LDAP users. */
 export function LockedAccounts({ accounts, why }: { accounts: LoginAccount[]; why: string | false }) {
   const words = useT().loginPolicy;
-  const unlock = useAct({ run: (name: string) => unlockUser(name), done: (_, name) => words.unlocked(name), stale: [accessKeys.all] });
+  const unlock = useAction({ run: (name: string) => unlockUser(name), done: (_, name) => words.unlocked(name), stale: [accessKeys.all] });
   const locked = accounts.filter((account) => account.lockedUntil);
   if (!locked.length) return null;
   return (

@@ -5,7 +5,7 @@ import { useState } from 'react';
 import { accessKeys, adminRole, bindRole, listRoles, unbindRole } from '../../api/access';
 import { isOutside } from '../../api/teams';
 import type { RoleRow } from '../../api/types';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { TeamInput, UserInput, useUserNames } from '../../app/references';
 import { mayGlobal, useMe } from '../../app/server';
@@ -26,7 +26,7 @@ function BindForm({ onClose }: { onClose: () => void }) {
   const [username, setUsername] = useState('');
   const users = useUserNames();
   const newUsers = useNewUsers(username && users && !users.includes(username) && !isOutside(username) ? [username] : []);
-  const act = useAct({
+  const action = useAction({
     run: () => newUsers.create().then(() => bindRole(role, username)),
     done: t.access.bound(username, role),
     stale: [accessKeys.all],
@@ -34,7 +34,7 @@ function BindForm({ onClose }: { onClose: () => void }) {
   });
   const why = !role ? t.access.roleMissing : !username ? t.access.nameMissing : newUsers.why;
   return (
-    <FormDialog open onClose={onClose} title={t.access.bind} submit={t.common.add} why={why} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog open onClose={onClose} title={t.access.bind} submit={t.common.add} why={why} busy={action.isPending} onSubmit={() => action.mutate()}>
       <Field label={t.access.role} hint={t.access.roleText}>
         {(props) => <TeamInput {...props} autoFocus value={role} onChange={(event) => setRole(event.target.value)} />}
       </Field>
@@ -59,7 +59,7 @@ export function RolesTab() {
     placeholderData: keepPreviousData,
   });
   const resigns = leaving?.role === adminRole && leaving.username === me.username;
-  const unbind = useAct({
+  const unbind = useAction({
     run: (row: RoleRow) => unbindRole(row.role, row.username),
     done: t.common.saved,
     stale: [accessKeys.all],
@@ -95,7 +95,7 @@ export function RolesTab() {
             ),
           },
           {
-            key: 'acts',
+            key: 'actions',
             title: t.common.actions,
             quiet: true,
             width: '3.5rem',

@@ -2,7 +2,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { LogOut, MonitorSmartphone, UserX } from 'lucide-react';
 import { useState } from 'react';
 import { endSession, endSessions, listSessions, sessionsKeys, type SessionRow } from '../../api/sessions';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { mayGlobal, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -23,7 +23,7 @@ type Ending = { one: SessionRow } | { all: string };
 function EndDialog({ ending, onClose }: { ending: Ending; onClose: () => void }) {
   const t = useT();
   const me = useMe();
-  const act = useAct({
+  const action = useAction({
     run: () => ('one' in ending ? endSession(ending.one) : endSessions(ending.all)),
     done: ({ ended }) => t.access.sessionsEnded(ended),
     stale: [sessionsKeys.all],
@@ -31,7 +31,7 @@ function EndDialog({ ending, onClose }: { ending: Ending; onClose: () => void })
   });
   const title = 'one' in ending ? t.access.endSession(ending.one.username) : ending.all === me.username ? t.access.endOthers : t.access.endAll(ending.all);
   return (
-    <Confirm open onClose={onClose} title={title} submit={t.access.end} busy={act.isPending} onConfirm={() => act.mutate()}>
+    <Confirm open onClose={onClose} title={title} submit={t.access.end} busy={action.isPending} onConfirm={() => action.mutate()}>
       {'one' in ending && <p className="font-medium">{[agentName(ending.one.agent), ending.one.address].filter(Boolean).join(' · ')}</p>}
       <p>{'one' in ending ? t.access.endText : ending.all === me.username ? t.access.endOthersText : t.access.endAllText}</p>
       <p className="text-fg-2">{t.access.tokensStay}</p>
@@ -98,7 +98,7 @@ export function SessionsTab() {
           { key: 'seen', title: t.access.lastSeen, width: '9rem', cell: (row) => <Time at={row.lastSeen} /> },
           { key: 'expires', title: t.access.expires, wide: true, width: '9rem', cell: (row) => <Time at={row.expires} /> },
           {
-            key: 'acts',
+            key: 'actions',
             title: t.common.actions,
             quiet: true,
             width: '6rem',

@@ -5,7 +5,7 @@ import { accessKeys } from '../../api/access';
 import { namespacesKey } from '../../api/core';
 import { alarmsKey, receiversQuery } from '../../api/reliability';
 import { isOutside, saveTeam, teamsQuery, userNamesQuery, type Level, type Rights, type Team, type TeamChange } from '../../api/teams';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { usePasswordRules } from '../../app/password';
 import { useAddress } from '../../app/query';
@@ -111,7 +111,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
   const general = receivers.filter((one) => !one.teams).map((one) => one.name);
   const told = [...new Set([...team.receivers, ...(adding ? [name || '…'] : [])])];
   const signs = draft.type !== 'wecom' && draft.type !== 'slack';
-  const act = useAct({
+  const action = useAction({
     run: () =>
       saveTeam(
         name,
@@ -133,7 +133,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
 
   const save = (setUp?: string) => {
     approval.current = setUp;
-    act.mutate();
+    action.mutate();
   };
   const placeOf = (text: string) => (known(text) ? text : (namespaces?.find((one) => one.namespaceShowName === text)?.namespace ?? text));
   const badId =
@@ -141,7 +141,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
     !known(placeOf(place.trim())) &&
     (me.admin ? !/^[\w-]{1,128}$/.test(place.trim()) && t.namespaces.badId : namespaces !== undefined && words.notOwned);
   const misnamed = !old && !me.admin && !prefixes.some((prefix) => name.startsWith(prefix)) && words.prefixed(prefixes[0] ?? '');
-  const taken = name !== was.name && !act.isPending && teams.data?.some((one) => one.name.toLowerCase() === name.toLowerCase()) && words.taken;
+  const taken = name !== was.name && !action.isPending && teams.data?.some((one) => one.name.toLowerCase() === name.toLowerCase()) && words.taken;
   const unsafe = newUsers.find((user) => weak(passwords.get(user) ?? ''));
   const typed = member.trim() || place.trim();
   const why =
@@ -162,7 +162,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
       title={old ? words.through(titleOf(old.name)) : words.create}
       submit={t.common.save}
       why={why}
-      busy={act.isPending}
+      busy={action.isPending}
       onSubmit={() => save()}
     >
       <div className="grid gap-5 md:grid-cols-[minmax(0,1fr)_17rem]">
@@ -270,9 +270,9 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
             .filter((one) => one.config === 'rp' && owns(me, one.namespaceId))
             .map(({ namespaceId: ns }) => (
               <div key={ns} className="flex flex-col items-start gap-1.5">
-                {known(ns) ? <Approvers ns={ns} team={was.name} /> : <p>{t.drafts.approversIn(ns, words.administrators)}</p>}
-                <Button writes why={why} busy={act.isPending} onClick={() => save(ns)}>
-                  {t.drafts.saveAndSetUp}
+                {known(ns) ? <Approvers ns={ns} team={was.name} /> : <p>{t.changeRequests.approversIn(ns, words.administrators)}</p>}
+                <Button writes why={why} busy={action.isPending} onClick={() => save(ns)}>
+                  {t.changeRequests.saveAndSetUp}
                 </Button>
               </div>
             ))}
@@ -283,7 +283,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
           {orphans.length > 0 && <p className="font-medium">{words.orphans(listed(orphans))}</p>}
         </div>
       </div>
-      <Refusal error={act.error} />
+      <Refusal error={action.error} />
     </FormDialog>
   );
 }

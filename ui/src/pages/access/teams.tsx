@@ -3,7 +3,7 @@ import { Pencil, Plus, Trash2, Users } from 'lucide-react';
 import { useState } from 'react';
 import { accessKeys } from '../../api/access';
 import { deleteTeam, teamsQuery, type Team } from '../../api/teams';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespaces } from '../../app/namespace';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { ownsSome, useMe } from '../../app/server';
@@ -26,7 +26,7 @@ function Row({ team, writes }: { team: Team; writes: boolean }) {
   const [dialog, setDialog] = useState<'edit' | 'delete'>();
   const title = useTeamTitles()(team.name);
   const close = () => setDialog(undefined);
-  const remove = useAct({ run: () => deleteTeam(team.name), done: words.removed(title), stale: [accessKeys.all], then: close });
+  const remove = useAction({ run: () => deleteTeam(team.name), done: words.removed(title), stale: [accessKeys.all], then: close });
   return (
     <li className="gutter flex items-start gap-2 py-3 text-sm">
       <div className="flex min-w-0 flex-1 flex-col gap-0.5">

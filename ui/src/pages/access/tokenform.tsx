@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { getSamples } from '../../api/session';
 import { createToken, tokensQuery, type Permission, type Token } from '../../api/tokens';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespace, useNamespaces } from '../../app/namespace';
 import { useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
@@ -123,9 +123,9 @@ export function TokenForm({ onClose }: { onClose: () => void }) {
           .filter(Boolean),
       ];
   const odd = lines.find((one) => !isPermission(one));
-  const act = useAct({ run: () => createToken(name, draft.lifetime, admin, lines.map(permissionOf)), stale: [tokensQuery.queryKey], fail: () => true });
+  const action = useAction({ run: () => createToken(name, draft.lifetime, admin, lines.map(permissionOf)), stale: [tokensQuery.queryKey], fail: () => true });
   const granted = (['configs', 'services', 'mcp'] as const).find((kind) => admin || draft[kind]) ?? 'configs';
-  if (act.data) return <Secret token={act.data} ns={draft.ns} kind={modules.config ? granted : 'services'} onClose={onClose} />;
+  if (action.data) return <Secret token={action.data} ns={draft.ns} kind={modules.config ? granted : 'services'} onClose={onClose} />;
   const why = (!name && words.nameMissing) || (!admin && !lines.length && words.scopeMissing) || (odd && words.badLine(odd));
   return (
     <FormDialog
@@ -135,8 +135,8 @@ export function TokenForm({ onClose }: { onClose: () => void }) {
       title={words.create}
       submit={t.common.create}
       why={why}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       <div className="grid items-start gap-3 sm:grid-cols-2">
         {line('name', t.common.name, words.nameHint, { autoFocus: true, maxLength: 40 })}
@@ -157,7 +157,7 @@ export function TokenForm({ onClose }: { onClose: () => void }) {
           </Field>
         </>
       )}
-      <Refusal error={act.error} />
+      <Refusal error={action.error} />
     </FormDialog>
   );
 }

@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { KeyRound, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { revokeToken, tokensQuery, type Token } from '../../api/tokens';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
@@ -20,9 +20,9 @@ import { NeverMatches } from './warning';
 
 function Revoke({ token, onClose }: { token: Token; onClose: () => void }) {
   const words = useT().tokens;
-  const act = useAct({ run: () => revokeToken(token), done: words.revoked(token.name), stale: [tokensQuery.queryKey], then: onClose });
+  const action = useAction({ run: () => revokeToken(token), done: words.revoked(token.name), stale: [tokensQuery.queryKey], then: onClose });
   return (
-    <Confirm open onClose={onClose} title={words.revokeOne(token.name)} submit={words.revoke} busy={act.isPending} onConfirm={() => act.mutate()}>
+    <Confirm open onClose={onClose} title={words.revokeOne(token.name)} submit={words.revoke} busy={action.isPending} onConfirm={() => action.mutate()}>
       <p>{words.revokeText}</p>
     </Confirm>
   );
@@ -105,7 +105,7 @@ export function TokensTab() {
                   { key: 'used', title: words.used, wide: true, width: '9rem', cell: (one) => (one.lastUsed ? <Time at={one.lastUsed} /> : words.never) },
                   { key: 'expires', title: t.access.expires, width: '9rem', narrow: '6rem', cell: (one) => <Expiry token={one} now={query.dataUpdatedAt} /> },
                   {
-                    key: 'acts',
+                    key: 'actions',
                     title: t.common.actions,
                     quiet: true,
                     width: '3.5rem',

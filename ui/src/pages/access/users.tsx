@@ -7,7 +7,7 @@ import { ApiError } from '../../api/errors';
 import { type LoginAccount, loginPolicyQuery } from '../../api/loginpolicy';
 import { isOutside } from '../../api/teams';
 import type { UserRow } from '../../api/types';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { usePasswordRules } from '../../app/password';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { mayGlobal, useMe } from '../../app/server';
@@ -32,7 +32,7 @@ function DeleteUser({ name, groups, onClose }: { name: string; groups: UserRow['
   const t = useT();
   const [inUse, setInUse] = useState<{ tokens: string; nodes: string }>();
   const [choice, setChoice] = useState<TokenChoice>();
-  const remove = useAct({
+  const remove = useAction({
     run: () => deleteUser(name, choice),
     done: (tokens) => {
       const names = (all: typeof tokens) => all.map((token) => token.name).join(', ');
@@ -89,7 +89,7 @@ function UserForm({ name, onClose }: { name?: string; onClose: () => void }) {
   const [username, setUsername] = useState(name ?? '');
   const [password, setPassword] = useState('');
   const [again, setAgain] = useState('');
-  const act = useAct({
+  const action = useAction({
     run: () => (name ? resetPassword(name, password) : createUser(username, password)),
     done: name ? t.access.passwordReset(name) : t.access.userCreated(username),
     stale: [accessKeys.all],
@@ -104,8 +104,8 @@ function UserForm({ name, onClose }: { name?: string; onClose: () => void }) {
       description={name && t.access.resetText}
       submit={name ? t.common.save : t.common.create}
       why={why}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       {!name && (
         <Field label={t.login.user}>
@@ -206,7 +206,7 @@ export function UsersTab() {
             ),
           },
           {
-            key: 'acts',
+            key: 'actions',
             title: t.common.actions,
             quiet: true,
             width: '8rem',

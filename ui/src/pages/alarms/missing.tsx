@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { acceptDatabase, dismissLosses, getMissing, writeBack, type MissingData } from '../../api/database';
 import { alarmsKey } from '../../api/reliability';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { absolute, millis } from '../../lib/time';
@@ -52,7 +52,7 @@ export function MissingDialog({ kind, onClose }: { kind: 'held' | 'lost'; onClos
   const query = useQuery({ queryKey: ['missing'], queryFn: getMissing, gcTime: 0, refetchOnWindowFocus: false });
   const [accepting, setAccepting] = useState<MissingData>(); // a refetch must not change what the user confirms
   const data = accepting ?? query.data?.[kind];
-  const act = useAct<keyof typeof decisions>({
+  const action = useAction<keyof typeof decisions>({
     run: (decision) => decisions[decision](data?.digest ?? ''),
     done: (_, decision) => words.done[decision],
     stale: [alarmsKey, ['configs'], ['recycle']],
@@ -69,10 +69,10 @@ export function MissingDialog({ kind, onClose }: { kind: 'held' | 'lost'; onClos
         open
         title={words.askAccept}
         submit={words.accept}
-        busy={act.isPending}
+        busy={action.isPending}
         local
         onClose={() => setAccepting(undefined)}
-        onConfirm={() => act.mutate('accept')}
+        onConfirm={() => action.mutate('accept')}
       >
         <p>{words.acceptText}</p>
         <p>{words.totals(accepting.configs.length, accepting.listeners)}</p>
@@ -91,9 +91,9 @@ export function MissingDialog({ kind, onClose }: { kind: 'held' | 'lost'; onClos
       footer={
         <>
           <Button onClick={onClose}>{t.common.cancel}</Button>
-          {found && kind === 'held' && !act.isPending && <Button onClick={() => setAccepting(data)}>{`${words.accept}…`}</Button>}
+          {found && kind === 'held' && !action.isPending && <Button onClick={() => setAccepting(data)}>{`${words.accept}…`}</Button>}
           {found && (
-            <Button look="primary" busy={act.isPending} onClick={() => act.mutate(primary)}>
+            <Button look="primary" busy={action.isPending} onClick={() => action.mutate(primary)}>
               {words[primary]}
             </Button>
           )}

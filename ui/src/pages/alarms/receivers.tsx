@@ -3,7 +3,7 @@ import { Pencil, Send, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { alarmsKey, changeKinds, deleteReceiver, receiversQuery, saveReceiver, testReceiver, type Receiver } from '../../api/reliability';
 import { teamsQuery } from '../../api/teams';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespaceNames, useNamespaceOptions } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
@@ -61,7 +61,7 @@ export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => 
       ...Object.fromEntries(Object.entries(filters).map(([name, values]) => [name, values.join()])),
       alarms: String(alarms),
     });
-  const act = useAct({ run, done: t.common.saved, stale: [alarmsKey, teamsQuery.queryKey], then: onClose, fail: () => true });
+  const action = useAction({ run, done: t.common.saved, stale: [alarmsKey, teamsQuery.queryKey], then: onClose, fail: () => true });
   const incomplete = !draft.name.trim() || !(old || draft.secretUrl) || !(alarms || filters.changes.length);
   const taken = !old && others?.some((one) => one.name === draft.name.trim());
   return (
@@ -72,8 +72,8 @@ export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => 
       title={old?.name ?? words.addReceiver}
       submit={t.common.save}
       why={incomplete ? words.incomplete : taken && words.taken}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       <div className="grid gap-3 sm:grid-cols-2">
         {line('name', t.common.name, false, { autoFocus: !old, disabled: Boolean(old) })}
@@ -99,7 +99,7 @@ export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => 
           type: 'password',
           autoComplete: 'new-password',
         })}
-      {mail && line('to', words.to, t.cards.commas)}
+      {mail && line('to', words.to, t.catalog.commas)}
       <Checkbox label={words.sendAlarms} checked={alarms} onChange={setAlarms} />
       <div className="grid gap-3 sm:grid-cols-2">
         <Field label={words.title}>{(props) => <Picker {...props} {...bind('conditions')} options={labeled(titles)} disabled={!alarms} />}</Field>
@@ -118,7 +118,7 @@ export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => 
       </div>
       {sendsShrunk && <p className="text-xs text-fg-2">{t.teams.threshold(titles.service_shrunk ?? '')}</p>}
       {filters.changes.length > 0 && <p className="text-xs text-fg-2">{words.changesHint}</p>}
-      <Refusal error={act.error} />
+      <Refusal error={action.error} />
     </FormDialog>
   );
 }
@@ -131,8 +131,8 @@ function ReceiverCard({ receiver }: { receiver: Receiver }) {
   const { name, lastDelivery: last } = receiver;
   const [dialog, setDialog] = useState<'edit' | 'delete'>();
   const close = () => setDialog(undefined);
-  const test = useAct({ run: () => testReceiver(name), stale: [alarmsKey] });
-  const remove = useAct({ run: () => deleteReceiver(name), stale: [alarmsKey, teamsQuery.queryKey], then: close });
+  const test = useAction({ run: () => testReceiver(name), stale: [alarmsKey] });
+  const remove = useAction({ run: () => deleteReceiver(name), stale: [alarmsKey, teamsQuery.queryKey], then: close });
   return (
     <Card
       title={

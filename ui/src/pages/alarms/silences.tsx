@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { BellOff } from 'lucide-react';
 import { addSilence, alarmsKey, endSilence, silencesQuery } from '../../api/reliability';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';
 import { NamespaceSelect, ServiceInput } from '../../app/references';
 import { owned, useMe } from '../../app/server';
@@ -29,10 +29,10 @@ export function SilenceForm({ alarm, onClose }: { alarm?: Entry; onClose: () => 
   const me = useMe();
   const { namespaceId = owned(me)[0] ?? '', groupName = '', name = '*' } = alarm?.subject ?? {};
   const { draft, edited, bind, line, choice } = useDraft({ condition: alarm?.condition ?? '', namespaceId, groupName, name, duration: '120m', comment: '' });
-  const act = useAct({ run: () => addSilence(draft), done: t.common.saved, stale: [alarmsKey], then: onClose, fail: () => true });
+  const action = useAction({ run: () => addSilence(draft), done: t.common.saved, stale: [alarmsKey], then: onClose, fail: () => true });
   const all = { placeholder: t.common.all };
   return (
-    <FormDialog open sticky={edited} onClose={onClose} title={t.alarms.addSilence} submit={t.common.save} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog open sticky={edited} onClose={onClose} title={t.alarms.addSilence} submit={t.common.save} busy={action.isPending} onSubmit={() => action.mutate()}>
       <div className="grid gap-3 sm:grid-cols-2">
         {choice('condition', t.alarms.condition, { '': t.common.all, ...titles })}
         {choice('duration', t.alarms.lasted, Object.fromEntries(minutes.map((n) => [`${n}m`, duration(n * 60)])))}
@@ -53,7 +53,7 @@ export function SilenceForm({ alarm, onClose }: { alarm?: Entry; onClose: () => 
         {(props) => <ServiceInput {...props} {...bind('name')} {...all} ns={draft.namespaceId} group={draft.groupName} />}
       </Field>
       {line('comment', t.alarms.comment, false, { autoFocus: true })}
-      <Refusal error={act.error} />
+      <Refusal error={action.error} />
     </FormDialog>
   );
 }
@@ -63,7 +63,7 @@ export function Silences() {
   const t = useT();
   const nameOf = useNamespaceNames();
   const query = useQuery({ ...silencesQuery, refetchInterval: useRefresh() });
-  const end = useAct({ run: endSilence, stale: [alarmsKey] });
+  const end = useAction({ run: endSilence, stale: [alarmsKey] });
   return (
     <Card flush>
       <Loaded query={query}>

@@ -4,7 +4,7 @@ import { DatabaseBackup, Download, RotateCcw, ShieldCheck, Trash2 } from 'lucide
 import { useState } from 'react';
 import { backupAddress, backupsQuery, createBackup, deleteBackup, verifyBackup, type Backup } from '../../api/backups';
 import { useDownload } from '../../app/download';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useServer } from '../../app/server';
 import { useT } from '../../i18n';
 import { bytes, duration, millis } from '../../lib/time';
@@ -24,8 +24,8 @@ function BackupTable({ rows }: { rows: Backup[] }) {
   const locked = useServer().auth.setupNeeded;
   const [doomed, setDoomed] = useState('');
   const download = useDownload();
-  const verify = useAct({ run: verifyBackup, done: t.backups.intact });
-  const remove = useAct({ run: deleteBackup, stale, then: () => setDoomed('') });
+  const verify = useAction({ run: verifyBackup, done: t.backups.intact });
+  const remove = useAction({ run: deleteBackup, stale, then: () => setDoomed('') });
   const nameAndNode = ({ name, node }: Backup) => (
     <>
       <span className="font-mono text-xs wrap-anywhere">{name}</span>
@@ -49,11 +49,11 @@ function BackupTable({ rows }: { rows: Backup[] }) {
         rows={rows}
         rowKey={(row) => row.name}
         columns={[
-          { key: 'name', title: t.timeMachine.name, cell: nameAndNode },
+          { key: 'name', title: t.restore.name, cell: nameAndNode },
           { key: 'made', title: t.backups.made, width: '10rem', wide: true, cell: (row) => <Time at={millis(row.created)} /> },
           { key: 'kind', title: t.backups.kind, width: '8rem', wide: true, cell: (row) => (row.scheduled ? t.backups.scheduled : t.backups.manual) },
           { key: 'size', title: t.backups.size, width: '7rem', wide: true, align: 'end', cell: (row) => bytes(row.size) },
-          { key: 'acts', title: t.common.actions, quiet: true, width: '16rem', narrow: '8.5rem', align: 'end', cell: actions },
+          { key: 'actions', title: t.common.actions, quiet: true, width: '16rem', narrow: '8.5rem', align: 'end', cell: actions },
         ]}
       />
       {locked && <p className="gutter border-t border-line py-3 text-xs text-fg-2">{t.backups.needsAdmin}</p>}
@@ -76,7 +76,7 @@ function BackupTable({ rows }: { rows: Backup[] }) {
 export function BackupsPage() {
   const t = useT();
   const query = useQuery({ ...backupsQuery, refetchInterval: 30_000 });
-  const create = useAct({ run: createBackup, done: t.backups.created, stale });
+  const create = useAction({ run: createBackup, done: t.backups.created, stale });
   return (
     <>
       <PageHead

@@ -20,7 +20,7 @@ import { PreviewDialog } from '../preview/preview';
 /** Compares an item's past and current versions. */
 export function Versions({ past, entry, onClose, onRestore }: { past: Past; entry: Entry; onClose: () => void; onRestore: () => void }) {
   const t = useT();
-  const words = t.timeMachine;
+  const words = t.restore;
   const query = useQuery({ queryKey: ['timemachine', past, entry], queryFn: () => getVersions(past, entry), gcTime: 0 });
   const hasContent = entry.kind === 'config' || entry.kind === 'gray';
   return (
@@ -76,7 +76,7 @@ const isOutdated = (error: unknown) => error instanceof ApiError && /^restore_\w
 export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[] | undefined; onClose: () => void }) {
   const t = useT();
   const nameOf = useNamespaceNames();
-  const words = t.timeMachine;
+  const words = t.restore;
   const ns = past.namespaceId;
   const [prune, setPrune] = useState(Boolean(chosen));
   const plan = useQuery({ queryKey: ['restore', past], queryFn: () => viewPast(past), gcTime: 0, refetchOnWindowFocus: false });
@@ -113,9 +113,9 @@ export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[]
       submit={words.restore}
       why={(plan.isFetching && t.preview.loading) || (gone && words.noChanges)}
     >
-      {isOutdated(write.act.error) && (
+      {isOutdated(write.action.error) && (
         <div role="alert">
-          <Strip>{errorText(write.act.error)}</Strip>
+          <Strip>{errorText(write.action.error)}</Strip>
         </div>
       )}
       <Loaded query={plan} rows={2}>

@@ -35,7 +35,7 @@ function useBeyond({ namespaceId, backup }: Past, from: number | undefined) {
 
 function Entries({ past, since, entries }: { past: Past; since: number | undefined; entries: Entry[] }) {
   const t = useT();
-  const words = t.timeMachine;
+  const words = t.restore;
   const [q, setQ] = useState('');
   const [all, setAll] = useState(false);
   const [opened, setOpened] = useState<Entry>();
@@ -131,8 +131,8 @@ function Entries({ past, since, entries }: { past: Past; since: number | undefin
  * The point-in-time restore page. The namespace may have been deleted since, so the user selects it from the backup or
  * types its ID.
  */
-export function TimeMachinePage() {
-  const words = useT().timeMachine;
+export function RestorePage() {
+  const words = useT().restore;
   const nameOf = useNamespaceNames();
   const known = useId();
   const [search, change] = useAddress();

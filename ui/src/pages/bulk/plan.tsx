@@ -4,7 +4,7 @@ import { useEffect, useState, type ReactNode } from 'react';
 import { applyPlan, makePlan, planWrite, readPlan, undoPlan, type Ask, type Item, type Plan } from '../../api/bulk';
 import { ApiError } from '../../api/errors';
 import { useConsent } from '../../app/consent';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { usePreviews, type Previews } from '../../app/preview';
 import { NamespaceName } from '../../app/namespace';
 import { useT } from '../../i18n';
@@ -169,10 +169,10 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
   const [guarded] = plan?.items.filter(asks) ?? [];
   const affectedNamespace = ask?.namespaceId && plan?.items[0]?.target.namespaceId; // for a clone, this is the destination
   const ofConfigs = guarded?.target.kind === 'config';
-  const consent = useConsent(guarded?.target.namespaceId, { notes: ofConfigs, drafts: ofConfigs });
+  const consent = useConsent(guarded?.target.namespaceId, { notes: ofConfigs, changeRequests: ofConfigs });
   const [expired, expire] = useExpiry(plan);
   const preview = usePreviews(ofConfigs && plan?.state === 'planned' && toDo(plan) ? [planWrite(plan.planId)] : []);
-  const apply = useAct<Plan, Plan>({
+  const apply = useAction<Plan, Plan>({
     run: (one) => applyPlan(one.planId, consent.said),
     done: (one) => (undoing ? t.bulk.undone(one.outcomes.done ?? 0) : done(one.outcomes.done ?? 0)),
     stale,
@@ -190,7 +190,7 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
       return true;
     },
   });
-  const undo = useAct<Plan, Plan>({ run: (one) => undoPlan(one.planId), then: setLater });
+  const undo = useAction<Plan, Plan>({ run: (one) => undoPlan(one.planId), then: setLater });
   useWatched(plan, apply.isPending || plan?.state === 'applying', (seen) => setLater((old) => (old?.state === 'applied' ? old : seen)));
   const renew = () => {
     if (plan?.undoes) return undo.mutate({ ...plan, planId: plan.undoes });

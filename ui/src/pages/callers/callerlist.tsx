@@ -3,7 +3,7 @@ import { Users } from 'lucide-react';
 import { useState } from 'react';
 import type { Params } from '../../api/http';
 import { listSubscribers, namingKeys } from '../../api/naming';
-import { listCallers, steeringKeys, type CallerRow, type Mode } from '../../api/steering';
+import { listCallers, trafficKeys, type CallerRow, type Mode } from '../../api/steering';
 import { useAddress, usePaging, usePath, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
@@ -16,15 +16,15 @@ import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { Covered, InTopology, Period, useDays, Uses } from '../services/dependencies';
-import { PartyName, useCardRef, usePolling } from '../services/catalogparts';
+import { PartyName, useServiceRef, usePolling } from '../services/catalogparts';
 import { Fold } from '../services/fold';
 import { useIntentions, WhoMayCall } from './intentions';
 
 /** Loads the callers of the current service, denied callers first. It polls, because no event reports a lookup. */
 export function useCallers(more: Params) {
-  const asked = { ...useCardRef(), days: useDays(), ...more };
+  const asked = { ...useServiceRef(), days: useDays(), ...more };
   return useQuery({
-    queryKey: steeringKeys.of('callers', asked),
+    queryKey: trafficKeys.of('callers', asked),
     queryFn: ({ signal }) => listCallers(asked, signal),
     placeholderData: keepPreviousData,
     refetchInterval: usePolling() && 10_000,

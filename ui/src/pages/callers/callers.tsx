@@ -3,7 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { ShieldCheck } from 'lucide-react';
 import { useState } from 'react';
 import { catalogQuery, listRules, ruleKeys } from '../../api/rules';
-import { countDenied, listIntentions, steeringKeys, type Limit } from '../../api/steering';
+import { countDenied, listIntentions, trafficKeys, type Limit } from '../../api/steering';
 import { usePaging, usePath } from '../../app/query';
 import { may, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
@@ -39,13 +39,13 @@ function Limits({ ns }: { ns: string }) {
   const { page, size } = usePaging();
   const asked = { namespaceId: ns, pageNo: page, pageSize: size };
   const query = useQuery({
-    queryKey: steeringKeys.of('limits', asked),
+    queryKey: trafficKeys.of('limits', asked),
     queryFn: () => listIntentions(asked),
     placeholderData: keepPreviousData,
     refetchInterval: usePolling(),
   });
   const denied = useQuery({
-    queryKey: steeringKeys.of('counts', { ns }),
+    queryKey: trafficKeys.of('counts', { ns }),
     queryFn: () => countDenied(ns),
     refetchInterval: usePolling() && 10_000,
     staleTime: 0,

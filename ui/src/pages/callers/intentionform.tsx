@@ -8,7 +8,7 @@ import { Button, IconButton } from '../../ui/button';
 import { FormDialog } from '../../ui/dialog';
 import { Field, Input, Select } from '../../ui/field';
 import { Strip } from '../../ui/states';
-import { useCardRef } from '../services/catalogparts';
+import { useServiceRef } from '../services/catalogparts';
 import { useLimitWrite } from './limitwrite';
 
 const actions = ['allow', 'deny'] as const;
@@ -20,7 +20,7 @@ const blank = { action: 'allow', ...parseCaller('app:') };
 
 // An application usually has the name of the service that it registers.
 function CallerInput({ kind, ...rest }: InputHTMLAttributes<HTMLInputElement> & { kind: keyof typeof examples }) {
-  const { namespaceId } = useCardRef();
+  const { namespaceId } = useServiceRef();
   if (kind === 'app') return <ServiceInput {...rest} ns={namespaceId} />;
   return kind === 'user' ? <UserInput {...rest} /> : <Input {...rest} />;
 }
@@ -28,7 +28,7 @@ function CallerInput({ kind, ...rest }: InputHTMLAttributes<HTMLInputElement> & 
 export function IntentionForm({ base, onClose }: { base: Intentions; onClose: () => void }) {
   const t = useT();
   const words = t.intentions;
-  const ref = useCardRef();
+  const ref = useServiceRef();
   const hasRules = useServer().modules.config;
   const [rows, setRows] = useState<(typeof blank)[]>(
     base.mode ? actions.flatMap((action) => (base[action] ?? []).map((text) => ({ action, ...parseCaller(text) }))) : [blank],
@@ -50,7 +50,7 @@ export function IntentionForm({ base, onClose }: { base: Intentions; onClose: ()
           .map((name) => `${row.kind}:${name.trim()}`),
       )
       .join(',');
-  const { consent, act, outcome } = useLimitWrite({
+  const { consent, action: mutation, outcome } = useLimitWrite({
     ns: ref.namespaceId,
     notes: enforced,
     changesRules: enforced && Boolean(base.sentinelApp || base.dubbo || fields.sentinelApp || fields.dubbo),
@@ -77,8 +77,8 @@ export function IntentionForm({ base, onClose }: { base: Intentions; onClose: ()
       title={words.limit(ref.serviceName)}
       submit={consent.submit ?? t.common.save}
       why={consent.why}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={mutation.isPending}
+      onSubmit={() => mutation.mutate()}
     >
       <Strip tone={enforced ? 'warn' : 'info'}>{consent.submit ? t.callers.onceApproved : enforced ? words.atOnce : words.observesFirst}</Strip>
       {rows.map((row, i) => (
@@ -117,7 +117,7 @@ export function IntentionForm({ base, onClose }: { base: Intentions; onClose: ()
           <div className="grid gap-3 pt-1 sm:grid-cols-2">
             <p className="text-xs text-fg-2 sm:col-span-2">{words.clientsText}</p>
             <Field label={words.sentinelApp}>{(props) => <Input {...props} {...bind('sentinelApp')} />}</Field>
-            <Field label={words.sentinelResources} hint={t.cards.commas}>
+            <Field label={words.sentinelResources} hint={t.catalog.commas}>
               {(props) => <Input {...props} {...bind('sentinelResources')} />}
             </Field>
             <Field label={words.dubbo} hint={words.dubboHint} className="sm:col-span-2">

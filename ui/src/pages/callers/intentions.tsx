@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Eye, Pencil, ShieldCheck, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { deleteIntentions, getDenied, getIntentions, saveIntentions, steeringKeys, type Intentions } from '../../api/steering';
+import { deleteIntentions, getDenied, getIntentions, saveIntentions, trafficKeys, type Intentions } from '../../api/steering';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { FormDialog } from '../../ui/dialog';
@@ -11,29 +11,29 @@ import { Card, Facts } from '../../ui/page';
 import { Loaded, Strip } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Time } from '../../ui/time';
-import { useCardRef, usePolling } from '../services/catalogparts';
+import { useServiceRef, usePolling } from '../services/catalogparts';
 import { IntentionForm, parseCaller } from './intentionform';
 import { useLimitWrite } from './limitwrite';
 
 type Step = 'enforce' | 'observe' | 'remove';
 
 export function useDenied(enabled = true) {
-  const ref = useCardRef();
-  return useQuery({ queryKey: steeringKeys.of('denied', ref), queryFn: () => getDenied(ref), refetchInterval: usePolling() && 5000, staleTime: 0, enabled });
+  const ref = useServiceRef();
+  return useQuery({ queryKey: trafficKeys.of('denied', ref), queryFn: () => getDenied(ref), refetchInterval: usePolling() && 5000, staleTime: 0, enabled });
 }
 
 export function useIntentions() {
-  const ref = useCardRef();
-  return useQuery({ queryKey: steeringKeys.of('intentions', ref), queryFn: () => getIntentions(ref), refetchInterval: usePolling() });
+  const ref = useServiceRef();
+  return useQuery({ queryKey: trafficKeys.of('intentions', ref), queryFn: () => getIntentions(ref), refetchInterval: usePolling() });
 }
 
 function StepForm({ step, base, onClose }: { step: Step; base: Intentions; onClose: () => void }) {
   const words = useT().intentions;
-  const ref = useCardRef();
+  const ref = useServiceRef();
   const rules = Boolean(base.sentinelApp || base.dubbo);
   const denied = useDenied().data?.callers.length ?? 0;
   const asked = { ...ref, revision: base.revision };
-  const { consent, act, outcome } = useLimitWrite({
+  const { consent, action, outcome } = useLimitWrite({
     ns: ref.namespaceId,
     notes: rules,
     changesRules: rules && (step === 'enforce' || base.mode === 'enforce'),
@@ -48,8 +48,8 @@ function StepForm({ step, base, onClose }: { step: Step; base: Intentions; onClo
       title={words.steps[step]}
       submit={consent.submit ?? words.steps[step]}
       why={consent.why}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       <p className="text-sm wrap-anywhere">{step === 'enforce' ? words.enforceText(ref.serviceName) : words.liftText(ref.serviceName)}</p>
       {step === 'enforce' && denied > 0 && <Strip>{words.cutsOff(denied)}</Strip>}
@@ -61,7 +61,7 @@ function StepForm({ step, base, onClose }: { step: Step; base: Intentions; onClo
 
 function Summary({ of }: { of: Intentions }) {
   const words = useT().intentions;
-  const ns = useCardRef().namespaceId;
+  const ns = useServiceRef().namespaceId;
   const callers = (all: string[] = []) =>
     all.length ? (
       <span className="flex flex-wrap gap-x-4">
@@ -103,7 +103,7 @@ function Summary({ of }: { of: Intentions }) {
 /** Shows who may call the current service. why is the reason that the user cannot edit it, or false. */
 export function WhoMayCall({ why }: { why: string | false }) {
   const words = useT().intentions;
-  const ref = useCardRef();
+  const ref = useServiceRef();
   const query = useIntentions();
   const mode = query.data?.mode;
   const [open, setOpen] = useState<{ step: Step | 'edit'; base: Intentions }>();

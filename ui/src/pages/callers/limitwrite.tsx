@@ -1,10 +1,10 @@
 import { useState } from 'react';
 import { ApiError } from '../../api/errors';
 import type { Said } from '../../api/policy';
-import { steeringKeys } from '../../api/steering';
+import { trafficKeys } from '../../api/steering';
 import { client } from '../../app/client';
 import { useConsent } from '../../app/consent';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { Strip } from '../../ui/states';
 import { Refusal } from '../rollouts/write';
@@ -28,9 +28,9 @@ const keyOf = (error: unknown) => (error instanceof ApiError ? error.key : '');
 export function useLimitWrite({ ns, notes, changesRules, write, onClose }: Options) {
   const words = useT().callers;
   const [known, setKnown] = useState<boolean>();
-  const consent = useConsent(ns, { notes, drafts: known ?? changesRules });
-  const act = useAct({
-    run: () => write(consent.said).finally(() => client.invalidateQueries({ queryKey: steeringKeys.all })),
+  const consent = useConsent(ns, { notes, changeRequests: known ?? changesRules });
+  const action = useAction({
+    run: () => write(consent.said).finally(() => client.invalidateQueries({ queryKey: trafficKeys.all })),
     then: onClose,
     proposed: onClose,
     fail: (error) => {
@@ -38,7 +38,7 @@ export function useLimitWrite({ ns, notes, changesRules, write, onClose }: Optio
       return true;
     },
   });
-  const turn = { review_required: words.needsApproval, review_empty: words.needsNone }[keyOf(act.error)];
+  const turn = { review_required: words.needsApproval, review_empty: words.needsNone }[keyOf(action.error)];
   return {
     consent: {
       ...consent,
@@ -49,13 +49,13 @@ export function useLimitWrite({ ns, notes, changesRules, write, onClose }: Optio
         </>
       ),
     },
-    act,
+    action,
     outcome: turn ? (
       <div role="alert">
         <Strip tone="info">{turn}</Strip>
       </div>
     ) : (
-      <Refusal error={act.error} />
+      <Refusal error={action.error} />
     ),
   };
 }

@@ -2,16 +2,16 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Check, Pencil, Undo2, X } from 'lucide-react';
 import { useState } from 'react';
-import { decide, draftKeys, getDraft, type DraftView, type Verdict } from '../../api/drafts';
+import { decide, changeRequestKeys, getChangeRequest, type ChangeRequestView, type Verdict } from '../../api/drafts';
 import type { Guard } from '../../api/rollouts';
 import { client } from '../../app/client';
 import { useFailureGate } from '../../app/failure';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';
 import { usePath } from '../../app/query';
 import { hasInvalidSyntax, useSyntaxGate } from '../../app/syntax';
 import { useT } from '../../i18n';
-import { widensFailure } from '../../lib/audience';
+import { spreadsFailure } from '../../lib/audience';
 import { duration } from '../../lib/time';
 import { Button } from '../../ui/button';
 import { FormDialog } from '../../ui/dialog';
@@ -23,7 +23,7 @@ import { Time } from '../../ui/time';
 import { PreviewView } from '../preview/preview';
 import { GuardSummary } from '../rollouts/guard';
 import { ApproverWarning } from './approver';
-import { DraftState, useTitle } from './parts';
+import { ChangeRequestState, useTitle } from './parts';
 import { ResubmitDialog } from './resubmit';
 import { RolloutOutcome, wroteRollout } from './rollout';
 
@@ -33,7 +33,7 @@ const guardLine = /^If the new version fails: (do nothing|pause|roll back)(?: \(
 const autoLine = /^Reach all clients over (\d+) seconds, and then promote without another approval$/;
 
 /** Separates the guard of a proposed rollout from the other things that a change request does. */
-function extrasOf({ also = [] }: DraftView): { guard?: Guard; seconds?: number; others: string[] } {
+function extrasOf({ also = [] }: ChangeRequestView): { guard?: Guard; seconds?: number; others: string[] } {
   const [line, action, port, healthPath] = also.map((one) => guardLine.exec(one)).find(Boolean) ?? [];
   if (!line) return { others: also };
   const guard: Guard = {};
@@ -44,20 +44,20 @@ function extrasOf({ also = [] }: DraftView): { guard?: Guard; seconds?: number; 
   return { guard, seconds: Number(seconds), others: also.filter((one) => one !== line && one !== schedule) };
 }
 
-function Decision({ draft, verdict, onClose }: { draft: DraftView; verdict: Verdict; onClose: () => void }) {
+function Decision({ request, verdict, onClose }: { request: ChangeRequestView; verdict: Verdict; onClose: () => void }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const [note, setNote] = useState('');
-  const ns = draft.namespaceId;
-  const { guard, seconds, others } = extrasOf(draft);
-  const isRollout = !others.length && draft.configs.every((one) => one.grayName);
+  const ns = request.namespaceId;
+  const { guard, seconds, others } = extrasOf(request);
+  const isRollout = !others.length && request.configs.every((one) => one.grayName);
   // A promotion writes two versions of one config.
-  const count = new Set(draft.configs.map((one) => `${one.groupName} ${one.dataId}`)).size + others.length;
-  const outcome = seconds ? t.auto.approval(duration(seconds)) : isRollout ? t.drafts.approveRollout(nameOf(ns)) : t.drafts.approveText(count, nameOf(ns));
-  const syntax = useSyntaxGate(verdict === 'approve' && Boolean(draft.preview && hasInvalidSyntax(draft.preview)));
-  const failure = useFailureGate(verdict === 'approve' && widensFailure(draft.preview?.effects, Boolean(seconds)));
-  const act = useAct({
-    run: () => decide(draft.draftId, verdict, note).finally(() => client.invalidateQueries({ queryKey: draftKeys.all })),
+  const count = new Set(request.configs.map((one) => `${one.groupName} ${one.dataId}`)).size + others.length;
+  const outcome = seconds ? t.auto.approval(duration(seconds)) : isRollout ? t.changeRequests.approveRollout(nameOf(ns)) : t.changeRequests.approveText(count, nameOf(ns));
+  const syntax = useSyntaxGate(verdict === 'approve' && Boolean(request.preview && hasInvalidSyntax(request.preview)));
+  const failure = useFailureGate(verdict === 'approve' && spreadsFailure(request.preview?.effects, Boolean(seconds)));
+  const action = useAction({
+    run: () => decide(request.draftId, verdict, note).finally(() => client.invalidateQueries({ queryKey: changeRequestKeys.all })),
     stale: [
       ['config', ns],
       ['configs', ns],
@@ -68,74 +68,74 @@ function Decision({ draft, verdict, onClose }: { draft: DraftView; verdict: Verd
     <FormDialog
       open
       onClose={onClose}
-      title={t.drafts.verdicts[verdict]}
-      description={verdict === 'approve' ? outcome : t.drafts.closeText}
-      submit={t.drafts.verdicts[verdict]}
+      title={t.changeRequests.verdicts[verdict]}
+      description={verdict === 'approve' ? outcome : t.changeRequests.closeText}
+      submit={t.changeRequests.verdicts[verdict]}
       why={syntax.why || failure.why}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       {verdict === 'approve' && guard && <GuardSummary kind="config" guard={guard} />}
-      <Field label={t.drafts.comment}>{(props) => <Input {...props} maxLength={500} value={note} onChange={(event) => setNote(event.target.value)} />}</Field>
+      <Field label={t.changeRequests.comment}>{(props) => <Input {...props} maxLength={500} value={note} onChange={(event) => setNote(event.target.value)} />}</Field>
       {syntax.field}
       {failure.field}
     </FormDialog>
   );
 }
 
-function Review({ draft }: { draft: DraftView }) {
+function ChangeRequestDetails({ request }: { request: ChangeRequestView }) {
   const t = useT();
   const [verdict, setVerdict] = useState<Verdict>();
   const [resubmitting, setResubmitting] = useState(false);
   const titleOf = useTitle();
-  const open = draft.state === 'open';
-  const { guard, seconds = 0, others } = extrasOf(draft);
-  const refused = draft.refusal ? t.errorKeys[draft.refusal] : false;
-  const stale = draft.stale ? t.drafts.stale(draft.stale.join(', ')) : false;
+  const open = request.state === 'open';
+  const { guard, seconds = 0, others } = extrasOf(request);
+  const refused = request.refusal ? t.errorKeys[request.refusal] : false;
+  const stale = request.stale ? t.changeRequests.stale(request.stale.join(', ')) : false;
   return (
     <>
       <PageHead
-        title={titleOf(draft)}
+        title={titleOf(request)}
         crumbs={
-          <Link to="/ns/$ns/drafts" params={{ ns: draft.namespaceId }} className={linkLook}>
-            {t.drafts.title}
+          <Link to="/ns/$ns/drafts" params={{ ns: request.namespaceId }} className={linkLook}>
+            {t.changeRequests.title}
           </Link>
         }
-        badges={<DraftState draft={draft} />}
+        badges={<ChangeRequestState request={request} />}
         actions={
           !open ? (
-            draft.canResubmit && (
+            request.canResubmit && (
               <Button writes look="primary" icon={Pencil} onClick={() => setResubmitting(true)}>
-                {t.drafts.resubmit.title}
+                {t.changeRequests.resubmit.title}
               </Button>
             )
           ) : (
             <>
-              {draft.refusal === 'review_own' ? (
+              {request.refusal === 'review_own' ? (
                 <Button writes icon={Undo2} onClick={() => setVerdict('withdraw')}>
-                  {t.drafts.verdicts.withdraw}
+                  {t.changeRequests.verdicts.withdraw}
                 </Button>
               ) : (
                 <Button writes icon={X} why={refused} onClick={() => setVerdict('reject')}>
-                  {t.drafts.verdicts.reject}
+                  {t.changeRequests.verdicts.reject}
                 </Button>
               )}
-              <Button writes look="primary" icon={Check} why={refused || stale || (!draft.preview && t.drafts.noPreview)} onClick={() => setVerdict('approve')}>
-                {t.drafts.verdicts.approve}
+              <Button writes look="primary" icon={Check} why={refused || stale || (!request.preview && t.changeRequests.noPreview)} onClick={() => setVerdict('approve')}>
+                {t.changeRequests.verdicts.approve}
               </Button>
             </>
           )
         }
       />
       <div className="flex flex-col gap-4 wrap-anywhere">
-        {wroteRollout(draft) && <RolloutOutcome draft={draft} />}
+        {wroteRollout(request) && <RolloutOutcome request={request} />}
         {open && refused && <Strip tone="info">{refused}</Strip>}
-        {open && draft.refusal === 'review_own' && <ApproverWarning ns={draft.namespaceId} />}
+        {open && request.refusal === 'review_own' && <ApproverWarning ns={request.namespaceId} />}
         {open && seconds > 0 && <Strip>{t.auto.approval(duration(seconds))}</Strip>}
         {stale && <Strip>{stale}</Strip>}
         {others.length > 0 && (
           <Strip>
-            {t.drafts.also}
+            {t.changeRequests.also}
             <ul className="list-inside list-disc wrap-anywhere">
               {others.map((one) => (
                 <li key={one}>{one}</li>
@@ -143,47 +143,47 @@ function Review({ draft }: { draft: DraftView }) {
             </ul>
           </Strip>
         )}
-        {draft.problem && <Strip tone="bad">{draft.state === 'outdated' ? t.errorKeys.review_outdated : draft.problem}</Strip>}
+        {request.problem && <Strip tone="bad">{request.state === 'outdated' ? t.errorKeys.review_outdated : request.problem}</Strip>}
         <Card>
           <Facts
             items={[
               [
-                t.drafts.author,
+                t.changeRequests.author,
                 <>
-                  {draft.author} · <Time at={draft.created} />
+                  {request.author} · <Time at={request.created} />
                 </>,
               ],
-              draft.decided !== undefined && [
-                t.drafts.decidedBy,
+              request.decided !== undefined && [
+                t.changeRequests.decidedBy,
                 <>
-                  {draft.reviewer} · <Time at={draft.decided} />
+                  {request.reviewer} · <Time at={request.decided} />
                 </>,
               ],
-              draft.comment && [t.drafts.comment, draft.comment],
+              request.comment && [t.changeRequests.comment, request.comment],
             ]}
           />
         </Card>
-        {guard && !wroteRollout(draft) && (
+        {guard && !wroteRollout(request) && (
           <Card title={t.guard.title}>
             <GuardSummary kind="config" guard={guard} />
           </Card>
         )}
-        {draft.preview ? <PreviewView preview={draft.preview} request={open ? 'open' : 'closed'} /> : <Strip tone="bad">{t.drafts.noPreview}</Strip>}
+        {request.preview ? <PreviewView preview={request.preview} request={open ? 'open' : 'closed'} /> : <Strip tone="bad">{t.changeRequests.noPreview}</Strip>}
       </div>
-      {resubmitting && <ResubmitDialog draft={draft} onClose={() => setResubmitting(false)} />}
-      {open && verdict && <Decision draft={draft} verdict={verdict} onClose={() => setVerdict(undefined)} />}
+      {resubmitting && <ResubmitDialog request={request} onClose={() => setResubmitting(false)} />}
+      {open && verdict && <Decision request={request} verdict={verdict} onClose={() => setVerdict(undefined)} />}
     </>
   );
 }
 
 /** Shows the changes of a change request and lets the user approve or reject it. */
-export function DraftPage() {
+export function ChangeRequestPage() {
   const t = useT();
   const { name } = usePath();
-  const query = useQuery({ queryKey: [...draftKeys.all, 'one', name], queryFn: () => getDraft(name) });
+  const query = useQuery({ queryKey: [...changeRequestKeys.all, 'one', name], queryFn: () => getChangeRequest(name) });
   return (
-    <Loaded query={query} title={t.drafts.one}>
-      {(draft) => <Review key={draft.draftId} draft={draft} />}
+    <Loaded query={query} title={t.changeRequests.one}>
+      {(request) => <ChangeRequestDetails key={request.draftId} request={request} />}
     </Loaded>
   );
 }

@@ -2,10 +2,10 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { GitPullRequest, ShieldCheck } from 'lucide-react';
 import { useState } from 'react';
-import { draftKeys, listDrafts } from '../../api/drafts';
+import { changeRequestKeys, listChangeRequests } from '../../api/drafts';
 import { within } from '../../app/everywhere';
 import { useNamespaceNames } from '../../app/namespace';
-import { useReviewPolicy } from '../../app/policy';
+import { useApprovalPolicy } from '../../app/policy';
 import { useAddress, usePath } from '../../app/query';
 import { owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -17,24 +17,24 @@ import { Blank, Loaded, RowSkeleton } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { PolicyForm } from '../namespaces/policy';
-import { DraftState, nameOf, useTitle } from './parts';
+import { ChangeRequestState, nameOf, useTitle } from './parts';
 import { wroteRollout } from './rollout';
 
 const maxLookups = 20; // each one reads a config's history
 
 /** Lists the change requests of a namespace and shows whether it requires approval. */
-export function DraftsPage() {
+export function ChangeRequestsPage() {
   const t = useT();
   const namespaceName = useNamespaceNames();
   const me = useMe();
   const { ns } = usePath();
   const [search, change] = useAddress();
   const [editing, setEditing] = useState<'edit' | 'setUp'>();
-  const policy = useReviewPolicy(ns);
+  const policy = useApprovalPolicy(ns);
   const closed = Boolean(search.closed);
   const of = within(ns, search);
   const titleOf = useTitle();
-  const query = useQuery({ queryKey: [...draftKeys.all, 'list', of, closed], queryFn: () => listDrafts(of, closed) });
+  const query = useQuery({ queryKey: [...changeRequestKeys.all, 'list', of, closed], queryFn: () => listChangeRequests(of, closed) });
   const recent = new Set(
     query.data?.pageItems
       ?.filter(wroteRollout)
@@ -44,32 +44,32 @@ export function DraftsPage() {
   return (
     <>
       <PageHead
-        title={t.drafts.title}
-        text={!of ? t.drafts.everywhere : policy === undefined ? t.common.loading : policy ? t.drafts.required : t.drafts.notRequired}
+        title={t.changeRequests.title}
+        text={!of ? t.changeRequests.everywhere : policy === undefined ? t.common.loading : policy ? t.changeRequests.required : t.changeRequests.notRequired}
         actions={
           owns(me, ns) &&
           policy !== undefined && (
             <Button writes icon={ShieldCheck} onClick={() => setEditing('edit')}>
-              {t.drafts.policy}
+              {t.changeRequests.policy}
             </Button>
           )
         }
       />
       <Card flush>
         <div className="gutter flex flex-wrap items-center gap-x-5 border-b border-line py-2">
-          <Checkbox checked={closed} onChange={(on) => change({ closed: on ? '1' : undefined })} label={t.drafts.closedToo} className="h-8" />
+          <Checkbox checked={closed} onChange={(on) => change({ closed: on ? '1' : undefined })} label={t.changeRequests.closedToo} className="h-8" />
         </div>
         <Loaded query={query} shape={<RowSkeleton />}>
           {({ pageItems }) =>
             pageItems?.length ? (
               <Table
-                label={t.drafts.title}
+                label={t.changeRequests.title}
                 rows={pageItems}
                 rowKey={(row) => row.draftId}
                 columns={[
                   {
                     key: 'change',
-                    title: t.drafts.change,
+                    title: t.changeRequests.change,
                     cell: (row) => (
                       <div className="wrap-anywhere">
                         <Link to="/ns/$ns/drafts/$name" params={{ ns: row.namespaceId, name: row.draftId }} className={`font-medium ${linkLook}`}>
@@ -86,16 +86,16 @@ export function DraftsPage() {
                       </div>
                     ),
                   },
-                  { key: 'state', title: t.drafts.state, width: '11rem', narrow: '1%', cell: (row) => <DraftState draft={row} lookUp={recent.has(row)} /> },
-                  { key: 'author', title: t.drafts.author, width: '16%', wide: true, cell: (row) => <span className="wrap-anywhere">{row.author}</span> },
-                  { key: 'created', title: t.drafts.created, width: '9rem', wide: true, cell: (row) => <Time at={row.created} /> },
+                  { key: 'state', title: t.changeRequests.state, width: '11rem', narrow: '1%', cell: (row) => <ChangeRequestState request={row} lookUp={recent.has(row)} /> },
+                  { key: 'author', title: t.changeRequests.author, width: '16%', wide: true, cell: (row) => <span className="wrap-anywhere">{row.author}</span> },
+                  { key: 'created', title: t.changeRequests.created, width: '9rem', wide: true, cell: (row) => <Time at={row.created} /> },
                 ]}
               />
             ) : (
-              <Blank icon={GitPullRequest} title={t.drafts.none} text={t.drafts.noneText}>
+              <Blank icon={GitPullRequest} title={t.changeRequests.none} text={t.changeRequests.noneText}>
                 {of && owns(me, ns) && policy === null && (
                   <Button writes look="primary" onClick={() => setEditing('setUp')}>
-                    {t.drafts.setUp}
+                    {t.changeRequests.setUp}
                   </Button>
                 )}
               </Blank>

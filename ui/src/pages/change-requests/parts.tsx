@@ -1,4 +1,4 @@
-import type { Draft, Target } from '../../api/drafts';
+import type { ChangeRequest, Target } from '../../api/drafts';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { Badge } from '../../ui/status';
@@ -19,14 +19,14 @@ export const nameOf = ({ groupName, dataId, grayName }: Target, t: Dictionary) =
 
 /** Returns a function that titles a change request with its author's note, or else with its configs. */
 export function useTitle() {
-  const words = useT().drafts;
-  return ({ note, configs }: Draft) =>
+  const words = useT().changeRequests;
+  return ({ note, configs }: ChangeRequest) =>
     note || words.changeOf(configs[0]?.dataId ?? '', new Set(configs.map((one) => `${one.groupName} ${one.dataId}`)).size - 1);
 }
 
 /** Shows the state of a change request, or of its rollout. Without lookUp, a rollout is shown only as approved. */
-export function DraftState({ draft, lookUp = true }: { draft: Draft; lookUp?: boolean }) {
+export function ChangeRequestState({ request, lookUp = true }: { request: ChangeRequest; lookUp?: boolean }) {
   const t = useT();
-  if (wroteRollout(draft)) return <RolloutState draft={draft} lookUp={lookUp} />;
-  return <Badge level={levels[draft.state]}>{t.drafts.states[draft.state]}</Badge>;
+  if (wroteRollout(request)) return <RolloutState request={request} lookUp={lookUp} />;
+  return <Badge level={levels[request.state]}>{t.changeRequests.states[request.state]}</Badge>;
 }

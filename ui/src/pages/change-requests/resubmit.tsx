@@ -2,9 +2,9 @@ import { useQuery } from '@tanstack/react-query';
 import { Eye, Send } from 'lucide-react';
 import { useState } from 'react';
 import { maskToken } from '../../api/config';
-import { rebaseDraft, resubmitDraft, targetKey, type Draft, type RebasedChange } from '../../api/drafts';
+import { rebaseChangeRequest, resubmitChangeRequest, targetKey, type ChangeRequest, type RebasedChange } from '../../api/drafts';
 import { useConsent } from '../../app/consent';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useSyntaxGate } from '../../app/syntax';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
@@ -32,7 +32,7 @@ interface EditorProps {
 
 function ChangeEditor({ change, edited, revealed, onEdit, onReveal, onInvalid }: EditorProps) {
   const t = useT();
-  const words = t.drafts.resubmit;
+  const words = t.changeRequests.resubmit;
   const [initial, type] = [initialText(change), change.type || 'text'];
   const text = edited ?? initial;
   if (change.proposed === null && !change.conflict) return <Strip tone="info">{words.deletion}</Strip>;
@@ -83,17 +83,17 @@ function ChangeEditor({ change, edited, revealed, onEdit, onReveal, onInvalid }:
 }
 
 /** Opens the changes of a closed change request, merged onto the current content, and submits them as a new request. */
-export function ResubmitDialog({ draft, onClose }: { draft: Draft; onClose: () => void }) {
+export function ResubmitDialog({ request, onClose }: { request: ChangeRequest; onClose: () => void }) {
   const t = useT();
-  const words = t.drafts.resubmit;
+  const words = t.changeRequests.resubmit;
   const [revealed, setRevealed] = useState(false);
   const [edits, setEdits] = useState<Record<string, string | undefined>>({});
   const [selected, setSelected] = useState<string>();
   const [invalid, setInvalid] = useState<Record<string, boolean>>({});
   const syntax = useSyntaxGate(Object.values(invalid).includes(true));
   const query = useQuery({
-    queryKey: ['rebase', draft.draftId, revealed],
-    queryFn: () => rebaseDraft(draft.draftId, !revealed),
+    queryKey: ['rebase', request.draftId, revealed],
+    queryFn: () => rebaseChangeRequest(request.draftId, !revealed),
     staleTime: 'static',
     gcTime: 0,
   });
@@ -101,14 +101,14 @@ export function ResubmitDialog({ draft, onClose }: { draft: Draft; onClose: () =
   const editOf = (change: RebasedChange) => edits[targetKey(change)];
   const unresolved = changes.filter((change) => change.conflict && editOf(change) === undefined);
   const shown = changes.find((change) => targetKey(change) === selected) ?? changes.find((change) => change.conflict) ?? changes[0];
-  const consent = useConsent(draft.namespaceId, { offer: true });
-  const act = useAct({
+  const consent = useConsent(request.namespaceId, { offer: true });
+  const action = useAction({
     run: async () => {
       // Edited content replaces a config, so it must be based on what is published now.
-      const latest = await rebaseDraft(draft.draftId, true);
+      const latest = await rebaseChangeRequest(request.draftId, true);
       const stale = changes.filter((change, i) => editOf(change) !== undefined && latest.changes[i]?.currentMd5 !== change.currentMd5);
       if (stale.length) throw new Error(words.stale(stale.map((change) => change.dataId).join(', ')));
-      return resubmitDraft(draft.draftId, edits, consent.said);
+      return resubmitChangeRequest(request.draftId, edits, consent.said);
     },
     proposed: onClose,
   });
@@ -131,8 +131,8 @@ export function ResubmitDialog({ draft, onClose }: { draft: Draft; onClose: () =
       footer={
         <>
           <Button onClick={onClose}>{t.common.cancel}</Button>
-          <Button writes look="primary" icon={Send} busy={act.isPending} why={why} onClick={() => act.mutate()}>
-            {t.drafts.submit}
+          <Button writes look="primary" icon={Send} busy={action.isPending} why={why} onClick={() => action.mutate()}>
+            {t.changeRequests.submit}
           </Button>
         </>
       }
@@ -154,8 +154,8 @@ export function ResubmitDialog({ draft, onClose }: { draft: Draft; onClose: () =
               )}
             </div>
             <div className="flex flex-col gap-4 text-sm max-lg:order-first lg:overflow-y-auto lg:p-1">
-              <ApproverWarning ns={draft.namespaceId} />
-              {draft.comment && <Strip tone="info">{words.comment(draft.reviewer ?? '', draft.comment)}</Strip>}
+              <ApproverWarning ns={request.namespaceId} />
+              {request.comment && <Strip tone="info">{words.comment(request.reviewer ?? '', request.comment)}</Strip>}
               <ul aria-label={words.configs} className="max-h-72 shrink-0 divide-y divide-line overflow-y-auto rounded-lg border border-line">
                 {changes.map((change) => (
                   <li key={targetKey(change)}>

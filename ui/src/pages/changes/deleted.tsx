@@ -140,7 +140,7 @@ export function DeletedConfigs() {
                     { key: 'at', title: t.recycle.removed, width: '9rem', narrow: '1%', cell: (row) => <Time at={row.at} /> },
                     { key: 'user', title: t.recycle.by, width: '16%', wide: true, cell: (row) => row.user || row.address || '–' },
                     {
-                      key: 'acts',
+                      key: 'actions',
                       title: t.common.actions,
                       quiet: true,
                       width: '8rem',

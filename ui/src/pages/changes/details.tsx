@@ -72,10 +72,10 @@ const pages: Record<string, string> = {
 function linkTo(event: ChangeEvent, text: string): ReactNode {
   const { kind, namespaceId: ns = '', groupName: group = '', name = '', part } = event.subject;
   const className = `${linkLook} inline-flex min-h-6 items-center self-start`;
-  const draft = kind === 'draft' ? event.after && name : isSet(event) && part;
-  if (draft)
+  const requestId = kind === 'draft' ? event.after && name : isSet(event) && part;
+  if (requestId)
     return (
-      <Link to="/ns/$ns/drafts/$name" params={{ ns, name: draft }} className={className}>
+      <Link to="/ns/$ns/drafts/$name" params={{ ns, name: requestId }} className={className}>
         {text}
       </Link>
     );

@@ -56,22 +56,22 @@ const rank = (event: ChangeEvent) => (isSet(event) ? 0 : event.subject.kind === 
 
 /** Groups events, newest first, into one row per operation. */
 export function rowsOf(events: ChangeEvent[]): Row[] {
-  const acts = new Map<string, Row>();
+  const rows = new Map<string, Row>();
   const owners = events.filter((event) => isSet(event) || ruledApps(event).length);
   const rowOf = (event: ChangeEvent) => {
     const key = event.act || event.id;
-    if (!acts.has(key)) acts.set(key, { head: event, events: [], configs: [] });
-    return acts.get(key)!;
+    if (!rows.has(key)) rows.set(key, { head: event, events: [], configs: [] });
+    return rows.get(key)!;
   };
   let newerConfig: ChangeEvent | undefined;
   for (const event of events) {
-    const owner = isConfig(event) && owners.find((one) => wrote(one, event, acts.get(one.act || one.id)?.configs ?? []));
+    const owner = isConfig(event) && owners.find((one) => wrote(one, event, rows.get(one.act || one.id)?.configs ?? []));
     const row = rowOf(owner || promotionOf(event, newerConfig) || event);
     if (isConfig(event)) newerConfig = event;
     (owner ? row.configs : row.events).push(event);
     if (!owner && rank(event) < rank(row.head)) row.head = event;
   }
-  return [...acts.values()];
+  return [...rows.values()];
 }
 
 export const hasEvent = (row: Row, id: string | undefined) => [...row.events, ...row.configs].some((event) => event.id === id);

@@ -44,8 +44,8 @@ test('the placeholder users of the database history are explained', () => {
 });
 
 test('a kind without words of its own is told by its fields', () => {
-  const split = event('split', { before: { shares: { v2: 10 }, held: false, revision: 1 }, after: { shares: { v2: 50 }, held: true, revision: 2 } });
-  expect(sentence(split, en.changes)).toBe('li changed the rollout of order: shares.v2 10 → 50, held no → yes');
+  const serviceRollout = event('split', { before: { shares: { v2: 10 }, held: false, revision: 1 }, after: { shares: { v2: 50 }, held: true, revision: 2 } });
+  expect(sentence(serviceRollout, en.changes)).toBe('li changed the rollout of order: shares.v2 10 → 50, held no → yes');
   expect(sentence(event('note', { action: 'create', after: { text: 'a' } }), en.changes)).toBe('li created the note of order');
   expect(sentence(event('note', { action: 'delete', before: {} }), zh.changes)).toBe('li 删除了 order 的 note');
 });

@@ -1,5 +1,5 @@
 import type { ChangeEvent, Made } from '../../api/changes';
-import type { Split } from '../../api/splits';
+import type { ServiceRollout } from '../../api/splits';
 import type { Dictionary } from '../../i18n/dictionary';
 import type { NameOf } from '../../lib/namespaces';
 import { guardFailure } from '../../lib/notes';
@@ -86,8 +86,8 @@ function plan({ before, after }: ChangeEvent, words: Words, name: string): strin
   return (count(after) > count(before) ? words.did.startPlan : words.did.changePlan)(name);
 }
 
-function split({ before, after, job }: ChangeEvent, words: Words, name: string): string | false {
-  const [was, now] = [before, after] as (Partial<Split> | undefined)[];
+function serviceRollout({ before, after, job }: ChangeEvent, words: Words, name: string): string | false {
+  const [was, now] = [before, after] as (Partial<ServiceRollout> | undefined)[];
   if (!now) return words.split.end(name);
   if (!now.instances || now.share === undefined) return false; // the change only enables instances
   const { instances, share, rise, stopped } = now;
@@ -143,7 +143,7 @@ const tellers: Record<string, Teller> = {
   password: (_, words, name) => words.did.password(name),
   'kept drain': ({ action }, words, name) => (action === 'delete' ? words.did.endKeptDrain : words.did.keepDrain)(name),
   plans: plan,
-  split,
+  split: serviceRollout,
   draft: request,
   intentions,
   permission,

@@ -3,13 +3,13 @@ import { Link } from '@tanstack/react-router';
 import { Pencil, Undo2 } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { listChanges, maxUndo, undoChanges, type ChangeEvent } from '../../api/changes';
-import { isProposal, type Draft } from '../../api/drafts';
+import { isChangeRequest, type ChangeRequest } from '../../api/drafts';
 import { ApiError } from '../../api/errors';
 import type { Said } from '../../api/policy';
 import { perform } from '../../api/preview';
 import { client } from '../../app/client';
 import { useConsent } from '../../app/consent';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { NamespaceName } from '../../app/namespace';
 import { usePreviews } from '../../app/preview';
 import { useT } from '../../i18n';
@@ -40,7 +40,7 @@ interface Step {
 }
 
 interface Outcome extends Step {
-  draft?: Draft;
+  changeRequest?: ChangeRequest;
   failure?: string;
   skipped?: string[];
 }
@@ -72,7 +72,7 @@ async function take(step: Step, changedSince: (subject: string) => string): Prom
       if (refused(error, 'review_empty') && !step.events.some(ofConfigs)) return undo({ ...step.said, propose: undefined });
       throw error;
     });
-    return isProposal(answer) ? { ...step, draft: answer } : { ...step, skipped: answer.skipped ?? [] };
+    return isChangeRequest(answer) ? { ...step, changeRequest: answer } : { ...step, skipped: answer.skipped ?? [] };
   } catch (error) {
     return { ...step, failure: refused(error, 'changed_since') ? changedSince(String((error as ApiError).params.subject)) : errorText(error) };
   }
@@ -119,20 +119,20 @@ function Consent({
 
 function Report({ outcomes, onClose }: { outcomes: Outcome[]; onClose: () => void }) {
   const words = useT().changes.undo;
-  return outcomes.map(({ events, draft, failure, skipped = [] }) => (
+  return outcomes.map(({ events, changeRequest, failure, skipped = [] }) => (
     <div key={events[0]!.id} role={failure || skipped.length ? 'alert' : 'status'} className="flex flex-col gap-1.5">
       <div className="flex flex-wrap items-center gap-2 text-sm">
         {failure ? (
           <Badge level="bad">{words.failed}</Badge>
-        ) : draft ? (
+        ) : changeRequest ? (
           <Badge level="warn">{words.waits}</Badge>
         ) : skipped.length ? (
           <Badge level="bad">{words.partly}</Badge>
         ) : (
           <Badge level="ok">{words.undone}</Badge>
         )}
-        {draft && (
-          <Link to="/ns/$ns/drafts/$name" params={{ ns: draft.namespaceId, name: draft.draftId }} onClick={onClose} className={linkLook}>
+        {changeRequest && (
+          <Link to="/ns/$ns/drafts/$name" params={{ ns: changeRequest.namespaceId, name: changeRequest.draftId }} onClick={onClose} className={linkLook}>
             {words.openRequest}
           </Link>
         )}
@@ -215,7 +215,7 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
     ChangeEvent[],
     ChangeEvent[],
   ];
-  const act = useAct({
+  const action = useAction({
     run: async () => {
       const all: Outcome[] = [];
       for (const step of steps) all.push(await take(step, words.changedSince));
@@ -223,9 +223,9 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
     },
     then: (all) => {
       void client.invalidateQueries(); // an undo can touch any page
-      const complete = all.filter((one) => !one.failure && !one.draft && !one.skipped?.length);
+      const complete = all.filter((one) => !one.failure && !one.changeRequest && !one.skipped?.length);
       if (all.some((one) => !one.failure)) onDone?.(complete.flatMap((one) => one.events));
-      const applied = all.filter((one) => !one.failure && !one.draft).flatMap((one) => one.events.filter(ofConfigs).map(placeOf));
+      const applied = all.filter((one) => !one.failure && !one.changeRequest).flatMap((one) => one.events.filter(ofConfigs).map(placeOf));
       void offerRepair(preview.data?.flatMap((one, i) => (applied.includes(places[i]!) ? one.effects : [])) ?? []);
       if (complete.length < all.length) return setOutcomes(all);
       say(words.done(all.flatMap((one) => one.events).length));
@@ -240,7 +240,7 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
   const label = proposed.length
     ? direct.length
       ? words.both
-      : t.drafts.submit
+      : t.changeRequests.submit
     : !deletions.length
       ? words.one
       : events.length === 1 && deletions.length === 1
@@ -280,16 +280,16 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
   return (
     <Dialog
       open
-      sticky={act.isPending}
-      onClose={() => act.isPending || onClose()}
+      sticky={action.isPending}
+      onClose={() => action.isPending || onClose()}
       size="large"
       title={words.ask(events.length)}
       footer={
         <>
-          <Button disabled={act.isPending} onClick={onClose}>
+          <Button disabled={action.isPending} onClick={onClose}>
             {t.common.cancel}
           </Button>
-          <Button writes look={deletions.length ? 'danger' : 'primary'} icon={Undo2} busy={act.isPending} why={why} onClick={() => act.mutate()}>
+          <Button writes look={deletions.length ? 'danger' : 'primary'} icon={Undo2} busy={action.isPending} why={why} onClick={() => action.mutate()}>
             {label}
           </Button>
         </>
@@ -328,7 +328,7 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
       ) : (
         <PreviewPane preview={preview} idle={tooMany} />
       )}
-      {!act.isPending && (offered.length > 0 || blocking.length > 0) && (
+      {!action.isPending && (offered.length > 0 || blocking.length > 0) && (
         <div className="flex flex-col gap-1.5">
           {blocking.length > 0 && (
             <>
@@ -345,7 +345,7 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
           )}
         </div>
       )}
-      {!act.isPending && !preview.why && later.some((event) => isConfig(event) && !included.includes(event)) && <Strip tone="info">{words.laterKept}</Strip>}
+      {!action.isPending && !preview.why && later.some((event) => isConfig(event) && !included.includes(event)) && <Strip tone="info">{words.laterKept}</Strip>}
     </Dialog>
   );
 }

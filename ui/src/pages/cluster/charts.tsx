@@ -70,24 +70,24 @@ function Zoom({ zoom, span, onZoom }: { zoom: Window | undefined; span: number; 
   const now = Date.now();
   const seen = zoom ?? { from: now - span * 1000, to: now };
   const none = zoom ? false : texts.notZoomed;
-  const act = (run: (window: Window, now: number) => Window) => onZoom(run(seen, Date.now()));
+  const action = (run: (window: Window, now: number) => Window) => onZoom(run(seen, Date.now()));
   return (
     <div role="group" aria-label={texts.label} className="flex flex-wrap items-center gap-1 text-xs text-fg-2">
-      <IconButton label={texts.closer} icon={ZoomIn} onClick={() => act((window, at) => scaled(window, 0.5, at))} />
+      <IconButton label={texts.closer} icon={ZoomIn} onClick={() => action((window, at) => scaled(window, 0.5, at))} />
       <IconButton
         label={none || texts.wider}
         icon={ZoomOut}
         aria-disabled={!zoom || undefined}
         className={zoom ? '' : 'opacity-50'}
-        onClick={() => zoom && act((window, at) => scaled(window, 2, at))}
+        onClick={() => zoom && action((window, at) => scaled(window, 2, at))}
       />
-      <IconButton label={texts.earlier} icon={ChevronLeft} onClick={() => act((window, at) => moved(window, -0.5, at))} />
+      <IconButton label={texts.earlier} icon={ChevronLeft} onClick={() => action((window, at) => moved(window, -0.5, at))} />
       <IconButton
         label={none || texts.later}
         icon={ChevronRight}
         aria-disabled={!zoom || undefined}
         className={zoom ? '' : 'opacity-50'}
-        onClick={() => zoom && act((window, at) => moved(window, 0.5, at))}
+        onClick={() => zoom && action((window, at) => moved(window, 0.5, at))}
       />
       <span role="status" className="px-1 tabular-nums">
         {zoom ? texts.window(absolute(zoom.from), clock(zoom.to)) : texts.hint}

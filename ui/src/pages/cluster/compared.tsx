@@ -78,20 +78,20 @@ function Found({ data }: { data: Compared }) {
 /** Runs a consistency check on demand and lists the differences between nodes. */
 export function CompareNow() {
   const t = useT();
-  const act = useMutation({ mutationFn: compareNodes });
+  const action = useMutation({ mutationFn: compareNodes });
   return (
     <Card
       flush
       title={t.nodes.compared}
       actions={
-        <Button icon={GitCompareArrows} busy={act.isPending} onClick={() => act.mutate()}>
+        <Button icon={GitCompareArrows} busy={action.isPending} onClick={() => action.mutate()}>
           {t.nodes.compareNow}
         </Button>
       }
     >
-      {act.isError && <Failure error={act.error} onRetry={() => act.mutate()} />}
-      {act.data && <Found data={act.data} />}
-      {act.isIdle && <p className="px-4 pb-3 text-sm text-fg-2">{t.nodes.compareText}</p>}
+      {action.isError && <Failure error={action.error} onRetry={() => action.mutate()} />}
+      {action.data && <Found data={action.data} />}
+      {action.isIdle && <p className="px-4 pb-3 text-sm text-fg-2">{t.nodes.compareText}</p>}
     </Card>
   );
 }

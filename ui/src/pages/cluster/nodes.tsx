@@ -10,7 +10,7 @@ import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { CompareNow } from './compared';
 import { levels } from './levels';
-import { Sights } from './sights';
+import { NodeConnectivity } from './sights';
 
 function NodeCard({ node, alone }: { node: ClusterNode; alone: boolean }) {
   const t = useT();
@@ -117,7 +117,7 @@ export function NodesPage() {
                 <NodeCard key={node.address} node={node} alone={data.nodes.length === 1} />
               ))}
             </div>
-            <Sights nodes={data.nodes} />
+            <NodeConnectivity nodes={data.nodes} />
             {data.nodes.length > 1 && <CompareNow />}
             <Sync nodes={data.nodes} />
           </div>

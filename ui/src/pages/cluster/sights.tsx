@@ -5,13 +5,13 @@ import { State } from '../../ui/status';
 import { levels } from './levels';
 
 /** Shows each node's view of every other node. A network partition appears as rows that differ. */
-export function Sights({ nodes }: { nodes: ClusterNode[] }) {
+export function NodeConnectivity({ nodes }: { nodes: ClusterNode[] }) {
   const t = useT();
   if (nodes.length < 2) return null;
   const word = (state: string) => t.nodes.states[state as 'UP'] ?? state;
   return (
-    <Card flush title={t.nodes.sights}>
-      <div className="overflow-x-auto px-4 pb-3" tabIndex={0} role="region" aria-label={t.nodes.sights}>
+    <Card flush title={t.nodes.connectivity}>
+      <div className="overflow-x-auto px-4 pb-3" tabIndex={0} role="region" aria-label={t.nodes.connectivity}>
         <table className="text-sm">
           <thead>
             <tr>

@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Pencil } from 'lucide-react';
 import { useState } from 'react';
 import { getSwitches, putSwitch, type NamedValue } from '../../api/session';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { mayGlobal, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { IconButton } from '../../ui/button';
@@ -39,7 +39,7 @@ const shown = (value: unknown) => (scalar(value) ? String(value) : value === nul
 function Change({ one, onClose }: { one: Scalar; onClose: () => void }) {
   const t = useT();
   const [value, setValue] = useState(one.value);
-  const act = useAct({ run: () => putSwitch(setters[one.name]!, value), done: t.common.saved, stale: [['switches']], then: onClose });
+  const action = useAction({ run: () => putSwitch(setters[one.name]!, value), done: t.common.saved, stale: [['switches']], then: onClose });
   const flag = one.value === 'true' || one.value === 'false';
   return (
     <FormDialog
@@ -48,9 +48,9 @@ function Change({ one, onClose }: { one: Scalar; onClose: () => void }) {
       title={one.name}
       description={t.switches.about(t.switches.docs[one.name])}
       submit={t.common.save}
-      busy={act.isPending}
+      busy={action.isPending}
       why={value === one.value && t.edit.unchanged}
-      onSubmit={() => act.mutate()}
+      onSubmit={() => action.mutate()}
     >
       <Field label={t.common.value}>
         {(props) =>
@@ -104,7 +104,7 @@ export function SwitchesPage() {
                   cell: (one) => <span className="font-mono text-xs wrap-anywhere">{shown(one.value) || '–'}</span>,
                 },
                 {
-                  key: 'acts',
+                  key: 'actions',
                   title: t.common.actions,
                   quiet: true,
                   width: '3.5rem',

@@ -11,12 +11,12 @@ import { Badge, Share } from '../../ui/status';
 import type { Column } from '../../ui/table';
 import { Time } from '../../ui/time';
 
-interface Acts {
+interface Actions {
   onClone: (rows: ConfigRow[]) => void;
   onDelete: (rows: ConfigRow[]) => void;
 }
 
-function RowMenu({ row, t, onClone, onDelete }: { row: ConfigRow; t: Dictionary } & Acts) {
+function RowMenu({ row, t, onClone, onDelete }: { row: ConfigRow; t: Dictionary } & Actions) {
   const navigate = useNavigate();
   const params = { ns: row.namespaceId || 'public', group: row.groupName, name: row.dataId };
   const why = row.may === 'r' && t.configs.needs(`${params.ns}:${row.groupName}:config/${row.dataId}`);
@@ -38,7 +38,7 @@ function RowMenu({ row, t, onClone, onDelete }: { row: ConfigRow; t: Dictionary 
   );
 }
 
-export function configColumns(t: Dictionary, everywhere: boolean, find: string | undefined, acts: Acts): Column<ConfigRow>[] {
+export function configColumns(t: Dictionary, everywhere: boolean, find: string | undefined, actions: Actions): Column<ConfigRow>[] {
   return [
     {
       key: 'dataId',
@@ -130,6 +130,6 @@ export function configColumns(t: Dictionary, everywhere: boolean, find: string |
         </div>
       ),
     },
-    { key: 'acts', title: t.common.actions, quiet: true, width: '3.5rem', align: 'end', cell: (row) => <RowMenu row={row} t={t} {...acts} /> },
+    { key: 'actions', title: t.common.actions, quiet: true, width: '3.5rem', align: 'end', cell: (row) => <RowMenu row={row} t={t} {...actions} /> },
   ];
 }

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useEffect, useRef, useState } from 'react';
 import { configKeys, getFull, revealWhole, type ConfigFull } from '../../api/config';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { typeOf } from '../../lib/lint/check';
@@ -40,7 +40,7 @@ export function EditConfigPage() {
   const first = useRef<{ of: string; clear: boolean; config: ConfigFull }>(undefined);
   if (asked.data && (first.current?.of !== of || first.current.clear !== clear)) first.current = { of, clear, config: asked.data };
   const mayNot = useMayReveal();
-  const uncover = useAct({ run: (known: ConfigFull) => revealWhole(at, known), then: () => setWhole(of) });
+  const uncover = useAction({ run: (known: ConfigFull) => revealWhole(at, known), then: () => setWhole(of) });
   const secrets = (now: ConfigFull) =>
     now.masks?.length ? { count: now.masks.length, why: mayNot(now), busy: uncover.isPending, onReveal: () => uncover.mutate(now) } : undefined;
   return (

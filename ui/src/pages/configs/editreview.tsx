@@ -98,7 +98,7 @@ export function Review({ name, base, latest, written, problems, masks, fresh, on
     if (now && !now.grayName) setCurrent(asBase(base, now));
     return Boolean(now && !now.grayName);
   };
-  const { preview, consent, act, effects, why } = usePreviewedWrite(
+  const { preview, consent, action, effects, why } = usePreviewedWrite(
     name.ns,
     current || unfit ? undefined : { ...write, unmasked: !base.content.includes(maskToken) },
     {
@@ -169,9 +169,9 @@ export function Review({ name, base, latest, written, problems, masks, fresh, on
             writes
             look={spreadsFailure(preview.data) ? 'danger' : 'primary'}
             icon={Send}
-            busy={act.isPending}
+            busy={action.isPending}
             why={unfit || why}
-            onClick={() => act.mutate()}
+            onClick={() => action.mutate()}
           >
             {consent.submit ??
               (automatic ? t.auto.start : some ? t.gray.publish : t.edit.publishTo(effects.reduce((sum, effect) => sum + (effect.clients?.affected ?? 0), 0)))}

@@ -4,7 +4,7 @@ import { Contrast, Eye, Pencil, Undo2 } from 'lucide-react';
 import { useState } from 'react';
 import { maskToken, publish, revealWhole, type ConfigFull, type ConfigName, type Gray } from '../../api/config';
 import { isAutomatic, rolloutQuery, staleAfter, statusInterval, type Guard, type Holding, type Rollout, type RolloutStatus } from '../../api/rollouts';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { usePending } from '../../app/pending';
 import { usePreviewedWrite } from '../../app/preview';
 import { useAddress } from '../../app/query';
@@ -30,7 +30,7 @@ import { failureText, HealthCard, healthColumn, pauseText } from './health';
 import { Partial } from './listenerstab';
 import { ProgressCard } from './progress';
 import { RecoveryStrip } from './repair';
-import { Outdated, RolloutActs, RolloutDiff, RolloutShares } from './rolloutacts';
+import { Outdated, RolloutActions, RolloutDiff, RolloutShares } from './rolloutacts';
 import { useMayReveal } from './secrets';
 
 const nameOf = (config: ConfigFull): ConfigName => ({ ns: config.namespaceId || 'public', group: config.groupName, dataId: config.dataId });
@@ -51,7 +51,7 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
   const problem = kind === 'beta' ? target.problem : !tag.trim() && t.gray.ruleMissing;
   const type = config.type ?? 'text';
   const mayNot = useMayReveal();
-  const uncover = useAct({
+  const uncover = useAction({
     run: () => revealWhole(at, config),
     then: (whole) => setContent((whole.gray.find((gray) => gray.name === from?.name) ?? whole).content),
   });
@@ -68,7 +68,7 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
   const {
     preview,
     consent,
-    act,
+    action,
     why: blocked,
   } = usePreviewedWrite(at.ns, why ? undefined : write, {
     consent: { offer: true },
@@ -89,7 +89,7 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
       footer={
         <>
           <Button onClick={onClose}>{t.common.cancel}</Button>
-          <Button writes look="primary" why={why || blocked} busy={act.isPending} onClick={() => act.mutate()}>
+          <Button writes look="primary" why={why || blocked} busy={action.isPending} onClick={() => action.mutate()}>
             {consent.submit ?? (kind === 'beta' && automatic ? t.auto.start : t.gray.publish)}
           </Button>
         </>
@@ -153,7 +153,7 @@ function RolloutCard({ config, rollout, guard, onEdit }: { config: ConfigFull; r
   const gray = config.gray.find((one) => one.name === rollout.name);
   if (!gray) return null;
   return (
-    <Card title={<span className="wrap-anywhere">{t.rollouts.goesTo(audienceText(t, rollout))}</span>} actions={<RolloutActs rollout={rollout} />}>
+    <Card title={<span className="wrap-anywhere">{t.rollouts.goesTo(audienceText(t, rollout))}</span>} actions={<RolloutActions rollout={rollout} />}>
       <div className="flex flex-col gap-3">
         <Outdated gray={gray} />
         <RolloutShares rollout={rollout} alone={config.gray.length === 1} />
@@ -215,7 +215,7 @@ function Holders({ clients, rollouts, truncated, health }: RolloutStatus) {
 function Waiting({ at }: { at: ConfigName }) {
   const t = useT();
   const waiting = usePending()?.approvals.filter(
-    (draft) => draft.namespaceId === at.ns && draft.configs.some((one) => one.groupName === at.group && one.dataId === at.dataId),
+    (request) => request.namespaceId === at.ns && request.configs.some((one) => one.groupName === at.group && one.dataId === at.dataId),
   );
   return waiting?.map(({ draftId, author }) => (
     <Strip

@@ -4,7 +4,7 @@ import { useState } from 'react';
 import { importConfigs, previewImport, type ImportPlan, type PlanItem, type Policy } from '../../api/config';
 import type { Step } from '../../api/http';
 import { useConsent } from '../../app/consent';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespaceName } from '../../app/namespace';
 import { usePath } from '../../app/query';
 import { useServer } from '../../app/server';
@@ -110,8 +110,8 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
   const preview = plan.preview && { ...plan.preview, effects: plan.preview.effects.filter((one) => policy === 'OVERWRITE' || one.action === 'create') };
   const syntax = useSyntaxGate(Boolean(preview && hasInvalidSyntax(preview)));
   const [step, setStep] = useState<Step>();
-  const consent = useConsent(ns, { drafts: true });
-  const act = useAct({
+  const consent = useConsent(ns, { changeRequests: true });
+  const action = useAction({
     run: () => importConfigs(ns, policy, file, consent.said, setStep),
     done: (result) => t.transfer.result(result.succCount, result.skipCount, result.failData?.length ?? 0),
     stale: [
@@ -137,15 +137,15 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
           </div>
           {consent.fields && <div className="w-full sm:w-96">{consent.fields}</div>}
           <div className="flex gap-2">
-            <Button why={act.isPending && t.common.loading} onClick={onAgain}>
+            <Button why={action.isPending && t.common.loading} onClick={onAgain}>
               {t.transfer.otherFile}
             </Button>
-            <Button writes look="primary" icon={Upload} busy={act.isPending} why={why} onClick={() => act.mutate()}>
+            <Button writes look="primary" icon={Upload} busy={action.isPending} why={why} onClick={() => action.mutate()}>
               {consent.submit ?? t.transfer.import(count)}
             </Button>
           </div>
         </div>
-        {act.isPending && (
+        {action.isPending && (
           <div className="mt-4">
             <FileProgress step={step} />
           </div>
@@ -175,7 +175,7 @@ export function ImportPage() {
   const name = useNamespaceName(ns);
   const [file, setFile] = useState<File>();
   const [step, setStep] = useState<Step>();
-  const act = useAct({
+  const action = useAction({
     run: async (chosen: File) => {
       const plan = await previewImport(ns, chosen, setStep);
       return plan.preview ? { ...plan, preview: await withEditorCheck(t, plan.preview) } : plan;
@@ -194,16 +194,16 @@ export function ImportPage() {
         }
         text={t.transfer.text}
       />
-      {file && act.data ? (
-        <Plan plan={act.data} file={file} onAgain={() => setFile(undefined)} />
+      {file && action.data ? (
+        <Plan plan={action.data} file={file} onAgain={() => setFile(undefined)} />
       ) : (
         <Card>
-          {act.isError && (
+          {action.isError && (
             <div role="alert" className="mb-4">
-              <Strip tone="bad">{errorText(act.error)}</Strip>
+              <Strip tone="bad">{errorText(action.error)}</Strip>
             </div>
           )}
-          <Drop busy={act.isPending} step={step} onFile={(chosen) => act.mutate(chosen)} />
+          <Drop busy={action.isPending} step={step} onFile={(chosen) => action.mutate(chosen)} />
         </Card>
       )}
     </>

@@ -15,7 +15,7 @@ interface Props {
 }
 
 const maxText = 128; // maximum length of an application name or a description
-const tagActs = ['', 'addTags', 'removeTags', 'setTags'] as const;
+const tagActions = ['', 'addTags', 'removeTags', 'setTags'] as const;
 
 // A text field that replaces the existing values only if its checkbox is selected.
 function Replaced({ label, value, onChange }: { label: string; value: string | undefined; onChange: (value: string | undefined) => void }) {
@@ -37,17 +37,17 @@ export function LabelDialog({ ns, chosen, onClose, onDone }: Props) {
   const [type, setType] = useState('');
   const [app, setApp] = useState<string>();
   const [desc, setDesc] = useState<string>();
-  const [act, setAct] = useState<(typeof tagActs)[number]>('');
+  const [action, setAction] = useState<(typeof tagActions)[number]>('');
   const [tags, setTags] = useState('');
   const [planned, setPlanned] = useState(false);
-  const listed = act !== '' && tags.trim() === '' && act !== 'setTags';
-  const why = listed ? t.label.tagsMissing : !type && app === undefined && desc === undefined && !act && t.label.nothing;
+  const listed = action !== '' && tags.trim() === '' && action !== 'setTags';
+  const why = listed ? t.label.tagsMissing : !type && app === undefined && desc === undefined && !action && t.label.nothing;
   if (planned) {
     const more = {
       ...(type && { setType: type }),
       ...(app !== undefined && { setAppName: app }),
       ...(desc !== undefined && { setDesc: desc }),
-      ...(act && { [act]: tags }),
+      ...(action && { [action]: tags }),
     };
     return (
       <PlanDialog
@@ -98,16 +98,16 @@ export function LabelDialog({ ns, chosen, onClose, onDone }: Props) {
       <div className="grid gap-3 sm:grid-cols-2">
         <Field label={t.configs.tags}>
           {(props) => (
-            <Select {...props} value={act} onChange={(event) => setAct(event.target.value as typeof act)}>
-              {tagActs.map((one) => (
+            <Select {...props} value={action} onChange={(event) => setAction(event.target.value as typeof action)}>
+              {tagActions.map((one) => (
                 <option key={one} value={one}>
-                  {one ? t.label.tagActs[one] : t.label.leave}
+                  {one ? t.label.tagActions[one] : t.label.leave}
                 </option>
               ))}
             </Select>
           )}
         </Field>
-        {act && <Field label={t.label.tagList}>{(props) => <Input {...props} value={tags} onChange={(event) => setTags(event.target.value)} />}</Field>}
+        {action && <Field label={t.label.tagList}>{(props) => <Input {...props} value={tags} onChange={(event) => setTags(event.target.value)} />}</Field>}
       </div>
       <Replaced label={t.configs.app} value={app} onChange={setApp} />
       <Replaced label={t.common.description} value={desc} onChange={setDesc} />

@@ -4,7 +4,7 @@ import { BellRing, Radio } from 'lucide-react';
 import { configKeys, convergenceQuery, listenerInterval, repush, type ConfigFull, type Convergence, type Listener } from '../../api/config';
 import { rolloutQuery, statusInterval } from '../../api/rollouts';
 import type { Answering } from '../../api/types';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
@@ -151,7 +151,7 @@ export function ListenersTab({ config }: { config: ConfigFull }) {
   const status = useQuery({ ...rolloutQuery(at), refetchInterval: statusInterval }).data;
   const health = status?.health;
   const failed = health?.others.failed ?? 0; // RolloutStrip reports the failures of a new version
-  const tell = useAct({
+  const tell = useAction({
     run: (addresses: string[]) => repush(at, addresses),
     done: (result, addresses) => t.listeners.pushed(result.told, addresses.length),
     stale: [configKeys.convergence(at)],
@@ -163,7 +163,7 @@ export function ListenersTab({ config }: { config: ConfigFull }) {
     ...listenerColumns(t).toSpliced(1, 0, healthColumn(t, health)),
     { key: 'version', title: t.listeners.has, wide: true, width: '10rem', cell: (row) => <Held row={row} /> },
     {
-      key: 'acts',
+      key: 'actions',
       title: t.common.actions,
       quiet: true,
       width: '3.5rem',

@@ -1,7 +1,7 @@
 import { Pause, Play } from 'lucide-react';
 import { useState } from 'react';
 import { configOf, halt, staleAfter, type Progress, type Rollout } from '../../api/rollouts';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { duration } from '../../lib/time';
 import { Button } from '../../ui/button';
@@ -9,7 +9,7 @@ import { cx } from '../../ui/cx';
 import { Card } from '../../ui/page';
 import { State } from '../../ui/status';
 import { causeText } from './health';
-import { WidenDialog } from './rolloutacts';
+import { AdjustDialog } from './rolloutacts';
 
 const looks = {
   passed: ['ok', 'border-ok'],
@@ -26,7 +26,7 @@ function PauseOrResume({ rollout, paused }: { rollout: Rollout; paused: boolean 
   const t = useT();
   const at = configOf(rollout);
   const [resuming, setResuming] = useState<Rollout>();
-  const pause = useAct({ run: () => halt(at), stale: staleAfter(at) });
+  const pause = useAction({ run: () => halt(at), stale: staleAfter(at) });
   return (
     <>
       <Button
@@ -36,9 +36,9 @@ function PauseOrResume({ rollout, paused }: { rollout: Rollout; paused: boolean 
         busy={pause.isPending}
         onClick={() => (paused ? setResuming(rollout) : pause.mutate())}
       >
-        {paused ? t.auto.resume : t.splits.acts.hold}
+        {paused ? t.auto.resume : t.serviceRollouts.actions.hold}
       </Button>
-      {resuming && <WidenDialog resume rollout={resuming} onClose={() => setResuming(undefined)} />}
+      {resuming && <AdjustDialog resume rollout={resuming} onClose={() => setResuming(undefined)} />}
     </>
   );
 }

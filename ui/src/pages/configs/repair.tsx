@@ -2,7 +2,7 @@ import { Wrench } from 'lucide-react';
 import type { ConfigName } from '../../api/config';
 import type { Effect } from '../../api/preview';
 import { checkRepair, halt, repair, rolloutQuery, staleAfter, type Recovery, type RolloutStatus } from '../../api/rollouts';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { texts, useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Strip } from '../../ui/states';
@@ -30,7 +30,7 @@ export async function offerRepair(effects: Effect[]): Promise<void> {
   }
   const t = texts().repair;
   const run = () => void Promise.all([...found.values()].map(repair)).then(() => say(t.sent), complain);
-  if (found.size) say(t.offer, { label: t.act, run });
+  if (found.size) say(t.offer, { label: t.action, run });
 }
 
 interface Props {
@@ -42,12 +42,12 @@ interface Props {
 /** Offers the repair at any later time, such as after a restore that required approval. */
 export function RepairOffer({ at, why }: Props) {
   const t = useT().repair;
-  const act = useAct({ run: () => repair(at), done: t.sent });
+  const action = useAction({ run: () => repair(at), done: t.sent });
   return (
     <div className="flex flex-wrap items-center gap-3 text-sm text-fg-2">
       <p className="flex-[1_1_14rem]">{t.offer}</p>
-      <Button writes icon={Wrench} why={why} busy={act.isPending} onClick={() => act.mutate()}>
-        {t.act}
+      <Button writes icon={Wrench} why={why} busy={action.isPending} onClick={() => action.mutate()}>
+        {t.action}
       </Button>
     </div>
   );
@@ -56,12 +56,12 @@ export function RepairOffer({ at, why }: Props) {
 /** Names the canaries that still fail after a rollback. */
 export function RecoveryStrip({ at, why, recovery }: Props & { recovery: Recovery }) {
   const t = useT().repair;
-  const act = useAct({ run: () => halt(at), done: t.stopped, stale: staleAfter(at) });
+  const action = useAction({ run: () => halt(at), done: t.stopped, stale: staleAfter(at) });
   return (
     <Strip
       tone="bad"
       action={
-        <Button writes why={why} busy={act.isPending} onClick={() => act.mutate()}>
+        <Button writes why={why} busy={action.isPending} onClick={() => action.mutate()}>
           {t.stop}
         </Button>
       }

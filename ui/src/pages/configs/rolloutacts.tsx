@@ -3,7 +3,7 @@ import { CheckCheck, TrendingUp, Undo2 } from 'lucide-react';
 import { useState } from 'react';
 import { getFull, promoteGray, removeGray, type ConfigFull, type Gray } from '../../api/config';
 import { ApiError } from '../../api/errors';
-import { configOf, staleAfter, widen, type Rollout } from '../../api/rollouts';
+import { configOf, staleAfter, adjustRollout, type Rollout } from '../../api/rollouts';
 import { client } from '../../app/client';
 import { useFailureGate } from '../../app/failure';
 import { usePreviewedWrite } from '../../app/preview';
@@ -82,15 +82,15 @@ const writeOptions = (props: Props, done: string) => ({
 });
 
 /** Changes the target and the guard of a rollout, or resumes an automatic rollout. */
-export function WidenDialog({ resume = false, ...props }: Props & { resume?: boolean }) {
+export function AdjustDialog({ resume = false, ...props }: Props & { resume?: boolean }) {
   const t = useT();
   const { rollout, onClose } = props;
   const at = configOf(rollout);
   const now = audienceOf(rollout.addresses ?? []);
   const target = useTarget(at, wider(now), true, resume);
   const why = target.problem || (target.list === listOf(now) && !target.guard.changed && !target.paused && t.rollouts.same);
-  const write = usePreviewedWrite(at.ns, why ? undefined : widen(rollout, resume ? automaticList(rollout.addresses) : target.list, target.guard.params), {
-    ...writeOptions(props, t.rollouts.widened),
+  const write = usePreviewedWrite(at.ns, why ? undefined : adjustRollout(rollout, resume ? automaticList(rollout.addresses) : target.list, target.guard.params), {
+    ...writeOptions(props, t.rollouts.adjusted),
     consent: { offer: true },
   });
   const failure = useFailureGate(target.failing === true && !write.preview.override); // the preview of a resume shows no new clients yet
@@ -98,8 +98,8 @@ export function WidenDialog({ resume = false, ...props }: Props & { resume?: boo
     <PreviewDialog
       write={write}
       onClose={onClose}
-      title={resume ? t.auto.resumeTitle(at.dataId) : t.rollouts.widenTitle(at.dataId)}
-      description={resume ? t.auto.resumeText : t.rollouts.widenText(audienceText(t, rollout))}
+      title={resume ? t.auto.resumeTitle(at.dataId) : t.rollouts.adjustTitle(at.dataId)}
+      description={resume ? t.auto.resumeText : t.rollouts.adjustText(audienceText(t, rollout))}
       submit={resume ? t.auto.resume : t.gray.publish}
       why={why || failure.why}
     >
@@ -152,17 +152,17 @@ function RollBackDialog(props: Props) {
 }
 
 /** The Adjust, Promote and Roll back buttons of a rollout. */
-export function RolloutActs({ rollout }: { rollout: Rollout }) {
+export function RolloutActions({ rollout }: { rollout: Rollout }) {
   const t = useT();
   // A dialog captures the rollout when it opens, and its write is conditional on that state.
-  const [open, setOpen] = useState<{ Shown: typeof WidenDialog; seen: Rollout }>();
-  const show = (Shown: typeof WidenDialog) => () => setOpen({ Shown, seen: rollout });
+  const [open, setOpen] = useState<{ Shown: typeof AdjustDialog; seen: Rollout }>();
+  const show = (Shown: typeof AdjustDialog) => () => setOpen({ Shown, seen: rollout });
   const why = rollout.may === 'r' && t.configs.mayNot;
   return (
     <div className="flex flex-wrap gap-2">
       {rollout.addresses && (
-        <Button writes icon={TrendingUp} why={why} onClick={show(WidenDialog)}>
-          {t.rollouts.widen}
+        <Button writes icon={TrendingUp} why={why} onClick={show(AdjustDialog)}>
+          {t.rollouts.adjust}
         </Button>
       )}
       <Button writes icon={CheckCheck} why={why} onClick={show(PromoteDialog)}>

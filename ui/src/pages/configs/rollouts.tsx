@@ -10,7 +10,7 @@ import { linkLook } from '../../ui/link';
 import { State } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { audienceText } from './audience';
-import { RolloutActs, RolloutShares } from './rolloutacts';
+import { RolloutActions, RolloutShares } from './rolloutacts';
 
 const configId = (one: Rollout) => `${one.namespaceId} ${one.groupName} ${one.dataId}`;
 
@@ -48,7 +48,7 @@ export function ConfigRollouts({ ns }: { ns: string }) {
                 {t.rollouts.goesTo(audienceText(t, one))} · <Time at={one.modified} />
               </div>
             </div>
-            <RolloutActs rollout={one} />
+            <RolloutActions rollout={one} />
           </div>
           <RolloutShares rollout={one} alone={!data.rollouts.some((other) => other !== one && configId(other) === configId(one))} />
         </li>

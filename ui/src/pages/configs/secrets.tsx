@@ -1,7 +1,7 @@
 import { Eye, LockKeyhole } from 'lucide-react';
 import { useState } from 'react';
 import { maskToken, reveal, type ConfigFull, type ConfigName } from '../../api/config';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
 import { CopyButton } from '../../ui/copybutton';
@@ -19,7 +19,7 @@ export function useMayReveal() {
 function Secret({ config, line, path }: { config: ConfigFull; line: number; path: string }) {
   const t = useT();
   const [value, setValue] = useState<string>();
-  const act = useAct({
+  const action = useAction({
     run: () => reveal(nameOf(config), { line, md5: config.md5 ?? undefined }),
     then: ({ values }) =>
       setValue(
@@ -37,7 +37,7 @@ function Secret({ config, line, path }: { config: ConfigFull; line: number; path
         <code className="mt-1 block max-h-40 overflow-auto font-mono text-xs wrap-anywhere whitespace-pre-wrap">{value ?? maskToken}</code>
       </span>
       {value === undefined ? (
-        <IconButton label={t.secrets.show(path)} icon={Eye} disabled={act.isPending} onClick={() => act.mutate()} />
+        <IconButton label={t.secrets.show(path)} icon={Eye} disabled={action.isPending} onClick={() => action.mutate()} />
       ) : (
         <CopyButton text={value} label={t.secrets.copy(path)} />
       )}

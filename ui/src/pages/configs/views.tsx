@@ -1,6 +1,6 @@
 import { Bookmark, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { keep, usePref } from '../../app/prefs';
 import { useAddress, type Search } from '../../app/query';
 import { useMe } from '../../app/server';
@@ -25,7 +25,7 @@ function SaveDialog({ views, search, onClose }: { views: View[]; search: Search;
   const [name, setName] = useState('');
   const wanted = name.trim();
   const there = views.some((one) => one.name === wanted);
-  const act = useAct({
+  const action = useAction({
     run: () => keep(key, (now) => withView(viewsOf(now), { name: wanted, search: search as Record<string, string> })),
     done: t.views.saved(wanted),
     then: onClose,
@@ -40,8 +40,8 @@ function SaveDialog({ views, search, onClose }: { views: View[]; search: Search;
       description={me.username ? t.views.follows(me.username) : t.views.stays}
       submit={t.common.save}
       why={why}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       <Field label={t.views.name} hint={there ? t.views.replaces(wanted) : undefined}>
         {(props) => <Input {...props} autoFocus maxLength={maxViewName} value={name} onChange={(event) => setName(event.target.value)} />}
@@ -52,7 +52,7 @@ function SaveDialog({ views, search, onClose }: { views: View[]; search: Search;
 
 function ManageDialog({ views, onClose }: { views: View[]; onClose: () => void }) {
   const t = useT();
-  const act = useAct({ run: (name: string) => keep(key, (now) => viewsOf(now).filter((one) => one.name !== name)), done: (_, name) => t.views.removed(name) });
+  const action = useAction({ run: (name: string) => keep(key, (now) => viewsOf(now).filter((one) => one.name !== name)), done: (_, name) => t.views.removed(name) });
   return (
     <Dialog open onClose={onClose} title={t.views.manage} footer={<Button onClick={onClose}>{t.common.close}</Button>}>
       {views.length ? (
@@ -60,7 +60,7 @@ function ManageDialog({ views, onClose }: { views: View[]; onClose: () => void }
           {views.map((view) => (
             <li key={view.name} className="flex items-center justify-between gap-2 py-1 text-sm">
               <span className="min-w-0 wrap-anywhere">{view.name}</span>
-              <IconButton label={t.views.remove(view.name)} icon={Trash2} disabled={act.isPending} onClick={() => act.mutate(view.name)} />
+              <IconButton label={t.views.remove(view.name)} icon={Trash2} disabled={action.isPending} onClick={() => action.mutate(view.name)} />
             </li>
           ))}
         </ul>

@@ -78,7 +78,7 @@ export function RecordForm({ zone, record, onClose }: { zone: Zone; record?: Dns
   const { type, parts, check } = draft;
   const before = fieldsOf(draftOf(record));
   const fields = fieldsOf(draft);
-  const act = useZoneWrite(zone, (ref) => (record ? updateRecord(ref, record.id, edited(before, fields)) : addRecord(ref, fields)), t.common.saved, onClose);
+  const action = useZoneWrite(zone, (ref) => (record ? updateRecord(ref, record.id, edited(before, fields)) : addRecord(ref, fields)), t.common.saved, onClose);
 
   const blank = partsOf[type].find((_, i) => !parts[i]?.trim())?.key ?? (fields.check && !check.port.trim() ? 'port' : undefined);
   const missing = fields.name ? blank && t.dns.parts[blank] : t.common.name;
@@ -94,8 +94,8 @@ export function RecordForm({ zone, record, onClose }: { zone: Zone; record?: Dns
       title={record ? t.dns.editRecord : t.dns.newRecord}
       submit={t.common.save}
       why={missing && t.dns.missing(missing)}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       <div className="grid gap-3 sm:grid-cols-2">
         <TextField
@@ -152,14 +152,14 @@ export function RecordForm({ zone, record, onClose }: { zone: Zone; record?: Dns
       </div>
       <TextField label={t.dns.view} hint={t.dns.viewText} value={draft.networks} onChange={(networks) => set({ networks })} />
       {isAddress(type) && <CheckFields check={check} onChange={(next) => set({ check: next })} />}
-      <Refusal error={act.error} outdated={record && !current ? t.dns.recordGone : t.dns.saveAgain(theirs.join('; '))} />
+      <Refusal error={action.error} outdated={record && !current ? t.dns.recordGone : t.dns.saveAgain(theirs.join('; '))} />
     </FormDialog>
   );
 }
 
 export function DeleteRecord({ zone, record, onClose }: { zone: Zone; record: DnsRecord; onClose: () => void }) {
   const t = useT();
-  const act = useZoneWrite(zone, (ref) => deleteRecord(ref, record.id), t.dns.recordDeleted, onClose);
+  const action = useZoneWrite(zone, (ref) => deleteRecord(ref, record.id), t.dns.recordDeleted, onClose);
   const outdated = zone.records.some((one) => one.id === record.id) ? t.dns.deleteAgain : t.dns.recordGone;
   return (
     <Confirm
@@ -167,9 +167,9 @@ export function DeleteRecord({ zone, record, onClose }: { zone: Zone; record: Dn
       onClose={onClose}
       title={t.dns.deleteRecordTitle}
       submit={t.common.delete}
-      busy={act.isPending}
-      extra={<Refusal error={act.error} outdated={outdated} />}
-      onConfirm={() => act.mutate()}
+      busy={action.isPending}
+      extra={<Refusal error={action.error} outdated={outdated} />}
+      onConfirm={() => action.mutate()}
     >
       <p className="font-mono text-xs">
         {fullName(record.name, zone.name)} {record.type} {record.value} {record.networks && `(${record.networks.join(', ')})`}

@@ -121,7 +121,7 @@ function useColumns({ zone, onEdit, onDelete }: Props): Column<DnsRecord>[] {
       cell: ({ ttl }) => (ttl === undefined ? <span className="text-fg-3">{number(zone.ttl)}</span> : number(ttl)),
     },
     { key: 'weight', title: t.dns.weight, width: '6rem', wide: true, align: 'end', cell: ({ weight }) => weight },
-    { key: 'acts', title: t.common.actions, quiet: true, width: '4rem', narrow: '1%', align: 'end', cell: actions },
+    { key: 'actions', title: t.common.actions, quiet: true, width: '4rem', narrow: '1%', align: 'end', cell: actions },
   ];
 }
 

@@ -2,7 +2,7 @@ import { useState } from 'react';
 import { dnsKeys, getZone, type ZoneRef, type ZoneSummary } from '../../api/dns';
 import { ApiError } from '../../api/errors';
 import { client } from '../../app/client';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
 import { Strip } from '../../ui/states';
@@ -28,7 +28,7 @@ export function useZoneWrite(zone: ZoneSummary, write: (ref: ZoneRef) => Promise
     }
     await client.invalidateQueries({ queryKey: stale }); // before the dialog closes, because the next write needs the new serial
   };
-  return useAct({ run, done, then, fail: () => true });
+  return useAction({ run, done, then, fail: () => true });
 }
 
 const reveal = (element: HTMLElement | null) => void element?.scrollIntoView({ block: 'nearest' });

@@ -3,7 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { Download, Ellipsis, Plus, Settings, Signpost, Trash2, Upload } from 'lucide-react';
 import { useState } from 'react';
 import { dnsKeys, exportZone, getZone, type DnsRecord, type Zone } from '../../api/dns';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
@@ -34,7 +34,7 @@ function Crumbs() {
 function Body({ zone, error }: { zone: Zone; error: Error | null }) {
   const t = useT();
   const [open, setOpen] = useState<Open>();
-  const download = useAct({ run: () => exportZone(zone.name), then: (text) => saveFile(`${zone.name}.zone`, text) });
+  const download = useAction({ run: () => exportZone(zone.name), then: (text) => saveFile(`${zone.name}.zone`, text) });
   const close = () => setOpen(undefined);
   return (
     <>

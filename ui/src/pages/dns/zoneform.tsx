@@ -2,7 +2,7 @@ import { useNavigate } from '@tanstack/react-router';
 import { useState } from 'react';
 import { createZone, deleteZone, dnsKeys, updateZone, type ZoneSummary } from '../../api/dns';
 import { client } from '../../app/client';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { Confirm } from '../../ui/confirm';
 import { FormDialog } from '../../ui/dialog';
@@ -42,7 +42,7 @@ export function NewZone({ onClose }: { onClose: () => void }) {
   const [typed, setTyped] = useState('');
   const [draft, setDraft] = useState(draftOf());
   const name = typed.trim().toLowerCase().replace(/\.$/, '');
-  const act = useAct({
+  const action = useAction({
     run: () => createZone(name, fieldsOf(draft)),
     done: t.dns.zoneCreated(name),
     stale: [dnsKeys.all],
@@ -56,12 +56,12 @@ export function NewZone({ onClose }: { onClose: () => void }) {
       title={t.dns.newZone}
       submit={t.common.create}
       why={!name && t.dns.missing(t.dns.domain)}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       <TextField autoFocus label={t.dns.domain} placeholder="corp.example" value={typed} onChange={setTyped} />
       <Settings draft={draft} onChange={setDraft} />
-      <Refusal error={act.error} />
+      <Refusal error={action.error} />
     </FormDialog>
   );
 }
@@ -70,7 +70,7 @@ export function ZoneSettings({ zone, onClose }: { zone: ZoneSummary; onClose: ()
   const t = useT();
   const [before] = useState(draftOf(zone));
   const [draft, setDraft] = useState(before);
-  const act = useZoneWrite(zone, (ref) => updateZone(ref, edited(fieldsOf(before), fieldsOf(draft))), t.common.saved, onClose);
+  const action = useZoneWrite(zone, (ref) => updateZone(ref, edited(fieldsOf(before), fieldsOf(draft))), t.common.saved, onClose);
   const labels: Record<string, string> = { ttl: t.dns.ttl, networks: t.dns.allowed, comment: t.common.description };
   const theirs = Object.entries(edited(before, draftOf(zone))).map(([key, value]) => `${labels[key]} ${value || '–'}`);
   return (
@@ -80,11 +80,11 @@ export function ZoneSettings({ zone, onClose }: { zone: ZoneSummary; onClose: ()
       title={t.dns.settingsOf(zone.name)}
       submit={t.common.save}
       why={!draft.ttl.trim() && t.dns.missing(t.dns.ttl)}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       <Settings autoFocus draft={draft} onChange={setDraft} />
-      <Refusal error={act.error} outdated={t.dns.saveAgain(theirs.join('; '))} />
+      <Refusal error={action.error} outdated={t.dns.saveAgain(theirs.join('; '))} />
     </FormDialog>
   );
 }
@@ -93,7 +93,7 @@ export function DeleteZone({ zone, onClose }: { zone: ZoneSummary; onClose: () =
   const t = useT();
   const navigate = useNavigate();
   const leave = () => void navigate({ to: '/dns' }).then(() => client.invalidateQueries({ queryKey: dnsKeys.all, refetchType: 'none' }));
-  const act = useZoneWrite(zone, deleteZone, t.dns.zoneDeleted(zone.name), leave, dnsKeys.zones);
+  const action = useZoneWrite(zone, deleteZone, t.dns.zoneDeleted(zone.name), leave, dnsKeys.zones);
   return (
     <Confirm
       open
@@ -101,9 +101,9 @@ export function DeleteZone({ zone, onClose }: { zone: ZoneSummary; onClose: () =
       title={t.dns.deleteZoneTitle(zone.name)}
       submit={t.common.delete}
       type={zone.recordCount ? zone.name : undefined}
-      busy={act.isPending}
-      extra={<Refusal error={act.error} outdated={t.dns.deleteAgain} />}
-      onConfirm={() => act.mutate()}
+      busy={action.isPending}
+      extra={<Refusal error={action.error} outdated={t.dns.deleteAgain} />}
+      onConfirm={() => action.mutate()}
     >
       <p>{t.dns.deleteZoneText(zone.recordCount)}</p>
     </Confirm>

@@ -1,7 +1,7 @@
 import { FileUp, X } from 'lucide-react';
 import { useRef, useState } from 'react';
 import { dnsKeys, importZone, type Imported, type ZoneRef } from '../../api/dns';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
@@ -57,14 +57,14 @@ export function ZoneImport({ zone, onClose }: { zone: string; onClose: () => voi
   const picker = useRef<HTMLInputElement>(null);
   const [source, setSource] = useState<Source>({ text: '', file: undefined, replace: false, skipUnsupported: false });
   const set = (part: Partial<Source>) => setSource({ ...source, ...part });
-  const preview = useAct({
+  const preview = useAction({
     run: async (of: Source) => {
       const ref = { zone, serial: (await readZone(zone)).serial };
       return { ref, counts: await send(ref, of, true) };
     },
     fail: () => true,
   });
-  const apply = useAct({
+  const apply = useAction({
     run: (ref: ZoneRef) => send(ref, source, false),
     done: (n) => t.dns.imported(n.added, n.changed, n.removed),
     stale: [dnsKeys.all],

@@ -5,7 +5,7 @@ import { useState, type ReactNode } from 'react';
 import { repush } from '../../api/config';
 import { explainConfig, explainService, type ClientConfig, type Explanation, type Use } from '../../api/fleet';
 import { batch, namingKeys, queryInstances } from '../../api/naming';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { may, onlyProposes, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -107,7 +107,7 @@ export function ConfigAnswer({ row }: { row: ClientConfig }) {
     queryFn: () => explainConfig(at, row.ip, row.address, language),
     gcTime: 0,
   });
-  const push = useAct({ run: () => repush(at, [row.address]), done: (result) => t.listeners.pushed(result.told, 1), stale });
+  const push = useAction({ run: () => repush(at, [row.address]), done: (result) => t.listeners.pushed(result.told, 1), stale });
   const gray = row.state === 'gray' || has(query.data, 'no_match', 'match');
   const nowhere = spaces && !spaces.some((one) => (one.namespace || 'public') === row.namespaceId);
   const words = t.why.config;
@@ -160,7 +160,7 @@ function Revive({ use, weightless }: { use: Omit<Use, 'state'>; weightless: bool
   };
   const { data } = useQuery({ queryKey: namingKeys.instances(asked), queryFn: () => queryInstances(asked) });
   const rows = data?.pageItems.filter((row) => row.ip === use.ip && row.port === use.port) ?? [];
-  const act = useAct({
+  const action = useAction({
     run: async () => {
       const failed = (await batch(use.namespaceId, weightless ? 'weight' : 'enable', weightless ? '1' : '', rows)).failed?.[0];
       if (failed) throw new Error(failed.error);
@@ -170,7 +170,7 @@ function Revive({ use, weightless }: { use: Omit<Use, 'state'>; weightless: bool
   });
   if (!rows.length) return null;
   return (
-    <Button look="primary" icon={Power} busy={act.isPending} why={!rows[0]!.may.includes('w') && t.configs.mayNot} onClick={() => act.mutate()}>
+    <Button look="primary" icon={Power} busy={action.isPending} why={!rows[0]!.may.includes('w') && t.configs.mayNot} onClick={() => action.mutate()}>
       {weightless ? t.why.weigh : t.why.switchOn}
     </Button>
   );

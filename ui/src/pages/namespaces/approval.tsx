@@ -2,7 +2,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { participantsQuery, type Level, type Participation, type People, type Rights, type Team } from '../../api/teams';
 import { useNamespaceName } from '../../app/namespace';
-import { useReviewPolicy } from '../../app/policy';
+import { useApprovalPolicy } from '../../app/policy';
 import { texts, useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
 import { Select } from '../../ui/field';
@@ -93,9 +93,9 @@ const list = ({ names, hidden }: People) => listed([...(hidden ? [texts().teams.
 export function Approvers({ ns, team }: { ns: string; team: string }) {
   const t = useT();
   const name = useNamespaceName(ns);
-  const review = useReviewPolicy(ns);
-  const { data } = useQuery({ ...participantsQuery(ns, review?.approvers ?? [], team ? { [team]: 'rp' } : {}), enabled: review !== undefined });
-  return data && <p>{t.drafts.approversIn(name, list(data.approvers))}</p>;
+  const approvalPolicy = useApprovalPolicy(ns);
+  const { data } = useQuery({ ...participantsQuery(ns, approvalPolicy?.approvers ?? [], team ? { [team]: 'rp' } : {}), enabled: approvalPolicy !== undefined });
+  return data && <p>{t.changeRequests.approversIn(name, list(data.approvers))}</p>;
 }
 
 /** Shows who can submit and approve change requests after the dialog is saved. */

@@ -5,7 +5,7 @@ import { useState } from 'react';
 import { createNamespace, deleteNamespace, namespacesKey, namespaceTaken, updateNamespace } from '../../api/core';
 import { getOverview, overviewKeys } from '../../api/overview';
 import type { Namespace } from '../../api/types';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespaces } from '../../app/namespace';
 import { useAddress, useTyped } from '../../app/query';
 import { mayGlobal, owns, useMe } from '../../app/server';
@@ -38,7 +38,7 @@ function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | unde
     queryFn: () => namespaceTaken(id),
     enabled: !one && id !== '' && pattern.test(id) && asked === id,
   });
-  const act = useAct({
+  const action = useAction({
     run: () => (one ? updateNamespace(one.namespace, name, desc) : createNamespace(id, name, desc, inherit)),
     done: one ? t.common.saved : t.namespaces.created(name),
     stale: [namespacesKey, overviewKeys.overview('')],
@@ -53,8 +53,8 @@ function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | unde
       title={one ? one.namespaceShowName : t.namespaces.create}
       submit={one ? t.common.save : t.common.create}
       why={why}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       <Field label={t.namespaces.id} hint={one ? undefined : t.namespaces.idText} error={badId}>
         {(props) => (
@@ -87,7 +87,7 @@ function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | unde
 function Remove({ one, onClose }: { one: Namespace; onClose: () => void }) {
   const t = useT();
   const { data } = useQuery({ queryKey: overviewKeys.overview(one.namespace), queryFn: () => getOverview(one.namespace) });
-  const act = useAct({ run: () => deleteNamespace(one.namespace), done: t.namespaces.deleted(one.namespaceShowName), stale: [namespacesKey], then: onClose });
+  const action = useAction({ run: () => deleteNamespace(one.namespace), done: t.namespaces.deleted(one.namespaceShowName), stale: [namespacesKey], then: onClose });
   const configs = data?.tiles.configs?.total ?? one.configCount;
   const services = data?.tiles.services?.total ?? 0;
   return (
@@ -96,9 +96,9 @@ function Remove({ one, onClose }: { one: Namespace; onClose: () => void }) {
       onClose={onClose}
       title={t.namespaces.deleteTitle(one.namespaceShowName)}
       submit={t.common.delete}
-      busy={act.isPending}
+      busy={action.isPending}
       type={one.namespace}
-      onConfirm={() => act.mutate()}
+      onConfirm={() => action.mutate()}
     >
       <p className={configs || services ? 'font-medium text-bad' : ''}>{t.namespaces.holds(configs, services)}</p>
       {(configs > 0 || services > 0) && <p className="text-fg-2">{t.namespaces.deleteText}</p>}
@@ -172,7 +172,7 @@ export function NamespacesPage() {
                   { key: 'policy', title: t.policy.policy, width: '22%', narrow: '1%', cell: (one) => <PolicyBadges one={one} /> },
                   { key: 'configs', title: t.nav.configs, width: '6rem', narrow: '1%', align: 'end', cell: (one) => number(one.configCount) },
                   {
-                    key: 'acts',
+                    key: 'actions',
                     title: t.common.actions,
                     quiet: true,
                     width: '3.5rem',

@@ -1,15 +1,15 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { accessKeys } from '../../api/access';
-import { draftKeys, liftReview, requireReview } from '../../api/drafts';
+import { changeRequestKeys, liftApproval, requireApproval } from '../../api/drafts';
 import { colors, listPolicies, policiesKey, setPolicy, type Color, type Policy } from '../../api/policy';
 import { receiversQuery } from '../../api/reliability';
 import { isOutside, saveTeam, teamsQuery, userNamesQuery, type Team } from '../../api/teams';
 import type { Namespace } from '../../api/types';
 import { EnvironmentBadge } from '../../app/environment';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespaceName } from '../../app/namespace';
-import { usePolicy, useReviewPolicy } from '../../app/policy';
+import { usePolicy, useApprovalPolicy } from '../../app/policy';
 import { useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { Checkbox } from '../../ui/choice';
@@ -28,12 +28,12 @@ import { access, canApprove, isChanged, planStaffing, saveStaffing, withPicks, t
 export function PolicyBadges({ one }: { one: Namespace }) {
   const t = useT();
   const policy = usePolicy(one.namespace);
-  const review = useReviewPolicy(one.namespace);
+  const approvalPolicy = useApprovalPolicy(one.namespace);
   return (
     <span className="flex flex-wrap gap-1.5">
       <EnvironmentBadge policy={{ ...policy, protected: false }} name={one.namespaceShowName} />
       {policy.protected && <Badge level="info">{t.policy.protected}</Badge>}
-      {review && <Badge level="info">{t.teams.needsApproval}</Badge>}
+      {approvalPolicy && <Badge level="info">{t.teams.needsApproval}</Badge>}
       {policy.noteRequired && <Badge level="info">{t.policy.noteRequired}</Badge>}
     </span>
   );
@@ -60,10 +60,10 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
   const teams = useQuery(teamsQuery).data;
   const users = useQuery({ ...userNamesQuery, enabled: admin && Boolean(teams?.length) }).data; // the endpoint is denied until an administrator exists
   const known = useQuery({ queryKey: policiesKey, queryFn: listPolicies }).data;
-  const review = useReviewPolicy(ns);
+  const approvalPolicy = useApprovalPolicy(ns);
   // State holds only the edits. The two policies load independently, and an unedited policy is not written.
   const [edits, setEdits] = useState<Partial<Policy>>();
-  const [reviewEdits, setReviewEdits] = useState<{ required?: boolean; approvers?: string[]; exempt?: string } | undefined>(
+  const [approvalEdits, setApprovalEdits] = useState<{ required?: boolean; approvers?: string[]; exempt?: string } | undefined>(
     setUp ? { required: true } : undefined,
   );
   const [levelEdits, setLevelEdits] = useState<Levels>(new Map());
@@ -72,13 +72,13 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
   const policy = { ...usePolicy(ns), ...edits };
   const id = policy.namespaceId;
   const { required, approvers, exempt } = {
-    required: Boolean(review),
-    approvers: review?.approvers ?? [],
-    exempt: review?.exempt?.join(', ') ?? '',
-    ...reviewEdits,
+    required: Boolean(approvalPolicy),
+    approvers: approvalPolicy?.approvers ?? [],
+    exempt: approvalPolicy?.exempt?.join(', ') ?? '',
+    ...approvalEdits,
   };
   const edit = (part: Partial<Policy>) => setEdits({ ...edits, ...part });
-  const editReview = (part: typeof reviewEdits) => setReviewEdits({ ...reviewEdits, ...part });
+  const editApproval = (part: typeof approvalEdits) => setApprovalEdits({ ...approvalEdits, ...part });
   const isUnknown = (user: string) => users && !users.includes(user) && !isOutside(user);
   const isTeam = (entry: string) => teams?.some((team) => (entry === team.name && !users?.includes(entry)) || entry === `team:${team.name}`);
   // There are no teams until an administrator exists, and none can be created.
@@ -99,7 +99,7 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
   const newUsers = useNewUsers(newNames);
   const run = async () => {
     await newUsers.create();
-    if (reviewEdits) await (required ? requireReview(ns, approvers.join(','), exempt) : review && liftReview(ns));
+    if (approvalEdits) await (required ? requireApproval(ns, approvers.join(','), exempt) : approvalPolicy && liftApproval(ns));
     if (edits) await setPolicy(policy);
     for (const one of staffing.length ? plan(await teamsQuery.queryFn()).filter(isChanged) : []) await saveStaffing(one);
     // Reload the teams, because a save also writes their access to services, which may have changed.
@@ -108,7 +108,7 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
       if (levels.has(team.name)) await saveTeam(team.name, { rights: [{ ...rightsIn(team, id, levels), ...(approves && access.approvers) }] });
     }
   };
-  const act = useAct({ run, done: t.common.saved, stale: [policiesKey, draftKeys.all, accessKeys.all], then: onClose, fail: () => true });
+  const action = useAction({ run, done: t.common.saved, stale: [policiesKey, changeRequestKeys.all, accessKeys.all], then: onClose, fail: () => true });
   const people = teams && (users ?? teams.flatMap((team) => team.members));
   const candidates = optionsOf(teams && [...teams.filter((team) => team.name !== leads.name).map((team) => `team:${team.name}`), ...(people ?? [])])?.map(
     ({ value }) => ({ value, label: value.replace(/(?<=^team:).+/, titleOf) }),
@@ -122,21 +122,21 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
       onClose={onClose}
       title={t.policy.title(name)}
       submit={t.common.save}
-      why={!known || review === undefined ? t.common.loading : newUsers.why}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      why={!known || approvalPolicy === undefined ? t.common.loading : newUsers.why}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       <div className="grid items-start gap-x-8 gap-y-5 md:grid-cols-2">
-        <Part title={t.teams.approval} hint={t.drafts.policyText}>
-          <Checkbox checked={required} onChange={(on) => editReview({ required: on })} label={t.drafts.require} />
+        <Part title={t.teams.approval} hint={t.changeRequests.policyText}>
+          <Checkbox checked={required} onChange={(on) => editApproval({ required: on })} label={t.changeRequests.require} />
           {canGrant && (required || hasProposers) && (
-            <Field label={t.drafts.developers} hint={`${t.drafts.developersHint} ${admin ? t.teams.memberHint : t.drafts.adminCreatesUsers}`}>
+            <Field label={t.changeRequests.developers} hint={`${t.changeRequests.developersHint} ${admin ? t.teams.memberHint : t.changeRequests.adminCreatesUsers}`}>
               {(props) => (
                 <Picker
                   {...props}
                   custom
                   options={optionsOf(people)}
-                  placeholder={t.drafts.chooseUsers}
+                  placeholder={t.changeRequests.chooseUsers}
                   value={developers.members}
                   onChange={(next) => setDeveloperPicks(withPicks(developerPicks, developers.members, next))}
                 />
@@ -145,18 +145,18 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
           )}
           {required && (
             <Field
-              label={t.drafts.approvers}
-              hint={unknown(approvers.filter((one) => isUnknown(one) && !isTeam(one) && !newNames.includes(one))) || t.drafts.approversHint}
+              label={t.changeRequests.approvers}
+              hint={unknown(approvers.filter((one) => isUnknown(one) && !isTeam(one) && !newNames.includes(one))) || t.changeRequests.approversHint}
             >
               {(props) => (
                 <Picker
                   {...props}
                   custom
                   options={candidates}
-                  placeholder={t.drafts.anyWriter}
+                  placeholder={t.changeRequests.anyWriter}
                   value={approvers}
                   onChange={(next) => {
-                    editReview({ approvers: next });
+                    editApproval({ approvers: next });
                     setApproverPicks(withPicks(approverPicks, approvers, next));
                   }}
                 />
@@ -166,8 +166,8 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
           {newUsers.fields}
           {required && (
             <>
-              <Field label={t.drafts.exempt} hint={t.drafts.exemptHint}>
-                {(props) => <Input {...props} value={exempt} onChange={(event) => editReview({ exempt: event.target.value })} />}
+              <Field label={t.changeRequests.exempt} hint={t.changeRequests.exemptHint}>
+                {(props) => <Input {...props} value={exempt} onChange={(event) => editApproval({ exempt: event.target.value })} />}
               </Field>
               {teams && admin && <Told ns={id} teams={teams} levels={levels} />}
             </>
@@ -206,7 +206,7 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
           </div>
         </Part>
       </div>
-      <Refusal error={act.error} />
+      <Refusal error={action.error} />
     </FormDialog>
   );
 }

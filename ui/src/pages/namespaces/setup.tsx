@@ -22,15 +22,15 @@ export function SetUpApproval() {
   return (
     <>
       <Button writes icon={ShieldCheck} onClick={() => change({ approval: '*' })}>
-        {t.drafts.setUp}
+        {t.changeRequests.setUp}
       </Button>
       {approval === '*' && ns && (
         <FormDialog
           open
           onClose={close}
-          title={t.drafts.setUp}
-          description={t.drafts.setUpText}
-          submit={t.drafts.next}
+          title={t.changeRequests.setUp}
+          description={t.changeRequests.setUpText}
+          submit={t.changeRequests.next}
           onSubmit={() => change({ approval: ns })}
         >
           <Field label={t.common.namespace}>

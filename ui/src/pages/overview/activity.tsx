@@ -39,17 +39,17 @@ export function Approvals({ ns, only }: { ns: string; only: string[] }) {
       }
     >
       <ul>
-        {listed.map((draft) => {
-          const names = [...new Set(draft.configs?.map((one) => one.dataId))].join(', ');
+        {listed.map((request) => {
+          const names = [...new Set(request.configs?.map((one) => one.dataId))].join(', ');
           return (
-            <li key={draft.draftId} className="flex items-center gap-3 gutter border-t border-line py-2 text-sm">
+            <li key={request.draftId} className="flex items-center gap-3 gutter border-t border-line py-2 text-sm">
               <div className="min-w-0 flex-1">
-                <p className="line-clamp-2 wrap-anywhere font-medium">{draft.note || names}</p>
+                <p className="line-clamp-2 wrap-anywhere font-medium">{request.note || names}</p>
                 <p className="line-clamp-2 wrap-anywhere text-xs text-fg-2">
-                  {draft.author} · <Time at={draft.created} /> · {[nameOf(draft.namespaceId), draft.note && names].filter(Boolean).join(' › ')}
+                  {request.author} · <Time at={request.created} /> · {[nameOf(request.namespaceId), request.note && names].filter(Boolean).join(' › ')}
                 </p>
               </div>
-              <Link to="/ns/$ns/drafts/$name" params={{ ns: draft.namespaceId, name: draft.draftId }} className={buttonLink()}>
+              <Link to="/ns/$ns/drafts/$name" params={{ ns: request.namespaceId, name: request.draftId }} className={buttonLink()}>
                 {t.overview.review}
               </Link>
             </li>

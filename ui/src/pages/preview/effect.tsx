@@ -28,7 +28,7 @@ function TrafficBars({ effect }: { effect: Effect }) {
   if (!versions.length) return null;
   const parts = (when: 'before' | 'after') => versions.map((one) => ({ name: one.name, share: one[when], canary: one.canary ?? false }));
   return (
-    <div role="group" aria-label={t.splits.shares} className="flex flex-col gap-2">
+    <div role="group" aria-label={t.serviceRollouts.shares} className="flex flex-col gap-2">
       <div aria-hidden className="grid grid-cols-[auto_minmax(0,1fr)] items-center gap-x-3 gap-y-1 text-xs text-fg-2">
         {t.preview.before} <Bar parts={parts('before')} />
         {t.preview.after} <Bar parts={parts('after')} />
@@ -140,7 +140,7 @@ export function EffectView({ effect, expanded, link, past }: Props) {
           {effect.values && <Values values={effect.values} />}
           {effect.secretsDiffer && (
             <Strip tone="info" icon={LockKeyhole}>
-              {t.drafts.secretsDiffer}
+              {t.changeRequests.secretsDiffer}
             </Strip>
           )}
           {hasDiff && (

@@ -128,7 +128,7 @@ interface DialogProps extends Omit<ComponentProps<typeof FormDialog>, 'open' | '
 }
 
 /** Confirms a write after showing its preview. */
-export function PreviewDialog({ write: { preview, consent, act, why: blocked }, submit, why, after, children, ...rest }: DialogProps) {
+export function PreviewDialog({ write: { preview, consent, action, why: blocked }, submit, why, after, children, ...rest }: DialogProps) {
   return (
     <FormDialog
       open
@@ -137,8 +137,8 @@ export function PreviewDialog({ write: { preview, consent, act, why: blocked }, 
       danger={rest.danger || spreadsFailure(preview.data)}
       submit={consent.submit ?? submit}
       why={why || blocked}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       {children}
       <PreviewPane preview={preview} />

@@ -27,7 +27,7 @@ export const deletes = (effect: Effect) => effect.action === 'delete';
 
 /** The name of a version in a traffic bar. */
 export function versionName(t: Dictionary, effect: Effect, name: string): string {
-  if (effect.kind !== 'config') return name === 'others' ? t.splits.others : name;
+  if (effect.kind !== 'config') return name === 'others' ? t.serviceRollouts.others : name;
   return name === 'stable' ? t.gray.formal : name === 'beta' ? t.rollouts.fresh : t.gray.named(name);
 }
 

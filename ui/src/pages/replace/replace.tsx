@@ -82,7 +82,7 @@ function Results({ sought, found, onDone }: { sought: Sought; found: Found; onDo
 }
 
 /** Searches all namespaces for a value or a key, shows which clients use it, and replaces it. */
-export function KeysPage() {
+export function ReplacePage() {
   const t = useT();
   const [search, change] = useAddress();
   const key = search.q ?? '';

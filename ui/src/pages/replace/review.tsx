@@ -1,11 +1,11 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { useEffect, useRef, useState } from 'react';
-import { draftKeys, isProposal, type Draft } from '../../api/drafts';
+import { changeRequestKeys, isChangeRequest, type ChangeRequest } from '../../api/drafts';
 import { previewReplacement, replaceIn, type Applied, type Change, type Replacement } from '../../api/keys';
 import { listPolicies, policiesKey } from '../../api/policy';
 import { perform } from '../../api/preview';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';
 import { usePreviews } from '../../app/preview';
 import { useT } from '../../i18n';
@@ -21,7 +21,7 @@ import { PreviewPane } from '../preview/preview';
 import { configOf, NamespaceName } from './parts';
 
 /** The outcome of one namespace's change set. */
-export type Outcome = { ns: string } & ({ applied: Applied } | { draft: Draft } | { error: unknown });
+export type Outcome = { ns: string } & ({ applied: Applied } | { changeRequest: ChangeRequest } | { error: unknown });
 
 function Problem({ change }: { change: Change }) {
   const t = useT();
@@ -63,7 +63,7 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
     : spaces.map((ns) => replaceIn(ns, { ...replacement, selection: replacement.selection.filter((one) => one.namespaceId === ns) }));
   const preview = usePreviews(writes);
   const asked = policies.data?.filter((one) => spaces.includes(one.namespaceId)) ?? [];
-  const act = useAct({
+  const action = useAction({
     run: async () => {
       const { changes } = (await query.refetch({ throwOnError: true })).data!;
       if (changes.some((one) => one.problem)) return undefined;
@@ -75,8 +75,8 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
           propose: preview.data![i]!.requiresApproval || undefined,
         };
         outcomes.push(
-          await perform<Applied | Draft>(writes[i]!, said).then(
-            (answer) => (isProposal(answer) ? { ns, draft: answer } : { ns, applied: answer }),
+          await perform<Applied | ChangeRequest>(writes[i]!, said).then(
+            (answer) => (isChangeRequest(answer) ? { ns, changeRequest: answer } : { ns, applied: answer }),
             (error: unknown) => ({ ns, error }),
           ),
         );
@@ -84,10 +84,10 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
       }
       return outcomes;
     },
-    stale: [['configs'], ['config'], draftKeys.all],
+    stale: [['configs'], ['config'], changeRequestKeys.all],
     then: (outcomes) => outcomes && onDone(outcomes),
   });
-  const reviewed = preview.data?.filter((one) => one.requiresApproval).length ?? 0;
+  const needApproval = preview.data?.filter((one) => one.requiresApproval).length ?? 0;
   const needsNote = asked.some((one) => one.noteRequired);
   const leaks = Boolean(query.data?.secret) && [replacement.secretValue, replacement.secretReplacement].some((value) => value && note.includes(value));
   const unconfirmed = asked.find((one) => one.protected && ![one.namespaceId, nameOf(one.namespaceId)].includes(typed[one.namespaceId] ?? ''));
@@ -103,16 +103,16 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
     <FormDialog
       open
       size="large"
-      sticky={act.isPending}
-      onClose={() => act.isPending || onClose()}
+      sticky={action.isPending}
+      onClose={() => action.isPending || onClose()}
       title={t.byKey.reviewTitle(new Set(replacement.selection.map(configOf)).size)}
-      description={preview.data && t.byKey.reviewText(spaces.length - reviewed, reviewed)}
-      submit={!reviewed ? t.byKey.replace : reviewed < spaces.length ? t.byKey.replaceAndSubmit : t.drafts.submit}
-      busy={act.isPending}
+      description={preview.data && t.byKey.reviewText(spaces.length - needApproval, needApproval)}
+      submit={!needApproval ? t.byKey.replace : needApproval < spaces.length ? t.byKey.replaceAndSubmit : t.changeRequests.submit}
+      busy={action.isPending}
       why={why}
-      onSubmit={() => act.mutate()}
+      onSubmit={() => action.mutate()}
     >
-      {act.isPending && <Progress done={done} of={spaces.length} />}
+      {action.isPending && <Progress done={done} of={spaces.length} />}
       {problems.length > 0 && (
         <div role="alert">
           <Strip tone="bad">{t.byKey.blocked(problems.length)}</Strip>
@@ -153,11 +153,11 @@ function Said({ outcome }: { outcome: Outcome }) {
       </>
     );
   }
-  if ('draft' in outcome) {
+  if ('changeRequest' in outcome) {
     return (
       <>
         <State level="warn">{t.byKey.waits}</State>
-        <Link to="/ns/$ns/drafts/$name" params={{ ns: outcome.ns, name: outcome.draft.draftId }} className={linkLook}>
+        <Link to="/ns/$ns/drafts/$name" params={{ ns: outcome.ns, name: outcome.changeRequest.draftId }} className={linkLook}>
           {t.byKey.openRequest}
         </Link>
         <span className="text-fg-2">{t.byKey.stillOld}</span>

@@ -1,28 +1,28 @@
 import { CheckCheck, Pause, TrendingUp, Undo2, X } from 'lucide-react';
 import { useState } from 'react';
 import { ApiError } from '../../api/errors';
-import { endSplit, saveSplit, stopSplit, type Traffic } from '../../api/splits';
+import { endServiceRollout, saveServiceRollout, stopServiceRollout, type Traffic } from '../../api/splits';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { PreviewDialog } from '../preview/preview';
 import { Refusal } from './write';
 import { AdjustRollout } from './form';
-import { refOf, useSplitWrite } from './parts';
+import { refOf, useServiceRolloutWrite } from './parts';
 
-type Act = 'widen' | 'hold' | 'all' | 'back' | 'end';
+type Action = 'adjust' | 'hold' | 'all' | 'back' | 'end';
 
-const icons = { widen: TrendingUp, hold: Pause, all: CheckCheck, back: Undo2, end: X };
-const offered: Record<Traffic['state'], Act[]> = {
+const icons = { adjust: TrendingUp, hold: Pause, all: CheckCheck, back: Undo2, end: X };
+const offered: Record<Traffic['state'], Action[]> = {
   none: ['end'],
   rising: ['hold', 'all', 'back'],
-  steady: ['widen', 'all', 'back'],
-  held: ['widen', 'all', 'back'],
+  steady: ['adjust', 'all', 'back'],
+  held: ['adjust', 'all', 'back'],
   all: ['back', 'end'],
-  back: ['widen', 'end'],
+  back: ['adjust', 'end'],
 };
 
-function Confirm({ traffic, act, onClose }: { traffic: Traffic; act: Exclude<Act, 'widen'>; onClose: () => void }) {
+function Confirm({ traffic, action, onClose }: { traffic: Traffic; action: Exclude<Action, 'adjust'>; onClose: () => void }) {
   const t = useT();
   const ref = refOf(traffic);
   const [force, setForce] = useState(false);
@@ -31,28 +31,28 @@ function Confirm({ traffic, act, onClose }: { traffic: Traffic; act: Exclude<Act
   // rollout.
   const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision);
   const request =
-    act === 'all' ? saveSplit({ ...ref, revision, share: 100 }) : act === 'end' ? endSplit({ ...ref, revision, force: true }) : stopSplit(act, ref);
+    action === 'all' ? saveServiceRollout({ ...ref, revision, share: 100 }) : action === 'end' ? endServiceRollout({ ...ref, revision, force: true }) : stopServiceRollout(action, ref);
   // Only the dry run is always forced, so that it shows who gets the traffic instead of failing.
-  const write = useSplitWrite(ref, request, onClose, act === 'end' ? { force: force || accepted } : {});
-  const rejected = (key: string) => write.act.error instanceof ApiError && write.act.error.key === key;
+  const write = useServiceRolloutWrite(ref, request, onClose, action === 'end' ? { force: force || accepted } : {});
+  const rejected = (key: string) => write.action.error instanceof ApiError && write.action.error.key === key;
   const needed = rejected('split_needed');
   const warned = write.effects.some((effect) => effect.warnings?.some((warning) => warning.key === 'rolled_back_gets_traffic'));
-  const revives = act === 'end' && (accepted || warned || rejected('rolled_back_gets_traffic') || rejected('rolled_back_unknown'));
+  const revives = action === 'end' && (accepted || warned || rejected('rolled_back_gets_traffic') || rejected('rolled_back_unknown'));
   return (
     <PreviewDialog
       write={write}
       size="medium"
       onClose={onClose}
-      title={t.splits.titles[act](ref.serviceName)}
-      description={(act === 'back' && traffic.split?.plan ? t.splits.swapBack : t.splits.texts[act])(traffic.chosen.name)}
-      submit={t.splits.acts[act]}
+      title={t.serviceRollouts.titles[action](ref.serviceName)}
+      description={(action === 'back' && traffic.split?.plan ? t.serviceRollouts.swapBack : t.serviceRollouts.texts[action])(traffic.chosen.name)}
+      submit={t.serviceRollouts.actions[action]}
       danger={revives || force}
       why={revives && !accepted && t.errorKeys.rolled_back_gets_traffic}
       after={
         <>
-          <Refusal error={write.act.error} />
+          <Refusal error={write.action.error} />
           {(force || needed) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
-          {revives && <Checkbox label={t.splits.forceEnd} checked={accepted} onChange={setAccepted} />}
+          {revives && <Checkbox label={t.serviceRollouts.forceEnd} checked={accepted} onChange={setAccepted} />}
         </>
       }
     />
@@ -60,19 +60,19 @@ function Confirm({ traffic, act, onClose }: { traffic: Traffic; act: Exclude<Act
 }
 
 /** The actions that are available for a service rollout in its current state. */
-export function SplitActs({ traffic, why }: { traffic: Traffic; why: string | false }) {
+export function ServiceRolloutActions({ traffic, why }: { traffic: Traffic; why: string | false }) {
   const t = useT();
-  const [act, setAct] = useState<Act>();
-  const close = () => setAct(undefined);
+  const [action, setAction] = useState<Action>();
+  const close = () => setAction(undefined);
   if (!traffic.split) return null;
   return (
     <>
       {offered[traffic.state].map((one) => (
-        <Button key={one} writes icon={icons[one]} why={why} onClick={() => setAct(one)}>
-          {t.splits.acts[one]}
+        <Button key={one} writes icon={icons[one]} why={why} onClick={() => setAction(one)}>
+          {t.serviceRollouts.actions[one]}
         </Button>
       ))}
-      {act === 'widen' ? <AdjustRollout traffic={traffic} onClose={close} /> : act && <Confirm traffic={traffic} act={act} onClose={close} />}
+      {action === 'adjust' ? <AdjustRollout traffic={traffic} onClose={close} /> : action && <Confirm traffic={traffic} action={action} onClose={close} />}
     </>
   );
 }

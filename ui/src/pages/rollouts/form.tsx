@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { guardOf, saveSplit, type Traffic } from '../../api/splits';
+import { guardOf, saveServiceRollout, type Traffic } from '../../api/splits';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Field, Input, Select } from '../../ui/field';
@@ -7,46 +7,46 @@ import { PreviewDialog } from '../preview/preview';
 import { InstanceChoice, usePlanForm } from './planform';
 import { Refusal } from './write';
 import { useGuard } from './guard';
-import { Ignoring, refOf, useSplitWrite } from './parts';
+import { Ignoring, refOf, useServiceRolloutWrite } from './parts';
 
 const usual = [1, 10, 25, 50, 75];
 const strategies = ['canary', 'ramp', 'swap'] as const;
 const minutes = [0, 5, 15, 60];
 
 /** Returns the highest version, if there are several versions and it has no rollout yet. */
-function newest({ versions, split }: Traffic): string {
+function newest({ versions, split: rollout }: Traffic): string {
   const name =
     versions
       .map((one) => one.name)
       .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
       .at(-1) ?? '';
   const label = `version=${name}`;
-  return versions.length > 1 && !name.includes(',') && (label !== split?.instances || split.share < 100) ? label : '';
+  return versions.length > 1 && !name.includes(',') && (label !== rollout?.instances || rollout.share < 100) ? label : '';
 }
 
 /** The write and the fields of a canary rollout, for a PreviewDialog. Nothing is previewed while instances is empty. */
-function useCanaryForm(traffic: Traffic, instances: string, widen: boolean, onClose: () => void) {
+function useCanaryForm(traffic: Traffic, instances: string, adjusting: boolean, onClose: () => void) {
   const t = useT();
   const ref = refOf(traffic);
   const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision); // each automatic increase creates a new revision
-  const [share, setShare] = useState(String(widen ? (usual.find((one) => one >= 10 && one > traffic.split!.share) ?? 100) : 10));
+  const [share, setShare] = useState(String(adjusting ? (usual.find((one) => one >= 10 && one > traffic.split!.share) ?? 100) : 10));
   const [seconds, setSeconds] = useState('0');
-  const guard = useGuard('service', widen, guardOf(traffic.split));
-  const write = useSplitWrite(
+  const guard = useGuard('service', adjusting, guardOf(traffic.split));
+  const write = useServiceRolloutWrite(
     ref,
-    instances && share && !guard.problem ? saveSplit({ ...ref, instances, share, seconds, ...guard.params, revision }) : undefined,
+    instances && share && !guard.problem ? saveServiceRollout({ ...ref, instances, share, seconds, ...guard.params, revision }) : undefined,
     onClose,
   );
   const fields = (
     <>
       <div className="flex flex-wrap gap-3">
-        <Field label={t.splits.share}>
+        <Field label={t.serviceRollouts.share}>
           {(props) => (
             <div className="flex flex-wrap gap-2">
               <Input
                 {...props}
                 className="w-20"
-                autoFocus={widen}
+                autoFocus={adjusting}
                 required
                 type="number"
                 min={0}
@@ -63,12 +63,12 @@ function useCanaryForm(traffic: Traffic, instances: string, widen: boolean, onCl
             </div>
           )}
         </Field>
-        <Field label={t.splits.pace} className="flex-[1_1_10rem]">
+        <Field label={t.serviceRollouts.pace} className="flex-[1_1_10rem]">
           {(props) => (
             <Select {...props} value={seconds} onChange={(event) => setSeconds(event.target.value)}>
               {minutes.map((one) => (
                 <option key={one} value={one * 60}>
-                  {one ? t.splits.over(one) : t.splits.atOnce}
+                  {one ? t.serviceRollouts.over(one) : t.serviceRollouts.atOnce}
                 </option>
               ))}
             </Select>
@@ -79,7 +79,7 @@ function useCanaryForm(traffic: Traffic, instances: string, widen: boolean, onCl
       <Ignoring traffic={traffic} />
     </>
   );
-  return { write: { ...write, why: guard.problem || write.why }, fields, after: <Refusal error={write.act.error} /> };
+  return { write: { ...write, why: guard.problem || write.why }, fields, after: <Refusal error={write.action.error} /> };
 }
 
 /** Changes the percentage of a running rollout. */
@@ -92,9 +92,9 @@ export function AdjustRollout({ traffic, onClose }: { traffic: Traffic; onClose:
       write={write}
       size="medium"
       onClose={onClose}
-      title={t.splits.widenTitle(instances)}
-      description={t.splits.startText}
-      submit={t.splits.acts.widen}
+      title={t.serviceRollouts.adjustTitle(instances)}
+      description={t.serviceRollouts.startText}
+      submit={t.serviceRollouts.actions.adjust}
       after={after}
     >
       {fields}
@@ -118,24 +118,24 @@ export function StartRollout({ traffic, onClose }: { traffic: Traffic; onClose: 
       write={write}
       size="medium"
       onClose={onClose}
-      title={t.splits.start}
+      title={t.serviceRollouts.start}
       submit={t.plans.start}
-      why={(single && strategy !== 'ramp' && t.splits.needsTwo) || (!instances && t.plans.chooseFirst)}
+      why={(single && strategy !== 'ramp' && t.serviceRollouts.needsTwo) || (!instances && t.plans.chooseFirst)}
       after={after}
     >
-      <Field label={t.splits.strategy} hint={isCanary ? t.splits.startText : t.plans.texts[strategy]}>
+      <Field label={t.serviceRollouts.strategy} hint={isCanary ? t.serviceRollouts.startText : t.plans.texts[strategy]}>
         {(props) => (
           <Select
             {...props}
             value={strategy}
             onChange={(event) => {
               setStrategy(strategies[event.target.selectedIndex]!);
-              write.act.reset();
+              write.action.reset();
             }}
           >
             {strategies.map((one) => (
               <option key={one} value={one}>
-                {t.splits.strategies[one]}
+                {t.serviceRollouts.strategies[one]}
               </option>
             ))}
           </Select>
@@ -143,11 +143,11 @@ export function StartRollout({ traffic, onClose }: { traffic: Traffic; onClose: 
       </Field>
       <InstanceChoice
         of={ref}
-        label={isCanary ? t.splits.newInstances : t.plans.chosen[strategy]}
+        label={isCanary ? t.serviceRollouts.newInstances : t.plans.chosen[strategy]}
         value={instances}
         onChange={(value) => {
           setInstances(value);
-          write.act.reset();
+          write.action.reset();
         }}
       />
       {fields}

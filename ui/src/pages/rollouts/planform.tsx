@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import type { CardRef } from '../../api/cards';
+import type { ServiceRef } from '../../api/cards';
 import { namingKeys, queryInstances, type InstanceRow } from '../../api/naming';
 import { previewPlan, startPlan, type Plan, type PlanKind } from '../../api/steering';
 import { useT } from '../../i18n';
@@ -8,9 +8,9 @@ import { Checkbox } from '../../ui/choice';
 import { Field, Input, Select } from '../../ui/field';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
-import { useCardRef } from '../services/catalogparts';
+import { useServiceRef } from '../services/catalogparts';
 import { PreviewDialog } from '../preview/preview';
-import { useSplitWrite } from './parts';
+import { useServiceRolloutWrite } from './parts';
 import { isUnsafe, Refusal } from './write';
 
 const shownTargets = 12;
@@ -29,7 +29,7 @@ export function Targets({ plan }: { plan: Plan }) {
             <Badge level="warn">{t.plans.released}</Badge>
           ) : (
             <Badge level={one.up ? 'ok' : 'unknown'}>
-              {!one.up ? t.plans.falls(one.from) : one.was && one.was !== one.from ? t.splits.rampFrom(one.was, one.to) : t.plans.rises(one.from, one.to)}
+              {!one.up ? t.plans.falls(one.from) : one.was && one.was !== one.from ? t.serviceRollouts.rampFrom(one.was, one.to) : t.plans.rises(one.from, one.to)}
             </Badge>
           )}
         </li>
@@ -53,7 +53,7 @@ function labelsOf(rows: InstanceRow[]): string[] {
 }
 
 /** Selects instances of a service by label or address. */
-export function InstanceChoice({ of, label, value, onChange }: { of: CardRef; label: string; value: string; onChange: (value: string) => void }) {
+export function InstanceChoice({ of, label, value, onChange }: { of: ServiceRef; label: string; value: string; onChange: (value: string) => void }) {
   const t = useT();
   const page = { ...of, pageNo: 1, pageSize: 500 };
   const rows = useQuery({ queryKey: namingKeys.instances(page), queryFn: ({ signal }) => queryInstances(page, signal) }).data?.pageItems ?? [];
@@ -86,7 +86,7 @@ export function InstanceChoice({ of, label, value, onChange }: { of: CardRef; la
 type Times = Record<'seconds' | 'timeout' | 'grace', string>;
 
 /** The write and the fields of a traffic plan, for a PreviewDialog. Nothing is previewed while instances is empty. */
-export function usePlanForm(ref: CardRef, kind: PlanKind, instances: string, onClose: () => void) {
+export function usePlanForm(ref: ServiceRef, kind: PlanKind, instances: string, onClose: () => void) {
   const t = useT();
   // Consent to failing calls applies only to the selection that it was given for.
   const selection = `${kind} ${instances}`;
@@ -95,7 +95,7 @@ export function usePlanForm(ref: CardRef, kind: PlanKind, instances: string, onC
   const [typed, setTyped] = useState<Partial<Record<PlanKind, Partial<Times>>>>({});
   const times: Times = { seconds: kind === 'ramp' ? '300' : '0', timeout: '60', grace: '', ...typed[kind] };
   const asked = { ...ref, kind, instances, force };
-  const write = useSplitWrite(ref, instances ? startPlan({ ...asked, ...times, grace: times.grace || undefined }) : undefined, onClose);
+  const write = useServiceRolloutWrite(ref, instances ? startPlan({ ...asked, ...times, grace: times.grace || undefined }) : undefined, onClose);
   const plan = useQuery({
     queryKey: ['plan targets', asked],
     queryFn: () => previewPlan(asked),
@@ -124,7 +124,7 @@ export function usePlanForm(ref: CardRef, kind: PlanKind, instances: string, onC
     fields: (
       <>
         {plan && <Targets plan={plan} />}
-        {kind === 'ramp' && plan?.targets.some((one) => one.was) && <Strip>{t.splits.rampServes}</Strip>}
+        {kind === 'ramp' && plan?.targets.some((one) => one.was) && <Strip>{t.serviceRollouts.rampServes}</Strip>}
         {time('seconds')}
         {kind !== 'ramp' && (
           <div className="grid gap-3 sm:grid-cols-2">
@@ -136,8 +136,8 @@ export function usePlanForm(ref: CardRef, kind: PlanKind, instances: string, onC
     ),
     after: (
       <>
-        <Refusal error={write.act.error} />
-        {(force || isUnsafe(write.preview.error ?? write.act.error)) && (
+        <Refusal error={write.action.error} />
+        {(force || isUnsafe(write.preview.error ?? write.action.error)) && (
           <Checkbox label={t.plans.force} checked={force} onChange={(checked) => setForced(checked ? selection : '')} />
         )}
       </>
@@ -148,7 +148,7 @@ export function usePlanForm(ref: CardRef, kind: PlanKind, instances: string, onC
 /** Drains the selected instances, or all instances outside a zone. */
 export function DrainForm({ kind, onClose }: { kind: 'drain' | 'zone'; onClose: () => void }) {
   const t = useT();
-  const ref = useCardRef();
+  const ref = useServiceRef();
   const [instances, setInstances] = useState('');
   const { write, fields, after } = usePlanForm(ref, kind, instances, onClose);
   return (
@@ -168,7 +168,7 @@ export function DrainForm({ kind, onClose }: { kind: 'drain' | 'zone'; onClose: 
         value={instances}
         onChange={(value) => {
           setInstances(value);
-          write.act.reset();
+          write.action.reset();
         }}
       />
       {fields}

@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { MapPin, TrendingDown, Undo2 } from 'lucide-react';
 import { useState } from 'react';
-import type { CardRef } from '../../api/cards';
-import { listPlans, steeringKeys, undoPlan, type Plan } from '../../api/steering';
+import type { ServiceRef } from '../../api/cards';
+import { listPlans, trafficKeys, undoPlan, type Plan } from '../../api/steering';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
@@ -11,21 +11,21 @@ import { Progress } from '../../ui/progress';
 import { Loaded, Strip } from '../../ui/states';
 import { State } from '../../ui/status';
 import { Time } from '../../ui/time';
-import { useCardRef, usePolling } from '../services/catalogparts';
+import { useServiceRef, usePolling } from '../services/catalogparts';
 import { Warnings } from '../preview/effect';
 import { PreviewDialog } from '../preview/preview';
-import { refOf, useSplitWrite } from './parts';
+import { refOf, useServiceRolloutWrite } from './parts';
 import { DrainForm, Targets } from './planform';
 import { isUnsafe, Refusal } from './write';
 
 const icons = { drain: TrendingDown, zone: MapPin };
 const runs = (plan: Plan) => plan.state !== 'done' && plan.state !== 'undone';
 
-function UndoForm({ of, plan, onClose }: { of: CardRef; plan: Plan; onClose: () => void }) {
+function UndoForm({ of, plan, onClose }: { of: ServiceRef; plan: Plan; onClose: () => void }) {
   const t = useT();
   const ref = refOf(of);
   const [force, setForce] = useState(false);
-  const write = useSplitWrite(ref, undoPlan({ ...ref, id: plan.id, force }), onClose);
+  const write = useServiceRolloutWrite(ref, undoPlan({ ...ref, id: plan.id, force }), onClose);
   return (
     <PreviewDialog
       write={write}
@@ -36,8 +36,8 @@ function UndoForm({ of, plan, onClose }: { of: CardRef; plan: Plan; onClose: () 
       submit={t.plans.undo}
       after={
         <>
-          <Refusal error={write.act.error} />
-          {(force || isUnsafe(write.preview.error ?? write.act.error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
+          <Refusal error={write.action.error} />
+          {(force || isUnsafe(write.preview.error ?? write.action.error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
         </>
       }
     />
@@ -45,7 +45,7 @@ function UndoForm({ of, plan, onClose }: { of: CardRef; plan: Plan; onClose: () 
 }
 
 /** Shows a running rollout plan on one line. */
-export function PlanLine({ of, plan, why }: { of: CardRef; plan: Plan; why: string | false }) {
+export function PlanLine({ of, plan, why }: { of: ServiceRef; plan: Plan; why: string | false }) {
   const t = useT();
   const [undoing, setUndoing] = useState(false);
   return (
@@ -70,7 +70,7 @@ export function PlanLine({ of, plan, why }: { of: CardRef; plan: Plan; why: stri
 
 function PlanCard({ plan, why }: { plan: Plan; why: string | false }) {
   const t = useT();
-  const ref = useCardRef();
+  const ref = useServiceRef();
   const [undoing, setUndoing] = useState(false);
   const { subscribers, pending, addresses = [], silentNodes } = plan.delivery;
   const stands = plan.state !== 'undoing' && plan.state !== 'undone';
@@ -114,11 +114,11 @@ function PlanCard({ plan, why }: { plan: Plan; why: string | false }) {
 /** The rollout plans of the current service. why is the reason that the user cannot change them, or false. */
 export function PlansTab({ why }: { why: string | false }) {
   const t = useT();
-  const ref = useCardRef();
+  const ref = useServiceRef();
   const polling = usePolling();
   const [kind, setKind] = useState<keyof typeof icons>();
   const query = useQuery({
-    queryKey: steeringKeys.of('plans', ref),
+    queryKey: trafficKeys.of('plans', ref),
     queryFn: () => listPlans(ref),
     refetchInterval: ({ state }) => (polling && state.data?.some(runs) ? 1000 : polling),
   });

@@ -6,19 +6,19 @@ import { buttonLink } from '../../ui/link';
 import { Card, PageHead } from '../../ui/page';
 import { Blank, Failure } from '../../ui/states';
 import { ConfigRollouts } from '../configs/rollouts';
-import { keyOf, rests, Rollout, ServiceRollouts, useSplits } from './running';
+import { keyOf, rests, Rollout, ServiceRollouts, useServiceRollouts } from './running';
 
-export function TrafficPage() {
+export function RolloutsPage() {
   const t = useT();
   const { ns } = usePath();
-  const query = useSplits(ns);
+  const query = useServiceRollouts(ns);
   const resting = query.data?.pageItems.filter(rests) ?? [];
   const more = query.data ? query.data.totalCount - query.data.pageItems.length : 0;
   return (
     <>
-      <PageHead title={t.splits.title} text={t.splits.text} />
+      <PageHead title={t.serviceRollouts.title} text={t.serviceRollouts.text} />
       <div className="flex flex-col gap-4">
-        <Card flush title={t.splits.running}>
+        <Card flush title={t.serviceRollouts.running}>
           <ul className="peer divide-y divide-line empty:hidden">
             <ServiceRollouts ns={ns} />
             <ConfigRollouts ns={ns} />
@@ -28,12 +28,12 @@ export function TrafficPage() {
           ) : (
             !query.isLoading && (
               <div className="hidden peer-empty:block">
-                <Blank icon={Split} title={t.splits.none} text={t.splits.noneText}>
+                <Blank icon={Split} title={t.serviceRollouts.none} text={t.serviceRollouts.noneText}>
                   <Link to="/ns/$ns/services" params={{ ns }} className={buttonLink()}>
-                    {t.splits.toServices}
+                    {t.serviceRollouts.toServices}
                   </Link>
                   <Link to="/ns/$ns/configs" params={{ ns }} className={buttonLink()}>
-                    {t.splits.toConfigs}
+                    {t.serviceRollouts.toConfigs}
                   </Link>
                 </Blank>
               </div>
@@ -41,7 +41,7 @@ export function TrafficPage() {
           )}
         </Card>
         {resting.length > 0 && (
-          <Card flush title={t.splits.resting}>
+          <Card flush title={t.serviceRollouts.resting}>
             <ul className="divide-y divide-line">
               {resting.map((one) => (
                 <Rollout key={keyOf(one)} traffic={one} ns={ns} />

@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { listSplits, splitKeys, type Traffic } from '../../api/splits';
+import { listServiceRollouts, serviceRolloutKeys, type Traffic } from '../../api/splits';
 import { NamespaceName } from '../../app/namespace';
 import { may, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
@@ -7,16 +7,16 @@ import { ServiceLink } from '../../ui/link';
 import { Badge } from '../../ui/status';
 import { usePolling } from '../services/catalogparts';
 import { PlanLine } from './plans';
-import { SplitActs } from './acts';
-import { SplitNotes, SplitState, TrafficShares } from './parts';
+import { ServiceRolloutActions } from './acts';
+import { ServiceRolloutNotes, ServiceRolloutState, TrafficShares } from './parts';
 
 /** Reports whether a rollout has finished at 0% or 100%. A rollback by its guard does not count as finished. */
-export const rests = ({ state, split, plans }: Traffic) => plans.length === 0 && (state === 'all' || (state === 'back' && !split?.stopped?.reason));
+export const rests = ({ state, split: rollout, plans }: Traffic) => plans.length === 0 && (state === 'all' || (state === 'back' && !rollout?.stopped?.reason));
 
-export function useSplits(ns: string) {
+export function useServiceRollouts(ns: string) {
   const me = useMe();
   const enabled = useServer().modules.naming && (ns === '' || may(me, ns, 'naming', 'r'));
-  return useQuery({ queryKey: splitKeys.list(ns), queryFn: () => listSplits(ns), enabled, refetchInterval: usePolling() });
+  return useQuery({ queryKey: serviceRolloutKeys.list(ns), queryFn: () => listServiceRollouts(ns), enabled, refetchInterval: usePolling() });
 }
 
 export function Rollout({ traffic, ns }: { traffic: Traffic; ns: string }) {
@@ -31,15 +31,15 @@ export function Rollout({ traffic, ns }: { traffic: Traffic; ns: string }) {
             <NamespaceName id={traffic.namespaceId} />
           </Badge>
         )}
-        <SplitState traffic={traffic} />
+        <ServiceRolloutState traffic={traffic} />
         {traffic.state !== 'none' && (
           <div className="flex flex-wrap gap-2 sm:ml-auto">
-            <SplitActs traffic={traffic} why={why} />
+            <ServiceRolloutActions traffic={traffic} why={why} />
           </div>
         )}
       </div>
       <TrafficShares traffic={traffic} />
-      <SplitNotes traffic={traffic} />
+      <ServiceRolloutNotes traffic={traffic} />
       {traffic.plans.map((plan) => (
         <PlanLine key={plan.id} of={traffic} plan={plan} why={why} />
       ))}
@@ -52,7 +52,7 @@ export const keyOf = (traffic: Traffic) => [traffic.namespaceId, traffic.groupNa
 /** Renders the running service rollouts and plans as list items. An empty ns selects all namespaces. */
 export function ServiceRollouts({ ns }: { ns: string }) {
   return (
-    useSplits(ns)
+    useServiceRollouts(ns)
       .data?.pageItems.filter((one) => !rests(one))
       .map((one) => <Rollout key={keyOf(one)} traffic={one} ns={ns} />) ?? null
   );

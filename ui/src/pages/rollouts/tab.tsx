@@ -18,11 +18,11 @@ function Weights({ members }: { members: NonNullable<Traffic['instances']> }) {
   const t = useT();
   const first = [...members].sort((a, b) => Number(b.chosen) - Number(a.chosen)).slice(0, shown);
   return (
-    <Card title={t.splits.weights}>
+    <Card title={t.serviceRollouts.weights}>
       <table className="w-full text-right text-sm tabular-nums [&_:is(td,th)]:py-1 [&_th]:font-normal">
         <thead className="text-xs text-fg-3">
           <tr>
-            {t.splits.columns.map((name, i) => (
+            {t.serviceRollouts.columns.map((name, i) => (
               <th key={name} scope="col" className={i ? 'pl-2' : 'text-left'}>
                 {name}
               </th>
@@ -36,7 +36,7 @@ function Weights({ members }: { members: NonNullable<Traffic['instances']> }) {
                 <span className="font-mono text-xs wrap-anywhere">
                   {one.ip}:{one.port}
                 </span>{' '}
-                {one.chosen && <Badge level="info">{t.splits.chosen}</Badge>}
+                {one.chosen && <Badge level="info">{t.serviceRollouts.chosen}</Badge>}
               </th>
               <td>{number(one.weight, 2)}</td>
               <td>{number(one.effectiveWeight, 2)}</td>
@@ -53,13 +53,13 @@ function Weights({ members }: { members: NonNullable<Traffic['instances']> }) {
 function Callers({ callers }: { callers: NonNullable<Traffic['callers']> }) {
   const t = useT();
   return (
-    <Card title={t.splits.callers}>
+    <Card title={t.serviceRollouts.callers}>
       <div className="flex flex-col gap-2 text-sm">
-        {callers.groups.length === 0 && <p>{t.splits.noCallers}</p>}
+        {callers.groups.length === 0 && <p>{t.serviceRollouts.noCallers}</p>}
         {callers.groups.map((one, i) => (
           <p key={i} className="flex flex-wrap items-center gap-x-2">
-            <span className="wrap-anywhere">{one.app || t.splits.unnamed}</span>
-            <Badge level={levels[one.weights]}>{t.splits.obeys[one.weights]}</Badge>
+            <span className="wrap-anywhere">{one.app || t.serviceRollouts.unnamed}</span>
+            <Badge level={levels[one.weights]}>{t.serviceRollouts.obeys[one.weights]}</Badge>
             <span className="font-mono text-xs text-fg-3 wrap-anywhere">
               {one.addresses.slice(0, 3).join(', ')}
               {one.count > 3 && ` ${t.plans.more(one.count - 3)}`}
@@ -67,7 +67,7 @@ function Callers({ callers }: { callers: NonNullable<Traffic['callers']> }) {
           </p>
         ))}
         {callers.silentNodes && <p className="text-warn">{t.plans.silent}</p>}
-        <p className="text-xs text-fg-2 wrap-anywhere">{t.splits.callersText}</p>
+        <p className="text-xs text-fg-2 wrap-anywhere">{t.serviceRollouts.callersText}</p>
       </div>
     </Card>
   );

@@ -7,47 +7,47 @@ import { Card } from '../../ui/page';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/time';
 import { PlanLine } from './plans';
-import { SplitActs } from './acts';
+import { ServiceRolloutActions } from './acts';
 import { StartRollout } from './form';
 import { GuardSummary } from './guard';
-import { Ignoring, SplitNotes, SplitState, TrafficShares, useTraffic } from './parts';
+import { Ignoring, ServiceRolloutNotes, ServiceRolloutState, TrafficShares, useTraffic } from './parts';
 
 const runs = (traffic: Traffic) => ['rising', 'steady', 'held'].includes(traffic.state);
 
 function Body({ traffic, why, plans }: { traffic: Traffic; why: string | false; plans: boolean }) {
   const t = useT();
   const [starting, setStarting] = useState(false);
-  const { split, state } = traffic;
+  const { split: rollout, state } = traffic;
   const count = traffic.chosen.instances + traffic.others.instances;
   return (
     <div className="flex flex-col gap-3 text-sm">
-      {split && state !== 'none' && (
+      {rollout && state !== 'none' && (
         <p className="flex flex-wrap items-center gap-x-3 gap-y-1">
-          <span className="font-mono text-xs wrap-anywhere">{split.instances}</span>
+          <span className="font-mono text-xs wrap-anywhere">{rollout.instances}</span>
           <span role="status">
-            <SplitState traffic={traffic} />
+            <ServiceRolloutState traffic={traffic} />
           </span>
           <span className="text-fg-3 wrap-anywhere">
             {traffic.author} {traffic.modified && <Time at={traffic.modified} />}
           </span>
         </p>
       )}
-      {count > 0 ? <TrafficShares traffic={traffic} /> : <p className="text-fg-2">{t.splits.noInstances}</p>}
-      <SplitNotes traffic={traffic} />
+      {count > 0 ? <TrafficShares traffic={traffic} /> : <p className="text-fg-2">{t.serviceRollouts.noInstances}</p>}
+      <ServiceRolloutNotes traffic={traffic} />
       {runs(traffic) && <Ignoring traffic={traffic} />}
-      {runs(traffic) && !split?.stopped?.reason && <GuardSummary kind="service" guard={guardOf(split)} />}
+      {runs(traffic) && !rollout?.stopped?.reason && <GuardSummary kind="service" guard={guardOf(rollout)} />}
       {(state === 'all' || state === 'back') && (
-        <p className="text-fg-2">{state === 'all' && traffic.split?.plan ? t.splits.swapped : t.splits.stands[state]}</p>
+        <p className="text-fg-2">{state === 'all' && traffic.split?.plan ? t.serviceRollouts.swapped : t.serviceRollouts.stands[state]}</p>
       )}
-      {split?.enables && <p className="text-fg-2 wrap-anywhere">{t.splits.enables(split.enables)}</p>}
+      {rollout?.enables && <p className="text-fg-2 wrap-anywhere">{t.serviceRollouts.enables(rollout.enables)}</p>}
       {plans && traffic.plans.map((plan) => <PlanLine key={plan.id} of={traffic} plan={plan} why={why} />)}
       <div className="flex flex-wrap gap-2">
         {!runs(traffic) && (
-          <Button writes icon={Split} why={why || (count === 0 && t.splits.noInstances)} onClick={() => setStarting(true)}>
-            {t.splits.start}
+          <Button writes icon={Split} why={why || (count === 0 && t.serviceRollouts.noInstances)} onClick={() => setStarting(true)}>
+            {t.serviceRollouts.start}
           </Button>
         )}
-        <SplitActs traffic={traffic} why={why} />
+        <ServiceRolloutActions traffic={traffic} why={why} />
       </div>
       {starting && <StartRollout traffic={traffic} onClose={() => setStarting(false)} />}
     </div>
@@ -59,7 +59,7 @@ export function Versions({ why, plans = true }: { why: string | false; plans?: b
   const t = useT();
   const query = useTraffic();
   return (
-    <Card title={t.splits.versions}>
+    <Card title={t.serviceRollouts.versions}>
       <Loaded query={query} rows={2}>
         {(traffic) => <Body traffic={traffic} why={why} plans={plans} />}
       </Loaded>

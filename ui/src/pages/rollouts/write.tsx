@@ -1,13 +1,13 @@
 import { ApiError } from '../../api/errors';
-import { steeringKeys } from '../../api/steering';
+import { trafficKeys } from '../../api/steering';
 import { client } from '../../app/client';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { errorText } from '../../i18n/errors';
 import { Strip } from '../../ui/states';
 
 /** A dialog's write. The data is reloaded before the dialog closes, because the next write needs the new revision. */
 export const useWrite = (write: () => Promise<unknown>, then: () => void) =>
-  useAct({ run: () => write().finally(() => client.invalidateQueries({ queryKey: steeringKeys.all })), then, fail: () => true });
+  useAction({ run: () => write().finally(() => client.invalidateQueries({ queryKey: trafficKeys.all })), then, fail: () => true });
 
 export const isUnsafe = (error: unknown) => error instanceof ApiError && error.key === 'plan_unsafe';
 

@@ -2,7 +2,7 @@ import { useEffect, useState } from 'react';
 import { perform } from '../../api/preview';
 import { previewRule, publishRule, ruleKeys, type Change, type Draft, type Problem } from '../../api/rules';
 import { client } from '../../app/client';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { usePreviewedWrite } from '../../app/preview';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
@@ -40,9 +40,9 @@ function Review({ change, draft, onClose, onPublished }: Props) {
       why={same}
       onClose={onClose}
     >
-      {write.act.isError && (
+      {write.action.isError && (
         <div role="alert">
-          <Strip tone="bad">{errorText(write.act.error)}</Strip>
+          <Strip tone="bad">{errorText(write.action.error)}</Strip>
         </div>
       )}
     </PreviewDialog>
@@ -53,7 +53,7 @@ function Review({ change, draft, onClose, onPublished }: Props) {
 export function useReview(onPublished: () => void) {
   const [problems, setProblems] = useState<Problem[]>();
   const [passed, setPassed] = useState<{ change: Change; draft: Draft }>();
-  const preview = useAct({
+  const preview = useAction({
     run: previewRule,
     then: (draft, change) => {
       setProblems(draft.problems);

@@ -4,7 +4,7 @@ import { Send, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { absent, catalogQuery, deleteRule, getRule, ruleKeys, type Rule, type RuleKind, type RuleRef } from '../../api/rules';
 import { useConsent } from '../../app/consent';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
@@ -36,9 +36,9 @@ function Crumbs() {
 function Delete({ at, md5, onClose }: { at: RuleRef; md5: string; onClose: () => void }) {
   const t = useT();
   const ns = at.namespaceId;
-  const consent = useConsent(ns, { drafts: true });
+  const consent = useConsent(ns, { changeRequests: true });
   const navigate = useNavigate();
-  const remove = useAct({
+  const remove = useAction({
     run: () => deleteRule(at, md5, consent.said),
     stale: [ruleKeys.all(ns)],
     then: () => void navigate({ to: '/ns/$ns/rules', params: { ns }, ignoreBlocker: true }),

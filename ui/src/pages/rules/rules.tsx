@@ -15,7 +15,7 @@ import { Card, PageHead } from '../../ui/page';
 import { Blank, Loaded } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
-import { useCardRef } from '../services/catalogparts';
+import { useServiceRef } from '../services/catalogparts';
 import { NewRule, PresetDialog } from './start';
 import { wordFor } from './values';
 
@@ -110,7 +110,7 @@ function RuleList({ kinds, service, writes }: { kinds: RuleKind[]; service: stri
  */
 export function ServiceRules() {
   const t = useT();
-  const ref = useCardRef();
+  const ref = useServiceRef();
   const ns = ref.namespaceId;
   const writes = may(useMe(), ns, 'config', 'w');
   const [expanded, setExpanded] = useState(useAddress()[0].tab === 'rules');

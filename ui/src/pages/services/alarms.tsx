@@ -6,12 +6,12 @@ import { useStore } from '../../lib/store';
 import { Strip } from '../../ui/states';
 import { AlarmList } from '../alarms/list';
 import { CauseLine } from '../alarms/possiblecause';
-import { useCardRef } from './catalogparts';
+import { useServiceRef } from './catalogparts';
 import { useRefresh } from './slaparts';
 
 /** The firing alarms of the current service. A possible cause is shown even before an alarm fires. */
 export function ServiceAlarms() {
-  const asked = { ...useCardRef(), language: useStore(settings).language };
+  const asked = { ...useServiceRef(), language: useStore(settings).language };
   const refetchInterval = useRefresh();
   const alarms = useQuery({ queryKey: [...alarmsKey, asked], queryFn: () => listAlarms(asked), refetchInterval }).data?.pageItems ?? [];
   const cause = useQuery({ queryKey: [...alarmsKey, 'cause', asked], queryFn: () => getCause(asked), refetchInterval }).data?.possibleCause;

@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Download } from 'lucide-react';
-import { cardKeys, exported, getCard, type CardRef, type Lifecycle, type Party, type Stage } from '../../api/cards';
+import { catalogKeys, exported, getCatalogEntry, type ServiceRef, type Lifecycle, type Party, type Stage } from '../../api/cards';
 import type { Params } from '../../api/http';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
@@ -20,20 +20,20 @@ export const isEnding = (lifecycle?: string) => lifecycle === 'deprecated' || li
 export const usePolling = () => useStore(settings).live && 30_000;
 
 /** Returns the service that the URL identifies. */
-export function useCardRef(): CardRef {
+export function useServiceRef(): ServiceRef {
   const { ns, group, name } = usePath();
   return { namespaceId: ns, groupName: group, serviceName: name };
 }
 
-export function useCard() {
-  const ref = useCardRef();
-  return useQuery({ queryKey: cardKeys.of('card', ref), queryFn: () => getCard(ref), refetchInterval: usePolling() });
+export function useCatalogEntry() {
+  const ref = useServiceRef();
+  return useQuery({ queryKey: catalogKeys.of('card', ref), queryFn: () => getCatalogEntry(ref), refetchInterval: usePolling() });
 }
 
 const levels = { planned: 'info', live: 'ok', deprecated: 'warn', retired: 'bad' } as const;
 
 export function LifecycleBadge({ lifecycle }: { lifecycle: Lifecycle }) {
-  return <Badge level={levels[lifecycle]}>{useT().cards.lifecycles[lifecycle]}</Badge>;
+  return <Badge level={levels[lifecycle]}>{useT().catalog.lifecycles[lifecycle]}</Badge>;
 }
 
 export function Successor({ of }: { of: Stage }) {
@@ -66,23 +66,23 @@ export function PartyName({ party, note }: { party: Party; note?: string | false
 /** Shows lifecycle notices for the current service and its dependencies. */
 export function LifecycleStrips() {
   const t = useT();
-  const card = useCard().data;
-  if (!card) return null;
+  const entry = useCatalogEntry().data;
+  if (!entry) return null;
   const advice = ({ sunset, successor }: Stage) =>
-    [sunset && t.cards.sunset(sunset), successor && t.cards.successor(successor.replace(`${card.groupName}@@`, ''))].filter(Boolean).join(' ');
-  const retired = card.lifecycle === 'retired';
-  const callers = card.stillCalledBy?.slice(0, 5).map((call) => call.from.name || t.usage.others);
+    [sunset && t.catalog.sunset(sunset), successor && t.catalog.successor(successor.replace(`${entry.groupName}@@`, ''))].filter(Boolean).join(' ');
+  const retired = entry.lifecycle === 'retired';
+  const callers = entry.stillCalledBy?.slice(0, 5).map((call) => call.from.name || t.usage.others);
   return (
     <div className="mb-4 flex flex-col gap-2 empty:hidden">
-      {isEnding(card.lifecycle) && (
+      {isEnding(entry.lifecycle) && (
         <Strip tone={retired ? 'bad' : 'warn'}>
-          {t.cards.ending(card.serviceName, retired)} {advice(card)} {retired && card.instances > 0 && t.cards.stillRegistered(card.instances)}{' '}
-          {callers && t.cards.stillCalled(callers, card.stillCalledByCount ?? 0)}
+          {t.catalog.ending(entry.serviceName, retired)} {advice(entry)} {retired && entry.instances > 0 && t.catalog.stillRegistered(entry.instances)}{' '}
+          {callers && t.catalog.stillCalled(callers, entry.stillCalledByCount ?? 0)}
         </Strip>
       )}
-      {card.usesDeprecated?.map((call) => (
+      {entry.usesDeprecated?.map((call) => (
         <Strip key={JSON.stringify(call.to)}>
-          {t.cards.uses(call.to.name, call.lifecycle === 'retired')} {advice(call)}
+          {t.catalog.uses(call.to.name, call.lifecycle === 'retired')} {advice(call)}
         </Strip>
       ))}
     </div>
@@ -91,12 +91,12 @@ export function LifecycleStrips() {
 
 export function ExportButton({ what, format, asked }: { what: 'card' | 'dependency'; format: string; asked: Params }) {
   const t = useT();
-  const act = useAct({
+  const action = useAction({
     run: () => exported(what, { ...asked, format }),
     then: (text) => saveFile(`${asked.namespaceId}-${what === 'card' ? 'catalog' : 'dependencies'}.${format}`, text),
   });
   return (
-    <Button icon={Download} aria-label={t.cards.export(format.toUpperCase())} busy={act.isPending} onClick={() => act.mutate()}>
+    <Button icon={Download} aria-label={t.catalog.export(format.toUpperCase())} busy={action.isPending} onClick={() => action.mutate()}>
       {format.toUpperCase()}
     </Button>
   );

@@ -2,7 +2,7 @@ import { HeartPulse, Pencil } from 'lucide-react';
 import { useState } from 'react';
 import { updateCluster } from '../../api/naming';
 import type { ClusterInfo, HealthChecker, ServiceDetail } from '../../api/types';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
@@ -59,7 +59,7 @@ function ClusterForm({ cluster, onClose }: { cluster: ClusterInfo; onClose: () =
   const [port, setPort] = useState(String(cluster.healthyCheckPort || 80));
   const [own, setOwn] = useState(cluster.useInstancePortForCheck ?? true);
   const [pairs, setPairs] = useState(toPairs(cluster.metadata));
-  const act = useAct({
+  const action = useAction({
     run: () =>
       updateCluster(
         { ns, group, service: name },
@@ -80,8 +80,8 @@ function ClusterForm({ cluster, onClose }: { cluster: ClusterInfo; onClose: () =
       title={t.checks.title(cluster.clusterName)}
       submit={t.common.save}
       why={why}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       <div className="grid gap-4 sm:grid-cols-2">
         <Field label={t.checks.type}>

@@ -19,18 +19,18 @@ const fastBurn = 14.4;
 
 const none = <span className="text-fg-3">–</span>;
 
-function marks(t: Dictionary, { card, instances }: ServiceRow) {
+function marks(t: Dictionary, { card: entry, instances }: ServiceRow) {
   return (
-    card && (
+    entry && (
       <div className="flex flex-wrap gap-1 py-1">
-        <LifecycleBadge lifecycle={card.lifecycle} />
-        {card.usesDeprecated && (
-          <Badge level="warn" title={card.usesDeprecated.join(', ')}>
-            {t.cards.marks.uses}
+        <LifecycleBadge lifecycle={entry.lifecycle} />
+        {entry.usesDeprecated && (
+          <Badge level="warn" title={entry.usesDeprecated.join(', ')}>
+            {t.catalog.marks.uses}
           </Badge>
         )}
-        {card.stillCalled && <Badge level="warn">{t.cards.marks.called}</Badge>}
-        {card.lifecycle === 'retired' && instances > 0 && <Badge level="bad">{t.cards.marks.registered}</Badge>}
+        {entry.stillCalled && <Badge level="warn">{t.catalog.marks.called}</Badge>}
+        {entry.lifecycle === 'retired' && instances > 0 && <Badge level="bad">{t.catalog.marks.registered}</Badge>}
       </div>
     )
   );
@@ -38,7 +38,7 @@ function marks(t: Dictionary, { card, instances }: ServiceRow) {
 
 /** Returns the columns of the service list for a view. The state view omits the owner column if no row has an owner. */
 export function columns(t: Dictionary, view: View, everywhere: boolean, hasOwners: boolean, onDelete: (row: ServiceRow) => void): Column<ServiceRow>[] {
-  const { fields } = t.cards;
+  const { fields } = t.catalog;
   const name: Column<ServiceRow> = {
     key: 'serviceName',
     title: t.services.name,
@@ -83,7 +83,7 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, hasOwner
     sortable: true,
     wide: true,
     width: '13%',
-    cell: ({ card }) => <span className="wrap-anywhere">{[card?.owner, card?.team].filter(Boolean).join(' · ') || none}</span>,
+    cell: ({ card: entry }) => <span className="wrap-anywhere">{[entry?.owner, entry?.team].filter(Boolean).join(' · ') || none}</span>,
   };
   const sla: Column<ServiceRow> = {
     key: 'sla',
@@ -103,14 +103,14 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, hasOwner
         title: fields.tags,
         width: '15%',
         wide: true,
-        cell: ({ card }) => <span className="line-clamp-2 text-xs wrap-anywhere text-fg-2">{card?.tags?.join(', ')}</span>,
+        cell: ({ card: entry }) => <span className="line-clamp-2 text-xs wrap-anywhere text-fg-2">{entry?.tags?.join(', ')}</span>,
       },
       {
         key: 'criticality',
         title: fields.criticality,
         width: '6.5rem',
         wide: true,
-        cell: ({ card }) => (card?.criticality ? t.cards.criticalities[card.criticality] : none),
+        cell: ({ card: entry }) => (entry?.criticality ? t.catalog.criticalities[entry.criticality] : none),
       },
       { key: 'lifecycle', title: fields.lifecycle, width: '11rem', cell: (row) => marks(t, row) },
       { ...state, wide: true },
@@ -164,7 +164,7 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, hasOwner
     sla,
     { key: 'subscribers', title: t.services.subscribers, sortable: true, wide: true, width: '9rem', align: 'end', cell: (row) => number(row.subscribers) },
     {
-      key: 'acts',
+      key: 'actions',
       title: t.common.actions,
       quiet: true,
       width: '3.5rem',

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { useState, type ReactNode } from 'react';
-import { cardKeys, getDependencies, getFindings, type Coverage, type Edge, type Party, type Rows } from '../../api/cards';
+import { catalogKeys, getDependencies, getFindings, type Coverage, type Edge, type Party, type Rows } from '../../api/cards';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { absolute, number } from '../../lib/time';
@@ -13,7 +13,7 @@ import { Loaded, Strip } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { Partial } from '../configs/listenerstab';
-import { LifecycleBadge, PartyName, Successor, useCardRef, usePolling } from './catalogparts';
+import { LifecycleBadge, PartyName, Successor, useServiceRef, usePolling } from './catalogparts';
 
 const periods = [1, 7, 30, 90];
 const step = 50; // number of rows shown initially
@@ -115,8 +115,8 @@ function Edges({ label, edges }: { label: string; edges: Edge[] }) {
 }
 
 export function useDependencies() {
-  const asked = { ...useCardRef(), days: useDays() };
-  return useQuery({ queryKey: cardKeys.of('dependencies', asked), queryFn: () => getDependencies(asked), refetchInterval: usePolling() });
+  const asked = { ...useServiceRef(), days: useDays() };
+  return useQuery({ queryKey: catalogKeys.of('dependencies', asked), queryFn: () => getDependencies(asked), refetchInterval: usePolling() });
 }
 
 /** Links to the current service in the topology, if it has any edges. */
@@ -158,7 +158,7 @@ export function Uses() {
 export function Findings() {
   const t = useT();
   const asked = { namespaceId: usePath().ns, days: useDays() };
-  const query = useQuery({ queryKey: cardKeys.of('findings', asked), queryFn: () => getFindings(asked), refetchInterval: usePolling() });
+  const query = useQuery({ queryKey: catalogKeys.of('findings', asked), queryFn: () => getFindings(asked), refetchInterval: usePolling() });
   return (
     <Loaded query={query}>
       {(data) => (
@@ -180,8 +180,8 @@ export function Findings() {
                       </>
                     ),
                   },
-                  { key: 'sunset', title: t.cards.fields.sunset, width: '8rem', wide: true, cell: (call) => call.sunset ?? '–' },
-                  { key: 'successor', title: t.cards.fields.successor, width: '20%', wide: true, cell: (call) => <Successor of={call} /> },
+                  { key: 'sunset', title: t.catalog.fields.sunset, width: '8rem', wide: true, cell: (call) => call.sunset ?? '–' },
+                  { key: 'successor', title: t.catalog.fields.successor, width: '20%', wide: true, cell: (call) => <Successor of={call} /> },
                   { key: 'seen', title: t.usage.lastSeen, width: '9rem', wide: true, align: 'end', cell: (call) => <Time at={call.lastSeen} /> },
                 ]}
               />

@@ -22,7 +22,7 @@ export function stateWord(t: Dictionary, level: ServiceRow['level'], state?: str
 export function StateOf({ row }: { row: ServiceRow }) {
   const t = useT();
   const lifecycle = row.card?.lifecycle;
-  if (!row.instances && (lifecycle === 'planned' || lifecycle === 'retired')) return <State level="unknown">{t.cards.lifecycles[lifecycle]}</State>;
+  if (!row.instances && (lifecycle === 'planned' || lifecycle === 'retired')) return <State level="unknown">{t.catalog.lifecycles[lifecycle]}</State>;
   const level = levelOf(row);
   if (level === 'unknown') return <State level={level}>{row.registered ? t.services.empty : t.summary.unregistered}</State>;
   return (

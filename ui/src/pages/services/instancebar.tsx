@@ -8,10 +8,10 @@ import { Field, Input } from '../../ui/field';
 import { PlanDialog } from '../bulk/plan';
 import { KeepForm } from './keptdrains';
 
-type InstanceAct = 'enable' | 'disable' | 'weight' | 'reset' | 'deregister';
+type InstanceAction = 'enable' | 'disable' | 'weight' | 'reset' | 'deregister';
 
 /** A bulk action on the given instances, or a request to disable all instances on a host. */
-export type InstanceAsk = { act: InstanceAct | 'keep'; rows: InstanceRow[] } | { host: string };
+export type InstanceAsk = { action: InstanceAction | 'keep'; rows: InstanceRow[] } | { host: string };
 
 interface AskProps {
   ns: string;
@@ -30,7 +30,7 @@ const chosen = ({ groupName, serviceName, clusterName, ip, port, ephemeral }: Pa
 });
 
 /** Previews the effect of an action on each instance, and applies it. */
-export function InstanceActs({ ns, ask, onClose, onDone }: AskProps) {
+export function InstanceActions({ ns, ask, onClose, onDone }: AskProps) {
   const t = useT();
   const [value, setValue] = useState('1');
   const [typed, setTyped] = useTyped(value, setValue);
@@ -50,27 +50,27 @@ export function InstanceActs({ ns, ask, onClose, onDone }: AskProps) {
         {...common}
         title={t.bulk.hostTitle(ask.host)}
         ask={{ action: 'instance.disable', namespaceId: ns, more: { host: ask.host } }}
-        submit={t.instances.acts.disable}
+        submit={t.instances.actions.disable}
         danger
       />
     );
   }
-  const { act, rows } = ask;
-  if (act === 'keep') {
+  const { action, rows } = ask;
+  if (action === 'keep') {
     const { ip, port } = rows[0]!;
     const address = rows.some((row) => row.port !== port) ? ip : `${ip.includes(':') && !ip.startsWith('[') ? `[${ip}]` : ip}:${port}`;
     return <KeepForm ns={ns} address={address} onClose={onClose} onDone={onDone} />;
   }
-  const weighs = act === 'weight';
+  const weighs = action === 'weight';
   const bad = weighs && !(Number(typed) >= 0 && Number(typed) <= 10_000 && typed !== '');
   return (
     <PlanDialog
       {...common}
-      title={t.instances.actTitle(t.instances.acts[act], rows.length)}
-      ask={bad ? undefined : { action: `instance.${act}`, namespaceId: ns, selection: rows.map(chosen), ...(weighs ? { more: { value } } : {}) }}
+      title={t.instances.actionTitle(t.instances.actions[action], rows.length)}
+      ask={bad ? undefined : { action: `instance.${action}`, namespaceId: ns, selection: rows.map(chosen), ...(weighs ? { more: { value } } : {}) }}
       why={bad ? t.instances.badWeight : typed !== value && t.bulk.planning}
-      submit={t.instances.acts[act]}
-      danger={act === 'deregister' || act === 'disable'}
+      submit={t.instances.actions[action]}
+      danger={action === 'deregister' || action === 'disable'}
     >
       {weighs && (
         <Field label={t.instances.weight}>
@@ -98,7 +98,7 @@ export function InstanceBar({ rows, onAsk }: { rows: InstanceRow[]; onAsk: (ask:
   const several = rows.some((row) => row.namespaceId !== rows[0]!.namespaceId);
   const why = (rows.some((row) => !row.may.includes('w')) && t.configs.mayNot) || (several && t.instances.oneNamespace);
   const hosts = new Set(rows.map((row) => row.ip));
-  const acts = [
+  const actions = [
     ['enable', Power],
     ['disable', PowerOff],
     ['weight', Scale],
@@ -112,13 +112,13 @@ export function InstanceBar({ rows, onAsk }: { rows: InstanceRow[]; onAsk: (ask:
       className="sticky bottom-3 z-20 mx-auto my-3 flex w-fit max-w-full flex-wrap items-center gap-2 rounded-xl border border-line bg-raised px-3 py-2 shadow-pop"
     >
       <span className="px-1 text-sm font-medium">{t.table.selected(rows.length)}</span>
-      {acts.map(([act, icon]) => (
-        <Button key={act} icon={icon} why={why} onClick={() => onAsk({ act, rows })}>
-          {t.instances.acts[act]}
+      {actions.map(([action, icon]) => (
+        <Button key={action} icon={icon} why={why} onClick={() => onAsk({ action, rows })}>
+          {t.instances.actions[action]}
         </Button>
       ))}
       {hosts.size === 1 && (
-        <Button icon={Wrench} why={why} onClick={() => onAsk({ act: 'keep', rows })}>
+        <Button icon={Wrench} why={why} onClick={() => onAsk({ action: 'keep', rows })}>
           {t.instances.kept.start}
         </Button>
       )}

@@ -58,11 +58,11 @@ export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () =
     };
     change.run({
       write: { method: 'PUT', path: 'v3/console/ns/instance', params },
-      label: enabled ? t.common.save : t.instances.acts.disable,
+      label: enabled ? t.common.save : t.instances.actions.disable,
       done: t.common.saved,
     });
   };
-  const reset = () => change.run({ write: batchWrite(row.namespaceId, 'reset', '', [row]), label: t.instances.acts.reset, done: t.common.saved });
+  const reset = () => change.run({ write: batchWrite(row.namespaceId, 'reset', '', [row]), label: t.instances.actions.reset, done: t.common.saved });
   const value = Number(weight);
   const why = !row.may.includes('w') ? t.configs.mayNot : !(weight !== '' && value >= 0 && value <= 10_000) && t.instances.badWeight;
   const said = row.operator ?? { weight: false, enabled: false, metadata: [] };

@@ -20,7 +20,7 @@ import { State } from '../../ui/status';
 import type { Column } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { WhyInstance } from '../explain/explain';
-import { InstanceActs, InstanceBar, type InstanceAsk } from './instancebar';
+import { InstanceActions, InstanceBar, type InstanceAsk } from './instancebar';
 import { InstanceForm } from './instanceform';
 import { useInstanceWrite } from './instancewrite';
 import { KeptDrains } from './keptdrains';
@@ -35,7 +35,7 @@ function OnOff({ row }: { row: InstanceRow }) {
   const toggle = (on: boolean) => {
     const action = on ? 'enable' : 'disable';
     const done = on ? t.instances.enabled(address(row)) : t.instances.disabled(address(row));
-    change.run({ write: batchWrite(row.namespaceId, action, '', [row]), label: t.instances.acts[action], done });
+    change.run({ write: batchWrite(row.namespaceId, action, '', [row]), label: t.instances.actions[action], done });
   };
   return (
     <>
@@ -165,7 +165,7 @@ function columns(t: Dictionary, over: boolean, onEdit: (row: InstanceRow) => voi
       ),
     },
     {
-      key: 'acts',
+      key: 'actions',
       title: t.common.actions,
       quiet: true,
       width: '3.5rem',
@@ -258,7 +258,7 @@ export function InstanceTable({ ns, of, clusters = [] }: Props) {
       />
       {rows.length > 0 && <InstanceBar rows={rows} onAsk={setAsking} />}
       {asking && (
-        <InstanceActs
+        <InstanceActions
           ns={'rows' in asking ? asking.rows[0]!.namespaceId : ns}
           ask={asking}
           onClose={() => setAsking(undefined)}

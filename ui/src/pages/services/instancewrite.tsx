@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import type { InstanceRow } from '../../api/naming';
 import { dryRun, perform, type Preview, type Write } from '../../api/preview';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { Confirm } from '../../ui/confirm';
 import { warningText } from '../preview/words';
@@ -22,7 +22,7 @@ const warningsOf = (preview?: Preview) => preview?.effects.flatMap((effect) => e
 export function useInstanceWrite(row: InstanceRow, onDone?: () => void) {
   const t = useT();
   const [asking, setAsking] = useState<Change>();
-  const act = useAct<Change, Preview | false>({
+  const action = useAction<Change, Preview | false>({
     run: async ({ write, preview: confirmed }) => {
       const preview = confirmed ? undefined : await dryRun(write);
       if (preview && warningsOf(preview).length) return preview;
@@ -43,10 +43,10 @@ export function useInstanceWrite(row: InstanceRow, onDone?: () => void) {
     <Confirm
       open
       onClose={() => setAsking(undefined)}
-      title={t.instances.actTitle(asking.label, 1)}
+      title={t.instances.actionTitle(asking.label, 1)}
       submit={asking.label}
-      busy={act.isPending}
-      onConfirm={() => act.mutate(asking)}
+      busy={action.isPending}
+      onConfirm={() => action.mutate(asking)}
     >
       <p className="font-medium">
         {row.serviceName} › {row.ip}:{row.port}
@@ -56,5 +56,5 @@ export function useInstanceWrite(row: InstanceRow, onDone?: () => void) {
       ))}
     </Confirm>
   );
-  return { run: act.mutate, busy: act.isPending, dialog };
+  return { run: action.mutate, busy: action.isPending, dialog };
 }

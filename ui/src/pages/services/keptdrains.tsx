@@ -3,7 +3,7 @@ import { Wrench } from 'lucide-react';
 import { useState } from 'react';
 import { ApiError } from '../../api/errors';
 import { endKeptDrain, listKeptDrains, startKeptDrain, type KeptDrain } from '../../api/steering';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { NamespaceName } from '../../app/namespace';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -29,7 +29,7 @@ export function KeepForm({ ns, address, onClose, onDone }: { ns: string; address
   const [typed, setTyped] = useState(address);
   const [risk, setRisk] = useState('');
   const [force, setForce] = useState(false);
-  const start = useAct({
+  const start = useAction({
     run: () => startKeptDrain({ namespaceId: ns, ...parseAddress(typed.trim()), force, grace: 0, timeout: 10 }),
     done: t.instances.kept.started(typed.trim()),
     stale,
@@ -79,7 +79,7 @@ export function KeptDrains({ ns, of }: Props) {
   const me = useMe();
   const [ending, setEnding] = useState<KeptDrain>();
   const query = useQuery({ queryKey: ['instances', ns, 'kept drains'], queryFn: () => listKeptDrains({ namespaceId: ns, all: !ns }) });
-  const end = useAct({
+  const end = useAction({
     run: ({ namespaceId, ip, port }: KeptDrain) => endKeptDrain({ namespaceId, ip, port }),
     done: (_, drain) => t.instances.kept.ended(drain.address),
     stale,

@@ -3,7 +3,7 @@ import { Shuffle } from 'lucide-react';
 import { useState } from 'react';
 import type { Client } from '../../api/fleet';
 import { moveClient } from '../../api/naming';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
@@ -16,7 +16,7 @@ export function MoveDialog({ id, client, others, onClose }: { id: string; client
   const { ns } = usePath();
   const navigate = useNavigate();
   const [to, setTo] = useState('');
-  const act = useAct({
+  const action = useAction({
     run: () => moveClient(id, to),
     done: (moved) => t.clients.moved(moved.to),
     stale: [['clients', ns]],
@@ -33,7 +33,7 @@ export function MoveDialog({ id, client, others, onClose }: { id: string; client
           <Button autoFocus onClick={onClose}>
             {t.common.cancel}
           </Button>
-          <Button look="primary" icon={Shuffle} busy={act.isPending} onClick={() => act.mutate()}>
+          <Button look="primary" icon={Shuffle} busy={action.isPending} onClick={() => action.mutate()}>
             {t.clients.move}
           </Button>
         </>

@@ -4,7 +4,7 @@ import { Pencil, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { deleteService, getService, namingKeys, queryServices, type ServiceRow } from '../../api/naming';
 import type { ServiceDetail } from '../../api/types';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useAddress, usePath } from '../../app/query';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -15,8 +15,8 @@ import { linkLook } from '../../ui/link';
 import { Card, PageHead, Tabs } from '../../ui/page';
 import { Loaded, Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
-import { CardHistory } from './catalogentry';
-import { LifecycleStrips, useCard } from './catalogparts';
+import { CatalogEntryHistory } from './catalogentry';
+import { LifecycleStrips, useCatalogEntry } from './catalogparts';
 import { ChangeList } from '../changes/list';
 import { useRefresh } from './slaparts';
 import { CallersTab } from '../callers/callerlist';
@@ -74,8 +74,8 @@ function ChangesTab() {
       </Card>
       <h2 className="-mb-2 text-sm font-semibold">{t.summary.happenings}</h2>
       <ActivityTab />
-      <Fold name="history" title={t.summary.cardHistory}>
-        <CardHistory />
+      <Fold name="history" title={t.summary.catalogEntryHistory}>
+        <CatalogEntryHistory />
       </Fold>
     </div>
   );
@@ -97,7 +97,7 @@ function Body({ service, row }: { service: ServiceDetail | undefined; row: Servi
   const [editing, setEditing] = useState(false);
   const [deleting, setDeleting] = useState(false);
   const at = { ns, group, service: name };
-  const remove = useAct({
+  const remove = useAction({
     run: () => deleteService(at),
     done: t.services.deleted(name),
     stale: [['services', ns]],
@@ -192,8 +192,8 @@ export function ServicePage() {
   const registered = Boolean(row?.registered);
   const detail = useQuery({ queryKey: namingKeys.service(at), queryFn: () => getService(at), enabled: registered });
   // The list silently omits services that the user cannot see, while the catalog entry request reports the denial.
-  const card = useCard();
-  const awaited = !card.data ? card : !rows.data ? rows : registered && detail.isPending ? detail : undefined;
+  const entry = useCatalogEntry();
+  const awaited = !entry.data ? entry : !rows.data ? rows : registered && detail.isPending ? detail : undefined;
   if (awaited)
     return (
       <Loaded<unknown> query={awaited} title={name} crumbs={<Crumbs ns={ns} group={group} />}>

@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import { createService, updateService, type ServiceName } from '../../api/naming';
 import type { ServiceDetail } from '../../api/types';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { FormDialog } from '../../ui/dialog';
 import { Field, Input, Select } from '../../ui/field';
@@ -25,7 +25,7 @@ export function ServiceForm({ ns, service, onClose, onDone }: Props) {
   const [expression, setExpression] = useState(service?.selector?.expression ?? '');
   const [ephemeral, setEphemeral] = useState(false);
   const at = { ns, group, service: name };
-  const act = useAct({
+  const action = useAction({
     run: () => {
       const selector = kind === 'none' ? { type: 'none' } : { type: kind, expression };
       const form = { protectThreshold: Number(threshold), metadata: fromPairs(pairs), selector, ephemeral: service ? service.ephemeral : ephemeral };
@@ -51,8 +51,8 @@ export function ServiceForm({ ns, service, onClose, onDone }: Props) {
       title={service ? service.serviceName : t.services.create}
       submit={service ? t.common.save : t.common.create}
       why={why}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       {!service && (
         <div className="grid gap-4 sm:grid-cols-2">

@@ -4,7 +4,7 @@ import { Boxes, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { deleteService, namingKeys, queryServices, type ServicePage, type ServiceRow } from '../../api/naming';
 import { isEverywhere, LookEverywhere, within } from '../../app/everywhere';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useAddress, usePaging, usePath, useTyped } from '../../app/query';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -17,7 +17,7 @@ import { Listing } from '../../ui/listing';
 import { Card, PageHead } from '../../ui/page';
 import { Blank } from '../../ui/states';
 import { PlanDialog } from '../bulk/plan';
-import { CardForm } from './catalogform';
+import { CatalogEntryForm } from './catalogform';
 import { Partial } from '../configs/listenerstab';
 import { ExportButton } from './catalogparts';
 import { Counts } from './slacounts';
@@ -133,13 +133,13 @@ export function ServicesPage() {
   const view = views.find((one) => one === search.view) ?? 'state';
   const owners = view === 'owners';
   const sort = search.sort ?? (view === 'sla' ? 'sla' : 'serviceName');
-  const ofCards = owners ? { lifecycle: search.lifecycle, criticality: search.criticality, unowned: search.unowned } : {};
+  const catalogFilters = owners ? { lifecycle: search.lifecycle, criticality: search.criticality, unowned: search.unowned } : {};
   const asked = {
     namespaceId: within(ns, search),
     details: true,
     board: view === 'sla',
     ...(owners ? { text: search.q } : { q: search.q }),
-    ...ofCards,
+    ...catalogFilters,
     state: search.state,
     kind: search.kind,
     metadata: search.meta,
@@ -154,13 +154,13 @@ export function ServicesPage() {
     placeholderData: keepPreviousData,
     refetchInterval: useRefresh() && (view === 'sla' ? 5000 : 15_000),
   });
-  const remove = useAct({
+  const remove = useAction({
     run: (row: ServiceRow) => deleteService({ ns: row.namespaceId, group: row.groupName, service: row.serviceName }),
     done: (_, row) => t.services.deleted(row.serviceName),
     stale: [['services', ns]],
     then: () => setDeleting(undefined),
   });
-  const hasOwners = sort === 'owner' || Boolean(query.data?.pageItems.some(({ card }) => card?.owner || card?.team));
+  const hasOwners = sort === 'owner' || Boolean(query.data?.pageItems.some(({ card: entry }) => entry?.owner || entry?.team));
   const cannotCreate = everywhere ? t.nav.selectFirst : !may(me, ns, 'naming', 'w') && t.configs.mayNot;
   const create = (
     <Button writes data-key="n" look="primary" icon={Plus} why={cannotCreate} onClick={() => setCreating(true)}>
@@ -171,15 +171,15 @@ export function ServicesPage() {
     <>
       <PageHead
         title={t.services.title}
-        text={view !== 'state' && (owners ? t.cards.text : t.sla.text)}
+        text={view !== 'state' && (owners ? t.catalog.text : t.sla.text)}
         actions={
           <>
             {owners &&
               !everywhere &&
-              ['csv', 'json'].map((format) => <ExportButton key={format} what="card" format={format} asked={{ namespaceId: ns, q: search.q, ...ofCards }} />)}
+              ['csv', 'json'].map((format) => <ExportButton key={format} what="card" format={format} asked={{ namespaceId: ns, q: search.q, ...catalogFilters }} />)}
             {owners && (
               <Button writes icon={Plus} why={cannotCreate} onClick={() => setPlanning(true)}>
-                {t.cards.plan}
+                {t.catalog.plan}
               </Button>
             )}
             {search.state === 'empty' && !owners && !everywhere && (query.data?.summary.empty ?? 0) > 0 && (
@@ -197,13 +197,13 @@ export function ServicesPage() {
       {view === 'sla' && !everywhere ? <Counts board={query.data?.board} /> : <Summary page={query.data} />}
       <Card flush>
         <div className="flex flex-wrap items-center gap-2 gutter border-b border-line py-3">
-          <SearchInput data-filter label={owners ? t.cards.find : t.services.find} value={q} onChange={setQ} className="w-full sm:w-60" />
+          <SearchInput data-filter label={owners ? t.catalog.find : t.services.find} value={q} onChange={setQ} className="w-full sm:w-60" />
           <SearchInput label={t.services.findMeta} value={meta} onChange={setMeta} className="w-full sm:w-52" />
           <StateFilter />
           <Choice name="kind" label={t.services.kind} any={t.services.allKinds} options={t.services.kinds} />
-          {owners && <Choice name="lifecycle" label={t.cards.fields.lifecycle} any={t.cards.anyLifecycle} options={t.cards.lifecycles} />}
-          {owners && <Choice name="criticality" label={t.cards.fields.criticality} any={t.cards.anyCriticality} options={t.cards.criticalities} />}
-          {owners && <Choice name="unowned" label={t.cards.fields.owner} any={t.cards.anyOwner} options={{ true: t.cards.unowned }} />}
+          {owners && <Choice name="lifecycle" label={t.catalog.fields.lifecycle} any={t.catalog.anyLifecycle} options={t.catalog.lifecycles} />}
+          {owners && <Choice name="criticality" label={t.catalog.fields.criticality} any={t.catalog.anyCriticality} options={t.catalog.criticalities} />}
+          {owners && <Choice name="unowned" label={t.catalog.fields.owner} any={t.catalog.anyOwner} options={{ true: t.catalog.unowned }} />}
           <Views view={view} />
         </div>
         <Listing
@@ -212,7 +212,7 @@ export function ServicesPage() {
           needs="naming"
           columns={columns(t, view, everywhere, hasOwners, setDeleting)}
           rowKey={(row) => `${row.namespaceId}/${row.groupName}/${row.serviceName}`}
-          filtered={Boolean(search.q || search.state || search.kind || search.meta || Object.values(ofCards).some(Boolean))}
+          filtered={Boolean(search.q || search.state || search.kind || search.meta || Object.values(catalogFilters).some(Boolean))}
           elsewhere={<LookEverywhere />}
           onClear={() =>
             change({
@@ -244,7 +244,7 @@ export function ServicesPage() {
           onDone={(at) => void navigate({ to: '/ns/$ns/services/$group/$name', params: { ns, group: at.group, name: at.service } })}
         />
       )}
-      {planning && <CardForm at={{ namespaceId: ns, groupName: 'DEFAULT_GROUP', serviceName: '' }} onClose={() => setPlanning(false)} />}
+      {planning && <CatalogEntryForm at={{ namespaceId: ns, groupName: 'DEFAULT_GROUP', serviceName: '' }} onClose={() => setPlanning(false)} />}
       {emptying && (
         <PlanDialog
           title={t.bulk.emptyTitle}

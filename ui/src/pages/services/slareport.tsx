@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Pencil } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
 import { getReport, resetObjective, saveObjective, slaKey, type Objective, type Report, type Timing } from '../../api/reliability';
-import { useAct } from '../../app/mutate';
+import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { absolute, duration, number } from '../../lib/time';
 import { Button } from '../../ui/button';
@@ -13,7 +13,7 @@ import { Card, Facts } from '../../ui/page';
 import { Loaded, Strip } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
-import { useCardRef } from './catalogparts';
+import { useServiceRef } from './catalogparts';
 import { Partial } from '../configs/listenerstab';
 import { Refusal } from '../dns/write';
 import { levelOf, stateWord } from './health';
@@ -21,10 +21,10 @@ import { Budget, dayLooks, Days, percent, StateName, Tile, useRefresh } from './
 
 function ObjectiveForm({ objective, onClose }: { objective: Objective; onClose: () => void }) {
   const t = useT();
-  const ref = useCardRef();
+  const ref = useServiceRef();
   const [draft, setDraft] = useState({ target: String(objective.target), days: String(objective.days), minShare: String(objective.minShare) });
   const [atMinShare, setAtMinShare] = useState(Boolean(objective.atMinShare));
-  const act = useAct({
+  const action = useAction({
     run: (reset: boolean) => (reset ? resetObjective(ref) : saveObjective({ ...ref, ...draft, atMinShare })),
     done: t.common.saved,
     stale: [slaKey, ['services']],
@@ -46,19 +46,19 @@ function ObjectiveForm({ objective, onClose }: { objective: Objective; onClose: 
     </Field>
   );
   return (
-    <FormDialog open onClose={onClose} title={t.sla.setObjective} submit={t.common.save} busy={act.isPending} onSubmit={() => act.mutate(false)}>
+    <FormDialog open onClose={onClose} title={t.sla.setObjective} submit={t.common.save} busy={action.isPending} onSubmit={() => action.mutate(false)}>
       {field('target', budget > 0 && t.sla.allows(duration(budget)))}
       {field('days')}
       {field('minShare', t.sla.minShareHint)}
       <Checkbox checked={atMinShare} onChange={setAtMinShare} label={t.teams.atMinShare} />
       {objective.saved && (
         <div>
-          <Button writes onClick={() => act.mutate(true)}>
+          <Button writes onClick={() => action.mutate(true)}>
             {t.sla.reset}
           </Button>
         </div>
       )}
-      <Refusal error={act.error} />
+      <Refusal error={action.error} />
     </FormDialog>
   );
 }
@@ -178,7 +178,7 @@ function Lists({ report: { instances, recentOutages } }: { report: Report }) {
 }
 
 function useReport() {
-  const ref = useCardRef();
+  const ref = useServiceRef();
   return useQuery({ queryKey: [...slaKey, 'report', ref], queryFn: () => getReport(ref), refetchInterval: useRefresh() });
 }
 

@@ -18,7 +18,7 @@ export function facts(t: Dictionary, node: TopologyNode): string {
     const state = (node.health === 'bad' || node.health === 'warn') && stateWord(t, node.health, node.state);
     const counts = state ? `${state} · ${node.serving}/${node.expected}` : t.topology.serving(node.serving, node.expected);
     const health = node.health === 'empty' ? t.services.empty : counts;
-    return node.lifecycle && node.lifecycle !== 'live' ? `${health} · ${t.cards.lifecycles[node.lifecycle]}` : health;
+    return node.lifecycle && node.lifecycle !== 'live' ? `${health} · ${t.catalog.lifecycles[node.lifecycle]}` : health;
   }
   if (node.kind === 'group' || node.kind === 'rest') return t.topology.members(node.members);
   return t.topology.kinds[node.kind];
