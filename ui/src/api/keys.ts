@@ -1,4 +1,4 @@
-import type { Edge, Rows } from './cards';
+import type { Edge, Rows } from './catalog';
 import { get, post } from './http';
 import type { Write } from './preview';
 

@@ -1,4 +1,4 @@
-import type { CatalogEntryVersion } from './cards';
+import type { CatalogEntryVersion } from './catalog';
 import { del, get, post, put } from './http';
 import type { Write } from './preview';
 import type { Board, Summary } from './reliability';

@@ -1,5 +1,5 @@
 import type { PossibleCause } from './changes';
-import type { ChangeRequest } from './drafts';
+import type { ChangeRequest } from './changerequests';
 import type { Answering } from './types';
 import { get } from './http';
 

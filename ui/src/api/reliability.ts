@@ -1,4 +1,4 @@
-import type { ServiceRef } from './cards';
+import type { ServiceRef } from './catalog';
 import type { PossibleCause } from './changes';
 import { del, get, post, put, type Params } from './http';
 import type { HealthLevel } from './overview';

@@ -1,4 +1,4 @@
-import type { Lifecycle } from './cards';
+import type { Lifecycle } from './catalog';
 import type { ServiceRow } from './naming';
 import type { Answering } from './types';
 import { get } from './http';

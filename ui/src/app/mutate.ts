@@ -1,6 +1,6 @@
 import { useMutation } from '@tanstack/react-query';
 import { useRouter } from '@tanstack/react-router';
-import { changeRequestKeys, isChangeRequest } from '../api/drafts';
+import { changeRequestKeys, isChangeRequest } from '../api/changerequests';
 import { ApiError } from '../api/errors';
 import { overviewKeys } from '../api/overview';
 import { policiesKey } from '../api/policy';

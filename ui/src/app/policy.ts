@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { changeRequestKeys, listApprovalPolicies, type ApprovalPolicy } from '../api/drafts';
+import { changeRequestKeys, listApprovalPolicies, type ApprovalPolicy } from '../api/changerequests';
 import { listPolicies, policiesKey, type Policy } from '../api/policy';
 
 /** Queries all namespace policies. */

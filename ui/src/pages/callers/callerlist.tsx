@@ -3,7 +3,7 @@ import { Users } from 'lucide-react';
 import { useState } from 'react';
 import type { Params } from '../../api/http';
 import { listSubscribers, namingKeys } from '../../api/naming';
-import { listCallers, trafficKeys, type CallerRow, type Mode } from '../../api/steering';
+import { listCallers, trafficKeys, type CallerRow, type Mode } from '../../api/traffic';
 import { useAddress, usePaging, usePath, useTyped } from '../../app/query';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';

@@ -3,7 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { ShieldCheck } from 'lucide-react';
 import { useState } from 'react';
 import { catalogQuery, listRules, ruleKeys } from '../../api/rules';
-import { countDenied, listIntentions, trafficKeys, type Limit } from '../../api/steering';
+import { countDenied, listIntentions, trafficKeys, type Limit } from '../../api/traffic';
 import { usePaging, usePath } from '../../app/query';
 import { may, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';

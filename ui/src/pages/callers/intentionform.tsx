@@ -1,6 +1,6 @@
 import { Plus, X } from 'lucide-react';
 import { useState, type InputHTMLAttributes } from 'react';
-import { callerKinds, saveIntentions, type Intentions } from '../../api/steering';
+import { callerKinds, saveIntentions, type Intentions } from '../../api/traffic';
 import { UserInput, ServiceInput } from '../../app/references';
 import { useServer } from '../../app/server';
 import { useT } from '../../i18n';

@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Eye, Pencil, ShieldCheck, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { deleteIntentions, getDenied, getIntentions, saveIntentions, trafficKeys, type Intentions } from '../../api/steering';
+import { deleteIntentions, getDenied, getIntentions, saveIntentions, trafficKeys, type Intentions } from '../../api/traffic';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { FormDialog } from '../../ui/dialog';

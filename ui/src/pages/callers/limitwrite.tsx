@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import { ApiError } from '../../api/errors';
 import type { Said } from '../../api/policy';
-import { trafficKeys } from '../../api/steering';
+import { trafficKeys } from '../../api/traffic';
 import { client } from '../../app/client';
 import { useConsent } from '../../app/consent';
 import { useAction } from '../../app/mutate';

@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Check, Pencil, Undo2, X } from 'lucide-react';
 import { useState } from 'react';
-import { decide, changeRequestKeys, getChangeRequest, type ChangeRequestView, type Verdict } from '../../api/drafts';
+import { decide, changeRequestKeys, getChangeRequest, type ChangeRequestView, type Verdict } from '../../api/changerequests';
 import type { Guard } from '../../api/rollouts';
 import { client } from '../../app/client';
 import { useFailureGate } from '../../app/failure';

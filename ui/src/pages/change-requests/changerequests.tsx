@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { GitPullRequest, ShieldCheck } from 'lucide-react';
 import { useState } from 'react';
-import { changeRequestKeys, listChangeRequests } from '../../api/drafts';
+import { changeRequestKeys, listChangeRequests } from '../../api/changerequests';
 import { within } from '../../app/everywhere';
 import { useNamespaceNames } from '../../app/namespace';
 import { useApprovalPolicy } from '../../app/policy';

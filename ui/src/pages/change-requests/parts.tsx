@@ -1,4 +1,4 @@
-import type { ChangeRequest, Target } from '../../api/drafts';
+import type { ChangeRequest, Target } from '../../api/changerequests';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { Badge } from '../../ui/status';

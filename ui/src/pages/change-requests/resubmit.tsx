@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Eye, Send } from 'lucide-react';
 import { useState } from 'react';
 import { maskToken } from '../../api/config';
-import { rebaseChangeRequest, resubmitChangeRequest, targetKey, type ChangeRequest, type RebasedChange } from '../../api/drafts';
+import { rebaseChangeRequest, resubmitChangeRequest, targetKey, type ChangeRequest, type RebasedChange } from '../../api/changerequests';
 import { useConsent } from '../../app/consent';
 import { useAction } from '../../app/mutate';
 import { useSyntaxGate } from '../../app/syntax';

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { configKeys, listVersions } from '../../api/config';
-import type { ChangeRequest } from '../../api/drafts';
+import type { ChangeRequest } from '../../api/changerequests';
 import { isAutomatic, rolloutQuery, statusInterval } from '../../api/rollouts';
 import { useT } from '../../i18n';
 import { guardFailure } from '../../lib/notes';

@@ -1,5 +1,5 @@
 import type { ChangeEvent, Made } from '../../api/changes';
-import type { ServiceRollout } from '../../api/splits';
+import type { ServiceRollout } from '../../api/servicerollouts';
 import type { Dictionary } from '../../i18n/dictionary';
 import type { NameOf } from '../../lib/namespaces';
 import { guardFailure } from '../../lib/notes';

@@ -3,7 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { Pencil, Undo2 } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { listChanges, maxUndo, undoChanges, type ChangeEvent } from '../../api/changes';
-import { isChangeRequest, type ChangeRequest } from '../../api/drafts';
+import { isChangeRequest, type ChangeRequest } from '../../api/changerequests';
 import { ApiError } from '../../api/errors';
 import type { Said } from '../../api/policy';
 import { perform } from '../../api/preview';

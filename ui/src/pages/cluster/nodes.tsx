@@ -10,7 +10,7 @@ import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { CompareNow } from './compared';
 import { levels } from './levels';
-import { NodeConnectivity } from './sights';
+import { NodeConnectivity } from './connectivity';
 
 function NodeCard({ node, alone }: { node: ClusterNode; alone: boolean }) {
   const t = useT();

@@ -30,7 +30,7 @@ import { failureText, HealthCard, healthColumn, pauseText } from './health';
 import { Partial } from './listenerstab';
 import { ProgressCard } from './progress';
 import { RecoveryStrip } from './repair';
-import { Outdated, RolloutActions, RolloutDiff, RolloutShares } from './rolloutacts';
+import { Outdated, RolloutActions, RolloutDiff, RolloutShares } from './rolloutactions';
 import { useMayReveal } from './secrets';
 
 const nameOf = (config: ConfigFull): ConfigName => ({ ns: config.namespaceId || 'public', group: config.groupName, dataId: config.dataId });

@@ -9,7 +9,7 @@ import { cx } from '../../ui/cx';
 import { Card } from '../../ui/page';
 import { State } from '../../ui/status';
 import { causeText } from './health';
-import { AdjustDialog } from './rolloutacts';
+import { AdjustDialog } from './rolloutactions';
 
 const looks = {
   passed: ['ok', 'border-ok'],

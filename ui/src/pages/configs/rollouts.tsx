@@ -10,7 +10,7 @@ import { linkLook } from '../../ui/link';
 import { State } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { audienceText } from './audience';
-import { RolloutActions, RolloutShares } from './rolloutacts';
+import { RolloutActions, RolloutShares } from './rolloutactions';
 
 const configId = (one: Rollout) => `${one.namespaceId} ${one.groupName} ${one.dataId}`;
 

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { accessKeys } from '../../api/access';
-import { changeRequestKeys, liftApproval, requireApproval } from '../../api/drafts';
+import { changeRequestKeys, liftApproval, requireApproval } from '../../api/changerequests';
 import { colors, listPolicies, policiesKey, setPolicy, type Color, type Policy } from '../../api/policy';
 import { receiversQuery } from '../../api/reliability';
 import { isOutside, saveTeam, teamsQuery, userNamesQuery, type Team } from '../../api/teams';

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { useEffect, useRef, useState } from 'react';
-import { changeRequestKeys, isChangeRequest, type ChangeRequest } from '../../api/drafts';
+import { changeRequestKeys, isChangeRequest, type ChangeRequest } from '../../api/changerequests';
 import { previewReplacement, replaceIn, type Applied, type Change, type Replacement } from '../../api/keys';
 import { listPolicies, policiesKey } from '../../api/policy';
 import { perform } from '../../api/preview';

@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { guardOf, saveServiceRollout, type Traffic } from '../../api/splits';
+import { guardOf, saveServiceRollout, type Traffic } from '../../api/servicerollouts';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Field, Input, Select } from '../../ui/field';

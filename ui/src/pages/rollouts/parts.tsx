@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
-import type { ServiceRef } from '../../api/cards';
+import type { ServiceRef } from '../../api/catalog';
 import { perform, type Write } from '../../api/preview';
-import { getTraffic, serviceRolloutKeys, type Side, type Traffic } from '../../api/splits';
-import { trafficKeys } from '../../api/steering';
+import { getTraffic, serviceRolloutKeys, type Side, type Traffic } from '../../api/servicerollouts';
+import { trafficKeys } from '../../api/traffic';
 import { client } from '../../app/client';
 import { usePreviewedWrite } from '../../app/preview';
 import { useT } from '../../i18n';

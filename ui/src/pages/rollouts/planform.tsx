@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import type { ServiceRef } from '../../api/cards';
+import type { ServiceRef } from '../../api/catalog';
 import { namingKeys, queryInstances, type InstanceRow } from '../../api/naming';
-import { previewPlan, startPlan, type Plan, type PlanKind } from '../../api/steering';
+import { previewPlan, startPlan, type Plan, type PlanKind } from '../../api/traffic';
 import { useT } from '../../i18n';
 import { Checkbox } from '../../ui/choice';
 import { Field, Input, Select } from '../../ui/field';

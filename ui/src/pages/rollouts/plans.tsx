@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { MapPin, TrendingDown, Undo2 } from 'lucide-react';
 import { useState } from 'react';
-import type { ServiceRef } from '../../api/cards';
-import { listPlans, trafficKeys, undoPlan, type Plan } from '../../api/steering';
+import type { ServiceRef } from '../../api/catalog';
+import { listPlans, trafficKeys, undoPlan, type Plan } from '../../api/traffic';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';

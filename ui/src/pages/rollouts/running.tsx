@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { listServiceRollouts, serviceRolloutKeys, type Traffic } from '../../api/splits';
+import { listServiceRollouts, serviceRolloutKeys, type Traffic } from '../../api/servicerollouts';
 import { NamespaceName } from '../../app/namespace';
 import { may, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
@@ -7,7 +7,7 @@ import { ServiceLink } from '../../ui/link';
 import { Badge } from '../../ui/status';
 import { usePolling } from '../services/catalogparts';
 import { PlanLine } from './plans';
-import { ServiceRolloutActions } from './acts';
+import { ServiceRolloutActions } from './actions';
 import { ServiceRolloutNotes, ServiceRolloutState, TrafficShares } from './parts';
 
 /** Reports whether a rollout has finished at 0% or 100%. A rollback by its guard does not count as finished. */

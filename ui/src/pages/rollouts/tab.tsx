@@ -1,5 +1,5 @@
 import type { ReactNode } from 'react';
-import type { Traffic } from '../../api/splits';
+import type { Traffic } from '../../api/servicerollouts';
 import { usePath } from '../../app/query';
 import { may, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';

@@ -1,13 +1,13 @@
 import { Split } from 'lucide-react';
 import { useState } from 'react';
-import { guardOf, type Traffic } from '../../api/splits';
+import { guardOf, type Traffic } from '../../api/servicerollouts';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Card } from '../../ui/page';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/time';
 import { PlanLine } from './plans';
-import { ServiceRolloutActions } from './acts';
+import { ServiceRolloutActions } from './actions';
 import { StartRollout } from './form';
 import { GuardSummary } from './guard';
 import { Ignoring, ServiceRolloutNotes, ServiceRolloutState, TrafficShares, useTraffic } from './parts';

@@ -1,5 +1,5 @@
 import { ApiError } from '../../api/errors';
-import { trafficKeys } from '../../api/steering';
+import { trafficKeys } from '../../api/traffic';
 import { client } from '../../app/client';
 import { useAction } from '../../app/mutate';
 import { errorText } from '../../i18n/errors';

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Pencil, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { catalogKeys, deleteCatalogEntry, getCatalogEntryHistory, type CatalogEntryVersion, type CatalogEntry } from '../../api/cards';
+import { catalogKeys, deleteCatalogEntry, getCatalogEntryHistory, type CatalogEntryVersion, type CatalogEntry } from '../../api/catalog';
 import { useAction } from '../../app/mutate';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';

@@ -1,5 +1,5 @@
 import { useState, type ChangeEvent } from 'react';
-import { catalogKeys, criticalities, getCatalogEntry, lifecycles, saveCatalogEntry, type ServiceRef, type CatalogEntryVersion } from '../../api/cards';
+import { catalogKeys, criticalities, getCatalogEntry, lifecycles, saveCatalogEntry, type ServiceRef, type CatalogEntryVersion } from '../../api/catalog';
 import { ApiError } from '../../api/errors';
 import { client } from '../../app/client';
 import { useAction } from '../../app/mutate';

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { Download } from 'lucide-react';
-import { catalogKeys, exported, getCatalogEntry, type ServiceRef, type Lifecycle, type Party, type Stage } from '../../api/cards';
+import { catalogKeys, exported, getCatalogEntry, type ServiceRef, type Lifecycle, type Party, type Stage } from '../../api/catalog';
 import type { Params } from '../../api/http';
 import { useAction } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { useState, type ReactNode } from 'react';
-import { catalogKeys, getDependencies, getFindings, type Coverage, type Edge, type Party, type Rows } from '../../api/cards';
+import { catalogKeys, getDependencies, getFindings, type Coverage, type Edge, type Party, type Rows } from '../../api/catalog';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { absolute, number } from '../../lib/time';

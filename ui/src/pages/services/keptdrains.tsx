@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Wrench } from 'lucide-react';
 import { useState } from 'react';
 import { ApiError } from '../../api/errors';
-import { endKeptDrain, listKeptDrains, startKeptDrain, type KeptDrain } from '../../api/steering';
+import { endKeptDrain, listKeptDrains, startKeptDrain, type KeptDrain } from '../../api/traffic';
 import { useAction } from '../../app/mutate';
 import { NamespaceName } from '../../app/namespace';
 import { may, useMe } from '../../app/server';

@@ -1,7 +1,7 @@
 import { CheckCheck, Pause, TrendingUp, Undo2, X } from 'lucide-react';
 import { useState } from 'react';
 import { ApiError } from '../../api/errors';
-import { endServiceRollout, saveServiceRollout, stopServiceRollout, type Traffic } from '../../api/splits';
+import { endServiceRollout, saveServiceRollout, stopServiceRollout, type Traffic } from '../../api/servicerollouts';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';

@@ -1,8 +1,8 @@
-import type { ServiceRef } from './cards';
+import type { ServiceRef } from './catalog';
 import { get, type Params } from './http';
 import type { Warning, Write } from './preview';
 import type { Guard } from './rollouts';
-import type { Plan } from './steering';
+import type { Plan } from './traffic';
 import { everywhere, type Page } from './types';
 
 export interface ServiceRollout {

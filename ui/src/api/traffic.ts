@@ -1,4 +1,4 @@
-import type { ServiceRef, Coverage, Edge, Party } from './cards';
+import type { ServiceRef, Coverage, Edge, Party } from './catalog';
 import { del, get, post, put, type Params } from './http';
 import type { Warning, Write } from './preview';
 import type { Answering, Page } from './types';
