@@ -32,7 +32,15 @@ export function SilenceForm({ alarm, onClose }: { alarm?: Entry; onClose: () => 
   const action = useAction({ run: () => addSilence(draft), done: t.common.saved, stale: [alarmsKey], then: onClose, fail: () => true });
   const all = { placeholder: t.common.all };
   return (
-    <FormDialog open sticky={edited} onClose={onClose} title={t.alarms.addSilence} submit={t.common.save} busy={action.isPending} onSubmit={() => action.mutate()}>
+    <FormDialog
+      open
+      sticky={edited}
+      onClose={onClose}
+      title={t.alarms.addSilence}
+      submit={t.common.save}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
+    >
       <div className="grid gap-3 sm:grid-cols-2">
         {choice('condition', t.alarms.condition, { '': t.common.all, ...titles })}
         {choice('duration', t.alarms.lasted, Object.fromEntries(minutes.map((n) => [`${n}m`, duration(n * 60)])))}

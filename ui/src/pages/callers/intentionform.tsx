@@ -50,7 +50,11 @@ export function IntentionForm({ base, onClose }: { base: Intentions; onClose: ()
           .map((name) => `${row.kind}:${name.trim()}`),
       )
       .join(',');
-  const { consent, action: mutation, outcome } = useLimitWrite({
+  const {
+    consent,
+    action: mutation,
+    outcome,
+  } = useLimitWrite({
     ns: ref.namespaceId,
     notes: enforced,
     changesRules: enforced && Boolean(base.sentinelApp || base.dubbo || fields.sentinelApp || fields.dubbo),

@@ -53,7 +53,11 @@ function Decision({ request, verdict, onClose }: { request: ChangeRequestView; v
   const isRollout = !others.length && request.configs.every((one) => one.grayName);
   // A promotion writes two versions of one config.
   const count = new Set(request.configs.map((one) => `${one.groupName} ${one.dataId}`)).size + others.length;
-  const outcome = seconds ? t.auto.approval(duration(seconds)) : isRollout ? t.changeRequests.approveRollout(nameOf(ns)) : t.changeRequests.approveText(count, nameOf(ns));
+  const outcome = seconds
+    ? t.auto.approval(duration(seconds))
+    : isRollout
+      ? t.changeRequests.approveRollout(nameOf(ns))
+      : t.changeRequests.approveText(count, nameOf(ns));
   const syntax = useSyntaxGate(verdict === 'approve' && Boolean(request.preview && hasInvalidSyntax(request.preview)));
   const failure = useFailureGate(verdict === 'approve' && spreadsFailure(request.preview?.effects, Boolean(seconds)));
   const action = useAction({
@@ -76,7 +80,9 @@ function Decision({ request, verdict, onClose }: { request: ChangeRequestView; v
       onSubmit={() => action.mutate()}
     >
       {verdict === 'approve' && guard && <GuardSummary kind="config" guard={guard} />}
-      <Field label={t.changeRequests.comment}>{(props) => <Input {...props} maxLength={500} value={note} onChange={(event) => setNote(event.target.value)} />}</Field>
+      <Field label={t.changeRequests.comment}>
+        {(props) => <Input {...props} maxLength={500} value={note} onChange={(event) => setNote(event.target.value)} />}
+      </Field>
       {syntax.field}
       {failure.field}
     </FormDialog>
@@ -120,7 +126,13 @@ function ChangeRequestDetails({ request }: { request: ChangeRequestView }) {
                   {t.changeRequests.verdicts.reject}
                 </Button>
               )}
-              <Button writes look="primary" icon={Check} why={refused || stale || (!request.preview && t.changeRequests.noPreview)} onClick={() => setVerdict('approve')}>
+              <Button
+                writes
+                look="primary"
+                icon={Check}
+                why={refused || stale || (!request.preview && t.changeRequests.noPreview)}
+                onClick={() => setVerdict('approve')}
+              >
                 {t.changeRequests.verdicts.approve}
               </Button>
             </>
@@ -168,7 +180,11 @@ function ChangeRequestDetails({ request }: { request: ChangeRequestView }) {
             <GuardSummary kind="config" guard={guard} />
           </Card>
         )}
-        {request.preview ? <PreviewView preview={request.preview} request={open ? 'open' : 'closed'} /> : <Strip tone="bad">{t.changeRequests.noPreview}</Strip>}
+        {request.preview ? (
+          <PreviewView preview={request.preview} request={open ? 'open' : 'closed'} />
+        ) : (
+          <Strip tone="bad">{t.changeRequests.noPreview}</Strip>
+        )}
       </div>
       {resubmitting && <ResubmitDialog request={request} onClose={() => setResubmitting(false)} />}
       {open && verdict && <Decision request={request} verdict={verdict} onClose={() => setVerdict(undefined)} />}

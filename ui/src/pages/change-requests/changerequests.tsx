@@ -86,8 +86,20 @@ export function ChangeRequestsPage() {
                       </div>
                     ),
                   },
-                  { key: 'state', title: t.changeRequests.state, width: '11rem', narrow: '1%', cell: (row) => <ChangeRequestState request={row} lookUp={recent.has(row)} /> },
-                  { key: 'author', title: t.changeRequests.author, width: '16%', wide: true, cell: (row) => <span className="wrap-anywhere">{row.author}</span> },
+                  {
+                    key: 'state',
+                    title: t.changeRequests.state,
+                    width: '11rem',
+                    narrow: '1%',
+                    cell: (row) => <ChangeRequestState request={row} lookUp={recent.has(row)} />,
+                  },
+                  {
+                    key: 'author',
+                    title: t.changeRequests.author,
+                    width: '16%',
+                    wide: true,
+                    cell: (row) => <span className="wrap-anywhere">{row.author}</span>,
+                  },
                   { key: 'created', title: t.changeRequests.created, width: '9rem', wide: true, cell: (row) => <Time at={row.created} /> },
                 ]}
               />

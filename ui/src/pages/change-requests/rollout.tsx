@@ -52,7 +52,12 @@ export function RolloutOutcome({ request }: { request: ChangeRequest }) {
   const t = useT();
   const { at, state, end, guard, status } = useRollout(request, true);
   const failed = guard?.stopped ? failureText(t, guard.stopped) : end && guardFailure(end);
-  const texts = { ...t.changeRequests.outcomes, failing: t.guard.failing, held: pauseText(t, status), ...(isAutomatic(status) && { running: t.auto.advances }) };
+  const texts = {
+    ...t.changeRequests.outcomes,
+    failing: t.guard.failing,
+    held: pauseText(t, status),
+    ...(isAutomatic(status) && { running: t.auto.advances }),
+  };
   const link = (
     <Link
       to="/ns/$ns/configs/$group/$name"

@@ -89,10 +89,14 @@ export function AdjustDialog({ resume = false, ...props }: Props & { resume?: bo
   const now = audienceOf(rollout.addresses ?? []);
   const target = useTarget(at, wider(now), true, resume);
   const why = target.problem || (target.list === listOf(now) && !target.guard.changed && !target.paused && t.rollouts.same);
-  const write = usePreviewedWrite(at.ns, why ? undefined : adjustRollout(rollout, resume ? automaticList(rollout.addresses) : target.list, target.guard.params), {
-    ...writeOptions(props, t.rollouts.adjusted),
-    consent: { offer: true },
-  });
+  const write = usePreviewedWrite(
+    at.ns,
+    why ? undefined : adjustRollout(rollout, resume ? automaticList(rollout.addresses) : target.list, target.guard.params),
+    {
+      ...writeOptions(props, t.rollouts.adjusted),
+      consent: { offer: true },
+    },
+  );
   const failure = useFailureGate(target.failing === true && !write.preview.override); // the preview of a resume shows no new clients yet
   return (
     <PreviewDialog

@@ -52,7 +52,10 @@ function SaveDialog({ views, search, onClose }: { views: View[]; search: Search;
 
 function ManageDialog({ views, onClose }: { views: View[]; onClose: () => void }) {
   const t = useT();
-  const action = useAction({ run: (name: string) => keep(key, (now) => viewsOf(now).filter((one) => one.name !== name)), done: (_, name) => t.views.removed(name) });
+  const action = useAction({
+    run: (name: string) => keep(key, (now) => viewsOf(now).filter((one) => one.name !== name)),
+    done: (_, name) => t.views.removed(name),
+  });
   return (
     <Dialog open onClose={onClose} title={t.views.manage} footer={<Button onClick={onClose}>{t.common.close}</Button>}>
       {views.length ? (

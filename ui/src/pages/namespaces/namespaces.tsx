@@ -87,7 +87,12 @@ function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | unde
 function Remove({ one, onClose }: { one: Namespace; onClose: () => void }) {
   const t = useT();
   const { data } = useQuery({ queryKey: overviewKeys.overview(one.namespace), queryFn: () => getOverview(one.namespace) });
-  const action = useAction({ run: () => deleteNamespace(one.namespace), done: t.namespaces.deleted(one.namespaceShowName), stale: [namespacesKey], then: onClose });
+  const action = useAction({
+    run: () => deleteNamespace(one.namespace),
+    done: t.namespaces.deleted(one.namespaceShowName),
+    stale: [namespacesKey],
+    then: onClose,
+  });
   const configs = data?.tiles.configs?.total ?? one.configCount;
   const services = data?.tiles.services?.total ?? 0;
   return (

@@ -130,7 +130,10 @@ export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean
         <Part title={t.teams.approval} hint={t.changeRequests.policyText}>
           <Checkbox checked={required} onChange={(on) => editApproval({ required: on })} label={t.changeRequests.require} />
           {canGrant && (required || hasProposers) && (
-            <Field label={t.changeRequests.developers} hint={`${t.changeRequests.developersHint} ${admin ? t.teams.memberHint : t.changeRequests.adminCreatesUsers}`}>
+            <Field
+              label={t.changeRequests.developers}
+              hint={`${t.changeRequests.developersHint} ${admin ? t.teams.memberHint : t.changeRequests.adminCreatesUsers}`}
+            >
               {(props) => (
                 <Picker
                   {...props}

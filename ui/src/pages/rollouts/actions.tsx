@@ -31,7 +31,11 @@ function Confirm({ traffic, action, onClose }: { traffic: Traffic; action: Exclu
   // rollout.
   const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision);
   const request =
-    action === 'all' ? saveServiceRollout({ ...ref, revision, share: 100 }) : action === 'end' ? endServiceRollout({ ...ref, revision, force: true }) : stopServiceRollout(action, ref);
+    action === 'all'
+      ? saveServiceRollout({ ...ref, revision, share: 100 })
+      : action === 'end'
+        ? endServiceRollout({ ...ref, revision, force: true })
+        : stopServiceRollout(action, ref);
   // Only the dry run is always forced, so that it shows who gets the traffic instead of failing.
   const write = useServiceRolloutWrite(ref, request, onClose, action === 'end' ? { force: force || accepted } : {});
   const rejected = (key: string) => write.action.error instanceof ApiError && write.action.error.key === key;

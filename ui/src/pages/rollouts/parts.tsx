@@ -24,7 +24,9 @@ export function useTraffic() {
 export function useServiceRolloutWrite(ref: ServiceRef, write: Write | undefined, then: () => void, extra: object = {}) {
   const reload = () =>
     Promise.all(
-      [serviceRolloutKeys.of(ref), serviceRolloutKeys.list(ref.namespaceId), serviceRolloutKeys.list(''), trafficKeys.all].map((queryKey) => client.invalidateQueries({ queryKey })),
+      [serviceRolloutKeys.of(ref), serviceRolloutKeys.list(ref.namespaceId), serviceRolloutKeys.list(''), trafficKeys.all].map((queryKey) =>
+        client.invalidateQueries({ queryKey }),
+      ),
     );
   return usePreviewedWrite(ref.namespaceId, write, {
     consent: { notes: false },
@@ -48,7 +50,9 @@ export function TrafficShares({ traffic, sides = traffic.state !== 'none' }: { t
   const parts =
     sides && !byVersion
       ? [part(others, t.serviceRollouts.others), part(chosen, chosen.name)]
-      : versions.map((one) => part(one, one.name ? `version=${one.name}` : versions.length > 1 ? t.serviceRollouts.unlabelled : t.serviceRollouts.allInstances));
+      : versions.map((one) =>
+          part(one, one.name ? `version=${one.name}` : versions.length > 1 ? t.serviceRollouts.unlabelled : t.serviceRollouts.allInstances),
+        );
   return <Shares label={t.serviceRollouts.shares} parts={parts} />;
 }
 
@@ -68,8 +72,12 @@ export function ServiceRolloutNotes({ traffic: { state, split: rollout, chosen, 
   const reasons: Record<string, string> = t.serviceRollouts.reasons;
   return (
     <>
-      {stopped?.reason && <Strip>{t.serviceRollouts.guardActed[stopped.act](stopped.from, reasons[stopped.reason] ?? t.serviceRollouts.alarm(stopped.reason))}</Strip>}
-      {chosen.share === 0 && others.share > 0 && (rollout.share > 0 || (rollout.rise && !chosen.serving)) && <Strip>{t.serviceRollouts.chosenGone(chosen.name)}</Strip>}
+      {stopped?.reason && (
+        <Strip>{t.serviceRollouts.guardActed[stopped.act](stopped.from, reasons[stopped.reason] ?? t.serviceRollouts.alarm(stopped.reason))}</Strip>
+      )}
+      {chosen.share === 0 && others.share > 0 && (rollout.share > 0 || (rollout.rise && !chosen.serving)) && (
+        <Strip>{t.serviceRollouts.chosenGone(chosen.name)}</Strip>
+      )}
       {chosen.share === 100 && rollout.share < 100 && <Strip>{t.serviceRollouts.othersGone(chosen.name)}</Strip>}
       <Warnings warnings={warnings} />
     </>

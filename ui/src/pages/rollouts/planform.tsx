@@ -29,7 +29,11 @@ export function Targets({ plan }: { plan: Plan }) {
             <Badge level="warn">{t.plans.released}</Badge>
           ) : (
             <Badge level={one.up ? 'ok' : 'unknown'}>
-              {!one.up ? t.plans.falls(one.from) : one.was && one.was !== one.from ? t.serviceRollouts.rampFrom(one.was, one.to) : t.plans.rises(one.from, one.to)}
+              {!one.up
+                ? t.plans.falls(one.from)
+                : one.was && one.was !== one.from
+                  ? t.serviceRollouts.rampFrom(one.was, one.to)
+                  : t.plans.rises(one.from, one.to)}
             </Badge>
           )}
         </li>

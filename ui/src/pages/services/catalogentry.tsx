@@ -73,7 +73,12 @@ function Front({ entry }: { entry: CatalogEntry }) {
   const refused = !may(useMe(), ref.namespaceId, 'naming', 'w') && t.configs.mayNot;
   const [dialog, setDialog] = useState<'edit' | 'delete'>();
   const close = () => setDialog(undefined);
-  const remove = useAction({ run: () => deleteCatalogEntry(ref, entry.revision), done: t.catalog.deleted, stale: [catalogKeys.all, ['topology'], ['services']], then: close });
+  const remove = useAction({
+    run: () => deleteCatalogEntry(ref, entry.revision),
+    done: t.catalog.deleted,
+    stale: [catalogKeys.all, ['topology'], ['services']],
+    then: close,
+  });
   return (
     <Card
       title={t.summary.owner}

@@ -176,7 +176,9 @@ export function ServicesPage() {
           <>
             {owners &&
               !everywhere &&
-              ['csv', 'json'].map((format) => <ExportButton key={format} what="card" format={format} asked={{ namespaceId: ns, q: search.q, ...catalogFilters }} />)}
+              ['csv', 'json'].map((format) => (
+                <ExportButton key={format} what="card" format={format} asked={{ namespaceId: ns, q: search.q, ...catalogFilters }} />
+              ))}
             {owners && (
               <Button writes icon={Plus} why={cannotCreate} onClick={() => setPlanning(true)}>
                 {t.catalog.plan}
