@@ -11,7 +11,7 @@ import { cx } from '../../ui/cx';
 import { FormDialog } from '../../ui/dialog';
 import { Skeleton, Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
-import { ApproverWarning } from '../drafts/approver';
+import { ApproverWarning } from '../change-requests/approver';
 import { EffectView } from './effect';
 import { spreadsFailure } from './words';
 
@@ -128,7 +128,7 @@ interface DialogProps extends Omit<ComponentProps<typeof FormDialog>, 'open' | '
 }
 
 /** Confirms a write after showing its preview. */
-export function PreviewDialog({ write: { preview, consent, act, why: blocked }, submit, why, after, children, ...rest }: DialogProps) {
+export function PreviewDialog({ write: { preview, consent, action, why: blocked }, submit, why, after, children, ...rest }: DialogProps) {
   return (
     <FormDialog
       open
@@ -137,8 +137,8 @@ export function PreviewDialog({ write: { preview, consent, act, why: blocked }, 
       danger={rest.danger || spreadsFailure(preview.data)}
       submit={consent.submit ?? submit}
       why={why || blocked}
-      busy={act.isPending}
-      onSubmit={() => act.mutate()}
+      busy={action.isPending}
+      onSubmit={() => action.mutate()}
     >
       {children}
       <PreviewPane preview={preview} />

@@ -1,8 +1,8 @@
 import type { AttributeChange, Effect, Preview, Warning } from '../../api/preview';
 import type { Dictionary } from '../../i18n/dictionary';
 import { number } from '../../lib/time';
-import { audienceText } from '../config/audience';
-import { causeText } from '../config/health';
+import { audienceText } from '../configs/audience';
+import { causeText } from '../configs/health';
 
 const lookUp = <T>(table: Record<string, T>, key: string) => (Object.hasOwn(table, key) ? table[key] : undefined);
 
@@ -27,7 +27,7 @@ export const deletes = (effect: Effect) => effect.action === 'delete';
 
 /** The name of a version in a traffic bar. */
 export function versionName(t: Dictionary, effect: Effect, name: string): string {
-  if (effect.kind !== 'config') return name === 'others' ? t.splits.others : name;
+  if (effect.kind !== 'config') return name === 'others' ? t.serviceRollouts.others : name;
   return name === 'stable' ? t.gray.formal : name === 'beta' ? t.rollouts.fresh : t.gray.named(name);
 }
 

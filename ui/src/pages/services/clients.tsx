@@ -18,11 +18,11 @@ import { Blank, Loaded, Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { Partial } from '../config/listenerstab';
-import { DenialAnswer, ObservedDenials, observedOf } from '../why/denial';
-import { Listeners } from '../why/listeners';
-import { addressOf, ClientLink, ConfigCell, levels } from '../why/parts';
-import { ClientState, ListenerState, UseState } from '../why/why';
+import { Partial } from '../configs/listenerstab';
+import { DenialAnswer, ObservedDenials, observedOf } from '../explain/denial';
+import { Listeners } from '../explain/listeners';
+import { addressOf, ClientLink, ConfigCell, levels } from '../explain/parts';
+import { ClientState, ListenerState, UseState } from '../explain/explain';
 import { Loudest } from './loudest';
 import { MoveDialog } from './moveclient';
 

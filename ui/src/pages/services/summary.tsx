@@ -11,16 +11,16 @@ import { MetadataChips } from '../../ui/metadata';
 import { Card, Facts } from '../../ui/page';
 import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/time';
-import { OwnerCard } from '../catalog/card';
-import { useDependencies } from '../catalog/dependencies';
-import { PartyName } from '../catalog/parts';
+import { OwnerCard } from './catalogentry';
+import { useDependencies } from './dependencies';
+import { PartyName } from './catalogparts';
 import { ChangeList } from '../changes/list';
 import { NamesTab } from '../dns/names';
 import { Copyable } from '../dns/state';
 import { Samples } from '../samples/samples';
-import { SlaBrief, SlaReport } from '../sla/report';
-import { useCallers, Verdict } from '../steering/callerlist';
-import { Versions } from '../traffic/versions';
+import { SlaBrief, SlaReport } from './slareport';
+import { useCallers, Verdict } from '../callers/callerlist';
+import { Versions } from '../rollouts/versions';
 import { Fold } from './fold';
 
 const few = 6; // rows shown of a list whose full version is on another tab
