@@ -206,7 +206,7 @@ race: modules h2spec ## run the tests of the server's packages, or of PACKAGES, 
 # These packages share state between requests, connections or nodes. "make race" also covers the remaining
 # services and cmd/nodetest. The slowest packages start first, and CI runs their tests only with the race detector.
 SLOW_SHARED_STATE := cmd/node persistence service/config/dbsync consistency/raftlog service/naming service/config
-SHARED_STATE := $(SLOW_SHARED_STATE) cmd/node/... persistence/... consistency/... controller/... middleware/... \
+SHARED_STATE := $(SLOW_SHARED_STATE) cmd/node/... cmd/internal/peerkeys persistence/... consistency/... controller/... middleware/... \
 	$(addprefix service/,auth/... base/peers base/records config/listeners console/live dns/resolve nacos3/fuzzy nacos3/lock) \
 	$(addprefix service/,naming/health naming/push operations/drain)
 .PHONY: race-shared

@@ -17,8 +17,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
-	"github.com/pharos-registry/pharos/cmd/node/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/controller"
