@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
@@ -21,7 +22,7 @@ func TestStalledWorkRaisesAlarms(t *testing.T) {
 	t.Parallel()
 	set := shopSettings(t.TempDir())
 	set.Doctor.MinFree = math.MaxInt64
-	set.Backup.Target, set.Backup.Interval = filepath.Join(set.Data.Dir, databaseFile, "backups"), time.Hour
+	set.Backup.Target, set.Backup.Interval = filepath.Join(set.Data.Dir, datadir.Database, "backups"), time.Hour
 	synctest.Test(t, func(t *testing.T) {
 		f := openShopNode(t, set)
 		f.addMember("carl", "shop")

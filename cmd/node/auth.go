@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -207,7 +208,7 @@ func tokenSecret(set *settings.Settings, method peerAuthMethod, keyFile func(pat
 	if shared != "" {
 		return auth.DerivedSecret(shared)
 	}
-	return keyFile(filepath.Join(set.Data.Dir, secretsDir, tokenKeyFile))
+	return keyFile(filepath.Join(set.Data.Dir, datadir.Secrets, tokenKeyFile))
 }
 
 func guardMode(m settings.AuthMode) middleware.Mode {

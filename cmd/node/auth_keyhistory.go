@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
@@ -34,12 +35,12 @@ const (
 // modification time as the time of the last startup.
 func loadKeyHistory(set *settings.Settings, method peerAuthMethod) (*keyhistory.History, error) {
 	dir := set.Data.Dir
-	keyFile := filepath.Join(dir, secretsDir, tokenKeyFile)
+	keyFile := filepath.Join(dir, datadir.Secrets, tokenKeyFile)
 	generated, _ := os.ReadFile(keyFile) //nolint:gosec // an unreadable key gets no grace period
 	s := keyhistory.Startup{
 		Source: keyhistory.Derived, Lifetime: set.Auth.TokenExpire,
-		Generated: strings.TrimSpace(string(generated)), GeneratedAt: modifiedAt(keyFile), LastStart: modifiedAt(filepath.Join(dir, lockFileName)),
-		Converts: !set.Cluster.Standalone && !exists(filepath.Join(dir, idFile)) && !exists(filepath.Join(dir, raftDir)),
+		Generated: strings.TrimSpace(string(generated)), GeneratedAt: modifiedAt(keyFile), LastStart: modifiedAt(filepath.Join(dir, datadir.LockFile)),
+		Converts: !set.Cluster.Standalone && !datadir.Exists(filepath.Join(dir, datadir.NodeID)) && !datadir.Exists(filepath.Join(dir, datadir.Raft)),
 	}
 	if set.Auth.TokenSecret != "" {
 		s.Source = keyhistory.Configured
@@ -53,7 +54,7 @@ func loadKeyHistory(set *settings.Settings, method peerAuthMethod) (*keyhistory.
 		return nil, err
 	}
 	s.Secret = secret
-	return keyhistory.Load(filepath.Join(dir, secretsDir, keyHistoryFile), &s), nil
+	return keyhistory.Load(filepath.Join(dir, datadir.Secrets, keyHistoryFile), &s), nil
 }
 
 // modifiedAt returns the modification time of a file, or the zero time if it is unknown.

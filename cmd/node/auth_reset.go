@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
@@ -67,7 +68,7 @@ func ResetPassword(ctx context.Context, set *settings.Settings, log *slog.Logger
 	if err != nil {
 		return ResetResult{}, err
 	}
-	switch member, err := raftlog.HasLog(filepath.Join(set.Data.Dir, raftDir)); {
+	switch member, err := raftlog.HasLog(filepath.Join(set.Data.Dir, datadir.Raft)); {
 	case err != nil:
 		return ResetResult{}, err
 	case member && !set.Storage.External():
@@ -94,10 +95,10 @@ func openUserStore(ctx context.Context, set *settings.Settings, log *slog.Logger
 	dir := set.Data.Dir
 	switch {
 	case set.Storage.External(): // opened below
-	case exists(filepath.Join(dir, localCopyFile)): // the embedded users are unused, so a reset would have no effect
+	case datadir.Exists(filepath.Join(dir, datadir.LocalCopy)): // the embedded users are unused, so a reset would have no effect
 		return nil, nil, fmt.Errorf("data directory %s belongs to a server with an external database; pass that server's settings, "+
-			"or delete %s if the server no longer uses the external database", dir, localCopyFile)
-	case !exists(filepath.Join(dir, databaseFile)):
+			"or delete %s if the server no longer uses the external database", dir, datadir.LocalCopy)
+	case !datadir.Exists(filepath.Join(dir, datadir.Database)):
 		return nil, nil, fmt.Errorf("no database found in %s; pass the server's --data and --config", dir)
 	default:
 		return OpenEmbedded(*set, log) //nolint:contextcheck // opening a local file is not cancelable
@@ -106,7 +107,7 @@ func openUserStore(ctx context.Context, set *settings.Settings, log *slog.Logger
 	if err != nil {
 		return nil, nil, err
 	}
-	lock, err := openDataDir(dir)
+	lock, err := datadir.Open(dir)
 	if err != nil {
 		return nil, nil, err
 	}

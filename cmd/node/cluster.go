@@ -25,8 +25,6 @@ import (
 )
 
 const (
-	raftDir = datadir.Raft
-
 	leaveTimeout = 2 * time.Second // limits the handover and leave announcement
 
 	// voterTimeout limits how long a starting node waits to become a Raft voter.
@@ -124,8 +122,8 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 		return nil
 	}
 	src, join := in.memberSource, in.join
-	p.converts = p.dbExisted && !exists(filepath.Join(p.env.settings.Data.Dir, idFile))
-	if p.id, err = loadOrCreateNodeID(p.env.settings.Data.Dir, p.env.settings.Server.Port); err != nil {
+	p.converts = p.dbExisted && !datadir.Exists(filepath.Join(p.env.settings.Data.Dir, datadir.NodeID))
+	if p.id, err = datadir.LoadOrCreateNodeID(p.env.settings.Data.Dir, p.env.settings.Server.Port); err != nil {
 		return err
 	}
 	s := p.env.settings.Server
@@ -149,7 +147,7 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 	}
 	p.env.closers = append(p.env.closers, p.peer.Close)
 	p.members, err = cluster.New(cluster.Options{
-		ID: p.id, Self: addr, Peer: p.peer, Source: src, Join: join, Roster: filepath.Join(p.env.settings.Data.Dir, rosterFile),
+		ID: p.id, Self: addr, Peer: p.peer, Source: src, Join: join, Roster: filepath.Join(p.env.settings.Data.Dir, datadir.Roster),
 		Meta: p.memberMeta, Logger: p.env.log, Relay: true,
 		FailLimit:  p.env.settings.Cluster.FailAccess,
 		FirstLoads: maxInitialLookups(p.env.settings.Cluster),
@@ -163,7 +161,7 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 	p.starting.Store(&errCatchingUp)
 	peer.Handle(p.peer, rpcQuorum, p.handleQuorum)
 	p.reloadOnSnapshot() //nolint:contextcheck // reloads continue after startup
-	p.rejoining.Store(exists(filepath.Join(p.env.settings.Data.Dir, rejoinMarker)))
+	p.rejoining.Store(datadir.Exists(filepath.Join(p.env.settings.Data.Dir, datadir.RejoinMarker)))
 	if p.recovery, err = newClusterRecovery(ctx, p, recoveryCopy); err != nil {
 		return err
 	}

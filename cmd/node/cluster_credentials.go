@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
@@ -19,9 +20,6 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
-
-// secretsDir is the subdirectory of the data directory that stores generated keys.
-const secretsDir = "secrets"
 
 var (
 	errNoSecret = errors.New("cluster mode requires a shared secret if several nodes use embedded storage: " +
@@ -107,7 +105,7 @@ func isOnlyMember(ctx context.Context, set *settings.Settings) bool {
 		return false
 	}
 	listed, listErr := src.Load(ctx)
-	joined, err := cluster.Known(filepath.Join(set.Data.Dir, rosterFile))
+	joined, err := cluster.Known(filepath.Join(set.Data.Dir, datadir.Roster))
 	return listErr == nil && err == nil && len(slices.Compact(slices.Sorted(slices.Values(slices.Concat(listed, joined))))) == 1
 }
 
@@ -122,7 +120,7 @@ func (p *clusterPart) openCredentials(ctx context.Context, addr string) (_ peer.
 	if p.env.inputs.peerAuth.method == authByDatabase {
 		exchange = exchangeThrough(p.mainDB, addr)
 	}
-	if p.keys, err = peerkeys.Open(filepath.Join(p.env.settings.Data.Dir, secretsDir), exchange); err != nil {
+	if p.keys, err = peerkeys.Open(filepath.Join(p.env.settings.Data.Dir, datadir.Secrets), exchange); err != nil {
 		return peer.Credentials{}, err
 	}
 	if exchange != nil {

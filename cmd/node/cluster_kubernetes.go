@@ -3,13 +3,13 @@ package node
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
@@ -25,7 +25,7 @@ func (e *env) preserveStandaloneMode(ctx context.Context, open embeddedOpener) e
 	if !c.Pods || c.Standalone || len(c.MemberList) > 0 || c.ConfFile != "" {
 		return nil
 	}
-	if !exists(filepath.Join(e.settings.Data.Dir, databaseFile)) || exists(filepath.Join(e.settings.Data.Dir, raftDir)) {
+	if !datadir.Exists(filepath.Join(e.settings.Data.Dir, datadir.Database)) || datadir.Exists(filepath.Join(e.settings.Data.Dir, datadir.Raft)) {
 		return nil
 	}
 	standalone := e.settings
@@ -42,11 +42,6 @@ func (e *env) preserveStandaloneMode(ctx context.Context, open embeddedOpener) e
 	e.log.Warn("staying in standalone mode to preserve existing data, although SERVICE_NAME and POD_NAMESPACE describe a cluster", "dir", e.settings.Data.Dir,
 		"hint", "to form a cluster, move the data directories of the other pods aside, and start the first pod with --mode cluster; only its data is served afterward")
 	return nil
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // isFirstPod reports whether this is pod 0 of a StatefulSet, the only pod that may bootstrap a

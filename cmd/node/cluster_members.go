@@ -15,13 +15,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
 const (
-	rosterFile    = "members.json"  // records the members that joined or left at run time
 	lookupTimeout = 3 * time.Second // limits a member lookup or another short network or database request
 )
 
@@ -54,7 +54,7 @@ func memberSource(set settings.Settings) (cluster.Source, []string, error) {
 	case len(join) > 0:
 		return cluster.Static(nil), join, nil
 	}
-	if _, err := os.Stat(filepath.Join(set.Data.Dir, rosterFile)); err == nil { // the members are known from an earlier run
+	if _, err := os.Stat(filepath.Join(set.Data.Dir, datadir.Roster)); err == nil { // the members are known from an earlier run
 		return cluster.Static(nil), nil, nil
 	}
 	return nil, nil, errNoMembers

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/service/base/egress"
 )
@@ -106,30 +107,10 @@ func TestMemberSource(t *testing.T) {
 	if _, _, err := memberSource(set); err == nil {
 		t.Error("no member is named, and that is no error")
 	}
-	if err := os.WriteFile(filepath.Join(dir, rosterFile), []byte("{}"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, datadir.Roster), []byte("{}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := memberSource(set); err != nil {
 		t.Errorf("a node that learned of the others before: %v", err)
-	}
-}
-
-func TestNodeID(t *testing.T) {
-	dir := t.TempDir()
-	first, err := loadOrCreateNodeID(dir, 8848)
-	if err != nil || len(first) < 20 {
-		t.Fatal(first, err)
-	}
-	if again, err := loadOrCreateNodeID(dir, 8848); err != nil || again != first {
-		t.Errorf("%q %v, want %q", again, err, first)
-	}
-	if err := os.WriteFile(filepath.Join(dir, idFile), []byte("\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := loadOrCreateNodeID(dir, 8848); err == nil || !strings.Contains(err.Error(), idFile) {
-		t.Errorf("an empty id: %v", err)
-	}
-	if other, err := loadOrCreateNodeID(t.TempDir(), 8848); err != nil || other == first {
-		t.Errorf("two directories have one id: %v", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
@@ -34,7 +35,7 @@ func snapshotCheckInterval(configured time.Duration) time.Duration {
 // openRaft creates the Raft log, with the embedded database as its state machine.
 func (p *clusterPart) openRaft(ctx context.Context, joining bool) error {
 	dbLog := persistence.NewLog(p.embeddedDB)
-	dir := filepath.Join(p.env.settings.Data.Dir, raftDir)
+	dir := filepath.Join(p.env.settings.Data.Dir, datadir.Raft)
 	hasLocalData, err := detachLocalData(ctx, p.embeddedDB, dir)
 	if err != nil {
 		return err

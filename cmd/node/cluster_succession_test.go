@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/persistence"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
@@ -82,7 +83,7 @@ func (o *overlap) update(u rollingUpdate, plan deploymentPlan) {
 	time.Sleep(10 * time.Second)
 
 	n := o.nodeOf(next)
-	kept, err := filepath.Glob(filepath.Join(next.pods[0].dir, "former-copy-*", databaseFile))
+	kept, err := filepath.Glob(filepath.Join(next.pods[0].dir, "former-copy-*", datadir.Database))
 	st.Must(o.t, err)
 	warns := strings.Contains(n.store.embeddedDB.LocalChangeWarning(), "pharos database take-over")
 	want := "0 true true"

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -40,10 +41,10 @@ type sharedTokenKey struct {
 func shareTokenKey(p *clusterPart, lifetime time.Duration) (*auth.Signer, error) {
 	k := &sharedTokenKey{
 		cluster: p, signer: auth.NewPendingSigner(lifetime), known: make(chan struct{}),
-		file: filepath.Join(p.env.settings.Data.Dir, secretsDir, tokenKeyFile),
+		file: filepath.Join(p.env.settings.Data.Dir, datadir.Secrets, tokenKeyFile),
 	}
 	k.secret.Store(new(""))
-	if exists(k.file) {
+	if datadir.Exists(k.file) {
 		if err := k.loadOrGenerate(); err != nil {
 			return nil, err
 		}

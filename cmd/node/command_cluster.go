@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
@@ -50,7 +51,7 @@ func NewOperator(ctx context.Context, set settings.Settings) (*Operator, error) 
 		return nil, errors.Join(err, release())
 	}
 	closer := closerFunc(func() error { return errors.Join(p.Close(), release()) })
-	known, err := cluster.Known(filepath.Join(set.Data.Dir, rosterFile))
+	known, err := cluster.Known(filepath.Join(set.Data.Dir, datadir.Roster))
 	if err != nil {
 		return nil, errors.Join(err, closer.Close())
 	}
@@ -130,10 +131,10 @@ func NewRescue(ctx context.Context, set settings.Settings, log *slog.Logger) (*R
 	if err := verifyRaftLog(&set, db); err != nil { //nolint:contextcheck // reading local files is not cancelable
 		return nil, errors.Join(fmt.Errorf("%w; recover from another node", err), release())
 	}
-	if exists(filepath.Join(r.dir, rejoinMarker)) && !raftlog.PeekLog(filepath.Join(r.dir, raftDir)) {
+	if datadir.Exists(filepath.Join(r.dir, datadir.RejoinMarker)) && !raftlog.PeekLog(filepath.Join(r.dir, datadir.Raft)) {
 		return nil, errors.Join(errors.New("this node has lost its Raft log; recover from another node, or restore a backup if no node has a log"), release())
 	}
-	if r.id, err = loadOrCreateNodeID(set.Data.Dir, set.Server.Port); err != nil {
+	if r.id, err = datadir.LoadOrCreateNodeID(set.Data.Dir, set.Server.Port); err != nil {
 		return nil, errors.Join(err, release())
 	}
 	return r, nil
@@ -146,12 +147,12 @@ func (r *Rescue) withPeer(fn func(*peer.Node, raftlog.Options) error) error {
 		return err
 	}
 	members, err := cluster.New(cluster.Options{
-		ID: r.id, Self: r.addr, Peer: p, Roster: filepath.Join(r.dir, rosterFile), Logger: r.log,
+		ID: r.id, Self: r.addr, Peer: p, Roster: filepath.Join(r.dir, datadir.Roster), Logger: r.log,
 		Meta: func() cluster.Meta { return cluster.Meta{} },
 	})
 	if err == nil {
 		err = fn(p, raftlog.Options{
-			Dir: filepath.Join(r.dir, raftDir), Peer: p, Members: members, Logger: r.log, Fatal: func(error) {},
+			Dir: filepath.Join(r.dir, datadir.Raft), Peer: p, Members: members, Logger: r.log, Fatal: func(error) {},
 			Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: stateMachine{r.db}}, Identity: r.db,
 		})
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/peer"
@@ -42,7 +43,7 @@ func localCredentials(ctx context.Context, set *settings.Settings) (peer.Credent
 	if !a.usesNodeKey() && !errors.Is(err, errNoSecret) {
 		return a.credentials, err
 	}
-	keys, err := peerkeys.Borrow(filepath.Join(set.Data.Dir, secretsDir))
+	keys, err := peerkeys.Borrow(filepath.Join(set.Data.Dir, datadir.Secrets))
 	if err != nil {
 		return peer.Credentials{}, errNoCommandSecret
 	}

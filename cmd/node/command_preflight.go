@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
@@ -80,7 +81,7 @@ type preflight struct {
 func (p *preflight) inspectMachine() {
 	set := &p.startup.env.settings
 	dir := set.Data.Dir
-	for !exists(dir) && filepath.Dir(dir) != dir { // use the nearest existing ancestor
+	for !datadir.Exists(dir) && filepath.Dir(dir) != dir { // use the nearest existing ancestor
 		dir = filepath.Dir(dir)
 	}
 	m := describeMachine(set, "", dir)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
@@ -205,7 +206,7 @@ func (p *preflight) describeTokens() (lines []string) {
 	if p.startup.generatesKey {
 		lines = append(lines, "The generated token key is stored only in the data directory. Every time the server, or the whole cluster, starts without that directory, it rejects all earlier login tokens.",
 			"Set your own token secret (NACOS_AUTH_TOKEN or nacos.core.auth.plugin.nacos.token.secret.key), or keep the data directory on a persistent volume.")
-		if exists(filepath.Join(set.Data.Dir, secretsDir, tokenKeyFile)) {
+		if datadir.Exists(filepath.Join(set.Data.Dir, datadir.Secrets, tokenKeyFile)) {
 			lines = append(lines, "Use the content of secrets/token.key as that secret. Any other value invalidates the login tokens of running clients.")
 		}
 	}

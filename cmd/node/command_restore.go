@@ -7,23 +7,11 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/operations/backup"
 )
-
-// restoreMarker is a file in the data directory that exists while a restore may have filled only
-// one of the two databases. It contains the backup's checksum.
-const restoreMarker = "restore.pending"
-
-// checkNoPendingRestore returns an error if a restore into dir was interrupted, so that a server
-// does not start with partial data.
-func checkNoPendingRestore(dir string) error {
-	if exists(filepath.Join(dir, restoreMarker)) {
-		return fmt.Errorf("a restore into %s did not finish; run the same \"pharos storage restore\" command again", dir)
-	}
-	return nil
-}
 
 // Restore restores a backup into the data directory and the external database of a new server.
 type Restore struct {
@@ -37,7 +25,7 @@ type Restore struct {
 // interruption.
 func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 	dir := r.Settings.Data.Dir
-	lock, err := openDataDir(dir)
+	lock, err := datadir.Open(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -66,13 +54,13 @@ func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 	if err := a.Image.BeginGeneration(ctx); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(os.RemoveAll(filepath.Join(dir, raftMarkFile)), os.RemoveAll(filepath.Join(dir, rejoinMarker))); err != nil {
+	if err := errors.Join(os.RemoveAll(filepath.Join(dir, datadir.RaftMark)), os.RemoveAll(filepath.Join(dir, datadir.RejoinMarker))); err != nil {
 		return nil, err
 	}
-	if err := a.Image.Install(filepath.Join(dir, databaseFile)); err != nil {
+	if err := a.Image.Install(filepath.Join(dir, datadir.Database)); err != nil {
 		return nil, err
 	}
-	return &a.Manifest, os.RemoveAll(filepath.Join(dir, restoreMarker))
+	return &a.Manifest, os.RemoveAll(filepath.Join(dir, datadir.RestoreMarker))
 }
 
 func (r Restore) checkTarget() error {
@@ -81,8 +69,8 @@ func (r Restore) checkTarget() error {
 		return errors.New("--keep-database requires an external database; pass the settings of a server that uses MySQL or PostgreSQL")
 	}
 	// Existing files are accepted only if they are left over from an interrupted restore.
-	for _, name := range []string{databaseFile, raftDir} {
-		if exists(filepath.Join(dir, name)) && checkNoPendingRestore(dir) == nil {
+	for _, name := range []string{datadir.Database, datadir.Raft} {
+		if datadir.Exists(filepath.Join(dir, name)) && datadir.CheckNoPendingRestore(dir) == nil {
 			return fmt.Errorf("data directory %s already contains data; move the data elsewhere or choose a new directory with --data", dir)
 		}
 	}
@@ -94,8 +82,8 @@ func (r Restore) openArchive(ctx context.Context) (*backup.Archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	temp := filepath.Join(r.Settings.Data.Dir, tempDir)
-	if exists(r.From) || r.From != filepath.Base(r.From) {
+	temp := filepath.Join(r.Settings.Data.Dir, datadir.Temp)
+	if datadir.Exists(r.From) || r.From != filepath.Base(r.From) {
 		return backup.Open(ctx, r.From, temp, keys)
 	}
 	store, err := openBackupStore(r.Settings)
@@ -106,7 +94,7 @@ func (r Restore) openArchive(ctx context.Context) (*backup.Archive, error) {
 }
 
 // loadExternal restores the shared tables into the external database, unless KeepMySQL is set. It
-// writes restoreMarker before the first row.
+// writes datadir.RestoreMarker before the first row.
 func (r Restore) loadExternal(ctx context.Context, a *backup.Archive) error {
 	o, err := External(*r.Settings)
 	if err != nil || r.KeepMySQL {
@@ -116,7 +104,7 @@ func (r Restore) loadExternal(ctx context.Context, a *backup.Archive) error {
 	if err != nil {
 		return err
 	}
-	marker := filepath.Join(r.Settings.Data.Dir, restoreMarker)
+	marker := filepath.Join(r.Settings.Data.Dir, datadir.RestoreMarker)
 	pendingChecksum, _ := os.ReadFile(marker) //nolint:gosec // the operator configures the directory
 	// The marker shows whether an interrupted restore used the same backup.
 	resumed := string(pendingChecksum) == a.Manifest.SHA256

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/repair"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
@@ -184,7 +185,7 @@ func (d *deployment) build(ctx context.Context, p *simulatedPod) (*Node, error) 
 	n := &Node{env: newEnv(&set, &Options{Log: d.log.With("pod", p.index, "ip", p.ip), Version: "test", Network: d.net.Host(p.peerAddr())})}
 	s := startup{env: n.env}
 	s.add(repair.Complete(p.dir))
-	if file := filepath.Join(p.dir, idFile); !exists(file) {
+	if file := filepath.Join(p.dir, datadir.NodeID); !datadir.Exists(file) {
 		s.add(os.WriteFile(file, []byte(cluster.NewID(fmt.Sprint("pod-", p.index))), 0o600))
 	}
 	s.buildClusterInputs(ctx)

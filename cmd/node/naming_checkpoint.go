@@ -5,10 +5,9 @@ import (
 	"path/filepath"
 
 	"github.com/prometheus/client_golang/prometheus"
-)
 
-// checkpointFile is the checkpoint of ephemeral instances in the data directory.
-const checkpointFile = "instances.bin"
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+)
 
 // clusterExisted reports whether a cluster has run on the external database. A node with an empty
 // disk may then have lost a checkpoint. r is nil on a standalone server.
@@ -21,7 +20,7 @@ func clusterExisted(ctx context.Context, r *clusterRecovery) bool {
 // openCheckpoint opens the checkpoint that preserves ephemeral instances across restarts. A
 // standalone server loads it immediately, and a cluster node loads it through Distro.
 func (p *namingPart) openCheckpoint(restarted bool) {
-	p.checkpoint = p.service.Remember(filepath.Join(p.env.settings.Data.Dir, checkpointFile), restarted)
+	p.checkpoint = p.service.Remember(filepath.Join(p.env.settings.Data.Dir, datadir.Checkpoint), restarted)
 	p.env.closers = append(p.env.closers, p.checkpoint.Close)
 	if p.cluster.peer == nil {
 		p.checkpoint.Recall()

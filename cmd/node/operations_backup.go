@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/base/peers"
@@ -35,7 +36,7 @@ func (n *Node) buildRecovery() {
 	n.operations.backups = backup.New(backup.Options{
 		Embedded: n.store.embeddedDB, Rows: n.store.mainDB, Keys: n.store.keys,
 		Current: n.cluster.awaitCurrent, Store: store, Peers: otherNodes,
-		Temp:     filepath.Join(n.env.settings.Data.Dir, tempDir),
+		Temp:     filepath.Join(n.env.settings.Data.Dir, datadir.Temp),
 		Interval: interval, Keep: n.env.settings.Backup.Keep,
 		// Every ready node runs the schedule for a backup directory. For any other store, only the leader does.
 		Schedules: func() bool { return n.cluster.check(notReady) == nil && (local || n.cluster.isLeader()) },

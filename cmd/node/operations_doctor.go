@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/stall"
@@ -97,7 +98,7 @@ func clusterWideSettings(set *settings.Settings) map[string]string {
 
 // describeMachine returns the input for the doctor's machine checks, without certificates.
 func describeMachine(set *settings.Settings, node, dir string) *doctor.Machine {
-	m := &doctor.Machine{Node: node, Dir: dir, NetworkFS: networkFSType(dir), MinFree: uint64(max(set.Doctor.MinFree, 0))}
+	m := &doctor.Machine{Node: node, Dir: dir, NetworkFS: datadir.NetworkFSType(dir), MinFree: uint64(max(set.Doctor.MinFree, 0))}
 	if runtime.GOOS != "windows" {
 		m.OpenFiles = maxOpenFiles()
 	}
@@ -185,7 +186,7 @@ func (lc *localChecker) checkDatabase(ctx context.Context, found *doctor.Finding
 	}
 	for _, s := range hosts {
 		if err := cmp.Or(s.Down, s.Unwritable); err != nil {
-			found.Add(alarm.DatabaseDown, lc.self, "host", cmp.Or(s.Addr, databaseFile), "error", err.Error())
+			found.Add(alarm.DatabaseDown, lc.self, "host", cmp.Or(s.Addr, datadir.Database), "error", err.Error())
 		}
 	}
 }

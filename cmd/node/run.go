@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/node/internal/httpstop"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
@@ -171,7 +172,7 @@ func (n *Node) becomeReady(ctx context.Context) error {
 	}
 	n.cluster.caughtUp.Store(true)
 	if n.cluster.rejoining.Swap(false) {
-		_ = os.Remove(filepath.Join(n.env.settings.Data.Dir, rejoinMarker)) // it has no effect while there is a log
+		_ = os.Remove(filepath.Join(n.env.settings.Data.Dir, datadir.RejoinMarker)) // it has no effect while there is a log
 	}
 	n.cluster.awaitingPods.Store(false)
 	n.cluster.awaitVoter(ctx)

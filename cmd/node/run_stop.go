@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/node/internal/httpstop"
 	"github.com/pharos-registry/pharos/cmd/node/internal/stopdelay"
 	"github.com/pharos-registry/pharos/cmd/settings"
@@ -86,20 +87,20 @@ func maxStopTime(set *settings.Settings) time.Duration {
 // That future time tells awaitPredecessor in the next process to wait for the lock.
 func announceStop(set *settings.Settings) {
 	exit := time.Now().Add(maxStopTime(set))
-	_ = os.Chtimes(filepath.Join(set.Data.Dir, lockFileName), exit, exit) // If this fails, the next process fails instead of waiting.
+	_ = os.Chtimes(filepath.Join(set.Data.Dir, datadir.LockFile), exit, exit) // If this fails, the next process fails instead of waiting.
 }
 
 // awaitPredecessor waits until a server that has called announceStop has released the data directory. A
 // restart script that does not expect a delayed stop may start the new server before the old one has exited.
 func awaitPredecessor(e *env) {
 	dir := e.settings.Data.Dir
-	info, err := os.Stat(filepath.Join(dir, lockFileName))
-	if err != nil || time.Until(info.ModTime()) <= 0 || !isDataDirLocked(dir) {
+	info, err := os.Stat(filepath.Join(dir, datadir.LockFile))
+	if err != nil || time.Until(info.ModTime()) <= 0 || !datadir.IsLocked(dir) {
 		return
 	}
 	e.log.Info("waiting for the previous server to stop", "data", dir)
 	deadline := time.Now().Add(min(time.Until(info.ModTime()), maxStopTime(&e.settings)))
-	for isDataDirLocked(dir) && time.Now().Before(deadline) {
+	for datadir.IsLocked(dir) && time.Now().Before(deadline) {
 		time.Sleep(50 * time.Millisecond)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
 	"github.com/pharos-registry/pharos/cmd/settings"
@@ -209,12 +210,12 @@ func (s *startup) buildClusterInputs(ctx context.Context) {
 	}
 	in.peerAuth, err = choosePeerAuth(ctx, &set)
 	s.add(err)
-	if dir := filepath.Join(set.Data.Dir, secretsDir); in.peerAuth.usesNodeKey() {
+	if dir := filepath.Join(set.Data.Dir, datadir.Secrets); in.peerAuth.usesNodeKey() {
 		if _, err := peerkeys.Borrow(dir); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
 			s.add(err)
 		}
 	}
-	_, err = loadNodeID(set.Data.Dir)
+	_, err = datadir.LoadNodeID(set.Data.Dir)
 	s.add(err)
 	if in.memberSource, in.join, err = memberSource(set); s.add(err) {
 		in.memberSource = nil
@@ -224,7 +225,7 @@ func (s *startup) buildClusterInputs(ctx context.Context) {
 		return
 	}
 	_, err = cluster.New(cluster.Options{ // without a transport, this only reads the address and the roster
-		ID: "startup", Self: net.JoinHostPort(in.self, strconv.Itoa(set.Server.Port)), Roster: filepath.Join(set.Data.Dir, rosterFile),
+		ID: "startup", Self: net.JoinHostPort(in.self, strconv.Itoa(set.Server.Port)), Roster: filepath.Join(set.Data.Dir, datadir.Roster),
 		Logger: slog.New(slog.DiscardHandler), Meta: func() cluster.Meta { return cluster.Meta{} },
 	})
 	s.add(err)

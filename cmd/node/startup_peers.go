@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
@@ -32,7 +33,7 @@ func (s *startup) checkPeers(ctx context.Context) {
 	}
 	credentials := in.peerAuth.credentials
 	if in.peerAuth.usesNodeKey() {
-		keys, err := peerkeys.Borrow(filepath.Join(s.env.settings.Data.Dir, secretsDir))
+		keys, err := peerkeys.Borrow(filepath.Join(s.env.settings.Data.Dir, datadir.Secrets))
 		if err != nil {
 			return
 		}
@@ -66,8 +67,8 @@ func (e *env) checkPeerReleases(ctx context.Context, credentials peer.Credential
 	}
 	ctx, cancel := context.WithTimeout(ctx, releaseCheckTimeout)
 	defer cancel()
-	listed, _ := e.inputs.memberSource.Load(ctx)                               // the membership reports the error
-	joined, _ := cluster.Known(filepath.Join(e.settings.Data.Dir, rosterFile)) // likewise
+	listed, _ := e.inputs.memberSource.Load(ctx)                                   // the membership reports the error
+	joined, _ := cluster.Known(filepath.Join(e.settings.Data.Dir, datadir.Roster)) // likewise
 	var checks errgroup.Group
 	for _, member := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(listed, joined, e.inputs.join)))) {
 		if addr, err := peer.AddrOf(member); err == nil && !cluster.SameAddr(member, self) {

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
@@ -22,41 +23,31 @@ func (s *startup) checkDataDir() bool {
 	dir := s.env.settings.Data.Dir
 	unwritable := func(err error) { s.addAs("data_unwritable", err, "dir", dir, "error", err.Error()) }
 	if err := checkMkdirAll(dir); err != nil {
-		unwritable(errCreateDataDir(dir, err))
+		unwritable(datadir.CreateError(dir, err))
 		return false
 	}
-	if !exists(dir) {
+	if !datadir.Exists(dir) {
 		return true
 	}
-	lock := filepath.Join(dir, lockFileName)
-	if err := cmp.Or(checkOpenFile(lock), checkCreate("mkdir", filepath.Join(dir, tempDir))); err != nil {
-		unwritable(errWriteDataDir(dir, err))
+	lock := filepath.Join(dir, datadir.LockFile)
+	if err := cmp.Or(checkOpenFile(lock), checkCreate("mkdir", filepath.Join(dir, datadir.Temp))); err != nil {
+		unwritable(datadir.WriteError(dir, err))
 		return false
 	}
 	if f, err := os.Open(lock); err == nil { //nolint:gosec // the operator configures the directory
 		defer func() { _ = f.Close() }() // releases the lock
-		if errors.Is(lockFile(f), errLocked) {
-			s.addAs("data_in_use", errDataDirInUse(dir, f), "dir", dir, "holder", describeLockHolder(f))
+		if errors.Is(datadir.TryLock(f), datadir.ErrLocked) {
+			s.addAs("data_in_use", datadir.InUseError(dir, f), "dir", dir, "holder", datadir.LockHolder(f))
 			return false
 		}
 	}
-	return !s.add(checkNoPendingRestore(dir))
-}
-
-// isDataDirLocked reports whether a running server may be changing the files in dir.
-func isDataDirLocked(dir string) bool {
-	f, err := os.Open(filepath.Join(dir, lockFileName)) //nolint:gosec // the operator configures the directory
-	if err != nil {
-		return false
-	}
-	defer func() { _ = f.Close() }() // releases the lock
-	return errors.Is(lockFile(f), errLocked)
+	return !s.add(datadir.CheckNoPendingRestore(dir))
 }
 
 // checkNotMember rejects the data directory of a cluster member for a standalone server, whose
 // writes would bypass the Raft log.
 func checkNotMember(dataDir string) error {
-	if dir := filepath.Join(dataDir, raftDir); raftlog.PeekLog(dir) {
+	if dir := filepath.Join(dataDir, datadir.Raft); raftlog.PeekLog(dir) {
 		return fmt.Errorf("data directory %s belongs to a cluster node; start the server with --mode cluster and the member list, "+
 			"or move %s aside to convert it permanently to a standalone server with its current data", dataDir, dir)
 	}
@@ -67,7 +58,7 @@ func checkNotMember(dataDir string) error {
 // embedded storage, where its clients would lose their configs.
 func (s *startup) checkDatabaseNotDropped(ctx context.Context) {
 	set := s.env.settings
-	cache, err := os.Stat(filepath.Join(set.Data.Dir, localCopyFile))
+	cache, err := os.Stat(filepath.Join(set.Data.Dir, datadir.LocalCopy))
 	usedExternal := err == nil && cache.Size() > 0 // only an external database has a local copy
 	storageChosen := set.Storage.External() || set.Storage.Embedded
 	if storageChosen || !usedExternal {
@@ -103,7 +94,7 @@ func (s *startup) checkLogFiles() {
 	}
 	dir := filepath.Dir(accessLogPath(set))
 	// The server creates a missing directory on its way to the data directory or the audit log's directory.
-	willBeCreated := !exists(dir) && (isWithinDir(dir, set.Data.Dir) || isWithinDir(dir, auditDir))
+	willBeCreated := !datadir.Exists(dir) && (isWithinDir(dir, set.Data.Dir) || isWithinDir(dir, auditDir))
 	if set.Log.Access && !willBeCreated {
 		checkLog(accessLogPath(set))
 	}
@@ -120,7 +111,7 @@ func checkMkdirAll(dir string) error {
 	case parent == dir:
 		return err
 	default:
-		if err := checkMkdirAll(parent); err != nil || !exists(parent) {
+		if err := checkMkdirAll(parent); err != nil || !datadir.Exists(parent) {
 			return err
 		}
 		return checkCreate("mkdir", filepath.Clean(dir))
@@ -155,16 +146,16 @@ type embeddedOpener = func(settings.Settings, *slog.Logger) (*persistence.DB, fu
 
 // rehearseEmbedded is like OpenEmbedded, but neither locks nor changes the data directory.
 func rehearseEmbedded(set settings.Settings, _ *slog.Logger) (*persistence.DB, func() error, error) {
-	path := filepath.Join(set.Data.Dir, databaseFile)
+	path := filepath.Join(set.Data.Dir, datadir.Database)
 	_, statErr := os.Stat(path) // checkDataDir reports a directory that cannot be read
-	isNew := statErr != nil && !exists(path+persistence.ChecksumSuffix)
+	isNew := statErr != nil && !datadir.Exists(path+persistence.ChecksumSuffix)
 	if isNew || restoresFromCopy(&set) {
 		path = "" // rehearse with an empty database
 	} else if err := checkOpenFile(path); err != nil {
 		return nil, nil, err
 	}
 	keys, _ := Keys(set.Config) // buildInputs reports invalid keys
-	o := persistence.Options{Keys: keys, Checksums: !hasOutdatedChecksums(set.Data.Dir) && !isDataDirLocked(set.Data.Dir)}
+	o := persistence.Options{Keys: keys, Checksums: !datadir.HasOutdatedChecksums(set.Data.Dir) && !datadir.IsLocked(set.Data.Dir)}
 	db, err := persistence.RehearseFile(path, o)
 	if empty := checkNotEmptied(set.Data.Dir); empty != nil {
 		if err == nil {
@@ -186,7 +177,7 @@ func rehearseEmbedded(set settings.Settings, _ *slog.Logger) (*persistence.DB, f
 func (s *startup) rehearseStorage(ctx context.Context) {
 	set := s.env.settings
 	embeddedDB, release, err := rehearseEmbedded(set, nil)
-	switch file := filepath.Join(set.Data.Dir, databaseFile); {
+	switch file := filepath.Join(set.Data.Dir, datadir.Database); {
 	case err == nil:
 		s.env.closers = append(s.env.closers, release)
 	case errors.Is(err, persistence.ErrDamaged):
@@ -208,7 +199,7 @@ func (s *startup) rehearseExternal(ctx context.Context, embeddedDB *persistence.
 	set := s.env.settings
 	o, _ := External(set) // buildInputs reports invalid keys
 	if info, err := os.Stat(set.Data.Dir); err == nil && info.IsDir() {
-		o.LocalCopy = filepath.Join(set.Data.Dir, localCopyFile)
+		o.LocalCopy = filepath.Join(set.Data.Dir, datadir.LocalCopy)
 	}
 	db, err := persistence.RehearseExternal(ctx, o)
 	if s.add(err) {
@@ -230,7 +221,7 @@ func (s *startup) rehearseExternal(ctx context.Context, embeddedDB *persistence.
 
 // isNewDataDir reports whether no server has completed a start in dir.
 func isNewDataDir(dir string) bool {
-	return !exists(filepath.Join(dir, databaseFile)) || exists(filepath.Join(dir, newDirMarker))
+	return !datadir.Exists(filepath.Join(dir, datadir.Database)) || datadir.Exists(filepath.Join(dir, newDirMarker))
 }
 
 // rehearseAdmin runs bootstrapAdmin on the rehearsal of the main database.

@@ -22,12 +22,6 @@ import (
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
-// databaseFile is the name of the embedded database in the data directory.
-const databaseFile = datadir.Database
-
-// localCopyFile is the name of the external database's local copy in the data directory.
-const localCopyFile = "mysql-copy.db"
-
 // storagePart holds the open databases. Services write to them through a dataStore.
 type storagePart struct {
 	env *env
@@ -42,7 +36,7 @@ type storagePart struct {
 
 // newStorage locks the data directory and opens the databases.
 func newStorage(ctx context.Context, e *env) (*storagePart, error) {
-	_, statErr := os.Stat(filepath.Join(e.settings.Data.Dir, databaseFile))
+	_, statErr := os.Stat(filepath.Join(e.settings.Data.Dir, datadir.Database))
 	db, release, err := e.openVerified(ctx)
 	if err != nil {
 		return nil, err
@@ -59,7 +53,7 @@ func newStorage(ctx context.Context, e *env) (*storagePart, error) {
 // OpenEmbedded locks the data directory and opens its embedded database. The release function
 // closes the database and unlocks the directory.
 func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, release func() error, err error) {
-	lock, err := openDataDir(set.Data.Dir)
+	lock, err := datadir.Open(set.Data.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -68,14 +62,14 @@ func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, 
 			err = errors.Join(withRestoreAdvice(&set, err), lock.Close())
 		}
 	}()
-	if err = errors.Join(checkNoPendingRestore(set.Data.Dir), repair.Complete(set.Data.Dir)); err != nil {
+	if err = errors.Join(datadir.CheckNoPendingRestore(set.Data.Dir), repair.Complete(set.Data.Dir)); err != nil {
 		return nil, nil, err
 	}
-	if fs := networkFSType(set.Data.Dir); fs != "" {
+	if fs := datadir.NetworkFSType(set.Data.Dir); fs != "" {
 		log.Warn("data directory is on a network file system, where file locks and the write-ahead log are unreliable", "data", set.Data.Dir, "type", fs,
 			"hint", "use a local disk, or a volume that is mounted by only one machine at a time")
 	}
-	path := filepath.Join(set.Data.Dir, databaseFile)
+	path := filepath.Join(set.Data.Dir, datadir.Database)
 	if err = recoverMisplacedDatabase(set.Data.Dir, path, log); err != nil {
 		return nil, nil, err
 	}
@@ -92,7 +86,7 @@ func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, 
 	if db, err = persistence.OpenFile(path, persistence.Options{Log: log, Keys: keys, Replayed: !set.Cluster.Standalone, Checksums: true}); err != nil {
 		return nil, nil, err
 	}
-	if err = restrictPermissions(path); err != nil {
+	if err = datadir.RestrictPermissions(path); err != nil {
 		return nil, nil, errors.Join(err, db.Close())
 	}
 	return db, func() error { return errors.Join(db.Close(), lock.Close()) }, nil
@@ -102,7 +96,7 @@ func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, 
 // directory because a special character truncated the path. It skips cluster members: their data is
 // in the Raft log, and the misplaced file may belong to another member.
 func recoverMisplacedDatabase(dir, path string, log *slog.Logger) error {
-	if member, err := raftlog.HasLog(filepath.Join(dir, raftDir)); err != nil || member {
+	if member, err := raftlog.HasLog(filepath.Join(dir, datadir.Raft)); err != nil || member {
 		return err
 	}
 	from, err := persistence.Reclaim(context.Background(), path)
@@ -125,8 +119,8 @@ func (p *storagePart) openMainDB(ctx context.Context) error {
 	if err := errors.Join(err, p.markNewDir()); err != nil {
 		return err
 	}
-	o.Log, o.LocalCopy = p.env.log, filepath.Join(p.env.settings.Data.Dir, localCopyFile)
-	if err := createPrivateFile(o.LocalCopy); err != nil {
+	o.Log, o.LocalCopy = p.env.log, filepath.Join(p.env.settings.Data.Dir, datadir.LocalCopy)
+	if err := datadir.CreatePrivateFile(o.LocalCopy); err != nil {
 		return err
 	}
 	externalDB, err := persistence.OpenExternal(ctx, o)
@@ -136,7 +130,7 @@ func (p *storagePart) openMainDB(ctx context.Context) error {
 	p.mainDB = externalDB
 	p.env.resolveNacosVersion(externalDB)
 	p.env.closers = append(p.env.closers, externalDB.Close)
-	return restrictPermissions(o.LocalCopy)
+	return datadir.RestrictPermissions(o.LocalCopy)
 }
 
 // External returns the connection options for the configured external database. The Log and Mirror

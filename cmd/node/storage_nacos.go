@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/node/internal/nacosdata"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
@@ -18,7 +19,7 @@ import (
 // than the Nacos server that it replaces. It runs before anything is written, so the next attempt
 // is again a first startup.
 func checkNacosSettings(l *settings.Loaded) error {
-	if l == nil || len(l.Former) == 0 || exists(filepath.Join(l.Settings.Data.Dir, databaseFile)) {
+	if l == nil || len(l.Former) == 0 || datadir.Exists(filepath.Join(l.Settings.Data.Dir, datadir.Database)) {
 		return nil
 	}
 	var all []string
@@ -32,7 +33,7 @@ func checkNacosSettings(l *settings.Loaded) error {
 // service discovery data in its directory, because this server would silently serve without it.
 func (s *startup) checkNacosData() {
 	l := s.env.loaded
-	if l == nil || exists(filepath.Join(l.Settings.Data.Dir, databaseFile)) {
+	if l == nil || datadir.Exists(filepath.Join(l.Settings.Data.Dir, datadir.Database)) {
 		return
 	}
 	var findings, paths []string
@@ -78,7 +79,7 @@ func (p *storagePart) warnOfNacosDifferences(ctx context.Context) {
 
 // hasNacosNamingFiles reports whether dir has the service discovery stores of Nacos, even if they are unused.
 func hasNacosNamingFiles(dir string) bool {
-	return exists(filepath.Join(dir, "protocol", "raft")) || exists(filepath.Join(dir, "naming", "data"))
+	return datadir.Exists(filepath.Join(dir, "protocol", "raft")) || datadir.Exists(filepath.Join(dir, "naming", "data"))
 }
 
 // checkNacosDifferences adds a finding for each difference from the Nacos server that this server

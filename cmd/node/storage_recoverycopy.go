@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/audit"
@@ -69,7 +70,7 @@ func newRecoveryCopier(ctx context.Context, e *env, store *dataStore, c *cluster
 	e.closers = append(e.closers, r.close)
 	c.reloadOnSnapshot() //nolint:contextcheck // reloads continue after startup
 	marker := filepath.Join(e.settings.Data.Dir, newDirMarker)
-	if !exists(marker) {
+	if !datadir.Exists(marker) {
 		ctx, cancel := context.WithTimeout(ctx, finalCopyTimeout)
 		defer cancel()
 		_ = r.recoveryCopy.CatchUp(ctx) // run retries, and reports the error
@@ -242,7 +243,7 @@ func (c *recoveryCopier) replaceCopy(ctx context.Context) (kept string, _ error)
 // path of its database.
 func (c *recoveryCopier) createAside() (string, error) {
 	dir, err := os.MkdirTemp(c.env.settings.Data.Dir, time.Now().UTC().Format("former-copy-20060102T150405Z-"))
-	return filepath.Join(dir, databaseFile), err
+	return filepath.Join(dir, datadir.Database), err
 }
 
 func describeCopyError(err error) string {

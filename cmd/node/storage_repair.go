@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/repair"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
@@ -25,17 +26,8 @@ import (
 // if its cluster was rebuilt, which a new Node will join.
 var ErrRepair = errors.New("the node must restart to repair its data")
 
-const (
-	raftMarkFile = raftDir + raftlog.MarkSuffix
-	checksumFile = databaseFile + persistence.ChecksumSuffix
-
-	// rejoinMarker exists from the loss of the Raft log until the node has caught up again. It keeps
-	// nodes that lost their logs from forming a new, empty cluster.
-	rejoinMarker = "rejoin.pending"
-
-	rejoinAdvice = `this node lost its Raft log and rejoins once the other nodes have a leader; if too few of them still have their logs, ` +
-		`stop all nodes and run "pharos recover" on a node that does, or restore a backup`
-)
+const rejoinAdvice = `this node lost its Raft log and rejoins once the other nodes have a leader; if too few of them still have their logs, ` +
+	`stop all nodes and run "pharos recover" on a node that does, or restore a backup`
 
 // openVerified opens the embedded database, after repairing a cluster node's damage.
 func (e *env) openVerified(ctx context.Context) (*persistence.DB, func() error, error) {
@@ -57,31 +49,31 @@ func (e *env) openVerified(ctx context.Context) (*persistence.DB, func() error, 
 func verifyRaftLog(set *settings.Settings, db *persistence.DB) error {
 	dir := set.Data.Dir
 	if set.Cluster.Standalone {
-		return errors.Join(os.RemoveAll(filepath.Join(dir, raftMarkFile)), os.RemoveAll(filepath.Join(dir, rejoinMarker)))
+		return errors.Join(os.RemoveAll(filepath.Join(dir, datadir.RaftMark)), os.RemoveAll(filepath.Join(dir, datadir.RejoinMarker)))
 	}
 	applied, err := persistence.NewLog(db).Applied()
 	if err != nil {
 		return err
 	}
-	used, err := raftlog.Verify(filepath.Join(dir, raftDir), applied)
+	used, err := raftlog.Verify(filepath.Join(dir, datadir.Raft), applied)
 	if !used && applied > 0 { // the log was discarded, so this node must not vote under its old ID
-		return os.RemoveAll(filepath.Join(dir, idFile))
+		return os.RemoveAll(filepath.Join(dir, datadir.NodeID))
 	}
 	return err
 }
 
 // canRebuild reports whether a Raft log has the data of the embedded database.
 func canRebuild(set *settings.Settings) bool {
-	return !set.Cluster.Standalone && (raftlog.PeekLog(filepath.Join(set.Data.Dir, raftDir)) || exists(filepath.Join(set.Data.Dir, raftMarkFile)))
+	return !set.Cluster.Standalone && (raftlog.PeekLog(filepath.Join(set.Data.Dir, datadir.Raft)) || datadir.Exists(filepath.Join(set.Data.Dir, datadir.RaftMark)))
 }
 
 // scheduleRepair returns ErrRepair if err is damage that this node can repair, and otherwise err.
 func (e *env) scheduleRepair(ctx context.Context, err error) error {
 	dir := e.settings.Data.Dir
-	files, source := []string{databaseFile, databaseFile + "-wal", databaseFile + "-shm", checksumFile}, "its Raft log"
+	files, source := []string{datadir.Database, datadir.Database + "-wal", datadir.Database + "-shm", datadir.Checksums}, "its Raft log"
 	switch {
 	case errors.Is(err, errClusterEnded):
-		kept, failed := repair.ScheduleReplaced(dir, append(files, idFile, raftDir, raftMarkFile)...)
+		kept, failed := repair.ScheduleReplaced(dir, append(files, datadir.NodeID, datadir.Raft, datadir.RaftMark)...)
 		if failed != nil {
 			return errors.Join(err, failed)
 		}
@@ -89,10 +81,10 @@ func (e *env) scheduleRepair(ctx context.Context, err error) error {
 		return ErrRepair
 	case errors.Is(err, raftlog.ErrDamaged) && isOnlyMember(ctx, &e.settings):
 		return fmt.Errorf(`%w; no other node has the data, so move %s and %s away to continue with the content of %s, or run "pharos storage restore" with a new data directory`,
-			err, filepath.Join(dir, raftDir), raftMarkFile, databaseFile)
+			err, filepath.Join(dir, datadir.Raft), datadir.RaftMark, datadir.Database)
 	case errors.Is(err, raftlog.ErrDamaged):
-		files, source = append(files, idFile, raftDir, raftMarkFile), "the other nodes"
-		if failed := atomicfile.Write(filepath.Join(dir, rejoinMarker), nil); failed != nil {
+		files, source = append(files, datadir.NodeID, datadir.Raft, datadir.RaftMark), "the other nodes"
+		if failed := atomicfile.Write(filepath.Join(dir, datadir.RejoinMarker), nil); failed != nil {
 			return errors.Join(err, failed)
 		}
 	case !errors.Is(err, persistence.ErrDamaged) || !canRebuild(&e.settings):
@@ -117,7 +109,7 @@ func withRestoreAdvice(set *settings.Settings, err error) error {
 		advice = fmt.Sprintf(`move the directory %s away and start the server, which restores it from the external database, `+
 			`or run "pharos storage restore BACKUP --keep-database --data %s" with the same settings`, set.Data.Dir, dir)
 	}
-	if file := filepath.Join(set.Data.Dir, checksumFile); exists(file) {
+	if file := filepath.Join(set.Data.Dir, datadir.Checksums); datadir.Exists(file) {
 		advice += "; if you changed the database on purpose or accept the loss, delete " + file + " instead"
 	}
 	return fmt.Errorf("%w; %s", err, advice)
@@ -126,8 +118,8 @@ func withRestoreAdvice(set *settings.Settings, err error) error {
 // checkNotEmptied rejects an empty database file of a server that has run before. It covers the
 // directories that have no checksums yet.
 func checkNotEmptied(dir string) error {
-	path := filepath.Join(dir, databaseFile)
-	if info, err := os.Stat(path); err == nil && info.Size() == 0 && exists(filepath.Join(dir, checkpointFile)) {
+	path := filepath.Join(dir, datadir.Database)
+	if info, err := os.Stat(path); err == nil && info.Size() == 0 && datadir.Exists(filepath.Join(dir, datadir.Checkpoint)) {
 		return fmt.Errorf("%s %w: it is empty", path, persistence.ErrDamaged)
 	}
 	return nil
@@ -136,24 +128,7 @@ func checkNotEmptied(dir string) error {
 // restoresFromCopy reports whether a standalone server has no database file, and will get its content
 // from the external database.
 func restoresFromCopy(set *settings.Settings) bool {
-	return set.Cluster.Standalone && set.Storage.External() && !exists(filepath.Join(set.Data.Dir, databaseFile))
-}
-
-// checksumMarker is a file in the temporary directory. Releases up to 0.4.0 do not update checksums,
-// but they empty that directory, which reveals that one of them has run.
-const checksumMarker = ".checksums"
-
-func hasOutdatedChecksums(dir string) bool {
-	return exists(filepath.Join(dir, tempDir)) && !exists(filepath.Join(dir, tempDir, checksumMarker))
-}
-
-func dropOutdatedChecksums(dir string) (err error) {
-	if hasOutdatedChecksums(dir) {
-		for _, name := range []string{checksumFile, localCopyFile + persistence.ChecksumSuffix, raftMarkFile} {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
-		}
-	}
-	return err
+	return set.Cluster.Standalone && set.Storage.External() && !datadir.Exists(filepath.Join(set.Data.Dir, datadir.Database))
 }
 
 func (p *clusterPart) withRejoinAdvice(err error) error {

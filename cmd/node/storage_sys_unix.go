@@ -3,26 +3,10 @@
 package node
 
 import (
-	"errors"
-	"os"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 )
-
-// lockFile takes an exclusive lock on f, or returns errLocked if another process holds it. It
-// succeeds on file systems that do not support locks, such as some network file systems.
-func lockFile(f *os.File) error {
-	err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-	switch {
-	case errors.Is(err, syscall.EWOULDBLOCK):
-		return errLocked
-	case errors.Is(err, syscall.ENOLCK), errors.Is(err, syscall.ENOTSUP), errors.Is(err, syscall.ENOSYS):
-		return nil
-	default:
-		return err
-	}
-}
 
 // maxOpenFiles returns the process's limit on open files.
 func maxOpenFiles() int {
@@ -33,14 +17,6 @@ func maxOpenFiles() int {
 	}
 	const limit = 1 << 30 // "unlimited" would overflow an int
 	return int(min(r.Cur, limit))
-}
-
-func ownerOf(info os.FileInfo) fileOwner {
-	s, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return fileOwner{}
-	}
-	return fileOwner{uid: int(s.Uid), gid: int(s.Gid), hardLinked: !info.IsDir() && s.Nlink > 1}
 }
 
 // checkWritable returns an error if this process cannot create files in dir. One of the two system

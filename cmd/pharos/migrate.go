@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/logging"
 	"github.com/pharos-registry/pharos/cmd/node"
 	"github.com/pharos-registry/pharos/persistence"
@@ -29,7 +30,7 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 	}
 	restoreFileOwner := node.HandOver(&l.Settings)
 	defer func() { err = errors.Join(err, restoreFileOwner()) }()
-	if err := node.UseTemp(l.Settings); err != nil {
+	if err := datadir.UseTemp(l.Settings.Data.Dir); err != nil {
 		return err
 	}
 	log, err := logging.Open(l.Settings.Log, os.Stderr)

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/logging"
 	"github.com/pharos-registry/pharos/cmd/node"
 )
@@ -26,7 +27,7 @@ func recoverNode(ctx context.Context, c *cli.Call) (err error) {
 	}
 	handOver := node.HandOver(&l.Settings)
 	defer func() { err = errors.Join(err, handOver()) }()
-	if err := node.UseTemp(l.Settings); err != nil {
+	if err := datadir.UseTemp(l.Settings.Data.Dir); err != nil {
 		return err
 	}
 	log, err := logging.Open(l.Settings.Log, os.Stderr)

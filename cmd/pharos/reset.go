@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/logging"
 	"github.com/pharos-registry/pharos/cmd/node"
 )
@@ -26,7 +27,7 @@ func resetPassword(ctx context.Context, c *cli.Call) (err error) {
 	}
 	handOver := node.HandOver(&l.Settings)
 	defer func() { err = errors.Join(err, handOver()) }()
-	if err := node.UseTemp(l.Settings); err != nil {
+	if err := datadir.UseTemp(l.Settings.Data.Dir); err != nil {
 		return err
 	}
 	log, err := logging.Open(l.Settings.Log, os.Stderr)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/node"
 )
 
@@ -18,7 +19,7 @@ func restore(ctx context.Context, c *cli.Call) (err error) {
 	}
 	handOver := node.HandOver(&l.Settings)
 	defer func() { err = errors.Join(err, handOver()) }()
-	if err := node.UseTemp(l.Settings); err != nil {
+	if err := datadir.UseTemp(l.Settings.Data.Dir); err != nil {
 		return err
 	}
 	r.Settings, r.From = &l.Settings, c.Args[0]

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/logging"
 	"github.com/pharos-registry/pharos/cmd/node"
 	"github.com/pharos-registry/pharos/cmd/settings"
@@ -21,7 +22,7 @@ func serve(ctx context.Context, c *cli.Call) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := node.UseTemp(l.Settings); err != nil {
+	if err := datadir.UseTemp(l.Settings.Data.Dir); err != nil {
 		return err
 	}
 	log, err := logging.Open(l.Settings.Log, os.Stderr)

@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"cmp"
@@ -10,29 +10,28 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-
-	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-const lockFileName = "pharos.lock"
+// LockFile is the file whose lock keeps other processes out of the directory.
+const LockFile = "pharos.lock"
 
-// errLocked is returned by lockFile if another process holds the lock.
-var errLocked = errors.New("locked by another process")
+// ErrLocked is returned by TryLock if another process holds the lock.
+var ErrLocked = errors.New("locked by another process")
 
-// openDataDir creates and locks the data directory, so that two servers cannot overwrite each
+// Open creates and locks the data directory, so that two servers cannot overwrite each
 // other's data, and empties its temporary directory. The operating system releases the lock when
 // the process exits, even after a crash. The lock file is never removed.
-func openDataDir(dir string) (io.Closer, error) {
+func Open(dir string) (io.Closer, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return nil, errCreateDataDir(dir, err)
+		return nil, CreateError(dir, err)
 	}
-	f, err := os.OpenFile(filepath.Join(dir, lockFileName), os.O_RDWR|os.O_CREATE, 0o600) //nolint:gosec // the operator configures the directory
+	f, err := os.OpenFile(filepath.Join(dir, LockFile), os.O_RDWR|os.O_CREATE, 0o600) //nolint:gosec // the operator configures the directory
 	if err != nil {
-		return nil, errWriteDataDir(dir, err)
+		return nil, WriteError(dir, err)
 	}
-	err = lockFile(f)
-	if errors.Is(err, errLocked) {
-		err = errDataDirInUse(dir, f)
+	err = TryLock(f)
+	if errors.Is(err, ErrLocked) {
+		err = InUseError(dir, f)
 	}
 	if err == nil {
 		err = writePID(f)
@@ -49,16 +48,19 @@ func openDataDir(dir string) (io.Closer, error) {
 	return f, nil
 }
 
-func errCreateDataDir(dir string, err error) error {
+// CreateError describes a failure to create dir, and how to fix it.
+func CreateError(dir string, err error) error {
 	return fmt.Errorf("failed to create the data directory: %w; %s", err, unwritableHint(dir, err))
 }
 
-func errWriteDataDir(dir string, err error) error {
+// WriteError describes a failure to write to dir, and how to fix it.
+func WriteError(dir string, err error) error {
 	return fmt.Errorf("the data directory is not writable: %w; %s", err, unwritableHint(dir, err))
 }
 
-func errDataDirInUse(dir string, lock *os.File) error {
-	return fmt.Errorf("the data directory %s is in use by %s; stop that process or choose another directory with --data", dir, describeLockHolder(lock))
+// InUseError names the process that holds the lock of dir.
+func InUseError(dir string, lock *os.File) error {
+	return fmt.Errorf("the data directory %s is in use by %s; stop that process or choose another directory with --data", dir, LockHolder(lock))
 }
 
 // unwritableHint says how to fix err, a failure to create the data directory dir or its lock file.
@@ -79,21 +81,21 @@ func unwritableHint(dir string, err error) string {
 	if err != nil {
 		return generic
 	}
-	owner := ownerOf(info)
+	owner := OwnerOf(info)
 	return fmt.Sprintf("Pharos runs as user %d, and the owner of %s is %d:%d with mode %04o; "+
 		"on Kubernetes, set fsGroup to %d in the pod's securityContext; elsewhere, give user %[1]d write access to %[7]s, or choose another directory with --data",
-		os.Geteuid(), path, owner.uid, owner.gid, info.Mode().Perm(), cmp.Or(os.Getegid(), os.Geteuid()), dir)
+		os.Geteuid(), path, owner.UID, owner.GID, info.Mode().Perm(), cmp.Or(os.Getegid(), os.Geteuid()), dir)
 }
 
-// tempDir is the subdirectory of the data directory for temporary files. The name is distinctive
+// Temp is the subdirectory of the data directory for temporary files. The name is distinctive
 // because other programs may share the data directory.
-const tempDir = "pharos.tmp"
+const Temp = "pharos.tmp"
 
 // UseTemp redirects this process's temporary files to the data directory. On a read-only root file
 // system there may be no other writable location, and SQLite needs one for large writes. UseTemp
 // changes the environment, so tests that run several nodes must not call it.
-func UseTemp(set settings.Settings) error {
-	dir, err := filepath.Abs(filepath.Join(set.Data.Dir, tempDir))
+func UseTemp(dataDir string) error {
+	dir, err := filepath.Abs(filepath.Join(dataDir, Temp))
 	for _, name := range []string{"TMPDIR", "TMP", "SQLITE_TMPDIR"} {
 		err = errors.Join(err, os.Setenv(name, dir))
 	}
@@ -103,11 +105,11 @@ func UseTemp(set settings.Settings) error {
 // resetTempDir recreates the temporary directory, removing any files that a killed process left
 // behind.
 func resetTempDir(dir string) error {
-	dir = filepath.Join(dir, tempDir)
-	return errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700), createPrivateFile(filepath.Join(dir, checksumMarker)))
+	dir = filepath.Join(dir, Temp)
+	return errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700), CreatePrivateFile(filepath.Join(dir, checksumMarker)))
 }
 
-// writePID stores the process ID in the lock file, for describeLockHolder.
+// writePID stores the process ID in the lock file, for LockHolder.
 func writePID(f *os.File) error {
 	if err := f.Truncate(0); err != nil {
 		return err
@@ -116,8 +118,8 @@ func writePID(f *os.File) error {
 	return err
 }
 
-// describeLockHolder names the process that holds the lock file, for error messages.
-func describeLockHolder(f *os.File) string {
+// LockHolder names the process that holds the lock file, for error messages.
+func LockHolder(f *os.File) string {
 	const maxDigits = 20 // enough for any process ID
 	b := make([]byte, maxDigits)
 	n, err := f.ReadAt(b, 0)
@@ -131,9 +133,9 @@ func describeLockHolder(f *os.File) string {
 	return "process " + strconv.Itoa(pid)
 }
 
-// createPrivateFile creates path with mode 0600 if it does not exist. Databases need this mode
+// CreatePrivateFile creates path with mode 0600 if it does not exist. Databases need this mode
 // because they contain password hashes.
-func createPrivateFile(path string) error {
+func CreatePrivateFile(path string) error {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600) //nolint:gosec // the operator configures the directory
 	if err != nil {
 		return err
@@ -141,14 +143,24 @@ func createPrivateFile(path string) error {
 	return f.Close()
 }
 
-// restrictPermissions sets mode 0600 on a database and its WAL and shared-memory files, which
+// RestrictPermissions sets mode 0600 on a database and its WAL and shared-memory files, which
 // SQLite creates according to the umask. It does not open the files, because closing them would
 // release SQLite's locks.
-func restrictPermissions(path string) error {
+func RestrictPermissions(path string) error {
 	for _, p := range []string{path, path + "-wal", path + "-shm"} {
 		if err := os.Chmod(p, 0o600); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
 	return nil
+}
+
+// IsLocked reports whether a running server may be changing the files in dir.
+func IsLocked(dir string) bool {
+	f, err := os.Open(filepath.Join(dir, LockFile)) //nolint:gosec // the operator configures the directory
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }() // releases the lock
+	return errors.Is(TryLock(f), ErrLocked)
 }

@@ -1,10 +1,10 @@
-package node
+package datadir
 
 import "syscall"
 
-// networkFSType returns the type of the network file system that contains dir, or "" if dir is
+// NetworkFSType returns the type of the network file system that contains dir, or "" if dir is
 // local or its type is unknown. The magic numbers are from statfs(2).
-func networkFSType(dir string) string {
+func NetworkFSType(dir string) string {
 	var s syscall.Statfs_t
 	if syscall.Statfs(dir, &s) != nil {
 		return ""

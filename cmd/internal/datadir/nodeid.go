@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"errors"
@@ -14,13 +14,13 @@ import (
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 )
 
-// idFile stores the ID that identifies this node in a cluster, independent of its address. A copied
+// NodeID stores the ID that identifies this node in a cluster, independent of its address. A copied
 // data directory has the same ID, so the cluster does not admit it alongside the original.
-const idFile = "node.id"
+const NodeID = "node.id"
 
-// loadNodeID returns the node ID stored in dir, or "" if there is none.
-func loadNodeID(dir string) (string, error) {
-	path := filepath.Join(dir, idFile)
+// LoadNodeID returns the node ID stored in dir, or "" if there is none.
+func LoadNodeID(dir string) (string, error) {
+	path := filepath.Join(dir, NodeID)
 	b, err := os.ReadFile(path) //nolint:gosec // the operator configures the directory
 	if err == nil {
 		id := strings.TrimSpace(string(b))
@@ -35,13 +35,13 @@ func loadNodeID(dir string) (string, error) {
 	return "", err
 }
 
-// loadOrCreateNodeID returns the node ID stored in dir, generating it on first use. The ID
+// LoadOrCreateNodeID returns the node ID stored in dir, generating it on first use. The ID
 // states the node's name, which is its host name and port.
-func loadOrCreateNodeID(dir string, port int) (string, error) {
-	if id, err := loadNodeID(dir); id != "" || err != nil {
+func LoadOrCreateNodeID(dir string, port int) (string, error) {
+	if id, err := LoadNodeID(dir); id != "" || err != nil {
 		return id, err
 	}
 	host, _ := os.Hostname() // a name that all nodes share is ignored
 	id := cluster.NewID(host + ":" + strconv.Itoa(port))
-	return id, atomicfile.Write(filepath.Join(dir, idFile), []byte(id+"\n"))
+	return id, atomicfile.Write(filepath.Join(dir, NodeID), []byte(id+"\n"))
 }
