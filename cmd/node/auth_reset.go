@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
@@ -101,9 +102,9 @@ func openUserStore(ctx context.Context, set *settings.Settings, log *slog.Logger
 	case !datadir.Exists(filepath.Join(dir, datadir.Database)):
 		return nil, nil, fmt.Errorf("no database found in %s; pass the server's --data and --config", dir)
 	default:
-		return OpenEmbedded(*set, log) //nolint:contextcheck // opening a local file is not cancelable
+		return databases.OpenEmbedded(*set, log) //nolint:contextcheck // opening a local file is not cancelable
 	}
-	o, err := External(*set)
+	o, err := databases.External(*set)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -5,11 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 	"path/filepath"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
@@ -48,7 +47,7 @@ func (p *clusterPart) openRaft(ctx context.Context, joining bool) error {
 	p.converts = p.converts || hasLocalData
 	r := p.env.settings.Cluster.Raft
 	o := raftlog.Options{
-		Dir: dir, Peer: p.peer, Members: p.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: stateMachine{dbLog}},
+		Dir: dir, Peer: p.peer, Members: p.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: databases.StateMachine{Log: dbLog}},
 		Logger: p.env.log, OwnData: hasLocalData, Joining: joining,
 		AwaitAll:       !p.env.settings.Storage.External(),
 		Follows:        p.env.settings.Cluster.Pods && !isFirstPod(),
@@ -88,47 +87,6 @@ func detachLocalData(ctx context.Context, db *persistence.DB, dir string) (bool,
 	}
 	return !blank, err
 }
-
-// stateMachine adapts the embedded database to raftlog.Applier.
-type stateMachine struct{ db persistence.Log }
-
-var _ raftlog.Applier = stateMachine{}
-
-// Apply implements raftlog.Applier.
-func (m stateMachine) Apply(all []raftlog.Command) (out []raftlog.Answer, err error) {
-	defer func() {
-		p := recover()
-		if cause, ok := p.(error); ok && errors.Is(cause, persistence.ErrUnavailable) {
-			err = fmt.Errorf("%w: %w", raftlog.ErrAgain, cause)
-		} else if p != nil {
-			panic(p)
-		}
-	}()
-	entries := make([]persistence.Entry, len(all))
-	for i, c := range all {
-		entries[i] = persistence.Entry{Index: c.Index, Data: c.Data}
-	}
-	out = make([]raftlog.Answer, len(all))
-	for i, result := range m.db.ApplyBatch(entries) { // panics if an entry cannot be applied, which Raft treats as an error
-		var refusal persistence.Refusal
-		errors.As(result.Err, &refusal)
-		body, err := json.Marshal(result)
-		if err != nil {
-			return nil, err
-		}
-		out[i] = raftlog.Answer{Code: uint16(refusal), Body: body}
-	}
-	return out, nil
-}
-
-// Applied implements raftlog.Applier.
-func (m stateMachine) Applied() (uint64, error) { return m.db.Applied() }
-
-// Snapshot implements raftlog.Applier.
-func (m stateMachine) Snapshot() (io.ReadCloser, error) { return m.db.Snapshot() }
-
-// Restore implements raftlog.Applier.
-func (m stateMachine) Restore(r io.Reader) error { return m.db.Restore(r) }
 
 // replicate commits op through Raft. It returns the result after this node has applied op, which
 // gives callers read-your-writes consistency. If a member's version is unknown, because the member is

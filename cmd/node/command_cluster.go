@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
@@ -123,12 +124,12 @@ func NewRescue(ctx context.Context, set settings.Settings, log *slog.Logger) (*R
 	}
 	r.addr = net.JoinHostPort(self, strconv.Itoa(set.Server.Port))
 	set.Cluster.Standalone = false
-	db, release, err := OpenEmbedded(set, log) //nolint:contextcheck // opening a local file is not cancelable
+	db, release, err := databases.OpenEmbedded(set, log) //nolint:contextcheck // opening a local file is not cancelable
 	if err != nil {
 		return nil, err
 	}
 	r.db, r.release = persistence.NewLog(db), release
-	if err := verifyRaftLog(&set, db); err != nil { //nolint:contextcheck // reading local files is not cancelable
+	if err := databases.VerifyRaftLog(&set, db); err != nil { //nolint:contextcheck // reading local files is not cancelable
 		return nil, errors.Join(fmt.Errorf("%w; recover from another node", err), release())
 	}
 	if datadir.Exists(filepath.Join(r.dir, datadir.RejoinMarker)) && !raftlog.PeekLog(filepath.Join(r.dir, datadir.Raft)) {
@@ -153,7 +154,7 @@ func (r *Rescue) withPeer(fn func(*peer.Node, raftlog.Options) error) error {
 	if err == nil {
 		err = fn(p, raftlog.Options{
 			Dir: filepath.Join(r.dir, datadir.Raft), Peer: p, Members: members, Logger: r.log, Fatal: func(error) {},
-			Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: stateMachine{r.db}}, Identity: r.db,
+			Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: databases.StateMachine{Log: r.db}}, Identity: r.db,
 		})
 	}
 	return errors.Join(err, p.Close())

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/settings"
@@ -53,7 +54,7 @@ func localCredentials(ctx context.Context, set *settings.Settings) (peer.Credent
 // databaseCredentials publishes a temporary key in the external database. It writes nothing unless
 // the nodes publish their keys there.
 func databaseCredentials(ctx context.Context, set *settings.Settings) (_ peer.Credentials, release func() error, err error) {
-	o, err := External(*set)
+	o, err := databases.External(*set)
 	if err != nil {
 		return peer.Credentials{}, nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
@@ -118,7 +119,7 @@ func (p *preflight) inspectHosts(ctx context.Context) (allDown bool) {
 	if !set.Storage.External() {
 		return false
 	}
-	o, _ := External(set) // the startup checks report both errors
+	o, _ := databases.External(set) // the startup checks report both errors
 	states, _ := persistence.PingExternal(ctx, o.Sources)
 	hosts := len(states)
 	down := slices.DeleteFunc(states, func(s persistence.SourceState) bool { return s.Down == nil })

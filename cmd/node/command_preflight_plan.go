@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
 	"github.com/pharos-registry/pharos/cmd/settings"
@@ -70,7 +71,7 @@ func (p *preflight) describeStorage() []string {
 	if !set.Storage.External() {
 		return []string{"embedded, in " + set.Data.Dir}
 	}
-	o, _ := External(set) // the startup checks report invalid keys and URLs
+	o, _ := databases.External(set) // the startup checks report invalid keys and URLs
 	var hosts []string
 	for _, source := range o.Sources {
 		targets, _ := source.Targets()

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
@@ -78,7 +79,7 @@ func (r Restore) checkTarget() error {
 }
 
 func (r Restore) openArchive(ctx context.Context) (*backup.Archive, error) {
-	keys, err := Keys(r.Settings.Config)
+	keys, err := databases.Keys(r.Settings.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +87,7 @@ func (r Restore) openArchive(ctx context.Context) (*backup.Archive, error) {
 	if datadir.Exists(r.From) || r.From != filepath.Base(r.From) {
 		return backup.Open(ctx, r.From, temp, keys)
 	}
-	store, err := openBackupStore(r.Settings)
+	store, err := databases.OpenBackupStore(r.Settings)
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +97,7 @@ func (r Restore) openArchive(ctx context.Context) (*backup.Archive, error) {
 // loadExternal restores the shared tables into the external database, unless KeepMySQL is set. It
 // writes datadir.RestoreMarker before the first row.
 func (r Restore) loadExternal(ctx context.Context, a *backup.Archive) error {
-	o, err := External(*r.Settings)
+	o, err := databases.External(*r.Settings)
 	if err != nil || r.KeepMySQL {
 		return err
 	}

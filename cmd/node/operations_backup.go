@@ -1,28 +1,17 @@
 package node
 
 import (
-	"cmp"
 	"path/filepath"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
-	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/operations/backup"
 	"github.com/pharos-registry/pharos/service/operations/restore"
 	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
-
-func openBackupStore(set *settings.Settings) (backup.Store, error) {
-	rule, err := egress.New(set.Outbound.Allow, set.Outbound.Deny)
-	if err != nil {
-		return nil, err
-	}
-	return backup.NewStore(cmp.Or(set.Backup.Target, filepath.Join(set.Data.Dir, "backups")), backup.S3Options(set.Backup.S3), rule)
-}
 
 // buildRecovery builds backups, point-in-time restore, and the server side of data migration.
 func (n *Node) buildRecovery() {

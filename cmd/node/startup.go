@@ -17,6 +17,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
@@ -91,7 +92,7 @@ func (s *startup) check(ctx context.Context) {
 	s.checkNacosData()
 	s.checkAuthChoice()
 	usable := s.checkDataDir()
-	open := OpenEmbedded // migrates an older schema, without which the data cannot be counted
+	open := databases.OpenEmbedded // migrates an older schema, without which the data cannot be counted
 	if s.preflight || len(s.problems) > 0 {
 		open = rehearseEmbedded
 	}
@@ -148,7 +149,7 @@ func (s *startup) buildInputs() {
 	s.add(err)
 	e.egress, err = egress.New(set.Outbound.Allow, set.Outbound.Deny)
 	s.add(err)
-	in.keys, err = Keys(set.Config)
+	in.keys, err = databases.Keys(set.Config)
 	s.add(err)
 	in.tls, err = loadTLS(e)
 	s.add(err)
@@ -156,7 +157,7 @@ func (s *startup) buildInputs() {
 	s.add(err)
 	in.sender, err = newSender(e)
 	s.add(err)
-	in.backups, err = openBackupStore(set)
+	in.backups, err = databases.OpenBackupStore(set)
 	s.add(err)
 	in.site, err = openSite(e)
 	s.add(err)

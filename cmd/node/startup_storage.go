@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
@@ -141,33 +142,33 @@ func checkCreate(op, path string) error {
 	return nil
 }
 
-// embeddedOpener is OpenEmbedded or rehearseEmbedded.
+// embeddedOpener is databases.OpenEmbedded or rehearseEmbedded.
 type embeddedOpener = func(settings.Settings, *slog.Logger) (*persistence.DB, func() error, error)
 
-// rehearseEmbedded is like OpenEmbedded, but neither locks nor changes the data directory.
+// rehearseEmbedded is like databases.OpenEmbedded, but neither locks nor changes the data directory.
 func rehearseEmbedded(set settings.Settings, _ *slog.Logger) (*persistence.DB, func() error, error) {
 	path := filepath.Join(set.Data.Dir, datadir.Database)
 	_, statErr := os.Stat(path) // checkDataDir reports a directory that cannot be read
 	isNew := statErr != nil && !datadir.Exists(path+persistence.ChecksumSuffix)
-	if isNew || restoresFromCopy(&set) {
+	if isNew || databases.RestoresFromCopy(&set) {
 		path = "" // rehearse with an empty database
 	} else if err := checkOpenFile(path); err != nil {
 		return nil, nil, err
 	}
-	keys, _ := Keys(set.Config) // buildInputs reports invalid keys
+	keys, _ := databases.Keys(set.Config) // buildInputs reports invalid keys
 	o := persistence.Options{Keys: keys, Checksums: !datadir.HasOutdatedChecksums(set.Data.Dir) && !datadir.IsLocked(set.Data.Dir)}
 	db, err := persistence.RehearseFile(path, o)
-	if empty := checkNotEmptied(set.Data.Dir); empty != nil {
+	if empty := databases.CheckNotEmptied(set.Data.Dir); empty != nil {
 		if err == nil {
 			_ = db.Close() // it is in memory
 		}
 		err = empty
 	}
-	if errors.Is(err, persistence.ErrDamaged) && canRebuild(&set) {
+	if errors.Is(err, persistence.ErrDamaged) && databases.CanRebuild(&set) {
 		db, err = persistence.RehearseFile("", o) // the server would start empty, and rebuild the database from the Raft log
 	}
 	if err != nil {
-		return nil, nil, withRestoreAdvice(&set, err)
+		return nil, nil, databases.WithRestoreAdvice(&set, err)
 	}
 	return db, db.Close, nil
 }
@@ -197,7 +198,7 @@ func (s *startup) rehearseStorage(ctx context.Context) {
 // rehearseExternal returns a rehearsal of the external database, or nil if it would not open.
 func (s *startup) rehearseExternal(ctx context.Context, embeddedDB *persistence.DB) *persistence.DB {
 	set := s.env.settings
-	o, _ := External(set) // buildInputs reports invalid keys
+	o, _ := databases.External(set) // buildInputs reports invalid keys
 	if info, err := os.Stat(set.Data.Dir); err == nil && info.IsDir() {
 		o.LocalCopy = filepath.Join(set.Data.Dir, datadir.LocalCopy)
 	}

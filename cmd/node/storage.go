@@ -2,23 +2,16 @@ package node
 
 import (
 	"context"
-	"encoding/base64"
 	"errors"
-	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strconv"
 	"sync/atomic"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
-	"github.com/pharos-registry/pharos/cmd/internal/repair"
-	"github.com/pharos-registry/pharos/cmd/settings"
-	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
-	"github.com/pharos-registry/pharos/persistence/jdbc"
-	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
@@ -50,64 +43,6 @@ func newStorage(ctx context.Context, e *env) (*storagePart, error) {
 	return p, p.openMainDB(ctx)
 }
 
-// OpenEmbedded locks the data directory and opens its embedded database. The release function
-// closes the database and unlocks the directory.
-func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, release func() error, err error) {
-	lock, err := datadir.Open(set.Data.Dir)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(withRestoreAdvice(&set, err), lock.Close())
-		}
-	}()
-	if err = errors.Join(datadir.CheckNoPendingRestore(set.Data.Dir), repair.Complete(set.Data.Dir)); err != nil {
-		return nil, nil, err
-	}
-	if fs := datadir.NetworkFSType(set.Data.Dir); fs != "" {
-		log.Warn("data directory is on a network file system, where file locks and the write-ahead log are unreliable", "data", set.Data.Dir, "type", fs,
-			"hint", "use a local disk, or a volume that is mounted by only one machine at a time")
-	}
-	path := filepath.Join(set.Data.Dir, datadir.Database)
-	if err = recoverMisplacedDatabase(set.Data.Dir, path, log); err != nil {
-		return nil, nil, err
-	}
-	if restoresFromCopy(&set) {
-		err = os.RemoveAll(path + persistence.ChecksumSuffix)
-	}
-	if err = errors.Join(err, checkNotEmptied(set.Data.Dir)); err != nil {
-		return nil, nil, err
-	}
-	keys, err := Keys(set.Config)
-	if err != nil {
-		return nil, nil, err
-	}
-	if db, err = persistence.OpenFile(path, persistence.Options{Log: log, Keys: keys, Replayed: !set.Cluster.Standalone, Checksums: true}); err != nil {
-		return nil, nil, err
-	}
-	if err = datadir.RestrictPermissions(path); err != nil {
-		return nil, nil, errors.Join(err, db.Close())
-	}
-	return db, func() error { return errors.Join(db.Close(), lock.Close()) }, nil
-}
-
-// recoverMisplacedDatabase recovers a database that an earlier version stored outside the data
-// directory because a special character truncated the path. It skips cluster members: their data is
-// in the Raft log, and the misplaced file may belong to another member.
-func recoverMisplacedDatabase(dir, path string, log *slog.Logger) error {
-	if member, err := raftlog.HasLog(filepath.Join(dir, datadir.Raft)); err != nil || member {
-		return err
-	}
-	from, err := persistence.Reclaim(context.Background(), path)
-	if err == nil && from != "" {
-		log.Warn("recovered database that an earlier version stored outside the data directory because of a special character in the path",
-			"data", dir, "from", from,
-			"hint", "other servers may have shared the old file, so review the configs; delete the old file when no server needs it")
-	}
-	return err
-}
-
 // openMainDB opens the external database, if one is configured. Otherwise the embedded database is
 // also the main database.
 func (p *storagePart) openMainDB(ctx context.Context) error {
@@ -115,7 +50,7 @@ func (p *storagePart) openMainDB(ctx context.Context) error {
 	if !set.External() {
 		return nil
 	}
-	o, err := External(p.env.settings)
+	o, err := databases.External(p.env.settings)
 	if err := errors.Join(err, p.markNewDir()); err != nil {
 		return err
 	}
@@ -131,46 +66,6 @@ func (p *storagePart) openMainDB(ctx context.Context) error {
 	p.env.resolveNacosVersion(externalDB)
 	p.env.closers = append(p.env.closers, externalDB.Close)
 	return datadir.RestrictPermissions(o.LocalCopy)
-}
-
-// External returns the connection options for the configured external database. The Log and Mirror
-// (local copy) fields are left unset.
-func External(cfg settings.Settings) (persistence.ExternalOptions, error) {
-	set := cfg.Storage
-	keys, err := Keys(cfg.Config)
-	o := persistence.ExternalOptions{
-		Keys: keys, OneGrayModel: !cfg.Config.GrayCompatible, Layout: set.Layout, Zone: set.Zone, Hold: set.Hold,
-		Nacos: cfg.NacosVersion, Takeover: true,
-		Pool: persistence.Pool{
-			Max: set.Pool.Max, Idle: set.Pool.MinIdle, IdleTime: set.Pool.IdleTimeout, Lifetime: set.Pool.MaxLifetime,
-			Wait: set.Pool.ConnectionTimeout, Test: set.Pool.ValidationTimeout,
-		},
-	}
-	for _, s := range set.Sources {
-		o.Sources = append(o.Sources, jdbc.Source{URL: s.URL, User: s.User, Password: s.Password})
-	}
-	return o, err
-}
-
-// Keys returns the keyring that encrypts content at rest, or nil if no key is configured. If only
-// old keys are configured, the keyring decrypts existing content but does not encrypt new content.
-func Keys(set settings.Config) (*seal.Keyring, error) {
-	var keys []seal.Key
-	for _, text := range append([]string{set.EncryptionKey}, set.EncryptionOldKeys...) {
-		if text == "" {
-			continue
-		}
-		secret, err := base64.StdEncoding.DecodeString(text)
-		if err != nil {
-			return nil, errors.New("pharos.config.encryption.old-keys: each key must be 32 bytes, encoded in Base64")
-		}
-		keys = append(keys, seal.KeyOf(secret))
-	}
-	ring, err := seal.NewKeyring(keys, set.EncryptionKey == "")
-	if err != nil {
-		return nil, fmt.Errorf("pharos.config.encryption: %w", err)
-	}
-	return ring, nil
 }
 
 // reencrypt rewrites stored content with the current encryption settings. It runs once after

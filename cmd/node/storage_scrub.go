@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/repair"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
@@ -46,7 +47,7 @@ func (p *storagePart) watchDamage(ctx context.Context, raft *raftlog.Node) error
 			// already caused the last repair, because that repair did not help.
 			return err
 		case p.damage.Swap(&err) == nil: // record the damage, and log it only the first time
-			p.env.log.Error("found damaged data; requests that need it will fail", "error", withRestoreAdvice(&p.env.settings, err),
+			p.env.log.Error("found damaged data; requests that need it will fail", "error", databases.WithRestoreAdvice(&p.env.settings, err),
 				"hint", "before you stop the server, try \"pharos backup save\"")
 		}
 	}

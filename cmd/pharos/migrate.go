@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/logging"
 	"github.com/pharos-registry/pharos/cmd/node"
@@ -38,12 +39,12 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
-	from, release, err := node.OpenEmbedded(l.Settings, log.Logger) //nolint:contextcheck // opening the file is not interruptible
+	from, release, err := databases.OpenEmbedded(l.Settings, log.Logger) //nolint:contextcheck // opening the file is not interruptible
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	o, err := node.External(l.Settings)
+	o, err := databases.External(l.Settings)
 	if err != nil {
 		return err
 	}
