@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -168,7 +169,7 @@ func oidcOptions(o *settings.OIDC, rule egress.Rule) (*auth.OIDCOptions, error) 
 // openSigner returns the signer of login tokens. If the nodes of a cluster have neither a token
 // secret nor a secret to derive it from, they share a generated key.
 func (p *authPart) openSigner() (*auth.Signer, error) {
-	if a := &p.env.settings.Auth; a.TokenSecret == "" && p.env.inputs.peerAuth.usesNodeKey() {
+	if a := &p.env.settings.Auth; a.TokenSecret == "" && p.env.inputs.peerAuth.UsesNodeKey() {
 		return shareTokenKey(p.cluster, a.TokenExpire)
 	}
 	return newSigner(p.env, auth.SecretFile)
@@ -176,7 +177,7 @@ func (p *authPart) openSigner() (*auth.Signer, error) {
 
 // newSigner returns a signer with the key from tokenSecret.
 func newSigner(e *env, keyFile func(path string) (string, error)) (*auth.Signer, error) {
-	secret, err := tokenSecret(&e.settings, e.inputs.peerAuth.method, keyFile)
+	secret, err := tokenSecret(&e.settings, e.inputs.peerAuth.Method, keyFile)
 	if err != nil {
 		return nil, err
 	}
@@ -189,14 +190,14 @@ func newSigner(e *env, keyFile func(path string) (string, error)) (*auth.Signer,
 
 // tokenSecret returns the key that signs tokens. It prefers the configured key, then a key derived
 // from the cluster secret, and then a file in the data directory, which keyFile reads.
-func tokenSecret(set *settings.Settings, method peerAuthMethod, keyFile func(path string) (string, error)) (string, error) {
+func tokenSecret(set *settings.Settings, method peering.AuthMethod, keyFile func(path string) (string, error)) (string, error) {
 	if s := set.Auth.TokenSecret; s != "" {
 		return s, auth.CheckSecret(s)
 	}
 	shared := set.Cluster.Secret
-	if method == authByCertificate || method == authBySecret {
+	if method == peering.ByCertificate || method == peering.BySecret {
 		var err error
-		if shared, err = clusterSecret(*set); err != nil {
+		if shared, err = peering.ClusterSecret(*set); err != nil {
 			return "", err
 		}
 		if shared == "" { // the nodes use mutual TLS instead of a secret

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
@@ -33,7 +34,7 @@ const (
 // loadKeyHistory returns the history of the token key, updated with the key that this startup uses. It
 // writes nothing. It must run before the data directory is locked, because it uses the lock file's
 // modification time as the time of the last startup.
-func loadKeyHistory(set *settings.Settings, method peerAuthMethod) (*keyhistory.History, error) {
+func loadKeyHistory(set *settings.Settings, method peering.AuthMethod) (*keyhistory.History, error) {
 	dir := set.Data.Dir
 	keyFile := filepath.Join(dir, datadir.Secrets, tokenKeyFile)
 	generated, _ := os.ReadFile(keyFile) //nolint:gosec // an unreadable key gets no grace period

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/node/internal/stopdelay"
 	"github.com/pharos-registry/pharos/consistency/backlog"
@@ -132,7 +133,7 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 	if err != nil {
 		return err
 	}
-	if in.peerAuth.method == authByDatabase {
+	if in.peerAuth.Method == peering.ByDatabase {
 		if err = checkPeersWithNewKeys(ctx, p, credentials); err != nil {
 			return err
 		}
@@ -150,7 +151,7 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 		ID: p.id, Self: addr, Peer: p.peer, Source: src, Join: join, Roster: filepath.Join(p.env.settings.Data.Dir, datadir.Roster),
 		Meta: p.memberMeta, Logger: p.env.log, Relay: true,
 		FailLimit:  p.env.settings.Cluster.FailAccess,
-		FirstLoads: maxInitialLookups(p.env.settings.Cluster),
+		FirstLoads: peering.MaxInitialLookups(p.env.settings.Cluster),
 	})
 	if err != nil {
 		return err
@@ -242,9 +243,9 @@ func (p *clusterPart) adminOptions() *admin.Cluster {
 		Peer: p.peer, Members: p.members, Log: p.raft, Version: p.env.version, Configs: p.mainDB == p.embeddedDB,
 		Lookup: func(kind string) (cluster.Source, error) {
 			if kind == "address-server" {
-				return addressServerSource(p.env.settings)
+				return peering.AddressServerSource(p.env.settings)
 			}
-			src, _, err := memberSource(p.env.settings)
+			src, _, err := peering.MemberSource(p.env.settings)
 			return src, err
 		},
 	}

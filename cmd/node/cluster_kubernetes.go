@@ -13,10 +13,6 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
-// maxPodLookups is the number of DNS lookups for the pods, one per second, before startup fails.
-// The name of a new Kubernetes service may take 30 seconds to resolve.
-const maxPodLookups = 60
-
 // preserveStandaloneMode keeps a server with existing standalone data in standalone mode when nothing
 // but the environment variables of the Nacos Helm chart selects cluster mode. These variables set
 // Cluster.Pods. Earlier versions ignored them, so each pod may have its own data.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -116,7 +117,7 @@ func (k *sharedTokenKey) sync(ctx context.Context, leader string) (done bool, er
 }
 
 func (k *sharedTokenKey) fetch(ctx context.Context, addr string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, peering.LookupTimeout)
 	defer cancel()
 	return peer.Call[struct{}, string](ctx, k.cluster.peer, addr, rpcTokenKey, struct{}{})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
@@ -33,9 +34,9 @@ type Operator struct {
 // NewOperator discovers the members in the same way as a node with the given settings. If no
 // members are configured, it uses the node on this machine at the configured port.
 func NewOperator(ctx context.Context, set settings.Settings) (*Operator, error) {
-	src, join, err := memberSource(set)
-	if errors.Is(err, errNoMembers) { // fall back to the local node
-		src, err = cluster.Static{net.JoinHostPort(loopback, strconv.Itoa(set.Server.Port))}, nil
+	src, join, err := peering.MemberSource(set)
+	if errors.Is(err, peering.ErrNoMembers) { // fall back to the local node
+		src, err = cluster.Static{net.JoinHostPort(peering.Loopback, strconv.Itoa(set.Server.Port))}, nil
 	}
 	if err != nil {
 		return nil, err
@@ -45,7 +46,7 @@ func NewOperator(ctx context.Context, set settings.Settings) (*Operator, error) 
 		return nil, err
 	}
 	p, err := peer.New(peer.Options{
-		Self:        peer.Ident{ID: "operator", Member: net.JoinHostPort(loopback, strconv.Itoa(set.Server.Port))},
+		Self:        peer.Ident{ID: "operator", Member: net.JoinHostPort(peering.Loopback, strconv.Itoa(set.Server.Port))},
 		Credentials: credentials, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
@@ -56,7 +57,7 @@ func NewOperator(ctx context.Context, set settings.Settings) (*Operator, error) 
 	if err != nil {
 		return nil, errors.Join(err, closer.Close())
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, peering.LookupTimeout)
 	defer cancel()
 	listed, err := src.Load(ctx)
 	if err != nil && len(known)+len(join) == 0 {
@@ -114,11 +115,11 @@ func NewRescue(ctx context.Context, set settings.Settings, log *slog.Logger) (*R
 	if r.credentials, err = localCredentials(ctx, &set); err != nil {
 		return nil, err
 	}
-	src, join, err := memberSource(set)
+	src, join, err := peering.MemberSource(set)
 	if err != nil {
 		return nil, err
 	}
-	self, err := advertisedAddress(ctx, set, src, join)
+	self, err := peering.AdvertisedAddress(ctx, set, src, join)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/peer"
@@ -22,7 +23,7 @@ import (
 // as a node does. If that is impossible, it uses localCredentials.
 func commandCredentials(ctx context.Context, set *settings.Settings) (_ peer.Credentials, release func() error, _ error) {
 	var databaseErr error
-	if a, _ := choosePeerAuth(ctx, set); a.method == authByDatabase && !set.Cluster.Standalone { // localCredentials returns the error
+	if a, _ := peering.ChooseAuth(ctx, set); a.Method == peering.ByDatabase && !set.Cluster.Standalone { // localCredentials returns the error
 		credentials, release, err := databaseCredentials(ctx, set)
 		if err == nil {
 			return credentials, release, nil
@@ -40,9 +41,9 @@ func commandCredentials(ctx context.Context, set *settings.Settings) (_ peer.Cre
 // owns the data directory. If there is none, its error asks for the cluster's existing secret,
 // because a newly generated secret would not work.
 func localCredentials(ctx context.Context, set *settings.Settings) (peer.Credentials, error) {
-	a, err := choosePeerAuth(ctx, set)
-	if !a.usesNodeKey() && !errors.Is(err, errNoSecret) {
-		return a.credentials, err
+	a, err := peering.ChooseAuth(ctx, set)
+	if !a.UsesNodeKey() && !errors.Is(err, peering.ErrNoSecret) {
+		return a.Credentials, err
 	}
 	keys, err := peerkeys.Borrow(filepath.Join(set.Data.Dir, datadir.Secrets))
 	if err != nil {
@@ -63,12 +64,12 @@ func databaseCredentials(ctx context.Context, set *settings.Settings) (_ peer.Cr
 	if err != nil {
 		return peer.Credentials{}, nil, fmt.Errorf("no cluster secret is set, so this command authenticates through the external database: %w", err)
 	}
-	check, cancel := context.WithTimeout(ctx, lookupTimeout)
+	check, cancel := context.WithTimeout(ctx, peering.LookupTimeout)
 	defer cancel()
 	if used, err := db.HasPeerKeys(check); !used {
 		return peer.Credentials{}, nil, errors.Join(cmp.Or(err, errNoCommandSecret), db.Close())
 	}
-	keys := peerkeys.Temporary(exchangeThrough(db, "command"))
+	keys := peerkeys.Temporary(peering.ExchangeThrough(db, "command"))
 	credentials, err := keys.Credentials()
 	if err = cmp.Or(err, keys.Sync(ctx)); err != nil {
 		return peer.Credentials{}, nil, errors.Join(fmt.Errorf("no cluster secret is set, so this command needs write access to the external database: %w", err), db.Close())
@@ -82,3 +83,6 @@ func databaseCredentials(ctx context.Context, set *settings.Settings) (_ peer.Cr
 		return db.Close()
 	}, nil
 }
+
+var errNoCommandSecret = errors.New("this command authenticates with the cluster secret, not with a user login, and no secret is set: " +
+	"set PHAROS_CLUSTER_SECRET to the secret that the nodes already use, or pass a node's settings with --config")

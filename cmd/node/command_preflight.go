@@ -12,6 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
@@ -136,7 +137,7 @@ func (p *preflight) inspectMembers(ctx context.Context) {
 	if in.memberSource == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 3*peering.LookupTimeout)
 	defer cancel()
 	members, err := in.memberSource.Load(ctx)
 	p.startup.add(err)

@@ -7,12 +7,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 )
 
 // clusterExisted reports whether a cluster has run on the external database. A node with an empty
 // disk may then have lost a checkpoint. r is nil on a standalone server.
 func clusterExisted(ctx context.Context, r *clusterRecovery) bool {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, peering.LookupTimeout)
 	defer cancel()
 	return r != nil && r.arbiter != nil && r.arbiter.Exists(ctx)
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/stall"
@@ -41,7 +42,7 @@ func (n *Node) buildDiagnosis() {
 		},
 	}
 	if t := n.env.settings.Cluster.TLS; n.cluster.peer != nil && t.CertFile != "" {
-		pair, _ := tls.LoadX509KeyPair(t.CertFile, t.KeyFile) // choosePeerAuth has already validated the files
+		pair, _ := tls.LoadX509KeyPair(t.CertFile, t.KeyFile) // peering.ChooseAuth has already validated the files
 		checker.peerCert = pair.Leaf
 	}
 	checker.registerMetrics()
@@ -132,7 +133,7 @@ func (lc *localChecker) dial(ctx context.Context, network, address string) (net.
 	if _, tcp := lc.env.network.(peer.TCP); !tcp { // the in-memory test network
 		return lc.env.network.Dial(ctx, address)
 	}
-	return lc.env.egress.Dialer(lookupTimeout).DialContext(ctx, network, address)
+	return lc.env.egress.Dialer(peering.LookupTimeout).DialContext(ctx, network, address)
 }
 
 func (lc *localChecker) certificates() (all []doctor.Certificate) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/internal/remote"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/service/base/egress"
@@ -39,7 +40,7 @@ func TestCallsToUnresponsiveServersTimeOut(t *testing.T) {
 			host, port, _ := net.SplitHostPort(address)
 			set.Outbound.Allow, set.Cluster.Address.Domain = []string{egress.Loopback}, host
 			set.Cluster.Address.Port, _ = strconv.Atoi(port)
-			source, err := addressServerSource(set)
+			source, err := peering.AddressServerSource(set)
 			st.Must(t, err)
 			return func(ctx context.Context) error { _, err := source.Load(ctx); return err }
 		},

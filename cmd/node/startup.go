@@ -19,6 +19,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
 	"github.com/pharos-registry/pharos/cmd/settings"
@@ -55,7 +56,7 @@ type inputs struct {
 	// These fields are zero on a standalone server.
 	memberSource cluster.Source
 	join         []string
-	peerAuth     peerAuth
+	peerAuth     peering.Auth
 }
 
 // startup runs the checks that decide whether a server starts, for both the server and preflight.
@@ -179,7 +180,7 @@ func (s *startup) buildAuthInputs() {
 		return peekSecretFile(path)
 	})
 	if err == nil {
-		in.keyHistory, err = loadKeyHistory(&s.env.settings, in.peerAuth.method)
+		in.keyHistory, err = loadKeyHistory(&s.env.settings, in.peerAuth.Method)
 	}
 	s.add(err)
 	s.add(auth.CheckIdentity(a.IdentityKey, a.IdentityValue))
@@ -205,24 +206,24 @@ func (s *startup) buildClusterInputs(ctx context.Context) {
 	var err error
 	if set.Cluster.Standalone {
 		s.add(checkNotMember(set.Data.Dir))
-		in.self, err = detectAddress(set.Cluster)
+		in.self, err = peering.DetectAddress(set.Cluster)
 		s.add(err)
 		return
 	}
-	in.peerAuth, err = choosePeerAuth(ctx, &set)
+	in.peerAuth, err = peering.ChooseAuth(ctx, &set)
 	s.add(err)
-	if dir := filepath.Join(set.Data.Dir, datadir.Secrets); in.peerAuth.usesNodeKey() {
+	if dir := filepath.Join(set.Data.Dir, datadir.Secrets); in.peerAuth.UsesNodeKey() {
 		if _, err := peerkeys.Borrow(dir); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
 			s.add(err)
 		}
 	}
 	_, err = datadir.LoadNodeID(set.Data.Dir)
 	s.add(err)
-	if in.memberSource, in.join, err = memberSource(set); s.add(err) {
+	if in.memberSource, in.join, err = peering.MemberSource(set); s.add(err) {
 		in.memberSource = nil
 		return
 	}
-	if in.self, err = advertisedAddress(ctx, set, in.memberSource, in.join); s.add(err) {
+	if in.self, err = peering.AdvertisedAddress(ctx, set, in.memberSource, in.join); s.add(err) {
 		return
 	}
 	_, err = cluster.New(cluster.Options{ // without a transport, this only reads the address and the roster

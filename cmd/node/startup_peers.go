@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
@@ -28,11 +29,11 @@ const releaseCheckTimeout = 2 * time.Second
 // has to wait until openMember has published a key.
 func (s *startup) checkPeers(ctx context.Context) {
 	in := &s.env.inputs
-	if s.preflight || len(s.problems) > 0 || in.memberSource == nil || in.peerAuth.method == authAlone {
+	if s.preflight || len(s.problems) > 0 || in.memberSource == nil || in.peerAuth.Method == peering.Alone {
 		return
 	}
-	credentials := in.peerAuth.credentials
-	if in.peerAuth.usesNodeKey() {
+	credentials := in.peerAuth.Credentials
+	if in.peerAuth.UsesNodeKey() {
 		keys, err := peerkeys.Borrow(filepath.Join(s.env.settings.Data.Dir, datadir.Secrets))
 		if err != nil {
 			return

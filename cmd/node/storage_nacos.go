@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/node/internal/nacosdata"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
@@ -88,7 +89,7 @@ func (p *storagePart) checkNacosDifferences(ctx context.Context, self string, fo
 	if p.env.loaded != nil {
 		addNacosSettingFindings(p.env.loaded, self, found)
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, peering.LookupTimeout)
 	defer cancel()
 	checkInheritedData(ctx, p.mainDB, &p.env.settings, self, found)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/internal/repair"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
@@ -55,7 +56,7 @@ func (e *env) scheduleRepair(ctx context.Context, err error) error {
 		}
 		e.log.Warn("the cluster was rebuilt from the external database; this node sets its data aside and rejoins", "kept", kept)
 		return ErrRepair
-	case errors.Is(err, raftlog.ErrDamaged) && isOnlyMember(ctx, &e.settings):
+	case errors.Is(err, raftlog.ErrDamaged) && peering.IsOnlyMember(ctx, &e.settings):
 		return fmt.Errorf(`%w; no other node has the data, so move %s and %s away to continue with the content of %s, or run "pharos storage restore" with a new data directory`,
 			err, filepath.Join(dir, datadir.Raft), datadir.RaftMark, datadir.Database)
 	case errors.Is(err, raftlog.ErrDamaged):

@@ -1,4 +1,4 @@
-package node
+package peering
 
 import (
 	"io"
@@ -52,11 +52,11 @@ func TestAdvertisedAddress(t *testing.T) {
 			set.Server.Port = 8858
 			set.Cluster.MemberList = []string{"10.255.0.1:8848"}
 			tt.tune(&set)
-			src, join, err := memberSource(set)
+			src, join, err := MemberSource(set)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, err := advertisedAddress(t.Context(), set, src, join); err != nil || got != tt.want {
+			if got, err := AdvertisedAddress(t.Context(), set, src, join); err != nil || got != tt.want {
 				t.Errorf("%q %v, want %q", got, err, tt.want)
 			}
 		})
@@ -73,7 +73,7 @@ func TestAddressServerObeysOutboundRules(t *testing.T) {
 	set.Cluster.Address.Port, _ = strconv.Atoi(port)
 	for deny, want := range map[string]string{"none": "", "loopback": egress.DenyKey} {
 		set.Outbound.Deny = []string{deny}
-		src, _, err := memberSource(set)
+		src, _, err := MemberSource(set)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -98,19 +98,19 @@ func TestMemberSource(t *testing.T) {
 		set := settings.Default()
 		set.Data.Dir = dir
 		tune(&set)
-		if src, _, err := memberSource(set); err != nil || src.Name() != want {
+		if src, _, err := MemberSource(set); err != nil || src.Name() != want {
 			t.Errorf("%v %v, want %s", src, err, want)
 		}
 	}
 	set := settings.Default()
 	set.Data.Dir = dir
-	if _, _, err := memberSource(set); err == nil {
+	if _, _, err := MemberSource(set); err == nil {
 		t.Error("no member is named, and that is no error")
 	}
 	if err := os.WriteFile(filepath.Join(dir, datadir.Roster), []byte("{}"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := memberSource(set); err != nil {
+	if _, _, err := MemberSource(set); err != nil {
 		t.Errorf("a node that learned of the others before: %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package peering
 
 import (
 	"net"
@@ -29,7 +29,7 @@ func TestDetectAddress(t *testing.T) {
 		{name: "bad pattern", set: settings.Cluster{IgnoreIfaces: []string{"("}}, err: "nacos.inetutils.ignored-interfaces"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got, err := detectAddress(tt.set)
+			got, err := DetectAddress(tt.set)
 			if tt.err != "" {
 				if err == nil || !strings.Contains(err.Error(), tt.err) {
 					t.Errorf("got %v, want it to name %s", err, tt.err)
@@ -57,26 +57,5 @@ func TestLastIPv4(t *testing.T) {
 	}
 	if got := lastIPv4(addrs, netip.Addr.IsPrivate); got != "10.0.0.2" {
 		t.Errorf("the last private one is %q", got)
-	}
-}
-
-func TestSnowflakeWorkerID(t *testing.T) {
-	for _, tt := range []struct {
-		said int
-		self string
-		want int
-	}{
-		{5, "10.0.0.1", 5},
-		{0, "10.0.0.1", 0},
-		{-1, "10.0.3.7", 3<<8 | 7},
-		{-1, "10.0.255.255", 1023},
-		{-1, "fd00::1:203", 0x203},
-	} {
-		if got := snowflakeWorkerID(tt.said, tt.self); got != tt.want {
-			t.Errorf("worker(%d, %q) = %d, want %d", tt.said, tt.self, got, tt.want)
-		}
-	}
-	if a, b := snowflakeWorkerID(-1, "node-a"), snowflakeWorkerID(-1, "node-b"); a == b || a < 0 || a > 1023 || b < 0 || b > 1023 {
-		t.Errorf("names: %d and %d", a, b)
 	}
 }

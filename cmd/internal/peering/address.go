@@ -1,4 +1,4 @@
-package node
+package peering
 
 import (
 	"fmt"
@@ -11,12 +11,13 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
-const loopback = "127.0.0.1"
+// Loopback is the address of a node that only this machine can reach.
+const Loopback = "127.0.0.1"
 
-// detectAddress returns this node's address or host name. As in Nacos, it uses the first of these
+// DetectAddress returns this node's address or host name. As in Nacos, it uses the first of these
 // that applies: the configured address, the host name if preferred, the last matching IPv4 address
 // of the first usable interface, and the loopback address.
-func detectAddress(c settings.Cluster) (string, error) {
+func DetectAddress(c settings.Cluster) (string, error) {
 	if c.SelfIP != "" {
 		return strings.Trim(c.SelfIP, "[]"), nil // Nacos writes an IPv6 address in brackets
 	}
@@ -37,7 +38,7 @@ func detectAddress(c settings.Cluster) (string, error) {
 	}
 	all, err := net.Interfaces()
 	if err != nil {
-		return loopback, nil //nolint:nilerr // treat the machine as having no network
+		return Loopback, nil //nolint:nilerr // treat the machine as having no network
 	}
 	matches := func(ip netip.Addr) bool {
 		return (!c.SiteLocal || ip.IsPrivate()) && (len(preferred) == 0 || preferred.match(ip.String()))
@@ -54,7 +55,7 @@ func detectAddress(c settings.Cluster) (string, error) {
 			return ip, nil
 		}
 	}
-	return loopback, nil
+	return Loopback, nil
 }
 
 // lastIPv4 returns the last non-loopback IPv4 address that matches, or "" if none does.

@@ -1,4 +1,4 @@
-package node
+package peering
 
 import (
 	"context"
@@ -21,16 +21,16 @@ import (
 	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
-const (
-	lookupTimeout = 3 * time.Second // limits a member lookup or another short network or database request
-)
+// LookupTimeout limits a member lookup or another short network or database request.
+const LookupTimeout = 3 * time.Second
 
-var errNoMembers = errors.New("cluster mode requires a member list: set nacos.member.list or NACOS_SERVERS, create a cluster.conf file, " +
+// ErrNoMembers is returned if the settings name no members.
+var ErrNoMembers = errors.New("cluster mode requires a member list: set nacos.member.list or NACOS_SERVERS, create a cluster.conf file, " +
 	"set pharos.cluster.dns, or pass the address of an existing node with --join")
 
-// memberSource returns the configured source of the member list, and the addresses of the nodes
+// MemberSource returns the configured source of the member list, and the addresses of the nodes
 // through which to join.
-func memberSource(set settings.Settings) (cluster.Source, []string, error) {
+func MemberSource(set settings.Settings) (cluster.Source, []string, error) {
 	c, port := set.Cluster, set.Server.Port
 	join, err := cluster.ParseList(strings.Join(c.Join, ","), port)
 	if err != nil {
@@ -38,7 +38,7 @@ func memberSource(set settings.Settings) (cluster.Source, []string, error) {
 	}
 	switch {
 	case c.Lookup == "address-server":
-		src, err := addressServerSource(set)
+		src, err := AddressServerSource(set)
 		return src, join, err
 	case len(c.MemberList) > 0:
 		list, err := cluster.ParseList(strings.Join(c.MemberList, ","), port)
@@ -57,12 +57,12 @@ func memberSource(set settings.Settings) (cluster.Source, []string, error) {
 	if _, err := os.Stat(filepath.Join(set.Data.Dir, datadir.Roster)); err == nil { // the members are known from an earlier run
 		return cluster.Static(nil), nil, nil
 	}
-	return nil, nil, errNoMembers
+	return nil, nil, ErrNoMembers
 }
 
-// maxInitialLookups returns the number of attempts to load the member list before startup fails.
+// MaxInitialLookups returns the number of attempts to load the member list before startup fails.
 // Zero selects the default.
-func maxInitialLookups(c settings.Cluster) int {
+func MaxInitialLookups(c settings.Cluster) int {
 	switch {
 	case c.Lookup == "address-server":
 		return c.Address.Retry
@@ -84,25 +84,26 @@ func dnsMemberSource(c settings.Cluster, port int) (cluster.Source, error) {
 	return src, nil
 }
 
-func addressServerSource(set settings.Settings) (cluster.Source, error) {
+// AddressServerSource returns the address server as a source of the member list.
+func AddressServerSource(set settings.Settings) (cluster.Source, error) {
 	rule, err := egress.New(set.Outbound.Allow, set.Outbound.Deny)
 	if err != nil {
 		return nil, err
 	}
 	a := set.Cluster.Address
-	client := rule.Client(egress.ClientOptions{Connect: lookupTimeout, Idle: time.Minute, Proxy: http.ProxyFromEnvironment})
+	client := rule.Client(egress.ClientOptions{Connect: LookupTimeout, Idle: time.Minute, Proxy: http.ProxyFromEnvironment})
 	client.CheckRedirect = nil // follow redirects; the egress rule checks each address
 	return &cluster.AddressServer{
 		URL: "http://" + net.JoinHostPort(a.Domain, strconv.Itoa(a.Port)) + a.URL, Port: set.Server.Port, Client: client,
 	}, nil
 }
 
-// advertisedAddress returns the address or host name that identifies this node to other members. It
+// AdvertisedAddress returns the address or host name that identifies this node to other members. It
 // uses the first of these that applies: the configured address, the bind address if it is listed, the
 // member list entry for this machine and port, a specific bind address, the loopback address if all
 // members use loopback, and the address detected from the host name or network interfaces.
-func advertisedAddress(ctx context.Context, set settings.Settings, src cluster.Source, join []string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+func AdvertisedAddress(ctx context.Context, set settings.Settings, src cluster.Source, join []string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, LookupTimeout)
 	defer cancel()
 	list, err := src.Load(ctx)
 	if err != nil { // the membership retries later and logs the error
@@ -123,12 +124,12 @@ func advertisedAddress(ctx context.Context, set settings.Settings, src cluster.S
 		return set.Server.Bind, nil
 	}
 	if all := slices.Concat(list, join); len(all) > 0 && !slices.ContainsFunc(all, func(m string) bool { return !isLoopbackMember(m) }) {
-		return loopback, nil // all members are on this machine
+		return Loopback, nil // all members are on this machine
 	}
 	if _, resolved := src.(cluster.DNS); resolved { // DNS discovery identifies members by IP address
 		set.Cluster.PreferHost = false
 	}
-	return detectAddress(set.Cluster)
+	return DetectAddress(set.Cluster)
 }
 
 // listedSpelling returns host as the member list spells it, or unchanged if it is not listed.
@@ -209,3 +210,7 @@ func (m localMachine) matches(ctx context.Context, host string) bool {
 	}
 	return slices.ContainsFunc(found, func(ip netip.Addr) bool { return ip.IsLoopback() || m.ips[ip.Unmap()] })
 }
+
+// maxPodLookups is the number of DNS lookups for the pods, one per second, before startup fails.
+// The name of a new Kubernetes service may take 30 seconds to resolve.
+const maxPodLookups = 60
