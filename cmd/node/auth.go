@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -13,8 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/peering"
+	"github.com/pharos-registry/pharos/cmd/internal/pendingreset"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -102,7 +103,7 @@ func (p *authPart) warnOfShortenedTokens() {
 }
 
 func (p *authPart) openAudit() (err error) {
-	if p.audit, err = openAuditLog(&p.env.settings); err == nil {
+	if p.audit, err = databases.OpenAuditLog(&p.env.settings); err == nil {
 		p.env.closers = append(p.env.closers, p.audit.Close)
 	}
 	return err
@@ -117,19 +118,6 @@ func (p *authPart) auditLockout(user, address, client string) {
 	if err != nil {
 		p.env.log.Error("failed to write the audit log", "error", err)
 	}
-}
-
-func auditLogPath(set *settings.Settings) string {
-	return cmp.Or(set.Auth.Audit.File, filepath.Join(set.Data.Dir, "audit.log"))
-}
-
-func openAuditLog(set *settings.Settings) (*audit.Log, error) {
-	a := set.Auth.Audit
-	l, err := audit.Open(auditLogPath(set), a.MaxSize, a.MaxTotal)
-	if err != nil {
-		return nil, fmt.Errorf("failed to open the audit log: %w", err)
-	}
-	return l, nil
 }
 
 // newLDAPAuthenticator returns the LDAP authenticator, or nil if LDAP is not enabled.
@@ -279,4 +267,9 @@ func (p *authPart) watchAccounts() {
 		return
 	}
 	p.env.reloadHooks = append(p.env.reloadHooks, p.service.Reload)
+}
+
+// applyPendingReset commits the password reset that the offline command stored, if any.
+func (p *authPart) applyPendingReset(ctx context.Context) {
+	pendingreset.Apply(ctx, p.env.settings.Data.Dir, p.service, p.audit, p.env.log)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/pharos-registry/pharos/cmd/internal/pendingreset"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/persistence"
@@ -66,7 +67,7 @@ func (p *authPart) checkPublicAdmin() error {
 // exists, in case an operator set it to regain access.
 func (p *authPart) logIgnoredPassword() {
 	if p.env.settings.Auth.AdminPassword != "" {
-		p.env.log.Info("pharos.auth.admin.password is ignored because an administrator exists", "hint", "to reset a lost password, stop the server and run "+resetCommand)
+		p.env.log.Info("pharos.auth.admin.password is ignored because an administrator exists", "hint", "to reset a lost password, stop the server and run "+pendingreset.Command)
 	}
 }
 

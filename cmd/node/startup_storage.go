@@ -89,7 +89,7 @@ func (s *startup) checkLogFiles() {
 	if s.preflight && set.Log.File != "" { // a server has already opened it
 		checkLog(set.Log.File)
 	}
-	auditDir := filepath.Dir(auditLogPath(set))
+	auditDir := filepath.Dir(databases.AuditLogPath(set))
 	if err := checkMkdirAll(auditDir); err != nil && auditDir != filepath.Clean(set.Data.Dir) {
 		s.add(fmt.Errorf("failed to open the audit log: %w", err))
 	}
