@@ -1,6 +1,7 @@
 // Package node assembles a Pharos server from its parts. It is the only package that knows all of
-// them. It also implements the commands that need a server's settings or data directory, such as
-// [Preflight], [Restore] and [Rescue].
+// them. [Rehearse] runs the server's own startup checks for preflight. The other commands that need a
+// server's settings or data directory are in cmd/internal/offline, and what they share with the server
+// is in its sibling packages datadir, databases, peering and pendingreset.
 //
 // Read startup.go (checks), node.go (construction), run.go (startup and shutdown) and env.go
 // (lifecycle hooks) first. The other files are grouped by prefix, by part.

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/pharos-registry/pharos/cmd/internal/offline"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
@@ -83,7 +84,7 @@ func TestRecordsSurviveARestartAndABackup(t *testing.T) {
 	file, err := f.operations.backups.Create(t.Context())
 	st.Must(t, err)
 	set := shopSettings(t.TempDir())
-	_, err = Restore{Settings: &set, From: filepath.Join(f.env.settings.Data.Dir, "backups", file.Name)}.Run(t.Context())
+	_, err = offline.Restore{Settings: &set, From: filepath.Join(f.env.settings.Data.Dir, "backups", file.Name)}.Run(t.Context())
 	st.Must(t, err)
 	checkRecords(t, openShopNode(t, set).Node, everyKind)
 }

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pharos-registry/pharos/cmd/node"
+	"github.com/pharos-registry/pharos/cmd/internal/offline"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
@@ -159,7 +159,7 @@ var adviceTests = map[string]struct {
 		d.advises("move its data directory away", "pharos storage restore")
 		d.m.Stop()
 		st.Must(d.t, os.Rename(d.m.Dir(), d.m.Dir()+".old"))
-		_, err := node.Restore{Settings: &set, From: backup}.Run(d.t.Context())
+		_, err := offline.Restore{Settings: &set, From: backup}.Run(d.t.Context())
 		st.Must(d.t, err)
 		d.start(d.m)
 		time.Sleep(2 * time.Minute) // until the restored data has been verified

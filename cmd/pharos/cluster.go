@@ -9,7 +9,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/cmd/client"
-	"github.com/pharos-registry/pharos/cmd/node"
+	"github.com/pharos-registry/pharos/cmd/internal/offline"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
@@ -62,7 +62,7 @@ func listMembers(ctx context.Context, c *cli.Call) ([]member, error) {
 	if err != nil {
 		return nil, err
 	}
-	o, err := node.NewOperator(ctx, l.Settings)
+	o, err := offline.NewOperator(ctx, l.Settings)
 	hasNodeAuth := err == nil
 	if hasNodeAuth {
 		var members []member
@@ -86,7 +86,7 @@ func listMembers(ctx context.Context, c *cli.Call) ([]member, error) {
 	return members, serverErr
 }
 
-func queryNodes(ctx context.Context, o *node.Operator) (members []member, err error) {
+func queryNodes(ctx context.Context, o *offline.Operator) (members []member, err error) {
 	found, err := o.Survey(ctx)
 	for i := range found {
 		n := &found[i]
@@ -129,7 +129,7 @@ func clusterRemove(ctx context.Context, c *cli.Call) (err error) {
 	if err != nil {
 		return err
 	}
-	o, err := node.NewOperator(ctx, l.Settings)
+	o, err := offline.NewOperator(ctx, l.Settings)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/logging"
-	"github.com/pharos-registry/pharos/cmd/node"
+	"github.com/pharos-registry/pharos/cmd/internal/offline"
 	"github.com/pharos-registry/pharos/persistence"
 )
 
@@ -29,7 +29,7 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 	if !l.Settings.Storage.External() {
 		return cli.Usagef("no external database is configured; set spring.sql.init.platform (mysql or postgresql) and the db.* settings; to migrate from another server instead, run \"pharos migrate --from\"")
 	}
-	restoreFileOwner := node.HandOver(&l.Settings)
+	restoreFileOwner := offline.HandOver(&l.Settings)
 	defer func() { err = errors.Join(err, restoreFileOwner()) }()
 	if err := datadir.UseTemp(l.Settings.Data.Dir); err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/logging"
-	"github.com/pharos-registry/pharos/cmd/node"
+	"github.com/pharos-registry/pharos/cmd/internal/offline"
 )
 
 // recoverNode makes this node the only cluster member after a permanent loss of quorum. Without
@@ -25,7 +25,7 @@ func recoverNode(ctx context.Context, c *cli.Call) (err error) {
 	if err != nil {
 		return err
 	}
-	handOver := node.HandOver(&l.Settings)
+	handOver := offline.HandOver(&l.Settings)
 	defer func() { err = errors.Join(err, handOver()) }()
 	if err := datadir.UseTemp(l.Settings.Data.Dir); err != nil {
 		return err
@@ -35,7 +35,7 @@ func recoverNode(ctx context.Context, c *cli.Call) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
-	r, err := node.NewRescue(ctx, l.Settings, log.Logger)
+	r, err := offline.NewRescue(ctx, l.Settings, log.Logger)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/logging"
-	"github.com/pharos-registry/pharos/cmd/node"
+	"github.com/pharos-registry/pharos/cmd/internal/offline"
 )
 
 // resetPassword resets an administrator's password while the server is stopped. Standard output
@@ -25,7 +25,7 @@ func resetPassword(ctx context.Context, c *cli.Call) (err error) {
 			return err
 		}
 	}
-	handOver := node.HandOver(&l.Settings)
+	handOver := offline.HandOver(&l.Settings)
 	defer func() { err = errors.Join(err, handOver()) }()
 	if err := datadir.UseTemp(l.Settings.Data.Dir); err != nil {
 		return err
@@ -35,7 +35,7 @@ func resetPassword(ctx context.Context, c *cli.Call) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
-	result, err := node.ResetPassword(ctx, &l.Settings, log.Logger, c.Arg(0), password)
+	result, err := offline.ResetPassword(ctx, &l.Settings, log.Logger, c.Arg(0), password)
 	switch {
 	case result.User == "":
 		return err

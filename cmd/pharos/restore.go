@@ -7,17 +7,17 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
-	"github.com/pharos-registry/pharos/cmd/node"
+	"github.com/pharos-registry/pharos/cmd/internal/offline"
 )
 
 // restore restores a backup into the empty storage of a new server.
 func restore(ctx context.Context, c *cli.Call) (err error) {
-	r := node.Restore{KeepMySQL: cli.Flag[bool](c, "keep-database") || cli.Flag[bool](c, "keep-mysql"), WithoutKeys: cli.Flag[bool](c, "without-keys")}
+	r := offline.Restore{KeepMySQL: cli.Flag[bool](c, "keep-database") || cli.Flag[bool](c, "keep-mysql"), WithoutKeys: cli.Flag[bool](c, "without-keys")}
 	l, err := loadSettings(c)
 	if err != nil {
 		return err
 	}
-	handOver := node.HandOver(&l.Settings)
+	handOver := offline.HandOver(&l.Settings)
 	defer func() { err = errors.Join(err, handOver()) }()
 	if err := datadir.UseTemp(l.Settings.Data.Dir); err != nil {
 		return err
