@@ -138,7 +138,7 @@ func (lc *localChecker) dial(ctx context.Context, network, address string) (net.
 
 func (lc *localChecker) certificates() (all []doctor.Certificate) {
 	if c := lc.tls.cert; c != nil {
-		all = append(all, doctor.Certificate{Use: "clients", File: c.certFile, KeyFile: c.keyFile, Served: c.current.Load().Leaf})
+		all = append(all, doctor.Certificate{Use: "clients", File: c.CertFile, KeyFile: c.KeyFile, Served: c.Current().Leaf})
 	}
 	if t := &lc.env.settings.Cluster.TLS; lc.peerCert != nil {
 		all = append(all, doctor.Certificate{Use: "peers", File: t.CertFile, KeyFile: t.KeyFile, Served: lc.peerCert})

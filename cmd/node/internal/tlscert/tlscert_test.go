@@ -1,4 +1,4 @@
-package node
+package tlscert
 
 import (
 	"crypto/tls"
@@ -16,7 +16,7 @@ func TestSelfSignedCertificateIsRenewed(t *testing.T) {
 	now := time.Now()
 	serial := func(at time.Time) string {
 		t.Helper()
-		if err := ensureSelfSigned(cert, key, "192.0.2.1", at); err != nil {
+		if err := EnsureSelfSigned(cert, key, "192.0.2.1", at); err != nil {
 			t.Fatal(err)
 		}
 		pair, err := tls.LoadX509KeyPair(cert, key)
