@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/pharos-registry/pharos/cmd/node/internal/machinemetrics"
 	"github.com/pharos-registry/pharos/controller/park"
 	"github.com/pharos-registry/pharos/controller/rpc"
 	"github.com/pharos-registry/pharos/service/config"
@@ -23,7 +24,7 @@ func (n *Node) registerMetrics() {
 			Matcher: regexp.MustCompile(`^/gc/heap/live:bytes$`),
 		})),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		newMachineCollector(os.DirFS("/proc")),
+		machinemetrics.New(os.DirFS("/proc")),
 		newServiceCollector(&collectorDeps{
 			naming: n.naming.service, hub: n.naming.hub, pushStats: n.naming.pushStats,
 			healthChecks: n.naming.healthChecks, config: n.config.service,

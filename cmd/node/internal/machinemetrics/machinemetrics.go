@@ -1,4 +1,5 @@
-package node
+// Package machinemetrics exports the CPU usage and load of the machine to Prometheus.
+package machinemetrics
 
 import (
 	"fmt"
@@ -13,9 +14,9 @@ import (
 // other more closely get the same value.
 const minCPUInterval = time.Second
 
-// machineCollector exports the machine's CPU usage and load under the names that Nacos dashboards
+// Collector exports the machine's CPU usage and load under the names that Nacos dashboards
 // query. It exports nothing on a system without the Linux /proc files.
-type machineCollector struct {
+type Collector struct {
 	proc        fs.FS
 	usage, load *prometheus.Desc
 
@@ -28,8 +29,9 @@ type machineCollector struct {
 // cpuTicks is the time that all CPUs have spent since boot.
 type cpuTicks struct{ busy, idle float64 }
 
-func newMachineCollector(proc fs.FS) *machineCollector {
-	return &machineCollector{
+// New returns a collector that reads proc, the /proc file system.
+func New(proc fs.FS) *Collector {
+	return &Collector{
 		proc:  proc,
 		usage: prometheus.NewDesc("system_cpu_usage", "CPU usage of the whole machine since the previous scrape, from 0 to 1. Linux only.", nil, nil),
 		load:  prometheus.NewDesc("system_load_average_1m", "Load average of the whole machine over one minute. Linux only.", nil, nil),
@@ -37,13 +39,13 @@ func newMachineCollector(proc fs.FS) *machineCollector {
 }
 
 // Describe implements prometheus.Collector.
-func (c *machineCollector) Describe(ch chan<- *prometheus.Desc) {
+func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- c.usage
 	ch <- c.load
 }
 
 // Collect implements prometheus.Collector.
-func (c *machineCollector) Collect(ch chan<- prometheus.Metric) {
+func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	var user, nice, system, idle, iowait, irq, softirq, steal, load float64
 	if c.scan("stat", new(string), &user, &nice, &system, &idle, &iowait, &irq, &softirq, &steal) {
 		now := cpuTicks{busy: user + nice + system + irq + softirq + steal, idle: idle + iowait}
@@ -55,7 +57,7 @@ func (c *machineCollector) Collect(ch chan<- prometheus.Metric) {
 }
 
 // scan reads the first fields of a file, and reports whether it succeeded.
-func (c *machineCollector) scan(name string, fields ...any) bool {
+func (c *Collector) scan(name string, fields ...any) bool {
 	text, err := fs.ReadFile(c.proc, name)
 	if err == nil {
 		_, err = fmt.Sscan(string(text), fields...)
@@ -64,7 +66,7 @@ func (c *machineCollector) scan(name string, fields ...any) bool {
 }
 
 // advance returns the CPU usage between the previous reading and now.
-func (c *machineCollector) advance(now cpuTicks) float64 {
+func (c *Collector) advance(now cpuTicks) float64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	busy, idle := max(0, now.busy-c.last.busy), max(0, now.idle-c.last.idle) // iowait can decrease

@@ -1,4 +1,4 @@
-package node
+package machinemetrics
 
 import (
 	"maps"
@@ -13,7 +13,7 @@ import (
 func TestMachineMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		proc, reg := fstest.MapFS{}, prometheus.NewRegistry()
-		reg.MustRegister(newMachineCollector(proc))
+		reg.MustRegister(New(proc))
 		check := func(want map[string]float64) {
 			t.Helper()
 			families, err := reg.Gather()
