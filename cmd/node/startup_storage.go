@@ -5,14 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/pharos-registry/pharos/cmd/internal/databases"
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/node/internal/writable"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
@@ -23,7 +22,7 @@ import (
 func (s *startup) checkDataDir() bool {
 	dir := s.env.settings.Data.Dir
 	unwritable := func(err error) { s.addAs("data_unwritable", err, "dir", dir, "error", err.Error()) }
-	if err := checkMkdirAll(dir); err != nil {
+	if err := writable.CheckMkdirAll(dir); err != nil {
 		unwritable(datadir.CreateError(dir, err))
 		return false
 	}
@@ -31,7 +30,7 @@ func (s *startup) checkDataDir() bool {
 		return true
 	}
 	lock := filepath.Join(dir, datadir.LockFile)
-	if err := cmp.Or(checkOpenFile(lock), checkCreate("mkdir", filepath.Join(dir, datadir.Temp))); err != nil {
+	if err := cmp.Or(writable.CheckOpenFile(lock), writable.CheckCreate("mkdir", filepath.Join(dir, datadir.Temp))); err != nil {
 		unwritable(datadir.WriteError(dir, err))
 		return false
 	}
@@ -82,7 +81,7 @@ func (s *startup) checkDatabaseNotDropped(ctx context.Context) {
 func (s *startup) checkLogFiles() {
 	set := &s.env.settings
 	checkLog := func(path string) {
-		if err := checkOpenFile(path); err != nil {
+		if err := writable.CheckOpenFile(path); err != nil {
 			s.add(fmt.Errorf("failed to open the log file: %w; create its directory or choose a writable path", err))
 		}
 	}
@@ -90,7 +89,7 @@ func (s *startup) checkLogFiles() {
 		checkLog(set.Log.File)
 	}
 	auditDir := filepath.Dir(databases.AuditLogPath(set))
-	if err := checkMkdirAll(auditDir); err != nil && auditDir != filepath.Clean(set.Data.Dir) {
+	if err := writable.CheckMkdirAll(auditDir); err != nil && auditDir != filepath.Clean(set.Data.Dir) {
 		s.add(fmt.Errorf("failed to open the audit log: %w", err))
 	}
 	dir := filepath.Dir(accessLogPath(set))
@@ -99,47 +98,6 @@ func (s *startup) checkLogFiles() {
 	if set.Log.Access && !willBeCreated {
 		checkLog(accessLogPath(set))
 	}
-}
-
-// checkMkdirAll returns the error that os.MkdirAll would return.
-func checkMkdirAll(dir string) error {
-	info, err := os.Stat(dir)
-	switch parent := filepath.Dir(filepath.Clean(dir)); {
-	case err == nil && info.IsDir():
-		return nil
-	case err == nil:
-		return &fs.PathError{Op: "mkdir", Path: dir, Err: syscall.ENOTDIR}
-	case parent == dir:
-		return err
-	default:
-		if err := checkMkdirAll(parent); err != nil || !datadir.Exists(parent) {
-			return err
-		}
-		return checkCreate("mkdir", filepath.Clean(dir))
-	}
-}
-
-// checkOpenFile returns an error if path can be neither opened for writing nor created.
-func checkOpenFile(path string) error {
-	info, err := os.Stat(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return checkCreate("open", path)
-	case err == nil && info.Mode()&fs.ModeNamedPipe != 0: // closing it would end its reader
-		return nil
-	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0) //nolint:gosec // the path is a setting
-	if err != nil {
-		return err
-	}
-	return f.Close()
-}
-
-func checkCreate(op, path string) error {
-	if err := checkWritable(filepath.Dir(path)); err != nil {
-		return &fs.PathError{Op: op, Path: path, Err: err}
-	}
-	return nil
 }
 
 // embeddedOpener is databases.OpenEmbedded or rehearseEmbedded.
@@ -152,7 +110,7 @@ func rehearseEmbedded(set settings.Settings, _ *slog.Logger) (*persistence.DB, f
 	isNew := statErr != nil && !datadir.Exists(path+persistence.ChecksumSuffix)
 	if isNew || databases.RestoresFromCopy(&set) {
 		path = "" // rehearse with an empty database
-	} else if err := checkOpenFile(path); err != nil {
+	} else if err := writable.CheckOpenFile(path); err != nil {
 		return nil, nil, err
 	}
 	keys, _ := databases.Keys(set.Config) // buildInputs reports invalid keys

@@ -1,23 +1,8 @@
 //go:build unix
 
-package node
+package writable
 
-import (
-	"syscall"
-
-	"golang.org/x/sys/unix"
-)
-
-// maxOpenFiles returns the process's limit on open files.
-func maxOpenFiles() int {
-	const fallback = 1024
-	var r syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &r); err != nil {
-		return fallback
-	}
-	const limit = 1 << 30 // "unlimited" would overflow an int
-	return int(min(r.Cur, limit))
-}
+import "golang.org/x/sys/unix"
 
 // checkWritable returns an error if this process cannot create files in dir. One of the two system
 // calls may ignore capabilities and the other one ACLs, so both must fail.
