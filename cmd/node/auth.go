@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -13,6 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
+	"github.com/pharos-registry/pharos/cmd/internal/pendingreset"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -100,7 +103,7 @@ func (p *authPart) warnOfShortenedTokens() {
 }
 
 func (p *authPart) openAudit() (err error) {
-	if p.audit, err = openAuditLog(&p.env.settings); err == nil {
+	if p.audit, err = databases.OpenAuditLog(&p.env.settings); err == nil {
 		p.env.closers = append(p.env.closers, p.audit.Close)
 	}
 	return err
@@ -115,19 +118,6 @@ func (p *authPart) auditLockout(user, address, client string) {
 	if err != nil {
 		p.env.log.Error("failed to write the audit log", "error", err)
 	}
-}
-
-func auditLogPath(set *settings.Settings) string {
-	return cmp.Or(set.Auth.Audit.File, filepath.Join(set.Data.Dir, "audit.log"))
-}
-
-func openAuditLog(set *settings.Settings) (*audit.Log, error) {
-	a := set.Auth.Audit
-	l, err := audit.Open(auditLogPath(set), a.MaxSize, a.MaxTotal)
-	if err != nil {
-		return nil, fmt.Errorf("failed to open the audit log: %w", err)
-	}
-	return l, nil
 }
 
 // newLDAPAuthenticator returns the LDAP authenticator, or nil if LDAP is not enabled.
@@ -167,7 +157,7 @@ func oidcOptions(o *settings.OIDC, rule egress.Rule) (*auth.OIDCOptions, error) 
 // openSigner returns the signer of login tokens. If the nodes of a cluster have neither a token
 // secret nor a secret to derive it from, they share a generated key.
 func (p *authPart) openSigner() (*auth.Signer, error) {
-	if a := &p.env.settings.Auth; a.TokenSecret == "" && p.env.inputs.peerAuth.usesNodeKey() {
+	if a := &p.env.settings.Auth; a.TokenSecret == "" && p.env.inputs.peerAuth.UsesNodeKey() {
 		return shareTokenKey(p.cluster, a.TokenExpire)
 	}
 	return newSigner(p.env, auth.SecretFile)
@@ -175,7 +165,7 @@ func (p *authPart) openSigner() (*auth.Signer, error) {
 
 // newSigner returns a signer with the key from tokenSecret.
 func newSigner(e *env, keyFile func(path string) (string, error)) (*auth.Signer, error) {
-	secret, err := tokenSecret(&e.settings, e.inputs.peerAuth.method, keyFile)
+	secret, err := tokenSecret(&e.settings, e.inputs.peerAuth.Method, keyFile)
 	if err != nil {
 		return nil, err
 	}
@@ -188,14 +178,14 @@ func newSigner(e *env, keyFile func(path string) (string, error)) (*auth.Signer,
 
 // tokenSecret returns the key that signs tokens. It prefers the configured key, then a key derived
 // from the cluster secret, and then a file in the data directory, which keyFile reads.
-func tokenSecret(set *settings.Settings, method peerAuthMethod, keyFile func(path string) (string, error)) (string, error) {
+func tokenSecret(set *settings.Settings, method peering.AuthMethod, keyFile func(path string) (string, error)) (string, error) {
 	if s := set.Auth.TokenSecret; s != "" {
 		return s, auth.CheckSecret(s)
 	}
 	shared := set.Cluster.Secret
-	if method == authByCertificate || method == authBySecret {
+	if method == peering.ByCertificate || method == peering.BySecret {
 		var err error
-		if shared, err = clusterSecret(*set); err != nil {
+		if shared, err = peering.ClusterSecret(*set); err != nil {
 			return "", err
 		}
 		if shared == "" { // the nodes use mutual TLS instead of a secret
@@ -207,7 +197,7 @@ func tokenSecret(set *settings.Settings, method peerAuthMethod, keyFile func(pat
 	if shared != "" {
 		return auth.DerivedSecret(shared)
 	}
-	return keyFile(filepath.Join(set.Data.Dir, secretsDir, tokenKeyFile))
+	return keyFile(filepath.Join(set.Data.Dir, datadir.Secrets, tokenKeyFile))
 }
 
 func guardMode(m settings.AuthMode) middleware.Mode {
@@ -277,4 +267,9 @@ func (p *authPart) watchAccounts() {
 		return
 	}
 	p.env.reloadHooks = append(p.env.reloadHooks, p.service.Reload)
+}
+
+// applyPendingReset commits the password reset that the offline command stored, if any.
+func (p *authPart) applyPendingReset(ctx context.Context) {
+	pendingreset.Apply(ctx, p.env.settings.Data.Dir, p.service, p.audit, p.env.log)
 }

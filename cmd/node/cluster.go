@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
-	"github.com/pharos-registry/pharos/cmd/node/internal/peerkeys"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
+	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/node/internal/stopdelay"
 	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/cluster"
@@ -25,8 +26,6 @@ import (
 )
 
 const (
-	raftDir = datadir.Raft
-
 	leaveTimeout = 2 * time.Second // limits the handover and leave announcement
 
 	// voterTimeout limits how long a starting node waits to become a Raft voter.
@@ -124,8 +123,8 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 		return nil
 	}
 	src, join := in.memberSource, in.join
-	p.converts = p.dbExisted && !exists(filepath.Join(p.env.settings.Data.Dir, idFile))
-	if p.id, err = loadOrCreateNodeID(p.env.settings.Data.Dir, p.env.settings.Server.Port); err != nil {
+	p.converts = p.dbExisted && !datadir.Exists(filepath.Join(p.env.settings.Data.Dir, datadir.NodeID))
+	if p.id, err = datadir.LoadOrCreateNodeID(p.env.settings.Data.Dir, p.env.settings.Server.Port); err != nil {
 		return err
 	}
 	s := p.env.settings.Server
@@ -134,7 +133,7 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 	if err != nil {
 		return err
 	}
-	if in.peerAuth.method == authByDatabase {
+	if in.peerAuth.Method == peering.ByDatabase {
 		if err = checkPeersWithNewKeys(ctx, p, credentials); err != nil {
 			return err
 		}
@@ -149,10 +148,10 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 	}
 	p.env.closers = append(p.env.closers, p.peer.Close)
 	p.members, err = cluster.New(cluster.Options{
-		ID: p.id, Self: addr, Peer: p.peer, Source: src, Join: join, Roster: filepath.Join(p.env.settings.Data.Dir, rosterFile),
+		ID: p.id, Self: addr, Peer: p.peer, Source: src, Join: join, Roster: filepath.Join(p.env.settings.Data.Dir, datadir.Roster),
 		Meta: p.memberMeta, Logger: p.env.log, Relay: true,
 		FailLimit:  p.env.settings.Cluster.FailAccess,
-		FirstLoads: maxInitialLookups(p.env.settings.Cluster),
+		FirstLoads: peering.MaxInitialLookups(p.env.settings.Cluster),
 	})
 	if err != nil {
 		return err
@@ -163,7 +162,7 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 	p.starting.Store(&errCatchingUp)
 	peer.Handle(p.peer, rpcQuorum, p.handleQuorum)
 	p.reloadOnSnapshot() //nolint:contextcheck // reloads continue after startup
-	p.rejoining.Store(exists(filepath.Join(p.env.settings.Data.Dir, rejoinMarker)))
+	p.rejoining.Store(datadir.Exists(filepath.Join(p.env.settings.Data.Dir, datadir.RejoinMarker)))
 	if p.recovery, err = newClusterRecovery(ctx, p, recoveryCopy); err != nil {
 		return err
 	}
@@ -244,9 +243,9 @@ func (p *clusterPart) adminOptions() *admin.Cluster {
 		Peer: p.peer, Members: p.members, Log: p.raft, Version: p.env.version, Configs: p.mainDB == p.embeddedDB,
 		Lookup: func(kind string) (cluster.Source, error) {
 			if kind == "address-server" {
-				return addressServerSource(p.env.settings)
+				return peering.AddressServerSource(p.env.settings)
 			}
-			src, _, err := memberSource(p.env.settings)
+			src, _, err := peering.MemberSource(p.env.settings)
 			return src, err
 		},
 	}

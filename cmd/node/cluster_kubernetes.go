@@ -3,19 +3,15 @@ package node
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
-
-// maxPodLookups is the number of DNS lookups for the pods, one per second, before startup fails.
-// The name of a new Kubernetes service may take 30 seconds to resolve.
-const maxPodLookups = 60
 
 // preserveStandaloneMode keeps a server with existing standalone data in standalone mode when nothing
 // but the environment variables of the Nacos Helm chart selects cluster mode. These variables set
@@ -25,7 +21,7 @@ func (e *env) preserveStandaloneMode(ctx context.Context, open embeddedOpener) e
 	if !c.Pods || c.Standalone || len(c.MemberList) > 0 || c.ConfFile != "" {
 		return nil
 	}
-	if !exists(filepath.Join(e.settings.Data.Dir, databaseFile)) || exists(filepath.Join(e.settings.Data.Dir, raftDir)) {
+	if !datadir.Exists(filepath.Join(e.settings.Data.Dir, datadir.Database)) || datadir.Exists(filepath.Join(e.settings.Data.Dir, datadir.Raft)) {
 		return nil
 	}
 	standalone := e.settings
@@ -42,11 +38,6 @@ func (e *env) preserveStandaloneMode(ctx context.Context, open embeddedOpener) e
 	e.log.Warn("staying in standalone mode to preserve existing data, although SERVICE_NAME and POD_NAMESPACE describe a cluster", "dir", e.settings.Data.Dir,
 		"hint", "to form a cluster, move the data directories of the other pods aside, and start the first pod with --mode cluster; only its data is served afterward")
 	return nil
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // isFirstPod reports whether this is pod 0 of a StatefulSet, the only pod that may bootstrap a

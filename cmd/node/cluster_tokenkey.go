@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -40,10 +42,10 @@ type sharedTokenKey struct {
 func shareTokenKey(p *clusterPart, lifetime time.Duration) (*auth.Signer, error) {
 	k := &sharedTokenKey{
 		cluster: p, signer: auth.NewPendingSigner(lifetime), known: make(chan struct{}),
-		file: filepath.Join(p.env.settings.Data.Dir, secretsDir, tokenKeyFile),
+		file: filepath.Join(p.env.settings.Data.Dir, datadir.Secrets, tokenKeyFile),
 	}
 	k.secret.Store(new(""))
-	if exists(k.file) {
+	if datadir.Exists(k.file) {
 		if err := k.loadOrGenerate(); err != nil {
 			return nil, err
 		}
@@ -115,7 +117,7 @@ func (k *sharedTokenKey) sync(ctx context.Context, leader string) (done bool, er
 }
 
 func (k *sharedTokenKey) fetch(ctx context.Context, addr string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, peering.LookupTimeout)
 	defer cancel()
 	return peer.Call[struct{}, string](ctx, k.cluster.peer, addr, rpcTokenKey, struct{}{})
 }

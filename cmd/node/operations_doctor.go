@@ -15,6 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/stall"
@@ -40,7 +42,7 @@ func (n *Node) buildDiagnosis() {
 		},
 	}
 	if t := n.env.settings.Cluster.TLS; n.cluster.peer != nil && t.CertFile != "" {
-		pair, _ := tls.LoadX509KeyPair(t.CertFile, t.KeyFile) // choosePeerAuth has already validated the files
+		pair, _ := tls.LoadX509KeyPair(t.CertFile, t.KeyFile) // peering.ChooseAuth has already validated the files
 		checker.peerCert = pair.Leaf
 	}
 	checker.registerMetrics()
@@ -97,7 +99,7 @@ func clusterWideSettings(set *settings.Settings) map[string]string {
 
 // describeMachine returns the input for the doctor's machine checks, without certificates.
 func describeMachine(set *settings.Settings, node, dir string) *doctor.Machine {
-	m := &doctor.Machine{Node: node, Dir: dir, NetworkFS: networkFSType(dir), MinFree: uint64(max(set.Doctor.MinFree, 0))}
+	m := &doctor.Machine{Node: node, Dir: dir, NetworkFS: datadir.NetworkFSType(dir), MinFree: uint64(max(set.Doctor.MinFree, 0))}
 	if runtime.GOOS != "windows" {
 		m.OpenFiles = maxOpenFiles()
 	}
@@ -131,12 +133,12 @@ func (lc *localChecker) dial(ctx context.Context, network, address string) (net.
 	if _, tcp := lc.env.network.(peer.TCP); !tcp { // the in-memory test network
 		return lc.env.network.Dial(ctx, address)
 	}
-	return lc.env.egress.Dialer(lookupTimeout).DialContext(ctx, network, address)
+	return lc.env.egress.Dialer(peering.LookupTimeout).DialContext(ctx, network, address)
 }
 
 func (lc *localChecker) certificates() (all []doctor.Certificate) {
 	if c := lc.tls.cert; c != nil {
-		all = append(all, doctor.Certificate{Use: "clients", File: c.certFile, KeyFile: c.keyFile, Served: c.current.Load().Leaf})
+		all = append(all, doctor.Certificate{Use: "clients", File: c.CertFile, KeyFile: c.KeyFile, Served: c.Current().Leaf})
 	}
 	if t := &lc.env.settings.Cluster.TLS; lc.peerCert != nil {
 		all = append(all, doctor.Certificate{Use: "peers", File: t.CertFile, KeyFile: t.KeyFile, Served: lc.peerCert})
@@ -185,7 +187,7 @@ func (lc *localChecker) checkDatabase(ctx context.Context, found *doctor.Finding
 	}
 	for _, s := range hosts {
 		if err := cmp.Or(s.Down, s.Unwritable); err != nil {
-			found.Add(alarm.DatabaseDown, lc.self, "host", cmp.Or(s.Addr, databaseFile), "error", err.Error())
+			found.Add(alarm.DatabaseDown, lc.self, "host", cmp.Or(s.Addr, datadir.Database), "error", err.Error())
 		}
 	}
 }

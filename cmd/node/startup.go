@@ -17,8 +17,11 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/internal/peering"
+	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/node/internal/keyhistory"
-	"github.com/pharos-registry/pharos/cmd/node/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/controller"
@@ -53,7 +56,7 @@ type inputs struct {
 	// These fields are zero on a standalone server.
 	memberSource cluster.Source
 	join         []string
-	peerAuth     peerAuth
+	peerAuth     peering.Auth
 }
 
 // startup runs the checks that decide whether a server starts, for both the server and preflight.
@@ -90,7 +93,7 @@ func (s *startup) check(ctx context.Context) {
 	s.checkNacosData()
 	s.checkAuthChoice()
 	usable := s.checkDataDir()
-	open := OpenEmbedded // migrates an older schema, without which the data cannot be counted
+	open := databases.OpenEmbedded // migrates an older schema, without which the data cannot be counted
 	if s.preflight || len(s.problems) > 0 {
 		open = rehearseEmbedded
 	}
@@ -147,7 +150,7 @@ func (s *startup) buildInputs() {
 	s.add(err)
 	e.egress, err = egress.New(set.Outbound.Allow, set.Outbound.Deny)
 	s.add(err)
-	in.keys, err = Keys(set.Config)
+	in.keys, err = databases.Keys(set.Config)
 	s.add(err)
 	in.tls, err = loadTLS(e)
 	s.add(err)
@@ -155,7 +158,7 @@ func (s *startup) buildInputs() {
 	s.add(err)
 	in.sender, err = newSender(e)
 	s.add(err)
-	in.backups, err = openBackupStore(set)
+	in.backups, err = databases.OpenBackupStore(set)
 	s.add(err)
 	in.site, err = openSite(e)
 	s.add(err)
@@ -177,7 +180,7 @@ func (s *startup) buildAuthInputs() {
 		return peekSecretFile(path)
 	})
 	if err == nil {
-		in.keyHistory, err = loadKeyHistory(&s.env.settings, in.peerAuth.method)
+		in.keyHistory, err = loadKeyHistory(&s.env.settings, in.peerAuth.Method)
 	}
 	s.add(err)
 	s.add(auth.CheckIdentity(a.IdentityKey, a.IdentityValue))
@@ -203,28 +206,28 @@ func (s *startup) buildClusterInputs(ctx context.Context) {
 	var err error
 	if set.Cluster.Standalone {
 		s.add(checkNotMember(set.Data.Dir))
-		in.self, err = detectAddress(set.Cluster)
+		in.self, err = peering.DetectAddress(set.Cluster)
 		s.add(err)
 		return
 	}
-	in.peerAuth, err = choosePeerAuth(ctx, &set)
+	in.peerAuth, err = peering.ChooseAuth(ctx, &set)
 	s.add(err)
-	if dir := filepath.Join(set.Data.Dir, secretsDir); in.peerAuth.usesNodeKey() {
+	if dir := filepath.Join(set.Data.Dir, datadir.Secrets); in.peerAuth.UsesNodeKey() {
 		if _, err := peerkeys.Borrow(dir); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
 			s.add(err)
 		}
 	}
-	_, err = loadNodeID(set.Data.Dir)
+	_, err = datadir.LoadNodeID(set.Data.Dir)
 	s.add(err)
-	if in.memberSource, in.join, err = memberSource(set); s.add(err) {
+	if in.memberSource, in.join, err = peering.MemberSource(set); s.add(err) {
 		in.memberSource = nil
 		return
 	}
-	if in.self, err = advertisedAddress(ctx, set, in.memberSource, in.join); s.add(err) {
+	if in.self, err = peering.AdvertisedAddress(ctx, set, in.memberSource, in.join); s.add(err) {
 		return
 	}
 	_, err = cluster.New(cluster.Options{ // without a transport, this only reads the address and the roster
-		ID: "startup", Self: net.JoinHostPort(in.self, strconv.Itoa(set.Server.Port)), Roster: filepath.Join(set.Data.Dir, rosterFile),
+		ID: "startup", Self: net.JoinHostPort(in.self, strconv.Itoa(set.Server.Port)), Roster: filepath.Join(set.Data.Dir, datadir.Roster),
 		Logger: slog.New(slog.DiscardHandler), Meta: func() cluster.Meta { return cluster.Meta{} },
 	})
 	s.add(err)

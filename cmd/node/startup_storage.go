@@ -5,12 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"syscall"
 
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
+	"github.com/pharos-registry/pharos/cmd/node/internal/writable"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
@@ -21,42 +22,32 @@ import (
 func (s *startup) checkDataDir() bool {
 	dir := s.env.settings.Data.Dir
 	unwritable := func(err error) { s.addAs("data_unwritable", err, "dir", dir, "error", err.Error()) }
-	if err := checkMkdirAll(dir); err != nil {
-		unwritable(errCreateDataDir(dir, err))
+	if err := writable.CheckMkdirAll(dir); err != nil {
+		unwritable(datadir.CreateError(dir, err))
 		return false
 	}
-	if !exists(dir) {
+	if !datadir.Exists(dir) {
 		return true
 	}
-	lock := filepath.Join(dir, lockFileName)
-	if err := cmp.Or(checkOpenFile(lock), checkCreate("mkdir", filepath.Join(dir, tempDir))); err != nil {
-		unwritable(errWriteDataDir(dir, err))
+	lock := filepath.Join(dir, datadir.LockFile)
+	if err := cmp.Or(writable.CheckOpenFile(lock), writable.CheckCreate("mkdir", filepath.Join(dir, datadir.Temp))); err != nil {
+		unwritable(datadir.WriteError(dir, err))
 		return false
 	}
 	if f, err := os.Open(lock); err == nil { //nolint:gosec // the operator configures the directory
 		defer func() { _ = f.Close() }() // releases the lock
-		if errors.Is(lockFile(f), errLocked) {
-			s.addAs("data_in_use", errDataDirInUse(dir, f), "dir", dir, "holder", describeLockHolder(f))
+		if errors.Is(datadir.TryLock(f), datadir.ErrLocked) {
+			s.addAs("data_in_use", datadir.InUseError(dir, f), "dir", dir, "holder", datadir.LockHolder(f))
 			return false
 		}
 	}
-	return !s.add(checkNoPendingRestore(dir))
-}
-
-// isDataDirLocked reports whether a running server may be changing the files in dir.
-func isDataDirLocked(dir string) bool {
-	f, err := os.Open(filepath.Join(dir, lockFileName)) //nolint:gosec // the operator configures the directory
-	if err != nil {
-		return false
-	}
-	defer func() { _ = f.Close() }() // releases the lock
-	return errors.Is(lockFile(f), errLocked)
+	return !s.add(datadir.CheckNoPendingRestore(dir))
 }
 
 // checkNotMember rejects the data directory of a cluster member for a standalone server, whose
 // writes would bypass the Raft log.
 func checkNotMember(dataDir string) error {
-	if dir := filepath.Join(dataDir, raftDir); raftlog.PeekLog(dir) {
+	if dir := filepath.Join(dataDir, datadir.Raft); raftlog.PeekLog(dir) {
 		return fmt.Errorf("data directory %s belongs to a cluster node; start the server with --mode cluster and the member list, "+
 			"or move %s aside to convert it permanently to a standalone server with its current data", dataDir, dir)
 	}
@@ -67,7 +58,7 @@ func checkNotMember(dataDir string) error {
 // embedded storage, where its clients would lose their configs.
 func (s *startup) checkDatabaseNotDropped(ctx context.Context) {
 	set := s.env.settings
-	cache, err := os.Stat(filepath.Join(set.Data.Dir, localCopyFile))
+	cache, err := os.Stat(filepath.Join(set.Data.Dir, datadir.LocalCopy))
 	usedExternal := err == nil && cache.Size() > 0 // only an external database has a local copy
 	storageChosen := set.Storage.External() || set.Storage.Embedded
 	if storageChosen || !usedExternal {
@@ -90,93 +81,52 @@ func (s *startup) checkDatabaseNotDropped(ctx context.Context) {
 func (s *startup) checkLogFiles() {
 	set := &s.env.settings
 	checkLog := func(path string) {
-		if err := checkOpenFile(path); err != nil {
+		if err := writable.CheckOpenFile(path); err != nil {
 			s.add(fmt.Errorf("failed to open the log file: %w; create its directory or choose a writable path", err))
 		}
 	}
 	if s.preflight && set.Log.File != "" { // a server has already opened it
 		checkLog(set.Log.File)
 	}
-	auditDir := filepath.Dir(auditLogPath(set))
-	if err := checkMkdirAll(auditDir); err != nil && auditDir != filepath.Clean(set.Data.Dir) {
+	auditDir := filepath.Dir(databases.AuditLogPath(set))
+	if err := writable.CheckMkdirAll(auditDir); err != nil && auditDir != filepath.Clean(set.Data.Dir) {
 		s.add(fmt.Errorf("failed to open the audit log: %w", err))
 	}
 	dir := filepath.Dir(accessLogPath(set))
 	// The server creates a missing directory on its way to the data directory or the audit log's directory.
-	willBeCreated := !exists(dir) && (isWithinDir(dir, set.Data.Dir) || isWithinDir(dir, auditDir))
+	willBeCreated := !datadir.Exists(dir) && (isWithinDir(dir, set.Data.Dir) || isWithinDir(dir, auditDir))
 	if set.Log.Access && !willBeCreated {
 		checkLog(accessLogPath(set))
 	}
 }
 
-// checkMkdirAll returns the error that os.MkdirAll would return.
-func checkMkdirAll(dir string) error {
-	info, err := os.Stat(dir)
-	switch parent := filepath.Dir(filepath.Clean(dir)); {
-	case err == nil && info.IsDir():
-		return nil
-	case err == nil:
-		return &fs.PathError{Op: "mkdir", Path: dir, Err: syscall.ENOTDIR}
-	case parent == dir:
-		return err
-	default:
-		if err := checkMkdirAll(parent); err != nil || !exists(parent) {
-			return err
-		}
-		return checkCreate("mkdir", filepath.Clean(dir))
-	}
-}
-
-// checkOpenFile returns an error if path can be neither opened for writing nor created.
-func checkOpenFile(path string) error {
-	info, err := os.Stat(path)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return checkCreate("open", path)
-	case err == nil && info.Mode()&fs.ModeNamedPipe != 0: // closing it would end its reader
-		return nil
-	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0) //nolint:gosec // the path is a setting
-	if err != nil {
-		return err
-	}
-	return f.Close()
-}
-
-func checkCreate(op, path string) error {
-	if err := checkWritable(filepath.Dir(path)); err != nil {
-		return &fs.PathError{Op: op, Path: path, Err: err}
-	}
-	return nil
-}
-
-// embeddedOpener is OpenEmbedded or rehearseEmbedded.
+// embeddedOpener is databases.OpenEmbedded or rehearseEmbedded.
 type embeddedOpener = func(settings.Settings, *slog.Logger) (*persistence.DB, func() error, error)
 
-// rehearseEmbedded is like OpenEmbedded, but neither locks nor changes the data directory.
+// rehearseEmbedded is like databases.OpenEmbedded, but neither locks nor changes the data directory.
 func rehearseEmbedded(set settings.Settings, _ *slog.Logger) (*persistence.DB, func() error, error) {
-	path := filepath.Join(set.Data.Dir, databaseFile)
+	path := filepath.Join(set.Data.Dir, datadir.Database)
 	_, statErr := os.Stat(path) // checkDataDir reports a directory that cannot be read
-	isNew := statErr != nil && !exists(path+persistence.ChecksumSuffix)
-	if isNew || restoresFromCopy(&set) {
+	isNew := statErr != nil && !datadir.Exists(path+persistence.ChecksumSuffix)
+	if isNew || databases.RestoresFromCopy(&set) {
 		path = "" // rehearse with an empty database
-	} else if err := checkOpenFile(path); err != nil {
+	} else if err := writable.CheckOpenFile(path); err != nil {
 		return nil, nil, err
 	}
-	keys, _ := Keys(set.Config) // buildInputs reports invalid keys
-	o := persistence.Options{Keys: keys, Checksums: !hasOutdatedChecksums(set.Data.Dir) && !isDataDirLocked(set.Data.Dir)}
+	keys, _ := databases.Keys(set.Config) // buildInputs reports invalid keys
+	o := persistence.Options{Keys: keys, Checksums: !datadir.HasOutdatedChecksums(set.Data.Dir) && !datadir.IsLocked(set.Data.Dir)}
 	db, err := persistence.RehearseFile(path, o)
-	if empty := checkNotEmptied(set.Data.Dir); empty != nil {
+	if empty := databases.CheckNotEmptied(set.Data.Dir); empty != nil {
 		if err == nil {
 			_ = db.Close() // it is in memory
 		}
 		err = empty
 	}
-	if errors.Is(err, persistence.ErrDamaged) && canRebuild(&set) {
+	if errors.Is(err, persistence.ErrDamaged) && databases.CanRebuild(&set) {
 		db, err = persistence.RehearseFile("", o) // the server would start empty, and rebuild the database from the Raft log
 	}
 	if err != nil {
-		return nil, nil, withRestoreAdvice(&set, err)
+		return nil, nil, databases.WithRestoreAdvice(&set, err)
 	}
 	return db, db.Close, nil
 }
@@ -186,7 +136,7 @@ func rehearseEmbedded(set settings.Settings, _ *slog.Logger) (*persistence.DB, f
 func (s *startup) rehearseStorage(ctx context.Context) {
 	set := s.env.settings
 	embeddedDB, release, err := rehearseEmbedded(set, nil)
-	switch file := filepath.Join(set.Data.Dir, databaseFile); {
+	switch file := filepath.Join(set.Data.Dir, datadir.Database); {
 	case err == nil:
 		s.env.closers = append(s.env.closers, release)
 	case errors.Is(err, persistence.ErrDamaged):
@@ -206,9 +156,9 @@ func (s *startup) rehearseStorage(ctx context.Context) {
 // rehearseExternal returns a rehearsal of the external database, or nil if it would not open.
 func (s *startup) rehearseExternal(ctx context.Context, embeddedDB *persistence.DB) *persistence.DB {
 	set := s.env.settings
-	o, _ := External(set) // buildInputs reports invalid keys
+	o, _ := databases.External(set) // buildInputs reports invalid keys
 	if info, err := os.Stat(set.Data.Dir); err == nil && info.IsDir() {
-		o.LocalCopy = filepath.Join(set.Data.Dir, localCopyFile)
+		o.LocalCopy = filepath.Join(set.Data.Dir, datadir.LocalCopy)
 	}
 	db, err := persistence.RehearseExternal(ctx, o)
 	if s.add(err) {
@@ -230,7 +180,7 @@ func (s *startup) rehearseExternal(ctx context.Context, embeddedDB *persistence.
 
 // isNewDataDir reports whether no server has completed a start in dir.
 func isNewDataDir(dir string) bool {
-	return !exists(filepath.Join(dir, databaseFile)) || exists(filepath.Join(dir, newDirMarker))
+	return !datadir.Exists(filepath.Join(dir, datadir.Database)) || datadir.Exists(filepath.Join(dir, newDirMarker))
 }
 
 // rehearseAdmin runs bootstrapAdmin on the rehearsal of the main database.

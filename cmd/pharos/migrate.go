@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
+	"github.com/pharos-registry/pharos/cmd/internal/databases"
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/logging"
-	"github.com/pharos-registry/pharos/cmd/node"
+	"github.com/pharos-registry/pharos/cmd/internal/offline"
 	"github.com/pharos-registry/pharos/persistence"
 )
 
@@ -27,9 +29,9 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 	if !l.Settings.Storage.External() {
 		return cli.Usagef("no external database is configured; set spring.sql.init.platform (mysql or postgresql) and the db.* settings; to migrate from another server instead, run \"pharos migrate --from\"")
 	}
-	restoreFileOwner := node.HandOver(&l.Settings)
+	restoreFileOwner := offline.HandOver(&l.Settings)
 	defer func() { err = errors.Join(err, restoreFileOwner()) }()
-	if err := node.UseTemp(l.Settings); err != nil {
+	if err := datadir.UseTemp(l.Settings.Data.Dir); err != nil {
 		return err
 	}
 	log, err := logging.Open(l.Settings.Log, os.Stderr)
@@ -37,12 +39,12 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
-	from, release, err := node.OpenEmbedded(l.Settings, log.Logger) //nolint:contextcheck // opening the file is not interruptible
+	from, release, err := databases.OpenEmbedded(l.Settings, log.Logger) //nolint:contextcheck // opening the file is not interruptible
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	o, err := node.External(l.Settings)
+	o, err := databases.External(l.Settings)
 	if err != nil {
 		return err
 	}

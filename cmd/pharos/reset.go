@@ -7,8 +7,9 @@ import (
 	"os"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/internal/logging"
-	"github.com/pharos-registry/pharos/cmd/node"
+	"github.com/pharos-registry/pharos/cmd/internal/offline"
 )
 
 // resetPassword resets an administrator's password while the server is stopped. Standard output
@@ -24,9 +25,9 @@ func resetPassword(ctx context.Context, c *cli.Call) (err error) {
 			return err
 		}
 	}
-	handOver := node.HandOver(&l.Settings)
+	handOver := offline.HandOver(&l.Settings)
 	defer func() { err = errors.Join(err, handOver()) }()
-	if err := node.UseTemp(l.Settings); err != nil {
+	if err := datadir.UseTemp(l.Settings.Data.Dir); err != nil {
 		return err
 	}
 	log, err := logging.Open(l.Settings.Log, os.Stderr)
@@ -34,7 +35,7 @@ func resetPassword(ctx context.Context, c *cli.Call) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
-	result, err := node.ResetPassword(ctx, &l.Settings, log.Logger, c.Arg(0), password)
+	result, err := offline.ResetPassword(ctx, &l.Settings, log.Logger, c.Arg(0), password)
 	switch {
 	case result.User == "":
 		return err
