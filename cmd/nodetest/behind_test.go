@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/consistency/backlog"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -113,6 +114,27 @@ func TestRemovedNodeServesNobody(t *testing.T) {
 			if status != http.StatusServiceUnavailable || !strings.Contains(body, "removed from the cluster") {
 				t.Errorf("%s: %d %s", path, status, body)
 			}
+		}
+	})
+}
+
+// A node whose disk hangs still responds to pings.
+func TestStalledFollowerDelaysOneWrite(t *testing.T) {
+	withDisks(t, "stalled follower", func(s *simulation, leader int) {
+		defer s.disks[(leader+1)%3].slow("", forever)()
+		delayed := 0
+		for range 20 {
+			began := time.Now()
+			if status, body := s.publishAt(leader); status != http.StatusOK {
+				s.t.Fatalf("publish: %d %s", status, body)
+			}
+			if time.Since(began) >= backlog.Patience {
+				delayed++
+			}
+			time.Sleep(time.Second)
+		}
+		if delayed != 1 {
+			s.t.Errorf("%d of 20 publishes were delayed, want 1", delayed)
 		}
 	})
 }
