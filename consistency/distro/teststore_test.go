@@ -41,7 +41,6 @@ type testStore struct {
 	afterMerge  func()               // if not nil, called with mu held after each merge
 
 	beforeEncode func(id string) // if not nil, called without mu before a record is encoded
-
 }
 
 var _ distro.Store = (*testStore)(nil)

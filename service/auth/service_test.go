@@ -19,7 +19,7 @@ func TestDatabaseUnavailable(t *testing.T) {
 	ctx := t.Context()
 	var down atomic.Bool
 	start := func() (*Service, *persistence.DB) {
-		db, err := persistence.Open(filepath.Join(t.TempDir(), "auth.db"))
+		db, err := persistence.Open(filepath.Join(t.TempDir(), "auth.db")) //nolint:contextcheck // opening a file takes no context
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -45,7 +45,7 @@ type Permit func(namespace string) error
 // openKeptDrains loads the kept drains. They are not portable, so that neither a point-in-time
 // restore nor replication ends one.
 func (s *Service) openKeptDrains(ctx context.Context) (err error) {
-	s.kept, err = records.Open(ctx, records.Store(s.o.Store), records.Kind{
+	s.kept, err = records.Open(ctx, s.o.Store, records.Kind{
 		Name: KeptDrainKind, Plural: "kept drains", Of: records.OfNamespace, Limit: 500, Total: 2000,
 	}, records.Hooks[keptRecord]{Changed: func(k records.Key, v *keptRecord) {
 		s.o.Naming.SetKept(k.Namespace, naming.ParseHost(k.Name), v != nil)

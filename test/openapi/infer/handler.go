@@ -104,7 +104,7 @@ func (f *frame) enter(fn *function, args []value) []value {
 		return []value{{{encoded: args[0]}}}
 	case fn.name == "middleware.Below":
 		return []value{{{function: &function{bases: args[0].element().constStrings()}}}}
-	case fn.name == "card.Fields":
+	case fn.name == "catalog.Fields":
 		return []value{stringSlice(catalog.Fields(), "")}
 	case fn.name == "intention.Fields":
 		return []value{stringSlice(intention.Fields(), "")}
