@@ -51,7 +51,7 @@ func (t commandTree) locate(args []string) *commandMatch {
 			b.bindFlags()
 		}
 	}
-	found, args, _ := t.root().Find(args) // cannot fail: cobra accepts any arguments for every command
+	found, args, _ := t.root().Find(t.expandLeadingFlags(args)) // cannot fail: cobra accepts any arguments for every command
 	m := &commandMatch{binding: t[slices.IndexFunc(t, func(b *binding) bool { return b.Command == found })]}
 	m.bindFlags()
 	for len(args) > 0 && args[0] != "--" && !m.unknownFlag {
@@ -63,6 +63,32 @@ func (t commandTree) locate(args []string) *commandMatch {
 	}
 	m.rest = append(m.rest, args...)
 	return m
+}
+
+// expandLeadingFlags rewrites the flags before the first word, so that cobra can skip them. It gives them
+// two dashes, and a value if they are booleans of any command.
+func (t commandTree) expandLeadingFlags(args []string) []string {
+	args = slices.Clone(args)
+	for i := 0; i < len(args) && len(args[i]) > 1 && args[i][0] == '-' && args[i] != "--"; i++ {
+		name := strings.TrimLeft(args[i], "-")
+		owner := slices.IndexFunc(t, func(b *binding) bool {
+			b.bindFlags()
+			return b.lookup(name) != nil
+		})
+		if owner < 0 { // the flag is unknown, or has its value
+			continue
+		}
+		f := t[owner].lookup(name)
+		if f.NoOptDefVal != "" {
+			args[i] += "=" + f.NoOptDefVal
+			continue
+		}
+		if len(name) > 1 {
+			args[i] = "--" + name
+		}
+		i++
+	}
+	return args
 }
 
 // readFlag consumes the flag at the start of args and returns the remaining arguments. Any flag may
