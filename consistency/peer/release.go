@@ -11,7 +11,8 @@ import (
 // custom builds. A node therefore tells them apart by opening a stream that the previous release introduced.
 
 const (
-	previousRelease = "0.8.0"
+	// PreviousRelease is the oldest release that can be in a cluster with this node.
+	PreviousRelease = "0.8.0"
 	// ambiguousVersion is the protocol version that the previous release shares with older ones.
 	ambiguousVersion = 1
 	// markerStream is a stream that every node of the previous release serves, and no older node does.
@@ -22,7 +23,8 @@ const (
 
 func errTooOld(member string) *Error {
 	return Errorf(Incompatible, "node %[1]s runs a release older than %[2]s, and cannot be in a cluster with nodes newer than %[2]s; "+
-		"upgrade all nodes to %[2]s first, or stop all nodes before you upgrade them", member, previousRelease)
+		"upgrade all nodes to %[2]s first, or stop all nodes before you upgrade them; "+
+		"if the other nodes are already upgraded, stop and upgrade that node", member, PreviousRelease)
 }
 
 // CheckRelease returns an error that matches ErrIncompatible if the peer at addr runs a release that cannot be

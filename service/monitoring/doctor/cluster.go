@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 )
 
@@ -84,6 +85,10 @@ func (list *Findings) checkLinks(reports []nodeReport, alive map[string]bool) {
 		}
 	}
 	for l, nodes := range from {
+		if l.Fault == "versions_differ" { // the node is too old to send a report
+			list.Add(l.Fault, l.To, "groups", l.To+" (< "+peer.PreviousRelease+")")
+			continue
+		}
 		offset := -portOffset
 		if l.Fault == "grpc_port_closed" {
 			offset = portOffset

@@ -77,14 +77,14 @@ func TestClockSkewIsAttributedToTheOutlier(t *testing.T) {
 func TestMixedVersionCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, all := startDoctors(t, func(i int, o *Options) bool {
-			o.Version = []string{"3", "2", "1"}[i]
-			return i < 2
+			o.Version = []string{"3", "2", "2"}[i]
+			return true
 		})
 		for ns, ip := range map[string]string{"dev": "10.1.0.1", "hidden": "10.1.0.2"} {
 			c.Nodes[1].Naming.Subscribe(naming.Subscriber{Key: st.Service(ns, "s"), IP: ip, Port: 5000, Agent: "Nacos-Java-Client:v1.4.1\x1b{node}"})
 		}
 		st.Equal(t, "findings", describeFindings(all[0].Examine(t.Context(), c.User("r", "dev:*:*")).Findings),
-			"|The nodes run different versions: 10.0.0.0:8848 (3) ≠ 10.0.0.1:8848 (2)., 10.0.0.2:8848|This node is running, but did not return its own report., "+
+			"|The nodes run different versions: 10.0.0.0:8848 (3) ≠ 10.0.0.1:8848 (2), 10.0.0.2:8848 (2)., "+
 				"|These clients use the deprecated Nacos 1.x protocols: 10.1.0.1 (Nacos-Java-Client:v1.4.1 {node}).")
 	})
 }

@@ -54,6 +54,8 @@ func (s *Service) probeMember(ctx context.Context, m *cluster.Member) linkProbe 
 		}
 	case hasErrorType[*net.DNSError](err):
 		l.Fault = "member_name"
+	case errors.Is(err, peer.ErrIncompatible):
+		l.Fault = "versions_differ"
 	case errors.Is(err, peer.ErrUnauthenticated):
 		l.Fault = "secret_mismatch"
 	case probePort(ctx, s.o.Dial, m.Addr) != nil:
