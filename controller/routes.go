@@ -17,8 +17,8 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/base/audit"
-	"github.com/pharos-registry/pharos/service/console/clients"
 	"github.com/pharos-registry/pharos/service/governance/intention"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 

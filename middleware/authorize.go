@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware/machine"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/console/clients"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
 
 // GuardOptions configures a Guard.

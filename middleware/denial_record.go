@@ -7,7 +7,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/console/clients"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
 
 // Denials returns the requests that were recently denied, or would have been denied.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/console/clients"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
 
 // rateVerdict is the result of checking a request against the rate limit.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/base/egress"
-	"github.com/pharos-registry/pharos/service/console/clients"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
 
 // limitedRoute returns a function that sends a request to a route with a limit of one request, and

@@ -56,7 +56,7 @@ func reportChangeRequest(c *Call, err error) error {
 		return err
 	}
 	c.Notef("change request submitted for approval")
-	return c.Print(e.Propose, func() error { return c.Printf("%s\n", Printable(e.Propose.ID)) })
+	return c.Print(e.Request, func() error { return c.Printf("%s\n", Printable(e.Request.ID)) })
 }
 
 func submitChangeRequest(ctx context.Context, c *Call) error {
@@ -110,7 +110,7 @@ func resubmitChangeRequest(ctx context.Context, c *Call) error {
 	} else if err != nil {
 		return err
 	}
-	return reportChangeRequest(c, &client.ProposedError{Propose: d})
+	return reportChangeRequest(c, &client.ProposedError{Request: d})
 }
 
 // contentKey returns the key by which the server identifies the named config in a change request:

@@ -15,7 +15,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/console/clients"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
 
 const clientPageSize = 500 // the server's maximum

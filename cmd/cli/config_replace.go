@@ -352,8 +352,8 @@ func runSteps(c *Call, steps []replaceStep) (changeRequests []client.ChangeReque
 		err := s.write(writeOptions(c))
 		switch e, proposed := errors.AsType[*client.ProposedError](err); {
 		case proposed:
-			e.Propose.Changes, e.Propose.Preview = nil, nil // both hold content
-			changeRequests = append(changeRequests, e.Propose)
+			e.Request.Changes, e.Request.Preview = nil, nil // both hold content
+			changeRequests = append(changeRequests, e.Request)
 			c.Notef("change request submitted for approval in namespace %s", id)
 		case err != nil && len(steps) > 1:
 			remaining := mapSlice(steps[i:], func(s replaceStep) string { return s.preview.Namespace })

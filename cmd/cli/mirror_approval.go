@@ -13,5 +13,5 @@ func approvalTrailer(e *client.ChangeEntry) string {
 	if e.Approver == "" {
 		return ""
 	}
-	return "draft=" + url.PathEscape(e.Propose) + " approver=" + url.PathEscape(e.Approver) + " "
+	return "draft=" + url.PathEscape(e.ChangeRequest) + " approver=" + url.PathEscape(e.Approver) + " "
 }

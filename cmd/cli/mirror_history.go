@@ -52,7 +52,7 @@ func (m *gitMirror) commitPending(ctx context.Context, pending []client.ChangeEn
 func nextBatch(pending []client.ChangeEntry) []client.ChangeEntry {
 	first, seen := pending[0], map[client.ConfigKey]bool{}
 	for i, e := range pending {
-		alike := e.User == first.User && e.Note == first.Note && e.Propose == first.Propose && e.Approver == first.Approver
+		alike := e.User == first.User && e.Note == first.Note && e.ChangeRequest == first.ChangeRequest && e.Approver == first.Approver
 		if !alike || seen[e.ConfigKey] || i == mirrorBacklog || time.UnixMilli(e.At).Sub(time.UnixMilli(first.At)).Abs() > time.Minute {
 			return pending[:i]
 		}

@@ -25,8 +25,8 @@ type ChangeEntry struct {
 	At   int64  `json:"at"` // Unix milliseconds
 	Note string `json:"note"`
 
-	Propose  string `json:"draftId,omitempty"`  // ID of the approved change request, if any
-	Approver string `json:"approver,omitempty"` // user who approved the change request
+	ChangeRequest string `json:"draftId,omitempty"`  // ID of the approved change request, if any
+	Approver      string `json:"approver,omitempty"` // user who approved the change request
 }
 
 // Entries yields the config history, newest first. Iteration stops after an error.

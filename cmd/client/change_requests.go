@@ -54,11 +54,11 @@ type RequestedVersion struct {
 
 // ProposedError is returned by a write with [Consent.Propose]. The write was submitted as a change
 // request and has not been applied.
-type ProposedError struct{ Propose ChangeRequest }
+type ProposedError struct{ Request ChangeRequest }
 
 // Error returns a message with the change request ID.
 func (e *ProposedError) Error() string {
-	return "change request " + e.Propose.ID + " is waiting for approval"
+	return "change request " + e.Request.ID + " is waiting for approval"
 }
 
 func submitChangeRequest(ctx context.Context, c *Client, r request) error {

@@ -123,7 +123,7 @@ func TestSecretReadsAreAudited(t *testing.T) {
 	g := newMaskingNode(t)
 	query, _ := g.secretQuery(t)
 	var changeRequest struct {
-		Data struct{ ChangeRequestID string }
+		Data struct{ DraftID string }
 	}
 	proposed := g.callAs("reader", http.MethodPost, "/v3/admin/cs/config/propose", configForm("content", "db:\n  password: nextHunter\n"))
 	if err := json.Unmarshal([]byte(proposed.Body), &changeRequest); err != nil {
@@ -131,7 +131,7 @@ func TestSecretReadsAreAudited(t *testing.T) {
 	}
 	for _, path := range []string{
 		"/v3/console/ext/config?", "/v3/console/ext/config/version?", "/v3/console/ext/config/export?", "/v3/console/cs/config?", "/v3/console/cs/history?",
-		"/v3/admin/core/transfer/record?kind=config&name=a.yaml", "/v3/admin/core/transfer/history?kind=config&name=a.yaml", "/v3/admin/cs/draft?draftId=" + changeRequest.Data.ChangeRequestID,
+		"/v3/admin/core/transfer/record?kind=config&name=a.yaml", "/v3/admin/core/transfer/history?kind=config&name=a.yaml", "/v3/admin/cs/draft?draftId=" + changeRequest.Data.DraftID,
 	} {
 		target := "/nacos" + path + "&" + query + "&accessToken=" + g.tokens["admin"]
 		before := len(g.revealRecords(t, auth.AdminName))

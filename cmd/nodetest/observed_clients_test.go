@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
-	"github.com/pharos-registry/pharos/service/console/clients"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 

@@ -84,13 +84,13 @@ func TestUndoOfAnApprovedPromotionEndsTheRollout(t *testing.T) {
 		m := l.Nodes[1]
 		startConfiguredWeb(t, m, admin)
 		var proposed struct {
-			Data struct{ ChangeRequestID string }
+			Data struct{ DraftID string }
 		}
 		st.Must(t, json.Unmarshal([]byte(sendAs(t, m, admin, "POST /v1/auth/users?username=bob&password=the-one-of-bob", "POST /v1/auth/roles?role=team&username=bob",
 			"POST /v1/auth/permissions?role=team&action=rw&resource=:*:*", publishYAML("a", "pool: 0&betaIps="+leavingIP),
 			"POST /v3/console/ext/config/gray/promote/propose?groupName=G&expect=any&dataId=a&name=beta")), &proposed))
 		faketime.Pass(4 * time.Second)
-		sendAs(t, m, login(t, m, "bob", "the-one-of-bob"), "POST /v3/admin/cs/draft/approve?draftId="+proposed.Data.ChangeRequestID)
+		sendAs(t, m, login(t, m, "bob", "the-one-of-bob"), "POST /v3/admin/cs/draft/approve?draftId="+proposed.Data.DraftID)
 		sendAs(t, m, admin, "DELETE /v1/ns/instance"+leavingInstance)
 		faketime.Pass(4 * time.Second)
 		cause, got := candidatesOfWeb(t, m, admin)

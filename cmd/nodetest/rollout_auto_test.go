@@ -63,13 +63,13 @@ func (l *guardLab) sendWithApproval(author, request, params string) {
 		l.t.Fatalf("%s without approval: %d %s", request, status, body)
 	}
 	var response struct {
-		Data struct{ ChangeRequestID string }
+		Data struct{ DraftID string }
 	}
 	st.Must(l.t, json.Unmarshal([]byte(sendAs(l.t, l.node, author, request+"/propose"+params)), &response))
 	faketime.Pass(35 * time.Second)
 	st.Equal(l.t, "content before the approval", l.contentAt("127.0.0.2"), "1")
-	expectPhrases(l.t, l.send("GET /v3/admin/cs/draft?draftId="+response.Data.ChangeRequestID), "promote without another approval")
-	l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.ChangeRequestID)
+	expectPhrases(l.t, l.send("GET /v3/admin/cs/draft?draftId="+response.Data.DraftID), "promote without another approval")
+	l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.DraftID)
 }
 
 func TestAutomaticRolloutSurvivesANodeFailure(t *testing.T) {
@@ -238,10 +238,10 @@ func TestUndoneRollbackInheritsNoAutomaticRollout(t *testing.T) {
 				if tt.approval {
 					l.send(requireApproval)
 					var response struct {
-						Data struct{ ChangeRequestID string }
+						Data struct{ DraftID string }
 					}
 					st.Must(t, json.Unmarshal([]byte(sendAs(t, l.node, developer, "POST /v3/console/ext/timeline/undo/propose"+params)), &response))
-					l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.ChangeRequestID)
+					l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.DraftID)
 				} else {
 					l.send("POST /v3/console/ext/timeline/undo" + params)
 				}

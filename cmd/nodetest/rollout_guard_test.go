@@ -164,10 +164,10 @@ func TestConfigGuardUnderApproval(t *testing.T) {
 		l.send("POST /v1/auth/permissions?role=bob&resource=shop:*:*&action=rw", "PUT /v3/admin/cs/draft/policy?namespaceId=shop")
 		propose := func(params string) (approve string) {
 			var response struct {
-				Data struct{ ChangeRequestID string }
+				Data struct{ DraftID string }
 			}
 			st.Must(t, json.Unmarshal([]byte(sendAs(t, l.node, developer, guardedPublish+"/propose"+params)), &response))
-			return "POST /v3/admin/cs/draft/approve?draftId=" + response.Data.ChangeRequestID
+			return "POST /v3/admin/cs/draft/approve?draftId=" + response.Data.DraftID
 		}
 		first, outdated := propose(guardedCanary+"&guard=back"), propose(guardedCanary+",127.0.0.2&guard=hold")
 		expectPhrases(t, l.send(guardedStatus), `"state":"none","health"`)
@@ -191,10 +191,10 @@ func TestConfigGuardUnderApproval(t *testing.T) {
 		rejected := propose(guardedCanary + "&guard=hold")
 		l.send(strings.Replace(rejected, "approve", "reject", 1) + "&note=later")
 		var again struct {
-			Data struct{ ChangeRequestID string }
+			Data struct{ DraftID string }
 		}
 		st.Must(t, json.Unmarshal([]byte(sendAs(t, l.node, developer, strings.Replace(rejected, "approve", "resubmit", 1))), &again))
-		expectPhrases(t, l.send("POST /v3/admin/cs/draft/approve?draftId="+again.Data.ChangeRequestID, guardedStatus), `"guard":{"action":"hold"}`)
+		expectPhrases(t, l.send("POST /v3/admin/cs/draft/approve?draftId="+again.Data.DraftID, guardedStatus), `"guard":{"action":"hold"}`)
 	})
 }
 
@@ -214,17 +214,17 @@ func TestMistypedHealthPathIsReportedUntilPromotion(t *testing.T) {
 		author, peer := addReader(t, l.node, l.admin, "ann"), addReader(t, l.node, l.admin, "bob")
 		l.send("POST /v1/auth/permissions?role=ann&resource=shop:*:config/*&action=rw", "POST /v1/auth/permissions?role=bob&resource=shop:*:config/*&action=rw")
 		var response struct {
-			Data struct{ ChangeRequestID string }
+			Data struct{ DraftID string }
 		}
 		propose := fmt.Sprint(guardedPublish, "/propose", guardedCanary, "&guard=back&healthPath=/typo&healthPort=", app.Listener.Addr().(*net.TCPAddr).Port)
 		st.Must(t, json.Unmarshal([]byte(sendAs(t, l.node, author, propose)), &response))
-		get := "GET /v3/admin/cs/draft?draftId=" + response.Data.ChangeRequestID
+		get := "GET /v3/admin/cs/draft?draftId=" + response.Data.DraftID
 		st.Equal(t, "warnings for the author", strings.Count(sendAs(t, l.node, author, get), "health_path_"), 0)
 		expectPhrases(t, sendAs(t, l.node, peer, get), "health_path_needs_approver")
 		st.Equal(t, "requested without permission", requested.Load(), false)
 		expectPhrases(t, l.send(get), "healthPathResponds", "health_path_failing", "status 404")
 
-		l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.ChangeRequestID)
+		l.send("POST /v3/admin/cs/draft/approve?draftId=" + response.Data.DraftID)
 		faketime.Pass(3 * time.Second)
 		increase := "POST /v3/console/ext/config/gray/widen/dry-run" + guardedKey + "&betaIps=127.0.0.1,127.0.0.2"
 		promote := "POST /v3/console/ext/config/gray/promote/dry-run" + guardedKey + "&name=beta&expect=any"

@@ -85,21 +85,21 @@ func (s *simulation) rolloutStep(round int, st *step) change {
 			_, body := s.call(node, http.MethodGet, rolloutPath, "serviceName", "x")
 			var response struct {
 				Data struct {
-					Rollout *struct {
+					Split *struct {
 						Share   float64
 						Stopped *struct{ Reason string }
 					}
 				}
 			}
 			switch err := json.Unmarshal([]byte(body), &response); {
-			case err != nil || response.Data.Rollout == nil:
+			case err != nil || response.Data.Split == nil:
 				return body
-			case response.Data.Rollout.Stopped == nil:
-				return fmt.Sprint(response.Data.Rollout.Share)
+			case response.Data.Split.Stopped == nil:
+				return fmt.Sprint(response.Data.Split.Share)
 			case st.outlastsHold():
 				return share
 			default:
-				return "rolled back: " + response.Data.Rollout.Stopped.Reason
+				return "rolled back: " + response.Data.Split.Stopped.Reason
 			}
 		},
 	})

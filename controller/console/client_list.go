@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/console/clients"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
 
 type clientListHandlers struct{ clientList *clients.Service }

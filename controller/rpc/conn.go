@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/console/clients"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 	"github.com/pharos-registry/pharos/service/naming/push"
 )
 

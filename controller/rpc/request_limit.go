@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/console/clients"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
 
 // rateCheck is one request's check against the rate limit.

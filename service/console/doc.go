@@ -1,3 +1,3 @@
 // Package console groups the views that span other areas, for the console and the command line: the
-// overview, lists, clients, the change history, bulk actions, find and replace, teams and preferences.
+// overview, lists, the change history, bulk actions, find and replace, teams and preferences.
 package console

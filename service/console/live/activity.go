@@ -8,9 +8,9 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/console/clients"
 	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/push"
 )

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/console/clients"
 	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
 
 // maxExamples limits the clients or configs that a summary names.

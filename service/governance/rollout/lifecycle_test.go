@@ -146,7 +146,7 @@ func TestDrainAllowsForTheCacheOfSubscribers(t *testing.T) {
 		l.register("green", version("2"))
 		drain := rollout.Request{Kind: rollout.Drain, Instances: "version=1", Seconds: 2, Timeout: 1, Grace: 10, AutoGrace: true}
 		preview := func(r rollout.Request) string {
-			p, err := l.services[1].Preview(t.Context(), orders(), r)
+			p, err := l.services[1].Preview(l.t.Context(), orders(), r)
 			st.Must(l.t, err)
 			return fmt.Sprintf("%d [%s]", p.Grace, warningKeys(p.Warnings))
 		}

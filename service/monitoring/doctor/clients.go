@@ -11,8 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/console/clients"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 

@@ -16,9 +16,9 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/config/dbsync"
-	"github.com/pharos-registry/pharos/service/console/clients"
 	"github.com/pharos-registry/pharos/service/governance/catalog"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 )

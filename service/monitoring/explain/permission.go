@@ -7,7 +7,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/console/clients"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
 
 // checkAccess reports whether the client may read r, and adds the steps that say why. It checks the

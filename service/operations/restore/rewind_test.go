@@ -50,7 +50,7 @@ func TestMigrationIsNotACreation(t *testing.T) {
 func TestMigrationIntoOldSchemaIsNotACreation(t *testing.T) {
 	t.Parallel()
 	s, ctx, log := mariadb.Start(t), t.Context(), slog.New(slog.DiscardHandler)
-	s.Load(s.Create("nacos"), filepath.Join("..", "..", "persistence", "testdata", "mysql", "nacos-2.0.3.sql"))
+	s.Load(s.Create("nacos"), filepath.Join("..", "..", "..", "persistence", "testdata", "mysql", "nacos-2.0.3.sql"))
 	set := s.Settings("nacos")
 	rows, err := persistence.OpenExternal(ctx, persistence.ExternalOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
 	st.Must(t, err)

@@ -13,7 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/console/clients"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
