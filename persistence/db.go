@@ -98,6 +98,14 @@ func (d *DB) notifyRestored() {
 }
 
 func (d *DB) notify(op Op, res Result) {
+	if b, ok := op.(ConfigBatch); ok {
+		for i, one := range res.Batch {
+			if one != nil {
+				d.notify(b.Ops[i], *one)
+			}
+		}
+		return
+	}
 	d.emitCommit(op, &res)
 	for _, fn := range d.observers {
 		fn(op, res)

@@ -10,7 +10,8 @@
 //   - A cluster encodes ops with [DB.Seal] and replicates them through Raft. Each node applies
 //     them with [Log.ApplyBatch], on the same writer goroutine.
 //   - For an external database, [DB.Apply] runs each op in its own transaction on the primary
-//     host, and retries after conflicts. Other nodes write to the same tables concurrently.
+//     host, and retries after conflicts. A [ConfigBatch] is one op for many configs. Other nodes
+//     write to the same tables concurrently.
 //
 // An external database holds configs, namespaces and accounts; see sharedTables. Service discovery
 // state, locks, DNS zones and documents always stay in the embedded database. SQL is written once:
@@ -55,7 +56,7 @@
 //
 // A write to an external database acquires, in this order:
 //
-//  1. stripedLock.all, and then one stripe if the op affects a single config;
+//  1. writeLocks.all, and then the lock of each config that the op names, in sorted order;
 //  2. a connection slot;
 //  3. the database's row locks, with the cluster's usage counter after the config's other rows.
 //
@@ -64,7 +65,7 @@
 // and digestMemo.mu are leaf locks. dumpWatch.turn is never taken in a transaction. Nodes serialize
 // schema creation and restores with a lock in the database; see withSchemaLock.
 //
-// Other writers' changes are applied under the config's stripe, then the mutex of reconcile.Tracker,
+// Other writers' changes are applied under the config's write lock, then the mutex of reconcile.Tracker,
 // then tracker.mu or readCache.mu.
 //
 // # Files

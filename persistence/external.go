@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -79,13 +78,13 @@ type externalDB struct {
 	sources       []*dataSource
 	cache         *localCopy // nil if there is no local copy
 	tracker       *tracker
-	writeLocks    stripedLock // keeps observer notifications in commit order
-	oneGrayModel  bool        // do not update the legacy beta and tag tables
-	foreign       bool        // another server's database; create and migrate nothing
-	rehearsal     bool        // validate writes instead of executing them; see RehearseExternal
-	layoutSetting string      // "2" or "3" forces that Nacos layout; otherwise it is detected
-	nacosVersion  int         // ExternalOptions.Nacos
-	takeover      takeover    // the value of the mark of ExternalOptions.Takeover: whether the database came from Nacos 3
+	writeLocks    writeLocks // keeps observer notifications in commit order
+	oneGrayModel  bool       // do not update the legacy beta and tag tables
+	foreign       bool       // another server's database; create and migrate nothing
+	rehearsal     bool       // validate writes instead of executing them; see RehearseExternal
+	layoutSetting string     // "2" or "3" forces that Nacos layout; otherwise it is detected
+	nacosVersion  int        // ExternalOptions.Nacos
+	takeover      takeover   // the value of the mark of ExternalOptions.Takeover: whether the database came from Nacos 3
 	zone          zoneResolver
 	digests       digestMemo
 	historyIDs    historyIDs // whether the IDs of history rows are allocated in order
@@ -143,7 +142,7 @@ func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, 
 	d := &DB{log: Options{Log: o.Log}.logger(), keyring: o.Keys}
 	e := &externalDB{
 		db: d, oneGrayModel: o.OneGrayModel, foreign: o.Foreign, layoutSetting: o.Layout, nacosVersion: o.Nacos,
-		writeLocks: stripedLock{seed: maphash.MakeSeed()}, probeNow: make(chan struct{}, 1),
+		writeLocks: writeLocks{byKey: map[ConfigKey]*keyLock{}}, probeNow: make(chan struct{}, 1),
 	}
 	e.rehearsal = rehearsal
 	d.external = e
@@ -311,7 +310,7 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	if err := e.admit(ctx, c, op); err != nil {
 		return Result{}, err
 	}
-	defer e.writeLocks.acquire(op)()
+	defer e.writeLocks.acquireFor(op)()
 	free, err := e.hosts.Acquire(ctx)
 	if err != nil {
 		return Result{}, err

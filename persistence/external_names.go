@@ -77,6 +77,11 @@ func (l *layout) matchKey(prefix string, k ConfigKey, more ...string) (cond stri
 // matchKeys is matchKey for any of several keys. It lists the data IDs of each group together,
 // because the database would otherwise compare each row with every key.
 func (l *layout) matchKeys(prefix string, keys []ConfigKey) (cond string, args []any) {
+	return l.matchStoredKeys(prefix, keys, l.storedTenant)
+}
+
+// matchStoredKeys is matchKeys with the given conversion from a namespace ID to its tenant_id value.
+func (l *layout) matchStoredKeys(prefix string, keys []ConfigKey, storedTenant func(string) string) (cond string, args []any) {
 	var conds []string
 	byGroup := map[ConfigKey][]any{}
 	for _, k := range keys {
@@ -84,7 +89,7 @@ func (l *layout) matchKeys(prefix string, keys []ConfigKey) (cond string, args [
 		byGroup[group] = append(byGroup[group], k.DataID)
 	}
 	for group, dataIDs := range byGroup {
-		term, groupArgs := l.match(prefix+"group_id", group.Group, prefix+"tenant_id", l.storedTenant(group.Tenant))
+		term, groupArgs := l.match(prefix+"group_id", group.Group, prefix+"tenant_id", storedTenant(group.Tenant))
 		args = append(args, groupArgs...)
 		// As in match, compare the plain column, which can use an index, and also its exact form if that differs.
 		for _, column := range slices.Compact([]string{prefix + "data_id", l.exact(prefix + "data_id")}) {

@@ -197,7 +197,7 @@ func (t *tracker) addToImage(ctx context.Context, tx *txn, keys []ConfigKey, tab
 			err = fmt.Errorf("config %s/%s has vanished from the database, and this node's local copy lacks it; create the backup on another node", k.Group, k.DataID)
 		}
 		if err == nil {
-			_, err = tx.reinstate(v)
+			err = tx.reinstate(v)
 		}
 		if err != nil {
 			return err

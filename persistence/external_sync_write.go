@@ -48,13 +48,7 @@ func (t *tracker) write(ctx context.Context, op Op) (Result, error) {
 	if !ok {
 		return res, err
 	}
-	keys := []ConfigKey{unnoticed.key}
-	if o, ok := op.(RemoveConfigs); ok {
-		if keys, err = t.db.KeysByIDs(ctx, o.IDs); err != nil {
-			return Result{}, err
-		}
-	}
-	if err := t.catchUp(ctx, writeTimeout, keys...); err != nil {
+	if err := t.catchUp(ctx, writeTimeout, unnoticed.key); err != nil {
 		return Result{}, err
 	}
 	return (&trackedWrite{tracker: t, isRetry: true}).apply(ctx, op)
@@ -121,13 +115,19 @@ func (t *txn) checkNoticed(k ConfigKey, canary, md5 string) error {
 	return err
 }
 
+// served returns what this node serves of a config. It is empty unless the write is tracked.
+func (t *txn) served(k ConfigKey) reconcile.Version {
+	if w, ok := t.Statement.Context.Value(trackedWriteKey{}).(*trackedWrite); ok {
+		return w.tracker.Served(reconcile.Key(k))
+	}
+	return reconcile.Version{}
+}
+
 // checkCanariesNoticed is checkNoticed for the served canary versions that are not among the stored names.
 func (t *txn) checkCanariesNoticed(k ConfigKey, stored []string) (err error) {
-	if w, ok := t.Statement.Context.Value(trackedWriteKey{}).(*trackedWrite); ok {
-		for _, c := range w.tracker.Served(reconcile.Key(k)).Canaries {
-			if err == nil && !slices.Contains(stored, c.Name) {
-				err = t.checkNoticed(k, c.Name, "")
-			}
+	for _, c := range t.served(k).Canaries {
+		if err == nil && !slices.Contains(stored, c.Name) {
+			err = t.checkNoticed(k, c.Name, "")
 		}
 	}
 	return err
@@ -161,71 +161,53 @@ func (t *txn) checkMainExists(k ConfigKey) error {
 	return err
 }
 
-// runReinstating runs op, after storing the held configs that op changes.
+// runReinstating runs op, after storing the held config that op changes.
 func (d *DB) runReinstating(ctx context.Context, tx *txn, op Op) (res Result, _ error) {
 	if w, ok := ctx.Value(trackedWriteKey{}).(*trackedWrite); ok {
 		defer func() { res.HistoryID = w.historyID }()
 	}
 	t := d.tracker()
-	if t == nil || !t.HoldsConfigs() {
-		return tx.runChecked(op)
-	}
-	reinstate := func(k ConfigKey) (int64, error) {
-		v, err := t.heldVersions(ctx, k)
+	if one, ok := op.(interface{ lockKey() ConfigKey }); ok && t != nil && t.HoldsConfigs() {
+		v, err := t.heldVersions(ctx, one.lockKey())
 		if err != nil {
-			return 0, err
+			return Result{}, err
 		}
-		return tx.reinstate(v)
-	}
-	var err error
-	switch o := op.(type) {
-	case RemoveConfigs:
-		held := d.heldByID(o.IDs)
-		o.IDs = slices.Clone(o.IDs)
-		for i := 0; i < len(o.IDs) && err == nil; i++ {
-			if k, ok := held[o.IDs[i]]; ok {
-				o.IDs[i], err = reinstate(k)
-			}
+		if err := tx.reinstate(v); err != nil {
+			return Result{}, err
 		}
-		op = o
-	case interface{ lockKey() ConfigKey }:
-		_, err = reinstate(o.lockKey())
-	}
-	if err != nil {
-		return Result{}, err
 	}
 	return tx.runChecked(op)
 }
 
-// reinstate inserts the rows of a config without history, and returns its new ID. It returns 0 if v
-// is empty or the config exists.
-func (t *txn) reinstate(v versions) (id int64, _ error) {
+// reinstate inserts the rows of a config without history. It does nothing if v is empty or the config exists.
+func (t *txn) reinstate(v versions) error {
 	c := v.Main
 	if c == nil {
-		return 0, nil
+		return nil
 	}
 	if old, err := t.lockConfigRow(c.ConfigKey); err != nil || old != nil {
-		return 0, err
+		return err
 	}
 	sealed, err := t.encrypt(c.ConfigKey, c.Content)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	op := c.asPublish()
-	if id, err = op.insertRow(t, t.layout.storedTenant(c.Tenant), sealed); err != nil {
-		return 0, err
+	id, err := op.insertRow(t, t.layout.storedTenant(c.Tenant), sealed)
+	if err != nil {
+		return err
 	}
 	if c.Created.Unix() > 0 {
 		if _, err := t.exec("UPDATE config_info SET gmt_create = ? WHERE id = ?", t.layout.timeValue(c.Created), id); err != nil {
-			return 0, err
+			return err
 		}
 	}
 	for i := range v.Grays {
 		if err := t.reinstateGray(&v.Grays[i]); err != nil {
-			return 0, err
+			return err
 		}
 	}
-	return id, t.writeCompatRow(op, sealed)
+	return t.writeCompatRow(op, sealed)
 }
 
 func (c *ConfigInfo) asPublish() PublishConfig {

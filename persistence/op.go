@@ -40,6 +40,8 @@ type Result struct {
 	HistoryID int64       `json:"-"` // the last history row that the op added to an external database, if known
 
 	ReplacedMD5 string `json:"-"` // the MD5 of the main version that PublishConfig copied to the history
+
+	Batch []*Result `json:"-"` // the result of each op of a ConfigBatch; nil for an op that it left out
 }
 
 // normalizeTags returns a request's tags as a query would return them after they are stored.

@@ -3,7 +3,10 @@ package persistence
 import (
 	"context"
 	"database/sql"
+	"maps"
 	"math"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -40,38 +43,48 @@ func (l *layout) capacityScope(k ConfigKey) CapacityOf {
 	return CapacityOf{false, k.Group}
 }
 
-// adjustUsage increments the usage counters of the cluster and of the config's namespace or group,
-// or decrements them if delta is negative. It does nothing if q is nil.
-func (q *Quotas) adjustUsage(tx *txn, k ConfigKey, delta int, now time.Time) error {
+// adjustUsage adds delta to the usage counters of the cluster and of the config's namespace or group.
+// It does nothing if q is nil.
+func (q *Quotas) adjustUsage(tx *txn, k ConfigKey, delta int64, now time.Time) error {
+	return q.adjustUsages(tx, map[CapacityOf]int64{tx.layout.capacityScope(k): delta}, now)
+}
+
+// adjustUsages adds a delta to the usage counter of each scope, and their sum to the cluster's counter.
+// It does nothing if q is nil.
+func (q *Quotas) adjustUsages(tx *txn, deltas map[CapacityOf]int64, now time.Time) error {
 	if q == nil {
 		return nil
 	}
-	scope := tx.layout.capacityScope(k)
-	if err := q.adjustCounter(tx, scope, delta, now); err != nil {
-		return err
+	var sum int64
+	// A fixed order prevents deadlocks.
+	for _, scope := range slices.SortedFunc(maps.Keys(deltas), func(a, b CapacityOf) int { return strings.Compare(a.Name, b.Name) }) {
+		if err := q.adjustCounter(tx, scope, deltas[scope], now); err != nil {
+			return err
+		}
+		sum += deltas[scope]
 	}
 	// All writers contend for the cluster's row, so it is updated last to hold its lock for the
 	// shortest time.
-	return q.adjustCounter(tx, CapacityOf{}, delta, now)
+	return q.adjustCounter(tx, CapacityOf{}, sum, now)
 }
 
-// adjustCounter changes a scope's usage by one, in the direction of delta. If the scope has no row,
-// it inserts one with the current number of configs.
-func (q *Quotas) adjustCounter(tx *txn, scope CapacityOf, delta int, now time.Time) error {
-	table, column := scope.table()
-	set := "COALESCE(`usage`, 0) + 1"
-	if delta < 0 {
-		set = "CASE WHEN `usage` > 0 THEN `usage` - 1 ELSE 0 END"
+// adjustCounter adds delta to a scope's usage. If the scope has no row, it inserts one with the current
+// number of configs.
+func (q *Quotas) adjustCounter(tx *txn, scope CapacityOf, delta int64, now time.Time) error {
+	if delta == 0 {
+		return nil
 	}
+	table, column := scope.table()
 	cond, args := tx.layout.match(column, scope.Name)
 	move := func() (int64, error) {
-		return tx.exec("UPDATE "+table+" SET `usage` = "+set+", gmt_modified = ? WHERE "+cond, append([]any{tx.layout.timeValue(tx.layout.truncateTime(now))}, args...)...)
+		return tx.exec("UPDATE "+table+" SET `usage` = CASE WHEN COALESCE(`usage`, 0) > ? THEN COALESCE(`usage`, 0) + ? ELSE 0 END, gmt_modified = ? WHERE "+cond,
+			append([]any{-delta, delta, tx.layout.timeValue(tx.layout.truncateTime(now))}, args...)...)
 	}
 	n, err := move()
 	if err == nil && n == 0 {
-		n, err = tx.insertCapacity(scope, *q, now)
+		n, err = tx.insertCapacity(scope, *q, now, max(delta-1, 0))
 	}
-	if err == nil && n == 0 { // another writer inserted the row without counting this config
+	if err == nil && n == 0 { // another writer inserted the row without counting these configs
 		_, err = move()
 	}
 	return err
@@ -90,8 +103,9 @@ func (l *layout) capacityInsert(table, column string) (insert, zeros string) {
 
 // insertCapacity inserts a capacity row with the current usage. If the usage has reached the
 // default quota, the row gets its own quota: the usage plus q.Percent percent of the default. It
-// does nothing if the row already exists.
-func (t *txn) insertCapacity(scope CapacityOf, q Quotas, now time.Time) (n int64, err error) {
+// does nothing if the row already exists. The quota ignores the given number of configs, which a batch
+// has added after its first one.
+func (t *txn) insertCapacity(scope CapacityOf, q Quotas, now time.Time, later int64) (n int64, err error) {
 	table, column := scope.table()
 	usage, err := t.countUsage(scope)
 	if err != nil {
@@ -105,8 +119,8 @@ func (t *txn) insertCapacity(scope CapacityOf, q Quotas, now time.Time) (n int64
 		defaultQuota = q.Cluster
 	}
 	var quota int64
-	if defaultQuota > 0 && usage >= defaultQuota {
-		quota = usage + defaultQuota*q.Percent/100
+	if defaultQuota > 0 && usage-later >= defaultQuota {
+		quota = usage - later + defaultQuota*q.Percent/100
 	}
 	at := t.layout.timeValue(t.layout.truncateTime(now))
 	insert, zeros := t.layout.capacityInsert(table, column)
@@ -143,7 +157,7 @@ func (c EnsureCapacity) run(tx *txn) (Result, error) {
 	if !fitsWidth(c.Of.Name, 128) {
 		return Result{}, ErrValue
 	}
-	n, err := tx.insertCapacity(c.Of, c.Quotas, c.Time)
+	n, err := tx.insertCapacity(c.Of, c.Quotas, c.Time, 0)
 	return Result{N: n}, err
 }
 
@@ -158,7 +172,7 @@ func (InitCapacity) code() opCode  { return opInitCapacity }
 func (InitCapacity) rejectsEarly() {}
 
 func (c InitCapacity) run(tx *txn) (Result, error) {
-	n, err := tx.insertCapacity(CapacityOf{}, c.Quotas, c.Time)
+	n, err := tx.insertCapacity(CapacityOf{}, c.Quotas, c.Time, 0)
 	if err != nil {
 		return Result{}, err
 	}

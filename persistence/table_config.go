@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"cmp"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -94,65 +95,91 @@ func (c PublishConfig) Earlier() Op {
 func (PublishConfig) rejectsEarly() {}
 
 func (c PublishConfig) run(tx *txn) (Result, error) {
-	if !fitsColumns(c) || !areTagsValid(c.Tags) { // enforce the column limits of an external database
+	if !c.isStorable() {
 		return Result{}, ErrValue
 	}
 	old, err := tx.lockConfig(c.ConfigKey)
 	if err != nil {
 		return Result{}, err
 	}
-	switch {
-	case old == nil && c.UpdateOnly:
-		return Result{}, ErrConflict
-	case old == nil:
-		return c.insert(tx)
-	case c.InsertOnly:
-		return Result{}, ErrExists
-	case c.CAS != "":
-		// A row without an MD5 matches any CAS.
-		if ok, err := tx.hasDigest(c.ConfigKey, old, c.CAS); err != nil || (!ok && old.md5 != "") {
-			return Result{}, firstErr(err, ErrConflict)
-		}
+	if err := c.check(tx, old); err != nil {
+		return Result{}, err
 	}
-	return c.update(tx, old)
-}
-
-func (c PublishConfig) insert(tx *txn) (Result, error) {
-	if c.Type == nil && c.NewType != "" {
-		c.Type = &c.NewType
-	}
-	res := Result{Created: true, Time: tx.layout.truncateTime(c.Time), AppName: textutil.Deref(c.AppName), Tags: normalizeTags(c.Tags), Type: c.Type, Desc: c.Desc}
 	sealed, err := tx.encrypt(c.ConfigKey, c.Content)
 	if err != nil {
 		return Result{}, err
 	}
-	if res.ID, err = c.insertRow(tx, tx.layout.storedTenant(c.Tenant), sealed); err != nil {
+	if old == nil {
+		return c.completed(nil).insert(tx, sealed)
+	}
+	return c.completed(old).update(tx, old, sealed, c.Tags != nil)
+}
+
+// isStorable enforces the column limits of an external database.
+func (c PublishConfig) isStorable() bool { return fitsColumns(c) && areTagsValid(c.Tags) }
+
+// check returns a Refusal if the locked row, which may be nil, does not meet the precondition.
+func (c PublishConfig) check(tx *txn, old *storedConfig) error {
+	switch {
+	case old == nil && c.UpdateOnly:
+		return ErrConflict
+	case old == nil:
+	case c.InsertOnly:
+		return ErrExists
+	case c.CAS != "":
+		// A row without an MD5 matches any CAS.
+		if ok, err := tx.hasDigest(c.ConfigKey, old, c.CAS); err != nil || (!ok && old.md5 != "") {
+			return firstErr(err, ErrConflict)
+		}
+	}
+	return nil
+}
+
+// completed returns c with the values that the config has after the write. old is nil for a new config.
+func (c PublishConfig) completed(old *storedConfig) PublishConfig {
+	if old == nil {
+		if c.Type == nil && c.NewType != "" {
+			c.Type = new(c.NewType)
+		}
+		return c
+	}
+	c.AppName, c.Tags = cmp.Or(c.AppName, &old.appName), cmp.Or(c.Tags, old.tags)
+	if c.Keep {
+		c.fillFromStored(old)
+	}
+	return c
+}
+
+// result returns the Result of a completed op. old is nil for a new config.
+func (c PublishConfig) result(tx *txn, id int64, old *storedConfig) Result {
+	res := Result{
+		ID: id, Created: old == nil, Time: tx.layout.truncateTime(c.Time),
+		AppName: textutil.Deref(c.AppName), Tags: normalizeTags(c.Tags), Type: c.Type, Desc: c.Desc,
+	}
+	created := res.Time
+	if old != nil {
+		created, res.ReplacedMD5 = old.created, old.md5
+	}
+	res.Row = c.writtenRow(tx, &res, created)
+	return res
+}
+
+func (c PublishConfig) insert(tx *txn, sealed string) (Result, error) {
+	id, err := c.insertRow(tx, tx.layout.storedTenant(c.Tenant), sealed)
+	if err != nil {
 		return Result{}, err
 	}
 	if err := tx.writeCompatRow(c, sealed); err != nil {
 		return Result{}, err
 	}
-	if err := tx.addHistory(historyRow{
-		key: c.ConfigKey, appName: textutil.Deref(c.AppName), storedContent: sealed, md5: c.MD5, dataKey: c.EncryptedDataKey,
-		writer: c.Writer, op: "I", extInfo: c.extInfo(),
-	}); err != nil {
+	if err := tx.addHistory(c.creationRow(sealed)); err != nil {
 		return Result{}, err
 	}
-	res.Row = c.writtenRow(tx, &res, res.Time)
-	return res, c.Count.adjustUsage(tx, c.ConfigKey, 1, c.Time)
+	return c.result(tx, id, nil), c.Count.adjustUsage(tx, c.ConfigKey, 1, c.Time)
 }
 
 func (c PublishConfig) insertRow(tx *txn, tenant, sealed string) (int64, error) {
-	q := "INSERT INTO config_info (data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, c_desc, c_use, effect, type, c_schema"
-	at := tx.layout.timeValue(tx.layout.truncateTime(c.Time))
-	args := append(make([]any, 0, 16), c.DataID, c.Group, tenant, textutil.Deref(c.AppName), sealed, c.MD5, tx.layout.truncateAddress(c.SrcIP), c.SrcUser, at, at,
-		c.Desc, c.Use, c.Effect, c.Type, c.Schema)
-	if tx.layout.hasConfigDataKey {
-		q, args = q+", encrypted_data_key) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)", append(args, c.EncryptedDataKey)
-	} else {
-		q += ") VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)"
-	}
-	id, err := tx.insert(q, args...)
+	id, err := tx.insert(tx.layout.configInsert(1), c.insertedValues(tx.layout, tenant, sealed)...)
 	if err != nil {
 		return 0, tx.explainDuplicate(err, "config_info", keyPairs("", c.ConfigKey, tenant))
 	}
@@ -165,51 +192,29 @@ func (c PublishConfig) insertRow(tx *txn, tenant, sealed string) (int64, error) 
 	return id, tx.addTags(id, tenant, c.ConfigKey, c.Tags)
 }
 
-func (c PublishConfig) update(tx *txn, old *storedConfig) (Result, error) {
-	res := Result{ID: old.id, Time: tx.layout.truncateTime(c.Time), ReplacedMD5: old.md5}
+// update replaces the row old, and also its tags if setTags is true.
+func (c PublishConfig) update(tx *txn, old *storedConfig, sealed string, setTags bool) (Result, error) {
 	if err := tx.copyToHistory(old, c.Writer, "U"); err != nil {
 		return Result{}, err
 	}
-	sealed, err := tx.encrypt(c.ConfigKey, c.Content)
-	if err != nil {
-		return Result{}, err
-	}
-	app := old.appName
-	if c.AppName != nil {
-		app = *c.AppName
-	}
-	if c.Keep {
-		c.fillFromStored(old)
-	}
-	q := "UPDATE config_info SET content = ?, md5 = ?, src_ip = ?, src_user = ?, gmt_modified = ?, app_name = ?, c_desc = ?, c_use = ?, effect = ?, type = ?, c_schema = ?"
-	args := append(make([]any, 0, 13), sealed, c.MD5, tx.layout.truncateAddress(c.SrcIP), c.SrcUser, tx.layout.timeValue(res.Time), app, c.Desc, c.Use, c.Effect, c.Type, c.Schema)
-	if tx.layout.hasConfigDataKey {
-		q, args = q+", encrypted_data_key = ?", append(args, c.EncryptedDataKey)
-	}
-	if _, err := tx.exec(q+" WHERE id = ?", append(args, old.id)...); err != nil {
+	query := "UPDATE config_info SET " + strings.Join(tx.layout.updatedColumns(), " = ?, ") + " = ? WHERE id = ?"
+	if _, err := tx.exec(query, append(c.updatedValues(tx.layout, sealed), old.id)...); err != nil {
 		return Result{}, err
 	}
 	if err := tx.setDataKey(c.ConfigKey, old.dataKey, c.EncryptedDataKey); err != nil {
 		return Result{}, err
 	}
-	if c.Tags != nil {
-		if old.tags != nil {
-			if _, err := tx.exec("DELETE FROM config_tags_relation WHERE id = ?", old.id); err != nil {
-				return Result{}, err
-			}
+	if setTags && old.tags != nil {
+		if _, err := tx.exec("DELETE FROM config_tags_relation WHERE id = ?", old.id); err != nil {
+			return Result{}, err
 		}
+	}
+	if setTags {
 		if err := tx.addTags(old.id, tx.layout.storedTenant(c.Tenant), c.ConfigKey, c.Tags); err != nil {
 			return Result{}, err
 		}
-	} else {
-		c.Tags = old.tags
 	}
-	c.AppName = &app
-	res.AppName = app
-	res.Tags = normalizeTags(c.Tags)
-	res.Type, res.Desc = c.Type, c.Desc
-	res.Row = c.writtenRow(tx, &res, old.created)
-	return res, tx.writeCompatRow(c, sealed)
+	return c.result(tx, old.id, old), tx.writeCompatRow(c, sealed)
 }
 
 // fillFromStored sets each of Type, Desc, Use, Effect and Schema that is nil to its stored value.
@@ -255,19 +260,28 @@ func (c RemoveConfig) run(tx *txn) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	switch {
-	case old == nil:
-		return Result{}, ErrNotFound
-	case c.CAS != "":
-		if ok, err := tx.hasDigest(c.ConfigKey, old, c.CAS); !ok {
-			return Result{}, firstErr(err, ErrConflict)
-		}
+	if err := c.check(tx, old); err != nil {
+		return Result{}, err
 	}
 	return Result{ID: old.id, N: 1, Time: tx.layout.truncateTime(c.Time)}, tx.removeConfig(old, c.ConfigKey, c.Writer, c.Count, c.Grays)
 }
 
+// check returns a Refusal if the locked row, which may be nil, does not meet the precondition.
+func (c RemoveConfig) check(tx *txn, old *storedConfig) error {
+	if old == nil {
+		return ErrNotFound
+	}
+	if c.CAS == "" {
+		return nil
+	}
+	if ok, err := tx.hasDigest(c.ConfigKey, old, c.CAS); !ok {
+		return firstErr(err, ErrConflict)
+	}
+	return nil
+}
+
 // RemoveConfigs deletes configs by ID and ignores unknown IDs. Result.Keys lists the deleted
-// configs.
+// configs. It occurs only in stored Raft logs.
 type RemoveConfigs struct {
 	IDs []int64
 	Writer
@@ -281,12 +295,6 @@ func (c RemoveConfigs) code() opCode {
 		return opRemoveConfigsAndGrays
 	}
 	return opRemoveConfigs
-}
-
-// Earlier downgrades the op to log version 1, which leaves canary versions in place.
-func (c RemoveConfigs) Earlier() Op {
-	c.Grays = false
-	return c
 }
 
 func (c RemoveConfigs) run(tx *txn) (Result, error) {

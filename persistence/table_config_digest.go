@@ -169,11 +169,13 @@ func (t *txn) hasDigest(k ConfigKey, c *storedConfig, expected string) (bool, er
 	if !t.layout.external {
 		return c.md5 == expected, nil
 	}
-	var stored string
-	// Without FOR UPDATE, MySQL would return the row as of the transaction's first read.
-	if _, err := t.queryRow("SELECT content FROM config_info WHERE id = ? FOR UPDATE", []any{c.id}, stringScanner{&stored}); err != nil {
-		return false, err
+	if c.content == nil {
+		c.content = new("")
+		// Without FOR UPDATE, MySQL would return the row as of the transaction's first read.
+		if _, err := t.queryRow("SELECT content FROM config_info WHERE id = ? FOR UPDATE", []any{c.id}, stringScanner{c.content}); err != nil {
+			return false, err
+		}
 	}
-	_, c.md5, _ = t.querier().open(k, stored, c.md5) // content that cannot be decrypted can still be replaced
+	_, c.md5, _ = t.querier().open(k, *c.content, c.md5) // content that cannot be decrypted can still be replaced
 	return c.md5 == expected, nil
 }

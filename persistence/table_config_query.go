@@ -4,6 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 )
 
@@ -111,6 +113,36 @@ func (d *DB) Config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
 		return d.config(OnPrimary(ctx), d.modeFor(k), k)
 	}
 	return row, err
+}
+
+// ConfigsByKeys is Config for several configs, with one query for each batch. The result lacks the configs
+// that do not exist.
+func (d *DB) ConfigsByKeys(ctx context.Context, keys []ConfigKey) (map[ConfigKey]*ConfigInfo, error) {
+	q, err := d.querier(allowCache)
+	if err != nil {
+		return nil, err
+	}
+	all := make(map[ConfigKey]*ConfigInfo, len(keys))
+	for part := range slices.Chunk(keys, maxBatchRows) {
+		cond, args := q.layout.matchKeys("c.", part)
+		rows, err := q.configs(ctx, true, true, cond, args, "")
+		if err != nil {
+			return nil, err
+		}
+		for i := range rows {
+			all[rows[i].ConfigKey] = new(rows[i]) // a copy does not keep the batch in memory
+		}
+	}
+	for _, k := range keys {
+		if t := d.tracker(); t == nil || !t.isBehind(k, all[k]) { // a held config counts as behind
+			continue
+		}
+		if all[k], err = d.Config(ctx, k); err != nil {
+			return nil, err
+		}
+	}
+	maps.DeleteFunc(all, func(_ ConfigKey, row *ConfigInfo) bool { return row == nil })
+	return all, nil
 }
 
 // LiveConfig returns a config with its content and tags, or nil if it does not exist. It never

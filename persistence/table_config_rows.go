@@ -2,14 +2,16 @@ package persistence
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
-// storedConfig holds the columns of an existing config that ops need, which excludes the content.
+// storedConfig holds the columns of an existing config that ops need, which usually excludes the content.
 type storedConfig struct {
 	id      int64
 	md5     string
@@ -25,6 +27,63 @@ type storedConfig struct {
 	created time.Time
 
 	shadowed []int64 // IDs of other rows with the same name, which are not served
+
+	content      *string // as stored; nil unless a batch or hasDigest has read it
+	lacksAppName bool    // app_name is NULL; only a batch reads this
+}
+
+// storedConfigCols returns the select list for storedConfig.scanTargets, under the table alias c.
+func (l *layout) storedConfigCols() string {
+	return "c.id, c.gmt_create, " + l.copiedDigest() + ", c.app_name, c.src_user, c.type, c.c_desc, c.c_use, c.effect, c.c_schema, " + l.dataKeyColumn("c") + ", " + l.tagsQuery
+}
+
+func (c *storedConfig) scanTargets() []any {
+	return []any{
+		&c.id, timeScanner{&c.created}, stringScanner{&c.md5}, stringScanner{&c.appName},
+		&c.srcUser, &c.typ, &c.desc, &c.use, &c.effect, &c.schema, stringScanner{&c.dataKey}, &c.tags,
+	}
+}
+
+// updatedColumns returns the columns of config_info that a publish replaces.
+func (l *layout) updatedColumns() []string {
+	columns := []string{"content", "md5", "src_ip", "src_user", "gmt_modified", "app_name", "c_desc", "c_use", "effect", "type", "c_schema", "encrypted_data_key"}
+	if !l.hasConfigDataKey {
+		return columns[:len(columns)-1]
+	}
+	return columns
+}
+
+// updatedValues returns the values of updatedColumns.
+func (c PublishConfig) updatedValues(l *layout, sealed string) []any {
+	values := append(make([]any, 0, 16), sealed, c.MD5, l.truncateAddress(c.SrcIP), c.SrcUser, l.timeValue(l.truncateTime(c.Time)),
+		textutil.Deref(c.AppName), c.Desc, c.Use, c.Effect, c.Type, c.Schema)
+	if l.hasConfigDataKey {
+		values = append(values, c.EncryptedDataKey)
+	}
+	return values
+}
+
+// configInsert returns the INSERT for the given number of configs.
+func (l *layout) configInsert(rows int) string {
+	columns := append(l.updatedColumns(), "data_id", "group_id", "tenant_id", "gmt_create")
+	values := "(?" + strings.Repeat(",?", len(columns)-1) + ")"
+	return "INSERT INTO config_info (" + strings.Join(columns, ", ") + ") VALUES " + values + strings.Repeat(","+values, rows-1)
+}
+
+// insertedValues returns the values of one row of configInsert.
+func (c PublishConfig) insertedValues(l *layout, tenant, sealed string) []any {
+	return append(c.updatedValues(l, sealed), c.DataID, c.Group, tenant, l.timeValue(l.truncateTime(c.Time)))
+}
+
+// rowLocks returns the locking clauses for a query that finds the ID of a config in an external database, and
+// for the query that then reads the row by ID. On MySQL, the second query takes the lock, because locking a
+// missing row would take a gap lock that blocks other inserts. On PostgreSQL, the first query takes it, because
+// a statement that waited for a lock would see stale tags.
+func (l *layout) rowLocks() (early, late string) {
+	if l.dialect == postgresDialect {
+		return " FOR UPDATE", ""
+	}
+	return "", " FOR UPDATE"
 }
 
 // dataKeyColumn returns the SQL expression for the encrypted data key of the table alias c.
@@ -50,23 +109,15 @@ func (t *txn) lockConfigRow(k ConfigKey) (*storedConfig, error) {
 	where, args := "c.data_id = ? AND c.group_id = ? AND c.tenant_id = ?", []any{k.DataID, k.Group, k.Tenant}
 	var c storedConfig
 	if t.layout.external {
-		// Look up the ID first, then read the row by ID. On MySQL, the second query takes the lock,
-		// because locking a missing row would take a gap lock that blocks other inserts. On
-		// PostgreSQL, the first query takes it, because a statement that waited for a lock would
-		// see stale tags.
-		early := ""
-		lock = " FOR UPDATE"
-		if t.layout.dialect == postgresDialect {
-			early, lock = lock, ""
-		}
+		var early string
+		early, lock = t.layout.rowLocks()
 		ids, err := t.rowIDs("config_info", early, keyPairs("", k, t.layout.storedTenant(k.Tenant)))
 		if err != nil || len(ids) == 0 {
 			return nil, err
 		}
 		where, args, c.shadowed = "c.id = ?", []any{ids[0]}, ids[1:]
 	}
-	q := "SELECT c.id, c.gmt_create, " + t.layout.copiedDigest() + ", c.app_name, c.src_user, c.type, c.c_desc, c.c_use, c.effect, c.c_schema, " + t.layout.dataKeyColumn("c") + ", " + t.layout.tagsQuery
-	ok, err := t.queryRow(q+" FROM config_info c WHERE "+where+lock, args, &c.id, timeScanner{&c.created}, stringScanner{&c.md5}, stringScanner{&c.appName}, &c.srcUser, &c.typ, &c.desc, &c.use, &c.effect, &c.schema, stringScanner{&c.dataKey}, &c.tags)
+	ok, err := t.queryRow("SELECT "+t.layout.storedConfigCols()+" FROM config_info c WHERE "+where+lock, args, c.scanTargets()...)
 	if !ok {
 		return nil, err
 	}
@@ -102,31 +153,46 @@ func (t *txn) configKeyByID(id int64) (*ConfigKey, error) {
 }
 
 func (t *txn) addTags(id int64, tenant string, k ConfigKey, tags *string) error {
-	items := splitTags(tags)
-	if len(items) == 0 {
-		return nil
-	}
-	args := make([]any, 0, 6*len(items))
-	for _, tag := range items {
-		args = append(args, id, tag, "", k.DataID, k.Group, tenant)
-	}
-	_, err := t.exec("INSERT INTO config_tags_relation (id, tag_name, tag_type, data_id, group_id, tenant_id) VALUES (?,?,?,?,?,?)"+
-		strings.Repeat(",(?,?,?,?,?,?)", len(items)-1), args...)
+	err := t.insertTagValues(tagValues(id, tenant, k, tags))
 	if t.layout.dialect == mysqlDialect && dbhost.ClassOf(err) == dbhost.Duplicate {
 		return collisionError("config_tags_relation", "two of the tags "+strconv.Quote(*tags))
 	}
 	return err
 }
 
-// removeOrphanedTags deletes the tags that a config with the same ID left in an external database
-// when its row was deleted by hand.
-func (t *txn) removeOrphanedTags(id int64) error {
+// tagValues returns the arguments of insertTagValues for one config.
+func tagValues(id int64, tenant string, k ConfigKey, tags *string) (args []any) {
+	for _, tag := range splitTags(tags) {
+		args = append(args, id, tag, "", k.DataID, k.Group, tenant)
+	}
+	return args
+}
+
+func (t *txn) insertTagValues(args []any) error {
+	const columns = 6
+	for part := range slices.Chunk(args, columns*maxTagRows) {
+		_, err := t.exec("INSERT INTO config_tags_relation (id, tag_name, tag_type, data_id, group_id, tenant_id) VALUES (?,?,?,?,?,?)"+
+			strings.Repeat(",(?,?,?,?,?,?)", len(part)/columns-1), part...)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// maxTagRows limits the tags in one INSERT.
+const maxTagRows = 1000
+
+// removeOrphanedTags deletes the tags that configs with the same IDs left in an external database
+// when their rows were deleted by hand.
+func (t *txn) removeOrphanedTags(ids ...int64) error {
 	if !t.layout.external {
 		return nil
 	}
-	found, err := t.queryRow("SELECT 1 FROM config_tags_relation WHERE id = ? LIMIT 1", []any{id}, new(int))
+	in, args := idPlaceholders(ids)
+	found, err := t.queryRow("SELECT 1 FROM config_tags_relation WHERE id IN "+in+" LIMIT 1", args, new(int))
 	if found { // an unconditional DELETE would take a gap lock
-		_, err = t.exec("DELETE FROM config_tags_relation WHERE id = ?", id)
+		err = t.deleteByIDs("config_tags_relation", ids)
 	}
 	return err
 }
@@ -177,10 +243,13 @@ func (t *txn) writeCompatRow(o PublishConfig, sealed string) error {
 	if err := t.removeCompatRow(o.ConfigKey); err != nil {
 		return err
 	}
-	user := compatRowUser
-	o.SrcUser = &user
-	_, err := o.insertRow(t, "", sealed)
+	_, err := o.asCompatRow().insertRow(t, "", sealed)
 	return err
+}
+
+func (c PublishConfig) asCompatRow() PublishConfig {
+	c.SrcUser = new(compatRowUser)
+	return c
 }
 
 // compatRowUser is the src_user by which Nacos 3 marks compatibility rows.

@@ -2,6 +2,7 @@ package persistence
 
 import (
 	"cmp"
+	"database/sql"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -22,6 +23,23 @@ type historyRow struct {
 	op            string
 	grayName      string // name of the canary version; "" for the main version
 	extInfo       *string
+	lacksAppName  bool // store NULL instead of appName
+}
+
+// creationRow returns the history row of a new config.
+func (c PublishConfig) creationRow(sealed string) historyRow {
+	return historyRow{
+		key: c.ConfigKey, appName: textutil.Deref(c.AppName), storedContent: sealed, md5: c.MD5, dataKey: c.EncryptedDataKey,
+		writer: c.Writer, op: "I", extInfo: c.extInfo(),
+	}
+}
+
+// historyRow returns the row that copyToHistory would insert. The content of c must have been read.
+func (c *storedConfig) historyRow(k ConfigKey, writer Writer, op string) historyRow {
+	return historyRow{
+		id: c.id, key: k, appName: c.appName, lacksAppName: c.lacksAppName, storedContent: *c.content, md5: c.md5, dataKey: c.dataKey,
+		writer: writer, op: op, extInfo: c.extInfo(),
+	}
 }
 
 // addHistory inserts a history row whose content the caller supplies. It skips a canary version's
@@ -76,7 +94,8 @@ func (t *txn) historyInsert(h *historyRow) (query, values string, args []any) {
 	}
 	q := "INSERT INTO his_config_info (id, data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, op_type"
 	at := t.layout.timeValue(t.layout.truncateTime(h.writer.Time))
-	args = append(make([]any, 0, 16), h.id, h.key.DataID, h.key.Group, t.layout.storedTenant(h.key.Tenant), h.appName, h.storedContent, h.md5, t.layout.truncateAddress(h.writer.SrcIP), h.writer.SrcUser, at, at, h.op)
+	appName := sql.NullString{String: h.appName, Valid: !h.lacksAppName}
+	args = append(make([]any, 0, 16), h.id, h.key.DataID, h.key.Group, t.layout.storedTenant(h.key.Tenant), appName, h.storedContent, h.md5, t.layout.truncateAddress(h.writer.SrcIP), h.writer.SrcUser, at, at, h.op)
 	marks := "(?,?,?,?,?,?,?,?,?,?,?,?"
 	if t.layout.hasHistoryDataKey {
 		q, marks, args = q+", encrypted_data_key", marks+",?", append(args, h.dataKey)

@@ -37,6 +37,8 @@ type Set struct {
 	mu           sync.Mutex            // guards the following fields and, during planning, Tenant and Writes
 	plannedMD5   map[versionRef]string // the MD5 of each version after the writes planned so far
 	contentBytes int
+
+	quotas *quotaCheck // checks the planned writes
 }
 
 type versionRef struct {
@@ -52,7 +54,9 @@ type Write struct {
 	Stored        []byte // Op, serialized for the journal
 
 	Op  persistence.Op `json:"-"`
-	Err error          `json:"-"` // set by Apply if the write was skipped
+	Err error          `json:"-"` // set by Apply if the write was skipped or is outstanding
+
+	isWritten bool
 }
 
 // String returns GROUP/DATAID, followed by the canary name if there is one.
@@ -94,7 +98,7 @@ func (s *Service) Finish(kind string, f Finisher) { s.finishers[kind] = f }
 
 // NewSet returns an empty change set.
 func (s *Service) NewSet(name, tenant string, author Author) *Set {
-	return &Set{s: s, Name: name, Tenant: tenant, By: author, plannedMD5: map[versionRef]string{}}
+	return &Set{s: s, Name: name, Tenant: tenant, By: author, plannedMD5: map[versionRef]string{}, quotas: s.newQuotaCheck()}
 }
 
 type setKey struct{}
@@ -182,7 +186,7 @@ func (s *Service) storedMD5(ctx context.Context, k Key, gray string) (string, er
 		}
 		return cmp.Or(g.MD5, ExpectAny), nil
 	}
-	r, err := s.db.Config(ctx, k)
+	r, err := s.readRow(ctx, k)
 	if r == nil {
 		return ExpectAbsent, service.Stored(err)
 	}

@@ -5,18 +5,10 @@ import (
 	"crypto/rand"
 	"errors"
 	"slices"
-	"sync/atomic"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/audit"
 )
-
-// maxConcurrentWrites is the number of configs written in parallel, which lets the database batch
-// their commits.
-const maxConcurrentWrites = 32
 
 // Applied is the result of a change set.
 type Applied struct {
@@ -105,6 +97,7 @@ func (s *Set) withAuthor(ctx context.Context) context.Context {
 // concurrently. e is nil if the set is not journaled.
 func (s *Set) execute(ctx context.Context, e *journalEntry) (*Applied, error) {
 	out := &Applied{Skipped: []string{}}
+	ctx = s.withoutReadAhead(ctx)
 	if err := s.runBeforeHooks(context.WithValue(ctx, approverKey{}, s.By), out); err != nil {
 		return nil, err
 	}
@@ -167,104 +160,4 @@ func (s *Set) runAfterHooks(ctx context.Context, e *journalEntry, out *Applied) 
 		}
 	}
 	return nil
-}
-
-// writeAll performs the writes, in order for each config and concurrently across configs. It
-// records each rejection in Write.Err, and returns only transient errors.
-func (s *Set) writeAll(ctx context.Context, e *journalEntry) error {
-	var order []Key
-	writesByKey := map[Key][]*Write{}
-	for _, w := range s.Writes {
-		writesByKey[w.Key] = append(writesByKey[w.Key], w)
-		if len(writesByKey[w.Key]) == 1 {
-			order = append(order, w.Key)
-		}
-	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(maxConcurrentWrites)
-	if s.s.o.CheckQuotas { // quota checks are not atomic with the write
-		g.SetLimit(1)
-	}
-	var halted atomic.Bool
-	for _, k := range order {
-		g.Go(func() error { return s.writeSequence(ctx, e, writesByKey[k], &halted) })
-	}
-	return g.Wait()
-}
-
-// writeSequence performs the writes of one config in order, and skips the rest after a rejection. All
-// sequences of a set share halted: once it is set, a sequence that has not started skips all its writes.
-func (s *Set) writeSequence(ctx context.Context, e *journalEntry, writes []*Write, halted *atomic.Bool) error {
-	rejected := halted.Load()
-	for i, w := range writes {
-		w.Err = errEarlierWriteRejected
-		if !rejected {
-			w.Err = s.write(ctx, e, w, writes[i+1:])
-		}
-		rejected = w.Err != nil
-		if Transient(w.Err) {
-			return w.Err
-		}
-		if s.Halts && rejected && !Overtook(w.Err) {
-			halted.Store(true)
-		}
-	}
-	return nil
-}
-
-var errEarlierWriteRejected = service.Errorf(service.Stale, "skipped because an earlier change was rejected")
-
-// Overtook reports whether err is a write conflict: another request changed the config first.
-func Overtook(err error) bool {
-	return service.Is(err, service.Conflict) || service.Is(err, service.Stale)
-}
-
-// write performs w. A conflict counts as success if the config already shows the result of w or of
-// a write in later, because an earlier attempt applied that write. Any other change since planning
-// is retained, and write returns the conflict.
-func (s *Set) write(ctx context.Context, e *journalEntry, w *Write, later []*Write) (err error) {
-	if ctx.Err() != nil {
-		return service.Stored(ctx.Err())
-	}
-	op := asCompareAndSet(w.Op, w.Before)
-	switch o := op.(type) {
-	case persistence.PublishConfig:
-		o.Count = s.s.usageQuotas()
-		err = s.s.checkQuotas(ctx, Publish{Key: o.ConfigKey, Content: o.Content})
-		op = o
-	case persistence.RemoveConfig:
-		o.Count = s.s.usageQuotas()
-		op = o
-	}
-	if e.isFinished() { // another node finished the set, and the config may have been reverted since
-		err = persistence.ErrConflict
-	} else if err == nil {
-		_, err = s.s.write(s.s.journal.withFence(ctx, e), op)
-	}
-	if err = translateWriteError(err); !Overtook(err) {
-		return err
-	}
-	stored, readErr := s.s.storedMD5(ctx, w.Key, w.Gray)
-	if readErr != nil {
-		return readErr
-	}
-	alreadyApplied := stored == w.After ||
-		slices.ContainsFunc(later, func(l *Write) bool { return l.Gray == w.Gray && l.After == stored })
-	if alreadyApplied {
-		return nil
-	}
-	return err
-}
-
-func translateWriteError(err error) error {
-	switch refusal, _ := errors.AsType[persistence.Refusal](err); refusal {
-	case persistence.ErrConflict, persistence.ErrExists, persistence.ErrNotFound:
-		return &OvertakenError{}
-	case persistence.ErrTooMany:
-		return service.Errorf(service.GrayFull, "the config has too many rollouts")
-	case persistence.ErrUnsupported:
-		return service.Errorf(service.Unsupported, "a database table required for this change is missing")
-	default:
-		return service.Stored(err)
-	}
 }

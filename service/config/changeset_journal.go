@@ -3,7 +3,6 @@ package config
 import (
 	"bytes"
 	"cmp"
-	"compress/gzip"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -16,6 +15,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/klauspost/compress/gzip"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/seal"

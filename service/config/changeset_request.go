@@ -66,6 +66,11 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*A
 	}
 	set := a.s.NewSet("apply", c.Tenant, c.By)
 	set.Lock = WholeNamespace
+	keys := make([]Key, len(c.Steps))
+	for i := range c.Steps {
+		keys[i] = c.key(&c.Steps[i])
+	}
+	ctx = a.s.ReadAhead(ctx, keys)
 	var faults []string
 	for i := range c.Steps {
 		s, file := &c.Steps[i], c.Steps[i].Content

@@ -41,7 +41,7 @@
 //   - publish: writes, validation, quotas and the approval gate
 //   - watch: listeners, outdated clients and long-polling switches
 //   - gray: gray rules, rollout targets and promotion
-//   - changeset: planning, applying and journaling change sets
+//   - changeset: planning, applying and journaling change sets; an external database gets their writes in batches
 //   - history: the config history, releases and undo
 //   - import, export: archives and cloning
 //   - search: searches and permission-filtered lists

@@ -3,6 +3,7 @@ package config
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/textutil"
@@ -157,7 +158,8 @@ func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, pol
 	if len(keys) == 0 {
 		return nil, ErrNoConfigs
 	}
-	for i, old := range keys {
+	sources := slices.Clone(keys)
+	for i, old := range sources {
 		c := byID[from[i]]
 		keys[i].Tenant = tenant
 		if !isBlank(c.Group) {
@@ -173,13 +175,13 @@ func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, pol
 			return nil, err
 		}
 	}
+	sourceCtx := s.ReadAhead(ctx, sources)
 	return s.publishBatch(ctx, "clone", keys, &Importing{Policy: policy, By: author}, func(i int) (*Publish, error) {
-		rows, err := s.db.ConfigsByIDs(ctx, from[i:i+1])
-		if err != nil || len(rows) == 0 {
-			return nil, service.Stored(err)
+		row, err := s.Detail(sourceCtx, sources[i])
+		if row == nil || err != nil {
+			return nil, err
 		}
-		p := Copied(&rows[0], keys[i], author)
-		return &p, service.Stored(rows[0].Err)
+		return new(Copied(row, keys[i], author)), nil
 	})
 }
 

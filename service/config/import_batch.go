@@ -26,6 +26,7 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opt
 			return nil, service.Stored(err)
 		}
 	}
+	ctx = s.ReadAhead(ctx, keys)
 	m := &batchPublisher{policy: opts.Policy}
 	progress := opts.Tell
 	if progress == nil {

@@ -241,6 +241,11 @@ func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, author A
 	if err := s.CheckKey(k); err != nil {
 		return err
 	}
+	return s.remove(ctx, k, md5, author)
+}
+
+// remove is RemoveExactly without the validation of the key.
+func (s *Service) remove(ctx context.Context, k Key, md5 string, author Author) error {
 	_, err := s.write(ctx, persistence.RemoveConfig{ConfigKey: k, Writer: author.writer(), Count: s.usageQuotas(), CAS: md5, Grays: true})
 	if errors.Is(err, persistence.ErrConflict) || (md5 != "" && errors.Is(err, persistence.ErrNotFound)) {
 		return service.Errorf(service.Stale, "modified or deleted by another request")
@@ -288,24 +293,6 @@ func (s *Service) RemoveBeta(ctx context.Context, k Key, author Author) error {
 // Permit authorizes access to a config, and returns nil if it is allowed. It is for requests whose
 // config keys are not known in advance.
 type Permit func(Key) error
-
-// RemoveAll atomically removes the configs with the given IDs. It ignores unknown IDs.
-func (s *Service) RemoveAll(ctx context.Context, ids []int64, author Author, authorize Permit) error {
-	if len(ids) == 0 {
-		return nil
-	}
-	keys, err := s.db.KeysByIDs(ctx, ids)
-	if err != nil {
-		return service.Stored(err)
-	}
-	for _, k := range keys {
-		if err := authorize(k); err != nil {
-			return err
-		}
-	}
-	_, err = s.write(ctx, persistence.RemoveConfigs{IDs: ids, Writer: author.writer(), Count: s.usageQuotas(), Grays: true})
-	return service.Stored(err)
-}
 
 func ignoreNotFound(err error) error {
 	if errors.Is(err, persistence.ErrNotFound) {

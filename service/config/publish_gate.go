@@ -2,7 +2,6 @@ package config
 
 import (
 	"context"
-	"slices"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
@@ -69,8 +68,10 @@ func (s *Service) write(ctx context.Context, op persistence.Op) (_ persistence.R
 		if s.Copy(x.ConfigKey, "") == nil {
 			err = o.checkGate(ctx, x.ConfigKey)
 		}
-	case persistence.RemoveConfigs:
-		op, err = o.checkGateByIDs(ctx, x)
+	case persistence.ConfigBatch:
+		if ctx.Value(approvedKey{}) == nil { // only a set builds a batch, from writes that have passed the gate
+			err = service.Errorf(service.Internal, "a batch of config writes requires a change set, so nothing was written")
+		}
 	case persistence.EnsureCapacity, persistence.UpdateCapacity, persistence.InitCapacity, persistence.CorrectUsage, persistence.PurgeHistory:
 		return s.commit(ctx, op) // these change no config
 	default:
@@ -86,35 +87,4 @@ func (s *Service) write(ctx context.Context, op persistence.Op) (_ persistence.R
 		return record(ctx, op)
 	}
 	return s.commit(ctx, op)
-}
-
-// checkGateByIDs checks a removal by ID against the approval gate. It returns op without unknown
-// IDs, because a new config could receive such an ID after the check.
-func (o *Options) checkGateByIDs(ctx context.Context, op persistence.RemoveConfigs) (persistence.Op, error) {
-	if o.Current != nil {
-		if err := o.Current(ctx); err != nil {
-			return nil, err
-		}
-	}
-	known, err := o.filterAndGateIDs(ctx, slices.Compact(slices.Sorted(slices.Values(op.IDs))))
-	op.IDs = known
-	return op, err
-}
-
-// filterAndGateIDs checks the configs with the given IDs against the approval gate, and returns the
-// IDs that exist. It finds unknown IDs by bisection.
-func (o *Options) filterAndGateIDs(ctx context.Context, ids []int64) ([]int64, error) {
-	keys, err := o.DB.KeysByIDs(ctx, ids)
-	switch {
-	case err != nil, len(keys) == 0:
-		return nil, err
-	case len(keys) >= len(ids):
-		return ids, o.checkGate(ctx, keys...)
-	}
-	left, err := o.filterAndGateIDs(ctx, ids[:len(ids)/2])
-	if err != nil {
-		return nil, err
-	}
-	right, err := o.filterAndGateIDs(ctx, ids[len(ids)/2:])
-	return slices.Concat(left, right), err
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
@@ -107,33 +108,80 @@ func (s *Service) countConfigs(of CapacityOf) int {
 // checkQuotas rejects a publish that would exceed a quota, if quotas are enforced. The check is not
 // atomic with the write, so two concurrent publishes may both pass.
 func (s *Service) checkQuotas(ctx context.Context, p Publish) error {
+	if set, ok := ctx.Value(setKey{}).(*Set); ok {
+		return set.quotas.check(ctx, p.Key, p.Content)
+	}
+	return s.newQuotaCheck().check(ctx, p.Key, p.Content)
+}
+
+// quotaCheck checks publishes against the quotas, and reads each capacity only once. It is nil if quotas
+// are not enforced.
+type quotaCheck struct {
+	s    *Service
+	rows sync.Map // CapacityOf → *Capacity
+}
+
+func (s *Service) newQuotaCheck() *quotaCheck {
 	if !s.o.CheckQuotas || !s.o.CountUsage {
 		return nil
 	}
-	of := CapacityOf{Name: p.Key.Group}
+	return &quotaCheck{s: s}
+}
+
+func (q *quotaCheck) capacity(ctx context.Context, of CapacityOf) (*Capacity, error) {
+	if c, ok := q.rows.Load(of); ok {
+		return c.(*Capacity), nil
+	}
+	c, err := q.s.Capacity(ctx, of)
+	if err == nil {
+		q.rows.Store(of, c)
+	}
+	return c, err
+}
+
+func (q *quotaCheck) check(ctx context.Context, k Key, content string) error {
+	_, err := q.counters(ctx, k, content)
+	return err
+}
+
+// reserve is like check, and also counts a new config toward later checks. It must not be called concurrently.
+func (q *quotaCheck) reserve(ctx context.Context, k Key, content string) error {
+	counters, err := q.counters(ctx, k, content)
+	for _, c := range counters {
+		c.Usage++
+	}
+	return err
+}
+
+// counters returns the capacities whose usage a publish increases, or the error for an exceeded quota.
+func (q *quotaCheck) counters(ctx context.Context, k Key, content string) ([]*Capacity, error) {
+	if q == nil {
+		return nil, nil
+	}
+	of := CapacityOf{Name: k.Group}
 	code := service.OverGroup
-	if p.Key.Tenant != "" {
-		of, code = CapacityOf{Tenant: true, Name: p.Key.Tenant}, service.OverTenant
+	if k.Tenant != "" {
+		of, code = CapacityOf{Tenant: true, Name: k.Tenant}, service.OverTenant
 	}
-	own, err := s.Capacity(ctx, of)
+	own, err := q.capacity(ctx, of)
 	if err != nil || own == nil {
-		return err
+		return nil, err
 	}
-	where := "[group=" + p.Key.Group + ", namespaceId=" + p.Key.Tenant + "]."
-	if int64(len(p.Content)) > own.MaxSize {
-		return service.Errorf(service.OverSize, "Configuration content size limit exceeded %s", where)
+	where := "[group=" + k.Group + ", namespaceId=" + k.Tenant + "]."
+	if int64(len(content)) > own.MaxSize {
+		return nil, service.Errorf(service.OverSize, "Configuration content size limit exceeded %s", where)
 	}
-	if it := s.cache.Get(p.Key); it != nil && it.Formal != nil {
-		return nil
+	if q.s.Copy(k, "") != nil {
+		return nil, nil
 	}
-	all, err := s.Capacity(ctx, CapacityOf{})
+	all, err := q.capacity(ctx, CapacityOf{})
 	switch {
 	case err != nil || all == nil:
-		return err
+		return nil, err
 	case all.Usage >= all.Quota:
-		return service.Errorf(service.OverCluster, "Configuration limit exceeded %s", where)
+		return nil, service.Errorf(service.OverCluster, "Configuration limit exceeded %s", where)
 	case own.Usage >= own.Quota:
-		return service.Errorf(code, "Configuration limit exceeded %s", where)
+		return nil, service.Errorf(code, "Configuration limit exceeded %s", where)
 	}
-	return nil
+	return []*Capacity{own, all}, nil
 }

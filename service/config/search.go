@@ -27,9 +27,10 @@ const maxPageSize = 50_000
 // maxPageBytes limits the total content size of one search page.
 const maxPageBytes = 64 << 20
 
-// Detail reads a config from the database. It returns nil if the config does not exist.
+// Detail reads a config from the database. It returns nil if the config does not exist. To read many
+// configs, use the context of ReadAhead.
 func (s *Service) Detail(ctx context.Context, k Key) (*Row, error) {
-	r, err := s.db.Config(ctx, k)
+	r, err := s.readRow(ctx, k)
 	if err == nil && r != nil {
 		err = r.Err
 	}

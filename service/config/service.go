@@ -84,6 +84,8 @@ type Service struct {
 	onApplied func(context.Context, *Set)
 	checkers  []Checker
 
+	bulkWrites *semaphore.Weighted // limits the connections that change sets use
+
 	searchLimiter *searchLimiter
 	archiveMemory *semaphore.Weighted // memory budget of open archives, in bytes
 
@@ -120,6 +122,7 @@ func New(o Options) *Service {
 	if o.Places.Observe != nil {
 		o.Places.Observe(s.cache.labels.handleChange)
 	}
+	s.bulkWrites = semaphore.NewWeighted(maxExternalWrites)
 	s.archiveMemory = semaphore.NewWeighted(archiveMemoryBudget)
 	s.searchLimiter = newSearchLimiter(o.SearchThreads, o.SearchQueue, o.SearchWait)
 	o.DB.Watch(s.handleEvent)

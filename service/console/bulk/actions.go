@@ -150,6 +150,9 @@ func (a *Acts) Apply(ctx context.Context, actor *Actor, p *Plan[Act], record fun
 	// p.Apply requests one result at a time, but actions are executed in batches. pending holds the actions that
 	// p.Apply has yet to request, and results holds the unrequested results of the last batch.
 	pending := p.Pending()
+	if a.config != nil {
+		ctx = a.config.ReadAhead(a.config.ReadAhead(ctx, sourcesOf(pending)), configsOf(pending))
+	}
 	var results []actionResult
 	return p.Apply(func(act Act) Result[Act] {
 		if len(results) == 0 {
@@ -237,6 +240,16 @@ func configsOf(acts []Act) (keys []config.Key) {
 			keys = append(keys, x.to)
 		case *relabelConfig:
 			keys = append(keys, x.key)
+		}
+	}
+	return keys
+}
+
+// sourcesOf returns the keys of the configs that the actions copy.
+func sourcesOf(acts []Act) (keys []config.Key) {
+	for _, act := range acts {
+		if x, ok := act.(*copyConfig); ok {
+			keys = append(keys, x.from)
 		}
 	}
 	return keys

@@ -36,7 +36,13 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 		return nil, err
 	}
 	set := s.o.Config.NewSet(undoSetName, config.Namespace(events[0].Subject.Namespace), u.By)
-	for _, c := range withRollbacksLast(withoutEndedRollouts(withoutPromotedRollouts(changes))) {
+	changes = withRollbacksLast(withoutEndedRollouts(withoutPromotedRollouts(changes)))
+	keys := make([]config.Key, len(changes))
+	for i, c := range changes {
+		keys[i] = c.subject.configKey()
+	}
+	ctx = s.o.Config.ReadAhead(ctx, keys)
+	for _, c := range changes {
 		err := s.o.Config.Revert(set.Plan(ctx), c.subject.configKey().Tenant, c.made, u.By)
 		if conflict, ok := errors.AsType[*merge.ConflictError](err); ok {
 			return nil, s.conflictError(c.subject, conflict)

@@ -156,6 +156,7 @@ func (s *Service) buildChangeSet(ctx context.Context, p *restorePlan, author con
 	set.Lock = config.WholeNamespace
 	rest := restorePlan{Tenant: p.Tenant} // the non-config steps, which the finisher applies
 	descriptions := []string{}
+	ctx = s.o.Config.ReadAhead(ctx, p.configKeys())
 	for _, st := range p.Steps {
 		if st.Key.Kind != kindConfig && st.Key.Kind != kindGray {
 			rest.Steps = append(rest.Steps, st)
@@ -179,6 +180,16 @@ func (s *Service) buildChangeSet(ctx context.Context, p *restorePlan, author con
 		return set, conflicts, nil
 	}
 	return set, conflicts, set.Add(extraKind, rest, descriptions...)
+}
+
+// configKeys returns the configs whose main versions the plan changes.
+func (p *restorePlan) configKeys() (keys []config.Key) {
+	for i := range p.Steps {
+		if k := p.Steps[i].Key; k.Kind == kindConfig {
+			keys = append(keys, config.Key{Tenant: p.Tenant, Group: k.Group, DataID: k.Name})
+		}
+	}
+	return keys
 }
 
 func (st *step) String() string {

@@ -1,0 +1,87 @@
+package persistence
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+)
+
+// writeLocks serializes this node's writes to each config in an external database. A writer holds its
+// locks from before its transaction until the observers are notified, so observers see commits in
+// order. It does not cover other nodes, whose changes are discovered by rereading.
+type writeLocks struct {
+	all sync.RWMutex // read-locked before any key; write-locked by ops that may change any config
+
+	mu    sync.Mutex // guards byKey and each keyLock.users
+	byKey map[ConfigKey]*keyLock
+}
+
+type keyLock struct {
+	sync.Mutex
+
+	users int // the holder and the waiters
+}
+
+// lockKey returns the key to lock. Ops on a single config inherit it by embedding ConfigKey.
+func (k ConfigKey) lockKey() ConfigKey { return k }
+
+// keysOf returns the configs that op names.
+func keysOf(op Op) []ConfigKey {
+	switch o := op.(type) {
+	case interface{ lockKey() ConfigKey }:
+		return []ConfigKey{o.lockKey()}
+	case ConfigBatch:
+		var keys []ConfigKey
+		for _, one := range o.Ops {
+			keys = append(keys, keysOf(one)...)
+		}
+		return keys
+	}
+	return nil
+}
+
+// acquireFor takes the locks of op. The writes to accounts and namespaces share the zero key, so that they
+// neither wait for config writes nor delay them.
+func (l *writeLocks) acquireFor(op Op) (release func()) {
+	if tablesOf(op) != nil {
+		return l.acquire(ConfigKey{})
+	}
+	if keys := keysOf(op); keys != nil {
+		return l.acquire(keys...)
+	}
+	l.all.Lock()
+	return l.all.Unlock
+}
+
+// acquire locks the given keys. It sorts them, so that two callers cannot deadlock.
+func (l *writeLocks) acquire(keys ...ConfigKey) (release func()) {
+	slices.SortFunc(keys, func(a, b ConfigKey) int { return reconcile.CompareKeys(reconcile.Key(a), reconcile.Key(b)) })
+	keys = slices.Compact(keys)
+	l.all.RLock()
+	for _, k := range keys {
+		l.addUser(k, 1).Lock()
+	}
+	return func() {
+		for _, k := range keys {
+			l.addUser(k, -1).Unlock()
+		}
+		l.all.RUnlock()
+	}
+}
+
+// addUser changes the user count of a key's lock, and returns the lock. A lock without users is dropped.
+func (l *writeLocks) addUser(k ConfigKey, delta int) *keyLock {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	lock := l.byKey[k]
+	if lock == nil {
+		lock = &keyLock{}
+		l.byKey[k] = lock
+	}
+	lock.users += delta
+	if lock.users == 0 {
+		delete(l.byKey, k)
+	}
+	return lock
+}

@@ -1,0 +1,59 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+)
+
+// RemoveAll removes the configs with the given IDs, in change sets of bounded size. It ignores unknown IDs,
+// and removes nothing unless it may remove every config.
+func (s *Service) RemoveAll(ctx context.Context, ids []int64, author Author, authorize Permit) error {
+	if err := s.CatchUp(ctx); err != nil { // another node may have just published one of the configs
+		return err
+	}
+	keys, err := s.db.KeysByIDs(ctx, slices.Compact(slices.Sorted(slices.Values(ids))))
+	if err != nil {
+		return service.Stored(err)
+	}
+	for _, k := range keys {
+		if err := cmp.Or(authorize(k), s.o.checkGate(ctx, k)); err != nil {
+			return err
+		}
+	}
+	slices.SortStableFunc(keys, func(a, b Key) int { return strings.Compare(a.Tenant, b.Tenant) })
+	ctx = s.ReadAhead(ctx, keys)
+	for len(keys) > 0 {
+		set := s.NewSet("bulk", keys[0].Tenant, author)
+		set.Anyway = true
+		for ; len(keys) > 0 && keys[0].Tenant == set.Tenant && !set.Full(0); keys = keys[1:] {
+			if err := s.remove(set.Plan(ctx), keys[0], "", author); err != nil {
+				return err
+			}
+		}
+		if err := s.applyRemovals(ctx, set); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// applyRemovals applies set, and then removes the configs that have changed since it was planned.
+func (s *Service) applyRemovals(ctx context.Context, set *Set) error {
+	if _, err := set.Apply(ctx); err != nil {
+		return err
+	}
+	for _, w := range set.Writes {
+		err := w.Err
+		if Overtook(err) {
+			err = s.remove(ctx, w.Key, "", set.By)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
