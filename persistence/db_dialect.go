@@ -19,6 +19,7 @@ type dialect struct {
 	schemaFilter string // condition that restricts information_schema to this database
 	returning    string // INSERT suffix that returns the ID; "" if LastInsertId works
 	insertSelect string // start of an INSERT that selects one row
+	byPrimaryKey string // follows a table name, so that a statement with a list of IDs locks no other rows
 	tagsQuery    string // subquery for the tags of config c, in their original order
 	unixTime     string // the server's time in Unix seconds
 	valueAdvice  string // advice for a value that a table cannot store
@@ -60,6 +61,7 @@ var (
 			{"SHA2(CONVERT(% USING utf8mb4), 256)", sha256Hex, false},
 		},
 		insertSelect:     "INSERT INTO",
+		byPrimaryKey:     " FORCE INDEX (PRIMARY)", // a small table would otherwise be scanned
 		tagsQuery:        "(SELECT GROUP_CONCAT(t.tag_name ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = c.id)",
 		keyedTablesQuery: "SELECT table_name FROM information_schema.statistics WHERE table_schema = DATABASE() AND non_unique = 0 AND column_name = 'data_id'",
 		valueAdvice: "tables with the utf8 character set cannot store emoji; use a database that has no tables yet, " +
@@ -98,6 +100,14 @@ func (d *dialect) ignoreDuplicates(column string) string {
 		return " ON DUPLICATE KEY UPDATE " + column + " = " + column
 	}
 	return " ON CONFLICT DO NOTHING"
+}
+
+// deleteConfigsSQL returns the start of a statement that deletes configs by a list of IDs.
+func (d *dialect) deleteConfigsSQL() string {
+	if d == mysqlDialect { // only the syntax for several tables accepts an index hint
+		return "DELETE config_info FROM config_info" + d.byPrimaryKey
+	}
+	return "DELETE FROM config_info"
 }
 
 // purgeHistorySQL returns a statement that deletes the history rows that match cond, in the given

@@ -36,7 +36,7 @@ func (t *txn) lockConfigs(keys []ConfigKey) (map[ConfigKey]*storedConfig, error)
 	}
 	in, args := idPlaceholders(served)
 	rows := map[ConfigKey]*storedConfig{}
-	query := "SELECT " + t.layout.storedConfigCols() + ", c.content, c.app_name IS NULL FROM config_info c WHERE c.id IN " + in + " ORDER BY c.id" + lateLock
+	query := "SELECT " + t.layout.storedConfigCols() + ", c.content, c.app_name IS NULL FROM config_info c" + t.layout.byPrimaryKey + " WHERE c.id IN " + in + " ORDER BY c.id" + lateLock
 	err = t.querier().eachRow(t.Statement.Context, query, args, func(r *sql.Rows) error {
 		c := &storedConfig{content: new("")}
 		err := r.Scan(append(c.scanTargets(), stringScanner{c.content}, &c.lacksAppName)...)
@@ -56,14 +56,14 @@ func (t *txn) lockConfigs(keys []ConfigKey) (map[ConfigKey]*storedConfig, error)
 // writeBatchRows makes the changes of entries in all tables other than the history and the usage counters.
 func (t *txn) writeBatchRows(entries batchEntries) error {
 	tenant := t.layout.storedTenant(entries[0].key.Tenant)
-	if err := t.deleteByIDs("config_info", entries.where((*batchEntry).isRemoval).ids()); err != nil {
+	if err := t.deleteByIDs(t.layout.deleteConfigsSQL(), entries.where((*batchEntry).isRemoval).ids()); err != nil {
 		return err
 	}
 	if err := t.updateConfigs(entries.where((*batchEntry).isUpdate)); err != nil {
 		return err
 	}
 	loseTags := entries.where(func(e *batchEntry) bool { return e.old != nil && e.old.tags != nil && (e.setTags || e.isRemoval()) })
-	if err := t.deleteByIDs("config_tags_relation", loseTags.ids()); err != nil {
+	if err := t.deleteByIDs(deleteTagsSQL, loseTags.ids()); err != nil {
 		return err
 	}
 	if err := t.insertConfigs(tenant, entries.where((*batchEntry).isCreation)); err != nil {
@@ -84,12 +84,15 @@ func (t *txn) writeBatchRows(entries batchEntries) error {
 	return t.writeCompatRows(entries)
 }
 
-func (t *txn) deleteByIDs(table string, ids []int64) error {
+const deleteTagsSQL = "DELETE FROM config_tags_relation"
+
+// deleteByIDs runs a DELETE, which lacks its WHERE clause, for the given config IDs.
+func (t *txn) deleteByIDs(statement string, ids []int64) error {
 	if len(ids) == 0 {
 		return nil
 	}
 	in, args := idPlaceholders(ids)
-	_, err := t.exec("DELETE FROM "+table+" WHERE id IN "+in, args...)
+	_, err := t.exec(statement+" WHERE id IN "+in, args...)
 	return err
 }
 
@@ -116,7 +119,7 @@ func (t *txn) updateConfigs(entries batchEntries) error {
 		}
 	}
 	in, ids := idPlaceholders(entries.ids())
-	_, err := t.exec("UPDATE config_info SET "+strings.Join(set, ", ")+" WHERE id IN "+in, append(args, ids...)...)
+	_, err := t.exec("UPDATE config_info"+t.layout.byPrimaryKey+" SET "+strings.Join(set, ", ")+" WHERE id IN "+in, append(args, ids...)...)
 	return err
 }
 
@@ -170,8 +173,8 @@ func (t *txn) writeCompatRows(entries batchEntries) error {
 			copies = append(copies, &batchEntry{key: e.key, publish: new(e.publish.asCompatRow()), sealed: e.sealed})
 		}
 	}
-	for _, table := range []string{"config_info", "config_tags_relation"} {
-		if err := t.deleteByIDs(table, outdated); err != nil {
+	for _, statement := range []string{t.layout.deleteConfigsSQL(), deleteTagsSQL} {
+		if err := t.deleteByIDs(statement, outdated); err != nil {
 			return err
 		}
 	}

@@ -192,7 +192,7 @@ func (t *txn) removeOrphanedTags(ids ...int64) error {
 	in, args := idPlaceholders(ids)
 	found, err := t.queryRow("SELECT 1 FROM config_tags_relation WHERE id IN "+in+" LIMIT 1", args, new(int))
 	if found { // an unconditional DELETE would take a gap lock
-		err = t.deleteByIDs("config_tags_relation", ids)
+		err = t.deleteByIDs(deleteTagsSQL, ids)
 	}
 	return err
 }
