@@ -31,7 +31,7 @@ func (b *bench) abuse(ctx context.Context) error {
 	}
 	for _, a := range badinput.Archives(min(b.size(200), 200), b.size(100_000)) {
 		errs = append(errs, b.measureAbuse(ctx, "an import: "+a.Name, a.Growth, func(ctx context.Context, host string) error {
-			_, err := callSlow(ctx, host, importRequest(host, a.Bytes))
+			_, err := callSlow(ctx, host, importRequest(host, "", a.Bytes))
 			return err
 		}))
 	}

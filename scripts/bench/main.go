@@ -37,7 +37,7 @@ type bench struct {
 	nacosDir    string        // directory of a Nacos distribution; optional
 	nacosHeap   string        // JVM options of a standalone Nacos server; empty means standaloneHeap
 	coredns     string        // path of the CoreDNS binary, for the dns benchmark
-	mysqld      string        // path of the MySQL 8 server, for the anomalies and legacy benchmarks
+	mysqld      string        // path of the MySQL 8 server, for the anomalies, legacy and bulk benchmarks
 	args        string        // extra server arguments, separated by spaces
 	only        string        // comma-separated operations to measure; empty means all
 	conns       int           // number of load generator connections
@@ -65,6 +65,7 @@ func benchmarks() []benchmark {
 		{"auth", "the requests of ops with authorization enforced, compared with r-nacos and an empty Gin server", (*bench).auth},
 		{"push", "time until a change reaches 1,000 gRPC subscribers, compared with r-nacos, Nacos and the last release", (*bench).push},
 		{"databases", "publishing on MySQL, compared with the last release and with PostgreSQL", (*bench).databases},
+		{"bulk", "import, clone, search, delete, apply and migrate 500 and 5,000 configs, compared with r-nacos, Nacos and the last release; parts: embedded, mysql, three (nodes)", (*bench).bulk},
 		{"sync", "three nodes on MariaDB with 100,000 configs: idle reads, SQL edits and publishes, compared with the last release", (*bench).databaseSync},
 		{"grpc", "10,000 gRPC connections: idle memory and CPU, notification delay, and time to reconnect", func(b *bench, ctx context.Context) error { return b.connections(ctx, true) }},
 		{"polls", "like grpc, with long polls", func(b *bench, ctx context.Context) error { return b.connections(ctx, false) }},
@@ -133,7 +134,7 @@ func (b *bench) flags() *flag.FlagSet {
 	f.StringVar(&b.pharos, "pharos", "pharos", "path of the Pharos `binary`")
 	f.StringVar(&b.release, "release", "", "compare with this `binary` of the last release")
 	f.StringVar(&b.rnacos, "rnacos", "", "compare with this r-nacos `binary`")
-	f.StringVar(&b.nacosDir, "nacos", "", "compare with the Nacos 2.x distribution in this `directory`, in the ops, push, start, anomalies, legacy and dubbo benchmarks; requires Java 9 or later")
+	f.StringVar(&b.nacosDir, "nacos", "", "compare with the Nacos 2.x distribution in this `directory`, in the ops, push, start, anomalies, legacy, dubbo and bulk benchmarks; requires Java 9 or later")
 	f.DurationVar(&b.warmup, "warmup", 2*time.Minute, "time limit for warming up Nacos before each table row")
 	f.BoolVar(&b.short, "short", false, "save time in ops, push, grpc, dubbo and cluster: skip the last release except for gRPC requests,\n"+
 		"the p99 latency of publishes, Dubbo fleets without gzip, and all cluster measurements except the publish")
@@ -141,11 +142,11 @@ func (b *bench) flags() *flag.FlagSet {
 	f.StringVar(&b.profileDir, "profiles", "", "save a CPU profile to this `directory` for each operation that misses its goal in the growth benchmark")
 	f.StringVar(&b.cpuProfiles, "cpuprofiles", "", "save CPU profiles of each node to this `directory`, for request loads, reconnections, fleets and storms; legacy adds heap and goroutine profiles")
 	f.StringVar(&b.coredns, "coredns", ".bin/coredns", "path of the CoreDNS `binary`, for the dns benchmark")
-	f.StringVar(&b.mysqld, "mysqld", "mysqld", "path of the MySQL 8 server `binary`, for the anomalies and legacy benchmarks")
+	f.StringVar(&b.mysqld, "mysqld", "mysqld", "path of the MySQL 8 server `binary`, for the anomalies, legacy and bulk benchmarks")
 	f.StringVar(&b.base, "base", "", "measure the running server at `http://host:port` instead of starting one")
 	f.IntVar(&b.pid, "pid", 0, "process `ID` of the -base server")
 	f.StringVar(&b.args, "args", "", "additional server `arguments`, separated by spaces")
-	f.StringVar(&b.only, "ops", "", "run only these comma-separated `parts` of ops, auth, legacy, dubbo, growth and storms, such as list, grpc-list, http, configs or break")
+	f.StringVar(&b.only, "ops", "", "run only these comma-separated `parts` of ops, auth, bulk, legacy, dubbo, growth and storms, such as list, grpc-list, http, configs or break")
 	f.IntVar(&b.conns, "conns", 64, "number of load generator connections")
 	f.IntVar(&b.seconds, "seconds", 5, "length of one round of load")
 	f.IntVar(&b.rounds, "rounds", 3, "number of rounds")

@@ -34,13 +34,16 @@ const (
 )
 
 // openNacos starts a Nacos server as "startup.sh -m standalone" does.
-func (b *bench) openNacos(ctx context.Context) (*target, error) {
+func (b *bench) openNacos(ctx context.Context) (*target, error) { return b.openNacosWith(ctx, nil) }
+
+// openNacosWith is openNacos with additional JVM options.
+func (b *bench) openNacosWith(ctx context.Context, options []string) (*target, error) {
 	port, err := freePort()
 	if err != nil {
 		return nil, err
 	}
 	heap := strings.Fields(cmp.Or(b.nacosHeap, standaloneHeap))
-	return b.nacosNode(ctx, port, append(heap, "-Dnacos.standalone=true", "-Dnacos.member.list=")...)
+	return b.nacosNode(ctx, port, slices.Concat(heap, options, []string{"-Dnacos.standalone=true", "-Dnacos.member.list="})...)
 }
 
 // nacosNode starts Nacos with the given JVM options. Its home is a temporary directory with a copy of
@@ -91,9 +94,9 @@ func nacosCommand(distribution, home string, port int, options []string) []strin
 	})
 }
 
-// deployNacos starts a standalone Nacos server.
-func (b *bench) deployNacos(ctx context.Context) (*deployment, error) {
-	c, err := single(b.openNacos(ctx))
+// deployNacos starts a standalone Nacos server with additional JVM options.
+func (b *bench) deployNacos(ctx context.Context, options ...string) (*deployment, error) {
+	c, err := single(b.openNacosWith(ctx, options))
 	if err != nil {
 		return nil, err
 	}

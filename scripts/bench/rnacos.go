@@ -107,19 +107,31 @@ func checkReplication(ctx context.Context, c *deployment) error {
 	return nil
 }
 
-// createRnacosUser creates a developer account through the r-nacos console, and returns its token.
-func createRnacosUser(ctx context.Context, t *target) (string, error) {
-	console := "http://127.0.0.1:" + strconv.Itoa(t.port+1001) + "/rnacos/api/console"
+func rnacosConsole(t *target) string {
+	return "http://127.0.0.1:" + strconv.Itoa(t.port+1001) + "/rnacos/api/console"
+}
+
+// logInToRnacosConsole returns a session token of the administrator.
+func logInToRnacosConsole(ctx context.Context, t *target) (string, error) {
 	var session struct{ Data struct{ Token string } }
 	admin := url.Values{"username": {"admin"}, "password": {base64.StdEncoding.EncodeToString([]byte(benchPassword))}}
-	if err := postForm(ctx, console+"/login/login", admin, nil, &session); err != nil {
+	if err := postForm(ctx, rnacosConsole(t)+"/login/login", admin, nil, &session); err != nil {
 		return "", err
 	}
 	if session.Data.Token == "" {
 		return "", errors.New("the r-nacos console rejected the administrator's login")
 	}
+	return session.Data.Token, nil
+}
+
+// createRnacosUser creates a developer account through the r-nacos console, and returns its token.
+func createRnacosUser(ctx context.Context, t *target) (string, error) {
+	session, err := logInToRnacosConsole(ctx, t)
+	if err != nil {
+		return "", err
+	}
 	developer := url.Values{"username": {benchUser}, "password": {benchPassword}, "roles": {"1"}}
-	if err := postForm(ctx, console+"/user/add", developer, map[string]string{"Token": session.Data.Token}, nil); err != nil {
+	if err := postForm(ctx, rnacosConsole(t)+"/user/add", developer, map[string]string{"Token": session}, nil); err != nil {
 		return "", err
 	}
 	return logIn(ctx, t, benchUser)

@@ -59,7 +59,7 @@ func (b *bench) measureStorage(ctx context.Context, n, size int, goal, startupGo
 		return err
 	}
 	defer other.stop()
-	response, err := callSlow(ctx, other.host, importRequest(other.host, archive))
+	response, err := callSlow(ctx, other.host, importRequest(other.host, "", archive))
 	if err != nil || !bytes.Contains(response, fmt.Appendf(nil, `"succCount":%d`, n)) {
 		return errors.Join(err, fmt.Errorf("%w: %.200s", errImport, response))
 	}
@@ -162,10 +162,15 @@ func callSlow(ctx context.Context, host string, request []byte) ([]byte, error) 
 	return body, err
 }
 
-// importRequest returns a request that imports an archive.
-func importRequest(host string, archive []byte) []byte {
+// importRequest returns a request that imports an archive into a namespace.
+func importRequest(host, namespace string, archive []byte) []byte {
+	return uploadRequest(host, "/nacos/v1/cs/configs?import=true&namespace="+namespace, archive)
+}
+
+// uploadRequest returns a POST request with an archive in the form field "file".
+func uploadRequest(host, path string, archive []byte, headers ...string) []byte {
 	const boundary = "the-boundary-of-the-bench"
 	body := fmt.Appendf(nil, "--%s\r\nContent-Disposition: form-data; name=\"file\"; filename=\"configs.zip\"\r\n\r\n%s\r\n--%[1]s--\r\n", boundary, archive)
-	return fmt.Appendf(nil, "POST /nacos/v1/cs/configs?import=true&namespace= HTTP/1.1\r\nHost: %s\r\n"+
-		"Content-Type: multipart/form-data; boundary=%s\r\nContent-Length: %d\r\n\r\n%s", host, boundary, len(body), body)
+	headers = append(headers, "Host: "+host, "Content-Type: multipart/form-data; boundary="+boundary)
+	return fmt.Appendf(nil, "POST %s HTTP/1.1\r\n%s\r\nContent-Length: %d\r\n\r\n%s", path, strings.Join(headers, "\r\n"), len(body), body)
 }
