@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service/base/textfile"
 	"github.com/pharos-registry/pharos/service/config/internal/properties"
+	"github.com/pharos-registry/pharos/service/config/internal/yamldoc"
 )
 
 // Fault is a syntax error or warning in a config's content.
@@ -105,20 +106,17 @@ func checkJSON(text string) *Fault {
 }
 
 func checkYAML(text string) *Fault {
-	in := yaml.NewDecoder(strings.NewReader(text))
-	for {
-		var doc yaml.Node // decoding into a Node does not expand aliases
-		switch err := in.Decode(&doc); {
-		case errors.Is(err, io.EOF):
-			return findMisplacedTab(text)
-		case err != nil:
-			f := textfile.YAMLFault(text, err)
-			return &Fault{f.Line, f.Cause}
-		}
-		if f := findDuplicateKey(&doc); f != nil {
+	roots, err := yamldoc.Parse(text) // it does not expand aliases
+	for _, root := range roots {
+		if f := findDuplicateKey(root); f != nil {
 			return f
 		}
 	}
+	if err != nil {
+		f := textfile.YAMLFault(text, err)
+		return &Fault{f.Line, f.Cause}
+	}
+	return findMisplacedTab(text)
 }
 
 // findDuplicateKey reports the first duplicate mapping key. Spring and Go reject duplicates, and

@@ -1,10 +1,12 @@
 package keypaths
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
 // The values of Query.Match.
@@ -37,41 +39,50 @@ type Hit struct {
 	at   occurrence // offsets in node's value, or in the text if node is nil
 }
 
-// Find returns up to limit hits in a config's content. It also finds values that are written with
-// escapes or across several lines.
+// Find is [Content.Find] for content that is searched only once.
 func Find(kind, name, text string, q Query, limit int) []Hit {
-	if !q.mayMatch(text) {
-		return nil
-	}
-	return q.find(parseTree(syntaxOf(kind, name), text), text, limit)
-}
-
-// mayMatch returns false if text certainly has no hit for q. It is a cheap prefilter that avoids
-// parsing most texts.
-func (q Query) mayMatch(text string) bool {
-	if q.Value != "" {
-		// The text may spell the value differently: with escapes, entities or percent-encoding, with a line
-		// break for a space, or with a doubled quote.
-		return strings.Contains(text, q.Value) || strings.ContainsAny(text, `\&%`) || strings.ContainsAny(q.Value, " '")
-	}
-	folded := foldKey(text)
-	words := strings.FieldsFunc(strings.ToLower(q.Key), func(c rune) bool { return !unicode.IsLetter(c) })
-	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(folded, word) })
+	return NewContent(kind, name, text).Find(q, limit)
 }
 
 // foldKey removes the differences that Spring ignores in a key: case, hyphens and underscores.
-func foldKey(s string) string {
-	return strings.ReplaceAll(strings.ReplaceAll(strings.ToLower(s), "-", ""), "_", "")
+func foldKey(s string) string { return string(appendFoldedKey(make([]byte, 0, len(s)), s)) }
+
+func appendFoldedKey(b []byte, s string) []byte {
+	for _, c := range s {
+		switch {
+		case c == '-', c == '_':
+		case c >= utf8.RuneSelf:
+			b = utf8.AppendRune(b, unicode.ToLower(c))
+		case 'A' <= c && c <= 'Z':
+			b = append(b, byte(c-'A'+'a'))
+		default:
+			b = append(b, byte(c))
+		}
+	}
+	return b
 }
 
-// matchesKey reports whether s contains q.Key, ignoring case. If it matches, respelled reports
+// keyMatcher compares paths or lines with the key of a Query.
+type keyMatcher struct {
+	lower          string
+	folded, buffer []byte
+}
+
+func newKeyMatcher(key string) *keyMatcher {
+	return &keyMatcher{lower: strings.ToLower(key), folded: appendFoldedKey(nil, key)}
+}
+
+// match reports whether s contains the key, ignoring case. If it matches, respelled reports
 // whether hyphens and underscores also had to be ignored. An empty key matches any s.
-func (q Query) matchesKey(s string) (matches, respelled bool) {
-	if q.Key == "" || strings.Contains(strings.ToLower(s), strings.ToLower(q.Key)) {
-		return true, false
+func (k *keyMatcher) match(s string) (matches, respelled bool) {
+	if len(k.folded) == 0 {
+		return strings.Contains(s, k.lower), false
 	}
-	key := foldKey(q.Key)
-	return key != "" && strings.Contains(foldKey(s), key), true
+	k.buffer = appendFoldedKey(k.buffer[:0], s)
+	if !bytes.Contains(k.buffer, k.folded) {
+		return false, false
+	}
+	return true, !strings.Contains(strings.ToLower(s), k.lower)
 }
 
 // find returns up to limit hits in text order, except that keys that match only when hyphens and
@@ -82,8 +93,9 @@ func (q Query) find(t *tree, text string, limit int) []Hit {
 		return q.findInLines(text, limit)
 	}
 	var hits, others []Hit
+	key := newKeyMatcher(q.Key)
 	for _, n := range cmp.Or(t, &tree{}).nodes {
-		switch matches, respelled := q.matchesKey(n.path); {
+		switch matches, respelled := key.match(n.path); {
 		case !matches || len(n.members) > 0: // a container's members are searched as nodes of their own
 		case respelled:
 			others = append(others, q.findInNode(t, n, limit-len(others))...)
@@ -162,9 +174,9 @@ func (t *tree) locate(n *node, all []occurrence) (places [][2]int) {
 // findInLines finds the lines that contain q.Key, for a text that cannot be parsed into keys.
 func (q Query) findInLines(text string, limit int) []Hit {
 	var hits, others []Hit
-	at := 0
+	at, key := 0, newKeyMatcher(q.Key)
 	for line := range strings.Lines(text) {
-		switch matches, respelled := q.matchesKey(line); {
+		switch matches, respelled := key.match(line); {
 		case matches && respelled && len(others) < limit:
 			others = append(others, q.findInLine(line, at)...)
 		case matches && !respelled && len(hits) < limit:

@@ -42,10 +42,7 @@ var (
 
 // urlFields returns the fields of all URLs in a string, in order.
 func urlFields(s string) (fields []urlField) {
-	if !strings.Contains(s, "://") {
-		return nil
-	}
-	schemes := urlScheme.FindAllStringIndex(s, -1)
+	schemes := findSchemes(s)
 	for i, m := range schemes {
 		rest := s[m[1]:]
 		if i+1 < len(schemes) {
@@ -57,6 +54,17 @@ func urlFields(s string) (fields []urlField) {
 		}
 	}
 	return fields
+}
+
+// findSchemes returns the matches of urlScheme. It applies the pattern only to the word before each "://".
+func findSchemes(s string) (all [][2]int) {
+	for _, colon := range allIndexes(s, "://") {
+		start := strings.LastIndexAny(s[:colon], " \n/") + 1
+		if m := urlScheme.FindStringIndex(s[start : colon+len("://")]); m != nil {
+			all = append(all, [2]int{start + m[0], start + m[1]})
+		}
+	}
+	return all
 }
 
 func prefixBefore(s, chars string) string {
@@ -173,12 +181,13 @@ func allIndexes(s, substr string) (all []int) {
 // occurrences returns the places where s contains q.Value, in order. Of overlapping places, it
 // returns the first. With MatchWord, it returns only whole words.
 func (q Query) occurrences(s string) []occurrence {
-	if q.Value == "" {
+	mayBeEncoded := q.Match != MatchValue && (strings.Contains(s, "+") || mayPercentEncode(s, q.Value))
+	if q.Value == "" || (!mayBeEncoded && !strings.Contains(s, q.Value)) {
 		return nil
 	}
 	var all []occurrence
 	fields := urlFields(s)
-	if q.Match != MatchValue {
+	if mayBeEncoded {
 		all = encodedOccurrences(s, q.Value, fields)
 	}
 	for _, from := range allIndexes(s, q.Value) {

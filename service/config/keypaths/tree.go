@@ -71,11 +71,26 @@ type tree struct {
 }
 
 // parseTree returns the tree of a text, or nil if the text cannot be parsed into keys.
-func parseTree(format, text string) *tree {
-	// A parser receives the offset at which to begin, which is after any byte order mark.
-	read := map[string]func(*tree, int) bool{"yaml": (*tree).parseYAML, "json": (*tree).parseJSON, "properties": (*tree).parseProperties, "xml": (*tree).parseXML}[format]
-	t := &tree{format: format, text: text}
-	if read == nil || len(text) > MaxText || !read(t, len(text)-len(strings.TrimPrefix(text, bom))) {
+func parseTree(format, text string) *tree { return (&Content{format: format, text: text}).parse() }
+
+func (c *Content) parse() *tree {
+	if len(c.text) > MaxText {
+		return nil
+	}
+	t, ok := &tree{format: c.format, text: c.text}, false
+	begin := len(c.text) - len(strings.TrimPrefix(c.text, bom))
+	switch c.format {
+	case "yaml":
+		roots, err := c.YAML()
+		ok = err == nil && t.readYAML(roots, begin)
+	case "json":
+		ok = t.parseJSON(begin)
+	case "properties":
+		ok = t.parseProperties(begin)
+	case "xml":
+		ok = t.parseXML(begin)
+	}
+	if !ok {
 		return nil
 	}
 	return t

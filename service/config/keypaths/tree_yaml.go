@@ -1,8 +1,6 @@
 package keypaths
 
 import (
-	"errors"
-	"io"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -20,26 +18,23 @@ type yamlReader struct {
 	anchors          map[*yaml.Node]*node
 }
 
-func (t *tree) parseYAML(begin int) bool {
+// readYAML adds the nodes of the text's documents. begin is the offset after any byte order mark.
+func (t *tree) readYAML(documents []*yaml.Node, begin int) bool {
 	r := &yamlReader{tree: t, at: begin, line: 1, column: 1, aliased: map[*yaml.Node]bool{}, anchors: map[*yaml.Node]*node{}}
-	in := yaml.NewDecoder(strings.NewReader(t.text[begin:]))
-	for i := 1; ; i++ {
-		var doc yaml.Node
-		if err := in.Decode(&doc); err != nil {
-			return errors.Is(err, io.EOF)
-		}
+	for i, y := range documents {
 		root := &node{}
-		if i > 1 {
-			root.path = "#" + strconv.Itoa(i)
+		if i > 0 {
+			root.path = "#" + strconv.Itoa(i+1)
 		}
-		if len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null" {
+		if y.ShortTag() == "!!null" {
 			continue
 		}
-		r.collectAliases(&doc)
-		if !r.read(doc.Content[0], root, 0) || root.isScalar() {
+		r.collectAliases(y)
+		if !r.read(y, root, 0) || root.isScalar() {
 			return false
 		}
 	}
+	return true
 }
 
 func (r *yamlReader) collectAliases(y *yaml.Node) {
@@ -54,6 +49,10 @@ func (r *yamlReader) collectAliases(y *yaml.Node) {
 // seek advances the cursor to y and returns its byte offset.
 func (r *yamlReader) seek(y *yaml.Node) int {
 	for r.at < len(r.text) && (r.line < y.Line || (r.line == y.Line && r.column < y.Column)) {
+		if c := r.text[r.at]; ' ' <= c && c < utf8.RuneSelf {
+			r.at, r.column = r.at+1, r.column+1
+			continue
+		}
 		c, size := utf8.DecodeRuneInString(r.text[r.at:])
 		r.at, r.column = r.at+size, r.column+1
 		if strings.ContainsRune("\r\n\u0085\u2028\u2029", c) && (c != '\r' || !strings.HasPrefix(r.text[r.at:], "\n")) {
@@ -156,6 +155,10 @@ func (r *yamlReader) readScalar(y *yaml.Node, n *node) bool {
 		n.pinned = n.pinned || y.Anchor != ""
 		return true
 	}
+	if y.Style == 0 && y.Anchor == "" && strings.HasPrefix(r.text[n.from:], y.Value) { // the usual case
+		n.to = n.from + len(y.Value)
+		return true
+	}
 	n.from = r.skipTrivia(n.from, spaces, "&!")
 	if n.from == len(r.text) {
 		return false
@@ -173,7 +176,7 @@ func (r *yamlReader) readScalar(y *yaml.Node, n *node) bool {
 		n.pinned = n.pinned || strings.Contains(r.text[n.from:n.to], "#") // replacing the value would drop the header's comment
 	}
 	// A plain or block scalar has no escapes, so its end is found by matching the words of its value in the text.
-	for word := range strings.FieldsFuncSeq(y.Value, func(c rune) bool { return strings.ContainsRune(spaces, c) }) {
+	for word := range strings.FieldsFuncSeq(y.Value, func(c rune) bool { return c <= ' ' && strings.ContainsRune(spaces, c) }) {
 		at := r.skip(n.to, spaces)
 		if !strings.HasPrefix(r.text[at:], word) {
 			return false

@@ -35,7 +35,7 @@ func (m *Masker) isSecretFlag(arg string) bool {
 
 // findInArguments returns the values that follow secret flags in a command line or an argument list.
 func (m *Masker) findInArguments(text string) (spans []span) {
-	if !hasFlag(text) {
+	if !m.mayHaveSecretFlag(text) {
 		return nil
 	}
 	end := 0 // end of the last secret value
@@ -60,17 +60,6 @@ func (m *Masker) findInArguments(text string) (spans []span) {
 	return spans
 }
 
-// hasFlag returns false if flagEntry cannot match, because each dash is inside a word or marks a list item.
-func hasFlag(text string) bool {
-	isWord := func(c byte) bool { return c == '_' || ('0' <= c && c <= '9') || ('a' <= c|0x20 && c|0x20 <= 'z') }
-	for i := range len(text) - 1 {
-		if text[i] == '-' && !isSpace(text[i+1]) && (i == 0 || !isWord(text[i-1])) {
-			return true
-		}
-	}
-	return false
-}
-
 func hasHTTPScheme(text string) bool {
 	return strings.Contains(text, "Bearer ") || strings.Contains(text, "Basic ")
 }
@@ -81,10 +70,16 @@ func findHTTPCredentials(text string) (spans []span) {
 	if !hasHTTPScheme(text) {
 		return nil
 	}
-	for _, at := range httpCredentials.FindAllStringSubmatchIndex(text, -1) {
-		if !plainWord.MatchString(text[at[2]:at[3]]) {
-			spans = append(spans, span{from: at[2], to: at[3]})
+	offset := 0
+	for line := range strings.Lines(text) {
+		if hasHTTPScheme(line) {
+			for _, at := range httpCredentials.FindAllStringSubmatchIndex(line, -1) {
+				if !plainWord.MatchString(line[at[2]:at[3]]) {
+					spans = append(spans, span{from: offset + at[2], to: offset + at[3]})
+				}
+			}
 		}
+		offset += len(line)
 	}
 	return spans
 }

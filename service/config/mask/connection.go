@@ -59,10 +59,13 @@ func (m *Masker) findInConnections(text string, isValue bool) (_ []span, rest st
 }
 
 func (c *connectionScanner) scanLine(from, to int) {
-	c.line, c.offset = strings.TrimRight(c.text[from:to], " \t\r\n"), from
-	if !strings.ContainsAny(c.line, "@=/") {
+	// A password ends at an "@", or has a secret name in a parameter. A URL can also have a secret word to exclude.
+	t := c.text[from:to]
+	mayHaveNames := strings.Contains(t, "=") || strings.Contains(t, "/")
+	if !strings.Contains(t, "@") && (!mayHaveNames || !c.masker.hasSecretWord(t)) {
 		return
 	}
+	c.line, c.offset = strings.TrimRight(t, " \t\r\n"), from
 	c.values = delimitedValues(c.line)
 	if strings.Contains(c.line, "/") {
 		c.scanURLs()
@@ -71,7 +74,7 @@ func (c *connectionScanner) scanLine(from, to int) {
 		c.scanOracle()
 		c.scanAddresses()
 	}
-	if strings.Contains(c.line, "=") && (suffixWord.MatchString(c.line) || c.masker.keyword.MatchString(c.line)) {
+	if strings.Contains(c.line, "=") && (mayHaveSuffixName(c.line) || c.masker.keyword.MatchString(c.line)) {
 		c.scanParameters()
 	}
 }
@@ -110,12 +113,14 @@ func (c *connectionScanner) hide(from, to int) {
 // remainingText, it overwrites the last character of each such word with one "x" per byte.
 func (c *connectionScanner) excludeFromScan(from, to int) {
 	part := c.line[from:to]
-	for _, at := range slices.Concat(c.masker.keyword.FindAllStringIndex(part, -1), suffixWord.FindAllStringIndex(part, -1)) {
-		if c.remainingText == nil {
-			c.remainingText = []byte(c.text)
+	for _, words := range []*wordSet{c.masker.keyword, suffixWord} {
+		for _, end := words.index(part, 0); end >= 0; _, end = words.index(part, end) {
+			if c.remainingText == nil {
+				c.remainingText = []byte(c.text)
+			}
+			_, size := utf8.DecodeLastRuneInString(part[:end])
+			copy(c.remainingText[c.offset+from+end-size:], strings.Repeat("x", size))
 		}
-		_, size := utf8.DecodeLastRuneInString(part[:at[1]])
-		copy(c.remainingText[c.offset+from+at[1]-size:], strings.Repeat("x", size))
 	}
 }
 
@@ -136,7 +141,7 @@ var (
 
 // scanURLs hides the password in scheme://user:password@host.
 func (c *connectionScanner) scanURLs() {
-	urls := urlScheme.FindAllStringSubmatchIndex(c.line, -1)
+	urls := urlScheme.FindAllStringSubmatchIndex(c.line[:strings.LastIndexByte(c.line, '/')+1], -1)
 	for i, at := range urls {
 		from := at[1]
 		v := c.valueAt(at[0])

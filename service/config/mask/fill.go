@@ -38,9 +38,10 @@ type slot struct {
 
 // maskedText is a text with its slots, in order.
 type maskedText struct {
-	text  string
-	slots []slot
-	byID  map[string][]*slot
+	text    string
+	slots   []slot
+	byID    map[string][]*slot
+	secrets []span
 }
 
 // filler replaces the masks of a file.
@@ -123,13 +124,13 @@ func placeAt(places []keypaths.Place, at int) keypaths.Place {
 }
 
 func (m *Masker) findSlots(text string) maskedText {
-	t, secrets := maskedText{text: text, byID: map[string][]*slot{}}, m.findSecrets(text)
+	t := maskedText{text: text, byID: map[string][]*slot{}, secrets: m.findSecrets(text)}
 	for _, token := range tokenSpans(text) {
 		s := slot{at: token.from, from: token.from, to: token.to}
 		if s.from > 0 && s.to < len(text) && text[s.from-1] == text[s.to] && strings.ContainsAny(text[s.to:s.to+1], `"'`) {
 			s.from, s.to = s.from-1, s.to+1
 		}
-		if secret := spanAt(secrets, s.at); secret.to > 0 && (secret.from < s.from || secret.to > s.to) {
+		if secret := spanAt(t.secrets, s.at); secret.to > 0 && (secret.from < s.from || secret.to > s.to) {
 			s.around = text[secret.from:secret.to]
 		}
 		t.slots = append(t.slots, s)
@@ -196,7 +197,7 @@ func (f *filler) replaceAll() (string, error) {
 
 func (f *filler) errorAt(s *slot, cause string) error {
 	key := s.place.Key
-	if secret := spanAt(f.findSecrets(f.file.text), s.at); (key == "" || Holds(key)) && secret.path != "" {
+	if secret := spanAt(f.file.secrets, s.at); (key == "" || Holds(key)) && secret.path != "" {
 		key = secret.path
 	}
 	return &FillError{1 + strings.Count(f.file.text[:s.at], "\n"), fmt.Sprintf("the mask at %.200q %s", key, cause)}

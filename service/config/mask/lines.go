@@ -19,7 +19,8 @@ type lineScanner struct {
 	lines            []line
 	depth            int // number of brackets open before the current line
 	spans            []span
-	lastSearchedLine int // the last line that hideSiblingValues has searched
+	names            map[int]string // caches blockName
+	lastSearchedLine int            // the last line that hideSiblingValues has searched
 }
 
 // line describes one line of a text, excluding its newline.
@@ -29,7 +30,6 @@ type line struct {
 	dashed   bool   // the line starts with a list dash
 	blank    bool   // the line has only white space
 	comment  bool   // the line starts with #, a comment in most formats
-	name     string // the line's key, if its value is on the following lines
 	parent   int    // the closest earlier line with less indentation, or -1
 	section  string // the enclosing INI or TOML section
 }
@@ -53,8 +53,16 @@ func (m *Masker) findInLines(text string) []span {
 }
 
 // netBrackets returns the number of opening brackets in t minus the number of closing brackets.
-func netBrackets(t string) int {
-	return strings.Count(t, "{") + strings.Count(t, "[") - strings.Count(t, "}") - strings.Count(t, "]")
+func netBrackets(t string) (n int) {
+	for i := range len(t) {
+		switch t[i] {
+		case '{', '[':
+			n++
+		case '}', ']':
+			n--
+		}
+	}
+	return n
 }
 
 // scanLine hides a secret that starts on line i. It returns the last line of that secret, or i if
@@ -65,7 +73,7 @@ func (l *lineScanner) scanLine(i int) int {
 	if at := strings.Index(t, pemHeader); at >= 0 && strings.Contains(t, "PRIVATE KEY") {
 		return l.hidePEM(i, at)
 	}
-	hasSuffix := suffixWord.MatchString(t)
+	hasSuffix := mayHaveSuffixName(t)
 	if !hasSuffix && !strings.Contains(t, `\`) && !l.masker.keyword.MatchString(t) { // most lines need only this check
 		return i
 	}
@@ -77,15 +85,12 @@ func (l *lineScanner) scanLine(i int) int {
 		return l.hide(i, n.to, l.blockEnd(i, n.column-1, true), l.masker.keyword.FindString(t))
 	}
 	// An entry such as "name: DB_PASSWORD" makes the value entries next to it secret.
-	if at := l.masker.nameEntry.FindStringIndex(t); at != nil {
-		l.hideSiblingValues(i, at[1], l.path(i, l.masker.keyword.FindString(t)))
+	if mayHaveNameEntry(t) {
+		l.scanNameEntry(i, t)
 	}
 	// Hide the earliest value whose key contains a keyword or has a secret suffix.
 	from, path := l.findSecretValue(t)
 	if hasSuffix {
-		if name, end := l.masker.findSuffix(suffixReference, t, ""); end >= 0 {
-			l.hideSiblingValues(i, end-1, l.path(i, name))
-		}
 		if name, at := l.suffixValue(i, t); at >= 0 && (from < 0 || at < from) {
 			from, path = at, name
 		}
@@ -96,16 +101,28 @@ func (l *lineScanner) scanLine(i int) int {
 	return i
 }
 
+// scanNameEntry hides the values that belong to a secret name in t, the text of line i.
+func (l *lineScanner) scanNameEntry(i int, t string) {
+	if keyword := l.masker.keyword.FindString(t); keyword != "" {
+		if at := l.masker.nameEntry.FindStringIndex(t); at != nil {
+			l.hideSiblingValues(i, at[1], l.path(i, keyword))
+		}
+	}
+	if name, end := l.masker.findSuffix(suffixReference, t, ""); end >= 0 {
+		l.hideSiblingValues(i, end-1, l.path(i, name))
+	}
+}
+
 // suffixValue returns the first secret name in line i that ends in "pass" or "key", and the offset
 // of its value in t, the text of that line. The offset is -1 if there is no such name.
 func (l *lineScanner) suffixValue(i int, t string) (name string, from int) {
-	if at := suffixDirective.FindStringSubmatchIndex(t); at != nil {
+	if at := suffixDirective.FindStringSubmatchIndex(directivePart(t)); at != nil {
 		name = t[at[2]:at[3]]
 		if !forwarding.MatchString(name) && l.masker.hasSecretSuffix("", name) {
 			return name, at[3]
 		}
 	}
-	return l.masker.findSuffix(suffixEntry, t, l.parentName(i))
+	return l.masker.findSuffix(suffixEntry, t[:strings.LastIndexAny(t, ":=>")+1], l.parentName(i))
 }
 
 // valueEntry matches a key such as "value:", whose meaning is given by a sibling such as "name:".
@@ -160,19 +177,35 @@ func unescapeKey(name string) string {
 // findSecretValue returns the offset and key name of the first secret value in line t. The offset
 // is -1 if there is none.
 func (l *lineScanner) findSecretValue(t string) (from int, path string) {
-	from = -1
-	if at := l.masker.key.FindStringIndex(t); at != nil {
-		from, path = at[1], nameAt(t, at[0])
-	}
-	if at := l.masker.directive.FindStringIndex(t); at != nil && (from < 0 || at[1] < from) {
-		// In a directive such as "password secret", only white space separates the name from the value.
-		if end := at[1]; end < len(t) && t[end] != ':' && t[end] != '=' {
-			from, path = end, nameAt(t, l.masker.keyword.FindStringIndex(t)[0])
-		}
+	from, path = l.masker.findKeywordValue(t)
+	if !strings.Contains(t, `\`) {
+		return from, path
 	}
 	if at := escapedKey.FindStringIndex(t); at != nil && (from < 0 || at[1] < from) {
 		if name := unescapeKey(t[:at[1]-1]); l.masker.keyword.MatchString(name) {
 			from, path = at[1], strings.Trim(name, ` "'`)
+		}
+	}
+	return from, path
+}
+
+// findKeywordValue is like findSecretValue, but ignores escapes.
+func (m *Masker) findKeywordValue(t string) (from int, path string) {
+	from = -1
+	first, _ := m.keyword.index(t, 0)
+	if first < 0 {
+		return from, ""
+	}
+	if at := m.key.FindStringIndex(t[first:]); at != nil {
+		from, path = first+at[1], nameAt(t, first+at[0])
+	}
+	if !mayBeDirective(t, first) {
+		return from, path
+	}
+	// In a directive such as "password secret", only white space separates the name from the value.
+	if at := m.directive.FindStringIndex(t); at != nil && (from < 0 || at[1] < from) {
+		if end := at[1]; end < len(t) && t[end] != ':' && t[end] != '=' {
+			from, path = end, nameAt(t, first)
 		}
 	}
 	return from, path

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config/keypaths"
 )
 
 // Token is the placeholder for a masked secret.
@@ -50,7 +51,7 @@ var ErrKeys = errors.New("expected 1 to 64 keywords, each consisting of 3 to 64 
 // and "-", "_", "." and spaces between letters. Regardless of the keywords, it also hides private
 // keys, passwords in connection strings, and well-known names that end in "pass" or "key".
 type Masker struct {
-	keyword     wordSet        // any keyword
+	keyword     *wordSet       // any keyword
 	key         *regexp.Regexp // a secret name and its separator
 	directive   *regexp.Regexp // a secret name that starts a line, followed by white space
 	nameEntry   *regexp.Regexp // an entry whose value is a secret name, as in "name: DB_PASSWORD"
@@ -84,7 +85,7 @@ func New(keys []string) (*Masker, error) {
 		letters := []string{}
 		for _, r := range k {
 			switch {
-			case strings.ContainsRune("-_. ", r):
+			case strings.ContainsRune(keywordSeparators, r):
 			case unicode.IsLetter(r) || unicode.IsDigit(r):
 				letters = append(letters, regexp.QuoteMeta(string(r)))
 			default:
@@ -106,7 +107,7 @@ func New(keys []string) (*Masker, error) {
 	word := `(?i:` + strings.Join(words, "|") + `)`
 	const rest = `[\pL\pN_.$@/*\[\]-]*` // the rest of a name after the keyword
 	return &Masker{
-		keyword:     newWordSet(word, keys...),
+		keyword:     newWordSet(keywordSeparators, keys...),
 		key:         regexp.MustCompile(word + rest + `(?:[ \t]*\([^()\n]*\))?[\\"'\x60]*[ \t]*(?:[:=]=?>?|[+?]=)`),
 		directive:   regexp.MustCompile(`^[ \t]*(?:-[ \t]+|export[ \t]+|set[ \t]+)*[^\s:=<>]*` + word + `[^\s:=<>]*[ \t]+`),
 		nameEntry:   regexp.MustCompile(`(?:^|[\s{,<"'-])(?i:name|key|id|property)["']?[ \t]*[:=][ \t]*["']?[^"'\s,:=]*` + word + `[^"'\s,]*["']?`),
@@ -177,9 +178,12 @@ func (m *Masker) IsMasked(text string) bool {
 }
 
 // Spans returns the byte ranges of the secrets in text, in order.
-func (m *Masker) Spans(text string) (all [][2]int) {
-	if m.mayHaveSecrets(text) {
-		for _, s := range m.findSecrets(text) {
+func (m *Masker) Spans(text string) [][2]int { return m.SpansOf(keypaths.NewContent("", "", text)) }
+
+// SpansOf is like Spans, but does not parse content again that was already searched.
+func (m *Masker) SpansOf(content *keypaths.Content) (all [][2]int) {
+	if m.mayHaveSecrets(content.Text()) {
+		for _, s := range m.findInContent(content) {
 			all = append(all, [2]int{s.from, s.to})
 		}
 	}
@@ -189,11 +193,16 @@ func (m *Masker) Spans(text string) (all [][2]int) {
 // findSecrets returns the sorted, disjoint spans of the secrets in text. A valid JSON object or
 // array is read only as JSON, and any other text in all other formats.
 func (m *Masker) findSecrets(text string) []span {
+	return m.findInContent(keypaths.NewContent("", "", text))
+}
+
+func (m *Masker) findInContent(content *keypaths.Content) []span {
+	text := content.Text()
 	spans, ok := m.findInJSON(text)
 	if !ok {
 		passwords, rest := m.findInConnections(text, false)
 		spans = append(m.findInLines(rest), m.findInMarkup(rest)...)
-		spans = m.withoutOptions(text, append(spans, m.findInYAML(text, spans)...))
+		spans = m.withoutOptions(text, append(spans, m.findInYAML(content, spans)...))
 		passwords = slices.Concat(passwords, m.findInArguments(text), findHTTPCredentials(text))
 		spans = append(spans, withPaths(text, passwords)...)
 		spans = append(spans, m.findInProperties(text)...)
@@ -207,8 +216,7 @@ func (m *Masker) findSecrets(text string) []span {
 // mayHaveSecrets returns false if text certainly has no secrets. Most texts need only this cheap
 // check.
 func (m *Masker) mayHaveSecrets(text string) bool {
-	return strings.ContainsAny(text, `@\`) || strings.Contains(text, pemHeader) || hasHTTPScheme(text) ||
-		m.keyword.MatchString(text) || suffixWord.MatchString(text)
+	return m.hasSecretWord(text) || strings.ContainsAny(text, `@\`) || strings.Contains(text, pemHeader) || hasHTTPScheme(text)
 }
 
 // mergeSpans sorts spans, trims white space from their ends, drops empty spans and merges

@@ -15,7 +15,7 @@ import (
 const suffixName = `[\pL\pN_.\[\]-]*(?i:pass|key)[\d_.\[\]-]*`
 
 var (
-	suffixWord = newWordSet(`(?i)pass|key`, "pass", "key") //nolint:gochecknoglobals // a compiled pattern
+	suffixWord = newWordSet("", "pass", "key") //nolint:gochecknoglobals // read-only table
 	// suffixEntry matches a name that ends in "pass" or "key", and its separator.
 	suffixEntry = regexp.MustCompile(`(` + suffixName + `)[\\"'\x60]*[ \t]*[:=]=?>?`)
 	// suffixDirective matches a name that ends in "pass" or "key" at the start of a line, followed

@@ -8,7 +8,8 @@ import (
 )
 
 // splitLines splits text into lines and links each line to its parent and its section.
-func splitLines(text string) (lines []line) {
+func splitLines(text string) []line {
+	lines := make([]line, 0, strings.Count(text, "\n")+1)
 	var open []int // the lines that can be parents, by increasing indentation
 	section := ""
 	from := 0
@@ -27,11 +28,6 @@ func splitLines(text string) (lines []line) {
 		}
 		if !n.blank && !n.comment {
 			open = append(open[:depth], len(lines))
-			if strings.Contains(t, ":") {
-				if p := parentKey.FindStringSubmatch(t); p != nil {
-					n.name = p[1]
-				}
-			}
 		}
 		lines = append(lines, n)
 	}
@@ -60,11 +56,27 @@ func newLine(text string, from, to int) line {
 // parentKey matches a line that has a key but no inline value.
 var parentKey = regexp.MustCompile(`^(?:-[ \t]+)*["']?([^\s"':#][^:#]*?)["']?[ \t]*:[ \t]*(?:[|>&!#].*)?$`)
 
+// blockName returns the key of line i if its value is on the following lines, or else "".
+func (l *lineScanner) blockName(i int) string {
+	name, ok := l.names[i]
+	if ok {
+		return name
+	}
+	if p := parentKey.FindStringSubmatch(strings.TrimSpace(l.text[l.lines[i].from:l.lines[i].to])); p != nil {
+		name = p[1]
+	}
+	if l.names == nil {
+		l.names = map[int]string{}
+	}
+	l.names[i] = name
+	return name
+}
+
 // path prefixes name with the names of the keys that enclose line i, according to the indentation.
 func (l *lineScanner) path(i int, name string) string {
 	const maxDepth = 20
 	for j, depth := l.lines[i].parent, 0; j >= 0 && depth < maxDepth; j, depth = l.lines[j].parent, depth+1 {
-		if p := l.lines[j].name; p != "" {
+		if p := l.blockName(j); p != "" {
 			name = p + "." + name
 		}
 	}
@@ -77,7 +89,7 @@ func (l *lineScanner) parentName(i int) string {
 	if n.parent < 0 {
 		return n.section
 	}
-	return cmp.Or(l.lines[n.parent].name, n.section)
+	return cmp.Or(l.blockName(n.parent), n.section)
 }
 
 // leadingKey matches the key at the start of a line.

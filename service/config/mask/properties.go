@@ -9,6 +9,9 @@ import (
 // findInProperties finds the secrets whose key is continued on another line, as a properties file
 // allows. The line scanner misses them, because no single line has both the name and its separator.
 func (m *Masker) findInProperties(text string) (spans []span) {
+	if !strings.Contains(text, "\\\n") && !strings.Contains(text, "\\\r") {
+		return nil
+	}
 	for e := range properties.Entries(text) {
 		if !strings.ContainsAny(e.RawKey, "\r\n") {
 			continue

@@ -1,52 +1,106 @@
 package mask
 
 import (
-	"bytes"
-	"regexp"
-	"slices"
+	"math"
+	"math/bits"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 )
 
-// wordSet finds words regardless of case. Most texts have none of them, which a substring search shows
-// many times faster than the regular expression.
-type wordSet struct {
-	*regexp.Regexp
+// keywordSeparators are the characters that can stand between two letters of a keyword.
+const keywordSeparators = "-_. "
 
-	folded [][]byte // the words, as appendFolded returns them
+// wordSet finds up to 64 words regardless of case, many times faster than a regular expression does.
+type wordSet struct {
+	words      [][]rune // as foldCase returns their letters
+	separators string   // one of these can stand between two letters
+
+	// Bit i is set for the bytes that can be the first and the second byte of word i.
+	first, second [256]uint64
 }
 
-// newWordSet returns the set for a pattern. Each match of the pattern must be one of words, except for case
-// and separators.
-func newWordSet(pattern string, words ...string) wordSet {
-	s := wordSet{Regexp: regexp.MustCompile(pattern)}
-	for _, word := range words {
-		s.folded = append(s.folded, appendFolded(nil, word))
+// newWordSet returns the set of words, each of which has at least two letters besides its separators.
+func newWordSet(separators string, words ...string) *wordSet {
+	s := &wordSet{separators: separators}
+	for i, word := range words {
+		var letters []rune
+		for _, r := range word {
+			if !strings.ContainsRune(separators, r) {
+				letters = append(letters, foldCase(r))
+			}
+		}
+		s.words = append(s.words, letters)
+		markCases(&s.first, letters[0], i)
+		markCases(&s.second, letters[1], i)
+	}
+	for c := range s.second {
+		if c >= utf8.RuneSelf || strings.ContainsRune(separators, rune(c)) {
+			s.second[c] = math.MaxUint64
+		}
 	}
 	return s
 }
 
-// appendFolded appends text without separators, and with one spelling for all cases of a letter.
-func appendFolded(b []byte, text string) []byte {
-	for _, r := range text {
-		switch {
-		case strings.ContainsRune("-_. ", r):
-		case r < utf8.RuneSelf:
-			b = utf8.AppendRune(b, unicode.ToUpper(r))
-		default:
-			smallest := r
-			for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
-				smallest = min(smallest, other)
+// markCases sets a bit for the first byte of each case of a letter.
+func markCases(table *[256]uint64, letter rune, bit int) {
+	table[string(letter)[0]] |= 1 << bit
+	for other := unicode.SimpleFold(letter); other != letter; other = unicode.SimpleFold(other) {
+		table[string(other)[0]] |= 1 << bit
+	}
+}
+
+// foldCase returns the same rune for all cases of a letter.
+func foldCase(r rune) rune {
+	if r < utf8.RuneSelf {
+		return unicode.ToUpper(r)
+	}
+	smallest := r
+	for other := unicode.SimpleFold(r); other != r; other = unicode.SimpleFold(other) {
+		smallest = min(smallest, other)
+	}
+	return smallest
+}
+
+// index returns the range of the first word in text that starts at or after an offset, or -1 and -1. Of
+// the words that start at the same place, the first in the set wins.
+func (s *wordSet) index(text string, at int) (from, to int) {
+	for ; at+1 < len(text); at++ {
+		for candidates := s.first[text[at]] & s.second[text[at+1]]; candidates != 0; candidates &= candidates - 1 {
+			if n := s.prefixLength(text[at:], s.words[bits.TrailingZeros64(candidates)]); n > 0 {
+				return at, at + n
 			}
-			b = utf8.AppendRune(b, smallest)
 		}
 	}
-	return b
+	return -1, -1
+}
+
+// prefixLength returns the length of word at the start of text, or 0 if text does not start with it.
+func (s *wordSet) prefixLength(text string, word []rune) (n int) {
+	for _, letter := range word {
+		r, size := utf8.DecodeRuneInString(text[n:])
+		if foldCase(r) != letter && strings.ContainsRune(s.separators, r) {
+			n += size
+			r, size = utf8.DecodeRuneInString(text[n:])
+		}
+		if foldCase(r) != letter {
+			return 0
+		}
+		n += size
+	}
+	return n
 }
 
 // MatchString reports whether text contains one of the words.
-func (s wordSet) MatchString(text string) bool {
-	folded := appendFolded(make([]byte, 0, 256), text)
-	return slices.ContainsFunc(s.folded, func(word []byte) bool { return bytes.Contains(folded, word) }) && s.Regexp.MatchString(text)
+func (s *wordSet) MatchString(text string) bool {
+	from, _ := s.index(text, 0)
+	return from >= 0
+}
+
+// FindString returns the first word in text as it is written there, or "".
+func (s *wordSet) FindString(text string) string {
+	if from, to := s.index(text, 0); from >= 0 {
+		return text[from:to]
+	}
+	return ""
 }

@@ -1,20 +1,29 @@
 package mask
 
-import "testing"
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
 
-// The substring search must never hide a match of the pattern.
+// A word set must find exactly what the patterns that embed its words find.
 func FuzzWordSet(f *testing.F) {
-	for _, text := range []string{"PASS_word", "pa--ssword", "ſecret", "api\u212aey", "数据库密码", "ПАРОЛЬ", "a\xfftoken", "none"} {
+	for _, text := range []string{"PASS_word", "pa--ssword", "ſecret", "api\u212aey", "数据库密码", "ПАРОЛЬ", "a\xfftoken", "none", "pass phrase", "p-wd", "pa-ss", "tokepwd", "pw"} {
 		f.Add(text)
 	}
-	m, err := New(append(DefaultKeys(), "库密码", "пароль"))
-	if err != nil {
-		f.Fatal(err)
+	keys := append(DefaultKeys(), "库密码", "пароль")
+	var patterns []string
+	for _, key := range keys {
+		patterns = append(patterns, strings.Join(strings.Split(key, ""), "[-_. ]?"))
+	}
+	sets := map[*wordSet]*regexp.Regexp{
+		newWordSet(keywordSeparators, keys...): regexp.MustCompile("(?i)" + strings.Join(patterns, "|")),
+		suffixWord:                             regexp.MustCompile("(?i)pass|key"),
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		for _, s := range []wordSet{m.keyword, suffixWord} {
-			if got, want := s.MatchString(text), s.Regexp.MatchString(text); got != want {
-				t.Errorf("%q matches %s: got %v, want %v", text, s, got, want)
+		for s, pattern := range sets {
+			if got, want := s.FindString(text), pattern.FindString(text); got != want {
+				t.Errorf("%s in %q: got %q, want %q", pattern, text, got, want)
 			}
 		}
 	})

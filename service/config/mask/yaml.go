@@ -2,13 +2,13 @@ package mask
 
 import (
 	"cmp"
-	"errors"
-	"io"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/service/config/keypaths"
 )
 
 // maxYAMLBytes is the size of the largest text that is parsed as YAML. Only the other scanners
@@ -17,37 +17,28 @@ const maxYAMLBytes = 1 << 20
 
 // findInYAML finds the YAML secrets that the line scanner misses: values behind an alias, values
 // whose name entry comes later, and values under keys with unusual syntax.
-func (m *Masker) findInYAML(text string, known []span) []span {
+func (m *Masker) findInYAML(content *keypaths.Content, known []span) []span {
+	text := content.Text()
 	if len(text) > maxYAMLBytes {
 		return nil
 	}
-	w := yamlScanner{masker: m, text: text, lines: lineOffsets(text), knownSpans: mergeSpans(text, known), seen: map[*yaml.Node]bool{}}
-	in := yaml.NewDecoder(strings.NewReader(text))
-	var docs []*yaml.Node
-	for {
-		var doc yaml.Node
-		if err := in.Decode(&doc); err != nil {
-			if !errors.Is(err, io.EOF) {
-				return nil // not YAML; rely on the line scanner
-			}
-			break
-		}
-		w.recordStarts(&doc)
-		docs = append(docs, &doc)
+	roots, err := content.YAML()
+	if err != nil {
+		return nil // not YAML; rely on the line scanner
 	}
-	slices.Sort(w.starts)
-	for _, d := range docs {
-		w.walk(d, "", false)
+	w := yamlScanner{masker: m, text: text, roots: roots, lines: lineOffsets(text), knownSpans: mergeSpans(text, known), seen: map[*yaml.Node]bool{}}
+	for _, root := range roots {
+		w.walk(root, "", false)
 	}
 	return w.spans
 }
 
 // lineOffsets returns the offset at which each line starts.
 func lineOffsets(text string) []int {
-	out := []int{0}
-	for i := range len(text) {
-		if text[i] == '\n' {
-			out = append(out, i+1)
+	out := make([]int, 1, strings.Count(text, "\n")+2)
+	for line := range strings.Lines(text) {
+		if strings.HasSuffix(line, "\n") {
+			out = append(out, out[len(out)-1]+len(line))
 		}
 	}
 	return out
@@ -56,20 +47,19 @@ func lineOffsets(text string) []int {
 type yamlScanner struct {
 	masker     *Masker
 	text       string
+	roots      []*yaml.Node
 	lines      []int
 	knownSpans []span
-	starts     []int // start offsets of all nodes, sorted
+	starts     []int // start offsets of all nodes, sorted; nil until they are needed
 	seen       map[*yaml.Node]bool
 	spans      []span
 }
 
-// recordStarts records the start offsets of n and its descendants.
-func (s *yamlScanner) recordStarts(n *yaml.Node) {
-	if n.Kind != yaml.DocumentNode {
+// recordStarts records the start offsets of nodes and their descendants.
+func (s *yamlScanner) recordStarts(nodes []*yaml.Node) {
+	for _, n := range nodes {
 		s.starts = append(s.starts, s.offset(n))
-	}
-	for _, c := range n.Content {
-		s.recordStarts(c)
+		s.recordStarts(n.Content)
 	}
 }
 
@@ -89,7 +79,7 @@ func (s *yamlScanner) offset(n *yaml.Node) int {
 func (s *yamlScanner) walk(n *yaml.Node, path string, hidden bool) {
 	switch n.Kind {
 	case yaml.ScalarNode:
-		if hidden && n.Value != "" && n.Tag != "!!null" {
+		if hidden && n.Value != "" && n.ShortTag() != "!!null" {
 			s.hide(n, path)
 		}
 	case yaml.AliasNode:
@@ -114,11 +104,15 @@ func (s *yamlScanner) walkMapping(n *yaml.Node, path string, hidden bool) {
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		k, v := n.Content[i], n.Content[i+1]
+		isHidden := hidden || s.masker.isSecret(path, k.Value) || (namesSecret && isValueKey(k.Value))
+		if !isHidden && v.Kind == yaml.ScalarNode {
+			continue
+		}
 		childPath := k.Value
 		if path != "" {
 			childPath = path + "." + childPath
 		}
-		s.walk(v, childPath, hidden || s.masker.isSecret(path, k.Value) || (namesSecret && isValueKey(k.Value)))
+		s.walk(v, childPath, isHidden)
 	}
 }
 
@@ -128,6 +122,10 @@ func (s *yamlScanner) hide(n *yaml.Node, path string) {
 	i, _ := slices.BinarySearchFunc(s.knownSpans, from+1, func(s span, at int) int { return cmp.Compare(s.from, at) })
 	if i > 0 && from < s.knownSpans[i-1].to {
 		return
+	}
+	if s.starts == nil {
+		s.recordStarts(s.roots)
+		slices.Sort(s.starts)
 	}
 	to := len(s.text)
 	if i, _ := slices.BinarySearch(s.starts, from+1); i < len(s.starts) {

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/keypaths"
+	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/console/bulk"
 	"github.com/pharos-registry/pharos/service/governance/usage"
 )
@@ -146,24 +147,29 @@ func (s *search) searchConfig(k config.Key, gray, content string) {
 		return
 	}
 	s.Searched++
-	text := content
+	shown := mask.Text{Shown: content}
 	if isMaskedFor(s.actor, k) {
-		text = s.masker.Hide(content).Shown
-		if text != content {
-			s.Masked++
-		}
+		shown = s.masker.Hide(content)
 	}
-	hits := keypaths.Find(c.Type, k.DataID, text, s.query, maxHits+1)
+	text := shown.Shown
+	if text != content {
+		s.Masked++
+	}
+	parsed := keypaths.NewContent(c.Type, k.DataID, text)
+	hits := parsed.Find(s.query, maxHits+1)
 	if len(hits) == 0 {
 		return
 	}
-	secrets := s.masker.Spans(text)
-	secretsAndValue := concatSorted(secrets, valueSpans(c.Type, k.DataID, text, s.query))
+	secrets := s.masker.SpansOf(parsed)
+	secretsAndValue := concatSorted(secrets, spansOfHits(parsed, s.query, hits))
 	s.Truncated = s.hitCount+len(hits) > maxHits
 	if s.Truncated {
 		hits = hits[:maxHits-s.hitCount]
 	}
-	m := &Match{Copy: Copy{service.NamespaceID(k.Tenant), k.Group, k.DataID, gray, config.Digest(content)}, Locked: s.lockReason(s.actor, k, content)}
+	m := &Match{Copy: Copy{service.NamespaceID(k.Tenant), k.Group, k.DataID, gray, config.Digest(content)}, Locked: s.lockReason(s.actor, k, "")}
+	if m.Locked == "" && len(shown.Places) > 0 { // spares lockReason a second scan of the content
+		m.Locked = lockedSecrets
+	}
 	for _, h := range hits {
 		s.Secret = s.Secret || (s.query.Value != "" && overlaps(secrets, h.From, h.To))
 		hit := Hit{Line: textutil.LineAt(text, h.From), Path: h.Path, Snippet: excerpt(text, h.From, h.To, secrets), Fixed: h.Fixed, maskedSnippet: excerpt(text, h.From, h.To, secretsAndValue)}
@@ -180,11 +186,16 @@ func (s *search) searchConfig(k config.Key, gray, content string) {
 
 // valueSpans returns the ranges to mask if the search value is a secret. They include occurrences
 // inside longer words.
-func valueSpans(typ, name, text string, q keypaths.Query) (all []span) {
-	hits := keypaths.Find(typ, name, text, q, maxHits+1)
+func valueSpans(typ, name, text string, q keypaths.Query) []span {
+	content := keypaths.NewContent(typ, name, text)
+	return spansOfHits(content, q, content.Find(q, maxHits+1))
+}
+
+// spansOfHits is like valueSpans for content in which q has already found hits.
+func spansOfHits(content *keypaths.Content, q keypaths.Query, hits []keypaths.Hit) (all []span) {
 	if q.Match != keypaths.MatchValue {
 		q.Match = keypaths.MatchValue // one hit covers all literal occurrences in a value
-		hits = append(hits, keypaths.Find(typ, name, text, q, maxHits+1)...)
+		hits = slices.Concat(hits, content.Find(q, maxHits+1))
 	}
 	for _, h := range hits {
 		all = append(all, span{h.From, h.To})

@@ -1,0 +1,46 @@
+package keypaths
+
+import (
+	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/service/config/internal/yamldoc"
+)
+
+// Content is the content of a config. It is parsed at most once, when a method first needs its
+// structure. It is not safe for concurrent use.
+type Content struct {
+	format, text string
+
+	hasTree, hasYAML bool
+	tree             *tree
+	roots            []*yaml.Node
+	yamlErr          error
+}
+
+// NewContent returns the Content of a config with the given type and data ID.
+func NewContent(kind, name, text string) *Content {
+	return &Content{format: syntaxOf(kind, name), text: text}
+}
+
+// Text returns the content as a string.
+func (c *Content) Text() string { return c.text }
+
+// YAML reads the content as YAML, whatever its format, and returns the root of each document.
+func (c *Content) YAML() ([]*yaml.Node, error) {
+	if !c.hasYAML {
+		c.roots, c.yamlErr = yamldoc.Parse(c.text)
+		c.hasYAML = true
+	}
+	return c.roots, c.yamlErr
+}
+
+// Find returns up to limit hits. It also finds values that are written with escapes or across several lines.
+func (c *Content) Find(q Query, limit int) []Hit {
+	if !c.hasTree {
+		if !q.mayMatch(c.format, c.text) {
+			return nil
+		}
+		c.tree, c.hasTree = c.parse(), true
+	}
+	return q.find(c.tree, c.text, limit)
+}

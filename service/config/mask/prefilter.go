@@ -1,0 +1,79 @@
+package mask
+
+import (
+	"strings"
+	"unicode/utf8"
+)
+
+// The functions in this file spare most lines the regular expressions. Each returns false only if its
+// patterns cannot match.
+
+// mayHaveSuffixName is the prefilter for the patterns that contain suffixName.
+func mayHaveSuffixName(t string) bool {
+	for _, end := suffixWord.index(t, 0); end >= 0; _, end = suffixWord.index(t, end) {
+		if end == len(t) || !isASCIILetter(t[end]) {
+			return true
+		}
+	}
+	return false
+}
+
+// mayHaveNameEntry is the prefilter for Masker.nameEntry and suffixReference.
+func mayHaveNameEntry(t string) bool {
+	for i := range len(t) {
+		if t[i] != ':' && t[i] != '=' {
+			continue
+		}
+		key := strings.TrimRight(t[:i], " \t\"'")
+		for _, ending := range []string{"name", "ey", "id", "property"} { // the Kelvin sign is also a K
+			if _, ok := cutSuffixFold(key, ending); ok {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// mayBeDirective is the prefilter for Masker.directive. keywordStart is the offset of the first keyword in t.
+func mayBeDirective(t string, keywordStart int) bool {
+	if end := strings.IndexAny(t, ":=<>"); end >= 0 {
+		t = t[:end]
+	}
+	return keywordStart < len(t) && strings.ContainsAny(t[keywordStart:], " \t")
+}
+
+// directivePart returns t, or "" if suffixDirective cannot match because a separator follows the first word.
+func directivePart(t string) string {
+	words := strings.TrimLeft(t, " \t#")
+	if end := strings.IndexAny(words, " \t:="); end < 0 || words[end] == ':' || words[end] == '=' {
+		return ""
+	}
+	return t
+}
+
+// mayHaveSecretFlag is the prefilter for the matches of flagEntry that have a secret name.
+func (m *Masker) mayHaveSecretFlag(text string) bool {
+	for i := 0; i < len(text); i++ {
+		if text[i] != '-' || (i > 0 && isWordByte(text[i-1])) {
+			continue
+		}
+		start := i
+		for i < len(text) && (isWordByte(text[i]) || text[i] == '-' || text[i] == '.' || text[i] >= utf8.RuneSelf) {
+			i++
+		}
+		if m.hasSecretWord(text[start:i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasSecretWord reports whether t contains a keyword, "pass" or "key".
+func (m *Masker) hasSecretWord(t string) bool {
+	return m.keyword.MatchString(t) || suffixWord.MatchString(t)
+}
+
+func isASCIILetter(c byte) bool { return 'a' <= c|0x20 && c|0x20 <= 'z' }
+
+// isWordByte reports whether \w matches c.
+func isWordByte(c byte) bool { return c == '_' || ('0' <= c && c <= '9') || isASCIILetter(c) }
