@@ -91,7 +91,32 @@ func (a *archiveAPI) importFile(q *middleware.Request) (any, error) {
 		Policy: policy, By: form.Author(q, "src_user"), May: t.Watch(form.PermitRequested(q, auth.Write)), Look: mask.Reject,
 	})
 	q.Before, q.After = t.Before(), t.After()
+	if path := q.Gin.FullPath(); isArchiveError(err) && (strings.HasSuffix(path, "/dry-run") || strings.HasSuffix(path, "/propose")) {
+		return nil, convertArchiveError(err) // Nacos does not have these variants of the endpoint
+	}
+	for i := 0; out != nil && i < len(out.Unrecognized); i++ {
+		out.Unrecognized[i] = config.Entry{Name: nacosItemName(out.Unrecognized[i])}
+	}
 	return importResult(out, err, "import success")
+}
+
+func isArchiveError(err error) bool {
+	archiveErr, _ := errors.AsType[*config.ArchiveError](err)
+	return archiveErr != nil
+}
+
+// nacosItemName describes a skipped entry as Nacos does.
+func nacosItemName(e config.Entry) string {
+	switch e.Reason {
+	case config.SkipUnlisted:
+		return msgUnlisted + e.File
+	case config.SkipMissing:
+		return msgMissing + e.File
+	case config.SkipNoGroup, config.SkipNested, config.SkipInvalidName:
+		return e.File
+	default:
+		return e.Name
+	}
 }
 
 // clone copies the configs listed in the request body into the target namespace.
@@ -183,6 +208,12 @@ const (
 	msgNoneSelected = "没有选择任何配置"
 )
 
+// Prefixes of the names of skipped entries.
+const (
+	msgUnlisted = "未在元数据中找到: "
+	msgMissing  = "未在文件中找到: "
+)
+
 // none is the response data of an import that published nothing. Its name is published in the
 // OpenAPI document.
 type none struct {
@@ -194,14 +225,14 @@ func importResult(out *config.Imported, err error, successMsg string) (any, erro
 	switch {
 	case err == nil:
 		return dialect.NewRest(http.StatusOK, successMsg, out), nil
-	case archiveErr != nil:
-		return importFailed(100004, archiveErr.Reason, none{}), nil //nolint:nilerr // the response body reports the failure
 	case errors.Is(err, config.ErrNoNamespace):
 		return importFailed(100001, msgNoNamespace, none{}), nil
 	case errors.Is(err, config.ErrMetadata):
 		return importFailed(100002, msgBadMetadata, none{}), nil
 	case errors.Is(err, config.ErrNoConfigs):
 		return importFailed(100005, msgEmptyArchive, none{}), nil
+	case archiveErr != nil:
+		return importFailed(100004, archiveErr.Reason, none{}), nil //nolint:nilerr // the response body reports the failure
 	case errors.Is(err, config.ErrNoneChosen):
 		return importFailed(100006, msgNoneSelected, none{}), nil
 	}

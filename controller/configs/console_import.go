@@ -22,7 +22,8 @@ type importPlan struct {
 	Namespace    string         `json:"namespaceId"`
 	Exists       bool           `json:"exists"`
 	Items        []plannedItem  `json:"items"`
-	Unrecognized []string       `json:"unrecognized"`
+	Unrecognized []string       `json:"unrecognized"` // the skipped files with their reasons, in English
+	Skipped      []config.Entry `json:"skipped"`
 	Counts       map[string]int `json:"counts"`
 
 	Preview      *service.Preview `json:"preview,omitempty"`      // the dry run with the policy OVERWRITE
@@ -85,7 +86,10 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, convertArchiveError(err)
 	}
-	out.Exists, out.Unrecognized = plan.Exists, dialect.NotNull(plan.Unrecognized)
+	out.Exists, out.Skipped, out.Unrecognized = plan.Exists, dialect.NotNull(plan.Unrecognized), []string{}
+	for _, e := range plan.Unrecognized {
+		out.Unrecognized = append(out.Unrecognized, e.Name)
+	}
 	if a.Previews != nil {
 		a.addPreview(q, file, &out)
 	}
@@ -195,14 +199,11 @@ func (a *consoleWriteAPI) importFile(q *middleware.Request) (any, error) {
 // convertArchiveError converts the error for an invalid archive to a 400 error. It returns other
 // errors unchanged.
 func convertArchiveError(err error) error {
-	archiveErr, _ := errors.AsType[*config.ArchiveError](err)
-	switch {
-	case archiveErr != nil:
-		return dialect.Refuse(http.StatusBadRequest, service.BadParam, "invalid", archiveErr.Reason)
-	case errors.Is(err, config.ErrNoConfigs):
-		return dialect.Refuse(http.StatusBadRequest, service.BadParam, "invalid", "the archive contains no configs")
-	case errors.Is(err, config.ErrMetadata):
-		return dialect.Refuse(http.StatusBadRequest, service.BadParam, "invalid", "the archive's metadata file is invalid")
+	archiveErr, ok := errors.AsType[*config.ArchiveError](err)
+	if !ok {
+		return err
 	}
-	return err
+	refusal := dialect.Refuse(http.StatusBadRequest, service.BadParam, "invalid", archiveErr.Reason)
+	refusal.Params = archiveErr.Params
+	return refusal
 }

@@ -31,7 +31,7 @@ func (a *archiveAPI) importV3(q *middleware.Request) (any, error) {
 func (a *archiveAPI) importAdmin(q *middleware.Request) (any, error) {
 	v, err := a.importV3(q)
 	if out, ok := v.(*config.Imported); ok {
-		english := strings.NewReplacer("未在元数据中找到: ", "Item not found in metadata: ", "未在文件中找到: ", "Item not found in file: ")
+		english := strings.NewReplacer(msgUnlisted, "Item not found in metadata: ", msgMissing, "Item not found in file: ")
 		for i := range out.Unrecognized {
 			out.Unrecognized[i].Name = english.Replace(out.Unrecognized[i].Name)
 		}

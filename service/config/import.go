@@ -26,11 +26,6 @@ type Named struct {
 	Group  string `json:"group"`
 }
 
-// Entry is an archive entry that was not recognized as a config.
-type Entry struct {
-	Name string `json:"itemName"`
-}
-
 // Imported is the result of an import or a clone.
 type Imported struct {
 	Succeeded         int     `json:"succCount"`
@@ -46,7 +41,7 @@ var (
 	// ErrNoNamespace means that the target namespace does not exist.
 	ErrNoNamespace = errors.New("the namespace does not exist")
 	// ErrMetadata means that the archive's metadata is invalid.
-	ErrMetadata = errMetadata
+	ErrMetadata = errors.New("invalid archive metadata")
 	// ErrNoConfigs means that there are no configs to import or clone, or that the file is not an
 	// archive.
 	ErrNoConfigs = errors.New("nothing to import")
@@ -88,10 +83,7 @@ func (s *Service) Import(ctx context.Context, tenant string, file Source, opts I
 	if err != nil {
 		return nil, err
 	}
-	out.UnrecognizedCount = len(a.unrecognized)
-	for _, name := range a.unrecognized {
-		out.Unrecognized = append(out.Unrecognized, Entry{name})
-	}
+	out.UnrecognizedCount, out.Unrecognized = len(a.unrecognized), a.unrecognized
 	return out, nil
 }
 

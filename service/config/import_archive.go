@@ -4,7 +4,6 @@ import (
 	"archive/zip"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"math"
 	"path"
@@ -32,24 +31,14 @@ type Source interface {
 	Size() int64
 }
 
-// An ArchiveError is returned for an archive that cannot be imported.
-type ArchiveError struct{ Reason string }
-
-// Error returns the reason.
-func (e *ArchiveError) Error() string { return e.Reason }
-
-func archiveErrorf(format string, args ...any) error {
-	return &ArchiveError{fmt.Sprintf(format, args...)}
-}
-
 // archive is an open ZIP file of configs. Its directory and metadata are in memory, and config
 // content is extracted on demand.
 type archive struct {
 	configs      []archivedConfig
-	unrecognized []string // entries that are not configs
-	maxChars     int64    // the size limit of one config, in characters
-	maxBytes     int64    // the size limit of one config file, in bytes
-	close        func()   // releases the archive's memory reservation
+	unrecognized []Entry // entries that are not configs
+	maxChars     int64   // the size limit of one config, in characters
+	maxBytes     int64   // the size limit of one config file, in bytes
+	close        func()  // releases the archive's memory reservation
 	filter       stray.Filter
 	isExport     bool // the archive is a server export, so a file is a config even if its name looks like a stray file
 }
@@ -93,9 +82,9 @@ func (s *Service) openArchive(ctx context.Context, file Source) (*archive, error
 	z, err := zip.NewReader(directory, file.Size())
 	switch {
 	case directory.remaining < 0:
-		return nil, archiveErrorf("the archive's file index is larger than %d MB; split the archive and import each part", maxDirectoryBytes>>20)
+		return nil, archiveErrorf("too_large", "the archive's file index is larger than %d MB; split the archive and import each part", maxDirectoryBytes>>20)
 	case err != nil && !errors.Is(err, zip.ErrInsecurePath): // entry names are never used as file paths
-		return nil, errors.Join(ErrNoConfigs, err)
+		return nil, archiveErrorf("not_zip", "the file is not a ZIP archive, or is truncated; repack other formats, such as tar.gz, as ZIP").wrapping(ErrNoConfigs)
 	}
 	directory.remaining = math.MaxInt64
 	a := &archive{maxChars: s.o.MaxContent, maxBytes: 4 * s.o.MaxContent}
@@ -155,11 +144,14 @@ func (a *archive) read(entries []zipEntry) (err error) {
 			metaName = e.name
 			continue
 		}
+		if e.name == metaName {
+			return duplicateFileError(e.name)
+		}
 		group, id, ok := strings.Cut(e.name, "/")
 		group, id = unescapeEntryName(group), unescapeEntryName(id)
 		if !ok || CheckKey(Key{Group: group, DataID: id}) != nil {
 			if !stray.System(e.name) {
-				a.unrecognized = append(a.unrecognized, strings.ToValidUTF8(e.name, "?"))
+				a.unrecognized = append(a.unrecognized, misnamedEntry(e.name))
 			}
 			continue
 		}
@@ -170,10 +162,22 @@ func (a *archive) read(entries []zipEntry) (err error) {
 	} else {
 		err = a.applyMetadataV1(items, meta)
 	}
-	if err == nil && len(a.configs) == 0 {
-		err = ErrNoConfigs
+	return firstError(err, a.checkConfigs())
+}
+
+// checkConfigs returns an error if the archive has no configs, or has a config twice.
+func (a *archive) checkConfigs() error {
+	if len(a.configs) == 0 {
+		return a.noConfigsError()
 	}
-	return err
+	seen := make(map[Key]bool, len(a.configs))
+	for _, m := range a.configs {
+		if seen[m.key("")] {
+			return duplicateFileError(m.group + "/" + m.dataID)
+		}
+		seen[m.key("")] = true
+	}
+	return nil
 }
 
 // checkLimits rejects an archive whose directory declares sizes above the limits. Otherwise it
@@ -191,17 +195,17 @@ func (a *archive) checkLimits(files []*zip.File) (memory int64, err error) {
 		case size > uint64(a.maxBytes) && (hasIgnoreFile || isStray(base)): //nolint:gosec // the limit is positive
 			largest = uint64(a.maxBytes) //nolint:gosec // the entry is either skipped or rejected on extraction
 		case size > uint64(a.maxBytes): //nolint:gosec // the limit is positive
-			return 0, archiveErrorf("%s is %d bytes, but a config file is limited to %d bytes; reduce its size or raise the maxContent setting", shortName(f.Name), size, a.maxBytes)
+			return 0, fileErrorf("file_too_large", f.Name, "is %d bytes, but a config file is limited to %d bytes; reduce its size or raise the maxContent setting", size, a.maxBytes)
 		default:
 			largest = max(largest, size)
 		}
 		total += size
 		if total > maxExtractedBytes {
-			return 0, archiveErrorf("the archive is larger than %d GB when extracted; split the archive and import each part", maxExtractedBytes>>30)
+			return 0, archiveErrorf("too_large", "the archive is larger than %d GB when extracted; split the archive and import each part", maxExtractedBytes>>30)
 		}
 	}
 	if meta > maxMetadataBytes {
-		return 0, archiveErrorf("the archive's metadata is %d bytes, which exceeds the limit of %d; split the archive and import each part", meta, maxMetadataBytes)
+		return 0, archiveErrorf("too_large", "the archive's metadata is %d bytes, which exceeds the limit of %d; split the archive and import each part", meta, maxMetadataBytes)
 	}
 	return int64(len(files))*entryOverhead + int64(3*largest+2*meta), nil
 }
@@ -301,11 +305,11 @@ func (a *archive) forEachConfig(ctx context.Context, fn func(m *archivedConfig, 
 	for _, m := range a.configs {
 		content, err := a.readContent(&m)
 		if err == nil && isBlank(content) {
-			a.unrecognized = append(a.unrecognized, m.group+"/"+m.dataID+": empty")
+			a.unrecognized = append(a.unrecognized, newEntry(m.group+"/"+m.dataID, SkipEmpty, "empty"))
 			continue
 		}
 		if n := int64(len(content)); err == nil && n > a.maxChars && int64(textutil.UTF16Length(content)) > a.maxChars {
-			err = archiveErrorf("%s exceeds the config size limit of %d characters; reduce its size or raise the maxContent setting", shortName(m.file.Name), a.maxChars)
+			err = fileErrorf("file_too_large", m.file.Name, "exceeds the config size limit of %d characters; reduce its size or raise the maxContent setting", a.maxChars)
 		}
 		if err = firstError(err, ctx.Err()); err == nil {
 			err = fn(&m, content)
@@ -317,28 +321,32 @@ func (a *archive) forEachConfig(ctx context.Context, fn func(m *archivedConfig, 
 	}
 	a.configs = nonEmpty
 	if len(nonEmpty) == 0 {
-		return ErrNoConfigs
+		return a.noConfigsError()
 	}
 	return nil
+}
+
+func extractionError(f *zip.File, err error) error {
+	return archiveErrorf("damaged", "failed to extract %s: %v", shortName(f.Name), err).with("name", shortName(f.Name))
 }
 
 // readEntry extracts an entry as text. It fails if the entry exceeds limit bytes.
 func readEntry(f *zip.File, limit int64) (string, error) {
 	r, err := f.Open()
 	if err != nil {
-		return "", archiveErrorf("failed to extract %s: %v", shortName(f.Name), err)
+		return "", extractionError(f, err)
 	}
 	b, err := io.ReadAll(io.LimitReader(r, limit+1))
 	err = errors.Join(err, r.Close())
 	switch {
 	case int64(len(b)) > limit:
-		return "", archiveErrorf("%s exceeds the limit of %d bytes", shortName(f.Name), limit)
+		return "", fileErrorf("file_too_large", f.Name, "exceeds the limit of %d bytes", limit)
 	case err != nil:
-		return "", archiveErrorf("failed to extract %s: %v", shortName(f.Name), err)
+		return "", extractionError(f, err)
 	}
 	s, err := decodeText(b)
 	if err != nil {
-		return "", archiveErrorf("%s %v", shortName(f.Name), err)
+		return "", fileErrorf("encoding", f.Name, "%v", err).with("detail", err)
 	}
 	return s, nil
 }

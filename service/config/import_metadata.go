@@ -1,12 +1,13 @@
 package config
 
 import (
-	"errors"
 	"net/url"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/service/base/textfile"
 )
 
 // Names of an archive's metadata file in the v1 format, in which Nacos stores only application
@@ -16,13 +17,13 @@ const (
 	metadataFileV2 = ".metadata.yml"
 )
 
-var errMetadata = errors.New("invalid archive metadata")
-
 // metaItem is the archive metadata of one config. A nil field is absent from the archive.
 type metaItem struct {
 	DataID, Group                  string
 	AppName, Desc, Type            *string
 	Tags, Key, Use, Effect, Schema *string
+
+	line int // where the item starts in v2 metadata
 }
 
 type metaField struct {
@@ -81,16 +82,9 @@ func (m *metaItem) set(name, value string) {
 // applyMetadataV1 attaches v1 metadata, which consists of name=value lines, to items and adds them
 // to the archive. meta is empty if the archive has no metadata.
 func (a *archive) applyMetadataV1(items []archivedConfig, meta string) error {
-	values := map[string]string{}
-	for line := range strings.FieldsFuncSeq(meta, func(r rune) bool { return r == '\r' || r == '\n' }) {
-		if isBlank(line) {
-			continue
-		}
-		part := strings.Split(strings.TrimRight(line, "="), "=") // like Java's split, which drops trailing empty parts
-		if len(part) != 2 {
-			return errMetadata
-		}
-		values[part[0]] = part[1]
+	values, err := parseMetadataV1(meta)
+	if err != nil {
+		return err
 	}
 	for _, m := range items {
 		m.meta = &metaItem{}
@@ -112,6 +106,26 @@ func (a *archive) applyMetadataV1(items []archivedConfig, meta string) error {
 	return nil
 }
 
+func parseMetadataV1(meta string) (map[string]string, error) {
+	values, number := map[string]string{}, 0
+	for line := range strings.SplitSeq(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(meta), "\n") {
+		number++
+		if isBlank(line) {
+			continue
+		}
+		part := strings.Split(strings.TrimRight(line, "="), "=") // like Java's split, which drops trailing empty parts
+		if len(part) != 2 {
+			return nil, metadataError(metadataFileV1, number, "expected a line such as GROUP.NAME.app=APPLICATION")
+		}
+		// Two configs can have the same key, such as a.b/c.d and a/b.c.d, so only a contradiction is an error.
+		if earlier, ok := values[part[0]]; ok && earlier != part[1] {
+			return nil, duplicateMetadataError(metadataFileV1, number, part[0])
+		}
+		values[part[0]] = part[1]
+	}
+	return values, nil
+}
+
 // metaKeyPrefix returns the prefix of a config's keys in v1 metadata. The last dot of the data ID
 // is written as a tilde.
 func metaKeyPrefix(group, dataID string) string {
@@ -128,15 +142,12 @@ func (a *archive) applyMetadataV2(items []archivedConfig, meta string) error {
 	if err != nil {
 		return err
 	}
-	byName := make(map[string]int, len(described))
-	for i, d := range described {
-		if isBlank(d.DataID) || isBlank(d.Group) {
-			return errMetadata
-		}
-		byName[d.Group+"/"+d.DataID] = i
+	byName, err := indexByName(described)
+	if err != nil {
+		return err
 	}
 	hasFile := make([]bool, len(described))
-	var unlisted []string
+	var unlisted []Entry
 	for _, m := range items {
 		name := m.group + "/" + m.dataID
 		i, ok := byName[name]
@@ -148,16 +159,32 @@ func (a *archive) applyMetadataV2(items []archivedConfig, meta string) error {
 		case ok:
 			a.configs = append(a.configs, m)
 		default:
-			unlisted = append(unlisted, "未在元数据中找到: "+name)
+			unlisted = append(unlisted, newEntry(name, SkipUnlisted, "the file is not listed in "+metadataFileV2+"; add it there, or delete "+metadataFileV2+" to import all files"))
 		}
 	}
 	a.unrecognized = append(unlisted, a.unrecognized...)
 	for i, d := range described {
-		if name := d.Group + "/" + d.DataID; !hasFile[i] && byName[name] == i {
-			a.unrecognized = append(a.unrecognized, "未在文件中找到: "+name)
+		if !hasFile[i] {
+			a.unrecognized = append(a.unrecognized, newEntry(d.Group+"/"+d.DataID, SkipMissing, "the file is listed in "+metadataFileV2+", but is not in the archive"))
 		}
 	}
 	return nil
+}
+
+// indexByName returns the index of each item by GROUP/NAME.
+func indexByName(items []metaItem) (map[string]int, error) {
+	byName := make(map[string]int, len(items))
+	for i, d := range items {
+		if isBlank(d.DataID) || isBlank(d.Group) {
+			return nil, metadataError(metadataFileV2, d.line, "the item needs both a dataId and a group")
+		}
+		name := d.Group + "/" + d.DataID
+		if _, ok := byName[name]; ok {
+			return nil, duplicateMetadataError(metadataFileV2, d.line, name)
+		}
+		byName[name] = i
+	}
+	return byName, nil
 }
 
 // Metadata is parsed in chunks of about metaChunkSize bytes, because a YAML tree needs some twenty
@@ -174,53 +201,62 @@ func parseMetadata(s string) ([]metaItem, error) {
 	key, list, ok := strings.Cut(s, "\n")
 	indent := list[:len(list)-len(strings.TrimLeft(list, " "))]
 	if len(s) <= metaChunkSize || !ok || !strings.HasSuffix(strings.TrimSpace(key), ":") || !strings.HasPrefix(list[len(indent):], "- ") {
-		return parseItems(s)
+		return parseItems(s, 0)
 	}
 	var all []metaItem
-	for list != "" {
+	for skippedLines := 0; list != ""; {
 		end := len(list)
 		if end > metaChunkSize {
 			if next := strings.Index(list[metaChunkSize:], "\n"+indent+"- "); next >= 0 {
 				end = metaChunkSize + next + 1
 			}
 		}
-		items, err := parseItems(key + "\n" + list[:end])
+		items, err := parseItems(key+"\n"+list[:end], skippedLines)
 		if err != nil {
 			return nil, err
 		}
+		skippedLines += strings.Count(list[:end], "\n")
 		all, list = append(all, items...), list[end:]
 	}
 	return all, nil
 }
 
 // parseItems parses one chunk of YAML metadata. The parser limits the nesting depth. Aliases are
-// rejected, because they allow unbounded expansion.
-func parseItems(s string) ([]metaItem, error) {
+// rejected, because they allow unbounded expansion. skippedLines is the number of lines in earlier chunks.
+func parseItems(s string, skippedLines int) ([]metaItem, error) {
+	invalid := func(line int, cause string) error {
+		return metadataError(metadataFileV2, skippedLines+max(line, 1), cause)
+	}
 	delimiters := 0
 	for _, sign := range []string{"\n", "\r", ",", "[", "{"} {
 		delimiters += strings.Count(s, sign)
 	}
 	if delimiters > maxDelimiters {
-		return nil, errMetadata
+		return nil, invalid(1, "the list is too long to read in this layout; start each item on a new line")
 	}
 	var doc yaml.Node
 	if err := yaml.Unmarshal([]byte(s), &doc); err != nil {
-		return nil, errMetadata
+		fault := textfile.YAMLFault(s, err)
+		return nil, invalid(fault.Line, fault.Cause)
 	}
-	if doc.Kind != yaml.DocumentNode || len(doc.Content) == 0 || hasAlias(&doc) {
-		return nil, errMetadata
+	if alias := findAlias(&doc); alias != nil {
+		return nil, invalid(alias.Line, "anchors and aliases are not supported; write the values out")
 	}
-	root := doc.Content[0]
+	root := &doc
+	if len(doc.Content) > 0 {
+		root = doc.Content[0]
+	}
 	if root.Kind != yaml.MappingNode || len(root.Content) < 2 || root.Content[1].Kind != yaml.SequenceNode {
-		return nil, errMetadata
+		return nil, invalid(root.Line, `expected "metadata:", followed by a list of configs`)
 	}
 	list := root.Content[1].Content
 	items := make([]metaItem, len(list))
 	for i, n := range list {
 		if n.Kind != yaml.MappingNode {
-			return nil, errMetadata
+			return nil, invalid(n.Line, "the item needs both a dataId and a group")
 		}
 		items[i].fill(n)
+		items[i].line = skippedLines + n.Line
 	}
 	return items, nil
 }
@@ -234,7 +270,15 @@ func (m *metaItem) fill(n *yaml.Node) {
 	}
 }
 
-// hasAlias reports whether n or any descendant is an alias or has an anchor.
-func hasAlias(n *yaml.Node) bool {
-	return n.Kind == yaml.AliasNode || n.Anchor != "" || slices.ContainsFunc(n.Content, hasAlias)
+// findAlias returns the first node under n that is an alias or has an anchor, or nil.
+func findAlias(n *yaml.Node) *yaml.Node {
+	if n.Kind == yaml.AliasNode || n.Anchor != "" {
+		return n
+	}
+	for _, member := range n.Content {
+		if alias := findAlias(member); alias != nil {
+			return alias
+		}
+	}
+	return nil
 }

@@ -16,7 +16,7 @@ func ReadArchive(z *zip.Reader, tenant string, maxContent int64) ([]*Publish, er
 		return nil, err
 	}
 	if len(a.unrecognized) > 0 {
-		return nil, fmt.Errorf("archive entry is not recognized as a config (%s); remove it from the archive", shortName(a.unrecognized[0]))
+		return nil, fmt.Errorf("archive entry is not recognized as a config (%s); remove it from the archive", shortName(a.unrecognized[0].Name))
 	}
 	var all []*Publish
 	for _, m := range a.configs {

@@ -17,7 +17,7 @@ type Planned struct {
 // Plan summarizes an import preview.
 type Plan struct {
 	Exists       bool // the target namespace exists
-	Unrecognized []string
+	Unrecognized []Entry
 }
 
 // PlanImport previews an import: it calls report with each config in the archive, and writes

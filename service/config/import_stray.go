@@ -24,7 +24,7 @@ func (a *archive) readIgnoreFile(entries []zipEntry) ([]zipEntry, error) {
 		return nil, err
 	}
 	if a.filter, err = stray.Parse([]byte(text)); err != nil {
-		return nil, archiveErrorf("%v", err)
+		return nil, archiveErrorf("ignore_file", "%v", err).with("detail", err)
 	}
 	return slices.Delete(entries, i, i+1), nil
 }
@@ -44,6 +44,10 @@ func (a *archive) shouldSkip(m *archivedConfig, described bool) bool {
 	case a.isExport && reason == defaultReason:
 		return false
 	}
-	a.unrecognized = append(a.unrecognized, name+": "+reason)
+	kind := SkipIgnored
+	if reason == defaultReason {
+		kind = SkipStray
+	}
+	a.unrecognized = append(a.unrecognized, newEntry(name, kind, reason))
 	return true
 }

@@ -15,8 +15,8 @@ func TestImportSkipsStrayFiles(t *testing.T) {
 		entry{"conf/.pharosignore", "docs/\r\n!kept.bak\r\n"}, entry{"conf/g/a", "a"}, entry{"conf/g/kept.bak", "a"}, entry{"conf/g/a.orig", "a"},
 		entry{"conf/g/Thumbs.db", "\xd0\xcf"}, entry{"conf/docs/big.pdf", strings.Repeat("\xff", 1000)}, entry{"conf/README.md", "a"},
 	), config.Abort, allowAll)
-	const want = "[{README.md} {g/a.orig: probably a file left over from a merge} {docs/big.pdf: ignored by line 1 of .pharosignore}]"
-	if err != nil || got.Succeeded != 2 || fmt.Sprint(got.Unrecognized) != want {
+	const want = "[{g/a.orig: probably a file left over from a merge g/a.orig stray} {docs/big.pdf: ignored by line 1 of .pharosignore docs/big.pdf ignored}]"
+	if err != nil || got.Succeeded != 2 || got.Unrecognized[0].File != "README.md" || fmt.Sprint(got.Unrecognized[1:]) != want {
 		t.Errorf("%+v, %v", got, err)
 	}
 	_, err = importArchive(t.Context(), s, archive(t, entry{".pharosignore", "a?"}, entry{"g/b", "b"}), config.Abort, allowAll)

@@ -105,7 +105,11 @@ func TestImport(t *testing.T) {
 		"strangers": {
 			file: archive(t, entry{"g/a.yaml", "a: 1"}, entry{"g/c", "c"}, entry{"top", "x"}, entry{"g/../b", "x"}, entry{"g/a b", "x"}, entry{".metadata.yml", meta}),
 			want: &config.Imported{Succeeded: 1, UnrecognizedCount: 5, Unrecognized: []config.Entry{
-				{Name: "未在元数据中找到: g/c"}, {Name: "top"}, {Name: "g/../b"}, {Name: "g/a b"}, {Name: "未在文件中找到: g/b"},
+				{File: "g/c", Reason: config.SkipUnlisted},
+				{File: "top", Reason: config.SkipNoGroup},
+				{File: "g/../b", Reason: config.SkipNested},
+				{File: "g/a b", Reason: config.SkipInvalidName},
+				{File: "g/b", Reason: config.SkipMissing},
 			}},
 		},
 		"not an archive":      {file: []byte("nothing of the kind"), err: config.ErrNoConfigs},
@@ -135,7 +139,8 @@ func TestImport(t *testing.T) {
 			if !errors.Is(err, c.err) || (c.err == nil && err != nil) {
 				t.Fatalf("error %v, want %v", err, c.err)
 			}
-			if !cmp.Equal(got, c.want) {
+			sameReason := func(a, b config.Entry) bool { return a.File == b.File && a.Reason == b.Reason }
+			if !cmp.Equal(got, c.want, cmp.Comparer(sameReason)) {
 				t.Errorf("got %+v, want %+v", got, c.want)
 			}
 		})

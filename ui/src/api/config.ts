@@ -353,7 +353,7 @@ export interface ImportPlan {
   namespaceId: string;
   exists: boolean;
   items: PlanItem[];
-  unrecognized: string[];
+  skipped: { file?: string; reason?: string; itemName: string }[];
   counts: { new: number; same: number; different: number };
   /** The dry run with the policy OVERWRITE, or the reason why that import would be rejected. */
   preview?: Preview;

@@ -1,3 +1,5 @@
+import { archiveReasons } from './archive';
+
 const n = new Intl.NumberFormat('en');
 
 export const common = {
@@ -128,6 +130,7 @@ export const common = {
     '22002': 'This namespace ID is already in use.',
   },
   errorReasons: {
+    ...archiveReasons,
     restore_item_changed: (p) => `${p.name} changed after the preview was loaded, so nothing was restored. Review the updated preview and try again.`,
     restore_namespace_changed: () => 'The namespace changed after the preview was loaded, so nothing was restored. Review the updated preview and try again.',
     target_empty: () => 'The rollout targets no clients. Enter a percentage, a number, a label, a zone or an address.',

@@ -302,7 +302,7 @@ export const configs = {
     refused: 'You do not have write permission for some of these configs',
     stops: 'Some configs already exist. Choose Skip or Overwrite.',
     nothingToDo: 'Nothing to import',
-    unrecognized: (names: string) => `These files are not configs and will be ignored: ${names}`,
+    skipped: 'These files will be skipped:',
     result: (done: number, skipped: number, failed: number) =>
       [s(done, 'config written', 'configs written'), skipped ? `${skipped} skipped` : '', failed ? `${failed} failed` : ''].filter(Boolean).join(', ') + '.',
     cloneTitle: (count: number) => `Clone ${s(count, 'config', 'configs')}`,

@@ -1,4 +1,5 @@
 import type { Dictionary } from '../dictionary';
+import { archiveReasons } from './archive';
 
 const n = new Intl.NumberFormat('zh-CN');
 
@@ -129,6 +130,7 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     '22002': '该命名空间 ID 已被占用。',
   },
   errorReasons: {
+    ...archiveReasons,
     restore_item_changed: (p) => `${p.name} 在预览加载后发生了变化，因此未恢复任何内容。请检查更新后的预览并重试。`,
     restore_namespace_changed: () => '命名空间在预览加载后发生了变化，因此未恢复任何内容。请检查更新后的预览并重试。',
     target_empty: () => '灰度范围未包含任何客户端。请填写比例、数量、标签、可用区或地址。',

@@ -312,7 +312,7 @@ export const configs: Pick<Dictionary, Part> = {
     refused: '其中一些您无权写入',
     stops: '有些已存在：请选择保持不变或覆盖',
     nothingToDo: '没有可导入的内容',
-    unrecognized: (names) => `这些文件不是配置，已忽略：${names}`,
+    skipped: '将跳过以下文件：',
     result: (done, skipped, failed) =>
       [`已写入 ${done} 个配置`, skipped ? `${skipped} 个保持不变` : '', failed ? `${failed} 个失败` : ''].filter(Boolean).join('，') + '。',
     cloneTitle: (count) => `克隆 ${count} 个配置`,

@@ -102,6 +102,20 @@ function planColumns(t: Dictionary, policy: Policy): Column<PlanItem>[] {
   ];
 }
 
+function Skipped({ files }: { files: ImportPlan['skipped'] }) {
+  const t = useT();
+  return (
+    <Strip>
+      {t.transfer.skipped}
+      <ul className="mt-1 max-h-48 overflow-y-auto wrap-anywhere">
+        {files.map((one) => (
+          <li key={one.itemName}>{t.errorReasons[`skipped_${one.reason}`]?.({ name: one.file }) ?? one.itemName}</li>
+        ))}
+      </ul>
+    </Strip>
+  );
+}
+
 function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: () => void }) {
   const t = useT();
   const { ns } = usePath();
@@ -129,7 +143,7 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
   const why = blocked ? t.transfer.refused : stops ? t.transfer.stops : (!count && t.transfer.nothingToDo) || syntax.why || consent.why;
   return (
     <div className="flex flex-col gap-4">
-      {plan.unrecognized?.length > 0 && <Strip>{t.transfer.unrecognized(plan.unrecognized.join(', '))}</Strip>}
+      {plan.skipped?.length > 0 && <Skipped files={plan.skipped} />}
       <Card>
         <div className="flex flex-wrap items-end justify-between gap-4">
           <div className="w-full sm:w-96">

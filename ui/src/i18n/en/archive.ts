@@ -1,0 +1,22 @@
+/** Why an import skips a file or rejects an archive. */
+export const archiveReasons: Record<string, (p: Record<string, unknown>) => string> = {
+  skipped_no_group: (p) => `${p.name} is not in a group folder. Move it to a folder such as DEFAULT_GROUP.`,
+  skipped_nested: (p) => `${p.name} has more folders than GROUP/NAME. Zip the group folders of one namespace.`,
+  skipped_invalid_name: (p) => `${p.name} has an invalid name. Use only letters, digits and the characters _ - . :`,
+  skipped_unlisted: (p) => `${p.name} is not listed in .metadata.yml. Add it there, or delete .metadata.yml to import all files.`,
+  skipped_missing: (p) => `${p.name} is listed in .metadata.yml, but is not in the archive.`,
+  skipped_empty: (p) => `${p.name} is empty.`,
+  skipped_stray: (p) => `${p.name} looks like a backup, a temporary file or the metadata of a tool.`,
+  skipped_ignored: (p) => `${p.name} is excluded by .pharosignore.`,
+  archive_not_zip: () => 'The file is not a ZIP archive, or is truncated. Repack other formats, such as tar.gz, as ZIP.',
+  archive_empty: () => 'The archive contains no configs. Add each config as GROUP/NAME.',
+  archive_all_skipped: (p) => `The archive contains no configs. ${archiveReasons[`skipped_${p.cause}`]?.(p) ?? ''}`,
+  archive_duplicate: (p) => `${p.name} is in the archive more than once. Remove all but one copy.`,
+  archive_duplicate_metadata: (p) => `${p.name} is listed again on line ${p.line} of ${p.file}. Remove all but one entry.`,
+  archive_metadata: (p) => `Line ${p.line} of ${p.name} is invalid: ${p.detail}`,
+  archive_ignore_file: (p) => `The ignore file is invalid: ${p.detail}`,
+  archive_too_large: () => 'The archive is too large. Split it and import each part.',
+  archive_file_too_large: (p) => `${p.name} exceeds the size limit. Reduce its size or raise the maxContent setting.`,
+  archive_damaged: (p) => `${p.name} cannot be extracted. Create the archive again, without a password.`,
+  archive_encoding: (p) => `${p.name} ${p.detail}.`,
+};

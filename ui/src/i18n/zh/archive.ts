@@ -1,0 +1,22 @@
+/** Why an import skips a file or rejects an archive. */
+export const archiveReasons: Record<string, (p: Record<string, unknown>) => string> = {
+  skipped_no_group: (p) => `${p.name} 不在分组文件夹中。请将其移到 DEFAULT_GROUP 等文件夹中。`,
+  skipped_nested: (p) => `${p.name} 的层级多于“分组/名称”。请只压缩一个命名空间的分组文件夹。`,
+  skipped_invalid_name: (p) => `${p.name} 的名称无效。只能使用字母、数字和 _ - . : 这些字符。`,
+  skipped_unlisted: (p) => `${p.name} 未列在 .metadata.yml 中。请在其中添加，或删除 .metadata.yml 以导入所有文件。`,
+  skipped_missing: (p) => `${p.name} 列在 .metadata.yml 中，但压缩包中没有此文件。`,
+  skipped_empty: (p) => `${p.name} 是空文件。`,
+  skipped_stray: (p) => `${p.name} 可能是备份、临时文件或工具的元数据。`,
+  skipped_ignored: (p) => `${p.name} 已被 .pharosignore 排除。`,
+  archive_not_zip: () => '此文件不是 ZIP 压缩包，或不完整。tar.gz 等其他格式请重新打包为 ZIP。',
+  archive_empty: () => '压缩包中没有配置。请按“分组/名称”存放每个配置。',
+  archive_all_skipped: (p) => `压缩包中没有配置。${archiveReasons[`skipped_${p.cause}`]?.(p) ?? ''}`,
+  archive_duplicate: (p) => `${p.name} 在压缩包中出现了多次。请只保留一份。`,
+  archive_duplicate_metadata: (p) => `${p.name} 在 ${p.file} 第 ${p.line} 行重复出现。请只保留一项。`,
+  archive_metadata: (p) => `${p.name} 第 ${p.line} 行无效。请检查缩进和格式，并确保每一项都有分组和名称。`,
+  archive_ignore_file: (p) => `忽略文件无效：${p.detail}`,
+  archive_too_large: () => '压缩包过大。请拆分后分别导入。',
+  archive_file_too_large: (p) => `${p.name} 超过了大小限制。请减小文件，或调高 maxContent 设置。`,
+  archive_damaged: (p) => `无法解压 ${p.name}。请重新创建压缩包，且不要设置密码。`,
+  archive_encoding: (p) => `${p.name} 不是有效的 UTF-8 文本。请以 UTF-8 编码保存。`,
+};
