@@ -86,7 +86,7 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, convertArchiveError(err)
 	}
-	out.Exists, out.Skipped, out.Unrecognized = plan.Exists, dialect.NotNull(plan.Unrecognized), []string{}
+	out.Exists, out.Skipped, out.Unrecognized = plan.Exists, append([]config.Entry{}, plan.Unrecognized...), []string{}
 	for _, e := range plan.Unrecognized {
 		out.Unrecognized = append(out.Unrecognized, e.Name)
 	}
