@@ -21,6 +21,7 @@ type yamlReader struct {
 // readYAML adds the nodes of the text's documents. begin is the offset after any byte order mark.
 func (t *tree) readYAML(documents []*yaml.Node, begin int) bool {
 	r := &yamlReader{tree: t, at: begin, line: 1, column: 1, aliased: map[*yaml.Node]bool{}, anchors: map[*yaml.Node]*node{}}
+	t.nodes = make([]*node, 0, min(strings.Count(t.text, "\n")+1, MaxKeys))
 	for i, y := range documents {
 		root := &node{}
 		if i > 0 {
@@ -113,12 +114,21 @@ func (r *yamlReader) readMembers(y *yaml.Node, n *node, depth int) bool {
 	n.flow = y.Style&yaml.FlowStyle != 0
 	n.to = n.from + 1 // extended below, past each member and any closing bracket
 	n.column = len(strings.TrimPrefix(r.text[r.lineStart(n.from):n.from], bom))
+	count := len(y.Content)
 	if y.Kind == yaml.MappingNode {
-		n.style = styleObject
+		n.style, count = styleObject, count/2
 	}
+	if count > 2*MaxKeys {
+		return false
+	}
+	members := make([]node, count) // one allocation for all
+	n.members = make([]*node, 0, count)
 	for i := 0; i < len(y.Content); i++ {
-		m := &node{parent: n, path: nextItemPath(n)}
-		if n.style == styleObject {
+		m := &members[len(n.members)]
+		m.parent = n
+		if n.style == styleList {
+			m.path = nextItemPath(n)
+		} else {
 			key, k := y.Content[i], &node{}
 			k.from = r.seek(key)
 			if key.Kind != yaml.ScalarNode || !r.readScalar(key, k) || k.from == k.to {
