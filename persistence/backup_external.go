@@ -249,6 +249,7 @@ func (img Image) Load(ctx context.Context, to *DB, resumed bool, begin func() er
 		if err := begin(); err != nil {
 			return err
 		}
+		copyProgressOf(ctx).expect(want)
 		return g.Transaction(func(g *gorm.DB) error { return img.loadTables(ctx, &txn{g, c.layout, nil}, tables) })
 	})
 }
@@ -288,48 +289,30 @@ func (img Image) loadTables(ctx context.Context, to *txn, tables []string) error
 // loadTable inserts a table's rows, limited to targetCols. If merge is set, existing rows are
 // preserved and the inserted rows get new IDs.
 func (img Image) loadTable(ctx context.Context, to *txn, table string, targetCols []string, merge bool) error {
-	const maxStatementBytes = 256 << 10 // well below any max_allowed_packet
 	cols, err := img.querier().commonColumns(ctx, table, targetCols)
 	if err != nil {
 		return err
 	}
-	suffix := ""
+	loader := &rowLoader{to: to, table: table, cols: cols, progress: copyProgressOf(ctx)}
 	if merge {
 		cols = slices.DeleteFunc(cols, func(c string) bool { return c == "id" })
-		suffix = to.layout.ignoreDuplicates(cols[0])
+		loader = &rowLoader{to: to, table: table, cols: cols, suffix: to.layout.ignoreDuplicates(cols[0])}
 	}
 	accept, err := to.rowFilter(ctx, table, cols, merge)
 	if err != nil {
 		return err
 	}
-	var args []any
-	size := 0
-	flush := func() (err error) {
-		if len(args) > 0 {
-			_, err = to.exec(insertInto(table, cols, len(args)/len(cols))+suffix, args...)
-		}
-		args, size = args[:0], 0
-		return err
-	}
-	err = img.querier().eachRawRow(ctx, cols, table, func(row []any) (err error) {
+	err = img.querier().eachRawRow(ctx, cols, table, func(row []any) error {
 		rowBytes := to.layout.convertRow(table, cols, row)
 		if ok, err := accept(row); err != nil || !ok {
 			return err
 		}
-		if err := to.layout.checkPostgresRow(cols, row); err != nil {
-			return err
-		}
-		if size+rowBytes > maxStatementBytes || len(args) >= maxBatchRows*len(cols) {
-			err = flush()
-		}
-		args = append(args, row...)
-		size += rowBytes
-		return err
+		return loader.add(row, rowBytes)
 	})
 	if err != nil {
 		return err
 	}
-	return flush()
+	return loader.flush()
 }
 
 // rowFilter returns a function that reports whether to insert a converted row. It covers the rules

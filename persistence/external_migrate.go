@@ -47,6 +47,11 @@ func MoveAgain(ctx context.Context, from, to *DB, now time.Time) (Moved, error) 
 	if _, err := from.Apply(ctx, markMoved{time.UnixMilli(0)}); err != nil {
 		return m, err
 	}
+	rows, err := Image{from}.querier().countRows(ctx, []string{"config_info", "config_info_gray", "his_config_info"})
+	if err != nil {
+		return m, err
+	}
+	copyProgressOf(ctx).expect(rows)
 	// Copy tables before configs, so that aggregate parts are skipped only for configs that the
 	// target already had.
 	for _, step := range []func(context.Context, *DB, *DB) error{m.copyTables, m.copyRevocations, m.copyConfigs, m.copyGrays, m.copyHistory} {
@@ -60,7 +65,7 @@ func MoveAgain(ctx context.Context, from, to *DB, now time.Time) (Moved, error) 
 	if err := m.ignoreDenied(marksTable, recordMigration(ctx, from, to, now)); err != nil {
 		return m, err
 	}
-	_, err := from.Apply(ctx, markMoved{now})
+	_, err = from.Apply(ctx, markMoved{now})
 	return m, err
 }
 
@@ -72,20 +77,6 @@ func (m *Moved) ignoreDenied(table string, err error) error {
 	}
 	if !strings.Contains(m.Denied, table) {
 		m.Denied = strings.TrimPrefix(m.Denied+", "+table, ", ")
-	}
-	return nil
-}
-
-// applyAndCount applies op and increments *copied, or *skipped if the row already exists.
-func applyAndCount(ctx context.Context, to *DB, op Op, copied, skipped *int64) error {
-	_, err := to.Apply(ctx, op)
-	switch {
-	case err == nil:
-		*copied++
-	case errors.Is(err, ErrExists):
-		*skipped++
-	default:
-		return fmt.Errorf("%T: %w", op, err)
 	}
 	return nil
 }
@@ -114,24 +105,6 @@ func (m *Moved) copyRevocations(ctx context.Context, from, to *DB) error {
 	return nil
 }
 
-func (m *Moved) copyConfigs(ctx context.Context, from, to *DB) error {
-	for after := int64(0); ; {
-		rows, err := from.configs(ctx, true, true, "c.id > ?", []any{after, maxResealRows}, " ORDER BY c.id LIMIT ?")
-		if err != nil || len(rows) == 0 {
-			return err
-		}
-		for _, c := range rows {
-			if c.Err != nil {
-				return fmt.Errorf("config %s in group %s: %w", c.DataID, c.Group, c.Err)
-			}
-			after = c.ID
-			if err := applyAndCount(ctx, to, moveConfig{c}, &m.Configs, &m.Kept.Configs); err != nil {
-				return fmt.Errorf("config %s in group %s: %w", c.DataID, c.Group, err)
-			}
-		}
-	}
-}
-
 func (m *Moved) copyGrays(ctx context.Context, from, to *DB) error {
 	for after := int64(0); ; {
 		rows, err := from.GrayPage(ctx, after, maxResealRows)
@@ -143,78 +116,21 @@ func (m *Moved) copyGrays(ctx context.Context, from, to *DB) error {
 				return fmt.Errorf("canary version %s of config %s: %w", g.Name, g.DataID, g.Err)
 			}
 			after = g.ID
-			if err := applyAndCount(ctx, to, moveGray{g}, &m.Grays, &m.Kept.Grays); err != nil {
+			switch _, err := to.Apply(ctx, moveGray{g}); {
+			case err == nil:
+				m.Grays++
+			case errors.Is(err, ErrExists):
+				m.Kept.Grays++
+			default:
 				return fmt.Errorf("canary version %s of config %s: %w", g.Name, g.DataID, err)
 			}
+			copyProgressOf(ctx).add(1, 0)
 		}
 	}
 }
 
-// copyHistory copies the history of each config that has no history in the target.
-func (m *Moved) copyHistory(ctx context.Context, from, to *DB) error {
-	s, err := from.querier(liveOnly)
-	if err != nil {
-		return err
-	}
-	keys, err := queryAll(ctx, s, "SELECT DISTINCT data_id, group_id, tenant_id FROM his_config_info", nil, scanHistoryKey)
-	if err != nil {
-		return err
-	}
-	for _, k := range keys {
-		existing, err := to.HistoryOf(ctx, k, 1, 1)
-		if err != nil {
-			return err
-		}
-		if existing.Total > 0 {
-			continue
-		}
-		op := moveHistory{ConfigKey: k}
-		if op.Rows, err = from.history(ctx, true, "h.data_id = ? AND h.group_id = ? AND h.tenant_id = ? ORDER BY h.nid", k.DataID, k.Group, k.Tenant); err != nil {
-			return err
-		}
-		if c, err := from.LiveConfig(ctx, k); err != nil {
-			return err
-		} else if c != nil {
-			op.ID = c.ID
-		}
-		if _, err := to.Apply(ctx, op); err != nil {
-			return fmt.Errorf("history of config %s: %w", k.DataID, err)
-		}
-		m.History += int64(len(op.Rows))
-	}
-	return nil
-}
-
-// moveConfig inserts a migrated config under a new ID. Like the other migration ops, it has op code
-// 0 because it is never written to the Raft log.
-type moveConfig struct{ Row ConfigInfo }
-
-func (moveConfig) code() opCode { return 0 }
-
-func (c moveConfig) run(tx *txn) (Result, error) {
-	old, err := tx.lockConfig(c.Row.ConfigKey)
-	if err != nil || old != nil {
-		return Result{}, firstErr(err, ErrExists)
-	}
-	op := PublishConfig{
-		ConfigKey: c.Row.ConfigKey, Writer: Writer{SrcUser: c.Row.SrcUser, SrcIP: textutil.Deref(c.Row.SrcIP), Time: c.Row.Modified},
-		Content: c.Row.Content, MD5: c.Row.MD5, EncryptedDataKey: c.Row.EncryptedDataKey, AppName: &c.Row.AppName, Tags: c.Row.Tags, Type: c.Row.Type,
-		Desc: c.Row.Desc, Use: c.Row.Use, Effect: c.Row.Effect, Schema: c.Row.Schema,
-	}
-	sealed, err := tx.encrypt(op.ConfigKey, op.Content)
-	if err != nil {
-		return Result{}, err
-	}
-	id, err := op.insertRow(tx, tx.layout.storedTenant(op.Tenant), sealed)
-	if err != nil {
-		return Result{}, err
-	}
-	if _, err := tx.exec("UPDATE config_info SET gmt_create = ? WHERE id = ?", tx.layout.timeValue(tx.layout.truncateTime(c.Row.Created)), id); err != nil {
-		return Result{}, err
-	}
-	return Result{ID: id}, tx.writeCompatRow(op, sealed)
-}
-
+// moveGray inserts a migrated canary version. Like the other migration ops, it has op code 0 because it is never
+// written to the Raft log.
 type moveGray struct{ Row Gray }
 
 func (moveGray) code() opCode { return 0 }
@@ -233,47 +149,6 @@ func (m moveGray) run(tx *txn) (Result, error) {
 		ConfigKey: g.ConfigKey, Writer: Writer{SrcUser: g.SrcUser, SrcIP: textutil.Deref(g.SrcIP), Time: g.Modified}, Name: g.Name, Rule: rule,
 		Content: g.Content, MD5: g.MD5, EncryptedDataKey: g.EncryptedDataKey, AppName: g.AppName,
 	}.upsert(tx, nil)
-}
-
-type moveHistory struct {
-	ConfigKey
-
-	ID   int64 // the config's ID in the source database
-	Rows []History
-}
-
-func (moveHistory) code() opCode { return 0 }
-
-func (m moveHistory) run(tx *txn) (Result, error) {
-	var targetID int64
-	if old, err := tx.lockConfig(m.ConfigKey); err != nil {
-		return Result{}, err
-	} else if old != nil {
-		targetID = old.id
-	}
-	for _, h := range m.Rows {
-		if h.Err != nil {
-			return Result{}, h.Err
-		}
-		sealed, err := tx.encrypt(m.ConfigKey, h.Content)
-		if err != nil {
-			return Result{}, err
-		}
-		row := historyRow{
-			key: m.ConfigKey, appName: h.AppName, storedContent: sealed, md5: h.MD5, dataKey: h.EncryptedDataKey,
-			writer: Writer{SrcUser: h.SrcUser, SrcIP: textutil.Deref(h.SrcIP), Time: h.Modified}, op: strings.TrimSpace(h.Op), extInfo: h.ExtInfo,
-		}
-		if h.ID != 0 && h.ID == m.ID {
-			row.id = targetID
-		}
-		if h.PublishType == "gray" {
-			row.grayName = textutil.Deref(h.GrayName)
-		}
-		if err := tx.addHistory(row); err != nil {
-			return Result{}, err
-		}
-	}
-	return Result{N: int64(len(m.Rows))}, nil
 }
 
 // markMoved records the time of a completed migration in an SQLite file.

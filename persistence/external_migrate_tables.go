@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// isMigratedByOps reports whether Move copies a table with dedicated ops instead of the bulk insert
-// of a restore. A restore fills empty Nacos 2.5 tables, but a migration must also handle ID
+// isMigratedByOps reports whether Move copies a table with dedicated ops instead of loading it
+// unchanged. A restore fills empty Nacos 2.5 tables, but a migration must also handle ID
 // collisions, older schemas, Nacos 3 compatibility rows, and revocations of the same user, where
 // the later one must win.
 func isMigratedByOps(table string) bool {

@@ -1,6 +1,7 @@
 package persistence_test
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -157,5 +158,33 @@ func TestMoveCarriesEmojiAndQuotas(t *testing.T) {
 		if c := must(to.Capacity(ctx, persistence.CapacityOf{Name: group}))(t); c == nil || [2]int64{c.Quota, c.MaxSize} != want {
 			t.Errorf("%s: %+v, want %v", group, c, want)
 		}
+	}
+}
+
+func TestMoveCopiesInBatches(t *testing.T) {
+	const configs = 300
+	from := open(t)
+	for i := range configs {
+		op := publish("c"+strconv.Itoa(i), "x")
+		op.Tags = new("t")
+		mustApply(t, from, op)
+	}
+	s := mariadb.Start(t)
+	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}})
+	conn := s.DB("nacos")
+	statements := func() (n int) {
+		if err := conn.QueryRowContext(t.Context(), "SHOW GLOBAL STATUS LIKE 'Questions'").Scan(new(string), &n); err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+	var progress persistence.CopyProgress
+	before := statements()
+	m := must(persistence.Move(progress.Track(t.Context()), from, to, now))(t)
+	if n := statements() - before; m.Configs != configs || m.History != configs || n > configs/2 {
+		t.Errorf("%d statements for %+v", n, m)
+	}
+	if done, total := progress.Rows(); done != 2*configs || total != done {
+		t.Errorf("progress: %d of %d rows", done, total)
 	}
 }

@@ -359,7 +359,7 @@ func (e *externalDB) isLoading(ctx context.Context) (bool, error) {
 // is about a second old. PostgreSQL's precondition and checkCreation cover that second.
 func (e *externalDB) admit(ctx context.Context, c *primaryHost, op Op) error {
 	switch op.(type) {
-	case interface{ lockKey() ConfigKey }, ConfigBatch, EnsureCapacity:
+	case interface{ lockKey() ConfigKey }, ConfigBatch, ImportHistories, EnsureCapacity:
 		if !c.watch.hasRecentWrite() {
 			if _, err := e.inspect(ctx, c.dataSource, dbhost.RetryInterval); err != nil {
 				return e.diagnose(ctx, c, err)

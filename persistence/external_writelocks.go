@@ -31,6 +31,8 @@ func keysOf(op Op) []ConfigKey {
 	switch o := op.(type) {
 	case interface{ lockKey() ConfigKey }:
 		return []ConfigKey{o.lockKey()}
+	case ImportHistories:
+		return o.keys()
 	case ConfigBatch:
 		var keys []ConfigKey
 		for _, one := range o.Ops {

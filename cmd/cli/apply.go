@@ -12,8 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
@@ -30,43 +28,6 @@ func applyFlags(f *flag.FlagSet) {
 	yesFlag(f)
 	changeRequestFlags(f)
 	skipCheckFlag(f)
-}
-
-// fetchConfigs lists a namespace's configs, filtered by --group and keyed by GROUP/NAME. It
-// downloads content only for the configs that wanted selects.
-func fetchConfigs(ctx context.Context, c *Call, namespace string, wanted func(*client.Config) bool) (map[string]*client.Config, error) {
-	rows, err := c.Client.Configs(ctx, client.ConfigKey{Namespace: namespace, Group: c.Group})
-	if err != nil {
-		return nil, err
-	}
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(maxConcurrentRequests)
-	out := map[string]*client.Config{}
-	for _, row := range withProgress(c, "Read", rows) {
-		if c.Group != "" && row.Group != c.Group { // the API treats the group as a pattern
-			continue
-		}
-		out[pathOf(row.ConfigKey)] = &row
-		if wanted(&row) {
-			g.Go(func() error {
-				full, err := c.Client.Config(ctx, client.ConfigKey{Namespace: namespace, Group: row.Group, DataID: row.DataID})
-				if err == nil {
-					row = *full
-				}
-				return err
-			})
-		}
-	}
-	return out, g.Wait()
-}
-
-func readNamespace(ctx context.Context, c *Call, namespace string) (fileTree, error) {
-	all, err := fetchConfigs(ctx, c, namespace, func(*client.Config) bool { return true })
-	t := fileTree{}
-	for name, x := range all {
-		t[name] = x.Content
-	}
-	return t, err
 }
 
 // applyPlan lists the changes that make a namespace match a file tree.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 const (
@@ -264,33 +265,42 @@ func (m *gitMirror) checkDataLoss(pending []client.ChangeEntry) error {
 // requests the config of each branch file that the server's config list lacks, because pagination
 // can skip a row during concurrent deletions.
 func (m *gitMirror) readConfigs(ctx context.Context) error {
-	listed, err := fetchConfigs(ctx, m.c, m.c.Namespace, func(*client.Config) bool { return false })
+	listed, err := listConfigsByPath(ctx, m.c, m.c.Namespace)
+	if err != nil {
+		return err
+	}
+	masker, err := serverMasker(ctx, m.c)
 	if err != nil {
 		return err
 	}
 	now := map[string]client.Config{}
-	names := sortedKeys(listed, m.branch.files)
-	report := m.progress("Reading configs", len(names))
-	for i, name := range names {
-		report(i)
+	var unknown []client.ConfigKey
+	for _, name := range sortedKeys(listed, m.branch.files) {
 		group, dataID, _ := strings.Cut(name, "/")
-		switch row, known := listed[name], m.configs[name]; {
+		switch row, known, file := listed[name], m.configs[name], m.branch.files[name]; {
 		case !isMirrorPath(name):
 			m.noteOnce(name, "Skipped "+name+": the config name is not a valid file name.")
 		case !m.branch.includes(name):
 			_, reason := m.branch.tipTree.skipReason(name)
 			m.noteOnce(name, "Skipped "+name+": "+reason+".")
-		case row != nil && known.MD5 != "" && row.MD5 == known.MD5 && known.Content == m.branch.files[name]:
+		case row != nil && known.MD5 != "" && row.MD5 == known.MD5 && known.Content == file:
 			// The cached config matches both the server's digest and the branch's file.
 			now[name] = known
+		case row != nil && row.MD5 == textutil.MD5(file) && masker.Hide(file).Shown == file:
+			// The file is the config. Only the server can tell how much of a file with secrets this user may see.
+			row.Content = file
+			now[name] = *row
 		default:
-			current, err := m.changeHistory.Current(ctx, group, dataID)
-			if err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-			current.Content = m.secrets.hide(current.Content)
-			now[name] = current
+			unknown = append(unknown, client.ConfigKey{Namespace: m.branch.namespace, Group: group, DataID: dataID})
 		}
+	}
+	read, err := readInBatches(ctx, m.c, unknown, m.changeHistory.Masked, m.progress("Reading configs", len(unknown)))
+	if err != nil {
+		return err
+	}
+	for i := range read {
+		read[i].Content = m.secrets.hide(read[i].Content)
+		now[pathOf(unknown[i])] = read[i]
 	}
 	m.configs = now
 	return nil

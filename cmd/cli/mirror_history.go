@@ -27,13 +27,13 @@ func (m *gitMirror) commitPending(ctx context.Context, pending []client.ChangeEn
 		files := fileTree{}
 		for _, e := range batch {
 			report(done)
-			content, err := m.changeHistory.Content(ctx, e)
+			content, err := m.publishedContent(ctx, e)
 			if err != nil && !errors.Is(err, client.ErrNotFound) {
 				return err
 			}
 			done++
 			if content != "" || e.Kind == "remove" { // empty content otherwise means that the entry has just expired
-				files[pathOf(e.ConfigKey)] = m.secrets.hide(content)
+				files[pathOf(e.ConfigKey)] = content
 			}
 		}
 		if err := m.commitBatch(ctx, batch, files); err != nil {
@@ -44,6 +44,16 @@ func (m *gitMirror) commitPending(ctx context.Context, pending []client.ChangeEn
 		m.c.Notef("Pushing %d config changes.", len(pending))
 	}
 	return nil
+}
+
+// publishedContent returns the content of an entry, masked for the branch. It downloads only content that the
+// config no longer has.
+func (m *gitMirror) publishedContent(ctx context.Context, e client.ChangeEntry) (string, error) {
+	if current := m.configs[pathOf(e.ConfigKey)]; e.Kind != "remove" && e.MD5 != "" && e.MD5 == current.MD5 {
+		return current.Content, nil
+	}
+	content, err := m.changeHistory.Content(ctx, e)
+	return m.secrets.hide(content), err
 }
 
 // nextBatch returns the leading entries that can share a commit, at most mirrorBacklog of them.

@@ -148,10 +148,21 @@ func createNamespace(ctx context.Context, c *Call) error {
 }
 
 func diffNamespaces(ctx context.Context, c *Call) (err error) {
-	sides := make([]fileTree, len(c.Args))
+	sides := make([]listedConfigs, len(c.Args))
 	for i, id := range c.Args {
-		sides[i], err = readNamespace(ctx, c, id)
+		sides[i], err = listConfigsByPath(ctx, c, id)
 		if err = cmp.Or(err, checkNamespaceInUse(ctx, c, id)); err != nil {
+			return err
+		}
+	}
+	for name, first := range sides[0] {
+		if second := sides[1][name]; second != nil && first.MD5 != "" && first.MD5 == second.MD5 {
+			delete(sides[0], name)
+			delete(sides[1], name)
+		}
+	}
+	for i, id := range c.Args {
+		if err := sides[i].download(ctx, c, id, func(*client.Config) bool { return true }); err != nil {
 			return err
 		}
 	}
@@ -159,7 +170,9 @@ func diffNamespaces(ctx context.Context, c *Call) (err error) {
 	if err != nil {
 		return err
 	}
-	diffs := mapSlice(sortedKeys(sides[0], sides[1]), func(name string) string { return d.diff(name, sides[0][name], sides[1][name]) })
+	diffs := mapSlice(sortedKeys(sides[0], sides[1]), func(name string) string {
+		return d.diff(name, sides[0].content(name), sides[1].content(name))
+	})
 	return reportDiff(c, strings.Join(diffs, ""))
 }
 

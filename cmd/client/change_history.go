@@ -21,6 +21,7 @@ type ChangeEntry struct {
 
 	NID  string `json:"nid"`  // history entry ID
 	Kind string `json:"kind"` // create, publish, remove, gray or gray_remove
+	MD5  string `json:"md5"`  // of the published content
 	User string `json:"user"`
 	At   int64  `json:"at"` // Unix milliseconds
 	Note string `json:"note"`
@@ -75,9 +76,4 @@ func (t ChangeHistory) Content(ctx context.Context, e ChangeEntry) (string, erro
 	params.Set("nid", e.NID)
 	out, err := Do[struct{ Content string }](ctx, t.Client, http.MethodGet, extPath+"/config/version", params)
 	return out.Content, err
-}
-
-// Current returns the current config, or the zero Config if it does not exist.
-func (t ChangeHistory) Current(ctx context.Context, group, dataID string) (Config, error) {
-	return Do[Config](ctx, t.Client, http.MethodGet, configPath, t.params(group, dataID))
 }

@@ -54,9 +54,11 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
+	ctx, stopProgress := showCopyProgress(ctx, c)
 	m, err := move(ctx, from, to, time.Now())
+	stopProgress()
 	if err != nil {
-		return fmt.Errorf("%w; the data copied so far is kept; run the command again to resume", err)
+		return fmt.Errorf("%w; the data copied so far is kept (%s); run the command again to resume", err, formatCopied(m))
 	}
 	_, err = fmt.Fprint(c.Stdout, formatMigrationResult(m))
 	return err
@@ -67,12 +69,16 @@ func formatMigrationResult(m persistence.Moved) string {
 		return "nothing was copied: the data was already migrated at " + m.Earlier.Format(time.RFC3339) + ", from this or another node\n" +
 			"add --again to copy it anyway; this recreates users, permissions and configs that were deleted after the migration\n"
 	}
-	text := fmt.Sprintf("copied: %d configs, %d config rollouts, %d history entries, %d namespaces, %d users, %d roles, %d permissions\n"+
-		"already in the database and left unchanged: %d configs, %d config rollouts, %d namespaces, %d users\n",
-		m.Configs, m.Grays, m.History, m.Tenants, m.Users, m.Roles, m.Permissions, m.Kept.Configs, m.Kept.Grays, m.Kept.Tenants, m.Kept.Users)
+	text := fmt.Sprintf("copied: %s\nalready in the database and left unchanged: %d configs, %d config rollouts, %d namespaces, %d users\n",
+		formatCopied(m), m.Kept.Configs, m.Kept.Grays, m.Kept.Tenants, m.Kept.Users)
 	if m.Denied != "" {
 		text += "skipped because the database user cannot create tables: " + m.Denied + "\n" +
 			"grant CREATE and run this command with --again before you start the server; do not run it on other nodes, which may not detect this migration\n"
 	}
 	return text
+}
+
+func formatCopied(m persistence.Moved) string {
+	return fmt.Sprintf("%d configs, %d config rollouts, %d history entries, %d namespaces, %d users, %d roles, %d permissions",
+		m.Configs, m.Grays, m.History, m.Tenants, m.Users, m.Roles, m.Permissions)
 }

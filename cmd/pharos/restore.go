@@ -23,7 +23,9 @@ func restore(ctx context.Context, c *cli.Call) (err error) {
 		return err
 	}
 	r.Settings, r.From = &l.Settings, c.Args[0]
+	ctx, stopProgress := showCopyProgress(ctx, c)
 	m, err := r.Run(ctx)
+	stopProgress()
 	if err != nil {
 		return err
 	}

@@ -284,6 +284,7 @@ func ConsoleRoutes(d Deps, guards *rollout.Configs, files *apply.Service) []midd
 	rows := []middleware.Route{
 		{Method: get, Path: "/configs", Access: readEach, Do: b.listConfigs},
 		{Method: get, Path: "/config", Access: read, Do: b.getConfig},
+		{Method: get, Path: "/config/contents", Access: readEach, Do: b.getContents},
 		{Method: del, Path: "/config", Access: write, Proposes: true, Action: "delete", Do: e.remove},
 		{Method: post, Path: "/config/reveal", Access: reveal, Audited: true, Do: e.reveal},
 		{Method: post, Path: "/config/publish", Access: write, Proposes: true, Action: "publish", Do: e.publish},

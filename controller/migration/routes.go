@@ -40,6 +40,9 @@ func Routes(d Deps) []middleware.Route {
 		{Method: get, Path: base + "history", Access: read, Do: a.history},
 		{Method: get, Path: base + "record", Access: read, Do: a.get},
 		{Method: post, Path: base + "record", Access: write, MaxBody: d.MaxBody + 3*transfer.MaxHistoryBytes, Do: a.put(false)},
+		{Method: post, Path: base + "configs/read", Access: read, Unrecorded: true, Do: a.readBatch(d.Transfer.GetConfigs)},
+		{Method: post, Path: base + "configs/history", Access: read, Unrecorded: true, Do: a.readBatch(d.Transfer.Histories)},
+		{Method: post, Path: base + "configs", Access: write, MaxBody: d.MaxBody + 3*transfer.MaxHistoryBytes, Do: a.putBatch},
 		{Method: post, Path: base + "account", Access: middleware.Manage(middleware.Write, "console/users").Closed().Always(), Do: a.put(true)},
 	}))
 }
@@ -64,7 +67,7 @@ func (h *handlers) listRecords(q *middleware.Request) (any, error) {
 func (h *handlers) history(q *middleware.Request) (any, error) {
 	all, err := h.Transfer.History(q.Context(), parseKey(q))
 	for i := range all {
-		all[i].Content = h.revealContent(q, all[i].Content)
+		all[i].Content = h.revealContent(q, parseKey(q), all[i].Content)
 	}
 	return all, err
 }
@@ -72,15 +75,14 @@ func (h *handlers) history(q *middleware.Request) (any, error) {
 func (h *handlers) get(q *middleware.Request) (any, error) {
 	r, err := h.Transfer.Get(q.Context(), parseKey(q))
 	if content, ok := r["content"]; ok && parseKey(q).Kind.IsConfig() {
-		r["content"] = h.revealContent(q, content)
+		r["content"] = h.revealContent(q, parseKey(q), content)
 	}
 	return r, err
 }
 
 // revealContent returns config content as the caller may see it. Administrators see it unmasked,
 // and the audit log records that they viewed its secrets.
-func (h *handlers) revealContent(q *middleware.Request, content string) string {
-	k := parseKey(q)
+func (h *handlers) revealContent(q *middleware.Request, k transfer.Key, content string) string {
 	return form.Secrets(q, h.Masker).Show(config.Key{Tenant: k.Namespace, Group: k.Group, DataID: k.Name}, content)
 }
 
@@ -88,11 +90,7 @@ func (h *handlers) revealContent(q *middleware.Request, content string) string {
 // a digest of that parameter.
 func (h *handlers) put(isAccountRoute bool) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
-		var c struct {
-			transfer.Change
-
-			Versions [transfer.MaxVersions + 1]*transfer.Version `json:"history"` // a fixed-size array limits how many versions are decoded
-		}
+		var c changeParam
 		if json.Unmarshal([]byte(q.Params.Get("content")), &c) != nil {
 			return nil, service.Errorf(service.BadParam, "content must be a JSON object with record, expect and origin")
 		}
@@ -100,11 +98,23 @@ func (h *handlers) put(isAccountRoute bool) middleware.Handler {
 		if c.Key.Kind.IsAccount() != isAccountRoute {
 			return nil, service.Errorf(service.BadParam, "wrong endpoint for this kind: send users, roles and permissions to transfer/account, and all other kinds to transfer/record")
 		}
-		for _, v := range c.Versions {
-			if v != nil {
-				c.History = append(c.History, *v)
-			}
-		}
-		return true, h.Transfer.Put(q.Context(), c.Change, form.Author(q, "srcUser"))
+		return true, h.Transfer.Put(q.Context(), c.change(), form.Author(q, "srcUser"))
 	}
+}
+
+// changeParam is a change in the content parameter.
+type changeParam struct {
+	transfer.Change
+
+	Versions [transfer.MaxVersions + 1]*transfer.Version `json:"history"` // a fixed-size array limits how many versions are decoded
+}
+
+func (c *changeParam) change() transfer.Change {
+	out := c.Change
+	for _, v := range c.Versions {
+		if v != nil {
+			out.History = append(out.History, *v)
+		}
+	}
+	return out
 }

@@ -48,20 +48,34 @@ func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 		if err := r.loadExternal(ctx, a); err != nil {
 			return nil, fmt.Errorf("failed to restore into the external database: %w", err)
 		}
+	}
+	if err := r.install(ctx, a); err != nil {
+		if r.Settings.Storage.External() && !r.KeepMySQL {
+			return nil, fmt.Errorf("%w; the database is restored, but the data directory is not; run the command again to finish the restore", err)
+		}
+		return nil, fmt.Errorf("%w; the data directory is not restored yet; run the command again to finish the restore", err)
+	}
+	return &a.Manifest, nil
+}
+
+// install restores the data directory.
+func (r Restore) install(ctx context.Context, a *backup.Archive) error {
+	dir := r.Settings.Data.Dir
+	if r.Settings.Storage.External() {
 		if err := errors.Join(a.Image.DropShared(ctx), a.Image.ClaimRecoveryCopy(ctx)); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if err := a.Image.BeginGeneration(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	if err := errors.Join(os.RemoveAll(filepath.Join(dir, datadir.RaftMark)), os.RemoveAll(filepath.Join(dir, datadir.RejoinMarker))); err != nil {
-		return nil, err
+		return err
 	}
 	if err := a.Image.Install(filepath.Join(dir, datadir.Database)); err != nil {
-		return nil, err
+		return err
 	}
-	return &a.Manifest, os.RemoveAll(filepath.Join(dir, datadir.RestoreMarker))
+	return os.RemoveAll(filepath.Join(dir, datadir.RestoreMarker))
 }
 
 func (r Restore) checkTarget() error {
@@ -119,6 +133,8 @@ func (r Restore) loadExternal(ctx context.Context, a *backup.Archive) error {
 	})
 	if errors.Is(err, persistence.ErrExists) && !wasEmpty {
 		err = errors.New("the database already contains data; use an empty database, or add --keep-database to restore only the data directory")
+	} else if err != nil && wasEmpty {
+		err = fmt.Errorf("%w; the database has either all of the rows or none; run the command again to finish the restore", err)
 	}
 	return errors.Join(err, to.Close())
 }

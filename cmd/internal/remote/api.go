@@ -83,8 +83,13 @@ func unwrapEnvelope(b []byte) ([]byte, error) {
 
 var errEmptyResponse = errors.New("empty response")
 
-func get[T any](ctx context.Context, a *apiClient, path string, p url.Values) (out T, _ error) {
-	b, err := a.call(ctx, http.MethodGet, path, p, nil)
+func get[T any](ctx context.Context, a *apiClient, path string, p url.Values) (T, error) {
+	return fetch[T](ctx, a, http.MethodGet, path, p)
+}
+
+// fetch sends a request and decodes its response.
+func fetch[T any](ctx context.Context, a *apiClient, method, path string, p url.Values) (out T, _ error) {
+	b, err := a.call(ctx, method, path, p, nil)
 	if err != nil || len(b) == 0 {
 		return out, cmp.Or(err, errEmptyResponse)
 	}

@@ -49,6 +49,7 @@ func detect(ctx context.Context, a *apiClient, side *replication.Side) error {
 	p := &pharosClient{apiClient: a, registry: n.registry}
 	if _, err := p.Namespaces(ctx); !isNoEndpoint(err) { // only Pharos has the transfer endpoints
 		side.Source, side.Put = p, p.Put
+		side.Batches = p
 		side.Product = "Pharos"
 		side.Pharos = true
 		a.isPharos = true

@@ -3,6 +3,8 @@ package remote
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -21,6 +23,7 @@ type pharosClient struct {
 
 	registry                  *registryClient
 	cachedList, cachedRecords atomic.Pointer[transfer.Listing]
+	lacksBatches              atomic.Bool // a node of release 0.8.0 or earlier has responded
 }
 
 func keyParams(k transfer.Key) url.Values {
@@ -85,4 +88,54 @@ func (p *pharosClient) Put(ctx context.Context, c transfer.Change) error {
 		path = "account"
 	}
 	return p.write(ctx, http.MethodPost, transferPath+path, setParams(keyParams(c.Key), map[string]string{"content": transfer.JSON(c)}), nil)
+}
+
+// batchEntry is one config in a batch request.
+type batchEntry struct {
+	*transfer.Change // nil in a read
+
+	Group string `json:"group"`
+	Name  string `json:"name"`
+}
+
+// sendBatch posts entries, and returns the results of at least the first entry. It returns errors.ErrUnsupported
+// if the server has no batch endpoints.
+func sendBatch[T any](ctx context.Context, p *pharosClient, path, namespace string, entries []batchEntry) ([]T, error) {
+	if p.lacksBatches.Load() {
+		return nil, errors.ErrUnsupported
+	}
+	results, err := fetch[[]T](ctx, p.apiClient, http.MethodPost, transferPath+path, url.Values{"namespaceId": {namespace}, "content": {transfer.JSON(entries)}})
+	switch {
+	case isNoEndpoint(err):
+		p.lacksBatches.Store(true)
+		return nil, errors.ErrUnsupported
+	case err == nil && (len(results) == 0 || len(results) > len(entries)):
+		return nil, fmt.Errorf("invalid response from %s: %d results for %d configs", path, len(results), len(entries))
+	}
+	return results, err
+}
+
+func (p *pharosClient) ReadConfigs(ctx context.Context, keys []transfer.Key, history bool) ([]transfer.Item, error) {
+	entries := make([]batchEntry, len(keys))
+	for i, k := range keys {
+		entries[i] = batchEntry{Group: k.Group, Name: k.Name}
+	}
+	path := "configs/read"
+	if history {
+		path = "configs/history"
+	}
+	return sendBatch[transfer.Item](ctx, p, path, keys[0].Namespace, entries)
+}
+
+func (p *pharosClient) PutConfigs(ctx context.Context, changes []transfer.Change) ([]string, error) {
+	entries := make([]batchEntry, len(changes))
+	for i := range changes {
+		c := &changes[i]
+		entries[i] = batchEntry{c, c.Key.Group, c.Key.Name}
+	}
+	reasons, err := sendBatch[string](ctx, p, "configs", changes[0].Key.Namespace, entries)
+	if err == nil && len(reasons) < len(changes) {
+		return nil, errors.New("server did not confirm all writes of a batch")
+	}
+	return reasons, err
 }

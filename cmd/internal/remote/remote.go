@@ -68,6 +68,7 @@ func Open(ctx context.Context, e Endpoint) (*replication.Side, error) {
 	side.Kinds = slices.Concat(side.Kinds, db.Kinds)
 	side.BetaOnly = false
 	side.Pharos = false
+	side.Batches = nil
 	// Report only the limits that neither the database nor the server makes up for.
 	side.Limits = slices.DeleteFunc(side.Limits, func(s string) bool { return strings.HasSuffix(s, useDatabaseHint) || s == uncountedAILimit })
 	side.Limits = append(side.Limits, slices.DeleteFunc(db.Limits, func(s string) bool { return s == noServicesLimit })...)

@@ -90,7 +90,8 @@ func (s *Service) prepareWrite(ctx context.Context, op persistence.Op, from *ori
 // inConfigHistory reports whether an op writes rows of config history, which are its events.
 func inConfigHistory(op persistence.Op) bool {
 	switch op.(type) {
-	case persistence.PublishConfig, persistence.RemoveConfig, persistence.ConfigBatch, persistence.PublishGray, persistence.RemoveGray, persistence.ImportHistory:
+	case persistence.PublishConfig, persistence.RemoveConfig, persistence.ConfigBatch, persistence.PublishGray, persistence.RemoveGray,
+		persistence.ImportHistory, persistence.ImportHistories:
 		return true
 	}
 	return false

@@ -47,6 +47,7 @@ type Side struct {
 	Name      string
 	Product   string
 	Put       func(context.Context, transfer.Change) error // nil if the side is read-only
+	Batches   Batches                                      // nil if the side reads and writes only single records
 	Registry  Registry                                     // nil if the side has no instances
 	Beat      time.Duration                                // heartbeat interval for mirrors on this side
 	Kinds     []transfer.Kind                              // supported durable kinds

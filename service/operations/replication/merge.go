@@ -1,9 +1,6 @@
 package replication
 
 import (
-	"cmp"
-	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -11,44 +8,42 @@ import (
 	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
-// merge reads one record from both sides and updates the outdated side, unless the link only
-// compares or the rules preserve the difference. Unless mayDelete is set, it returns
-// verdictPendingDeletion instead of deleting the record.
-func (m *merger) merge(ctx context.Context, it *syncItem, mayDelete bool) (verdict, error) {
-	current, errs := callBoth(m.Link, func(i int) (transfer.Record, error) { return m.sides[i].Get(ctx, it.key) })
-	if err := cmp.Or(errs[:]...); err != nil {
-		return verdictUnresolved, err
+// comparison is a record as both sides have it.
+type comparison struct {
+	it      *syncItem
+	current [2]transfer.Record
+	digests [2]string // empty if the side does not have the record
+	winner  int       // the side to copy from, if the verdict is verdictWritten
+}
+
+// judge returns the verdict for a record whose ancestor is up to date. If it is verdictWritten, the caller must
+// copy the record from c.winner. Unless mayDelete is set, judge returns verdictPendingDeletion for a deletion.
+func (m *merger) judge(c *comparison, mayDelete bool) (v verdict) {
+	it := c.it
+	if c.digests == [2]string{} {
+		return verdictAbsent
+	} else if c.digests[sourceSide] == c.digests[targetSide] {
+		return verdictEqual
 	}
-	current = comparableHealth(current)
-	// An empty digest means that the side does not have the record.
-	digests := [2]string{m.digest(current[sourceSide]), m.digest(current[targetSide])}
-	if err := m.state.save(it, m.advanceAncestor(m.rebaseHealth(it.ancestor, current), digests)); err != nil {
-		return verdictUnresolved, err
-	}
-	if digests == [2]string{} {
-		return verdictAbsent, nil
-	} else if digests[sourceSide] == digests[targetSide] {
-		return verdictEqual, nil
-	}
-	it.reason = m.describeDifference(current)
-	winner, v := m.decide(it, digests)
-	switch {
+	it.reason = m.describeDifference(c.current)
+	c.winner, v = m.decide(it, c.digests)
+	switch exists := c.current[c.winner] != nil; {
 	case v == verdictKept && it.key.Kind == transfer.User:
-		return m.checkKeptUser(it, current), nil
+		return m.checkKeptUser(it, c.current)
 	case v != verdictWritten:
-		return v, nil
+		return v
 	case m.state == nil: // the link only compares
-		return verdictUnresolved, nil
-	case current[winner] != nil && it.Replaced[m.nameRank(winner)]:
-		it.reason += "; on hold because the data store of " + m.sides[winner].Name + " was replaced, so its version may be outdated; " +
+		return verdictUnresolved
+	case exists && it.Replaced[m.nameRank(c.winner)]:
+		it.reason += "; on hold because the data store of " + m.sides[c.winner].Name + " was replaced, so its version may be outdated; " +
 			"make the record identical on both servers, or delete the state file to compare them as in a first run"
-		return verdictUnresolved, nil
-	case current[winner] == nil && it.stamps[winner] != "": // delete only if the listing and the read agree
-		return verdictUnresolved, nil
-	case current[winner] == nil && !mayDelete:
-		return verdictPendingDeletion, nil
+		return verdictUnresolved
+	case !exists && it.stamps[c.winner] != "": // delete only if the listing and the read agree
+		return verdictUnresolved
+	case !exists && !mayDelete:
+		return verdictPendingDeletion
 	}
-	return verdictWritten, m.write(ctx, it, current, winner)
+	return verdictWritten
 }
 
 // digest returns the digest of the parts of a record that both sides can store.
@@ -151,11 +146,11 @@ func (m *merger) describeDifference(current [2]transfer.Record) string {
 }
 
 // buildChange returns the change that copies the winner's record to the other side. It preserves
-// the fields that the winner cannot store, and includes the history of a new config if the rules
-// and the destination allow it.
-func (m *merger) buildChange(ctx context.Context, k transfer.Key, current [2]transfer.Record, winner int) (c transfer.Change, err error) {
-	src, old := m.sides[winner], current[1-winner]
-	c = transfer.Change{Key: k, Record: maps.Clone(current[winner]), Expect: old.MD5(), Origin: src.Name}
+// the fields that the winner cannot store.
+func (m *merger) buildChange(from *comparison) transfer.Change {
+	winner := from.winner
+	src, old := m.sides[winner], from.current[1-winner]
+	c := transfer.Change{Key: from.it.key, Record: maps.Clone(from.current[winner]), Expect: old.MD5(), Origin: src.Name}
 	for _, name := range src.Lacks {
 		if c.Record != nil && old[name] != "" {
 			c.Record[name] = old[name]
@@ -169,40 +164,5 @@ func (m *merger) buildChange(ctx context.Context, k transfer.Key, current [2]tra
 			delete(c.Record, name)
 		}
 	}
-	if m.rules.History && k.Kind == transfer.Config && old == nil && m.sides[1-winner].Pharos {
-		c.History, err = src.History(ctx, k)
-	}
-	return c, err
-}
-
-// write copies the winner's record to the other side. It saves the pending write in the state file
-// first, and advances the ancestor once the write is confirmed.
-func (m *merger) write(ctx context.Context, it *syncItem, current [2]transfer.Record, winner int) error {
-	dst := m.sides[1-winner]
-	sentDigest := m.digest(current[winner])
-	oldDigest := m.digest(current[1-winner])
-	c, err := m.buildChange(ctx, it.key, current, winner)
-	if err != nil {
-		return fmt.Errorf("failed to read config history from %s: %w", c.Origin, err)
-	}
-	if err := m.state.save(it, ancestor{Base: it.Base, SentTo: dst.Name, Sent: sentDigest, hold: it.hold}); err != nil {
-		return err
-	}
-	if err := dst.Put(ctx, c); err != nil {
-		return fmt.Errorf("%s: %w", dst.Name, err)
-	}
-	m.increment(&m.status.Writes)
-	if oldDigest != it.Base && !it.key.Kind.IsSetting() {
-		m.increment(&m.status.Conflicts)
-		m.log.Warn("conflict resolved by overwriting one server's record", "record", it.key.String(), "winner", c.Origin)
-	}
-	it.reason = "was just copied to " + dst.Name
-	if !dst.Pharos || it.key.Kind.IsNaming() {
-		// Read the record back, so that a stale read or a value that the server altered is not
-		// mistaken for a new change.
-		if r, err := dst.Get(ctx, it.key); err != nil || m.digest(r) != sentDigest {
-			return err
-		}
-	}
-	return m.state.save(it, ancestor{Base: sentDigest})
+	return c
 }

@@ -3,11 +3,9 @@ package replication
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
@@ -184,24 +182,4 @@ func (m *merger) dueItems() map[transfer.Kind][]*syncItem {
 		due[it.key.Kind] = append(due[it.key.Kind], it)
 	}
 	return due
-}
-
-func (m *merger) mergeAll(ctx context.Context, items []*syncItem, mayDelete bool) error {
-	const progressEvery = 500
-	var done atomic.Int64
-	return forEachParallel(ctx, items, func(it *syncItem) (err error) {
-		it.readStamps, it.readAt = it.stamps, time.Now()
-		if it.verdict, err = m.merge(ctx, it, mayDelete); err != nil {
-			it.verdict, it.reason = verdictUnresolved, err.Error()
-		}
-		if err != nil && !errors.Is(err, ErrDown) {
-			it.failures++
-		} else if it.verdict != verdictPendingDeletion {
-			it.failures = 0
-		}
-		if n := done.Add(1); n%progressEvery == 0 {
-			m.log.Info("sync in progress", "kind", it.key.Kind, "done", n, "of", len(items))
-		}
-		return err
-	})
 }

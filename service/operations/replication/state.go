@@ -89,15 +89,27 @@ func (s *State) load() (map[transfer.Key]*syncItem, error) {
 	return all, nil
 }
 
-// save persists a new ancestor and then assigns it to the item. It does nothing if s is nil.
-func (s *State) save(it *syncItem, a ancestor) error {
-	if s == nil || it.ancestor == a {
+// save persists new ancestors in one transaction, and then assigns them to their items. It does nothing if s
+// is nil.
+func (s *State) save(ancestors map[*syncItem]ancestor) error {
+	maps.DeleteFunc(ancestors, func(it *syncItem, a ancestor) bool { return it.ancestor == a })
+	if s == nil || len(ancestors) == 0 {
 		return nil
 	}
-	if err := s.db.Batch(func(tx *bbolt.Tx) error { return s.put(tx, it.key, a) }); err != nil {
+	err := s.db.Batch(func(tx *bbolt.Tx) error {
+		for it, a := range ancestors {
+			if err := s.put(tx, it.key, a); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
 		return wrapStateError(err)
 	}
-	it.ancestor = a
+	for it, a := range ancestors {
+		it.ancestor = a
+	}
 	return nil
 }
 
@@ -124,26 +136,13 @@ func (s *State) addHolds(items []*syncItem, limit int) error {
 
 // editHolds changes the holds of the items in one transaction.
 func (s *State) editHolds(items []*syncItem, edit func(*hold)) error {
-	if s == nil || len(items) == 0 {
-		return nil
-	}
-	err := s.db.Update(func(tx *bbolt.Tx) error {
-		for _, it := range items {
-			a := it.ancestor
-			edit(&a.hold)
-			if err := s.put(tx, it.key, a); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return wrapStateError(err)
-	}
+	ancestors := make(map[*syncItem]ancestor, len(items))
 	for _, it := range items {
-		edit(&it.hold)
+		a := it.ancestor
+		edit(&a.hold)
+		ancestors[it] = a
 	}
-	return nil
+	return s.save(ancestors)
 }
 
 // Names of the auxiliary buckets. The \xff prefix sorts them after the record bucket, which

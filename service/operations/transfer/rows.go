@@ -89,10 +89,7 @@ func (r Rows) Get(ctx context.Context, k Key) (Record, error) {
 		if c == nil {
 			return nil, err
 		}
-		return Record{
-			"content": c.Content, "encryptedDataKey": c.EncryptedDataKey, "type": Text(c.Type), "appName": c.AppName, "desc": Text(c.Desc),
-			"config_tags": Text(c.Tags), "use": Text(c.Use), "effect": Text(c.Effect), "schema": Text(c.Schema),
-		}, c.Err
+		return configRecord(c), c.Err
 	case Gray:
 		all, err := r.DB.GraysOf(persistence.WithoutFallback(ctx), k.configKey())
 		for _, g := range all {
@@ -113,6 +110,16 @@ func (r Rows) Get(ctx context.Context, k Key) (Record, error) {
 	default:
 		p, err := r.DB.Permissions(ctx, persistence.Match{Text: k.Group}, 1, math.MaxInt32)
 		return presenceRecord(p.Items, persistence.Permission{Role: k.Group, Resource: k.Name, Action: k.Part}), err
+	}
+}
+
+func configRecord(c *persistence.ConfigInfo) Record {
+	if c == nil {
+		return nil
+	}
+	return Record{
+		"content": c.Content, "encryptedDataKey": c.EncryptedDataKey, "type": Text(c.Type), "appName": c.AppName, "desc": Text(c.Desc),
+		"config_tags": Text(c.Tags), "use": Text(c.Use), "effect": Text(c.Effect), "schema": Text(c.Schema),
 	}
 }
 

@@ -3,7 +3,6 @@ package transfer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"hash/fnv"
 	"maps"
 	"slices"
@@ -157,26 +156,47 @@ func (s *Server) History(ctx context.Context, k Key) ([]Version, error) {
 		return nil, err
 	}
 	all, err := s.Rows.History(ctx, k)
-	start := s.Config.HistoryStart(ctx, k.configKey().Tenant) // hide versions from a deleted namespace with this ID; the other server could not tell them apart
-	return slices.DeleteFunc(all, func(v Version) bool { return start.Excludes(&v) }), service.Stored(err)
+	return s.withoutDeletedNamespace(ctx, k, all), service.Stored(err)
+}
+
+// withoutDeletedNamespace drops the versions from a deleted namespace that had the same ID. The other server could
+// not tell them apart.
+func (s *Server) withoutDeletedNamespace(ctx context.Context, k Key, all []Version) []Version {
+	start := s.Config.HistoryStart(ctx, k.Namespace)
+	return slices.DeleteFunc(all, func(v Version) bool { return start.Excludes(&v) })
+}
+
+// checkChange validates the key and the origin of a change.
+func (s *Server) checkChange(c *Change) error {
+	if err := s.checkKey(c.Key); err != nil {
+		return err
+	}
+	if c.Origin == "" || len(c.Origin) > MaxOrigin {
+		return service.Errorf(service.BadParam, "origin must be 1 to %d bytes long", MaxOrigin)
+	}
+	return nil
 }
 
 // Put applies a change. Configs, rollouts and Governing records are written with compare-and-set.
 func (s *Server) Put(ctx context.Context, c Change, author config.Author) error {
 	k, r := c.Key, c.Record
-	if err := s.checkKey(k); err != nil {
+	if err := s.checkChange(&c); err != nil {
 		return err
 	}
 	author.Note = persistence.ArrivalNote + c.Origin
 	switch {
-	case c.Origin == "" || len(c.Origin) > MaxOrigin:
-		return service.Errorf(service.BadParam, "origin must be 1 to %d bytes long", MaxOrigin)
+	case k.Kind == Config:
+		rejections, err := s.PutConfigs(ctx, []Change{c}, author)
+		if err != nil {
+			return err
+		}
+		return rejections[0]
 	case k.Kind == Governing:
 		return s.putRecord(ctx, c, author.User)
 	case r == nil:
 		return s.applyDeletion(ctx, c, author)
-	case k.Kind.IsConfig():
-		return s.publish(ctx, c, author)
+	case k.Kind == Gray:
+		return s.publishGray(ctx, &c, author)
 	case k.Kind == Namespace && c.Expect == "":
 		return s.Spaces.Create(ctx, k.Namespace, r["namespaceName"], new(r["namespaceDesc"]))
 	case k.Kind == Namespace:
@@ -191,8 +211,6 @@ func (s *Server) Put(ctx context.Context, c Change, author config.Author) error 
 
 func (s *Server) applyDeletion(ctx context.Context, c Change, author config.Author) error {
 	switch k := c.Key; k.Kind {
-	case Config:
-		return s.Config.RemoveExactly(ctx, k.configKey(), c.Expect, author)
 	case Gray:
 		return s.Config.RemoveGray(ctx, k.configKey(), k.Part, c.Expect, author)
 	case Namespace:
@@ -206,52 +224,18 @@ func (s *Server) applyDeletion(ctx context.Context, c Change, author config.Auth
 	}
 }
 
-func (s *Server) publish(ctx context.Context, c Change, author config.Author) error {
-	r := c.Record
-	field := func(name string) *string {
-		if r[name] == "" && c.Expect == "" {
-			return nil
-		}
-		return new(r[name])
-	}
-	p := config.Publish{
-		Key: c.Key.configKey(), Content: r["content"], EncryptedKey: r["encryptedDataKey"],
+// asPublish returns the publish of a config or a canary version, without metadata.
+func (c *Change) asPublish(author config.Author) config.Publish {
+	return config.Publish{
+		Key: c.Key.configKey(), Content: c.Record["content"], EncryptedKey: c.Record["encryptedDataKey"],
 		CASMD5: c.Expect, Absent: c.Expect == "", Present: c.Expect != "", By: author,
 	}
-	if c.Key.Kind == Gray {
-		rule, err := persistence.ParseGrayRule(r["rule"])
-		if err != nil {
-			return service.Errorf(service.BadParam, "rule must be JSON with type, version, expr and priority")
-		}
-		return s.Config.PublishGray(ctx, p, c.Key.Part, rule)
-	}
-	p.Type, p.AppName, p.Desc, p.Tags = field("type"), field("appName"), field("desc"), field("config_tags")
-	p.Use, p.Effect, p.Schema = field("use"), field("effect"), field("schema")
-	if err := cmp.Or(s.Config.CheckNamed(p.Key, p.Content), p.CheckAbout(), s.Gate(p.Key)); err != nil {
-		return err
-	}
-	// Import the history first, so that an interruption cannot leave the config without it.
-	if err := s.importHistory(ctx, p.Key, c.History); err != nil {
-		return err
-	}
-	return s.Config.Publish(ctx, p)
 }
 
-func (s *Server) importHistory(ctx context.Context, k config.Key, rows []Version) error {
-	if len(rows) == 0 {
-		return nil
+func (s *Server) publishGray(ctx context.Context, c *Change, author config.Author) error {
+	rule, err := persistence.ParseGrayRule(c.Record["rule"])
+	if err != nil {
+		return service.Errorf(service.BadParam, "rule must be JSON with type, version, expr and priority")
 	}
-	if len(rows) > MaxVersions || len(JSON(rows)) > MaxHistoryBytes {
-		return service.Errorf(service.TooLarge, "a config's imported history is limited to %d versions and %d MB; omit the oldest versions", MaxVersions, MaxHistoryBytes>>20)
-	}
-	for i, v := range rows {
-		if !slices.Contains([]string{"I", "U", "D"}, strings.TrimSpace(v.Op)) || v.Modified.Unix() < 0 {
-			return service.Errorf(service.BadParam, "each history version must have a timestamp and the operation I, U or D")
-		}
-		rows[i].MD5 = Record{"content": v.Content}.MD5()
-	}
-	if _, err := s.Write(ctx, persistence.ImportHistory{ConfigKey: k, Rows: rows}); !errors.Is(err, persistence.ErrExists) {
-		return service.Stored(err)
-	}
-	return nil
+	return s.Config.PublishGray(ctx, c.asPublish(author), c.Key.Part, rule)
 }
