@@ -131,6 +131,7 @@ func TestSecretReadsAreAudited(t *testing.T) {
 	}
 	for _, path := range []string{
 		"/v3/console/ext/config?", "/v3/console/ext/config/version?", "/v3/console/ext/config/export?", "/v3/console/cs/config?", "/v3/console/cs/history?",
+		"/v3/console/ext/config/contents?names=%5B%5B%22G%22,%22a.yaml%22%5D%5D",
 		"/v3/admin/core/transfer/record?kind=config&name=a.yaml", "/v3/admin/core/transfer/history?kind=config&name=a.yaml", "/v3/admin/cs/draft?draftId=" + changeRequest.Data.DraftID,
 	} {
 		target := "/nacos" + path + "&" + query + "&accessToken=" + g.tokens["admin"]

@@ -138,6 +138,7 @@ func TestSecretsAreMasked(t *testing.T) {
 		zip          bool
 	}{
 		"one config":          {path: "/v3/console/ext/config"},
+		"several configs":     {path: "/v3/console/ext/config/contents", more: form("names", `[["G","a.yaml"]]`)},
 		"as Nacos has it":     {path: "/v3/console/cs/config"},
 		"its gray copy":       {path: "/v3/console/cs/config/beta"},
 		"a version":           {path: "/v3/console/ext/config/version", more: form("nid", published)},

@@ -329,9 +329,9 @@ func TestUnsupportedTOMLTypeIsPreserved(t *testing.T) {
 	withLink(t, Both, Manual, func(p fixture) {
 		p.sides[sourceSide].NoTOML = true
 		m, current := newMerger(p.Link), [2]transfer.Record{{"content": "1", "type": "text"}, {"content": "1", "type": "toml"}}
-		c, err := m.buildChange(p.t.Context(), transfer.Key{Kind: transfer.Config}, current, sourceSide)
-		if err != nil || c.Record["type"] != "toml" || m.digest(current[sourceSide]) != m.digest(current[targetSide]) {
-			p.t.Errorf("it differs, or is lost: %+v, %v", c, err)
+		c := m.buildChange(&comparison{it: &syncItem{}, current: current, winner: sourceSide})
+		if c.Record["type"] != "toml" || m.digest(current[sourceSide]) != m.digest(current[targetSide]) {
+			p.t.Errorf("it differs, or is lost: %+v", c)
 		}
 	})
 }
