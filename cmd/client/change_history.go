@@ -21,7 +21,7 @@ type ChangeEntry struct {
 
 	NID  string `json:"nid"`  // history entry ID
 	Kind string `json:"kind"` // create, publish, remove, gray or gray_remove
-	MD5  string `json:"md5"`  // of the published content
+	MD5  string `json:"md5"`  // of the published content; set only if the entry stores that content, as a creation does
 	User string `json:"user"`
 	At   int64  `json:"at"` // Unix milliseconds
 	Note string `json:"note"`

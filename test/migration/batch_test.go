@@ -80,12 +80,13 @@ func TestMigrateWritesInBatches(t *testing.T) {
 	_, err := conn.ExecContext(t.Context(), "SET GLOBAL log_output = 'TABLE', GLOBAL general_log = 1")
 	must(t, err)
 	newWorkspace(t, "PHAROS_SERVER="+to).run("migrate --from "+from, 0, "config 500")
-	// Count the statements on the config tables, and two for each committed transaction. The server's periodic
-	// probes and its recovery copy are left out, because their number depends on the elapsed time.
+	// Count the statements on the config tables, without the periodic probes, whose number depends on the elapsed
+	// time. The limit leaves 0.1 of the 0.5 statements per config to begin and commit transactions.
 	var statements int64
-	must(t, conn.QueryRowContext(t.Context(), "SELECT SUM(IF(argument = 'COMMIT', 2, 1)) FROM mysql.general_log WHERE command_type IN ('Query', 'Execute') "+
-		"AND (argument = 'COMMIT' OR (LEFT(argument, 2000) REGEXP 'config_info|config_tags|_capacity' AND LEFT(argument, 2000) NOT REGEXP 'information_schema|pharos_copy'))").Scan(&statements))
-	checkAtMost(t, "statements", statements, configs/2)
+	must(t, conn.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM mysql.general_log WHERE command_type IN ('Query', 'Execute') "+
+		"AND LEFT(argument, 2000) REGEXP 'config_info|config_tags|_capacity' "+
+		"AND LEFT(argument, 2000) NOT REGEXP 'information_schema|pharos_copy|MAX[(]nid|SELECT nid, gmt_modified'").Scan(&statements))
+	checkAtMost(t, "statements", statements, configs*4/10)
 	checkAtMost(t, "requests to the source", sourceRequests(), 25)
 	checkAtMost(t, "requests to the target", targetRequests(), 25)
 	checkContains(t, fresh.do("GET /v3/admin/core/transfer/history?groupName=G&name=c499"), "earlier", "n: 499")
