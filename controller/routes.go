@@ -149,7 +149,7 @@ func (a *API) middlewares() []middleware.Middleware {
 	if o.Distro != nil {
 		mw = append(mw, o.Distro.Forward())
 	}
-	return append(mw, a.awaitPeers(), o.Guard.Acting())
+	return append(mw, middleware.StreamProgress, a.awaitPeers(), o.Guard.Acting())
 }
 
 // addRoute validates r and registers it, wrapped in chain.

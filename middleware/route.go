@@ -190,6 +190,8 @@ type Route struct {
 	// Action names the operation in previews, such as "publish". A route that has an Action gets a
 	// second endpoint, ending in /dry-run, which returns a service.Preview and writes nothing.
 	Action string
+	// Progress is set if the route runs a long job; see StreamProgress. Its response body must be one line of JSON.
+	Progress Streaming
 	// Unrecorded keeps the route's requests out of the change history, because they change nothing
 	// that other users can see.
 	Unrecorded bool

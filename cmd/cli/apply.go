@@ -202,14 +202,6 @@ func sortedKeys[A, B any](a map[string]A, b map[string]B) []string {
 	return slices.Compact(all)
 }
 
-func (p *applyPlan) String() string {
-	var b strings.Builder
-	for _, s := range p.Steps {
-		fmt.Fprintf(&b, "%s %s\n%s", s.Action, s.Path, s.Diff)
-	}
-	return escapeControls(b.String()) + p.summary()
-}
-
 func (p *applyPlan) summary() string {
 	var b strings.Builder
 	n := map[string]int{}
@@ -239,7 +231,7 @@ func (p *applyPlan) summary() string {
 // print prints the plan. If a person is reviewing the output and the server's preview has all
 // diffs, it shows that preview instead of the steps.
 func (p *applyPlan) print(c *Call) error {
-	if isInteractiveReview(c) && hasAllDiffs(p.Preview) {
+	if isInteractiveReview(c) && hasAllDiffs(p.Preview) && !p.isLong() {
 		return c.Printf("%s%s", formatPreview(c, p.Preview), p.summary())
 	}
 	defer noteWarnings(c, p.Preview)

@@ -37,6 +37,9 @@ func apply(ctx context.Context, c *Call) error {
 			err = errors.Join(err, j.check(ctx))
 		}
 	}
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "too_large" { // the plan would bury the error
+		return err
+	}
 	if err = cmp.Or(printJobs(c, jobs), err); err != nil {
 		return err
 	}
@@ -83,6 +86,9 @@ func planJobs(ctx context.Context, c *Call) (jobs []*applyJob, _ error) {
 		if errors.Is(err, errNoConfigFiles) && c.isOn(allNamespacesFlagName) { // the export of an empty namespace
 			c.Notef("Skipped %s: it has no config files.", dirs[namespace])
 			continue
+		}
+		if err == nil {
+			err = p.checkLimits(c)
 		}
 		j.applyPlan, j.options.Track, j.options.Force = p, true, c.isOn("force")
 		jobs, failures, c.masker = append(jobs, j), errors.Join(failures, j.inNamespace(err)), in.masker
@@ -185,7 +191,7 @@ func (j *applyJob) write(ctx context.Context) error {
 	skipped, err := c.Client.Apply(ctx, c.Namespace, j.changes(), j.options)
 	switch {
 	case ExitCode(err) == ExitUnavailable, err != nil && ctx.Err() != nil:
-		c.Notef("The outcome is unknown: the server applies either all changes or none. Run the command with --dry-run to check.")
+		c.Notef("The outcome is unknown: the server may still apply the changes. Run the command again to finish, or with --dry-run to check.")
 	case len(skipped) > 0:
 		return Exitf(ExitConflict, "some changes were applied, but these were skipped: %s", strings.Join(skipped, "; "))
 	case err == nil && c.isOn(allNamespacesFlagName):

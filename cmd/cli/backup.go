@@ -240,7 +240,7 @@ func confirmRestore(ctx context.Context, c *Call, write writeFunc) error {
 	}
 	switch err = write(writeOptions(c)); {
 	case ExitCode(err) == ExitUnavailable, err != nil && ctx.Err() != nil:
-		c.Notef("The outcome is unknown: the server applies either all changes or none. Run the command with --dry-run to check.")
+		c.Notef("The outcome is unknown: the server may still apply the changes. Run the command again to finish, or with --dry-run to check.")
 	case err == nil:
 		c.Notef("Restored.")
 	}

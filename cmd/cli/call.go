@@ -120,7 +120,7 @@ func (cmd *Command) run(ctx context.Context, c *Call) error {
 	}
 	ctx, done := cmd.showProgress(ctx, c)
 	defer done()
-	return reportChangeRequest(c, cmd.Run(ctx, c))
+	return reportChangeRequest(c, cmd.Run(c.withJobProgress(ctx, "Applied"), c))
 }
 
 // isOn reports whether a boolean flag was given and is true. It returns false if the command does

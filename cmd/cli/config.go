@@ -360,7 +360,7 @@ func importConfigs(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	ctx = client.WithProgress(ctx, c.newProgress("Imported").report)
+	ctx = c.withJobProgress(ctx, "Imported")
 	var n client.Imported
 	write := func(opts client.Consent) (err error) {
 		n, err = c.Client.ImportConfigs(ctx, c.Namespace, []byte(zip), Flag[bool](c, "overwrite"), opts)

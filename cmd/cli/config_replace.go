@@ -54,7 +54,7 @@ func (r *replacement) conceal(text string) string {
 	return text
 }
 
-// replaceStep is the part of a replacement in one namespace, which the server writes as one change set.
+// replaceStep is the part of a replacement in one namespace, which is one request to the server.
 type replaceStep struct {
 	write   writeFunc
 	preview *service.Preview

@@ -168,9 +168,12 @@ func createClient(c *Call, p profile, password string) (err error) {
 		transport.DialContext = (&net.Dialer{Timeout: failoverDialTimeout}).DialContext
 	}
 	o := client.Options{Server: nodes[0], Fallbacks: strings.Join(nodes[1:], ","), Token: p.Token, ErrorKeys: true, HTTP: &http.Client{Transport: transport, Timeout: Flag[time.Duration](c, "timeout")}}
-	// After longTimeoutFlag, --timeout limits the time without progress instead of the whole request.
-	if c.flags.Lookup("timeout").Usage == stallUsage && o.HTTP.Timeout > 0 {
-		o.HTTP = &http.Client{Transport: egress.LimitStalls(transport, o.HTTP.Timeout)}
+	// For a long job, and after longTimeoutFlag, --timeout limits the time without progress instead of the whole request.
+	if o.HTTP.Timeout > 0 {
+		o.JobHTTP = &http.Client{Transport: egress.LimitStalls(transport, o.HTTP.Timeout)}
+		if c.flags.Lookup("timeout").Usage == stallUsage {
+			o.HTTP = o.JobHTTP
+		}
 	}
 	if p.Token == "" && password != "" { // an empty password would count as a failed login
 		o.User, o.Password, o.Program = p.User, password, c.flags.Name()

@@ -134,6 +134,6 @@ func (b Backups) Restore(ctx context.Context, p Past, digest string, prune bool,
 	v := p.params()
 	v.Set("expect", digest)
 	v.Set("prune", strconv.FormatBool(prune))
-	out, err := Do[struct{ Skipped []string }](ctx, b.c, http.MethodPost, extPath+"/timemachine/restore", consent.addTo(v))
+	out, err := Do[struct{ Skipped []string }](ctx, b.c, http.MethodPost, extPath+"/timemachine/restore", consent.addTo(v), asJob)
 	return out.Skipped, err
 }

@@ -2,7 +2,9 @@ package client
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"mime/multipart"
@@ -85,7 +87,8 @@ func (c *Client) RecordUnchanged(ctx context.Context, namespace string, configs 
 		return err
 	}
 	params := url.Values{"namespaceId": {namespace}, "content": {string(b)}, "prune": {strconv.FormatBool(prune)}}
-	return c.write(ctx, http.MethodPost, extPath+"/config/apply/unchanged", params)
+	_, err = Do[any](ctx, c, http.MethodPost, extPath+"/config/apply/unchanged", params, asJob)
+	return err
 }
 
 // DeleteConfig deletes a config if its current MD5 is expect, and otherwise returns ErrConflict.
@@ -96,15 +99,38 @@ func (c *Client) DeleteConfig(ctx context.Context, k ConfigKey, expect string, c
 }
 
 func (c *Client) sendChanges(ctx context.Context, path, namespace string, changes []Change, consent Consent) (skipped []string, err error) {
-	b, err := json.Marshal(changes)
+	content, err := encodeChanges(changes)
 	if err != nil {
 		return nil, err
 	}
-	params := consent.addTo(url.Values{"namespaceId": {namespace}, "content": {string(b)}, "skipCheck": {strconv.FormatBool(consent.Unchecked)}})
+	params := consent.addTo(url.Values{"namespaceId": {namespace}, "content": {content}, "skipCheck": {strconv.FormatBool(consent.Unchecked)}})
 	params.Set("track", strconv.FormatBool(consent.Track))
 	params.Set("force", strconv.FormatBool(consent.Force))
-	out, err := Do[struct{ Skipped []string }](ctx, c, http.MethodPost, extPath+path, params)
+	out, err := Do[struct{ Skipped []string }](ctx, c, http.MethodPost, extPath+path, params, asJob)
 	return out.Skipped, err
+}
+
+// SizeOf returns the size of changes in bytes, as the server's limit counts it.
+func SizeOf(changes []Change) int {
+	b, _ := json.Marshal(changes) // strings and booleans cannot fail
+	return len(b)
+}
+
+// encodeChanges returns changes as JSON, which it compresses if a 0.8.0 server would reject its size anyway.
+func encodeChanges(changes []Change) (string, error) {
+	const maxUncompressed = 8 << 20
+	b, err := json.Marshal(changes)
+	if err != nil || len(b) <= maxUncompressed {
+		return string(b), err
+	}
+	var compressed bytes.Buffer
+	z, err := gzip.NewWriterLevel(&compressed, gzip.BestSpeed)
+	if err != nil {
+		return "", err
+	}
+	_, err = z.Write(b)
+	err = errors.Join(err, z.Close())
+	return "gzip:" + base64.RawURLEncoding.EncodeToString(compressed.Bytes()), err
 }
 
 // ExportConfigs returns a group's configs as a zip file in Nacos format. An empty group exports all
@@ -136,9 +162,9 @@ func (c *Client) ImportConfigs(ctx context.Context, namespace string, zip []byte
 		params.Set("policy", "OVERWRITE")
 	}
 	if consent.Propose || consent.DryRun {
-		return upload[Imported](ctx, c, request{path: configPath + "/import", params: params}, zip)
+		return upload[Imported](ctx, c, request{path: configPath + "/import", params: params, isJob: true}, zip)
 	}
-	return upload[Imported](ctx, c, request{path: extPath + "/config/import", params: params, progress: true}, zip)
+	return upload[Imported](ctx, c, request{path: extPath + "/config/import", params: params, isJob: true}, zip)
 }
 
 // upload posts file as a multipart form and decodes the response data into a T.

@@ -33,6 +33,9 @@ type Options struct {
 	LoginV1  bool         // use the v1 login endpoint, as required before Nacos 3
 	HTTP     *http.Client // if nil, a client with the default Timeout is used
 
+	// JobHTTP, if not nil, replaces HTTP for long jobs such as imports. It should time out only on silence.
+	JobHTTP *http.Client
+
 	ShowSecrets bool // previews and change requests include the secrets that the user may see
 
 	// LoginPause is how long a login result is reused, so that an application that retries denied
@@ -145,7 +148,7 @@ type request struct {
 	header       http.Header
 	body         []byte    // if not nil, params go into the query
 	output       io.Writer // if not nil, receives the body of a successful response
-	progress     bool      // the response has progress lines before the result line
+	isJob        bool      // the server may send progress lines before the result
 
 	responseHeader *http.Header // if not nil, receives the response header
 	warnings       *[]string    // if not nil, receives the server's warnings
@@ -233,9 +236,6 @@ func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 	if err != nil {
 		return out, err
 	}
-	if r.progress {
-		body = body[bytes.LastIndexByte(bytes.TrimSpace(body), '\n')+1:]
-	}
 	var envelope responseEnvelope
 	if err := json.Unmarshal(body, &envelope); err != nil {
 		return out, fmt.Errorf("%s %s: the response is not in the v3 API format: %w", r.method, r.path, err)
@@ -265,14 +265,30 @@ func (c *Client) do(ctx context.Context, r *request) ([]byte, error) {
 	}
 }
 
-// httpClientFor returns the HTTP client, with its timeout extended by r.wait.
+// httpClientFor returns the HTTP client for r, with its timeout extended by r.wait.
 func (c *Client) httpClientFor(r *request) *http.Client {
+	if r.isJob && c.opts.JobHTTP != nil {
+		return c.opts.JobHTTP
+	}
 	if r.wait <= 0 || c.http.Timeout == 0 {
 		return c.http
 	}
 	extended := *c.http
 	extended.Timeout += r.wait
 	return &extended
+}
+
+func (r *request) setHeaders(h http.Header, token string) {
+	maps.Copy(h, r.header)
+	if strings.HasPrefix(r.path, extPath) {
+		h.Set("X-Console", "1")
+	}
+	if r.isJob {
+		h.Set("Pharos-Progress", "1")
+	}
+	if token != "" {
+		h.Set("Authorization", "Bearer "+token)
+	}
 }
 
 // sendTo sends a request to one node.
@@ -291,15 +307,9 @@ func (c *Client) sendTo(ctx context.Context, node string, r *request, token stri
 	if err != nil {
 		return nil, err
 	}
-	maps.Copy(req.Header, r.header)
+	r.setHeaders(req.Header, token)
 	if form {
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	}
-	if strings.HasPrefix(r.path, extPath) {
-		req.Header.Set("X-Console", "1")
-	}
-	if token != "" {
-		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	resp, err := c.httpClientFor(r).Do(req)
 	if e, ok := errors.AsType[*url.Error](err); ok {
@@ -322,9 +332,9 @@ func (c *Client) sendTo(ctx context.Context, node string, r *request, token stri
 		_, err = io.Copy(r.output, resp.Body)
 		return nil, err
 	}
-	b, err := io.ReadAll(r.trackProgress(ctx, io.LimitReader(resp.Body, maxResponseBytes)))
+	b, err := r.readBody(ctx, resp)
 	if err != nil {
-		return nil, fmt.Errorf("%w: the response was interrupted: %w", ErrUnavailable, err)
+		return nil, err
 	}
 	if resp.StatusCode < http.StatusBadRequest {
 		return b, nil

@@ -49,7 +49,7 @@ func (c *Client) FindKeys(ctx context.Context, namespace string, q KeyQuery) (Fo
 	return call[FoundKeys](ctx, c, request{method: http.MethodPost, path: extPath + "/keys/find", params: q.params(namespace), idempotent: true})
 }
 
-// ReplaceValues replaces the selected hits of q in one namespace, as one change set. It returns
+// ReplaceValues replaces the selected hits of q in one namespace. It returns
 // descriptions of the changes that were rejected after validation.
 func (c *Client) ReplaceValues(ctx context.Context, namespace string, q KeyQuery, with string, matches []KeyMatch, consent Consent) (skipped []string, err error) {
 	selection := make([]KeyMatch, len(matches))
@@ -64,7 +64,7 @@ func (c *Client) ReplaceValues(ctx context.Context, namespace string, q KeyQuery
 	params := consent.addTo(q.params(namespace))
 	params.Set("secretReplacement", with)
 	params.Set("selection", string(b))
-	out, err := Do[struct{ Skipped []string }](ctx, c, http.MethodPost, extPath+"/keys/replace", params)
+	out, err := Do[struct{ Skipped []string }](ctx, c, http.MethodPost, extPath+"/keys/replace", params, asJob)
 	return out.Skipped, err
 }
 

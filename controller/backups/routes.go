@@ -63,10 +63,10 @@ func Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/timemachine", Access: read.OrOwner(), Holder: a.holder, Do: a.getRestoreView},
 		{Method: get, Path: "/timemachine/namespaces", Access: read.OrOwner(), Holder: a.holder, Do: a.listNamespaces},
 		{Method: get, Path: "/timemachine/item", Access: read.OrOwner(), Holder: a.holder, Do: a.getRestoreItem},
-		{Method: post, Path: "/timemachine/restore", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Holder: a.holder, Do: a.restore},
+		{Method: post, Path: "/timemachine/restore", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Holder: a.holder, Progress: middleware.OnRequest, Do: a.restore},
 		// This is a separate path because an older server would ignore an unknown parameter and
 		// restore everything.
-		{Method: post, Path: "/timemachine/restore/chosen", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Holder: a.holder, Do: a.restoreSelected},
+		{Method: post, Path: "/timemachine/restore/chosen", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Holder: a.holder, Progress: middleware.OnRequest, Do: a.restoreSelected},
 		{Method: get, Path: "/database/missing", Access: read, Do: a.getMissing},
 		{Method: post, Path: "/database/write-back", Access: write, Do: a.writeBack},
 		{Method: post, Path: "/database/accept", Access: write, Do: a.acceptDatabase},

@@ -2,8 +2,15 @@ package configs
 
 import (
 	"cmp"
+	"context"
+	"encoding/base64"
 	"encoding/json"
+	"io"
 	"net/http"
+	"strings"
+	"time"
+
+	"github.com/klauspost/compress/gzip"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
@@ -21,32 +28,73 @@ type changeSetAPI struct {
 
 	applier *config.Applier
 	files   *apply.Service
+
+	expanding chan struct{} // holds a value while a request has decompressed content in memory
 }
+
+const (
+	maxApplyBody     = 48 << 20
+	maxExpansionWait = 5 * time.Minute
+)
 
 // ApplyRoutes returns the change set routes. The dry run has its own path because an older server
 // would ignore a dry-run parameter and publish.
 func ApplyRoutes(d Deps, applier *config.Applier, files *apply.Service) []middleware.Route {
-	const encoded = 3*config.MaxChangeSetLen + 16384 // each byte may be percent-encoded
-	a := &changeSetAPI{d, applier, files}
+	a := &changeSetAPI{d, applier, files, make(chan struct{}, 1)}
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Config, []middleware.Route{
-		{Method: http.MethodPost, Path: "/config/apply", Access: writeEach, MaxBody: encoded, Proposes: true, Action: "apply", Do: a.apply},
-		{Method: http.MethodPost, Path: "/config/apply/check", Access: readEach, MaxBody: encoded, Do: a.check},
-		{Method: http.MethodPost, Path: "/config/apply/unchanged", Access: writeEach, MaxBody: encoded, Do: a.recordUnchanged},
+		{Method: http.MethodPost, Path: "/config/apply", Access: writeEach, MaxBody: maxApplyBody, Proposes: true, Action: "apply", Progress: middleware.OnRequest, Do: a.oneCompressedAtATime(a.apply)},
+		{Method: http.MethodPost, Path: "/config/apply/check", Access: readEach, MaxBody: maxApplyBody, Progress: middleware.OnRequest, Do: a.oneCompressedAtATime(a.check)},
+		{Method: http.MethodPost, Path: "/config/apply/unchanged", Access: writeEach, MaxBody: maxApplyBody, Progress: middleware.OnRequest, Do: a.oneCompressedAtATime(a.recordUnchanged)},
 	}))
+}
+
+// oneCompressedAtATime serializes the requests with compressed content, because the memory budget of request
+// bodies knows only their compressed size.
+func (a *changeSetAPI) oneCompressedAtATime(do middleware.Handler) middleware.Handler {
+	return func(q *middleware.Request) (any, error) {
+		if !strings.HasPrefix(q.Params.Get("content"), gzipPrefix) {
+			return do(q)
+		}
+		ctx, cancel := context.WithTimeout(q.Context(), maxExpansionWait)
+		defer cancel()
+		select {
+		case a.expanding <- struct{}{}:
+			defer func() { <-a.expanding }()
+			return do(q)
+		case <-ctx.Done():
+			return nil, service.Errorf(service.TooMany, "this node is busy with another large apply, so nothing was written; try again")
+		}
+	}
+}
+
+// gzipPrefix marks content that is compressed with gzip, and then encoded as unpadded base64url.
+const gzipPrefix = "gzip:"
+
+// expand returns the JSON in the "content" parameter. It stops decompressing just above the size limit.
+func expand(content string) ([]byte, error) {
+	encoded, isCompressed := strings.CutPrefix(content, gzipPrefix)
+	if !isCompressed {
+		return []byte(content), nil
+	}
+	z, err := gzip.NewReader(base64.NewDecoder(base64.RawURLEncoding, strings.NewReader(encoded)))
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(io.LimitReader(z, config.MaxChangeSetLen+1))
 }
 
 // parseSteps parses the "content" parameter. The audit log records only the digest of that parameter.
 func (a *changeSetAPI) parseSteps(f *form.Form, tenant string) (all []config.Step) {
-	content := f.FullText("content")
+	content, err := expand(f.FullText("content"))
 	// Decoding into an array limits how many steps are decoded. The extra element detects too many steps.
 	var steps [config.MaxSteps + 1]*config.Step
 	if len(content) > config.MaxChangeSetLen {
-		f.Fail(service.TooLarge, "a change set is limited to %d MiB; apply one group at a time", config.MaxChangeSetLen>>20)
-	} else if json.Unmarshal([]byte(content), &steps) != nil {
+		f.Fail(service.TooLarge, "one apply is limited to %d MiB; apply one group at a time", config.MaxChangeSetLen>>20)
+	} else if err != nil || json.Unmarshal(content, &steps) != nil {
 		f.Fail(service.BadParam, "content must be a JSON array of changes")
 	}
 	if steps[config.MaxSteps] != nil {
-		f.Fail(service.TooLarge, "a change set is limited to %d changes; apply one group at a time", config.MaxSteps)
+		f.Fail(service.TooLarge, "one apply is limited to %d changes; apply one group at a time", config.MaxSteps)
 	}
 	for _, s := range &steps {
 		if s == nil {

@@ -2,10 +2,8 @@ package configs
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"net/http"
-	"time"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
@@ -129,45 +127,7 @@ func (a *consoleWriteAPI) addDiffContent(q *middleware.Request, c *config.Planne
 	return len(c.Content) + len(now.Content)
 }
 
-// The minimum interval between progress lines of an import, and the timeout for writing one.
-const (
-	progressInterval     = 100 * time.Millisecond
-	progressWriteTimeout = 10 * time.Second
-)
-
-// progressWriter streams NDJSON progress lines ahead of the response body. A request that finishes
-// quickly gets none.
-type progressWriter struct {
-	q    *middleware.Request
-	last time.Time
-}
-
-// report writes a progress line unless the previous one is too recent. It ignores write errors, so
-// the import continues if the client disconnects.
-func (p *progressWriter) report(done, total int) {
-	if time.Since(p.last) < progressInterval {
-		return
-	}
-	p.last = time.Now()
-	w := p.q.Gin.Writer
-	if !w.Written() {
-		dialect.NoStore(p.q)
-		w.Header().Set("Content-Type", "application/x-ndjson")
-		w.Header().Set("X-Accel-Buffering", "no")
-	}
-	b, err := json.Marshal(map[string]int{"done": done, "of": total})
-	if err != nil {
-		return
-	}
-	conn := http.NewResponseController(w)
-	_ = conn.SetWriteDeadline(p.last.Add(progressWriteTimeout)) // test writers do not support deadlines
-	_, _ = w.Write(append(b, '\n'))
-	_ = conn.Flush()
-	_ = conn.SetWriteDeadline(time.Time{})
-}
-
-// importFile imports an archive and streams its progress. The HTTP status is sent with the first
-// line, so clients must read the result from the last line.
+// importFile imports an archive.
 func (a *consoleWriteAPI) importFile(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	policy := parsePolicy(q, &f)
@@ -178,9 +138,9 @@ func (a *consoleWriteAPI) importFile(q *middleware.Request) (any, error) {
 	if !ok {
 		return nil, service.Errorf(service.ParamMissing, "Required parameter 'file' is not present")
 	}
-	t, p := a.Config.Touched(), progressWriter{q: q, last: q.Arrived}
+	t := a.Config.Touched()
 	out, err := a.Config.Import(q.Context(), form.Tenant(q), file, config.Importing{
-		Policy: policy, By: form.Signed(q), May: t.Watch(form.PermitRequested(q, auth.Write)), Look: mask.Reject, Tell: p.report,
+		Policy: policy, By: form.Signed(q), May: t.Watch(form.PermitRequested(q, auth.Write)), Look: mask.Reject,
 	})
 	q.Before, q.After = t.Before(), t.After()
 	switch {

@@ -226,8 +226,8 @@ func v3ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: cs + "/listener", Access: read, Do: w.listByConfigV3},
 		{Method: get, Path: cs + "/listener/ip", Access: listenerRead, Do: w.listByIPV3},
 		{Method: get, Path: cs + "/export2", Access: readEach, Do: ar.exportV3},
-		{Method: post, Path: cs + "/import", Access: writeEach, Proposes: true, Action: "import", Do: ar.importV3},
-		{Method: post, Path: cs + "/clone", Access: writeEach, Proposes: true, Action: "clone", Do: ar.cloneV3},
+		{Method: post, Path: cs + "/import", Access: writeEach, Proposes: true, Action: "import", Progress: middleware.OnRequest, Do: ar.importV3},
+		{Method: post, Path: cs + "/clone", Access: writeEach, Proposes: true, Action: "clone", Progress: middleware.OnRequest, Do: ar.cloneV3},
 
 		{Method: get, Path: hist, Access: read, Do: h.getV3},
 		{Method: get, Path: hist + "/list", Access: read, Do: h.listV3},
@@ -298,8 +298,8 @@ func ConsoleRoutes(d Deps, guards *rollout.Configs, files *apply.Service) []midd
 		{Method: get, Path: "/releases", Access: readEach, Do: b.listReleases},
 		{Method: get, Path: "/recycle", Access: readEach, Do: b.listDeleted},
 		{Method: get, Path: "/config/export", Access: readEach, Session: middleware.Alone, Do: ar.exportFiltered},
-		{Method: post, Path: "/config/import/preview", Access: writeEach.OrProposer(), Unrecorded: true, Do: e.previewImport},
-		{Method: post, Path: "/config/import", Access: writeEach, Do: e.importFile},
+		{Method: post, Path: "/config/import/preview", Access: writeEach.OrProposer(), Unrecorded: true, Progress: middleware.OnRequest, Do: e.previewImport},
+		{Method: post, Path: "/config/import", Access: writeEach, Progress: middleware.Unasked, Do: e.importFile},
 		{Method: get, Path: "/compare", Access: readEach, Do: b.compare},
 
 		{Method: get, Path: "/config/convergence", Access: read, Do: b.getConvergence},

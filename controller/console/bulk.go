@@ -45,7 +45,7 @@ func BulkRoutes(d BulkDeps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: post, Path: "/bulk/plan", Access: read, MaxBody: maxBulkBody, Do: a.createPlan}, // planning writes nothing
 		{Method: get, Path: "/bulk/:id", Access: read, Holder: a.holder, Do: a.getPlan},
-		{Method: post, Path: "/bulk/:id/apply", Access: write, Proposes: true, Action: "bulk", Holder: a.holder, Do: a.apply},
+		{Method: post, Path: "/bulk/:id/apply", Access: write, Proposes: true, Action: "bulk", Holder: a.holder, Progress: middleware.OnRequest, Do: a.apply},
 		{Method: post, Path: "/bulk/:id/undo-plan", Access: read, Holder: a.holder, Do: a.planUndo},
 	}))
 }

@@ -26,7 +26,7 @@ func ChangeHistoryRoutes(t *changes.Service, namespaces *namespace.Service) []mi
 	read, write := middleware.ManageEach(middleware.Read, "console/timeline"), middleware.ManageEach(middleware.Write, "console/timeline")
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: http.MethodGet, Path: "/timeline", Access: read, Do: a.list},
-		{Method: http.MethodPost, Path: "/timeline/undo", Access: write, Proposes: true, Action: "undo", Do: a.undo},
+		{Method: http.MethodPost, Path: "/timeline/undo", Access: write, Proposes: true, Action: "undo", Progress: middleware.OnRequest, Do: a.undo},
 	}))
 }
 

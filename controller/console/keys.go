@@ -32,8 +32,8 @@ func KeyRoutes(keys *replace.Service, spaces *namespace.Service, masker *mask.Ma
 	read, write := middleware.ManageEach(middleware.Read, middleware.ConfigResource), middleware.ManageEach(middleware.Write, middleware.ConfigResource)
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Config, []middleware.Route{
 		{Method: post, Path: "/keys/find", Access: read, Do: a.find},
-		{Method: post, Path: "/keys/replace/preview", Access: read, MaxBody: maxBulkBody, Do: a.previewReplace},
-		{Method: post, Path: "/keys/replace", Access: write, MaxBody: maxBulkBody, Proposes: true, Action: "replace", Do: a.replace},
+		{Method: post, Path: "/keys/replace/preview", Access: read, MaxBody: maxBulkBody, Progress: middleware.OnRequest, Do: a.previewReplace},
+		{Method: post, Path: "/keys/replace", Access: write, MaxBody: maxBulkBody, Proposes: true, Action: "replace", Progress: middleware.OnRequest, Do: a.replace},
 		{Method: get, Path: "/keys/compare", Access: read, Do: a.compare},
 		{Method: post, Path: "/keys/copy/preview", Access: read, MaxBody: maxBulkBody, Do: a.previewCopy},
 		{Method: post, Path: "/keys/copy", Access: write, MaxBody: maxBulkBody, Proposes: true, Action: "copy", Do: a.copyKeys},

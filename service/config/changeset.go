@@ -91,6 +91,10 @@ type Finisher struct {
 	// Derive returns the data of an extra that a set's writes imply, or nil. Apply calls it for each
 	// set that has no extra of this kind. Derive may be nil.
 	Derive func(ctx context.Context, set *Set) ([]byte, error)
+
+	// Divide returns the share of an extra's data that belongs to one part of a divided set, or nil. If Divide
+	// is nil, the last part gets the whole extra.
+	Divide func(data []byte, part Part) ([]byte, error)
 }
 
 // Finish registers f as the handler for one kind of Extra. Call it before the node serves requests.

@@ -73,6 +73,11 @@ func (s *Set) recordDryRun(ctx context.Context) error {
 	if !ok {
 		return service.Errorf(service.Internal, "this dry run does not support config changes")
 	}
+	keys := make([]Key, len(s.Writes))
+	for i, w := range s.Writes {
+		keys[i] = w.Key
+	}
+	ctx = s.s.ReadAhead(ctx, keys)
 	for _, w := range s.Writes {
 		if _, err := record(ctx, w.Op); err != nil {
 			return translateWriteError(err)

@@ -214,7 +214,7 @@ func (a *Applier) encodeSet(c *Set) (_ string, err error) {
 	case err != nil:
 		return "", err
 	case b.Len() > maxJournalEntryBytes:
-		return "", service.Errorf(service.TooLarge, "the changes are too large for one change set, so nothing was written; apply one group at a time")
+		return "", errSetTooLarge
 	case a.j.Keys.Seals():
 		return a.j.Keys.Seal([]byte(journalKind), b.Bytes())
 	}

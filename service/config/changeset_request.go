@@ -16,7 +16,7 @@ import (
 // Size limits of a ChangeSet.
 const (
 	MaxSteps        = 10000
-	MaxChangeSetLen = 8 << 20 // bytes of JSON
+	MaxChangeSetLen = 64 << 20 // bytes of JSON
 )
 
 // Step publishes or removes one config as part of a ChangeSet.
@@ -58,8 +58,8 @@ func (c *ChangeSet) toPublish(s *Step) Publish {
 	return p
 }
 
-// Apply validates all steps and applies them as a Set. If any step fails validation, nothing is
-// written.
+// Apply validates all steps and applies them in change sets of bounded size. If any step fails
+// validation, nothing is written.
 func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*Applied, error) {
 	if err := a.checkRequest(ctx, c, authorize); err != nil {
 		return nil, err
@@ -71,6 +71,8 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*A
 		keys[i] = c.key(&c.Steps[i])
 	}
 	ctx = a.s.ReadAhead(ctx, keys)
+	job := JobOf(ctx)
+	job.Expect(len(keys))
 	var faults []string
 	for i := range c.Steps {
 		s, file := &c.Steps[i], c.Steps[i].Content
@@ -89,6 +91,7 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*A
 		if !s.Remove && !c.Unchecked && len(faults) < maxContentErrors {
 			faults = append(faults, a.s.fileErrors(c.key(s), cmp.Or(s.Type, textutil.Deref(cmp.Or(current, &Row{}).Type)), file, s.Content)...)
 		}
+		job.CountChecked()
 	}
 	if c.Resolver != nil {
 		if err := c.Resolver.Finish(set); err != nil {
@@ -98,7 +101,7 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, authorize Permit) (*A
 	if len(faults) > 0 {
 		return nil, service.Errorf(service.BadParam, "%s; nothing was written; fix the content or skip validation", strings.Join(faults, "; ")).Keyed("invalid_content")
 	}
-	return set.Apply(ctx)
+	return set.ApplyInParts(ctx)
 }
 
 // WholeNamespace is the Lock of a Set that updates a namespace as a whole. Only one such set runs
@@ -189,7 +192,7 @@ func (s *Service) CheckContent(check Checker) { s.checkers = append(s.checkers, 
 // contentErrors returns the errors that would prevent a client from parsing content, each formatted
 // as FILE:LINE: CAUSE.
 func (s *Service) contentErrors(k Key, typ, content string) (texts []string) {
-	found := keypaths.Check(typ, k.DataID, content)
+	found := s.valid.check(typ, k.DataID, content)
 	for _, check := range s.checkers {
 		found = check(k, content, found)
 	}

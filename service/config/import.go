@@ -60,7 +60,6 @@ type Importing struct {
 	By     Author
 	May    Permit                     // the permission check, called for every config before the first write
 	Look   func(content string) error // a validation hook, called with each config's content before the first write; may be nil
-	Tell   func(done, of int)         // a progress callback, called periodically and at the end; may be nil
 }
 
 // Import publishes the configs of an archive to a namespace. If any config cannot be read, nothing
@@ -103,7 +102,10 @@ func (a *archive) check(ctx context.Context, tenant string, opts *Importing) err
 			return err
 		}
 	}
+	job := JobOf(ctx)
+	job.Expect(len(a.configs))
 	return a.forEachConfig(ctx, func(_ *archivedConfig, content string) error {
+		job.CountChecked()
 		if opts.Look == nil {
 			return nil
 		}

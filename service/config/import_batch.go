@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/pharos-registry/pharos/service"
 )
@@ -26,37 +27,41 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opt
 			return nil, service.Stored(err)
 		}
 	}
-	ctx = s.ReadAhead(ctx, keys)
-	m := &batchPublisher{policy: opts.Policy}
-	progress := opts.Tell
-	if progress == nil {
-		progress = func(int, int) {}
+	m := &batchPublisher{policy: opts.Policy, set: s.NewSet(name, "", opts.By)}
+	m.set.Halts, m.set.Anyway = true, true
+	job := JobOf(ctx)
+	job.Expect(len(keys))
+	err := m.publishAll(s.ReadAhead(ctx, keys), keys, read)
+	switch {
+	case err == nil:
+		m.out.Skipped = len(m.out.SkippedData)
+		return &m.out, nil
+	case job == nil || IsDryRun(ctx): // Nacos clients get the plain error
+		return nil, err
+	case m.out.Succeeded > 0 || errors.Is(err, service.ErrUnconfirmed):
+		return nil, stoppedError(err, name, m.out.Succeeded, len(keys))
 	}
+	return nil, err
+}
+
+func (p *batchPublisher) publishAll(ctx context.Context, keys []Key, read func(i int) (*Publish, error)) error {
 	for i, k := range keys {
-		if len(m.out.Failed) > 0 { // a conflict has aborted the batch, so the remaining configs are skipped
-			m.out.SkippedData = append(m.out.SkippedData, Named{k.DataID, k.Group})
+		if len(p.out.Failed) > 0 { // a conflict has aborted the batch, so the remaining configs are skipped
+			p.out.SkippedData = append(p.out.SkippedData, Named{k.DataID, k.Group})
 			continue
 		}
-		p, err := read(i)
-		if err == nil && p != nil && (m.set == nil || m.set.Full(len(p.Content))) {
-			err = m.flush(ctx)
-			m.set = s.NewSet(name, k.Tenant, opts.By)
-			m.set.Halts, m.set.Anyway = true, true
-			progress(i, len(keys))
+		x, err := read(i)
+		if err == nil && x != nil && p.set.Full(len(x.Content)) {
+			err = p.flush(ctx)
 		}
-		if err == nil && p != nil {
-			err = m.plan(ctx, k, p)
+		if err == nil && x != nil {
+			err = p.plan(ctx, k, x)
 		}
 		if err != nil {
-			return nil, cmp.Or(m.flush(ctx), err)
+			return cmp.Or(p.flush(ctx), err)
 		}
 	}
-	if err := m.flush(ctx); err != nil {
-		return nil, err
-	}
-	m.out.Skipped = len(m.out.SkippedData)
-	progress(len(keys), len(keys))
-	return &m.out, nil
+	return p.flush(ctx)
 }
 
 // plan adds a config to the pending change set. An existing config is a conflict, unless the policy is
@@ -65,25 +70,30 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opt
 func (p *batchPublisher) plan(ctx context.Context, k Key, x *Publish) error {
 	s := p.set.s
 	insertOnly := p.policy != Overwrite && !s.isWriteBack(ctx, x)
-	return p.recordConflict(k, s.publishMain(p.set.Plan(ctx), *x, insertOnly))
+	p.set.Tenant = k.Tenant
+	err := s.publishMain(p.set.Plan(ctx), *x, insertOnly)
+	if Overtook(err) && !IsDryRun(ctx) {
+		JobOf(ctx).Advance(1)
+	}
+	return p.recordConflict(k, err)
 }
 
 // flush applies the pending change set, if any, and adds its results to p.out.
 func (p *batchPublisher) flush(ctx context.Context) error {
-	if p.set == nil {
+	if len(p.set.Writes) == 0 {
 		return nil
 	}
 	_, err := p.set.Apply(ctx)
 	for _, w := range p.set.Writes {
 		// With Overwrite, a conflict counts as success: the outcome is the same as if this write had
 		// succeeded, and the conflicting write had arrived just afterward.
-		if w.Err == nil || (p.policy == Overwrite && Overtook(w.Err)) {
+		if w.isWritten || (IsDryRun(ctx) && err == nil) || (p.policy == Overwrite && Overtook(w.Err)) {
 			p.out.Succeeded++
 		} else {
 			err = cmp.Or(err, p.recordConflict(w.Key, w.Err))
 		}
 	}
-	p.set = nil
+	p.set = p.set.successor()
 	return err
 }
 

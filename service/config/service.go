@@ -83,6 +83,7 @@ type Service struct {
 	finishers map[string]Finisher
 	onApplied func(context.Context, *Set)
 	checkers  []Checker
+	valid     validTexts
 
 	bulkWrites *semaphore.Weighted // limits the connections that change sets use
 

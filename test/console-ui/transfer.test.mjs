@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import http from 'node:http';
 import { buffer, text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { setTimeout as pause } from 'node:timers/promises';
 import { prefixProxy } from './server.mjs';
 import { done, stage } from './stage.mjs';
 import { eventually } from './wait.mjs';
@@ -25,13 +24,11 @@ const on = stage({
 });
 const { skip, at } = on;
 
-/** Uploads a file slowly enough for the server to report progress, and returns the response lines. */
-async function sendSlowly(question, file) {
-  const asked = http.request(`${on.server.local}${question.url.replace('/held/', '')}`, { method: 'POST', headers: { ...question.headers, expect: '100-continue' } });
-  await once(asked, 'continue');
-  await pause(200); // the server reports no progress in the first 100 ms
+/** Uploads a file, and returns the last line of the response. */
+async function forward(question, file) {
+  const asked = http.request(`${on.server.local}${question.url.replace('/held/', '')}`, { method: 'POST', headers: question.headers });
   const [answer] = await once(asked.end(file), 'response');
-  return (await text(answer)).trim().split('\n');
+  return (await text(answer)).trim().split('\n').at(-1);
 }
 
 test('an import shows the upload progress, then the number of imported configs', { skip }, async () => {
@@ -49,16 +46,13 @@ test('an import shows the upload progress, then the number of imported configs',
   await begin.click();
   await page.getByRole('progressbar', { name: /^Uploaded|Processing the file/ }).waitFor();
   const { question, answer } = await eventually('the upload', () => held);
-  const lines = await sendSlowly(question, await buffer(question));
-  const steps = lines.slice(0, -1).map((line) => JSON.parse(line));
-  assert.deepEqual(steps[0], { done: 0, of: many });
-  assert.ok(steps.every((now, i) => i === 0 || now.done > steps[i - 1].done), `it went back: ${lines}`);
+  const result = await forward(question, await buffer(question));
   answer.writeHead(200, { 'Content-Type': 'application/x-ndjson' });
-  for (const step of [steps[0], { ...steps[0], done: many / 2 }]) {
-    answer.write(`${JSON.stringify(step)}\n`);
-    await page.getByRole('progressbar', { name: `${step.done} of 1,500`, exact: true }).waitFor();
+  for (const [step, name] of [[{ done: 0, checked: 20 }, 'Checked 20 of 1,500'], [{ done: many / 2 }, '750 of 1,500']]) {
+    answer.write(`${JSON.stringify({ ...step, of: many })}\n`);
+    await page.getByRole('progressbar', { name, exact: true }).waitFor();
   }
-  answer.end(lines.at(-1));
+  answer.end(`{"status":200}\n${result}`);
   await page.getByText('1,500 configs written').waitFor();
   await done(page);
   proxy.stop();

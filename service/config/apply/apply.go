@@ -26,7 +26,7 @@ func New(ctx context.Context, store records.Store, configs *config.Service, mask
 	kind := records.Kind{Name: recordKind, Plural: "applied configs", Of: records.OfNamespace, Total: maxRecords, Bookkeeping: true}
 	records, err := records.Open(ctx, store, kind, records.Hooks[record]{})
 	s := &Service{configs: configs, masker: masker, records: records, current: store.Current}
-	configs.Finish(recordKind, config.Finisher{After: s.recordWritten})
+	configs.Finish(recordKind, config.Finisher{After: s.recordWritten, Divide: divideWritten})
 	return s, err
 }
 

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -79,6 +80,10 @@ type Version struct {
 	MD5    string `json:"expect"` // config.ExpectAbsent if the config has no file
 }
 
+func (v Version) key(tenant string) config.Key {
+	return config.Key{Tenant: tenant, Group: v.Group, DataID: v.DataID}
+}
+
 // written is the extra of a change set that lists the versions to record.
 type written struct {
 	Tenant  string
@@ -93,6 +98,16 @@ func (s *Service) recordWritten(ctx context.Context, data []byte, _ *config.Appl
 	return s.recordAll(ctx, w.Tenant, w.Configs)
 }
 
+// divideWritten returns the versions that one part of an apply writes.
+func divideWritten(data []byte, part config.Part) ([]byte, error) {
+	var w written
+	if err := json.Unmarshal(data, &w); err != nil {
+		return nil, err
+	}
+	w.Configs = slices.DeleteFunc(w.Configs, func(v Version) bool { return !part.Has(v.key(w.Tenant)) })
+	return json.Marshal(w)
+}
+
 // Record notes that configs already match their files, as if apply had written them. Otherwise a change
 // that was brought into Git would still conflict with the next change of that key. With prune, Record also
 // forgets the configs that no longer exist. It skips the configs that isAllowed rejects.
@@ -104,7 +119,7 @@ func (s *Service) Record(ctx context.Context, tenant string, unchanged []Version
 		}
 	}
 	return s.recordAll(ctx, tenant, slices.DeleteFunc(unchanged, func(v Version) bool {
-		k := config.Key{Tenant: tenant, Group: v.Group, DataID: v.DataID}
+		k := v.key(tenant)
 		last := s.records.Read(recordKey(k)).Value
 		return (last != nil && last.MD5 == v.MD5) || !isAllowed(k)
 	}))
@@ -119,31 +134,34 @@ func (s *Service) recordAll(ctx context.Context, tenant string, versions []Versi
 			return service.Stored(err)
 		}
 	}
-	g, ctx := errgroup.WithContext(ctx)
+	keys := make([]config.Key, len(versions))
+	for i, v := range versions {
+		keys[i] = v.key(tenant)
+	}
+	g, ctx := errgroup.WithContext(s.configs.ReadAhead(ctx, keys))
 	g.SetLimit(concurrentRecords)
-	for _, v := range versions {
-		g.Go(func() error {
-			return s.recordOne(ctx, config.Key{Tenant: tenant, Group: v.Group, DataID: v.DataID}, v.MD5)
-		})
+	for i, k := range keys {
+		last := s.records.Read(recordKey(k))
+		row, err := s.configs.Detail(ctx, k) // in order, for the read-ahead
+		if err != nil {
+			return cmp.Or(g.Wait(), err)
+		}
+		g.Go(func() error { return s.recordOne(ctx, k, versions[i].MD5, row, last) })
 	}
 	return g.Wait()
 }
 
-// recordOne records a config if it still has the given digest.
-func (s *Service) recordOne(ctx context.Context, k config.Key, digest string) error {
-	last := s.records.Read(recordKey(k))
-	row, err := s.configs.Detail(ctx, k)
+// recordOne replaces the record last if row, which may be nil, has the given digest.
+func (s *Service) recordOne(ctx context.Context, k config.Key, digest string, row *config.Row, last records.Record[record]) error {
 	var next *record
 	switch {
-	case err != nil:
-		return err
 	case row == nil && digest == config.ExpectAbsent && last.Value != nil:
 	case row != nil && config.Digest(row.Content) == digest && (last.Value == nil || last.Value.MD5 != digest):
 		next = s.newRecord(k, typeOf(row), row.Content)
 	default:
 		return nil
 	}
-	_, err = s.records.Put(ctx, recordKey(k), last.Revision, "", next)
+	_, err := s.records.Put(ctx, recordKey(k), last.Revision, "", next)
 	if errors.Is(err, persistence.ErrConflict) { // another node completes the same change set
 		return nil
 	}

@@ -254,7 +254,7 @@ func (r *changeRecorder) add(tenant string, c *Change) error {
 		return service.Errorf(service.BadParam, "a change request cannot span namespaces; submit a separate change request for each namespace")
 	}
 	r.size += len(c.Before.Content) + len(c.After.Content)
-	if r.size > maxBytes || len(r.changes) == maxChanges {
+	if r.size > maxBytes || len(r.changes) == MaxChanges {
 		return tooLargeError()
 	}
 	r.tenant = tenant
@@ -263,7 +263,7 @@ func (r *changeRecorder) add(tenant string, c *Change) error {
 }
 
 func tooLargeError() error {
-	return service.Errorf(service.TooLarge, "a change request is limited to %d configs and %d MiB of old and new content combined; split it into several change requests", maxChanges, maxBytes>>20)
+	return service.Errorf(service.TooLarge, "a change request is limited to %d configs and %d MiB of old and new content combined; split it into several change requests", MaxChanges, maxBytes>>20)
 }
 
 // newRequest returns a change request for the recorded changes. A config sorts before its rollouts,

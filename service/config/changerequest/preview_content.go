@@ -70,8 +70,11 @@ func (s *Service) deletionWarnings(c *configChange) []service.Warning {
 
 // syntaxWarnings returns a warning if clients cannot parse the content.
 func (s *Service) syntaxWarnings(k config.Key, typ, content string, quotable bool) []service.Warning {
+	if s.o.Configs.Readable(k, typ, content) { // some clients accept more than the format allows
+		return nil
+	}
 	faults := keypaths.Check(typ, k.DataID, content)
-	if len(faults) == 0 || s.o.Configs.Readable(k, typ, content) { // some clients accept more than the format allows
+	if len(faults) == 0 {
 		return nil
 	}
 	line, problem := strconv.Itoa(max(faults[0].Line, 1)), "invalid syntax"

@@ -17,6 +17,9 @@ import (
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
 
+// MaxChanges is the maximum number of config versions in a change request.
+const MaxChanges = 200
+
 const (
 	requestKind = "draft"
 	liveTopic   = "drafts" // for live updates in the console
@@ -24,7 +27,6 @@ const (
 	maxRequests      = 500 // per namespace
 	maxTotalRequests = 10 * maxRequests
 	maxOpenRequests  = 50 // per author
-	maxChanges       = 200
 	maxBytes         = 8 << 20
 	maxNoteLength    = 500 // characters
 

@@ -153,6 +153,7 @@ func (a *Acts) Apply(ctx context.Context, actor *Actor, p *Plan[Act], record fun
 	if a.config != nil {
 		ctx = a.config.ReadAhead(a.config.ReadAhead(ctx, sourcesOf(pending)), configsOf(pending))
 	}
+	config.JobOf(ctx).Expect(len(pending))
 	var results []actionResult
 	return p.Apply(func(act Act) Result[Act] {
 		if len(results) == 0 {
@@ -192,6 +193,7 @@ func (a *Acts) execute(ctx context.Context, actor *Actor, act Act) (x actionResu
 func (a *Acts) executeBatch(ctx context.Context, actor *Actor, acts []Act) (results []actionResult) {
 	first := configsOf(acts[:1])
 	if len(first) == 0 {
+		defer config.JobOf(ctx).Advance(1)
 		return []actionResult{a.execute(ctx, actor, acts[0])}
 	}
 	set := a.config.NewSet("bulk", first[0].Tenant, actor.By)

@@ -26,7 +26,7 @@ type configChange struct {
 	made    config.Made
 }
 
-// revertConfigs undoes the config changes of events as one change set.
+// revertConfigs undoes the config changes of events, as one change set if they fit.
 func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event) (*config.Applied, error) {
 	if len(events) == 0 {
 		return &config.Applied{Skipped: []string{}}, nil
@@ -42,7 +42,10 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 		keys[i] = c.subject.configKey()
 	}
 	ctx = s.o.Config.ReadAhead(ctx, keys)
+	job := config.JobOf(ctx)
+	job.Expect(len(changes))
 	for _, c := range changes {
+		job.CountChecked()
 		err := s.o.Config.Revert(set.Plan(ctx), c.subject.configKey().Tenant, c.made, u.By)
 		if conflict, ok := errors.AsType[*merge.ConflictError](err); ok {
 			return nil, s.conflictError(c.subject, conflict)
@@ -58,7 +61,7 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 	for i, id := range u.IDs {
 		ids[i] = strings.Clone(id) // the event outlives the request
 	}
-	return set.Apply(context.WithValue(ctx, undoneIDsKey{}, ids))
+	return set.ApplyWholeIfPossible(context.WithValue(ctx, undoneIDsKey{}, ids))
 }
 
 // withoutEndedRollouts drops all steps of a rollout if changes includes every one of them, from the rollout's

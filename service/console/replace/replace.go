@@ -16,12 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/service/console/bulk"
 )
 
-// Limits on a replacement. The per-namespace limits match the capacity of a change request.
-const (
-	maxVersionsPerNamespace = 200
-	maxBytesPerNamespace    = 4 << 20
-	maxTotalBytes           = 32 << 20
-)
+// maxTotalBytes limits the content of a replacement, which is held in memory.
+const maxTotalBytes = 32 << 20
 
 // Chosen is a config version from a search result, with the indexes of the hits to replace.
 type Chosen struct {
@@ -124,25 +120,51 @@ func (s *Service) planReplacement(ctx context.Context, actor *bulk.Actor, r *Rep
 		return nil, err
 	}
 	p := &Plan{}
-	versionsIn, bytesIn := map[string]int{}, map[string]int{} // by namespace
-	totalBytes := 0
+	ctx = s.configs.ReadAhead(ctx, r.keys())
+	job, totalBytes := config.JobOf(ctx), 0
+	job.Expect(len(r.Chosen))
 	for _, chosen := range r.Chosen {
 		c, err := s.planChange(ctx, actor, r, chosen)
 		if err != nil {
 			return nil, err
 		}
-		n := max(len(c.before), len(c.after))
-		versionsIn[c.Namespace]++
-		bytesIn[c.Namespace] += n
-		totalBytes += n
-		if versionsIn[c.Namespace] > maxVersionsPerNamespace || bytesIn[c.Namespace] > maxBytesPerNamespace || totalBytes > maxTotalBytes {
-			return nil, service.Errorf(service.TooLarge, "a replacement is limited to %d configs and %d MiB per namespace, and to %d MiB in total; select fewer configs", maxVersionsPerNamespace, maxBytesPerNamespace>>20, maxTotalBytes>>20)
+		totalBytes += max(len(c.before), len(c.after))
+		if totalBytes > maxTotalBytes {
+			return nil, service.Errorf(service.TooLarge, "a replacement is limited to %d MiB of content; select fewer configs", maxTotalBytes>>20)
 		}
-		secrets := s.masker.Spans(c.before)
-		p.Secret = p.Secret || slices.ContainsFunc(c.edits, func(e keypaths.Edit) bool { return overlaps(secrets, e.From, e.To) })
+		if !p.Secret && len(c.edits) > 0 {
+			secrets := s.masker.Spans(c.before)
+			p.Secret = slices.ContainsFunc(c.edits, func(e keypaths.Edit) bool { return overlaps(secrets, e.From, e.To) })
+		}
+		job.CountChecked()
 		p.Changes = append(p.Changes, c)
 	}
 	return p, nil
+}
+
+// keys returns the config of each chosen version.
+func (r *Replacement) keys() []config.Key {
+	keys := make([]config.Key, len(r.Chosen))
+	for i := range r.Chosen {
+		keys[i] = r.Chosen[i].key()
+	}
+	return keys
+}
+
+// readChosen is like readVersion, but reads a main version from the database, where a read-ahead applies.
+func (s *Service) readChosen(ctx context.Context, actor *bulk.Actor, c Copy) (*config.Text, error) {
+	cached := s.configs.Copy(c.key(), "")
+	if c.Gray != "" || cached == nil {
+		return s.readVersion(ctx, actor, c)
+	}
+	if err := actor.May(config.Resource(c.key()), auth.Read); err != nil {
+		return nil, err
+	}
+	row, err := s.configs.Detail(ctx, c.key())
+	if err != nil || row == nil || row.EncryptedDataKey != "" {
+		return nil, err
+	}
+	return &config.Text{Copy: cached, Content: []byte(row.Content)}, nil
 }
 
 // readVersion checks the caller's read permission and returns a config version. It returns nil if the
@@ -162,7 +184,7 @@ func (s *Service) planChange(ctx context.Context, actor *bulk.Actor, r *Replacem
 	k := chosen.key()
 	c := &Change{Copy: chosen.Copy, Lines: []Line{}, Outdates: []string{}}
 	c.Review = s.checkApproval(k) != nil || actor.Viewer.Rights(config.Resource(k)) == auth.ReadPropose
-	t, err := s.readVersion(ctx, actor, c.Copy)
+	t, err := s.readChosen(ctx, actor, c.Copy)
 	if err != nil {
 		return nil, err
 	}
@@ -236,8 +258,8 @@ func (s *Service) addOutdatedRollouts(ctx context.Context, p *Plan, mainChange *
 	return nil
 }
 
-// Replace applies a replacement in one namespace as a change set. It writes nothing if any chosen
-// config has a problem.
+// Replace applies a replacement in one namespace, in change sets of bounded size. It writes nothing if
+// any chosen config has a problem.
 func (s *Service) Replace(ctx context.Context, actor *bulk.Actor, tenant string, r *Replacement) (*config.Applied, error) {
 	for _, c := range r.Chosen {
 		if c.key().Tenant != tenant {
@@ -258,6 +280,7 @@ func (s *Service) Replace(ctx context.Context, actor *bulk.Actor, tenant string,
 		run.Conceal(r.Query.Value, r.With)
 	}
 	set := s.configs.NewSet("replace", tenant, actor.By)
+	ctx = s.configs.ReadAhead(ctx, r.keys())
 	for _, c := range p.Changes {
 		if c.Problem != "" {
 			return nil, lockedError(c.Problem, c.Copy)
@@ -268,7 +291,7 @@ func (s *Service) Replace(ctx context.Context, actor *bulk.Actor, tenant string,
 			}
 		}
 	}
-	return set.Apply(ctx)
+	return set.ApplyInParts(ctx)
 }
 
 // In reports whether text contains the old or the new value.

@@ -39,7 +39,7 @@ type Restored struct {
 
 // Restore returns a namespace to an earlier state as one change set. Clients are therefore
 // notified, the history is preserved, and the restore can be submitted as a change request. Once
-// begun, a restore completes even if this node crashes.
+// begun, a restore completes even if this node crashes, unless it is too large for one change set.
 func (s *Service) Restore(ctx context.Context, r *Request) (Restored, error) {
 	return s.restore(ctx, r, nil)
 }
@@ -83,7 +83,7 @@ func (s *Service) restore(ctx context.Context, r *Request, chosen []Key) (Restor
 	if err != nil {
 		return Restored{}, err
 	}
-	out, err := set.Apply(ctx)
+	out, err := set.ApplyWholeIfPossible(ctx)
 	if err != nil {
 		return Restored{}, service.Wrap(service.CodeOf(err), err, service.Text(err)).Keyed("backup")
 	}
@@ -157,7 +157,10 @@ func (s *Service) buildChangeSet(ctx context.Context, p *restorePlan, author con
 	rest := restorePlan{Tenant: p.Tenant} // the non-config steps, which the finisher applies
 	descriptions := []string{}
 	ctx = s.o.Config.ReadAhead(ctx, p.configKeys())
+	job := config.JobOf(ctx)
+	job.Expect(len(p.Steps))
 	for _, st := range p.Steps {
+		job.CountChecked()
 		if st.Key.Kind != kindConfig && st.Key.Kind != kindGray {
 			rest.Steps = append(rest.Steps, st)
 			descriptions = append(descriptions, st.String())
@@ -246,6 +249,21 @@ func (s *Service) finisher(beforeConfigs bool) func(context.Context, []byte, *co
 		out.Skipped = append(out.Skipped, skipped...)
 		return service.Stored(err)
 	}
+}
+
+// divideSteps gives the steps that precede the configs to the first part of a restore, and the others to the last.
+func divideSteps(data []byte, part config.Part) ([]byte, error) {
+	var p restorePlan
+	if err := json.Unmarshal(data, &p); err != nil {
+		return nil, err
+	}
+	p.Steps = slices.DeleteFunc(p.Steps, func(st step) bool {
+		return (st.precedesConfigs() && !part.IsFirst) || (!st.precedesConfigs() && !part.IsLast)
+	})
+	if len(p.Steps) == 0 {
+		return nil, nil
+	}
+	return json.Marshal(p)
 }
 
 // recordLocks returns a lock for each non-config item in an encoded plan. This prevents intentions

@@ -42,7 +42,7 @@ type Service struct {
 // New returns a Service. It must be called before the node serves requests.
 func New(o Options) *Service {
 	s := &Service{o: o}
-	s.o.Config.Finish(extraKind, config.Finisher{Before: s.finisher(true), After: s.finisher(false), Locks: recordLocks})
+	s.o.Config.Finish(extraKind, config.Finisher{Before: s.finisher(true), After: s.finisher(false), Locks: recordLocks, Divide: divideSteps})
 	s.o.Config.Adopt("restore", s.resumeLegacyPlan)
 	return s
 }

@@ -53,6 +53,7 @@ export const namespacesIn = (backup: string) => get<{ namespaceId: string; name:
 export const restorePast = (past: Past, chosen: Entry[] | undefined, listDigest: string, prune: boolean): Write => ({
   method: 'POST',
   path: `${root}/timemachine/restore${chosen ? '/chosen' : ''}`,
+  long: true,
   params: {
     ...past,
     items: chosen && JSON.stringify(chosen.map(({ kind, groupName, name, part }) => ({ kind, groupName, name, part }))),

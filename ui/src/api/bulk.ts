@@ -74,9 +74,9 @@ export const makePlan = ({ action, namespaceId, selection, more = {} }: Ask) =>
 
 export const readPlan = (id: string) => get<Plan>(`${root}/${id}`);
 
-export const applyPlan = (id: string, said: Said) => post<Plan>(`${root}/${id}/apply`, { ...said });
+export const applyPlan = (id: string, said: Said) => post<Plan>(`${root}/${id}/apply`, { ...said }, { long: true });
 
 /** The request that applies a plan, for its preview. Only plans that change configs have one. */
-export const planWrite = (id: string): Write => ({ method: 'POST', path: `${root}/${id}/apply`, params: {} });
+export const planWrite = (id: string): Write => ({ method: 'POST', path: `${root}/${id}/apply`, params: {}, long: true });
 
 export const undoPlan = (id: string) => post<Plan>(`${root}/${id}/undo-plan`, {});

@@ -92,5 +92,6 @@ export const listChanges = (asked: Asked, signal?: AbortSignal) => get<ChangeHis
 export const undoChanges = (events: ChangeEvent[]): Write => ({
   method: 'POST',
   path: `${root}/undo`,
+  long: true,
   params: { ids: events.map((event) => event.id).join(',') },
 });

@@ -15,6 +15,18 @@ export class Unreachable extends Error {
   }
 }
 
+/** A long job whose connection was lost after the server had begun to write. */
+export class Interrupted extends Unreachable {
+  constructor(
+    method: string,
+    path: string,
+    readonly done: number,
+    readonly of: number,
+  ) {
+    super(method, path);
+  }
+}
+
 /** An error response from the server, with the details that a user needs to report it. */
 export class ApiError extends Error {
   constructor(

@@ -1,5 +1,6 @@
 import { ours, takeEarly } from '../early';
-import { ApiError, Unreachable } from './errors';
+import { createStore } from '../lib/store';
+import { ApiError, Interrupted, Unreachable } from './errors';
 
 export type Params = Record<string, string | number | boolean | undefined | null>;
 
@@ -36,6 +37,8 @@ interface Call {
   anonymous?: boolean;
   /** If set, the request continues after the page is closed. */
   keepalive?: boolean;
+  /** If set, the request is a long job, which reports to jobStep and times out only on silence. */
+  long?: boolean;
   /** Receives the server's warning about a successful call. */
   onWarning?: (text: string) => void;
 }
@@ -63,6 +66,7 @@ function checked(call: Pick<Call, 'method' | 'path'>, status: number, text: stri
 }
 
 async function once(call: Call): Promise<unknown> {
+  if (call.long) return runJob(call, jobStep.set).finally(() => jobStep.set(undefined));
   let response: Response;
   try {
     const url = address(call.path, call.query);
@@ -101,54 +105,96 @@ export const get = <T>(path: string, query?: Params, signal?: AbortSignal) =>
 
 export const post = <T>(path: string, form: Params, more: Partial<Call> = {}) => data<T>({ method: 'POST', path, form, ...more });
 
-/** The progress of a long request: first the bytes uploaded, then the items that the server has processed. */
+/** The progress of a long job: the bytes uploaded, then the items that the server has checked, then those that it has written. */
 export interface Step {
-  kind: 'upload' | 'work';
+  kind: 'upload' | 'check' | 'work';
   done: number;
   of: number;
 }
 
-// The last line of the body is the result. Earlier lines report progress.
-const lines = (text: string) => text.trimEnd().split('\n');
+/** The progress of the long job that is running, except for a file upload. */
+export const jobStep = createStore<Step | undefined>(undefined);
 
-function stepOf(line: string): Step | undefined {
-  const said = parse(line) as Partial<Step> | null;
-  return said && typeof said === 'object' && typeof said.done === 'number' && typeof said.of === 'number'
-    ? { kind: 'work', done: said.done, of: said.of }
-    : undefined;
+// The server sends a line every second, so a longer silence means that the connection is lost.
+const maxSilence = 60_000;
+
+// A progress stream ends with a line that has the real status, and a line with the result.
+interface Line {
+  done?: number;
+  of?: number;
+  checked?: number;
+  status?: number;
+  code?: number;
 }
 
-function upload(path: string, body: FormData, query: Params, tell: (step: Step) => void): Promise<unknown> {
+const isStream = (request: XMLHttpRequest) => request.getResponseHeader('Content-Type') === 'application/x-ndjson';
+
+const linesOf = (text: string) =>
+  text
+    .split('\n')
+    .map(parse)
+    .filter((line): line is Line => typeof line === 'object' && line !== null);
+
+function lastStep(lines: Line[]): Step | undefined {
+  const { done = 0, of, checked } = lines.findLast((line) => line.of) ?? {};
+  if (!of) return undefined;
+  return checked ? { kind: 'check', done: checked, of } : { kind: 'work', done, of };
+}
+
+function resultOf(call: Call, request: XMLHttpRequest, step: Step | undefined): unknown {
+  if (!isStream(request)) return checked(call, request.status, request.responseText);
+  const lines = linesOf(request.responseText);
+  const result = lines.at(-1);
+  if (result?.code === undefined) throw interruption(call, step);
+  const failed = ApiError.from(call.method, call.path, lines.at(-2)?.status ?? request.status, result);
+  if (failed) throw failed;
+  return result;
+}
+
+const interruption = ({ method, path }: Call, step: Step | undefined) =>
+  step?.kind === 'work' ? new Interrupted(method, path, step.done, step.of) : new Unreachable(method, path);
+
+function runJob(call: Call, tell: (step: Step) => void): Promise<unknown> {
   return new Promise((done, fail) => {
-    const call = { method: 'POST', path } as const;
     const request = new XMLHttpRequest();
-    request.open('POST', address(path, query));
-    for (const [name, value] of Object.entries(ours)) request.setRequestHeader(name, value);
-    request.upload.onloadstart = ({ total }) => tell({ kind: 'upload', done: 0, of: total });
-    request.upload.onprogress = ({ loaded, total }) => tell({ kind: 'upload', done: loaded, of: total });
+    let step: Step | undefined;
+    let silence: ReturnType<typeof setTimeout> | undefined;
+    const heard = () => {
+      clearTimeout(silence);
+      silence = setTimeout(() => request.abort(), maxSilence);
+    };
+    request.open(call.method, address(call.path, call.query));
+    for (const [name, value] of Object.entries({ ...ours, 'Pharos-Progress': '1' })) request.setRequestHeader(name, value);
+    const onUpload = ({ loaded, total }: ProgressEvent) => {
+      heard();
+      if (call.body) tell({ kind: 'upload', done: loaded, of: total });
+    };
+    request.upload.onloadstart = onUpload;
+    request.upload.onprogress = onUpload;
     request.onprogress = () => {
-      const step =
-        request.status === 200 &&
-        lines(request.responseText)
-          .map(stepOf)
-          .findLast((one) => one !== undefined);
+      heard();
+      if (isStream(request)) step = lastStep(linesOf(request.responseText));
       if (step) tell(step);
     };
-    request.onerror = () => fail(new Unreachable(call.method, path));
-    request.onload = () => {
+    request.onloadend = () => {
+      clearTimeout(silence);
       try {
-        done((checked(call, request.status, lines(request.responseText).at(-1) ?? '') as { data: unknown }).data);
+        if (request.status === 0) throw interruption(call, step);
+        done(resultOf(call, request, step));
       } catch (error) {
         fail(error);
       }
     };
-    request.send(body);
+    heard();
+    request.send(call.body instanceof FormData ? call.body : encode(call.form ?? {}));
   });
 }
 
 /** Uploads a file and reports progress to the callback. */
-export const postFile = <T>(path: string, body: FormData, query: Params, tell: (step: Step) => void): Promise<T> =>
-  renewing(() => upload(path, body, query, tell)) as Promise<T>;
+export async function postFile<T>(path: string, body: FormData, query: Params, tell: (step: Step) => void): Promise<T> {
+  const answer = await renewing(() => runJob({ method: 'POST', path, body, query }, tell));
+  return (answer as { data: T }).data;
+}
 
 async function fetchFile(path: string): Promise<File> {
   const call = { method: 'GET', path } as const;

@@ -95,8 +95,13 @@ const formOf = (r: Replacement) => ({
 });
 
 export const find = (sought: Sought, signal: AbortSignal) => post<Found>(`${root}/find`, { ...sought }, { signal });
-export const previewReplacement = (r: Replacement) => post<{ changes: Change[]; secret: boolean }>(`${root}/replace/preview`, formOf(r));
-export const replaceIn = (namespaceId: string, r: Replacement): Write => ({ method: 'POST', path: `${root}/replace`, params: { namespaceId, ...formOf(r) } });
+export const previewReplacement = (r: Replacement) => post<{ changes: Change[]; secret: boolean }>(`${root}/replace/preview`, formOf(r), { long: true });
+export const replaceIn = (namespaceId: string, r: Replacement): Write => ({
+  method: 'POST',
+  path: `${root}/replace`,
+  params: { namespaceId, ...formOf(r) },
+  long: true,
+});
 export const compareKeys = (transfer: Transfer) => get<Compared>(`${root}/compare`, { ...transfer });
 export const copyKeys = (chosen: ChosenKeys): Write => ({ method: 'POST', path: `${root}/copy`, params: { ...chosen } });
 

@@ -7,6 +7,8 @@ export interface Write {
   params: Params;
   /** The user already sees the secrets of this content, so the preview does not mask them. */
   unmasked?: boolean;
+  /** The write is a POST request that runs a long job, whose progress the open dialog shows. */
+  long?: boolean;
 }
 
 export interface Warning {
@@ -75,6 +77,7 @@ export interface Preview {
 const senders = { POST: post, PUT: put, DELETE: del };
 
 /** Performs a write. With extra.propose, the result is a change request. */
-export const perform = <T>({ method, path, params }: Write, extra: object) => senders[method]<T>(path, { ...params, ...extra });
+export const perform = <T>({ method, path, params, long }: Write, extra: object) =>
+  long ? post<T>(path, { ...params, ...extra }, { long }) : senders[method]<T>(path, { ...params, ...extra });
 
 export const dryRun = (write: Write) => perform<Preview>({ ...write, path: `${write.path}/dry-run` }, { masked: write.unmasked ? undefined : true });

@@ -1,4 +1,4 @@
-import { ApiError, Unreachable } from '../api/errors';
+import { ApiError, Interrupted, Unreachable } from '../api/errors';
 import { texts } from './index';
 
 // The generic start of a denial. The missing permission follows it in English, and is also in the error's params.
@@ -7,6 +7,7 @@ const refusal = 'authorization failed!';
 /** Returns an error message, localized if the server's error code is known. */
 export function errorText(error: unknown): string {
   const t = texts();
+  if (error instanceof Interrupted) return t.errors.interrupted(error.done, error.of);
   if (error instanceof Unreachable) return t.errors.unreachable;
   if (!(error instanceof ApiError)) return error instanceof Error ? error.message : String(error);
   if (error.needsAdmin) return t.errors.needsAdmin;

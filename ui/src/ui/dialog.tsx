@@ -6,6 +6,7 @@ import { useT } from '../i18n';
 import { useStore } from '../lib/store';
 import { Button } from './button';
 import { cx } from './cx';
+import { JobProgress } from './progress';
 
 interface Props {
   open: boolean;
@@ -85,7 +86,10 @@ export function Dialog({ open, onClose, title, description, size = 'small', foot
                 <X size={16} aria-hidden />
               </button>
             </header>
-            <div className="flex min-h-0 flex-1 flex-col gap-4 overflow-auto px-5 pt-1 pb-5">{children}</div>
+            <div className="flex min-h-0 flex-1 flex-col gap-4 overflow-auto px-5 pt-1 pb-5">
+              <JobProgress />
+              {children}
+            </div>
             {footer && <footer className="flex flex-wrap justify-end gap-2 border-t border-line bg-surface px-5 py-3">{footer}</footer>}
           </R.Content>
         </div>

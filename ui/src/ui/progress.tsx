@@ -1,5 +1,6 @@
 import { useT } from '../i18n';
-import type { Step } from '../api/http';
+import { jobStep, type Step } from '../api/http';
+import { useStore } from '../lib/store';
 import { bytes, number } from '../lib/time';
 
 /** A progress bar. It renders nothing while the total is 0. */
@@ -8,12 +9,18 @@ export function Progress({ done, of }: { done: number; of: number }) {
   return of ? <Bar done={done} of={of} text={t.states.progress(number(done), number(of))} /> : null;
 }
 
+/** Shows the progress of the long job that is running, if any. */
+export function JobProgress() {
+  return <FileProgress step={useStore(jobStep)} />;
+}
+
 /** Shows the progress of a file: first the upload, then the server's processing. */
 export function FileProgress({ step }: { step: Step | undefined }) {
   const t = useT();
   if (!step?.of) return null;
   const { kind, done, of } = step;
   if (kind === 'work') return <Progress done={done} of={of} />;
+  if (kind === 'check') return <Bar done={done} of={of} text={t.states.checked(number(done), number(of))} />;
   return <Bar done={done} of={of} text={done < of ? t.states.uploaded(bytes(done), bytes(of)) : t.states.atServer} />;
 }
 

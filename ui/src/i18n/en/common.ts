@@ -100,10 +100,12 @@ export const common = {
     remedy: 'Set up authentication',
     progress: (done: string, of: string) => `${done} of ${of}`,
     uploaded: (done: string, of: string) => `Uploaded ${done} of ${of}`,
+    checked: (done: string, of: string) => `Checked ${done} of ${of}`,
     atServer: 'Processing the file…',
     offline: (seconds: number) => `The server is unreachable. The data shown is ${seconds} s old.`,
   },
   errors: {
+    interrupted: (done: number, of: number) => `The connection was lost after at least ${done} of ${of} changes. Run the operation again to finish it.`,
     unreachable: 'Cannot reach the server. Check your connection and try again.',
     conflict: 'Another user has changed this item.',
     expired: 'This preview has expired. Refresh it to continue.',
@@ -128,6 +130,7 @@ export const common = {
     '22002': 'This namespace ID is already in use.',
   },
   errorReasons: {
+    job_stopped: (p) => `The operation stopped after writing ${p.written} of ${p.total} changes. Run it again to write the rest. Cause: ${p.cause}`,
     restore_item_changed: (p) => `${p.name} changed after the preview was loaded, so nothing was restored. Review the updated preview and try again.`,
     restore_namespace_changed: () => 'The namespace changed after the preview was loaded, so nothing was restored. Review the updated preview and try again.',
     target_empty: () => 'The rollout targets no clients. Enter a percentage, a number, a label, a zone or an address.',

@@ -101,10 +101,12 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     remedy: '如何启用登录',
     progress: (done, of) => `${done} / ${of}`,
     uploaded: (done, of) => `已上传 ${done} / ${of}`,
+    checked: (done, of) => `已检查 ${done} / ${of}`,
     atServer: '服务器正在读取文件…',
     offline: (seconds) => `服务器没有响应。当前数据为 ${seconds} 秒前的。`,
   },
   errors: {
+    interrupted: (done, of) => `连接已中断，${of} 项变更中至少已处理 ${done} 项。请重新执行以完成操作。`,
     unreachable: '服务器没有响应。请检查连接后重试。',
     conflict: '其他人在此期间修改了此对象。',
     expired: '预览已过期，请重新预览。',
@@ -129,6 +131,7 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     '22002': '该命名空间 ID 已被占用。',
   },
   errorReasons: {
+    job_stopped: (p) => `操作已中止，${p.total} 项变更中已写入 ${p.written} 项。请重新执行以写入其余变更。原因：${p.cause}`,
     restore_item_changed: (p) => `${p.name} 在预览加载后发生了变化，因此未恢复任何内容。请检查更新后的预览并重试。`,
     restore_namespace_changed: () => '命名空间在预览加载后发生了变化，因此未恢复任何内容。请检查更新后的预览并重试。',
     target_empty: () => '灰度范围未包含任何客户端。请填写比例、数量、标签、可用区或地址。',

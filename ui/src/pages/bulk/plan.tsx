@@ -3,11 +3,13 @@ import { RefreshCw, RotateCcw, Undo2 } from 'lucide-react';
 import { useEffect, useState, type ReactNode } from 'react';
 import { applyPlan, makePlan, planWrite, readPlan, undoPlan, type Ask, type Item, type Plan } from '../../api/bulk';
 import { ApiError } from '../../api/errors';
+import { jobStep } from '../../api/http';
 import { useConsent } from '../../app/consent';
 import { useAction } from '../../app/mutate';
 import { usePreviews, type Previews } from '../../app/preview';
 import { NamespaceName } from '../../app/namespace';
 import { useT } from '../../i18n';
+import { useStore } from '../../lib/store';
 import { Button } from '../../ui/button';
 import { Dialog } from '../../ui/dialog';
 import { Field, Input } from '../../ui/field';
@@ -286,7 +288,7 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
                   </Strip>
                 </div>
               )}
-              {(apply.isPending || one.state === 'applying') && <Progress done={one.done} of={one.of} />}
+              {(apply.isPending || one.state === 'applying') && <PolledProgress plan={one} />}
               {!applied &&
                 lossesOf(t, one.items).map((text) => (
                   <div key={text} role="alert">
@@ -316,4 +318,9 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
       )}
     </Dialog>
   );
+}
+
+// The dialog itself shows the server's progress lines, which also advance within a batch.
+function PolledProgress({ plan }: { plan: Plan }) {
+  return useStore(jobStep) ? null : <Progress done={plan.done} of={plan.of} />;
 }

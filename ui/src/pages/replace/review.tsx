@@ -112,7 +112,7 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
       why={why}
       onSubmit={() => action.mutate()}
     >
-      {action.isPending && <Progress done={done} of={spaces.length} />}
+      {action.isPending && spaces.length > 1 && <Progress done={done} of={spaces.length} />}
       {problems.length > 0 && (
         <div role="alert">
           <Strip tone="bad">{t.byKey.blocked(problems.length)}</Strip>
