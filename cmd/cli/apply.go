@@ -80,6 +80,8 @@ type applyPlan struct {
 
 	Preview *service.Preview `json:"preview,omitempty"`
 
+	lines, updateLines int // the length of all steps with their diffs, and of the updates; see addStep
+
 	unchanged []client.Change // the configs that match their files
 	ignored   int             // how many of Kept match an ignore rule; --prune preserves these too
 }
@@ -188,8 +190,8 @@ func newPlan(ctx context.Context, c *Call, source *treeSource, want fileTree, ke
 			s.Action = "update"
 		}
 		if s.Action != "" {
-			s.Diff, s.change.Content = d.diff(name, current.Content, content), file // the server fills the masks itself
-			p.Steps = append(p.Steps, s)
+			s.change.Content = file // the server fills the masks itself
+			p.addStep(c, &s, func() string { return d.diff(name, current.Content, content) })
 		}
 	}
 	return p, nil

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
@@ -29,25 +28,26 @@ func (p *applyPlan) checkLimits(c *Call) error {
 	return nil
 }
 
-// diffLines returns the number of lines that the steps with the given actions have with their diffs.
-func (p *applyPlan) diffLines(actions ...string) (n int) {
-	for i := range p.Steps {
-		if s := &p.Steps[i]; slices.Contains(actions, s.Action) {
-			n += 1 + strings.Count(s.Diff, "\n")
-		}
+// addStep appends s. It calls diff, which is expensive, only if the result may be printed.
+func (p *applyPlan) addStep(c *Call, s *planStep, diff func() string) {
+	isUpdate := s.Action == "update"
+	if Flag[string](c, "o") != "" || p.lines <= maxPlanLines || (isUpdate && p.updateLines <= maxPlanLines) {
+		s.Diff = diff()
 	}
-	return n
+	lines := 1 + strings.Count(s.Diff, "\n")
+	p.Steps, p.lines = append(p.Steps, *s), p.lines+lines
+	if isUpdate {
+		p.updateLines += lines
+	}
 }
 
-func (p *applyPlan) isLong() bool {
-	return len(p.Steps) > 1 && p.diffLines("create", "update", "delete") > maxPlanLines
-}
+func (p *applyPlan) isLong() bool { return len(p.Steps) > 1 && p.lines > maxPlanLines }
 
 // String returns the steps with their diffs, and the summary. A long plan shows only the diffs of updates, or no
 // diffs if those are too long as well.
 func (p *applyPlan) String() string {
 	var b strings.Builder
-	isLong, showsUpdates := p.isLong(), p.diffLines("update") <= maxPlanLines
+	isLong, showsUpdates := p.isLong(), p.updateLines <= maxPlanLines
 	withoutDiff := map[string]int{} // by action
 	for _, s := range p.Steps {
 		if !isLong || (showsUpdates && s.Action == "update") {
