@@ -52,7 +52,7 @@ func ApplyRoutes(d Deps, applier *config.Applier, files *apply.Service) []middle
 // bodies knows only their compressed size.
 func (a *changeSetAPI) oneCompressedAtATime(do middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
-		if !strings.HasPrefix(q.Params.Get("content"), gzipPrefix) {
+		if f := form.Of(q); !strings.HasPrefix(f.FullText("content"), gzipPrefix) {
 			return do(q)
 		}
 		ctx, cancel := context.WithTimeout(q.Context(), maxExpansionWait)
