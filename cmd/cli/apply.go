@@ -41,6 +41,8 @@ type applyPlan struct {
 
 	Preview *service.Preview `json:"preview,omitempty"`
 
+	lines, updateLines int // the length of all steps with their diffs, and of the updates; see addStep
+
 	unchanged []client.Change // the configs that match their files
 	ignored   int             // how many of Kept match an ignore rule; --prune preserves these too
 }
@@ -149,8 +151,8 @@ func newPlan(ctx context.Context, c *Call, source *treeSource, want fileTree, ke
 			s.Action = "update"
 		}
 		if s.Action != "" {
-			s.Diff, s.change.Content = d.diff(name, current.Content, content), file // the server fills the masks itself
-			p.Steps = append(p.Steps, s)
+			s.change.Content = file // the server fills the masks itself
+			p.addStep(c, &s, func() string { return d.diff(name, current.Content, content) })
 		}
 	}
 	return p, nil
@@ -161,14 +163,6 @@ func sortedKeys[A, B any](a map[string]A, b map[string]B) []string {
 	all := slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b))
 	slices.Sort(all)
 	return slices.Compact(all)
-}
-
-func (p *applyPlan) String() string {
-	var b strings.Builder
-	for _, s := range p.Steps {
-		fmt.Fprintf(&b, "%s %s\n%s", s.Action, s.Path, s.Diff)
-	}
-	return escapeControls(b.String()) + p.summary()
 }
 
 func (p *applyPlan) summary() string {
@@ -200,7 +194,7 @@ func (p *applyPlan) summary() string {
 // print prints the plan. If a person is reviewing the output and the server's preview has all
 // diffs, it shows that preview instead of the steps.
 func (p *applyPlan) print(c *Call) error {
-	if isInteractiveReview(c) && hasAllDiffs(p.Preview) {
+	if isInteractiveReview(c) && hasAllDiffs(p.Preview) && !p.isLong() {
 		return c.Printf("%s%s", formatPreview(c, p.Preview), p.summary())
 	}
 	defer noteWarnings(c, p.Preview)
