@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -53,7 +54,10 @@ func (r *bulkRun) measureStorageCommands(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		err = r.command(ctx, dir, "backup", "save", "backup.zip", "--server", source.base)
+		err = errors.Join( // a backup requires an administrator
+			callOnce(ctx, source.host, post(source.host, "/v1/auth/users/admin", url.Values{"password": {benchPassword}})),
+			r.command(ctx, dir, "backup", "save", "backup.zip", "--server", source.base, "--user", "nacos"),
+		)
 		source.stop()
 		for round := 0; round < r.rounds && err == nil; round++ {
 			restore := slices.Concat([]string{"storage", "restore", "backup.zip", "--data", filepath.Join(dir, fmt.Sprint("restored", round))}, database)

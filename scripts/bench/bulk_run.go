@@ -193,7 +193,7 @@ func (r *bulkRun) cloneAndDelete(ctx context.Context, source string) error {
 // command runs the measured version of the command line in dir.
 func (r *bulkRun) command(ctx context.Context, dir string, args ...string) error {
 	cmd := exec.CommandContext(ctx, r.pharos, args...)
-	cmd.Dir, cmd.Env = dir, append(cmd.Environ(), "HOME="+dir, "PHAROS_SERVER="+r.site.nodes[0].base)
+	cmd.Dir, cmd.Env = dir, append(cmd.Environ(), "HOME="+dir, "PHAROS_PASSWORD="+benchPassword, "PHAROS_SERVER="+r.site.nodes[0].base)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("pharos %s: %w: %s", args[0], err, out[max(0, len(out)-500):])
 	}

@@ -69,7 +69,8 @@ func cloneRow(row *Row) *Row {
 func (r *readAhead) lookUp(s *Service, k Key) (row *Row, found bool, missing []Key) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if row, found = r.current[k]; !found {
+	row, found = r.current[k]
+	if !found {
 		row, found = r.previous[k]
 	}
 	first, isUnread := r.unread[k]

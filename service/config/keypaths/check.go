@@ -15,7 +15,6 @@ import (
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service/base/textfile"
 	"github.com/pharos-registry/pharos/service/config/internal/properties"
-	"github.com/pharos-registry/pharos/service/config/internal/yamldoc"
 )
 
 // Fault is a syntax error or warning in a config's content.
@@ -106,7 +105,7 @@ func checkJSON(text string) *Fault {
 }
 
 func checkYAML(text string) *Fault {
-	roots, err := yamldoc.Parse(text) // it does not expand aliases
+	roots, err := decodeYAML(text) // it does not expand aliases
 	for _, root := range roots {
 		if f := findDuplicateKey(root); f != nil {
 			return f

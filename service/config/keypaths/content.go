@@ -1,9 +1,11 @@
 package keypaths
 
 import (
-	"go.yaml.in/yaml/v3"
+	"errors"
+	"io"
+	"strings"
 
-	"github.com/pharos-registry/pharos/service/config/internal/yamldoc"
+	"go.yaml.in/yaml/v3"
 )
 
 // Content is the content of a config. It is parsed at most once, when a method first needs its
@@ -28,7 +30,7 @@ func (c *Content) Text() string { return c.text }
 // YAML reads the content as YAML, whatever its format, and returns the root of each document.
 func (c *Content) YAML() ([]*yaml.Node, error) {
 	if !c.hasYAML {
-		c.roots, c.yamlErr = yamldoc.Parse(c.text)
+		c.roots, c.yamlErr = decodeYAML(c.text)
 		c.hasYAML = true
 	}
 	return c.roots, c.yamlErr
@@ -43,4 +45,20 @@ func (c *Content) Find(q Query, limit int) []Hit {
 		c.tree, c.hasTree = c.parse(), true
 	}
 	return q.find(c.tree, c.text, limit)
+}
+
+// decodeYAML returns the root node of each document in text. With an error, it returns the documents before
+// the error.
+func decodeYAML(text string) (roots []*yaml.Node, _ error) {
+	in := yaml.NewDecoder(strings.NewReader(text))
+	for {
+		var doc yaml.Node
+		switch err := in.Decode(&doc); {
+		case errors.Is(err, io.EOF):
+			return roots, nil
+		case err != nil:
+			return roots, err
+		}
+		roots = append(roots, doc.Content...)
+	}
 }
