@@ -73,7 +73,7 @@ func (t *txn) addHistoryRows(rows []historyRow) (err error) {
 
 // historyBatchSize returns how many of the first rows can share an INSERT.
 func (l *layout) historyBatchSize(rows []historyRow) int {
-	const maxStatementBytes = 256 << 10 // well below any max_allowed_packet
+	const maxStatementBytes = 640 << 10 // holds a batch, and is well below the usual max_allowed_packet
 	size := 0
 	for i := range rows {
 		h := &rows[i]

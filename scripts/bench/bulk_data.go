@@ -12,10 +12,12 @@ import (
 	"strings"
 )
 
-// The key and the value that every generated config contains.
+// The key and the value that the searches look for. Only the first configs have them, because the last release
+// stops at that number of matches.
 const (
 	commonKey   = "spring.datasource.hikari.maximum-pool-size"
 	commonValue = "redis-main.corp.example"
+	maxMatches  = 1000
 )
 
 const springHeader = `server:
@@ -71,6 +73,9 @@ func springConfigs(n int, seed uint64) bulkFiles {
 			fmt.Fprintf(&b, springSection, fmt.Sprintf("backend%d-%d", section, r.IntN(1000)), 1+r.IntN(9), 100+r.IntN(900), r.Uint32())
 		}
 		files[i] = bulkFile{name + ".yaml", b.String()}
+		if i >= maxMatches {
+			files[i].content = strings.NewReplacer("maximum-pool-size", "minimum-idle", commonValue, "redis-2.corp.example").Replace(b.String())
+		}
 	}
 	return files
 }

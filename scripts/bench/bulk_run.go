@@ -143,7 +143,7 @@ func (r *bulkRun) importToRnacos(ctx context.Context, namespace string, files bu
 		return err
 	}
 	last := url.Values{"tenant": {namespace}, "group": {"DEFAULT_GROUP"}, "dataId": {files[len(files)-1].name}, "accessToken": {r.site.token}}
-	return callExpecting(ctx, t.host, query(t.host, http.MethodGet, "/v1/cs/configs", last), commonValue) // the import reports no errors
+	return callExpecting(ctx, t.host, query(t.host, http.MethodGet, "/v1/cs/configs", last), "spring:") // the import reports no errors
 }
 
 // configIDs returns the IDs of the configs in a namespace.
@@ -193,7 +193,10 @@ func (r *bulkRun) cloneAndDelete(ctx context.Context, source string) error {
 // command runs the measured version of the command line in dir.
 func (r *bulkRun) command(ctx context.Context, dir string, args ...string) error {
 	cmd := exec.CommandContext(ctx, r.pharos, args...)
-	cmd.Dir, cmd.Env = dir, append(cmd.Environ(), "HOME="+dir, "PHAROS_PASSWORD="+benchPassword, "PHAROS_SERVER="+r.site.nodes[0].base)
+	cmd.Dir, cmd.Env = dir, append(cmd.Environ(), "HOME="+dir, "PHAROS_SERVER="+r.site.nodes[0].base)
+	if slices.Contains(args, "--user") {
+		cmd.Env = append(cmd.Env, "PHAROS_PASSWORD="+benchPassword)
+	}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("pharos %s: %w: %s", args[0], err, out[max(0, len(out)-500):])
 	}

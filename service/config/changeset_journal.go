@@ -209,7 +209,7 @@ func (a *Applier) encodeSet(c *Set) (_ string, err error) {
 		}
 	}
 	var b bytes.Buffer
-	z := gzip.NewWriter(&b)
+	z, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed) // the level is valid
 	switch err := errors.Join(json.NewEncoder(z).Encode(c), z.Close()); {
 	case err != nil:
 		return "", err

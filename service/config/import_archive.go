@@ -243,13 +243,13 @@ func normalizeEntries(files []*zip.File) []zipEntry {
 }
 
 // enclosingFolder returns the folder that wraps the whole archive, or "". A single group folder
-// does not count: it directly contains configs and no metadata.
+// does not count: it has no metadata, and directly contains at least half of the files.
 func enclosingFolder(entries []zipEntry) string {
 	var (
-		top            string // the top-level folder that all entries so far share
-		hasSubfolders  bool   // top contains folders
-		hasMetadata    bool   // top directly contains a metadata file or an ignore file
-		hasConfigFiles bool   // top directly contains another file that is not a stray file
+		top         string // the top-level folder that all entries so far share
+		nested      int    // the files in folders under top
+		direct      int    // the other files, except stray files and metadata
+		hasMetadata bool   // top directly contains a metadata file or an ignore file
 	)
 	for _, e := range entries {
 		first, rest, ok := strings.Cut(e.name, "/")
@@ -259,15 +259,15 @@ func enclosingFolder(entries []zipEntry) string {
 		case !ok, top != "" && top != first: // a file outside any folder, or a second top-level folder
 			return ""
 		case strings.Contains(rest, "/"):
-			hasSubfolders = true
+			nested++
 		case rest == metadataFileV1, rest == metadataFileV2, rest == stray.IgnoreFile:
 			hasMetadata = true
 		case !isStray(rest):
-			hasConfigFiles = true
+			direct++
 		}
 		top = first
 	}
-	if !hasSubfolders || (hasConfigFiles && !hasMetadata) {
+	if nested == 0 || (direct >= nested && !hasMetadata) {
 		return ""
 	}
 	return top + "/"

@@ -35,3 +35,11 @@ func TestImportNamesTheCauseOfARejection(t *testing.T) {
 		}
 	}
 }
+
+func TestImportIgnoresAReadmeBesideTheGroupFolders(t *testing.T) {
+	zip := archive(t, entry{"conf/README.md", "notes"}, entry{"conf/g/a", "1"}, entry{"conf/g/b", "2"})
+	got, err := importArchive(t.Context(), newService(t), zip, config.Skip, allowAll)
+	if err != nil || got.Succeeded != 2 || got.UnrecognizedCount != 1 {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}

@@ -57,9 +57,13 @@ func (r *record) digests() map[string]bool {
 func (s *Service) newRecord(k config.Key, kind, content string) *record {
 	r, pairs := &record{MD5: config.Digest(content)}, map[string]bool{}
 	unlabeled := keypaths.Secrets{Spans: func(string) [][2]int { return nil }} // a record needs no labels
-	for i, text := range slices.Compact([]string{content, s.masker.Hide(content).Shown}) {
-		pairs[valueDigest(wholeText, text)] = true
-		values := unlabeled.Values(keypaths.Format(kind, k.DataID), text)
+	texts := []*keypaths.Content{keypaths.NewContent(kind, k.DataID, content)}
+	if masked := s.masker.HideIn(texts[0]).Shown; masked != content {
+		texts = append(texts, keypaths.NewContent(kind, k.DataID, masked))
+	}
+	for i, text := range texts {
+		pairs[valueDigest(wholeText, text.Text())] = true
+		values := unlabeled.ValuesOf(keypaths.Format(kind, k.DataID), text)
 		r.Keyed = r.Keyed || (i == 0 && values != nil)
 		for key, v := range values {
 			pairs[valueDigest(key, v.Text)] = true

@@ -165,11 +165,14 @@ type span struct {
 }
 
 // Hide replaces each secret in text with Token.
-func (m *Masker) Hide(text string) Text {
-	if !m.mayHaveSecrets(text) {
-		return Text{Shown: text}
+func (m *Masker) Hide(text string) Text { return m.HideIn(keypaths.NewContent("", "", text)) }
+
+// HideIn is like Hide, but shares the parse of content with its other readers.
+func (m *Masker) HideIn(content *keypaths.Content) Text {
+	if !m.mayHaveSecrets(content.Text()) {
+		return Text{Shown: content.Text()}
 	}
-	return replaceSpans(text, m.findSecrets(text))
+	return replaceSpans(content.Text(), m.findInContent(content))
 }
 
 // IsMasked reports whether a Token stands for each secret of text.

@@ -136,7 +136,8 @@ func (s *Service) differingKeys(format, source, target string, readOnly bool) *k
 	}
 	out := &keyList{Keys: []Key{}, Total: len(all)}
 	sourceValue, targetValue := s.valueFormatter(source), s.valueFormatter(target)
-	for _, d := range all[:min(len(all), maxHits)] {
+	const maxDifferences = 1000
+	for _, d := range all[:min(len(all), maxDifferences)] {
 		out.Keys = append(out.Keys, Key{d.Path, sourceValue(d.Source), targetValue(d.Target), d.Fixed || readOnly, d.Profile})
 	}
 	return out

@@ -20,7 +20,7 @@ import (
 
 // Limits of a search.
 const (
-	maxHits       = 1000
+	maxHits       = 5000
 	maxClients    = 50 // the maximum number of clients listed for one config
 	searchTimeout = 20 * time.Second
 )

@@ -208,6 +208,6 @@ async function fetchFile(path: string): Promise<File> {
 /** Downloads a file. Unlike a plain link, it detects errors and prompts for a login when needed. */
 export const getFile = (path: string): Promise<File> => renewing(() => fetchFile(path));
 
-export const put = <T>(path: string, form: Params) => data<T>({ method: 'PUT', path, form });
+export const put = <T>(path: string, form: Params, more: Partial<Call> = {}) => data<T>({ method: 'PUT', path, form, ...more });
 
-export const del = <T>(path: string, query: Params) => data<T>({ method: 'DELETE', path, query });
+export const del = <T>(path: string, query: Params, more: Partial<Call> = {}) => data<T>({ method: 'DELETE', path, query, ...more });

@@ -77,7 +77,6 @@ export interface Preview {
 const senders = { POST: post, PUT: put, DELETE: del };
 
 /** Performs a write. With extra.propose, the result is a change request. */
-export const perform = <T>({ method, path, params, long }: Write, extra: object) =>
-  long ? post<T>(path, { ...params, ...extra }, { long }) : senders[method]<T>(path, { ...params, ...extra });
+export const perform = <T>({ method, path, params, long = false }: Write, extra: object) => senders[method]<T>(path, { ...params, ...extra }, { long });
 
 export const dryRun = (write: Write) => perform<Preview>({ ...write, path: `${write.path}/dry-run` }, { masked: write.unmasked ? undefined : true });
