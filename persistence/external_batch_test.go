@@ -147,7 +147,7 @@ func compareBatch(t *testing.T, batch persistence.ConfigBatch, batched, separate
 // tableRows returns each row of a query as text. rest follows FROM.
 func tableRows(t *testing.T, db *sql.DB, rest string, ignoredColumns []string) (all []string) {
 	t.Helper()
-	rows, err := db.QueryContext(t.Context(), "SELECT * FROM "+rest) //nolint:gosec,unqueryvet // all columns must be equal
+	rows, err := db.QueryContext(t.Context(), "SELECT * FROM "+rest) //nolint:unqueryvet // all columns must be equal
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,8 +39,13 @@ func (l *layout) storedConfigCols() string {
 
 func (c *storedConfig) scanTargets() []any {
 	return []any{
-		&c.id, timeScanner{&c.created}, stringScanner{&c.md5}, stringScanner{&c.appName},
-		&c.srcUser, &c.typ, &c.desc, &c.use, &c.effect, &c.schema, stringScanner{&c.dataKey}, &c.tags,
+		&c.id,
+		timeScanner{&c.created},
+		stringScanner{&c.md5},
+		stringScanner{&c.appName},
+		&c.srcUser, &c.typ, &c.desc, &c.use, &c.effect, &c.schema,
+		stringScanner{&c.dataKey},
+		&c.tags,
 	}
 }
 

@@ -91,6 +91,9 @@ func firstOrNil[T any](found []T, err error) (*T, error) {
 
 // History returns a history row with its content, or nil if it does not exist.
 func (d *DB) History(ctx context.Context, nid int64) (*History, error) {
+	if h, err := d.historyFromReadAhead(ctx, nid); h != nil || err != nil {
+		return h, err
+	}
 	return firstOrNil(d.history(ctx, true, "h.nid = ?", nid))
 }
 

@@ -220,20 +220,9 @@ func typeIfNew(ctx context.Context, c *Call, k client.ConfigKey) (string, error)
 }
 
 func deleteConfigs(ctx context.Context, c *Call) error {
-	var changes []client.Change
-	for _, arg := range c.Args {
-		group, name, err := splitName(c, arg)
-		if err != nil {
-			return err
-		}
-		k := client.ConfigKey{Namespace: c.Namespace, Group: cmp.Or(group, defaultGroup), DataID: name}
-		now, err := c.Client.Config(ctx, k)
-		if err != nil { // a mistyped name must not look like a successful deletion
-			return explainCanaryOnly(ctx, c, k, err)
-		}
-		if change := (client.Change{Group: k.Group, DataID: name, Expect: now.MD5, Remove: true}); !slices.Contains(changes, change) {
-			changes = append(changes, change)
-		}
+	changes, err := planRemovals(ctx, c)
+	if err != nil {
+		return err
 	}
 	write := func(opts client.Consent) error {
 		skipped, err := c.Client.Apply(ctx, c.Namespace, changes, opts)
@@ -253,6 +242,33 @@ func deleteConfigs(ctx context.Context, c *Call) error {
 	return reportPreview(c, p)
 }
 
+// planRemovals returns a removal of the current version of each config that the arguments name.
+func planRemovals(ctx context.Context, c *Call) (changes []client.Change, _ error) {
+	var keys []client.ConfigKey
+	for _, arg := range c.Args {
+		group, name, err := splitName(c, arg)
+		if err != nil {
+			return nil, err
+		}
+		if k := (client.ConfigKey{Namespace: c.Namespace, Group: cmp.Or(group, defaultGroup), DataID: name}); !slices.Contains(keys, k) {
+			keys = append(keys, k)
+		}
+	}
+	configs, batchErr := readInBatches(ctx, c, keys, false, func(int) {})
+	for i, k := range keys {
+		if batchErr == nil && configs[i].DataID != "" {
+			changes = append(changes, client.Change{Group: k.Group, DataID: k.DataID, Expect: configs[i].MD5, Remove: true})
+			continue
+		}
+		now, err := c.Client.Config(ctx, k) // its error names the config
+		if err != nil {                     // a mistyped name must not look like a successful deletion
+			return nil, explainCanaryOnly(ctx, c, k, err)
+		}
+		changes = append(changes, client.Change{Group: k.Group, DataID: k.DataID, Expect: now.MD5, Remove: true})
+	}
+	return changes, nil
+}
+
 // explainCanaryOnly adds the next step to err if a config was not found, but has a canary version.
 func explainCanaryOnly(ctx context.Context, c *Call, k client.ConfigKey, err error) error {
 	if !errors.Is(err, client.ErrNotFound) {
@@ -264,8 +280,9 @@ func explainCanaryOnly(ctx context.Context, c *Call, k client.ConfigKey, err err
 	return err
 }
 
-// removeConfigs deletes configs one by one, which works without a quorum and in a namespace that was never
-// created. With --propose, --note or --confirm, it calls write instead, so that they cover one change.
+// removeConfigs calls write to delete several configs, or with --propose, --note or --confirm, so that they
+// form one change. Otherwise, and if the server cannot apply a change set, it deletes the configs one by one,
+// which works without a quorum and in a namespace that was never created.
 func removeConfigs(ctx context.Context, c *Call, changes []client.Change, write writeFunc) error {
 	if err := printWriteWarnings(ctx, c, write); err != nil {
 		return err
@@ -276,6 +293,11 @@ func removeConfigs(ctx context.Context, c *Call, changes []client.Change, write 
 	}
 	if opts := writeOptions(c); opts.Propose || opts.Note != "" || opts.Confirm != "" {
 		return c.reportSuccess(write(opts), "%s deleted", subject)
+	}
+	if len(changes) > 1 {
+		if err := write(client.Consent{}); !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrNotFound) {
+			return c.reportSuccess(err, "%s deleted", subject)
+		}
 	}
 	for _, x := range withProgress(c, "Deleted", changes) {
 		if err := c.Client.DeleteConfig(ctx, client.ConfigKey{Namespace: c.Namespace, Group: x.Group, DataID: x.DataID}, cmp.Or(x.Expect, "any"), client.Consent{}); err != nil {

@@ -41,7 +41,7 @@ func (r *bulkRun) measureAll(ctx context.Context) error {
 		r.namespaces = warmup.namespaces
 	}
 	for round := range r.rounds {
-		if err := r.round(ctx, springConfigs(r.n, uint64(round)+1)); err != nil { //nolint:gosec // not negative
+		if err := r.round(ctx, springConfigs(r.n, uint64(round)+1)); err != nil {
 			return err
 		}
 	}

@@ -28,9 +28,9 @@ func missingSteps(s *config.Service, n int) *config.ChangeSet {
 func TestLargeApplyHoldsTheNamespaceBetweenItsChangeSets(t *testing.T) {
 	j := newJournalFixture(t)
 	var sizes []int
-	j.s.OnApplied(func(_ context.Context, set *config.Set) {
+	j.s.OnApplied(func(ctx context.Context, set *config.Set) {
 		sizes = append(sizes, len(set.Writes))
-		servicetest.Equal(t, "locked", errors.Is(j.s.Unlocked(t.Context(), "", config.WholeNamespace), config.ErrBusy), true)
+		servicetest.Equal(t, "locked", errors.Is(j.s.Unlocked(ctx, "", config.WholeNamespace), config.ErrBusy), true)
 	})
 	ctx, job := config.WithJob(t.Context())
 	out, err := j.leader.Apply(ctx, missingSteps(j.s, 1002), permitAll)

@@ -105,7 +105,7 @@ func (s *Set) batchSize(ctx context.Context, sequences [][]*Write) (int, error) 
 		if err := quotas.reserve(ctx, op.ConfigKey, op.Content); Transient(err) {
 			return 0, err
 		} else if err != nil {
-			return max(i, 1), nil
+			return max(i, 1), nil //nolint:nilerr // the separate write reports the exceeded quota
 		}
 	}
 	return len(sequences), nil

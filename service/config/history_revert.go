@@ -39,29 +39,68 @@ func (s *Service) MadeBy(ctx context.Context, nid int64) (_ *Release, m Made, _ 
 	return &r.Release, Made{Group: h.Group, DataID: h.DataID, Gray: r.Gray, Before: cmp.Or(r.Previous, ExpectAbsent), After: cmp.Or(r.MD5, ExpectAbsent), NID: nid}, err
 }
 
-// Locate returns the history row ID of a change that a change set made, or 0 if it is not among the
-// config's MaxHistoryPage newest rows. If the same change was made several times, it returns the
-// latest row written no later than atMillis, a Unix time in milliseconds, or else the oldest row.
-func (s *Service) Locate(ctx context.Context, tenant string, m Made, atMillis int64) (nid int64, _ error) {
-	page, err := s.History(ctx, Key{Tenant: tenant, Group: m.Group, DataID: m.DataID}, 1, MaxHistoryPage)
+// Locate sets the NID of each change that lacks one, for the changes of one change set. A NID stays 0 if the
+// change is not among its config's MaxHistoryPage newest rows. If the same change was made several times, Locate
+// selects the latest row written no later than atMillis, a Unix time in milliseconds, or else the oldest row.
+func (s *Service) Locate(ctx context.Context, tenant string, changes []Made, atMillis int64) error {
+	var keys []Key
+	for _, m := range changes {
+		if m.NID == 0 {
+			keys = append(keys, m.key(tenant))
+		}
+	}
+	histories, err := s.db.HistoriesOf(ctx, keys, s.HistoryStart(ctx, tenant))
+	if err != nil {
+		return service.Stored(err)
+	}
+	for i, m := range changes {
+		if m.NID != 0 {
+			continue
+		}
+		rows, ok := histories[m.key(tenant)]
+		if !ok {
+			page, err := s.History(ctx, m.key(tenant), 1, MaxHistoryPage)
+			if err != nil {
+				return err
+			}
+			rows = page.Items
+		}
+		changes[i].NID = m.locateIn(rows[:min(len(rows), MaxHistoryPage)], atMillis)
+	}
+	return nil
+}
+
+func (m Made) key(tenant string) Key { return Key{Tenant: tenant, Group: m.Group, DataID: m.DataID} }
+
+// ReadAheadForRevert returns a context for calling Revert with the given changes, in order.
+func (s *Service) ReadAheadForRevert(ctx context.Context, tenant string, changes []Made) context.Context {
+	keys, nids := make([]Key, len(changes)), make([]int64, len(changes))
+	for i, m := range changes {
+		keys[i], nids[i] = m.key(tenant), m.NID
+	}
+	return s.db.ReadHistoryAhead(s.ReadAhead(ctx, keys), nids)
+}
+
+// locateIn returns the NID of m in its config's history, which is sorted newest first.
+func (m Made) locateIn(rows []HistoryRow, atMillis int64) (nid int64) {
 	matches := func(want, md5 string) bool { return want == ExpectAny || want == cmp.Or(md5, ExpectAbsent) }
 	after := m.After // the MD5 that the next newer row replaced; assume m.After for the newest row
-	for i := range page.Items {
-		r := ReleaseOf(&page.Items[i])
+	for i := range rows {
+		r := ReleaseOf(&rows[i])
 		if r.Gray != m.Gray {
 			continue
 		}
 		sameKind := r.isRemoval() == (m.After == ExpectAbsent)                // both are removals, or neither is
 		sameResult := r.isRemoval() || matches(m.After, cmp.Or(r.MD5, after)) // r.MD5 is empty for an update
 		if sameKind && matches(m.Before, r.Previous) && sameResult {
-			nid = page.Items[i].NID
+			nid = rows[i].NID
 			if r.At <= atMillis {
 				break
 			}
 		}
 		after = r.Previous
 	}
-	return nid, err
+	return nid
 }
 
 // Revertible reports whether a history row records enough for Revert. A removed rollout cannot be
@@ -174,7 +213,7 @@ func lastPlanned(ctx context.Context, t versionRef) persistence.Op {
 // target, and writes nothing if the change is already undone. If a later change conflicts, it
 // returns service.Conflict.
 func (s *Service) Revert(ctx context.Context, tenant string, m Made, author Author) error {
-	t := versionRef{Key{Tenant: tenant, Group: m.Group, DataID: m.DataID}, m.Gray}
+	t := versionRef{m.key(tenant), m.Gray}
 	now, err := s.plannedState(ctx, t)
 	if err != nil {
 		return err
@@ -341,13 +380,12 @@ func (s *Set) removes(t versionRef) bool {
 }
 
 // historyRowOf returns the history row of m, which holds the state that m replaced.
-func (s *Service) historyRowOf(ctx context.Context, k Key, m Made) (_ *HistoryRow, err error) {
-	if m.NID == 0 {
-		if m.NID, err = s.Locate(ctx, k.Tenant, m, math.MaxInt64); m.NID == 0 {
-			return nil, cmp.Or(err, errNotInHistory())
-		}
+func (s *Service) historyRowOf(ctx context.Context, k Key, m Made) (*HistoryRow, error) {
+	located := []Made{m}
+	if err := s.Locate(ctx, k.Tenant, located, math.MaxInt64); located[0].NID == 0 {
+		return nil, cmp.Or(err, errNotInHistory())
 	}
-	h, err := s.requireVersion(ctx, k, m.NID)
+	h, err := s.requireVersion(ctx, k, located[0].NID)
 	if err != nil {
 		return nil, err
 	}

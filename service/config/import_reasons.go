@@ -39,7 +39,7 @@ func misnamedEntry(file string) Entry {
 	case 0:
 		return newEntry(file, SkipNoGroup, "the file is not in a group folder; move it to a folder such as DEFAULT_GROUP")
 	case 1:
-		return newEntry(file, SkipInvalidName, "a group or data ID can contain only letters, digits and the characters _ - . :")
+		return newEntry(file, SkipInvalidName, "a group or data ID can contain only letters, digits, underscores, hyphens, periods and colons")
 	}
 	return newEntry(file, SkipNested, "the path has more folders than GROUP/NAME; zip the group folders of one namespace")
 }

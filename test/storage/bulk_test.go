@@ -83,6 +83,8 @@ func (b bulkSite) ids(t *testing.T, tenant string) (list string) {
 	return list
 }
 
+const statementsQuery = "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'QUESTIONS'"
+
 func TestBulkStatementCounts(t *testing.T) {
 	t.Parallel()
 	const n = 1000
@@ -90,12 +92,11 @@ func TestBulkStatementCounts(t *testing.T) {
 	b.expect(t, "POST /v1/console/namespaces?customNamespaceId=copy&namespaceName=copy", "true")
 	count := func(name, want string, work func() string) {
 		t.Helper()
-		const statements = "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'QUESTIONS'"
-		before := b.number(t, statements)
+		before := b.number(t, statementsQuery)
 		if response := work(); !strings.Contains(response, want) {
 			t.Fatalf("%s: %.300s", name, response)
 		}
-		if got := b.number(t, statements) - before; got > n/2 {
+		if got := b.number(t, statementsQuery) - before; got > n/2 {
 			t.Errorf("%s: %d statements for %d configs", name, got, n)
 		}
 	}
@@ -109,11 +110,40 @@ func TestBulkStatementCounts(t *testing.T) {
 	count("bulk deletion", `"applied"`, func() string {
 		var plan struct{ Data struct{ PlanID string } }
 		st.Must(t, json.Unmarshal([]byte(b.post(t.Context(), consoleAPI+"bulk/plan?action=config.delete&query=true&namespaceId=public", "", http.NoBody)), &plan))
+		if preview := b.post(t.Context(), consoleAPI+"bulk/"+plan.Data.PlanID+"/apply/dry-run", "", http.NoBody); !strings.Contains(preview, `"effects"`) {
+			return preview
+		}
 		return b.post(t.Context(), consoleAPI+"bulk/"+plan.Data.PlanID+"/apply", "", http.NoBody)
 	})
 	st.Equal(t, "configs", b.number(t, "SELECT COUNT(*) FROM config_info"), 0)
 	st.Equal(t, "history rows", b.number(t, "SELECT COUNT(*) FROM his_config_info"), 5*n)
 	st.Equal(t, "usage", b.number(t, "SELECT SUM(`usage`) FROM group_capacity"), 0)
+}
+
+// The command line deletes many configs as one change, whose undo reads the history in batches.
+func TestDeletionAndUndoStatementCounts(t *testing.T) {
+	t.Parallel()
+	const n = 1000
+	b := startBulkSite(t)
+	b.importConfigs(t.Context(), n, "x")
+	b.send(t, apiRequest{"POST", "/v1/auth/users/admin", "password=" + adminPassword})
+	b.token = b.login(t, "password="+adminPassword)
+	args := []string{"config", "delete", "-g", "G"}
+	for i := range n {
+		args = append(args, configName(i))
+	}
+	before := b.number(t, statementsQuery)
+	b.command(t, server.Binary(t), args...)
+	st.Equal(t, "configs after the deletion", b.number(t, "SELECT COUNT(*) FROM config_info"), 0)
+	var newest struct {
+		Data struct{ Items []struct{ ID string } }
+	}
+	st.Must(t, json.Unmarshal([]byte(b.expect(t, "GET "+consoleAPI+"timeline?namespaceId=public&limit=1", `"count":1000`)), &newest))
+	b.command(t, server.Binary(t), "changes", "undo", newest.Data.Items[0].ID, "--yes")
+	st.Equal(t, "configs after the undo", b.number(t, "SELECT COUNT(*) FROM config_info"), n)
+	if got := b.number(t, statementsQuery) - before; got > n {
+		t.Errorf("%d statements to delete and restore %d configs", got, n)
+	}
 }
 
 // blockImport starts an import of 250 configs whose second batch waits for a row lock. Committing or rolling

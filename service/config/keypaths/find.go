@@ -56,7 +56,7 @@ func appendFoldedKey(b []byte, s string) []byte {
 		case 'A' <= c && c <= 'Z':
 			b = append(b, byte(c-'A'+'a'))
 		default:
-			b = append(b, byte(c))
+			b = utf8.AppendRune(b, c)
 		}
 	}
 	return b

@@ -150,9 +150,7 @@ func (a *Acts) Apply(ctx context.Context, actor *Actor, p *Plan[Act], record fun
 	// p.Apply requests one result at a time, but actions are executed in batches. pending holds the actions that
 	// p.Apply has yet to request, and results holds the unrequested results of the last batch.
 	pending := p.Pending()
-	if a.config != nil {
-		ctx = a.config.ReadAhead(a.config.ReadAhead(ctx, sourcesOf(pending)), configsOf(pending))
-	}
+	ctx = a.readAhead(ctx, pending)
 	config.JobOf(ctx).Expect(len(pending))
 	var results []actionResult
 	return p.Apply(func(act Act) Result[Act] {
@@ -247,14 +245,18 @@ func configsOf(acts []Act) (keys []config.Key) {
 	return keys
 }
 
-// sourcesOf returns the keys of the configs that the actions copy.
-func sourcesOf(acts []Act) (keys []config.Key) {
+// readAhead returns a context for executing the actions in order.
+func (a *Acts) readAhead(ctx context.Context, acts []Act) context.Context {
+	if a.config == nil {
+		return ctx
+	}
+	var sources []config.Key
 	for _, act := range acts {
 		if x, ok := act.(*copyConfig); ok {
-			keys = append(keys, x.from)
+			sources = append(sources, x.from)
 		}
 	}
-	return keys
+	return a.config.ReadAhead(a.config.ReadAhead(ctx, sources), configsOf(acts))
 }
 
 // Concerned returns the namespaces whose protection policies apply to the actions, possibly with

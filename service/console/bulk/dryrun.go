@@ -16,6 +16,7 @@ func (a *Acts) DryRun(ctx context.Context, actor *Actor, acts []Act) error {
 		return service.Errorf(service.BadParam, "a change request or dry run of a bulk plan can contain only config changes")
 	}
 	denied := 0
+	ctx = a.readAhead(ctx, acts)
 	for _, act := range acts {
 		err := a.execute(ctx, actor, act).err
 		if service.DryRunOf(ctx) != nil && outcomeOf(err) == Denied && denied < len(acts)-1 {

@@ -37,11 +37,11 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 	}
 	set := s.o.Config.NewSet(undoSetName, config.Namespace(events[0].Subject.Namespace), u.By)
 	changes = withRollbacksLast(withoutEndedRollouts(withoutPromotedRollouts(changes)))
-	keys := make([]config.Key, len(changes))
+	made := make([]config.Made, len(changes))
 	for i, c := range changes {
-		keys[i] = c.subject.configKey()
+		made[i] = c.made
 	}
-	ctx = s.o.Config.ReadAhead(ctx, keys)
+	ctx = s.o.Config.ReadAheadForRevert(ctx, set.Tenant, made)
 	job := config.JobOf(ctx)
 	job.Expect(len(changes))
 	for _, c := range changes {
@@ -119,15 +119,14 @@ func (s *Service) configChanges(ctx context.Context, u *Undoing, events []*Event
 	slices.SortFunc(edits, newestFirst)
 	var nids []int64
 	for _, e := range events {
-		for _, m := range slices.Backward(e.Configs) {
+		made := slices.Clone(e.Configs)
+		if err := s.o.Config.Locate(ctx, config.Namespace(e.Subject.Namespace), made, e.At); err != nil {
+			return nil, err
+		}
+		for _, m := range slices.Backward(made) {
 			x := newSubject(kindConfig, e.Subject.Namespace, m.Group, m.DataID, m.Gray)
 			if err := u.May(configResource(&x)); err != nil {
 				return nil, err
-			}
-			if m.NID == 0 {
-				if m.NID, err = s.o.Config.Locate(ctx, x.configKey().Tenant, m, e.At); err != nil {
-					return nil, err
-				}
 			}
 			m.KeepDesc, m.KeepTags = editedSince(edits, newSubject(kindConfigMetadata, x.Namespace, x.Group, x.Name, ""), e.At)
 			changes = append(changes, configChange{x, m})

@@ -37,6 +37,7 @@ func planTooLargeError() error {
 func (c *comparison) planSteps(ctx context.Context, entries []Entry, prune bool, author persistence.Writer) (puts []step, skipped []string, _ error) {
 	var removals []step
 	size := 0
+	ctx = c.pastDB.ReadHistoryAhead(ctx, c.pastHistoryRows(entries))
 	for _, e := range entries {
 		switch {
 		case e.Since == statusSame, e.Since == statusAdded && !prune:
@@ -65,6 +66,16 @@ func (c *comparison) planSteps(ctx context.Context, entries []Entry, prune bool,
 	}
 	slices.Reverse(removals)
 	return append(puts, removals...), skipped, nil
+}
+
+// pastHistoryRows returns the NIDs of the history rows that hold the earlier content of entries.
+func (c *comparison) pastHistoryRows(entries []Entry) (nids []int64) {
+	for _, e := range entries {
+		if nid := c.pastState[e.Key].nid; nid != 0 && e.Since != statusSame {
+			nids = append(nids, nid)
+		}
+	}
+	return nids
 }
 
 func (c *comparison) planStep(ctx context.Context, k Key, author persistence.Writer) (step, error) {
