@@ -51,19 +51,24 @@ func (h *historyHandlers) undo(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	u.By.Note = cmp.Or(u.By.Note, "undo")
+	passed := map[auth.Resource]bool{} // the policy is read once for each namespace and kind
 	u.May = func(r auth.Resource) error {
 		if err := q.May(r, auth.Write); err != nil {
 			return err
 		}
-		if r.Fixed != "" || r.Kind == auth.Owner { // the namespace's write policy does not apply
+		scope := auth.Resource{Namespace: r.Namespace, Kind: r.Kind}
+		if r.Fixed != "" || r.Kind == auth.Owner || passed[scope] { // the write policy does not apply, or is met
 			return nil
 		}
 		// A protected namespace must be confirmed. Only a config change can also require a note.
 		in := []string{config.Namespace(r.Namespace)}
-		if r.Kind != auth.Config {
-			return h.namespaces.Check(q.Context(), form.Consent(q), in, nil)
+		var noted []string
+		if r.Kind == auth.Config {
+			noted = in
 		}
-		return h.namespaces.Check(q.Context(), form.Consent(q), in, in)
+		err := h.namespaces.Check(q.Context(), form.Consent(q), in, noted)
+		passed[scope] = err == nil
+		return err
 	}
 	return h.changeHistory.Undo(q.Context(), &u)
 }

@@ -24,7 +24,9 @@ func (s *Service) RemoveAll(ctx context.Context, ids []int64, author Author, aut
 			return err
 		}
 	}
-	slices.SortStableFunc(keys, func(a, b Key) int { return strings.Compare(a.Tenant, b.Tenant) })
+	slices.SortFunc(keys, func(a, b Key) int {
+		return cmp.Or(strings.Compare(a.Tenant, b.Tenant), strings.Compare(a.Group, b.Group), strings.Compare(a.DataID, b.DataID))
+	})
 	ctx = s.ReadAhead(ctx, keys)
 	for len(keys) > 0 {
 		set := s.NewSet("bulk", keys[0].Tenant, author)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/pharos-registry/pharos/service/operations/transfer"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
 
@@ -87,7 +88,7 @@ func migrateAndRollBack(t *testing.T, hidden string) {
 // them.
 func TestMigrationResumesAfterKill(t *testing.T) {
 	t.Parallel()
-	const configs, acked, inFlight = 30, 5, 8
+	const configs, acked, inFlight = 2*transfer.MaxBatch + 10, 1, 1 // of three batches
 	old, fresh, d := start(t, nil), start(t, nil), newWorkspace(t)
 	for i := range 2 * configs {
 		old.do(fmt.Sprint("POST", configPath, i/2, "&content=v", i%2))
@@ -95,7 +96,7 @@ func TestMigrationResumesAfterKill(t *testing.T) {
 	var writes atomic.Int64
 	var unacked atomic.Int64
 	target := fresh.startProxy(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		if r.Method == http.MethodPost {
+		if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/transfer/configs") {
 			if n := writes.Add(1); n > acked && n <= acked+inFlight {
 				next.ServeHTTP(httptest.NewRecorder(), r)
 				unacked.Add(1)
@@ -124,8 +125,8 @@ func TestMigrationResumesAfterKill(t *testing.T) {
 	for i, n := range versions {
 		checkContains(t, fresh.do(fmt.Sprint("GET /v1/cs/history?search=accurate&group=DEFAULT_GROUP&dataId=", i)), fmt.Sprintf(`"totalCount":%d,`, n))
 	}
-	if got := writes.Load(); got != configs+acked+inFlight {
-		t.Errorf("%d writes", got)
+	if got := writes.Load(); got != 3+acked+inFlight {
+		t.Errorf("%d batches", got)
 	}
 }
 
