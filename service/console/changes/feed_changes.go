@@ -245,6 +245,11 @@ func (op *operation) change() alarm.Change {
 			c.Action = actionUpdate // the events have different actions
 		}
 	}
+	if op.changeSet != nil { // a change set writes its configs in no particular order
+		slices.SortStableFunc(c.Subjects, func(a, b alarm.ChangeSubject) int {
+			return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Name, b.Name))
+		})
+	}
 	c.Count = len(c.Subjects)
 	if c.Count > 1 {
 		c.Percent = nil

@@ -27,7 +27,7 @@ func TestMigrationIsNotACreation(t *testing.T) {
 		row := func(op string, minute int) transfer.Version {
 			return transfer.Version{Op: op, Content: "v1", Modified: began.Add(time.Duration(minute) * time.Minute)}
 		}
-		server := transfer.Server{Write: c.DB.Apply, Config: c.Nodes[0].Config, Gate: func(config.Key) error { return nil }}
+		server := transfer.Server{Rows: transfer.Rows{DB: c.DB}, Write: c.DB.Apply, Config: c.Nodes[0].Config, Gate: func(config.Key) error { return nil }}
 		for name, history := range map[string][]transfer.Version{"bare": nil, "cut": {row("U", 20)}, "whole": {row("I", 10), row("U", 20)}} {
 			change := transfer.Change{Key: transfer.ConfigKey(st.Config("", name)), Record: transfer.Record{"content": "v2"}, Origin: "old", History: history}
 			st.Must(t, server.Put(t.Context(), change, config.Author{}))
@@ -60,7 +60,7 @@ func TestMigrationIntoOldSchemaIsNotACreation(t *testing.T) {
 	o, _ := options(st.New(t, 1), 0, rows, rows.Apply)
 	m, q := restore.New(o), restore.Query{At: time.Now().Add(-time.Hour), Group: "G"}
 
-	server := transfer.Server{Write: rows.Apply, Config: configs, Gate: rejectGated}
+	server := transfer.Server{Rows: transfer.Rows{DB: rows}, Write: rows.Apply, Config: configs, Gate: rejectGated}
 	change := transfer.Change{Key: transfer.ConfigKey(st.Config("", "moved")), Record: transfer.Record{"content": "v"}, Origin: "old"}
 	st.Must(t, server.Put(ctx, change, config.Author{}))
 	st.Must(t, configs.Publish(ctx, config.Publish{Key: st.Config("", "made"), Content: "v"}))
