@@ -10,7 +10,7 @@ const groups = [
   ['vendor-chart', /node_modules\/uplot\/.*js$/],
   ['vendor-react', /node_modules\/(react-dom|react|scheduler)\//],
   ['vendor', /node_modules\/(?!uplot)/],
-  ['app', /\/src\/(api|app|i18n\/(index|errors)|lib\/(?!lint\/|merge3|hunks|endings)|ui\/(?!code\/(?!lazy)|chart)).*\.tsx?$/],
+  ['app', /\/src\/(api|app|form|i18n\/(index|errors)|lib\/(?!lint\/|merge3|hunks|endings)|ui\/(?!code\/(?!lazy)|chart)).*\.tsx?$/],
 ].map(([name, test], i) => ({ name, test, priority: 100 - i }));
 
 // Makes index.html preload the whole application, not just the small boot file that requests the rest.

@@ -7,8 +7,6 @@ const root = 'v3/console/core/namespace';
 
 export const listNamespaces = () => get<Namespace[]>(`${root}/list`);
 
-export const namespaceTaken = (id: string) => get<boolean>(`${root}/exist`, { customNamespaceId: id });
-
 export const createNamespace = (id: string, name: string, desc: string, inherit = false) =>
   post<boolean>(root, { customNamespaceId: id, namespaceName: name, namespaceDesc: desc, ...(inherit && { inherit }) });
 

@@ -51,6 +51,11 @@ export class ApiError extends Error {
     return new ApiError(method, path, status, body.code ?? status, plain(said), body.error?.key ?? '', body.error?.params ?? {}, body.data);
   }
 
+  /** The request parameter that caused the error, if the server names one. */
+  get field(): string | undefined {
+    return typeof this.params.field === 'string' ? this.params.field : undefined;
+  }
+
   /** Whether the session has expired or is missing. */
   get expired(): boolean {
     return (

@@ -10,7 +10,7 @@ export const client = new QueryClient({
       refetchOnWindowFocus: true,
       retry: (failures, error) => !(error instanceof ApiError) && failures < 1,
     },
-    mutations: { retry: false },
+    mutations: { retry: false, networkMode: 'always' }, // offline, a write must fail instead of waiting
   },
 });
 

@@ -3,6 +3,7 @@ import { Globe, LogOut, MonitorSmartphone, Pause, Play, Search, Settings, SunMoo
 import { useState, type ReactNode } from 'react';
 import { logOut } from '../api/session';
 import { useT } from '../i18n';
+import { online } from '../lib/online';
 import { change, settings, type Language, type Theme } from '../lib/settings';
 import { useStore } from '../lib/store';
 import { IconButton, Tip } from '../ui/button';
@@ -33,8 +34,9 @@ export function Logo() {
 function LiveDot() {
   const t = useT();
   const state = useStore(link);
+  const isOnline = useStore(online);
   const paused = state === 'paused';
-  const tint = { live: 'bg-ok', polling: 'bg-ok', connecting: 'bg-warn', ended: 'bg-warn', paused: 'bg-fg-3' }[state];
+  const tint = !isOnline ? 'bg-bad' : { live: 'bg-ok', polling: 'bg-ok', connecting: 'bg-warn', ended: 'bg-warn', paused: 'bg-fg-3' }[state];
   return (
     <Tip text={paused ? t.nav.resume : t.nav.pause}>
       <button
@@ -50,7 +52,7 @@ function LiveDot() {
             <Pause size={13} className="hidden group-hover:block group-focus-visible:block" />
           )}
         </span>
-        <span className="max-md:sr-only">{t.nav.link[state]}</span>
+        <span className={cx(isOnline && 'max-md:sr-only')}>{isOnline ? t.nav.link[state] : t.form.offline}</span>
       </button>
     </Tip>
   );

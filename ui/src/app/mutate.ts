@@ -1,5 +1,6 @@
 import { useMutation } from '@tanstack/react-query';
 import { useRouter } from '@tanstack/react-router';
+import { useRef } from 'react';
 import { changeRequestKeys, isChangeRequest } from '../api/changerequests';
 import { ApiError } from '../api/errors';
 import { overviewKeys } from '../api/overview';
@@ -26,10 +27,11 @@ export interface Action<T, R> {
   fail?: (error: unknown) => boolean;
 }
 
-/** Returns a mutation that reports its outcome and invalidates the affected queries. */
+/** Returns a mutation that reports its outcome and invalidates the affected queries. It ignores a repeat of a call in progress. */
 export function useAction<T = void, R = unknown>({ run, done, stale = [], then, proposed, stays, fail }: Action<T, R>) {
   const router = useRouter({ warn: false }); // the login page has no router
-  return useMutation<R, unknown, T>({
+  const running = useRef(new Set<string>());
+  const mutation = useMutation<R, unknown, T>({
     mutationFn: run,
     onSuccess: async (result, input) => {
       if (isChangeRequest(result)) {
@@ -49,5 +51,13 @@ export function useAction<T = void, R = unknown>({ run, done, stale = [], then, 
       if (error instanceof ApiError && error.key === 'review_required') void client.invalidateQueries({ queryKey: changeRequestKeys.policies });
       if (!fail?.(error)) complain(error);
     },
+    onSettled: (_result, _error, input) => void running.current.delete(JSON.stringify([input])),
   });
+  const mutate: typeof mutation.mutate = (...args) => {
+    const call = JSON.stringify([args[0]]);
+    if (running.current.has(call)) return;
+    running.current.add(call);
+    mutation.mutate(...args);
+  };
+  return { ...mutation, mutate };
 }

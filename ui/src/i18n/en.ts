@@ -7,6 +7,7 @@ import { configs } from './en/configs';
 import { dns } from './en/dns';
 import { changeRequests } from './en/changerequests';
 import { flow } from './en/flow';
+import { form } from './en/form';
 import { byKey } from './en/keys';
 import { lint } from './en/lint';
 import { loginPolicy } from './en/loginpolicy';
@@ -35,6 +36,7 @@ export const en = {
   ...dns,
   ...changeRequests,
   ...flow,
+  ...form,
   ...lint,
   ...reliability,
   ...rules,

@@ -8,6 +8,7 @@ import { configs } from './zh/configs';
 import { dns } from './zh/dns';
 import { changeRequests } from './zh/changerequests';
 import { flow } from './zh/flow';
+import { form } from './zh/form';
 import { byKey } from './zh/keys';
 import { lint } from './zh/lint';
 import { loginPolicy } from './zh/loginpolicy';
@@ -36,6 +37,7 @@ export const zh: Dictionary = {
   ...dns,
   ...changeRequests,
   ...flow,
+  ...form,
   ...lint,
   ...reliability,
   ...rules,

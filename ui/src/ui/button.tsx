@@ -37,7 +37,7 @@ export function Button({ look = 'plain', icon: Icon, busy, why: given, writes, c
       {...rest}
       aria-disabled={off || undefined}
       aria-busy={busy || undefined}
-      onClick={off ? (event) => event.preventDefault() : onClick}
+      onClick={(event) => (off || (writes && event.detail > 1) ? event.preventDefault() : onClick?.(event))} // a double click writes once
       className={cx(
         'inline-flex h-8 shrink-0 items-center justify-center gap-1.5 rounded-md border px-3 text-sm font-medium whitespace-nowrap transition-colors',
         looks[look],

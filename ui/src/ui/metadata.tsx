@@ -1,14 +1,9 @@
 import { Plus, X } from 'lucide-react';
 import type { ReactNode } from 'react';
+import type { Pair } from '../form/values';
 import { useT } from '../i18n';
 import { Button, IconButton } from './button';
 import { Input } from './field';
-
-export type Pair = { key: string; value: string };
-
-export const toPairs = (map: Record<string, string> | null | undefined): Pair[] => Object.entries(map ?? {}).map(([key, value]) => ({ key, value }));
-
-export const fromPairs = (pairs: Pair[]): Record<string, string> => Object.fromEntries(pairs.filter((pair) => pair.key).map((pair) => [pair.key, pair.value]));
 
 interface EditorProps {
   pairs: Pair[];

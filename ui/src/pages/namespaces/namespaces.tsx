@@ -2,20 +2,22 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Ellipsis, Plus } from 'lucide-react';
 import { useState } from 'react';
-import { createNamespace, deleteNamespace, namespacesKey, namespaceTaken, updateNamespace } from '../../api/core';
+import { createNamespace, deleteNamespace, listNamespaces, namespacesKey, updateNamespace } from '../../api/core';
 import { getOverview, overviewKeys } from '../../api/overview';
 import type { Namespace } from '../../api/types';
 import { useAction } from '../../app/mutate';
 import { useNamespaces } from '../../app/namespace';
 import { useAddress, useTyped } from '../../app/query';
 import { mayGlobal, owns, useMe } from '../../app/server';
-import { useT } from '../../i18n';
+import { SaveDialog } from '../../form/dialog';
+import { CheckField, TextField } from '../../form/fields';
+import { editing, useForm } from '../../form/form';
+import { atMost } from '../../form/rules';
+import { texts, useT } from '../../i18n';
 import { number } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
 import { Confirm } from '../../ui/confirm';
-import { FormDialog } from '../../ui/dialog';
-import { Field, Input, SearchInput } from '../../ui/field';
+import { SearchInput } from '../../ui/field';
 import { linkLook } from '../../ui/link';
 import { Menu, MenuItem, MenuLine } from '../../ui/menu';
 import { Card, PageHead } from '../../ui/page';
@@ -24,63 +26,43 @@ import { Table } from '../../ui/table';
 import { PolicyBadges, PolicyForm } from './policy';
 import { SetUpApproval } from './setup';
 
-const pattern = /^[\w-]{0,128}$/;
+const idPattern = /^[\w-]{0,128}$/;
+
+const valuesOf = (one: Namespace) => ({ id: one.namespace, name: one.namespaceShowName, desc: one.namespaceDesc ?? '', inherit: false });
+
+async function readNamespace(id: string): Promise<Namespace> {
+  const found = (await listNamespaces()).find((one) => one.namespace === id);
+  if (!found) throw new Error(texts().errors.missing);
+  return found;
+}
 
 function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | undefined; proposed?: string; onClose: () => void }) {
   const t = useT();
-  const [id, setId] = useState(one?.namespace ?? proposed);
-  const [name, setName] = useState(one?.namespaceShowName ?? proposed);
-  const [desc, setDesc] = useState(one?.namespaceDesc ?? '');
-  const [inherit, setInherit] = useState(false);
-  const [asked, setAsked] = useTyped('', () => undefined);
-  const taken = useQuery({
-    queryKey: ['namespaces', 'taken', id],
-    queryFn: () => namespaceTaken(id),
-    enabled: !one && id !== '' && pattern.test(id) && asked === id,
-  });
-  const action = useAction({
-    run: () => (one ? updateNamespace(one.namespace, name, desc) : createNamespace(id, name, desc, inherit)),
-    done: one ? t.common.saved : t.namespaces.created(name),
+  const existing = useNamespaces().data;
+  const form = useForm({
+    initial: one ? valuesOf(one) : { id: proposed, name: proposed, desc: '', inherit: false },
+    edit: one && editing('namespace', () => readNamespace(one.namespace), valuesOf),
+    rules: ({ id, name, desc }) => ({
+      id: !one && (!idPattern.test(id) ? t.namespaces.badId : id !== '' && existing?.some((other) => other.namespace === id) && t.namespaces.taken),
+      name: !name ? t.namespaces.nameMissing : atMost(name, 128),
+      desc: atMost(desc, 256),
+    }),
+    params: { namespaceId: 'id', namespaceName: 'name', namespaceDesc: 'desc' },
+    save: async ({ values: { id, name, desc, inherit } }) => {
+      await (one ? updateNamespace(id, name, desc) : createNamespace(id, name, desc, inherit));
+      return name;
+    },
+    done: (name) => (one ? t.common.saved : t.namespaces.created(name)),
     stale: [namespacesKey, overviewKeys.overview('')],
     then: onClose,
   });
-  const badId = !pattern.test(id) ? t.namespaces.badId : !one && taken.data ? t.namespaces.taken : '';
-  const why = badId || (!name.trim() && t.namespaces.nameMissing);
   return (
-    <FormDialog
-      open
-      onClose={onClose}
-      title={one ? one.namespaceShowName : t.namespaces.create}
-      submit={one ? t.common.save : t.common.create}
-      why={why}
-      busy={action.isPending}
-      onSubmit={() => action.mutate()}
-    >
-      <Field label={t.namespaces.id} hint={one ? undefined : t.namespaces.idText} error={badId}>
-        {(props) => (
-          <Input
-            {...props}
-            autoFocus={!one}
-            readOnly={Boolean(one)}
-            value={id}
-            onChange={(event) => {
-              setId(event.target.value);
-              setAsked(event.target.value);
-            }}
-          />
-        )}
-      </Field>
-      <Field label={t.common.name}>
-        {(props) => <Input {...props} autoFocus={Boolean(one)} required value={name} onChange={(event) => setName(event.target.value)} />}
-      </Field>
-      <Field label={t.common.description}>{(props) => <Input {...props} value={desc} onChange={(event) => setDesc(event.target.value)} />}</Field>
-      {!one && (
-        <div className="flex flex-col gap-1">
-          <Checkbox checked={inherit} onChange={setInherit} label={t.namespaces.inherit} />
-          <p className="pl-6 text-xs text-fg-3">{t.namespaces.inheritText}</p>
-        </div>
-      )}
-    </FormDialog>
+    <SaveDialog form={form} onClose={onClose} title={one ? one.namespaceShowName : t.namespaces.create} submit={one ? t.common.save : t.common.create}>
+      <TextField form={form} name="id" label={t.namespaces.id} hint={one ? undefined : t.namespaces.idText} autoFocus={!one} readOnly={Boolean(one)} />
+      <TextField form={form} name="name" label={t.common.name} autoFocus={Boolean(one)} required />
+      <TextField form={form} name="desc" label={t.common.description} />
+      {!one && <CheckField form={form} name="inherit" label={t.namespaces.inherit} hint={t.namespaces.inheritText} />}
+    </SaveDialog>
   );
 }
 
@@ -117,7 +99,7 @@ export function NamespacesPage() {
   const me = useMe();
   const [search, change] = useAddress();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined }));
-  const [editing, setEditing] = useState<Namespace | 'new'>();
+  const [edited, setEdited] = useState<Namespace | 'new'>();
   const [ruled, setRuled] = useState<Namespace>();
   const [removing, setRemoving] = useState<Namespace>();
   const query = useNamespaces();
@@ -131,7 +113,7 @@ export function NamespacesPage() {
         actions={
           <>
             <SetUpApproval />
-            <Button writes data-key="n" look="primary" icon={Plus} why={!writes && t.errors.forbidden} onClick={() => setEditing('new')}>
+            <Button writes data-key="n" look="primary" icon={Plus} why={!writes && t.errors.forbidden} onClick={() => setEdited('new')}>
               {t.namespaces.create}
             </Button>
           </>
@@ -188,7 +170,7 @@ export function NamespacesPage() {
                           <MenuItem onSelect={() => setRuled(one)}>{t.policy.set}</MenuItem>
                           {writes && one.type !== 0 && (
                             <>
-                              <MenuItem onSelect={() => setEditing(one)}>{t.common.edit}</MenuItem>
+                              <MenuItem onSelect={() => setEdited(one)}>{t.common.edit}</MenuItem>
                               <MenuLine />
                               <MenuItem danger onSelect={() => setRemoving(one)}>
                                 {t.common.delete}
@@ -204,7 +186,7 @@ export function NamespacesPage() {
           }}
         </Loaded>
       </Card>
-      {editing && <NamespaceForm one={editing === 'new' ? undefined : editing} onClose={() => setEditing(undefined)} />}
+      {edited && <NamespaceForm one={edited === 'new' ? undefined : edited} onClose={() => setEdited(undefined)} />}
       {search.create && writes && <NamespaceForm key={search.create} proposed={search.create} onClose={() => change({ create: undefined })} />}
       {ruled && <PolicyForm ns={ruled.namespace || 'public'} onClose={() => setRuled(undefined)} />}
       {removing && <Remove one={removing} onClose={() => setRemoving(undefined)} />}

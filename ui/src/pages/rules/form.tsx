@@ -5,7 +5,8 @@ import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
 import { cx } from '../../ui/cx';
 import { Area, Field, Input, Select } from '../../ui/field';
-import { MetadataEditor, type Pair } from '../../ui/metadata';
+import { MetadataEditor } from '../../ui/metadata';
+import type { Pair } from '../../form/values';
 import { active, initial, membersOf, numberOf, textOf, withMember, wordFor } from './values';
 
 interface Props {

@@ -10,7 +10,8 @@ import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { FormDialog } from '../../ui/dialog';
 import { Field, Input, Password, Select } from '../../ui/field';
-import { fromPairs, MetadataChips, MetadataEditor, toPairs } from '../../ui/metadata';
+import { MetadataChips, MetadataEditor } from '../../ui/metadata';
+import { fromPairs, toPairs } from '../../form/values';
 import { Card, Facts } from '../../ui/page';
 import { Blank, Strip } from '../../ui/states';
 

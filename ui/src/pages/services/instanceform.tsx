@@ -7,7 +7,8 @@ import { Button } from '../../ui/button';
 import { Switch } from '../../ui/choice';
 import { FormDialog } from '../../ui/dialog';
 import { Field, Input } from '../../ui/field';
-import { fromPairs, MetadataEditor, toPairs, type Pair } from '../../ui/metadata';
+import { MetadataEditor } from '../../ui/metadata';
+import { fromPairs, toPairs, type Pair } from '../../form/values';
 import { Badge } from '../../ui/status';
 import { useInstanceWrite } from './instancewrite';
 

@@ -5,7 +5,8 @@ import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { FormDialog } from '../../ui/dialog';
 import { Field, Input, Select } from '../../ui/field';
-import { fromPairs, MetadataEditor, toPairs } from '../../ui/metadata';
+import { MetadataEditor } from '../../ui/metadata';
+import { fromPairs, toPairs } from '../../form/values';
 
 interface Props {
   ns: string;
