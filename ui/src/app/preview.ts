@@ -1,7 +1,8 @@
 import { useQueries } from '@tanstack/react-query';
-import { useRef, type ReactNode } from 'react';
+import { useEffect, useRef, type ReactNode } from 'react';
 import { ApiError } from '../api/errors';
 import { dryRun, perform, type Preview, type Write } from '../api/preview';
+import type { Form } from '../form/form';
 import { useT } from '../i18n';
 import { errorText } from '../i18n/errors';
 import { spreadsFailure } from '../lib/audience';
@@ -66,6 +67,8 @@ export function usePreviews(writes: Write[]): Previews {
 }
 
 interface Options<R> extends Omit<Action<void, R>, 'run'> {
+  /** The form that the write comes from. It shows the errors of its fields, and stops the write after a conflict. */
+  form?: Pick<Form<object>, 'showError'> & { prepare: () => Promise<unknown> };
   consent?: ConsentOptions;
   /** Replaces the default request, for example to add parameters that the dry run must not get. */
   send?: (write: Write, said: object) => Promise<R>;
@@ -75,17 +78,25 @@ interface Options<R> extends Omit<Action<void, R>, 'run'> {
  * A write that can be confirmed only after its preview has loaded. The preview decides whether it is
  * submitted as a change request. Pass undefined while the input is incomplete.
  */
-export function usePreviewedWrite<R = unknown>(ns: string, write: Write | undefined, { consent: options, send = perform, fail, ...rest }: Options<R>) {
+export function usePreviewedWrite<R = unknown>(ns: string, write: Write | undefined, { form, consent: options, send = perform, fail, ...rest }: Options<R>) {
   const preview = usePreviews(write ? [write] : []);
   const consent = useConsent(ns, { ...options, approval: preview.data?.[0]?.requiresApproval ?? false });
   const action = useAction<void, R>({
     ...rest,
-    run: () => send(write!, consent.said),
+    run: async () => {
+      await form?.prepare();
+      return send(write!, consent.said);
+    },
     fail: (error) => {
       if (error instanceof ApiError && (error.key === 'review_required' || error.key === 'rolled_back_gets_traffic')) preview.refetch();
-      return fail?.(error) ?? false;
+      if (fail?.(error)) return true;
+      form?.showError(error);
+      return form !== undefined;
     },
   });
+  const showError = form?.showError;
+  const fieldError = preview.error instanceof ApiError && preview.error.field ? preview.error : undefined;
+  useEffect(() => showError?.(fieldError), [showError, fieldError]);
   return { preview, consent, action, effects: preview.data?.[0]?.effects ?? [], why: preview.why || consent.why };
 }
 

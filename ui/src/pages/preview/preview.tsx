@@ -4,6 +4,8 @@ import { ApiError } from '../../api/errors';
 import type { Preview } from '../../api/preview';
 import { useNamespaceName } from '../../app/namespace';
 import type { PreviewedWrite, Previews } from '../../app/preview';
+import { FormError } from '../../form/errors';
+import type { Form } from '../../form/form';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
 import { Button } from '../../ui/button';
@@ -121,14 +123,16 @@ export function PreviewPane({
   );
 }
 
-interface DialogProps extends Omit<ComponentProps<typeof FormDialog>, 'open' | 'busy' | 'onSubmit'> {
+interface DialogProps<V> extends Omit<ComponentProps<typeof FormDialog>, 'open' | 'busy' | 'onSubmit'> {
+  /** The form whose fields are the children. */
+  form?: Form<V>;
   write: PreviewedWrite;
   /** Shown below the preview. Children are shown above it. */
   after?: ReactNode;
 }
 
 /** Confirms a write after showing its preview. */
-export function PreviewDialog({ write: { preview, consent, action, why: blocked }, submit, why, after, children, ...rest }: DialogProps) {
+export function PreviewDialog<V>({ form, write: { preview, consent, action, why: blocked }, submit, why, after, children, ...rest }: DialogProps<V>) {
   return (
     <FormDialog
       open
@@ -136,12 +140,13 @@ export function PreviewDialog({ write: { preview, consent, action, why: blocked 
       {...rest}
       danger={rest.danger || spreadsFailure(preview.data)}
       submit={consent.submit ?? submit}
-      why={why || blocked}
+      why={why || form?.why || blocked}
       busy={action.isPending}
       onSubmit={() => action.mutate()}
     >
       {children}
-      <PreviewPane preview={preview} />
+      {form && form.error !== preview.error && <FormError form={form} />}
+      {!(form?.errorField && form.shown.has(form.errorField) && form.error === preview.error) && <PreviewPane preview={preview} />}
       {after}
       {consent.fields}
     </FormDialog>
