@@ -14,7 +14,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { api } from './seed.mjs';
 import { root } from './server.mjs';
-import { done, logIn, password, stage } from './stage.mjs';
+import { done, logIn, password, stage, write } from './stage.mjs';
 
 const filesIn = (dir) => readdirSync(path.join(root, dir), { recursive: true }).map((name) => path.join(root, dir, name));
 const tables = await Promise.all(filesIn('test/console-ui/forms').map((file) => import(file)));
@@ -82,3 +82,45 @@ for (const [id, row] of Object.entries(rows)) {
     await done(page);
   });
 }
+
+test('a field that two users have changed shows both values', { skip: on.skip }, async () => {
+  const instance = { serviceName: 'contested', ip: '127.0.0.8', port: 80, ephemeral: false };
+  await on.to.post('v1/ns/instance', instance);
+  const page = await openLoggedIn();
+  await page.goto(on.at('/ns/public/services/DEFAULT_GROUP/contested?tab=instances'));
+  await page.getByRole('button', { name: 'Edit 127.0.0.8:80' }).click();
+  const form = page.getByRole('dialog');
+  await form.getByLabel('Weight').fill('2');
+  await on.to.put('v1/ns/instance', { ...instance, weight: 5 });
+  const weight = async () => JSON.parse(await on.to.get('v1/ns/instance', instance)).weight;
+  await form.getByRole('button', { name: 'Save' }).click();
+  await form.getByText('Another user changed this to “5”. Save again to replace it with “2”.').waitFor();
+  assert.equal(await weight(), 5);
+  await form.getByRole('button', { name: 'Save' }).click();
+  await form.waitFor({ state: 'detached' });
+  assert.equal(await weight(), 2);
+  await done(page);
+});
+
+test('the unpublished edits of new configs keep their names, and end with the logout', { skip: on.skip }, async () => {
+  const page = await on.open({ allow: [/^40[13] /] });
+  const isStored = (text, want = true) => page.waitForFunction(([text, want]) => JSON.stringify(localStorage).includes(text) === want, [text, want]);
+  page.on('dialog', (prompt) => prompt.accept()); // the warning about unsaved text
+  await page.goto(on.at('/ns/public/configs/new'));
+  await logIn(page);
+  for (const name of ['first', 'second']) {
+    await page.getByLabel('Data ID').fill(`${name}.txt`);
+    await write(page, `password=${name}-secret`);
+    await isStored(`${name}-secret`);
+    await page.reload();
+  }
+  await page.getByRole('button', { name: 'Resume editing' }).nth(1).waitFor();
+  await page.getByText('first.txt').locator('xpath=../..').getByRole('button', { name: 'Resume editing' }).click();
+  assert.equal(await page.getByLabel('Data ID').inputValue(), 'first.txt');
+  await page.locator('.cm-content').getByText('first-secret').waitFor();
+  await page.locator('header button:has(.lucide-user-round)').click();
+  await page.getByRole('menuitem', { name: 'Log out' }).click();
+  await page.getByRole('button', { name: 'Log in' }).waitFor();
+  await isStored('-secret', false);
+  await done(page);
+});

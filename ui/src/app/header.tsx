@@ -18,6 +18,7 @@ import { PasswordDialog } from './password';
 import { caller, leaving, useMe } from './server';
 import { leaveToLogOut, ofProvider } from './sso';
 import { NamespaceSwitch } from './switcher';
+import { forgetUser } from './userstorage';
 
 export function Logo() {
   return (
@@ -75,6 +76,7 @@ async function leave() {
     complain(error);
     return;
   }
+  forgetUser();
   if (ofProvider(caller.get()!.username)) return leaveToLogOut();
   location.hash = '';
   location.reload();

@@ -61,6 +61,12 @@ function Renewal() {
     // unauthenticated.
     const next = user.loginRequired ? user : (me ?? user);
     const other = next.username !== me?.username;
+    if (other && me?.username) {
+      // The open page and its waiting requests belong to the previous user.
+      leaving.set(true);
+      setTimeout(() => location.reload());
+      return;
+    }
     caller.set(next);
     void getCapabilities().then(server.set);
     goLive(client, next.events);

@@ -18,3 +18,20 @@ export function remember(key: string, value: unknown): void {
     // Storage is unavailable. Only a convenience is lost.
   }
 }
+
+/** Returns the stored keys that start with the given text. */
+export function keysFrom(start: string): string[] {
+  try {
+    return Object.keys(localStorage).flatMap((key) => (key.startsWith(prefix + start) ? [key.slice(prefix.length)] : []));
+  } catch {
+    return [];
+  }
+}
+
+export function forget(key: string): void {
+  try {
+    localStorage.removeItem(prefix + key);
+  } catch {
+    // If storage is unavailable, there is nothing to remove.
+  }
+}

@@ -1,6 +1,6 @@
 import { useBlocker, useNavigate } from '@tanstack/react-router';
 import { AlignLeft, Eye, EyeOff, LockKeyhole, Maximize2, Minimize2, Search, Send, WrapText } from 'lucide-react';
-import { useEffect, useMemo, useRef, useState } from 'react';
+import { useMemo, useRef, useState } from 'react';
 import { maskToken, type ConfigName } from '../../api/config';
 import { checkRewrite } from '../../api/keys';
 import { useAddress } from '../../app/query';
@@ -25,7 +25,7 @@ import { Badge } from '../../ui/status';
 import { complain } from '../../ui/toast';
 import { Crumbs } from './config';
 import { matchedLine } from './match';
-import { dropDraft, keepDraft, recallDraft, resume } from './draft';
+import { resume, useDrafts } from './draft';
 import { mergeFields } from './mergefields';
 import { Problems } from './problems';
 import { Review } from './editreview';
@@ -81,20 +81,13 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
   const [hiding, setHiding] = useState(() => settings.get().secrets && !revealed);
   const masked = Boolean(secrets);
   const secret = useMemo(() => !masked && secretsIn(base.content).length > 0, [masked, base.content]);
-  const [draft, setDraft] = useState(() => recallDraft(name.ns, name.group, name.dataId));
   const edit = (part: Partial<Written>) => setWritten((old) => ({ ...old, ...part }));
   const dirty = differs(written, base);
   const size = encoder.encode(written.content).length;
   const guard = useLeaveGuard(() => dirty && !published.current);
   const target = { ns: name.ns, group, dataId };
-
-  useEffect(() => {
-    if (!dirty) return undefined;
-    const { content, type, desc, app, tags } = base;
-    const from = { content, type, desc, app, tags };
-    const timer = setTimeout(() => keepDraft(name.ns, name.group, name.dataId, { ...written, base: base.md5, from, at: Date.now() }), 500);
-    return () => clearTimeout(timer);
-  }, [written, dirty, base, name.ns, name.group, name.dataId]);
+  const from = { content: base.content, type: base.type, desc: base.desc, app: base.app, tags: base.tags };
+  const drafts = useDrafts(name, fresh, dirty ? { ...written, group, dataId, base: base.md5, from } : undefined);
 
   const why =
     (fresh && nameProblem(t, dataId, group)) ||
@@ -121,7 +114,7 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
   };
   const forget = () => {
     published.current = true;
-    dropDraft(name.ns, name.group, name.dataId);
+    drafts.end();
   };
   const finish = (tab: string) => {
     forget();
@@ -147,22 +140,23 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
         }
       />
       <div className="mb-3 flex flex-col gap-2 empty:hidden">
-        {draft && (
+        {drafts.offers.map((offer) => (
           <ResumeStrip
-            draft={draft}
+            key={offer.key}
+            draft={offer.draft}
             base={base}
+            name={fresh ? offer.draft.dataId : ''}
             onTake={() => {
-              const resumed = resume(draft, base);
-              setDraft(null);
+              const resumed = resume(offer.draft, base);
+              drafts.take(offer);
               setBase(resumed.base);
               setWritten(resumed.written);
+              setGroup(offer.draft.group);
+              setDataId(offer.draft.dataId);
             }}
-            onDrop={() => {
-              setDraft(null);
-              dropDraft(name.ns, name.group, name.dataId);
-            }}
+            onDrop={() => drafts.discard(offer)}
           />
-        )}
+        ))}
         {secrets && (
           <Strip
             tone="info"

@@ -6,8 +6,17 @@ import { Strip } from '../../ui/states';
 import type { Draft } from './draft';
 import type { Base } from './edittypes';
 
+interface Props {
+  draft: Draft;
+  base: Base;
+  /** The data ID of a new config. */
+  name: string;
+  onTake: () => void;
+  onDrop: () => void;
+}
+
 /** Offers to restore the unpublished edits from an earlier visit. */
-export function ResumeStrip({ draft, base, onTake, onDrop }: { draft: Draft; base: Base; onTake: () => void; onDrop: () => void }) {
+export function ResumeStrip({ draft, base, name, onTake, onDrop }: Props) {
   const t = useT();
   return (
     <Strip
@@ -22,6 +31,7 @@ export function ResumeStrip({ draft, base, onTake, onDrop }: { draft: Draft; bas
         </span>
       }
     >
+      {name && <span className="mr-2 font-medium">{name}</span>}
       {t.edit.draftFrom(relative(draft.at))} {draft.base !== base.md5 && t.edit.draftOld}
     </Strip>
   );

@@ -1,14 +1,15 @@
 import { RotateCcw } from 'lucide-react';
-import { useState, type ReactNode } from 'react';
-import { batchWrite, type InstanceRow } from '../../api/naming';
-import { useT } from '../../i18n';
+import type { ReactNode } from 'react';
+import { batchWrite, queryInstances, type InstanceRow } from '../../api/naming';
+import { SaveDialog } from '../../form/dialog';
+import { FieldGroup, PairsField, TextField } from '../../form/fields';
+import { editing, useForm } from '../../form/form';
+import { distinctKeys, numberFrom } from '../../form/rules';
+import { fromPairs, toPairs, type Pair } from '../../form/values';
+import { texts, useT } from '../../i18n';
 import { number } from '../../lib/time';
 import { Button } from '../../ui/button';
 import { Switch } from '../../ui/choice';
-import { FormDialog } from '../../ui/dialog';
-import { Field, Input } from '../../ui/field';
-import { MetadataEditor } from '../../ui/metadata';
-import { fromPairs, toPairs, type Pair } from '../../form/values';
 import { Badge } from '../../ui/status';
 import { useInstanceWrite } from './instancewrite';
 
@@ -35,71 +36,92 @@ function MetadataSource({ row, pair }: { row: InstanceRow; pair: Pair }) {
   );
 }
 
+const valuesOf = (row: InstanceRow) => ({ weight: String(row.weight), enabled: row.enabled, metadata: toPairs(row.metadata) });
+
+async function readInstance({ namespaceId, groupName, serviceName, clusterName, ip, port }: InstanceRow): Promise<InstanceRow> {
+  const { pageItems } = await queryInstances({ namespaceId, groupName, serviceName, clusterName, q: ip, pageNo: 1, pageSize: 500 });
+  const found = pageItems.find((one) => one.serviceName === serviceName && one.ip === ip && one.port === port);
+  if (!found) throw new Error(texts().errors.missing);
+  return found;
+}
+
+// The parameter replaces all overrides. A null hides a key that the client registers.
+function metadataParam(row: InstanceRow, pairs: Pair[]): string {
+  const hidden = Object.keys(row.client?.metadata ?? row.metadata ?? {}).map((key) => [key, null]);
+  return JSON.stringify({ ...Object.fromEntries(hidden), ...fromPairs(pairs) });
+}
+
 /** Edits the weight, enabled state and metadata of an instance, and shows the source of each value. */
 export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () => void }) {
   const t = useT();
-  const [weight, setWeight] = useState(String(row.weight));
-  const [enabled, setEnabled] = useState(row.enabled);
-  const [pairs, setPairs] = useState(toPairs(row.metadata));
   const change = useInstanceWrite(row, onClose);
-  const save = () => {
-    const { namespaceId, groupName, serviceName, clusterName, ip, port, ephemeral } = row;
-    const switched = enabled === row.enabled ? undefined : enabled; // a drained instance must not stay disabled after a weight edit
-    const params = {
-      namespaceId,
-      groupName,
-      serviceName,
-      clusterName,
-      ip,
-      port,
-      ephemeral,
-      weight,
-      enabled: switched,
-      metadata: JSON.stringify(fromPairs(pairs)),
-    };
-    change.run({
-      write: { method: 'PUT', path: 'v3/console/ns/instance', params },
-      label: enabled ? t.common.save : t.instances.actions.disable,
-      done: t.common.saved,
-    });
-  };
+  const form = useForm({
+    initial: valuesOf(row),
+    edit: editing('instance', () => readInstance(row), valuesOf),
+    rules: ({ weight, metadata }) => ({ weight: numberFrom(weight, 0, 10_000) && t.instances.badWeight, metadata: distinctKeys(metadata) }),
+    save: async ({ changed: { weight, enabled, metadata }, stored }) => {
+      const { namespaceId, groupName, serviceName, clusterName, ip, port, ephemeral } = row;
+      const params = {
+        namespaceId,
+        groupName,
+        serviceName,
+        clusterName,
+        ip,
+        port,
+        ephemeral,
+        weight,
+        enabled,
+        metadata: metadata && metadataParam(stored!, metadata),
+      };
+      if (weight === undefined && enabled === undefined && !metadata) return onClose(); // another user has made the same change
+      await change.submit({
+        write: { method: 'PUT', path: 'v3/console/ns/instance', params },
+        label: enabled === false ? t.instances.actions.disable : t.common.save,
+        done: t.common.saved,
+      });
+    },
+  });
+  const { enabled } = form.values;
   const reset = () => change.run({ write: batchWrite(row.namespaceId, 'reset', '', [row]), label: t.instances.actions.reset, done: t.common.saved });
-  const value = Number(weight);
-  const why = !row.may.includes('w') ? t.configs.mayNot : !(weight !== '' && value >= 0 && value <= 10_000) && t.instances.badWeight;
   const said = row.operator ?? { weight: false, enabled: false, metadata: [] };
   const any = said.weight || said.enabled || Boolean(said.metadata?.length);
   return (
-    <FormDialog
-      open
+    <SaveDialog
+      form={form}
       onClose={onClose}
       size="medium"
       title={`${row.ip}:${row.port}`}
       description={`${row.groupName} › ${row.serviceName} › ${row.clusterName}`}
       submit={t.common.save}
-      why={why}
-      busy={change.busy}
-      onSubmit={save}
+      why={!row.may.includes('w') && t.configs.mayNot}
     >
       <div className="grid gap-4 sm:grid-cols-2">
-        <Field label={t.instances.weight} hint={<Source set={said.weight} client={t.instances.clientSays(number(row.client?.weight ?? 1, 2))} />}>
-          {(props) => <Input {...props} type="number" min={0} max={10_000} step="any" value={weight} onChange={(event) => setWeight(event.target.value)} />}
-        </Field>
-        <div className="flex flex-col gap-1">
+        <TextField
+          form={form}
+          name="weight"
+          label={t.instances.weight}
+          hint={<Source set={said.weight} client={t.instances.clientSays(number(row.client?.weight ?? 1, 2))} />}
+          type="number"
+          min={0}
+          max={10_000}
+          step="any"
+        />
+        <FieldGroup form={form} name="enabled">
           <span className="text-xs font-medium text-fg-2">{t.common.state}</span>
           <span className="flex h-8 items-center gap-2">
-            <Switch checked={enabled} onChange={setEnabled} label={t.instances.on} />
+            <Switch checked={enabled} onChange={(on) => form.set('enabled', on)} label={t.instances.on} />
             {enabled ? t.instances.on : t.instances.off}
           </span>
           <Source set={said.enabled} client={t.instances.clientSays(row.client?.enabled === false ? t.instances.off : t.instances.on)} />
-        </div>
+        </FieldGroup>
       </div>
-      <MetadataEditor label={t.services.metadata} pairs={pairs} onChange={setPairs} source={(pair) => <MetadataSource row={row} pair={pair} />} />
+      <PairsField form={form} name="metadata" label={t.services.metadata} source={(pair) => <MetadataSource row={row} pair={pair} />} />
       {any && row.may.includes('w') && (
         <Button icon={RotateCcw} busy={change.busy} className="self-start" onClick={reset}>
           {t.instances.reset}
         </Button>
       )}
       {change.dialog}
-    </FormDialog>
+    </SaveDialog>
   );
 }

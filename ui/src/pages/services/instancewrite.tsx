@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import type { InstanceRow } from '../../api/naming';
 import { dryRun, perform, type Preview, type Write } from '../../api/preview';
-import { useAction } from '../../app/mutate';
+import { useAction, type Action } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { Confirm } from '../../ui/confirm';
 import { warningText } from '../preview/words';
@@ -22,7 +22,7 @@ const warningsOf = (preview?: Preview) => preview?.effects.flatMap((effect) => e
 export function useInstanceWrite(row: InstanceRow, onDone?: () => void) {
   const t = useT();
   const [asking, setAsking] = useState<Change>();
-  const action = useAction<Change, Preview | false>({
+  const options: Action<Change, Preview | false> = {
     run: async ({ write, preview: confirmed }) => {
       const preview = confirmed ? undefined : await dryRun(write);
       if (preview && warningsOf(preview).length) return preview;
@@ -38,7 +38,9 @@ export function useInstanceWrite(row: InstanceRow, onDone?: () => void) {
       ['instances', row.namespaceId],
       ['services', row.namespaceId],
     ],
-  });
+  };
+  const action = useAction(options);
+  const submission = useAction({ ...options, fail: () => true }); // the form shows the error
   const dialog = asking && (
     <Confirm
       open
@@ -56,5 +58,5 @@ export function useInstanceWrite(row: InstanceRow, onDone?: () => void) {
       ))}
     </Confirm>
   );
-  return { run: action.mutate, busy: action.isPending, dialog };
+  return { run: action.mutate, submit: submission.mutateAsync, busy: action.isPending, dialog };
 }
