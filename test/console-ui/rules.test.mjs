@@ -15,7 +15,7 @@ import { eventually, timed } from './wait.mjs';
 
 const rule = 'v3/admin/governance/rule';
 const group = 'SENTINEL_GROUP';
-const examples = readFileSync(`${root}/service/rules/testdata/examples.txt`, 'utf8').split('\n-- ').slice(1).map((text) => /^\S+ (?<dataId>\S+)\n(?<content>.*)/s.exec(text).groups);
+const examples = readFileSync(`${root}/service/governance/rules/testdata/examples.txt`, 'utf8').split('\n-- ').slice(1).map((text) => /^\S+ (?<dataId>\S+)\n(?<content>.*)/s.exec(text).groups);
 const loggedIn = async (server, username) => api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username, password })).accessToken);
 
 const on = stage({
