@@ -169,6 +169,17 @@ test('the link of a change notification opens the diff', { skip }, async () => {
   await done(page);
 });
 
+test('the custom range uses the displayed time zone, and names it', { skip }, async () => {
+  for (const [utc, zone, hour] of [[true, 'UTC', '04'], [false, 'Asia/Shanghai', '12']]) {
+    const page = await enter('nacos', `/changes?from=${Date.UTC(2026, 0, 1, 4)}`, { settings: { utc }, timezoneId: 'Asia/Shanghai' });
+    await page.getByRole('main').getByText(zone, { exact: true }).waitFor();
+    assert.equal(await page.getByLabel('From', { exact: true }).inputValue(), `2026-01-01T${hour}:00`);
+    await page.getByLabel('To', { exact: true }).fill(`2026-01-02T${hour}:00`);
+    await page.waitForURL((url) => url.hash.includes(`to=${Date.UTC(2026, 0, 2, 4)}`));
+    await done(page);
+  }
+});
+
 test('an undo keeps later changes to other lines, shows a conflict, and says when it deletes', { skip }, async () => {
   const name = config('merge.yaml', 'other');
   for (const text of ['a: 1\nb: 1\nc: 1\n', 'a: 2\nb: 1\nc: 1\n', 'a: 2\nb: 1\nc: 2\n', 'a: 2\nb: 1\nc: 3\n']) await on.to.post('v1/cs/configs', { ...name, type: 'yaml', content: text });

@@ -101,3 +101,14 @@ test('a config publish is marked at its time in every chart, and appears in the 
   await page.getByRole('heading', { level: 1, name: 'marked.yaml' }).waitFor();
   await done(page);
 });
+
+test('change markers stay above the data', { skip }, async () => {
+  for (let i = 0; i < 20; i++) await on.to.publish('busy.yaml', `a: ${i}`);
+  const page = await on.open();
+  await page.goto(at('/cluster/charts'));
+  const chart = page.locator('.u-over').first();
+  await chart.locator('[data-mark=release]').first().waitFor({ state: 'attached' });
+  const overlaps = await chart.evaluate((over) => [...over.querySelectorAll('[data-mark=release]')].map((mark) => mark.getBoundingClientRect().bottom > over.getBoundingClientRect().top));
+  assert.deepEqual([...new Set(overlaps)], [false]);
+  await done(page);
+});

@@ -62,19 +62,19 @@ test('records created in the console resolve, a conflict loses neither change, a
   await finish(dialog, 'Create');
   await press(page, 'New record');
   await fill(dialog, { Name: 'www', 'IPv4 address': '192.0.2', View: '127.0.0.0/8 10.1.0.0/16' });
-  await press(dialog, 'Save');
-  await dialog.getByRole('alert').getByText('invalid value "192.0.2" for record type A').waitFor();
+  await dialog.getByRole('alert').getByText('Enter an IPv4 address').waitFor();
   await accessible(page);
   await fill(dialog, { 'IPv4 address': '192.0.2.7' });
   await finish(dialog, 'Save');
   assert.deepEqual(await resolver.resolve4('www.shop.test'), ['192.0.2.7']);
 
   await choose(page, 'Actions for www A 192.0.2.7', 'Edit');
-  await fill(dialog, { 'IPv4 address': '192.0.2.8' });
+  await fill(dialog, { 'IPv4 address': '192.0.2.8', 'TTL in seconds': '5' });
   const [{ id }] = JSON.parse(await on.to.get(`${dns}/zone`, { zone: 'shop.test' })).data.records;
   await on.to.put(`${dns}/record`, { zone: 'shop.test', id, ttl: 7 });
   await press(dialog, 'Save');
-  await dialog.getByText('nothing was saved. Their changes: TTL 7.').waitFor();
+  await dialog.getByText('Another user changed this to “7”. Save again to replace it with “5”.').waitFor();
+  await press(dialog, 'Keep their value');
   await finish(dialog, 'Save');
   assert.deepEqual(await resolver.resolve4('www.shop.test', { ttl: true }), [{ address: '192.0.2.8', ttl: 7 }]);
 
@@ -108,6 +108,22 @@ test('a fully qualified name does not get the zone appended again, and is displa
   await page.getByRole('cell', { name: 'db.corp.test', exact: true }).waitFor();
   assert.deepEqual(await resolver.resolve4('db.corp.test'), ['127.0.0.5']);
   await on.to.delete(`${dns}/zone`, { zone: 'corp.test' });
+  await done(page);
+});
+
+test('a record gets a health check, and a phone shows its weight', { skip }, async () => {
+  await on.to.post(`${dns}/zone`, { zone: 'phone.test' });
+  const [page, dialog] = await enter('/dns/phone.test');
+  await page.setViewportSize({ width: 390, height: 800 });
+  await press(page, 'New record');
+  await fill(dialog, { Name: 'www', 'IPv4 address': '127.0.0.1', Weight: '3' });
+  await dialog.getByLabel('Health check').selectOption('HTTP');
+  await dialog.getByText('Enter a whole number from 1 to 65535.').waitFor();
+  await fill(dialog, { Port: '1' });
+  await dialog.getByLabel('Path').pressSequentially('health');
+  await finish(dialog, 'Save');
+  await page.getByRole('row', { name: /Check http:1\/health/ }).getByText('Weight 3').waitFor();
+  await on.to.delete(`${dns}/zone`, { zone: 'phone.test' });
   await done(page);
 });
 
@@ -145,7 +161,7 @@ test('a failing health check shows its cause; a zone is exported, merged, replac
   await accessible(page);
   await on.to.put(`${dns}/zone`, { zone: 'files.test', comment: 'changed after the preview' });
   await press(dialog, 'Import');
-  await dialog.getByText('Preview the import again').waitFor();
+  await dialog.getByRole('alert').waitFor();
   await preview();
   await finish(dialog, 'Import');
   await page.getByText('No matches').waitFor();

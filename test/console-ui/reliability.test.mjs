@@ -107,6 +107,30 @@ test('a receiver is added, edited and tested, an alarm is silenced, and the chan
   await done(page);
 });
 
+test('Enter in a new silence mutes all alarms only after an explicit choice', { skip }, async () => {
+  const page = await on.open();
+  const dialog = page.getByRole('dialog');
+  const everything = dialog.getByRole('checkbox', { name: 'Silence all alarms' });
+  await visit(page, at('/alarms?tab=silences'));
+  await page.getByRole('button', { name: 'Add silence' }).click();
+  for (const name of ['', '*']) {
+    await dialog.getByLabel('Name', { exact: true }).fill(name);
+    await page.keyboard.press('Enter');
+  }
+  await dialog.getByLabel('Namespace').selectOption('public');
+  await everything.click();
+  await dialog.getByLabel('Namespace').selectOption('');
+  assert.equal(await everything.isChecked(), false);
+  await everything.click();
+  await dialog.getByLabel('Reason').fill(' chosen ');
+  await page.keyboard.press('Enter');
+  await page.getByRole('row', { name: /\* \/ \* \/ \*/ }).waitFor();
+  assert.deepEqual(JSON.parse(await on.to.get('v3/admin/governance/alarm/silence/list')).data.map((one) => one.comment), ['chosen']);
+  await page.getByRole('button', { name: 'End now' }).click();
+  await page.getByText('No active silences').waitFor();
+  await done(page);
+});
+
 test('five alarms leave room for the changes on a laptop screen', { skip }, async () => {
   const page = await on.open({ viewport: { width: 1366, height: 768 } });
   await page.route(/alarm.*ended=false/, async (route) => {

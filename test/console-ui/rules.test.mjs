@@ -15,7 +15,7 @@ import { eventually, timed } from './wait.mjs';
 
 const rule = 'v3/admin/governance/rule';
 const group = 'SENTINEL_GROUP';
-const examples = readFileSync(`${root}/service/rules/testdata/examples.txt`, 'utf8').split('\n-- ').slice(1).map((text) => /^\S+ (?<dataId>\S+)\n(?<content>.*)/s.exec(text).groups);
+const examples = readFileSync(`${root}/service/governance/rules/testdata/examples.txt`, 'utf8').split('\n-- ').slice(1).map((text) => /^\S+ (?<dataId>\S+)\n(?<content>.*)/s.exec(text).groups);
 const loggedIn = async (server, username) => api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username, password })).accessToken);
 
 const on = stage({
@@ -108,9 +108,27 @@ test('a new rule is validated and published, and does not overwrite a concurrent
   await press(dialog, 'Publish');
   await dialog.getByText('Another user has changed').waitFor();
   await press(dialog, 'Cancel');
-  await press(page, 'Discard my changes');
+  await press(page, 'Review and publish');
+  await page.getByText('Another user changed this to “[]”.').waitFor();
+  await press(page, 'Keep their value');
   await page.getByRole('group', { name: 'Rule 1' }).waitFor({ state: 'detached' });
   assert.deepEqual(await stored('cart-degrade-rules'), []);
+  await done(page);
+});
+
+test('a repeated key or a value without a key is not published', { skip }, async () => {
+  const [page, dialog] = await enter('/ns/public/rules/G/com.example.Orders::.configurators');
+  const parameters = page.getByRole('group', { name: 'Parameters' });
+  for (const [key, message] of [['timeout', 'The key “timeout” is listed twice.'], ['', 'Each value needs a key.']]) {
+    await parameters.getByLabel('Key 2').fill(key);
+    await parameters.locator('..').getByText(message).waitFor();
+    const [response] = await Promise.all([page.waitForResponse(/rule\/preview/), press(page, 'Review and publish')]);
+    assert.notDeepEqual((await response.json()).data.problems, []);
+    await settled(page);
+  }
+  await parameters.getByLabel('Key 2').fill('cache');
+  await press(page, 'Review and publish');
+  await dialog.getByRole('button', { name: 'Publish', exact: true }).waitFor();
   await done(page);
 });
 

@@ -95,6 +95,19 @@ test('disabled instances in another namespace appear on Overview, one click away
   }
 });
 
+test('an IPv4 address fits on one line at 1,280 pixels, and no port is split', { skip }, async () => {
+  const addresses = ['192.168.100.200', '2001:db8:0:0:0:ff00:42:8329'];
+  for (const ip of addresses) await on.to.register('wide', ip, 20880, lasting);
+  const page = await on.open();
+  const lines = (text) => page.getByRole('table').getByText(text, { exact: true }).evaluateAll((all) => all.map((one) => new Set([...one.getClientRects()].map((box) => box.top)).size));
+  await visit(page, at('/ns/public/services/DEFAULT_GROUP/wide?tab=instances'));
+  await page.getByText('192.168.100.200:20880', { exact: true }).waitFor();
+  assert.deepEqual([await lines('192.168.100.200:20880'), await lines(':20880')], [[1], [1, 1]]);
+  for (const ip of addresses) await on.to.delete('v1/ns/instance', { serviceName: 'wide', ip, port: 20880 });
+  await on.to.delete('v1/ns/service', { serviceName: 'wide' });
+  await done(page);
+});
+
 test('a bulk change previews its effect on each instance', { skip }, async () => {
   for (let i = 1; i <= 3; i++) await on.to.register('bulk', `10.4.0.${i}`, 80, { ephemeral: false });
   const page = await on.open();

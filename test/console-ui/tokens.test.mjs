@@ -83,6 +83,7 @@ test('a namespace owner creates a team, sets the policy, silences alarms and ope
 
   await page.goto(at('/alarms'));
   await page.getByRole('button', { name: /silence/i }).click();
+  await dialog.getByLabel('Silence all alarms in shop').click();
   await save();
   await page.getByRole('row', { name: /shop \/ \* \/ \*/ }).waitFor();
 

@@ -40,10 +40,10 @@ export interface Zone extends ZoneSummary {
   records: DnsRecord[];
 }
 
-/** The target zone of a write. The server rejects the write if the zone's serial has changed. */
+/** The target zone of a write. If serial is set, the server rejects the write after any other change to the zone. */
 export interface ZoneRef {
   zone: string;
-  serial: number;
+  serial?: number | undefined;
 }
 
 export type Imported = Record<'added' | 'changed' | 'removed' | 'unchanged', number> & { skipped?: string[]; warnings?: string[] };

@@ -6,6 +6,8 @@ export const required = (value: string) => !value && texts().form.required;
 
 export const atMost = (value: string, characters: number) => [...value].length > characters && texts().form.tooLong(characters);
 
+export const atMostBytes = (value: string, bytes: number) => new TextEncoder().encode(value).length > bytes && texts().form.tooManyBytes(bytes);
+
 const isWithin = (value: string, min: number, max: number) => value !== '' && Number(value) >= min && Number(value) <= max;
 
 export const numberFrom = (value: string, min: number, max: number) => !isWithin(value, min, max) && texts().form.number(min, max);

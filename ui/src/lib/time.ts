@@ -75,3 +75,12 @@ export function duration(seconds: number): string {
 
 /** A time as the value of a datetime-local input. */
 export const localTime = (at: number) => new Date(at - new Date(at).getTimezoneOffset() * 60_000).toJSON()?.slice(0, 19) ?? '';
+
+/** Like localTime, but in the time zone that the console displays. */
+export const inputTime = (at: number) => (settings.get().utc ? (new Date(at).toJSON()?.slice(0, 19) ?? '') : localTime(at));
+
+/** The inverse of inputTime. */
+export const parseInputTime = (text: string) => Date.parse(settings.get().utc ? `${text}Z` : text);
+
+/** Returns the name of the time zone that the console displays. */
+export const displayZone = () => (settings.get().utc ? 'UTC' : Intl.DateTimeFormat().resolvedOptions().timeZone);

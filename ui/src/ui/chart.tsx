@@ -102,14 +102,15 @@ function options(width: number, latest: Latest, layer: HTMLElement): uPlot.Optio
   };
 }
 
-// Annotations are DOM elements above the canvas, so that they can be hovered and queried.
+// Annotations are DOM elements above the canvas, so that they can be hovered and queried. A rare leader change is a line
+// across the chart. Other events can be frequent, so they are ticks above the data.
 function placeMarks(plot: uPlot, layer: HTMLElement, marks: Mark[]): void {
   const width = plot.over.clientWidth;
   const drawn = marks.map(({ at, kind }) => ({ at, kind, x: plot.valToPos(at / 1000, 'x') })).filter(({ x }) => x >= 0 && x <= width);
   layer.replaceChildren(
     ...drawn.map(({ at, kind, x }) => {
       const mark = document.createElement('i');
-      mark.className = `absolute inset-y-0 w-0 border-l ${kind === 'leader' ? 'border-bad' : 'border-dashed border-info'}`;
+      mark.className = `absolute w-0 border-l ${kind === 'leader' ? 'inset-y-0 border-bad' : '-top-2 h-1.5 border-fg-2'}`;
       mark.style.left = `${x}px`;
       mark.dataset.mark = kind;
       mark.dataset.at = String(at);

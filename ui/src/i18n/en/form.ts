@@ -2,6 +2,7 @@ export const form = {
   form: {
     required: 'Enter a value.',
     tooLong: (limit: number) => `Enter at most ${limit} characters.`,
+    tooManyBytes: (limit: number) => `Enter at most ${limit} bytes. A Chinese character counts as 3 bytes.`,
     number: (min: number, max: number) => `Enter a number from ${min} to ${max}.`,
     integer: (min: number, max: number) => `Enter a whole number from ${min} to ${max}.`,
     keyMissing: 'Each value needs a key.',

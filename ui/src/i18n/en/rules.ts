@@ -30,7 +30,6 @@ export const rules = {
     publish: 'Publish',
     published: (name: string) => `${name} published.`,
     unchanged: 'No changes.',
-    discard: 'Discard my changes',
     leaveText: 'Your changes will be lost.',
     ignored: 'Clients would ignore or misinterpret the fields marked below.',
     mendFirst: 'The resulting rules are invalid. Check your input, or fix the existing rules in the editor.',

@@ -4,6 +4,7 @@ export const form: Pick<Dictionary, 'form'> = {
   form: {
     required: '请填写此项。',
     tooLong: (limit) => `最多可输入 ${limit} 个字符。`,
+    tooManyBytes: (limit) => `最多 ${limit} 字节，一个汉字占 3 字节。`,
     number: (min, max) => `请输入 ${min} 到 ${max} 之间的数字。`,
     integer: (min, max) => `请输入 ${min} 到 ${max} 之间的整数。`,
     keyMissing: '每个值都必须有对应的键。',

@@ -32,7 +32,6 @@ export const rules: Pick<Dictionary, 'rules'> = {
     publish: '发布',
     published: (name) => `${name} 已发布。`,
     unchanged: '没有任何修改。',
-    discard: '放弃我的修改',
     leaveText: '您的修改将会丢失。',
     ignored: '客户端会忽略或误读下方标出的内容。',
     mendFirst: '生成的规则存在问题。请检查输入，或在编辑器中修正已有规则。',

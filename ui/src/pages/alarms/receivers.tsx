@@ -5,105 +5,151 @@ import { alarmsKey, changeKinds, deleteReceiver, receiversQuery, saveReceiver, t
 import { teamsQuery } from '../../api/teams';
 import { useAction } from '../../app/mutate';
 import { useNamespaceNames, useNamespaceOptions } from '../../app/namespace';
-import { useT } from '../../i18n';
+import { SaveDialog } from '../../form/dialog';
+import { CheckField, FormField, SelectField, TextField } from '../../form/fields';
+import { editing, useForm } from '../../form/form';
+import { atMostBytes, required } from '../../form/rules';
+import { changesOf, itemsOf } from '../../form/values';
+import { texts, useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { Button, IconButton } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
 import { Confirm } from '../../ui/confirm';
-import { FormDialog } from '../../ui/dialog';
-import { Field } from '../../ui/field';
 import { Card, Facts } from '../../ui/page';
 import { optionsOf, Picker, type Option } from '../../ui/picker';
 import { Blank, Loaded } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Time } from '../../ui/time';
-import { Refusal } from '../dns/write';
 import { useConditions } from './conditions';
-import { useDraft } from './draft';
 
 const joined = (items?: string[]) => items?.join(', ') ?? '';
 
 const labeled = (labels: Record<string, string>): Option[] => Object.entries(labels).map(([value, label]) => ({ value, label }));
 
 const localZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
-const zonesWith = (stored = 'UTC') => Object.fromEntries(['UTC', localZone(), stored, ...Intl.supportedValuesOf('timeZone')].map((zone) => [zone, zone]));
+const zonesWith = (stored: string) => [...new Set(['UTC', localZone(), stored, ...Intl.supportedValuesOf('timeZone')])];
+
+// The server never returns the URL or the secret, so a blank value keeps the stored value.
+const valuesOf = (old?: Receiver) => ({
+  name: old?.name ?? '',
+  type: old?.type ?? 'webhook',
+  secretUrl: '',
+  secret: '',
+  language: old?.language ?? settings.get().language,
+  user: old?.user ?? '',
+  from: old?.from ?? '',
+  to: joined(old?.to),
+  timeZone: old ? (old.timeZone ?? 'UTC') : localZone(),
+  alarms: !old?.noAlarms,
+  namespaces: old?.namespaces ?? [],
+  teams: old?.teams ?? [],
+  conditions: old?.conditions ?? [],
+  changes: (old?.changes ?? []) as string[],
+});
+
+const takesSecret = (type: Receiver['type']) => type !== 'wecom' && type !== 'slack';
+
+function paramsOf({ secret, user, from, to, namespaces, teams, conditions, changes, ...rest }: ReturnType<typeof valuesOf>) {
+  return {
+    ...rest,
+    ...(takesSecret(rest.type) && { secret }),
+    ...(rest.type === 'mail' && { user, from, to: itemsOf(to).join() }),
+    namespaces: namespaces.join(),
+    teams: teams.join(),
+    conditions: conditions.join(),
+    changes: changes.join(),
+  };
+}
+
+const isEmail = (text: string) => /^[^\s@<>]+@[^\s@<>]+$/.test(text);
+
+function urlRule(url: string, scheme: string): string | false {
+  return !new RegExp(`^${scheme}s?://[^\\s/]`, 'i').test(url) && texts().alarms.badUrl(scheme);
+}
+
+const findReceiver = async (name: string) => (await receiversQuery.queryFn()).find((one) => one.name === name);
+
+async function readReceiver(name: string): Promise<Receiver> {
+  const found = await findReceiver(name);
+  if (!found) throw new Error(texts().errors.missing);
+  return found;
+}
 
 export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => void }) {
   const t = useT();
   const words = t.alarms;
   const others = useQuery(receiversQuery).data;
-  const { draft, edited, line, choice } = useDraft({
-    name: old?.name ?? '',
-    type: old?.type ?? 'webhook',
-    secretUrl: '',
-    secret: '',
-    language: old?.language ?? settings.get().language,
-    user: old?.user ?? '',
-    from: old?.from ?? '',
-    to: joined(old?.to),
-    timeZone: old ? (old.timeZone ?? 'UTC') : localZone(),
-  });
   const titles = useConditions();
   const namespaces = useNamespaceOptions();
   const teams = useQuery(teamsQuery).data;
-  const [alarms, setAlarms] = useState(!old?.noAlarms);
-  const [picked, setPicked] = useState({});
-  const filters = { namespaces: old?.namespaces ?? [], teams: old?.teams ?? [], conditions: old?.conditions ?? [], changes: old?.changes ?? [], ...picked };
-  const bind = (name: keyof typeof filters) => ({ value: filters[name], onChange: (values: string[]) => setPicked({ ...picked, [name]: values }) });
-  const sendsShrunk = alarms && (!filters.conditions.length || filters.conditions.includes('service_shrunk'));
-  const mail = draft.type === 'mail';
-  const signs = draft.type !== 'wecom' && draft.type !== 'slack';
-  const run = () =>
-    saveReceiver({
-      ...draft,
-      ...(!mail && { user: '', from: '', to: '' }),
-      ...(!signs && { secret: '' }),
-      ...Object.fromEntries(Object.entries(filters).map(([name, values]) => [name, values.join()])),
-      alarms: String(alarms),
-    });
-  const action = useAction({ run, done: t.common.saved, stale: [alarmsKey, teamsQuery.queryKey], then: onClose, fail: () => true });
-  const incomplete = !draft.name.trim() || !(old || draft.secretUrl) || !(alarms || filters.changes.length);
-  const taken = !old && others?.some((one) => one.name === draft.name.trim());
+  const form = useForm({
+    initial: valuesOf(old),
+    edit: old && editing('receiver', () => readReceiver(old.name), valuesOf),
+    raw: ['secret'],
+    rules: ({ name, type, secretUrl, from, to, alarms, changes }) => ({
+      name: !old && (required(name) || atMostBytes(name, 512) || (others?.some((one) => one.name === name) && words.taken)),
+      secretUrl: (!old || secretUrl !== '') && urlRule(secretUrl, type === 'mail' ? 'smtp' : 'http'),
+      from: type === 'mail' && !isEmail(from) && words.badFrom,
+      to: type === 'mail' && !(itemsOf(to).length && itemsOf(to).every(isEmail)) && words.badTo,
+      alarms: !alarms && !changes.length && words.nothingSent,
+    }),
+    save: async ({ values, before }) => {
+      const params = paramsOf(values);
+      if (old) return saveReceiver({ ...changesOf(paramsOf(before), params), name: old.name, ...(values.secretUrl && { secret: values.secret }) });
+      if (await findReceiver(values.name)) throw new Error(words.taken); // the endpoint would replace that receiver
+      return saveReceiver(params);
+    },
+    done: t.common.saved,
+    stale: [alarmsKey, teamsQuery.queryKey],
+    then: onClose,
+  });
+  const { values } = form;
+  const bind = (name: 'namespaces' | 'teams' | 'conditions' | 'changes') => ({ value: values[name], onChange: (items: string[]) => form.set(name, items) });
+  const sendsShrunk = values.alarms && (!values.conditions.length || values.conditions.includes('service_shrunk'));
+  const mail = values.type === 'mail';
   return (
-    <FormDialog
-      open
-      sticky={edited || Object.keys(picked).length > 0}
-      onClose={onClose}
-      title={old?.name ?? words.addReceiver}
-      submit={t.common.save}
-      why={incomplete ? words.incomplete : taken && words.taken}
-      busy={action.isPending}
-      onSubmit={() => action.mutate()}
-    >
+    <SaveDialog form={form} onClose={onClose} title={old?.name ?? words.addReceiver} submit={t.common.save}>
       <div className="grid gap-3 sm:grid-cols-2">
-        {line('name', t.common.name, false, { autoFocus: !old, disabled: Boolean(old) })}
-        {choice('type', words.type, words.types, Boolean(old))}
+        <TextField form={form} name="name" label={t.common.name} autoFocus={!old} disabled={Boolean(old)} />
+        <SelectField form={form} name="type" label={words.type} options={Object.entries(words.types)} disabled={Boolean(old)} />
       </div>
       <div className="grid gap-3 sm:grid-cols-2">
-        <Field label={t.nav.namespaces} hint={filters.namespaces.length > 0 && words.namespacesHint}>
+        <FormField form={form} name="namespaces" label={t.nav.namespaces} hint={values.namespaces.length > 0 && words.namespacesHint}>
           {(props) => <Picker {...props} {...bind('namespaces')} options={namespaces} />}
-        </Field>
-        <Field label={words.teams} hint={filters.teams.length > 0 && words.teamsHint}>
+        </FormField>
+        <FormField form={form} name="teams" label={words.teams} hint={values.teams.length > 0 && words.teamsHint}>
           {(props) => <Picker {...props} {...bind('teams')} options={optionsOf(teams?.map((one) => one.name))} custom />}
-        </Field>
+        </FormField>
       </div>
-      {line('secretUrl', 'URL', old ? words.keeps : mail ? words.mailHint : words.urlHint, { placeholder: old && `${old.origin}…` })}
+      <TextField
+        form={form}
+        name="secretUrl"
+        label="URL"
+        hint={old ? words.keeps : mail ? words.mailHint : words.urlHint}
+        placeholder={old && `${old.origin}…`}
+      />
       {mail && (
         <div className="grid gap-3 sm:grid-cols-2">
-          {line('from', words.from)}
-          {line('user', words.user, false, { placeholder: draft.from })}
+          <TextField form={form} name="from" label={words.from} />
+          <TextField form={form} name="user" label={words.user} placeholder={values.from} />
         </div>
       )}
-      {signs &&
-        line('secret', mail ? words.password : words.secret, old?.hasSecret ? (draft.secretUrl ? words.again : words.keeps) : words.optional, {
-          type: 'password',
-          autoComplete: 'new-password',
-        })}
-      {mail && line('to', words.to, t.catalog.commas)}
-      <Checkbox label={words.sendAlarms} checked={alarms} onChange={setAlarms} />
+      {takesSecret(values.type) && (
+        <TextField
+          form={form}
+          name="secret"
+          label={mail ? words.password : words.secret}
+          hint={old?.hasSecret ? (values.secretUrl ? words.again : words.keeps) : words.optional}
+          type="password"
+          autoComplete="new-password"
+        />
+      )}
+      {mail && <TextField form={form} name="to" label={words.to} hint={t.catalog.commas} />}
+      <CheckField form={form} name="alarms" label={words.sendAlarms} />
       <div className="grid gap-3 sm:grid-cols-2">
-        <Field label={words.title}>{(props) => <Picker {...props} {...bind('conditions')} options={labeled(titles)} disabled={!alarms} />}</Field>
-        <Field label={words.changes}>
+        <FormField form={form} name="conditions" label={words.title}>
+          {(props) => <Picker {...props} {...bind('conditions')} options={labeled(titles)} disabled={!values.alarms} />}
+        </FormField>
+        <FormField form={form} name="changes" label={words.changes}>
           {(props) => (
             <Picker
               {...props}
@@ -112,14 +158,13 @@ export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => 
               placeholder={words.noAlarmsSent}
             />
           )}
-        </Field>
-        {choice('language', words.language, { en: 'English', zh: '中文' })}
-        {choice('timeZone', words.timeZone, zonesWith(old?.timeZone))}
+        </FormField>
+        <SelectField form={form} name="language" label={words.language} options={Object.entries({ en: 'English', zh: '中文' })} />
+        <SelectField form={form} name="timeZone" label={words.timeZone} options={zonesWith(values.timeZone).map((zone) => [zone, zone])} />
       </div>
       {sendsShrunk && <p className="text-xs text-fg-2">{t.teams.threshold(titles.service_shrunk ?? '')}</p>}
-      {filters.changes.length > 0 && <p className="text-xs text-fg-2">{words.changesHint}</p>}
-      <Refusal error={action.error} />
-    </FormDialog>
+      {values.changes.length > 0 && <p className="text-xs text-fg-2">{words.changesHint}</p>}
+    </SaveDialog>
   );
 }
 

@@ -5,64 +5,93 @@ import { useAction } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';
 import { NamespaceSelect, ServiceInput } from '../../app/references';
 import { owned, useMe } from '../../app/server';
+import { SaveDialog } from '../../form/dialog';
+import { CheckField, FormField, SelectField, TextField } from '../../form/fields';
+import { useForm } from '../../form/form';
+import { atMostBytes } from '../../form/rules';
 import { useT } from '../../i18n';
 import { duration } from '../../lib/time';
 import { Button } from '../../ui/button';
-import { FormDialog } from '../../ui/dialog';
-import { Field } from '../../ui/field';
+import { Select } from '../../ui/field';
 import { Card } from '../../ui/page';
 import { Blank, Loaded } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { Refusal } from '../dns/write';
 import { useRefresh } from '../services/slaparts';
 import { useConditions } from './conditions';
-import { useDraft } from './draft';
 import type { Entry } from './entries';
 
 const minutes = [30, 120, 480, 1440, 10_080, 43_200];
+
+const maxText = 512; // bytes
+
+/** Reports whether a silence matches every alarm of its namespace, or of the server if it has no namespace. */
+const isUnfiltered = ({ condition, groupName, name }: Record<'condition' | 'groupName' | 'name', string>) => !condition && !groupName && /^\**$/.test(name);
 
 export function SilenceForm({ alarm, onClose }: { alarm?: Entry; onClose: () => void }) {
   const t = useT();
   const nameOf = useNamespaceNames();
   const titles = useConditions();
   const me = useMe();
-  const { namespaceId = owned(me)[0] ?? '', groupName = '', name = '*' } = alarm?.subject ?? {};
-  const { draft, edited, bind, line, choice } = useDraft({ condition: alarm?.condition ?? '', namespaceId, groupName, name, duration: '120m', comment: '' });
-  const action = useAction({ run: () => addSilence(draft), done: t.common.saved, stale: [alarmsKey], then: onClose, fail: () => true });
-  const all = { placeholder: t.common.all };
+  const { namespaceId = owned(me)[0] ?? '', groupName = '', name = '' } = alarm?.subject ?? {};
+  const form = useForm({
+    initial: { condition: alarm?.condition ?? '', namespaceId, groupName, name, duration: '120m', comment: '', everything: false },
+    rules: (values) => ({
+      everything: isUnfiltered(values) && !values.everything && t.alarms.chooseScope,
+      groupName: atMostBytes(values.groupName, maxText),
+      name: atMostBytes(values.name, maxText),
+      comment: atMostBytes(values.comment, maxText),
+    }),
+    save: ({ values: { everything: _, ...silence } }) => addSilence({ ...silence, name: silence.name || '*' }),
+    done: t.common.saved,
+    stale: [alarmsKey],
+    then: onClose,
+  });
+  const { values } = form;
+  const namespace = {
+    value: values.namespaceId,
+    onChange: (event: { target: { value: string } }) => {
+      form.set('namespaceId', event.target.value);
+      if (values.everything) form.set('everything', false); // the choice applied to the previous namespace
+    },
+  };
   return (
-    <FormDialog
-      open
-      sticky={edited}
-      onClose={onClose}
-      title={t.alarms.addSilence}
-      submit={t.common.save}
-      busy={action.isPending}
-      onSubmit={() => action.mutate()}
-    >
+    <SaveDialog form={form} onClose={onClose} title={t.alarms.addSilence} submit={t.common.save}>
       <div className="grid gap-3 sm:grid-cols-2">
-        {choice('condition', t.alarms.condition, { '': t.common.all, ...titles })}
-        {choice('duration', t.alarms.lasted, Object.fromEntries(minutes.map((n) => [`${n}m`, duration(n * 60)])))}
-        {me.admin ? (
-          <Field label={t.common.namespace}>
-            {(props) => (
-              <NamespaceSelect {...props} {...bind('namespaceId')}>
+        <SelectField form={form} name="condition" label={t.alarms.condition} options={Object.entries({ '': t.common.all, ...titles })} />
+        <SelectField form={form} name="duration" label={t.alarms.lasted} options={minutes.map((n) => [`${n}m`, duration(n * 60)])} />
+        <FormField form={form} name="namespaceId" label={t.common.namespace}>
+          {(props) =>
+            me.admin ? (
+              <NamespaceSelect {...props} {...namespace}>
                 <option value="">{t.common.all}</option>
               </NamespaceSelect>
-            )}
-          </Field>
-        ) : (
-          choice('namespaceId', t.common.namespace, Object.fromEntries(owned(me).map((ns) => [ns, nameOf(ns)])))
-        )}
-        {line('groupName', t.common.group, false, all)}
+            ) : (
+              <Select {...props} {...namespace}>
+                {owned(me).map((ns) => (
+                  <option key={ns} value={ns}>
+                    {nameOf(ns)}
+                  </option>
+                ))}
+              </Select>
+            )
+          }
+        </FormField>
+        <TextField form={form} name="groupName" label={t.common.group} placeholder={t.common.all} />
       </div>
-      <Field label={t.common.name} hint={t.alarms.nameHint}>
-        {(props) => <ServiceInput {...props} {...bind('name')} {...all} ns={draft.namespaceId} group={draft.groupName} />}
-      </Field>
-      {line('comment', t.alarms.comment, false, { autoFocus: true })}
-      <Refusal error={action.error} />
-    </FormDialog>
+      <FormField form={form} name="name" label={t.common.name} hint={t.alarms.nameHint}>
+        {(props) => <ServiceInput {...props} {...form.bind('name')} placeholder={t.common.all} ns={values.namespaceId} group={values.groupName} />}
+      </FormField>
+      <TextField form={form} name="comment" label={t.alarms.comment} autoFocus />
+      {isUnfiltered(values) && (
+        <CheckField
+          form={form}
+          name="everything"
+          label={values.namespaceId ? t.alarms.everythingIn(nameOf(values.namespaceId)) : t.alarms.everything}
+          hint={!values.everything && !form.problemOf('everything') && t.alarms.chooseScope}
+        />
+      )}
+    </SaveDialog>
   );
 }
 

@@ -3,7 +3,7 @@ import { changeFilters } from '../../app/nav';
 import { useAddress, useTyped } from '../../app/query';
 import { useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
-import { duration, localTime } from '../../lib/time';
+import { displayZone, duration, inputTime, parseInputTime } from '../../lib/time';
 import { Checkbox } from '../../ui/choice';
 import { cx } from '../../ui/cx';
 import { Input, SearchInput, Select } from '../../ui/field';
@@ -34,7 +34,7 @@ const momentOf = (text: string | undefined) => (/^\d{1,13}$/.test(text ?? '') ? 
 function Moment({ name, label }: { name: 'from' | 'to'; label: string }) {
   const [search, change] = useAddress();
   const at = momentOf(search[name]);
-  const [text, setText] = useTyped(at ? localTime(at) : '', (value) => change({ [name]: value && String(Date.parse(value)), range: 'between' }));
+  const [text, setText] = useTyped(at ? inputTime(at) : '', (value) => change({ [name]: value && String(parseInputTime(value)), range: 'between' }));
   return <Input aria-label={label} type="datetime-local" step={1} value={text} onChange={(event) => setText(event.target.value)} className="w-auto" />;
 }
 
@@ -96,6 +96,7 @@ function AllChanges() {
           <>
             <Moment name="from" label={words.from} />
             <Moment name="to" label={words.to} />
+            <span className="text-xs text-fg-2">{displayZone()}</span>
           </>
         )}
         <SearchInput data-filter list={`${id}-names`} label={words.name} value={name} onChange={setName} className="w-full sm:w-56" />

@@ -15,7 +15,7 @@ import { Table } from '../../ui/table';
 import { Lookup } from './lookup';
 import { OffStrip, useDnsState, usePolling } from './state';
 import { isLoopback } from './values';
-import { NewZone } from './zoneform';
+import { ZoneForm } from './zoneform';
 
 function Zones({ zones }: { zones: ZoneSummary[] }) {
   const t = useT();
@@ -97,7 +97,7 @@ export function DnsPage() {
           {(zones) => <Zones zones={zones} />}
         </Loaded>
       </Card>
-      {creating && <NewZone onClose={() => setCreating(false)} />}
+      {creating && <ZoneForm onClose={() => setCreating(false)} />}
     </>
   );
 }

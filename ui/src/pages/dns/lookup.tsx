@@ -1,18 +1,20 @@
 import { useQuery } from '@tanstack/react-query';
 import { Search } from 'lucide-react';
-import { useEffect, useState } from 'react';
+import { useEffect } from 'react';
 import { dnsKeys, lookUp, type Answer, type AnswerLine } from '../../api/dns';
 import { useAddress } from '../../app/query';
+import { SelectField, TextField } from '../../form/fields';
+import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
+import { errorText } from '../../i18n/errors';
 import { number } from '../../lib/time';
 import { Button } from '../../ui/button';
-import { Field, Select } from '../../ui/field';
 import { Card } from '../../ui/page';
+import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Table } from '../../ui/table';
-import { TextField } from './textfield';
-import { recordTypes } from './values';
-import { Refusal } from './write';
+import { clientRule } from './rules';
+import { literal, recordTypes } from './values';
 
 const types = [...recordTypes.filter((type) => type !== 'SERVICE'), 'SOA'];
 const mono = (text: string) => <span className="font-mono text-xs wrap-anywhere">{text}</span>;
@@ -58,53 +60,57 @@ function Result({ answer: { rcode, records, additional, foreign, cause } }: { an
 export function Lookup({ suffix }: { suffix: string }) {
   const t = useT();
   const [{ name = '', type = 'A', client = '' }, change] = useAddress();
-  const [draft, setDraft] = useState({ name, type, client });
-  useEffect(() => setDraft({ name, type, client }), [name, type, client]);
+  const form = useForm({
+    initial: { name, type, client },
+    rules: (values) => ({ name: !values.name && t.dns.missing(t.common.name), client: clientRule(values.client) }),
+  });
+  // biome-ignore lint/correctness/useExhaustiveDependencies: only a new query in the URL replaces the input.
+  useEffect(() => form.reset({ name, type, client }), [name, type, client]);
   const question = { name, type, client: client || undefined };
   const query = useQuery({ queryKey: dnsKeys.lookup(question), queryFn: () => lookUp(question), enabled: name !== '', gcTime: 0, refetchOnWindowFocus: false });
   const ask = () => {
-    const next = { name: draft.name.trim(), type: draft.type, client: draft.client.trim() };
-    if (next.name === name && next.type === type && next.client === client) void query.refetch();
-    else change(next);
+    if (form.why) return;
+    if (form.isEdited) change(form.values);
+    else void query.refetch();
   };
   return (
     <Card title={t.dns.lookup} className="mb-4">
       <div className="flex flex-col gap-3">
         <form
-          className="flex flex-wrap items-end gap-3"
+          className="flex flex-wrap items-start gap-3"
           onSubmit={(event) => {
             event.preventDefault();
             ask();
           }}
         >
           <TextField
+            {...literal}
+            form={form}
+            name="name"
             label={t.common.name}
             placeholder={`orders.${suffix}`}
-            className="flex-[3_1_12rem]"
-            value={draft.name}
-            onChange={(next) => setDraft({ ...draft, name: next })}
+            className={`${literal.className} flex-[3_1_12rem]`}
           />
-          <Field label={t.dns.type} className="w-24">
-            {(props) => (
-              <Select {...props} className="font-mono" value={draft.type} onChange={(event) => setDraft({ ...draft, type: event.target.value })}>
-                {types.map((one) => (
-                  <option key={one}>{one}</option>
-                ))}
-              </Select>
-            )}
-          </Field>
+          <SelectField form={form} name="type" label={t.dns.type} options={types.map((one) => [one, one])} className="w-24 [&_select]:font-mono" />
           <TextField
+            {...literal}
+            form={form}
+            name="client"
             label={t.dns.client}
             placeholder={t.dns.ownAddress}
-            className="flex-[1_1_10rem]"
-            value={draft.client}
-            onChange={(next) => setDraft({ ...draft, client: next })}
+            className={`${literal.className} flex-[1_1_10rem]`}
           />
-          <Button type="submit" icon={Search} busy={query.isFetching} why={!draft.name.trim() && t.dns.missing(t.common.name)}>
+          <Button type="submit" icon={Search} busy={query.isFetching} why={form.why} className="mt-5">
             {t.dns.lookUp}
           </Button>
         </form>
-        {query.error ? <Refusal error={query.error} /> : query.data && <Result answer={query.data} />}
+        {query.error ? (
+          <div role="alert">
+            <Strip tone="bad">{errorText(query.error)}</Strip>
+          </div>
+        ) : (
+          query.data && <Result answer={query.data} />
+        )}
       </div>
     </Card>
   );

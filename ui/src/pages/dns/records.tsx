@@ -53,6 +53,7 @@ function Value({ record: { type, value, weight, networks, check, failing, cause 
   return (
     <div className="flex flex-wrap items-center gap-x-3 gap-y-0.5 text-xs wrap-anywhere">
       {type === 'SERVICE' ? <Alias value={value} /> : <span className="line-clamp-3 font-mono">{value}</span>}
+      <span className="whitespace-nowrap text-fg-2 md:hidden">{t.dns.weighted(weight)}</span>
       {weight === 0 && <Badge level="warn">{t.dns.unanswered}</Badge>}
       {networks && <span className="text-fg-2">{t.dns.onlyFor(networks.join(', '))}</span>}
       {check && (

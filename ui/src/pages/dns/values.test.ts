@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { RecordType } from '../../api/dns';
-import { digCommand, edited, fullName, joinCheck, joinValue, networkList, splitCheck, splitValue } from './values';
+import { digCommand, fullName, joinCheck, joinValue, networkList, splitCheck, splitValue } from './values';
 
 test.each<[RecordType, string, string[]]>([
   ['A', '192.0.2.7', ['192.0.2.7']],
@@ -31,7 +31,6 @@ test('what people type gets the spelling of the server', () => {
     'a.test',
     'xa.test.a.test',
   ]);
-  expect(edited({ ttl: '5', weight: '1' }, { ttl: '', weight: '1' })).toEqual({ ttl: '' });
 });
 
 test('the dig command names an address that answers, and a name is one word of it', () => {

@@ -2,16 +2,19 @@ import type { DnsRecord, DnsState, RecordType } from '../../api/dns';
 import type { Dictionary } from '../../i18n/dictionary';
 
 /** One field of a record's value. */
-interface Part {
+export interface Part {
   key: keyof Dictionary['dns']['parts'];
   example?: string;
   initial?: string;
   /** The field needs only a third of a line. */
   short?: boolean;
+  /** The largest value of a numeric field. */
+  max?: number;
 }
 
 const host: Part = { key: 'host', example: 'host.example.com' };
 const short = (key: Part['key'], initial = ''): Part => ({ key, initial, short: true });
+const numeric = (key: Part['key'], initial = '', max = 65_535): Part => ({ ...short(key, initial), max });
 
 /** The fields of each record type, in zone file order. */
 export const partsOf: Record<RecordType, Part[]> = {
@@ -19,12 +22,12 @@ export const partsOf: Record<RecordType, Part[]> = {
   AAAA: [{ key: 'ipv6', example: '2001:db8::7' }],
   CNAME: [host],
   SERVICE: [short('namespace', 'public'), short('group', 'DEFAULT_GROUP'), short('service')],
-  SRV: [short('priority', '0'), short('share', '10'), short('port'), host],
+  SRV: [numeric('priority', '0'), numeric('share', '10'), numeric('port'), host],
   TXT: [{ key: 'text' }],
-  MX: [short('priority', '10'), host],
+  MX: [numeric('priority', '10'), host],
   PTR: [host],
   NS: [host],
-  CAA: [short('flags', '0'), short('tag', 'issue'), { key: 'value', example: 'ca.example.com' }],
+  CAA: [numeric('flags', '0', 255), short('tag', 'issue'), { key: 'value', example: 'ca.example.com' }],
 };
 
 export const recordTypes = Object.keys(partsOf) as RecordType[];
@@ -48,7 +51,7 @@ export function joinValue(type: RecordType, typed: string[]): string {
 }
 
 export function splitCheck(check = '') {
-  const [, kind = '', port = '', path = ''] = /^(\w+):(\d+)(.*)$/.exec(check) ?? [];
+  const [, kind = '', port = '', path = ''] = /^(\w+):([^/]*)(.*)$/.exec(check) ?? [];
   return { kind, port, path };
 }
 
@@ -79,9 +82,8 @@ export function matches(record: DnsRecord, zone: string, filter: string): boolea
     .every((word) => text.includes(word));
 }
 
-/** Returns the edited fields. Only these are sent, which preserves concurrent changes to the others. */
-export const edited = (before: Record<string, string>, now: Record<string, string>) =>
-  Object.fromEntries(Object.entries(now).filter(([key, value]) => value !== before[key]));
+/** The props of a text field for a name, an address or a number. */
+export const literal = { autoCapitalize: 'none', className: 'wrap-anywhere [&_input]:font-mono' };
 
 export const isLoopback = (address: string) => address.startsWith('127.') || address === '::1';
 

@@ -1,35 +1,10 @@
-import { useState } from 'react';
-import { dnsKeys, getZone, type ZoneRef, type ZoneSummary } from '../../api/dns';
 import { ApiError } from '../../api/errors';
-import { client } from '../../app/client';
-import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
 import { Strip } from '../../ui/states';
 
 /** Reports whether a write failed because the zone's serial has changed. */
-export const isOutdated = (error: unknown) => error instanceof ApiError && error.conflict && error.key !== 'exists';
-
-/** Fetches the current zone and updates the cache, so that the page also shows it. */
-export const readZone = (name: string) => client.fetchQuery({ queryKey: dnsKeys.zone(name), queryFn: () => getZone(name), staleTime: 0 });
-
-/**
- * A dialog's write, conditional on the zone's serial when the dialog opened. After a conflict, the zone is reloaded so
- * that the user can review it and retry.
- */
-export function useZoneWrite(zone: ZoneSummary, write: (ref: ZoneRef) => Promise<unknown>, done: string, then: () => void, stale = dnsKeys.all) {
-  const [serial, setSerial] = useState(zone.serial);
-  const run = async () => {
-    try {
-      await write({ zone: zone.name, serial });
-    } catch (error) {
-      if (isOutdated(error)) setSerial((await readZone(zone.name)).serial);
-      throw error;
-    }
-    await client.invalidateQueries({ queryKey: stale }); // before the dialog closes, because the next write needs the new serial
-  };
-  return useAction({ run, done, then, fail: () => true });
-}
+const isOutdated = (error: unknown) => error instanceof ApiError && error.conflict && error.key !== 'exists';
 
 const reveal = (element: HTMLElement | null) => void element?.scrollIntoView({ block: 'nearest' });
 

@@ -17,7 +17,7 @@ import { Badge } from '../../ui/status';
 import { DeleteRecord, RecordForm } from './recordform';
 import { Records } from './records';
 import { OffStrip, usePolling } from './state';
-import { DeleteZone, ZoneSettings } from './zoneform';
+import { DeleteZone, ZoneForm } from './zoneform';
 import { ZoneImport } from './zoneimport';
 
 type Open = { dialog: 'settings' | 'import' | 'deleteZone' } | { dialog: 'record'; record?: DnsRecord } | { dialog: 'deleteRecord'; record: DnsRecord };
@@ -85,7 +85,7 @@ function Body({ zone, error }: { zone: Zone; error: Error | null }) {
       </Card>
       {open?.dialog === 'record' && <RecordForm zone={zone} record={open.record} onClose={close} />}
       {open?.dialog === 'deleteRecord' && <DeleteRecord zone={zone} record={open.record} onClose={close} />}
-      {open?.dialog === 'settings' && <ZoneSettings zone={zone} onClose={close} />}
+      {open?.dialog === 'settings' && <ZoneForm zone={zone} onClose={close} />}
       {open?.dialog === 'import' && <ZoneImport zone={zone.name} onClose={close} />}
       {open?.dialog === 'deleteZone' && <DeleteZone zone={zone} onClose={close} />}
     </>

@@ -1,27 +1,34 @@
 import { FileUp, X } from 'lucide-react';
 import { useRef, useState } from 'react';
-import { dnsKeys, importZone, type Imported, type ZoneRef } from '../../api/dns';
-import { useAction } from '../../app/mutate';
-import { useT } from '../../i18n';
+import { dnsKeys, getZone, importZone, type Imported, type ZoneRef } from '../../api/dns';
+import { ApiError } from '../../api/errors';
+import { client } from '../../app/client';
+import { SaveDialog } from '../../form/dialog';
+import { AreaField, CheckField, SelectField } from '../../form/fields';
+import { useForm } from '../../form/form';
+import { texts, useT } from '../../i18n';
 import { number } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
 import { cx } from '../../ui/cx';
-import { FormDialog } from '../../ui/dialog';
-import { Area, Field, Select } from '../../ui/field';
 import { Strip } from '../../ui/states';
-import { readZone, Refusal } from './write';
 
 interface Source {
   text: string;
   /** If set, the file is sent unmodified instead of the text, and the server detects its encoding. */
   file: File | undefined;
-  replace: boolean;
+  mode: 'merge' | 'replace';
   skipUnsupported: boolean;
 }
 
-const send = (ref: ZoneRef, { text, file, replace, skipUnsupported }: Source, dryRun: boolean) =>
-  importZone(ref, file ?? new Blob([text]), { replace, dryRun, skipUnsupported });
+async function send(ref: ZoneRef, { text, file, mode, skipUnsupported }: Source, dryRun: boolean) {
+  try {
+    return await importZone(ref, file ?? new Blob([text]), { replace: mode === 'replace', dryRun, skipUnsupported });
+  } catch (error) {
+    // The message of an error is a single short line, but the server lists each invalid line of the file.
+    if (error instanceof ApiError && typeof error.data === 'string' && error.data.includes('\n')) throw new Error(texts().dns.refused(error.data));
+    throw error;
+  }
+}
 
 /** Shows the server's untranslated messages about individual lines. */
 function Remarks({ title, lines }: { title: string; lines: string[] | undefined }) {
@@ -55,87 +62,82 @@ function Counts({ counts }: { counts: Imported }) {
 export function ZoneImport({ zone, onClose }: { zone: string; onClose: () => void }) {
   const t = useT();
   const picker = useRef<HTMLInputElement>(null);
-  const [source, setSource] = useState<Source>({ text: '', file: undefined, replace: false, skipUnsupported: false });
-  const set = (part: Partial<Source>) => setSource({ ...source, ...part });
-  const preview = useAction({
-    run: async (of: Source) => {
-      const ref = { zone, serial: (await readZone(zone)).serial };
-      return { ref, counts: await send(ref, of, true) };
+  const [previewed, setPreviewed] = useState<{ source: Source; ref: ZoneRef; counts: Imported }>();
+  const form = useForm<Source, unknown, Imported | undefined>({
+    initial: { text: '', file: undefined, mode: 'merge', skipUnsupported: false },
+    raw: ['text'],
+    rules: ({ text, file }) => ({ text: !file && !text.trim() && t.dns.missing(t.dns.file) }),
+    save: async ({ values }) => {
+      if (plan) return send(plan.ref, values, false);
+      const ref = { zone, serial: (await getZone(zone)).serial };
+      setPreviewed({ source, ref, counts: await send(ref, values, true) });
+      return undefined;
     },
-    fail: () => true,
+    then: (counts) => {
+      if (!counts) return;
+      void client.invalidateQueries({ queryKey: dnsKeys.all });
+      onClose();
+    },
+    done: (counts) => (counts ? t.dns.imported(counts.added, counts.changed, counts.removed) : ''),
+    fail: () => {
+      setPreviewed(undefined);
+      return false;
+    },
   });
-  const apply = useAction({
-    run: (ref: ZoneRef) => send(ref, source, false),
-    done: (n) => t.dns.imported(n.added, n.changed, n.removed),
-    stale: [dnsKeys.all],
-    then: onClose,
-    fail: () => true,
-  });
-  const plan = preview.variables === source && !apply.error ? preview.data : undefined;
-  const submit = () => {
-    apply.reset();
-    if (plan) apply.mutate(plan.ref);
-    else preview.mutate(source);
-  };
-  const empty = !source.file && !source.text.trim();
+  const source: Source = form.typed;
+  const plan: typeof previewed = previewed?.source === source ? previewed : undefined;
   return (
-    <FormDialog
-      open
+    <SaveDialog
+      form={form}
       size="medium"
-      sticky={!empty}
       onClose={onClose}
       title={t.dns.importInto(zone)}
       submit={plan ? t.dns.import : t.dns.preview}
       danger={Boolean(plan?.counts.removed)}
-      why={empty && t.dns.missing(t.dns.file)}
-      busy={preview.isPending || apply.isPending}
-      onSubmit={submit}
     >
       {!source.file && (
-        <Field label={t.dns.file} hint={t.dns.fileText}>
-          {(props) => (
-            <Area
-              {...props}
-              autoFocus
-              rows={8}
-              wrap="off"
-              className="font-mono text-xs"
-              placeholder="www  IN  A  192.0.2.7"
-              value={source.text}
-              onChange={(event) => set({ text: event.target.value })}
-            />
-          )}
-        </Field>
+        <AreaField
+          form={form}
+          name="text"
+          label={t.dns.file}
+          hint={t.dns.fileText}
+          autoFocus
+          rows={8}
+          wrap="off"
+          className="[&_textarea]:font-mono [&_textarea]:text-xs"
+          placeholder="www  IN  A  192.0.2.7"
+        />
       )}
       <div className="flex items-center gap-2">
         <Button icon={FileUp} onClick={() => picker.current?.click()}>
           {t.dns.chooseFile}
         </Button>
         <span className="min-w-0 font-mono text-xs wrap-anywhere">{source.file?.name}</span>
-        {source.file && <IconButton label={t.common.clear} icon={X} onClick={() => set({ file: undefined })} />}
+        {source.file && <IconButton label={t.common.clear} icon={X} onClick={() => form.set('file', undefined)} />}
         <input
           ref={picker}
           type="file"
           hidden
           onChange={({ target }) => {
-            set({ file: target.files?.[0] });
+            form.set('file', target.files?.[0]);
             target.value = ''; // lets the user select the same file again after correcting it
           }}
         />
       </div>
-      <Field label={t.dns.mode} hint={source.replace ? t.dns.replaceText : t.dns.mergeText}>
-        {(props) => (
-          <Select {...props} value={String(source.replace)} onChange={(event) => set({ replace: event.target.value === 'true' })}>
-            <option value="false">{t.dns.merge}</option>
-            <option value="true">{t.dns.replace}</option>
-          </Select>
-        )}
-      </Field>
-      <Checkbox label={t.dns.skipUnsupported} checked={source.skipUnsupported} onChange={(skipUnsupported) => set({ skipUnsupported })} />
+      <SelectField
+        form={form}
+        name="mode"
+        label={t.dns.mode}
+        hint={source.mode === 'replace' ? t.dns.replaceText : t.dns.mergeText}
+        options={[
+          ['merge', t.dns.merge],
+          ['replace', t.dns.replace],
+        ]}
+      />
+      <CheckField form={form} name="skipUnsupported" label={t.dns.skipUnsupported} />
       {plan && <Counts counts={plan.counts} />}
       <Remarks title={t.dns.importWarnings} lines={plan?.counts.warnings} />
       <Remarks title={t.dns.skippedLines} lines={plan?.counts.skipped} />
-      <Refusal error={apply.error ?? preview.error} outdated={t.dns.previewAgain} />
-    </FormDialog>
+    </SaveDialog>
   );
 }

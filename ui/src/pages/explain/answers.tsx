@@ -8,13 +8,14 @@ import { batch, namingKeys, queryInstances } from '../../api/naming';
 import { useAction } from '../../app/mutate';
 import { useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { may, onlyProposes, useMe } from '../../app/server';
+import { TextField } from '../../form/fields';
+import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import { relative } from '../../lib/time';
 import { Button } from '../../ui/button';
 import { cx } from '../../ui/cx';
-import { Field, Input } from '../../ui/field';
 import { buttonLink } from '../../ui/link';
 import { Loaded } from '../../ui/states';
 import { addressOf, pathOf } from './parts';
@@ -183,7 +184,7 @@ function Revive({ use, weightless }: { use: Omit<Use, 'state'>; weightless: bool
 export function ServiceAnswer({ use, caller }: { use: Omit<Use, 'state'>; caller?: string }) {
   const t = useT();
   const { language } = useStore(settings);
-  const [typed, setTyped] = useState('');
+  const form = useForm({ initial: { caller: '' } });
   const [chosen, setChosen] = useState('');
   const at = { ns: use.namespaceId, group: use.groupName, service: use.serviceName };
   const [client, instance] = [caller ?? chosen, use.ip ? addressOf(use) : ''];
@@ -218,12 +219,10 @@ export function ServiceAnswer({ use, caller }: { use: Omit<Use, 'state'>; caller
           className="flex items-end gap-2"
           onSubmit={(event) => {
             event.preventDefault();
-            setChosen(typed.trim());
+            setChosen(form.values.caller);
           }}
         >
-          <Field label={t.why.caller} className="flex-1">
-            {(props) => <Input {...props} value={typed} placeholder="10.0.0.1" onChange={(event) => setTyped(event.target.value)} />}
-          </Field>
+          <TextField form={form} name="caller" label={t.why.caller} placeholder="10.0.0.1" className="flex-1" />
           <Button type="submit">{t.why.check}</Button>
         </form>
       )}

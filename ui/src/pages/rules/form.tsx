@@ -1,12 +1,13 @@
 import { ArrowUp, ChevronDown, ChevronRight, Plus, X } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
 import type { Problem, Schema } from '../../api/rules';
+import { distinctKeys } from '../../form/rules';
+import type { Pair } from '../../form/values';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
 import { cx } from '../../ui/cx';
 import { Area, Field, Input, Select } from '../../ui/field';
 import { MetadataEditor } from '../../ui/metadata';
-import type { Pair } from '../../form/values';
 import { active, initial, membersOf, numberOf, textOf, withMember, wordFor } from './values';
 
 interface Props {
@@ -95,19 +96,23 @@ function Scalar(props: Props) {
 
 function Pairs(props: Props) {
   const { label, error } = useWords(props);
-  const [typed, setTyped] = useState<{ of: unknown; pairs: Pair[] }>(); // includes rows that have no key yet
+  const [typed, setTyped] = useState<{ of: string; pairs: Pair[] }>(); // includes rows that have no key yet
   // Each row retains its original value, so that an unedited value keeps its type.
   const pairs =
-    typed && typed.of === props.value ? typed.pairs : Object.entries(membersOf(props.value)).map(([key, was]) => ({ key, value: textOf(was), was }));
+    typed && typed.of === JSON.stringify(props.value)
+      ? typed.pairs
+      : Object.entries(membersOf(props.value)).map(([key, was]) => ({ key, value: textOf(was), was }));
   const change = (rows: (Pair & { was?: unknown })[]) => {
-    const of = Object.fromEntries(rows.filter((row) => row.key).map(({ key, value, was }) => [key, edited(was, value)]));
-    setTyped({ of, pairs: rows });
-    props.onChange(of);
+    const entries = rows.filter((row) => row.key).map(({ key, value, was }) => [key, edited(was, value)]);
+    // A map would lose a repeated key or a value without a key. Such rows stay a list, which the server does not publish.
+    const next = distinctKeys(rows) ? rows : Object.fromEntries(entries);
+    setTyped({ of: JSON.stringify(next), pairs: rows });
+    props.onChange(next);
   };
   return (
     <div className="col-span-full flex flex-col gap-1 *:min-w-0">
       <MetadataEditor label={label} pairs={pairs} onChange={change} />
-      <Note error={error} />
+      <Note error={distinctKeys(pairs) || error} />
     </div>
   );
 }

@@ -2,7 +2,6 @@ import { useEffect, useState } from 'react';
 import { perform } from '../../api/preview';
 import { previewRule, publishRule, ruleKeys, type Change, type Draft, type Problem } from '../../api/rules';
 import { client } from '../../app/client';
-import { useAction } from '../../app/mutate';
 import { usePreviewedWrite } from '../../app/preview';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
@@ -53,21 +52,17 @@ function Review({ change, draft, onClose, onPublished }: Props) {
 export function useReview(onPublished: () => void) {
   const [problems, setProblems] = useState<Problem[]>();
   const [passed, setPassed] = useState<{ change: Change; draft: Draft }>();
-  const preview = useAction({
-    run: previewRule,
-    then: (draft, change) => {
-      setProblems(draft.problems);
-      if (!draft.problems.length) setPassed({ change, draft });
-    },
-  });
   useEffect(() => {
     if (problems?.length) document.querySelector<HTMLElement>('[aria-invalid=true]')?.focus();
   }, [problems]);
   return {
     problems,
     forget: () => setProblems(undefined),
-    start: (change: Change) => preview.mutate(change),
-    busy: preview.isPending,
+    start: async (change: Change) => {
+      const draft = await previewRule(change);
+      setProblems(draft.problems);
+      if (!draft.problems.length) setPassed({ change, draft });
+    },
     dialog: passed && <Review {...passed} onClose={() => setPassed(undefined)} onPublished={onPublished} />,
   };
 }

@@ -1,11 +1,15 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link, useBlocker, useNavigate } from '@tanstack/react-router';
 import { Send, Trash2 } from 'lucide-react';
-import { useState } from 'react';
+import { useEffect, useState } from 'react';
 import { absent, catalogQuery, deleteRule, getRule, ruleKeys, type Rule, type RuleKind, type RuleRef } from '../../api/rules';
+import { client } from '../../app/client';
 import { useConsent } from '../../app/consent';
 import { useAction } from '../../app/mutate';
 import { useAddress, usePath } from '../../app/query';
+import { FormError } from '../../form/errors';
+import { FieldGroup } from '../../form/fields';
+import { editing, useForm } from '../../form/form';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Confirm } from '../../ui/confirm';
@@ -16,7 +20,7 @@ import { Loaded, Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { RuleForm } from './form';
 import { useReview } from './review';
-import { initial, membersOf, wordFor } from './values';
+import { fromParts, initial, membersOf, toParts, wordFor } from './values';
 import { ApproverWarning } from '../change-requests/approver';
 
 function Crumbs() {
@@ -67,22 +71,42 @@ function startOf(kind: RuleKind, rule: Rule): unknown {
   return kind.root.item ? initial(kind.root) : { ...membersOf(initial(kind.root)), ...membersOf(rule.value) };
 }
 
+// Also updates the cache, so that the page and the form describe the same version.
+async function readRule(at: RuleRef): Promise<Rule> {
+  const rule = await getRule(at);
+  client.setQueryData(ruleKeys.one(at), rule);
+  return rule;
+}
+
 function Editor({ at, kind, rule }: { at: RuleRef; kind: RuleKind; rule: Rule }) {
   const t = useT();
-  // Until the first edit, the form shows the server's latest value.
-  const [edit, setEdit] = useState<{ md5: string; value: unknown }>();
+  const valuesOf = (stored: Rule) => ({ parts: toParts(kind.root, startOf(kind, stored)) });
+  const form = useForm({ initial: valuesOf(rule), edit: editing('rule', () => readRule(at), valuesOf), raw: ['parts'] });
+  const { isEdited } = form;
   const [deleting, setDeleting] = useState('');
-  const discard = () => {
-    setEdit(undefined);
+  const review = useReview(() => form.reset(form.values));
+  // The form does not submit itself, because a new or invalid rule can be reviewed without an edit.
+  const submit = useAction({
+    run: async () => {
+      form.showError(undefined);
+      const { values, stored } = await form.prepare();
+      await review.start({ ...at, expect: stored!.md5, content: JSON.stringify(fromParts(kind.root, values.parts)) });
+    },
+    fail: (error) => {
+      form.showError(error);
+      return true;
+    },
+  });
+  // biome-ignore lint/correctness/useExhaustiveDependencies: without edits, the form shows the server's latest version.
+  useEffect(() => {
+    if (isEdited) return;
+    form.reset(valuesOf(rule));
     review.forget();
-  };
-  const review = useReview(discard);
-  const guard = useBlocker({ shouldBlockFn: () => Boolean(edit), enableBeforeUnload: () => Boolean(edit), withResolver: true });
-  const { md5, value } = edit ?? { md5: rule.md5, value: startOf(kind, rule) };
+  }, [rule.md5, isEdited]);
+  const guard = useBlocker({ shouldBlockFn: () => isEdited, enableBeforeUnload: () => isEdited, withResolver: true });
   const problems = review.problems ?? rule.problems;
   const exists = rule.md5 !== absent;
   const refused = (rule.may ?? 'r') === 'r' && t.configs.mayNot;
-  const outdated = md5 !== rule.md5 && t.errors.conflict;
   const link = (text: string, tab = '') => (
     <ConfigLink ns={at.namespaceId} group={at.groupName} dataId={at.dataId} tab={tab} className="py-1">
       {text}
@@ -110,9 +134,9 @@ function Editor({ at, kind, rule }: { at: RuleRef; kind: RuleKind; rule: Rule })
               writes
               look="primary"
               icon={Send}
-              busy={review.busy}
-              why={refused || outdated || (exists && !edit && !rule.problems.length && t.rules.unchanged)}
-              onClick={() => review.start({ ...at, expect: md5, content: JSON.stringify(value) })}
+              busy={submit.isPending}
+              why={refused || (exists && !rule.problems.length && form.why)}
+              onClick={() => submit.mutate()}
             >
               {t.edit.review}
             </Button>
@@ -129,7 +153,7 @@ function Editor({ at, kind, rule }: { at: RuleRef; kind: RuleKind; rule: Rule })
           </div>
         )}
         {refused && <Strip tone="info">{refused}</Strip>}
-        {outdated && !review.dialog && <Strip action={<Button onClick={discard}>{t.rules.discard}</Button>}>{outdated}</Strip>}
+        <FormError form={form} />
         {problems.length > 0 && <Strip tone="bad">{t.rules.ignored}</Strip>}
         {rule.unreadable ? (
           <Strip tone="bad">
@@ -137,7 +161,15 @@ function Editor({ at, kind, rule }: { at: RuleRef; kind: RuleKind; rule: Rule })
           </Strip>
         ) : (
           <Card>
-            <RuleForm schema={kind.root} value={value} path="" problems={problems} onChange={(next) => refused || setEdit({ md5, value: next })} />
+            <FieldGroup form={form} name="parts" className="gap-3">
+              <RuleForm
+                schema={kind.root}
+                value={fromParts(kind.root, form.typed.parts)}
+                path=""
+                problems={problems}
+                onChange={(next) => refused || form.set('parts', toParts(kind.root, next))}
+              />
+            </FieldGroup>
           </Card>
         )}
       </div>

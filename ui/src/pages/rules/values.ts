@@ -1,9 +1,22 @@
 import type { RuleKind, Schema } from '../../api/rules';
+import { fromPairs, type Pair } from '../../form/values';
 
 export type Members = Record<string, unknown>;
 
 export const membersOf = (value: unknown): Members => (value && typeof value === 'object' && !Array.isArray(value) ? (value as Members) : {});
 export const textOf = (value: unknown) => (value && typeof value === 'object' ? JSON.stringify(value) : String(value ?? ''));
+
+/**
+ * Splits a rule into the parts that a form merges separately, with their values as JSON. A list is a single part,
+ * because its items have no identity.
+ */
+export const toParts = (root: Schema, value: unknown): Pair[] =>
+  Object.entries(root.item ? { rules: value } : membersOf(value)).flatMap(([key, part]) => (part === undefined ? [] : { key, value: JSON.stringify(part) }));
+
+export function fromParts(root: Schema, parts: Pair[]): unknown {
+  const members: Members = Object.fromEntries(Object.entries(fromPairs(parts)).map(([key, text]) => [key, JSON.parse(text)]));
+  return root.item ? members.rules : members;
+}
 
 /** Returns the label for a key from the server, or the key itself, because a newer server may send unknown keys. */
 export const wordFor = (words: Record<string, string>, key: string) => words[key] ?? key;

@@ -72,7 +72,6 @@ function columns(t: Dictionary, over: boolean, onEdit: (row: InstanceRow) => voi
     title: t.services.name,
     sortable: true,
     wide: true,
-    width: '24%',
     cell: (row) => (
       <>
         <ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} />
@@ -93,9 +92,14 @@ function columns(t: Dictionary, over: boolean, onEdit: (row: InstanceRow) => voi
       key: 'ip',
       title: t.instances.address,
       sortable: true,
+      width: '11.5rem', // fits any IPv4 address with its port
+      narrow: 'auto',
       cell: (row) => (
         <div className="max-md:min-w-28">
-          <span className="font-mono text-xs font-medium wrap-anywhere">{address(row)}</span>
+          <span className="font-mono text-xs font-medium wrap-anywhere">
+            {address(row).replace(/:\d+$/, '')}
+            <span className="whitespace-nowrap">:{row.port}</span>
+          </span>
           {over && (
             <div className="md:hidden">
               <ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} />
@@ -144,8 +148,7 @@ function columns(t: Dictionary, over: boolean, onEdit: (row: InstanceRow) => voi
       key: 'metadata',
       title: t.services.metadata,
       wide: true,
-      wider: over,
-      width: over ? '24%' : '28%',
+      ...(over && { wider: true, width: '24%' }),
       cell: (row) => <MetadataChips map={row.metadata} marked={row.operator?.metadata ?? []} limit={over ? 2 : 3} />,
     },
     {

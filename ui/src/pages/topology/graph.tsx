@@ -81,7 +81,7 @@ function Box({
       onPointerLeave={() => onHover(undefined)}
       className={cx('transition-opacity', onClick && 'cursor-pointer', faint && 'opacity-25')}
     >
-      <title>{`${name}\n${details}`}</title>
+      <title>{[name, node.kind === 'service' && node.groupName, details].filter(Boolean).join('\n')}</title>
       {node.members > 1 && <rect x={4} y={4} width={size.width} height={size.height} rx={service ? 8 : 22} className="fill-surface stroke-line" />}
       <rect
         width={size.width}
@@ -240,7 +240,7 @@ export function Graph({
   const names = useMemo(
     () =>
       fitTexts(
-        data.nodes.map((node) => nameOf(t, node)),
+        data.nodes.map((node) => nameOf(t, node, data.nodes)),
         '500 12px',
       ),
     [data.nodes, t],

@@ -31,7 +31,7 @@ function Ends({ t, label, edges, end, names }: { t: Dictionary; label: string; e
 /** Presents the dependency graph as a list. */
 export function NodeList({ ns, data, fits, onFocus }: { ns: string; data: Topology; fits: (node: TopologyNode) => boolean; onFocus: (id: string) => void }) {
   const t = useT();
-  const names = new Map(data.nodes.map((node) => [node.id, nameOf(t, node)]));
+  const names = new Map(data.nodes.map((node) => [node.id, nameOf(t, node, data.nodes)]));
   return (
     <Table
       label={t.nav.topology}
@@ -67,7 +67,8 @@ export function NodeList({ ns, data, fits, onFocus }: { ns: string; data: Topolo
           quiet: true,
           width: '3.5rem',
           align: 'end',
-          cell: (node) => node.kind !== 'rest' && <IconButton label={t.topology.focusOn(node.name)} icon={Crosshair} onClick={() => onFocus(node.id)} />,
+          cell: (node) =>
+            node.kind !== 'rest' && <IconButton label={t.topology.focusOn(names.get(node.id)!)} icon={Crosshair} onClick={() => onFocus(node.id)} />,
         },
       ]}
     />

@@ -6,6 +6,7 @@ import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { shortenNames } from '../../lib/shorten';
 import { Button } from '../../ui/button';
+import { distinctName } from './words';
 
 const offered = 6;
 const maxLabel = 32; // characters
@@ -35,16 +36,14 @@ export function Shortcuts({ data, onFocus }: { data: Topology; onFocus: (id: str
   const matches = found.data?.pageItems.map((row) => ({ id: `service:${row.groupName}@@${row.serviceName}`, name: row.serviceName, groupName: row.groupName }));
   const all = q ? matches : !focus && data.nodes.length > crowded && busiest(data);
   if (!all || all.length === 0 || groupBy === 'group') return null;
-  const labels = shortenNames(
-    all.map((one) => one.name),
-    (text) => text.length <= maxLabel,
-  );
+  const names = all.map((one) => distinctName(one, all));
+  const labels = shortenNames(names, (text) => text.length <= maxLabel);
   return (
     <div className="flex flex-wrap items-center gap-2 text-sm text-fg-2">
       {q ? t.usage.matches : t.usage.busiest}
-      {all.map((one) => (
+      {all.map((one, i) => (
         <Button key={one.id} icon={Crosshair} title={`${one.groupName} › ${one.name}`} onClick={() => onFocus(one.id)}>
-          {labels.get(one.name)}
+          {labels.get(names[i]!)}
         </Button>
       ))}
     </div>

@@ -30,7 +30,7 @@ function dot(t: Dictionary, data: Topology): string {
     'digraph services {',
     '  rankdir=LR;',
     ...data.nodes.map(
-      (node) => `  ${quote(node.id)} [label=${quote(`${nameOf(t, node)}\n${facts(t, node)}`)}, shape=${node.kind === 'service' ? 'box' : 'oval'}];`,
+      (node) => `  ${quote(node.id)} [label=${quote(`${nameOf(t, node, data.nodes)}\n${facts(t, node)}`)}, shape=${node.kind === 'service' ? 'box' : 'oval'}];`,
     ),
     ...data.edges.map(
       (edge) =>
@@ -49,6 +49,7 @@ function Focus({ ns, node, impact, onClear }: { ns: string; node: TopologyNode; 
         <h2 className="text-base font-semibold wrap-anywhere">
           {node.kind === 'service' ? <ServiceLink ns={ns} group={node.groupName} service={node.name} /> : nameOf(t, node)}
         </h2>
+        {node.kind === 'service' && <span className="text-fg-2 wrap-anywhere">{node.groupName}</span>}
         <State level={levelOf(node)}>{facts(t, node)}</State>
         {node.self > 0 && <span className="text-fg-2">{t.topology.itself(node.self)}</span>}
         {impact && <span className="text-fg-2">{t.topology.impact(impact.services, impact.subscribers)}</span>}

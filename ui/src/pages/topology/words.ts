@@ -9,8 +9,16 @@ export function levelOf(node: TopologyNode): Level {
   return node.health === 'empty' ? 'unknown' : node.health;
 }
 
-export const nameOf = (t: Dictionary, node: TopologyNode): string =>
-  node.kind === 'rest' ? (t.topology.rest[node.name as 'service'] ?? node.name) : node.name;
+/** Returns the name of a service, with its group if another of the services has the same name. */
+export const distinctName = <S extends { name: string; groupName: string }>({ name, groupName }: S, services: S[]) =>
+  services.some((other) => other.name === name && other.groupName !== groupName) ? `${name} (${groupName})` : name;
+
+/** Returns the label of a node, which distinguishes it from the other nodes of its graph. */
+export function nameOf(t: Dictionary, node: TopologyNode, nodes: TopologyNode[] = []): string {
+  if (node.kind === 'rest') return t.topology.rest[node.name as 'service'] ?? node.name;
+  const services = nodes.filter((other) => other.kind === 'service');
+  return node.kind === 'service' ? distinctName(node, services) : node.name;
+}
 
 /** Returns a short description of a graph node. */
 export function facts(t: Dictionary, node: TopologyNode): string {
