@@ -119,7 +119,8 @@ test('a new rule is validated and published, and does not overwrite a concurrent
 test('a repeated key or a value without a key is not published', { skip }, async () => {
   const [page, dialog] = await enter('/ns/public/rules/G/com.example.Orders::.configurators');
   const parameters = page.getByRole('group', { name: 'Parameters' });
-  for (const [key, message] of [['timeout', 'The key “timeout” is listed twice.'], ['', 'Each value needs a key.']]) {
+  await parameters.getByLabel('Key 1').fill('retries');
+  for (const [key, message] of [['retries', 'The key “retries” is listed twice.'], ['', 'Each value needs a key.']]) {
     await parameters.getByLabel('Key 2').fill(key);
     await parameters.locator('..').getByText(message).waitFor();
     const [response] = await Promise.all([page.waitForResponse(/rule\/preview/), press(page, 'Review and publish')]);

@@ -130,14 +130,14 @@ test('a large topology renders a readable subset of services, and can be dragged
   await done(page);
 });
 
-test('two services with one name are labeled with their groups', { skip }, async () => {
+test('two services with one name have different labels', { skip }, async () => {
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'twins', namespaceName: 'Twins' });
   for (const groupName of ['DEFAULT_GROUP', 'EU']) await on.to.register('orders', '127.0.0.21', 80, { namespaceId: 'twins', groupName, ephemeral: false });
   const page = await on.open();
   await page.goto(at('/ns/twins/topology'));
   const label = (group) => page.locator(`[data-node="service:${group}@@orders"] text`).first().textContent();
   assert.equal(await label('EU'), 'orders (EU)');
-  assert.match(await label('DEFAULT_GROUP'), /^orders.*GROUP\)$/);
+  assert.equal(await label('DEFAULT_GROUP'), 'orders');
   await page.getByRole('combobox', { name: 'View' }).selectOption('list');
   await page.getByRole('button', { name: 'Focus on orders (EU)' }).click();
   await page.getByRole('heading', { name: 'orders' }).locator('..').getByText('EU', { exact: true }).waitFor();

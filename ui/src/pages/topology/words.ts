@@ -9,9 +9,9 @@ export function levelOf(node: TopologyNode): Level {
   return node.health === 'empty' ? 'unknown' : node.health;
 }
 
-/** Returns the name of a service, with its group if another of the services has the same name. */
+/** Returns the name of a service. If another service has the same name, it adds the group, unless that is the default. */
 export const distinctName = <S extends { name: string; groupName: string }>({ name, groupName }: S, services: S[]) =>
-  services.some((other) => other.name === name && other.groupName !== groupName) ? `${name} (${groupName})` : name;
+  groupName !== 'DEFAULT_GROUP' && services.some((other) => other.name === name && other.groupName !== groupName) ? `${name} (${groupName})` : name;
 
 /** Returns the label of a node, which distinguishes it from the other nodes of its graph. */
 export function nameOf(t: Dictionary, node: TopologyNode, nodes: TopologyNode[] = []): string {
