@@ -108,9 +108,28 @@ test('a new rule is validated and published, and does not overwrite a concurrent
   await press(dialog, 'Publish');
   await dialog.getByText('Another user has changed').waitFor();
   await press(dialog, 'Cancel');
-  await press(page, 'Discard my changes');
+  await press(page, 'Review and publish');
+  await page.getByText('Another user changed this to “[]”.').waitFor();
+  await press(page, 'Keep their value');
   await page.getByRole('group', { name: 'Rule 1' }).waitFor({ state: 'detached' });
   assert.deepEqual(await stored('cart-degrade-rules'), []);
+  await done(page);
+});
+
+test('a repeated key or a value without a key is not published', { skip }, async () => {
+  const [page, dialog] = await enter('/ns/public/rules/G/com.example.Orders::.configurators');
+  const parameters = page.getByRole('group', { name: 'Parameters' });
+  await parameters.getByLabel('Key 1').fill('retries');
+  for (const [key, message] of [['retries', 'The key “retries” is listed twice.'], ['', 'Each value needs a key.']]) {
+    await parameters.getByLabel('Key 2').fill(key);
+    await parameters.locator('..').getByText(message).waitFor();
+    const [response] = await Promise.all([page.waitForResponse(/rule\/preview/), press(page, 'Review and publish')]);
+    assert.notDeepEqual((await response.json()).data.problems, []);
+    await settled(page);
+  }
+  await parameters.getByLabel('Key 2').fill('cache');
+  await press(page, 'Review and publish');
+  await dialog.getByRole('button', { name: 'Publish', exact: true }).waitFor();
   await done(page);
 });
 
