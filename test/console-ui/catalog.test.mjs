@@ -24,7 +24,7 @@ const on = stage({ fill, local: true });
 const { skip, at } = on;
 
 test('a catalog entry is edited concurrently with another user, and deprecating it flags the callers', { skip }, async () => {
-  const page = await on.open({ allow: [/^40[09] PUT/] });
+  const page = await on.open();
   await page.goto(at('/ns/public/services/DEFAULT_GROUP/orders?tab=card'));
   await page.getByText('orders-owner').waitFor();
   await page.getByRole('button', { name: 'Edit entry' }).click();
@@ -34,12 +34,11 @@ test('a catalog entry is edited concurrently with another user, and deprecating 
   await dialog.getByLabel('Lifecycle').selectOption('Deprecated');
   await dialog.getByLabel('Sunset date').fill('2030-06-30');
   await dialog.getByLabel('Links').fill('Runbook wiki');
-  await save();
-  await dialog.getByText('link 1 must end with a URL').waitFor();
+  await dialog.getByText('Link 1 must end with a URL').waitFor();
   await dialog.getByLabel('Links').fill('Runbook https://wiki.example/orders');
-  await on.to.put(card, { serviceName: 'orders', team: 'Checkout' });
+  await on.to.put(card, { serviceName: 'orders', team: 'Checkout', description: 'Takes orders' });
   await save();
-  await dialog.getByText('Another user changed this catalog entry.').waitFor();
+  await dialog.getByText('Another user changed this to “Takes orders”.').waitFor();
   assert.equal(await dialog.getByLabel('Team').inputValue(), 'Checkout');
   await save();
   await dialog.waitFor({ state: 'detached' });

@@ -26,7 +26,7 @@ const on = stage({ fill, local: true });
 const { skip, at } = on;
 
 test('a service that is down is listed first and is given an objective, in Chinese and the dark theme on a phone', { skip }, async () => {
-  const page = await on.open({ allow: [/^400 PUT/], settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
+  const page = await on.open({ settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   await page.goto(at('/ns/public/services?view=sla'));
   await page.getByRole('row', { name: /orders.*不可用/ }).waitFor();
   assert.deepEqual(await page.getByRole('table').getByRole('link').allTextContents(), ['orders', 'billing']);
@@ -40,11 +40,18 @@ test('a service that is down is listed first and is given an objective, in Chine
   assert.deepEqual(await accessibility(page), []);
   assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
   await page.getByRole('button', { name: '设置目标' }).click();
-  for (const [target, shown] of [['100', 'from 50 to 99.999'], ['99.5', '目标：30 天内 99.5%']]) {
-    await page.getByLabel('可用性（%）').fill(target);
-    await page.getByRole('button', { name: '保存' }).click();
-    await page.getByText(shown).first().waitFor();
+  const dialog = page.getByRole('dialog');
+  const target = dialog.getByLabel('可用性（%）');
+  for (const invalid of ['', '100']) {
+    await target.fill(invalid);
+    await dialog.getByRole('alert').getByText('请输入 50 到 99.999 之间的数字。').waitFor();
+    assert.doesNotMatch(await dialog.textContent(), /允许/);
+    assert.ok(await dialog.getByRole('button', { name: '保存' }).isDisabled());
   }
+  await target.fill('99.5%');
+  await dialog.getByText(/允许/).waitFor();
+  await dialog.getByRole('button', { name: '保存' }).click();
+  await page.getByText('目标：30 天内 99.5%').first().waitFor();
   await done(page);
 });
 

@@ -231,6 +231,71 @@ test('a service is created, given a health check, and deleted', { skip }, async 
   await done(page);
 });
 
+test('the service form rejects ambiguous metadata, and shows both values of a conflict', { skip }, async () => {
+  const service = { serviceName: 'contested', metadata: 'team=a' };
+  const stored = async () => JSON.parse(await on.to.get('v1/ns/service', service));
+  await on.to.post('v1/ns/service', { ...service, protectThreshold: 0.1 });
+  const page = await on.open();
+  await page.goto(at('/ns/public/services/DEFAULT_GROUP/contested'));
+  await page.getByRole('button', { name: 'Edit', exact: true }).click();
+  const dialog = page.getByRole('dialog');
+  const save = dialog.getByRole('button', { name: 'Save' });
+  await dialog.getByRole('button', { name: 'Add' }).click();
+  await dialog.getByLabel('Value 2').fill('b');
+  for (const [key, problem] of [['', 'Each value needs a key.'], ['team ', 'The key “team” is listed twice.']]) {
+    await dialog.getByLabel('Key 2').fill(key);
+    await dialog.getByRole('alert').getByText(problem).waitFor();
+    assert.ok(await save.isDisabled());
+  }
+  await dialog.getByLabel('Key 2').fill('zone');
+  await dialog.getByLabel('Protection threshold').fill('0.33');
+  await on.to.put('v1/ns/service', { ...service, protectThreshold: 0.8 });
+  await save.click();
+  await dialog.getByText('Another user changed this to “0.8”. Save again to replace it with “0.33”.').waitFor();
+  await dialog.getByRole('button', { name: 'Keep their value' }).click();
+  await save.click();
+  await dialog.waitFor({ state: 'detached' });
+  const { protectThreshold, metadata } = await stored();
+  assert.deepEqual([protectThreshold, metadata], [0.8, { team: 'a', zone: 'b' }]);
+  await done(page);
+});
+
+test('an empty persistent service names itself in its sample, and gets an instance with a health check', { skip }, async () => {
+  const page = await on.open({ allow: [/^503 PUT/, /status of 503/] });
+  const dialog = page.getByRole('dialog');
+  const add = (within) => within.getByRole('button', { name: 'Add instance' }).click();
+  const ledger = { serviceName: 'ledger', groupName: 'BOOKS' };
+  const registered = async () => JSON.parse(await on.to.get('v3/admin/ns/instance/list', ledger)).data.map((one) => [one.ip, one.port, one.ephemeral]);
+  await on.to.post('v3/admin/ns/service', { ...ledger, ephemeral: false });
+  await page.goto(at('/ns/public/services/BOOKS/ledger'));
+  await page.getByRole('tabpanel').locator('a[href*="/samples"]').click();
+  await page.locator('.cm-content').getByText(/ledger/).first().waitFor();
+  assert.equal(await page.getByLabel('Group').inputValue(), 'BOOKS');
+  await page.goBack();
+  await add(page);
+  await dialog.getByLabel('IP address or host name').fill('127.0.0.1:1');
+  await dialog.getByRole('alert').getByText('without a port').waitFor();
+  await dialog.getByLabel('IP address or host name').fill(' 127.0.0.1 ');
+  await dialog.getByLabel('Instance port', { exact: true }).fill('1');
+  await dialog.getByLabel('Check type').selectOption('HTTP');
+  await dialog.getByLabel('Path').fill('/alive');
+  await page.route('**/ns/service/cluster', (route) => route.fulfill({ status: 503, body: 'not now' }), { times: 1 });
+  await add(dialog);
+  await dialog.getByText('not now').waitFor();
+  assert.deepEqual(await registered(), []);
+  await add(dialog);
+  await dialog.waitFor({ state: 'detached' });
+  assert.deepEqual(await registered(), [['127.0.0.1', 1, false]]);
+  await page.getByRole('button', { name: 'Clusters and health checks' }).click();
+  await page.getByText('HTTP · /alive').waitFor();
+  await add(page);
+  await dialog.getByLabel('IP address or host name').fill('127.0.0.1');
+  await dialog.getByLabel('Instance port', { exact: true }).fill('1');
+  await add(dialog);
+  await dialog.getByText('already has an instance at this address').waitFor();
+  await done(page);
+});
+
 test('editing the weight of a drained instance does not disable it', { skip }, async () => {
   const target = { ip: '10.0.8.8' };
   await on.to.register('leaving', target.ip, 80, lasting);

@@ -21,9 +21,10 @@ const { skip, at } = on;
 const press = (within, name) => within.getByRole('button', { name, exact: true }).click();
 const weights = async () => JSON.parse(await on.to.get('v1/ns/instance/list', orders)).hosts.map((host) => `${host.ip} ${host.weight}`).join(', ');
 
-async function act(page, name) {
+async function act(page, name, fill) {
   const dialog = page.getByRole('dialog');
   await press(page, name);
+  await fill?.(dialog);
   await press(dialog, name);
   await dialog.waitFor({ state: 'detached' });
 }
@@ -42,7 +43,10 @@ test('a timed ramp is paused, increased and ended from the list, in Chinese on a
   await act(page, '暂停');
   await page.getByText('已暂停在 5%').waitFor();
   await inspect(page);
-  await act(page, '调整');
+  await act(page, '调整', async (form) => {
+    assert.equal(await form.getByRole('spinbutton').inputValue(), '5'); // no default increases the percentage
+    await press(form, '10%');
+  });
   await page.getByRole('main').getByText('version=2: 10%').waitFor();
   await act(page, '回滚');
   const dialog = page.getByRole('dialog');
@@ -56,5 +60,28 @@ test('a timed ramp is paused, increased and ended from the list, in Chinese on a
   await page.getByText('没有进行中的灰度发布').waitFor();
   await inspect(page);
   assert.equal(await weights(), '10.0.1.1 1, 10.0.1.2 1, 10.0.2.1 1');
+  await done(page);
+});
+
+test('a double click starts one rollout, and an adjustment does not undo a pause that came meanwhile', { skip }, async () => {
+  const page = await on.open();
+  const dialog = page.getByRole('dialog');
+  const enabled = (name) => dialog.getByRole('button', { name, exact: true, disabled: false });
+  let writes = 0;
+  page.on('request', (request) => (writes += Number(request.method() === 'PUT' && request.url().endsWith('/split'))));
+  await visit(page, at('/ns/public/services/DEFAULT_GROUP/orders?tab=traffic'));
+  await press(page, 'Start a rollout');
+  await enabled('Start').evaluate((button) => [button.click(), button.click()]); // both clicks precede the next render
+  await dialog.waitFor({ state: 'detached' });
+  await page.getByText('At 10%', { exact: true }).waitFor();
+  assert.equal(writes, 1);
+
+  await press(page, 'Adjust');
+  await press(dialog, '50%');
+  await enabled('Adjust').waitFor();
+  await on.to.post('v3/admin/governance/split/hold', orders);
+  await enabled('Adjust').click();
+  await dialog.getByText('The state of this rollout has changed.').waitFor();
+  assert.equal(writes, 1);
   await done(page);
 });

@@ -51,6 +51,18 @@ export const deleteService = (s: ServiceName) => del<string>(`${root}/service`, 
 export const listSubscribers = (s: ServiceName, page: number, size: number) =>
   get<Page<Subscriber>>(`${root}/service/subscribers`, { ...named(s), pageNo: page, pageSize: size });
 
+export interface PersistentInstance {
+  ip: string;
+  port: number;
+  clusterName: string;
+}
+
+export const registerPersistent = (s: ServiceName, instance: PersistentInstance, weight: number, metadata: Record<string, string>) =>
+  post<string>('v3/admin/ns/instance', { ...named(s), ...instance, weight, metadata: JSON.stringify(metadata), ephemeral: false });
+
+export const deregisterPersistent = (s: ServiceName, instance: PersistentInstance) =>
+  del<string>(`${root}/instance`, { ...named(s), ...instance, ephemeral: false });
+
 export interface ClusterForm {
   cluster: string;
   port: number;

@@ -6,7 +6,7 @@ import type { Answering, Page } from './types';
 
 export type ServiceState = 'down' | 'shrunk' | 'flapping' | 'up' | 'unknown' | 'gone';
 export type Timing = Record<'count' | 'meanMillis' | 'maxMillis', number>;
-export type Objective = Record<'target' | 'days' | 'minShare', number> & { saved: boolean; atMinShare?: boolean };
+export type Objective = Record<'target' | 'days' | 'minShare', number> & { saved: boolean; revision?: number; atMinShare?: boolean };
 
 interface Tally {
   observedSeconds: number;

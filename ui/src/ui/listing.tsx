@@ -24,6 +24,8 @@ interface Props<T> {
   elsewhere?: ReactNode;
   /** The kind of resource that the user must be able to read for the list to show anything. */
   needs?: Kind;
+  /** The item that the code samples of an empty list name. */
+  sample?: { name: string; group: string } | undefined;
   size?: number;
   sort?: Sort | undefined;
   onSort?: (sort: Sort) => void;
@@ -35,7 +37,7 @@ interface Props<T> {
 }
 
 /** A paginated table with loading, error, empty and no-match states. */
-export function Listing<T>({ query, filtered, onClear, empty, elsewhere, needs, size = 50, ...table }: Props<T>) {
+export function Listing<T>({ query, filtered, onClear, empty, elsewhere, needs, sample, size = 50, ...table }: Props<T>) {
   const t = useT();
   const paging = usePaging(size);
   const me = useMe();
@@ -56,7 +58,7 @@ export function Listing<T>({ query, filtered, onClear, empty, elsewhere, needs, 
             <>
               {empty}
               <p className="relative -mt-10 pb-10 text-center text-sm">
-                <Link to="/ns/$ns/samples" params={{ ns }} search={needs === 'naming' ? { kind: 'service' } : {}} className={linkLook}>
+                <Link to="/ns/$ns/samples" params={{ ns }} search={needs === 'naming' ? { kind: 'service', ...sample } : {}} className={linkLook}>
                   {t.nav.samples}
                 </Link>
               </p>

@@ -27,6 +27,8 @@ export const serviceRollouts = {
     adjustTitle: (name: string) => `Adjust traffic to ${name}`,
     newInstances: 'New version',
     share: 'Traffic (%)',
+    badShare: 'Enter 0, or a number from 0.1 to 100.',
+    overtaken: 'The state of this rollout has changed. Close this dialog, and review the rollout.',
     pace: 'Shift traffic',
     atOnce: 'Immediately',
     over: (minutes: number) => `Over ${minutes} minutes`,

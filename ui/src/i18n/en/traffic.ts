@@ -72,6 +72,11 @@ export const traffic = {
     clients: 'Also reject calls in Sentinel or Dubbo',
     clientsText:
       'Pharos hides the service from denied callers. While the intention is enforced, Pharos can also write rules that reject their calls. These rules match only applications, not users or addresses.',
+    badApp: 'An application name can contain only letters, digits and _ - . :',
+    badAddress: 'Enter an address such as 10.0.0.7, or a network such as 10.0.0.0/8.',
+    contradicts: (name: string) => `${name} is both allowed and denied. Remove one of its rows.`,
+    sentinelNeedsBoth: 'Enter both the Sentinel application and its resources.',
+    modeChanged: (mode: string) => `Another user changed the mode to “${mode}”. Review your changes, and save again.`,
     sentinelApp: 'Sentinel application',
     sentinelResources: 'Sentinel resources',
     dubbo: 'Dubbo providers',

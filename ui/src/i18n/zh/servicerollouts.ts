@@ -25,6 +25,8 @@ export const serviceRollouts: Pick<Dictionary, 'serviceRollouts'> = {
     adjustTitle: (name) => `调整 ${name} 的流量比例`,
     newInstances: '新版本',
     share: '比例（%）',
+    badShare: '请输入 0，或 0.1 到 100 之间的数字。',
+    overtaken: '此灰度发布的状态已变化。请关闭对话框并查看其当前状态。',
     pace: '放量节奏',
     atOnce: '立即生效',
     over: (minutes) => `${minutes} 分钟内逐步放量`,

@@ -3,9 +3,9 @@ import { Link } from '@tanstack/react-router';
 import { Eye, Pencil, ShieldCheck, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { deleteIntentions, getDenied, getIntentions, saveIntentions, trafficKeys, type Intentions } from '../../api/traffic';
+import { SaveDialog } from '../../form/dialog';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
-import { FormDialog } from '../../ui/dialog';
 import { linkLook } from '../../ui/link';
 import { Card, Facts } from '../../ui/page';
 import { Loaded, Strip } from '../../ui/states';
@@ -13,7 +13,7 @@ import { Badge, State } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { useServiceRef, usePolling } from '../services/catalogparts';
 import { IntentionForm, parseCaller } from './intentionform';
-import { useLimitWrite } from './limitwrite';
+import { useLimitForm } from './limitwrite';
 
 type Step = 'enforce' | 'observe' | 'remove';
 
@@ -33,29 +33,27 @@ function StepForm({ step, base, onClose }: { step: Step; base: Intentions; onClo
   const rules = Boolean(base.sentinelApp || base.dubbo);
   const denied = useDenied().data?.callers.length ?? 0;
   const asked = { ...ref, revision: base.revision };
-  const { consent, action, outcome } = useLimitWrite({
+  const { form, consent } = useLimitForm({
     ns: ref.namespaceId,
+    initial: {},
     notes: rules,
-    changesRules: rules && (step === 'enforce' || base.mode === 'enforce'),
+    changesRules: () => rules && (step === 'enforce' || base.mode === 'enforce'),
     write: (said) => (step === 'remove' ? deleteIntentions({ ...asked, ...said }) : saveIntentions({ ...asked, ...said, mode: step })),
     onClose,
   });
   return (
-    <FormDialog
-      open
+    <SaveDialog
+      form={form}
       danger={step !== 'observe'}
       onClose={onClose}
       title={words.steps[step]}
       submit={consent.submit ?? words.steps[step]}
       why={consent.why}
-      busy={action.isPending}
-      onSubmit={() => action.mutate()}
     >
       <p className="text-sm wrap-anywhere">{step === 'enforce' ? words.enforceText(ref.serviceName) : words.liftText(ref.serviceName)}</p>
       {step === 'enforce' && denied > 0 && <Strip>{words.cutsOff(denied)}</Strip>}
       {consent.fields}
-      {outcome}
-    </FormDialog>
+    </SaveDialog>
   );
 }
 

@@ -1,61 +1,57 @@
 import { useState } from 'react';
 import { ApiError } from '../../api/errors';
 import type { Said } from '../../api/policy';
-import { trafficKeys } from '../../api/traffic';
+import { trafficKeys, type Intentions } from '../../api/traffic';
 import { client } from '../../app/client';
 import { useConsent } from '../../app/consent';
-import { useAction } from '../../app/mutate';
+import { useForm, type Editing, type Form, type Problems, type Submission } from '../../form/form';
 import { useT } from '../../i18n';
 import { Strip } from '../../ui/states';
-import { Refusal } from '../rollouts/write';
 import { ApproverWarning } from '../change-requests/approver';
 
-interface Options {
+interface Options<V> {
   ns: string;
+  initial: V;
+  edit?: Editing<V, Intentions> | false;
+  rules?: (values: V) => Problems<V>;
   notes: boolean;
   /** Whether the write is expected to change Sentinel or Dubbo rules. */
-  changesRules: boolean;
-  write: (said: Said) => Promise<unknown>;
+  changesRules: (values: V) => boolean;
+  write: (said: Said, submission: Submission<V, Intentions>) => Promise<unknown>;
   onClose: () => void;
 }
 
 const keyOf = (error: unknown) => (error instanceof ApiError ? error.key : '');
 
 /**
- * A write of intentions. It needs approval only if it changes rules. If the server disagrees with that prediction, the
+ * A form that writes intentions. It needs approval only if it changes rules. If the server disagrees with that prediction, the
  * dialog follows the server.
  */
-export function useLimitWrite({ ns, notes, changesRules, write, onClose }: Options) {
+export function useLimitForm<V extends object>({ ns, notes, changesRules, write, onClose, ...options }: Options<V>) {
   const words = useT().callers;
-  const [known, setKnown] = useState<boolean>();
-  const consent = useConsent(ns, { notes, changeRequests: known ?? changesRules });
-  const action = useAction({
-    run: () => write(consent.said).finally(() => client.invalidateQueries({ queryKey: trafficKeys.all })),
+  const [needsApproval, setNeedsApproval] = useState<boolean>();
+  const form: Form<V, Intentions> = useForm({
+    ...options,
+    save: (submission) => write(consent.said, submission).finally(() => client.invalidateQueries({ queryKey: trafficKeys.all })),
     then: onClose,
     proposed: onClose,
     fail: (error) => {
-      if (keyOf(error) === 'review_required' || keyOf(error) === 'review_empty') setKnown(keyOf(error) === 'review_required');
+      if (keyOf(error) !== 'review_required' && keyOf(error) !== 'review_empty') return false;
+      setNeedsApproval(keyOf(error) === 'review_required');
       return true;
     },
   });
-  const turn = { review_required: words.needsApproval, review_empty: words.needsNone }[keyOf(action.error)];
-  return {
-    consent: {
-      ...consent,
-      fields: (
-        <>
-          {consent.said.propose && <ApproverWarning ns={ns} />}
-          {consent.fields}
-        </>
-      ),
-    },
-    action,
-    outcome: turn ? (
-      <div role="alert">
-        <Strip tone="info">{turn}</Strip>
-      </div>
-    ) : (
-      <Refusal error={action.error} />
-    ),
-  };
+  const consent = useConsent(ns, { notes, changeRequests: needsApproval ?? changesRules(form.values) });
+  const fields = (
+    <>
+      {consent.said.propose && <ApproverWarning ns={ns} />}
+      {consent.fields}
+      {needsApproval !== undefined && (
+        <div role="alert">
+          <Strip tone="info">{needsApproval ? words.needsApproval : words.needsNone}</Strip>
+        </div>
+      )}
+    </>
+  );
+  return { form, consent: { ...consent, fields } };
 }

@@ -2,11 +2,11 @@ import { CheckCheck, Pause, TrendingUp, Undo2, X } from 'lucide-react';
 import { useState } from 'react';
 import { ApiError } from '../../api/errors';
 import { endServiceRollout, saveServiceRollout, stopServiceRollout, type Traffic } from '../../api/servicerollouts';
+import { CheckField } from '../../form/fields';
+import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
 import { PreviewDialog } from '../preview/preview';
-import { Refusal } from './write';
 import { AdjustRollout } from './form';
 import { refOf, useServiceRolloutWrite } from './parts';
 
@@ -25,8 +25,8 @@ const offered: Record<Traffic['state'], Action[]> = {
 function Confirm({ traffic, action, onClose }: { traffic: Traffic; action: Exclude<Action, 'adjust'>; onClose: () => void }) {
   const t = useT();
   const ref = refOf(traffic);
-  const [force, setForce] = useState(false);
-  const [accepted, setAccepted] = useState(false); // the user accepts that the rolled-back version receives traffic
+  const form = useForm({ initial: { force: false, accepted: false } });
+  const { force, accepted } = form.values; // accepted: the user accepts that the rolled-back version receives traffic
   // Stopping is always allowed. The server rejects the other actions if the guard or another user has changed the
   // rollout.
   const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision);
@@ -37,13 +37,14 @@ function Confirm({ traffic, action, onClose }: { traffic: Traffic; action: Exclu
         ? endServiceRollout({ ...ref, revision, force: true })
         : stopServiceRollout(action, ref);
   // Only the dry run is always forced, so that it shows who gets the traffic instead of failing.
-  const write = useServiceRolloutWrite(ref, request, onClose, action === 'end' ? { force: force || accepted } : {});
-  const rejected = (key: string) => write.action.error instanceof ApiError && write.action.error.key === key;
+  const write = useServiceRolloutWrite(ref, form, request, onClose, () => (action === 'end' ? { force: force || accepted } : {}));
+  const rejected = (key: string) => form.error instanceof ApiError && form.error.key === key;
   const needed = rejected('split_needed');
   const warned = write.effects.some((effect) => effect.warnings?.some((warning) => warning.key === 'rolled_back_gets_traffic'));
   const revives = action === 'end' && (accepted || warned || rejected('rolled_back_gets_traffic') || rejected('rolled_back_unknown'));
   return (
     <PreviewDialog
+      form={form}
       write={write}
       size="medium"
       onClose={onClose}
@@ -54,9 +55,8 @@ function Confirm({ traffic, action, onClose }: { traffic: Traffic; action: Exclu
       why={revives && !accepted && t.errorKeys.rolled_back_gets_traffic}
       after={
         <>
-          <Refusal error={write.action.error} />
-          {(force || needed) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
-          {revives && <Checkbox label={t.serviceRollouts.forceEnd} checked={accepted} onChange={setAccepted} />}
+          {(force || needed) && <CheckField form={form} name="force" label={t.plans.force} />}
+          {revives && <CheckField form={form} name="accepted" label={t.serviceRollouts.forceEnd} />}
         </>
       }
     />

@@ -1,15 +1,17 @@
-import { useState } from 'react';
-import { guardOf, saveServiceRollout, type Traffic } from '../../api/servicerollouts';
-import { useT } from '../../i18n';
+import { useRef, useState } from 'react';
+import { getTraffic, guardOf, saveServiceRollout, type Traffic } from '../../api/servicerollouts';
+import { FormField, SelectField } from '../../form/fields';
+import { editing, useForm, type Form } from '../../form/form';
+import { numberFrom } from '../../form/rules';
+import { texts, useT } from '../../i18n';
 import { Button } from '../../ui/button';
-import { Field, Input, Select } from '../../ui/field';
+import { Input, Select } from '../../ui/field';
 import { PreviewDialog } from '../preview/preview';
-import { InstanceChoice, usePlanForm } from './planform';
-import { Refusal } from './write';
-import { useGuard } from './guard';
+import { GuardFields, guardParams, guardRules, guardValues } from './guard';
 import { Ignoring, refOf, useServiceRolloutWrite } from './parts';
+import { ForceField, forgetRejection, InstanceChoice, PlanFields, planRules, planValues, planWrite } from './planform';
 
-const usual = [1, 10, 25, 50, 75];
+const usual = [1, 10, 25, 50];
 const strategies = ['canary', 'ramp', 'swap'] as const;
 const minutes = [0, 5, 15, 60];
 
@@ -24,80 +26,85 @@ function newest({ versions, split: rollout }: Traffic): string {
   return versions.length > 1 && !name.includes(',') && (label !== rollout?.instances || rollout.share < 100) ? label : '';
 }
 
-/** The write and the fields of a canary rollout, for a PreviewDialog. Nothing is previewed while instances is empty. */
-function useCanaryForm(traffic: Traffic, instances: string, adjusting: boolean, onClose: () => void) {
-  const t = useT();
-  const ref = refOf(traffic);
-  const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision); // each automatic increase creates a new revision
-  const [share, setShare] = useState(String(adjusting ? (usual.find((one) => one >= 10 && one > traffic.split!.share) ?? 100) : 10));
-  const [seconds, setSeconds] = useState('0');
-  const guard = useGuard('service', adjusting, guardOf(traffic.split));
-  const write = useServiceRolloutWrite(
-    ref,
-    instances && share && !guard.problem ? saveServiceRollout({ ...ref, instances, share, seconds, ...guard.params, revision }) : undefined,
-    onClose,
-  );
-  const fields = (
+const canaryValues = ({ split: rollout }: Traffic, running: boolean) => ({
+  share: String(running ? (rollout?.share ?? 0) : 10),
+  pace: '0',
+  ...guardValues(running, guardOf(rollout)),
+});
+
+type CanaryValues = ReturnType<typeof canaryValues>;
+
+const canaryRules = (values: CanaryValues) => ({
+  share: values.share !== '0' && numberFrom(values.share, 0.1, 100) && texts().serviceRollouts.badShare,
+  ...guardRules(values),
+});
+
+function CanaryFields({ form, traffic, autoFocus }: { form: Form<CanaryValues>; traffic: Traffic; autoFocus?: boolean }) {
+  const words = useT().serviceRollouts;
+  const paces = minutes.map((one) => [String(one * 60), one ? words.over(one) : words.atOnce] as const);
+  return (
     <>
       <div className="flex flex-wrap gap-3">
-        <Field label={t.serviceRollouts.share}>
+        <FormField form={form} name="share" label={words.share}>
           {(props) => (
             <div className="flex flex-wrap gap-2">
-              <Input
-                {...props}
-                className="w-20"
-                autoFocus={adjusting}
-                required
-                type="number"
-                min={0}
-                max={100}
-                step={0.1}
-                value={share}
-                onChange={(event) => setShare(event.target.value)}
-              />
-              {usual.slice(0, 4).map((one) => (
-                <Button key={one} type="button" onClick={() => setShare(String(one))}>
+              <Input {...props} {...form.bind('share')} className="w-20" autoFocus={autoFocus} required type="number" min={0} max={100} step="any" />
+              {usual.map((one) => (
+                <Button key={one} type="button" onClick={() => form.set('share', String(one))}>
                   {one}%
                 </Button>
               ))}
             </div>
           )}
-        </Field>
-        <Field label={t.serviceRollouts.pace} className="flex-[1_1_10rem]">
-          {(props) => (
-            <Select {...props} value={seconds} onChange={(event) => setSeconds(event.target.value)}>
-              {minutes.map((one) => (
-                <option key={one} value={one * 60}>
-                  {one ? t.serviceRollouts.over(one) : t.serviceRollouts.atOnce}
-                </option>
-              ))}
-            </Select>
-          )}
-        </Field>
+        </FormField>
+        <SelectField form={form} name="pace" label={words.pace} options={paces} className="flex-[1_1_10rem]" />
       </div>
-      {guard.fields}
+      <GuardFields form={form} kind="service" />
       <Ignoring traffic={traffic} />
     </>
   );
-  return { write: { ...write, why: guard.problem || write.why }, fields, after: <Refusal error={write.action.error} /> };
 }
 
-/** Changes the percentage of a running rollout. */
+/** Changes the percentage or the guard of a running rollout. It resumes a rollout that is paused or rolled back. */
 export function AdjustRollout({ traffic, onClose }: { traffic: Traffic; onClose: () => void }) {
   const t = useT();
-  const [instances] = useState(traffic.chosen.name);
-  const { write, fields, after } = useCanaryForm(traffic, instances, true, onClose);
+  const ref = refOf(traffic);
+  const [opened] = useState(traffic);
+  const instances = opened.chosen.name;
+  const resumes = opened.state !== 'steady'; // resuming needs no changed field
+  const revision = useRef(opened.revision);
+  const read = async () => {
+    const stored = await getTraffic(ref);
+    if (stored.state !== opened.state || stored.chosen.name !== instances) throw new Error(t.serviceRollouts.overtaken);
+    revision.current = stored.revision;
+    return stored;
+  };
+  const form = useForm({
+    initial: canaryValues(opened, true),
+    edit: !resumes && editing('service-rollout', read, (stored) => canaryValues(stored, true)),
+    rules: canaryRules,
+    params: { seconds: 'pace' },
+  });
+  const { values, changed } = form;
+  const request = saveServiceRollout({
+    ...ref,
+    instances,
+    share: resumes ? values.share : changed.share,
+    seconds: values.pace,
+    ...guardParams(values, changed),
+  });
+  const write = useServiceRolloutWrite(ref, form, form.why ? undefined : request, onClose, () => ({ revision: revision.current }));
   return (
     <PreviewDialog
+      form={form}
       write={write}
       size="medium"
       onClose={onClose}
       title={t.serviceRollouts.adjustTitle(instances)}
       description={t.serviceRollouts.startText}
       submit={t.serviceRollouts.actions.adjust}
-      after={after}
     >
-      {fields}
+      <CanaryFields form={form} traffic={traffic} autoFocus />
     </PreviewDialog>
   );
 }
@@ -105,52 +112,53 @@ export function AdjustRollout({ traffic, onClose }: { traffic: Traffic; onClose:
 /** Starts a canary, a ramp-up or a blue-green switch. The last two run as traffic plans. */
 export function StartRollout({ traffic, onClose }: { traffic: Traffic; onClose: () => void }) {
   const t = useT();
+  const words = t.serviceRollouts;
   const ref = refOf(traffic);
-  const [strategy, setStrategy] = useState<(typeof strategies)[number]>('canary');
-  const [instances, setInstances] = useState(newest(traffic));
-  const isCanary = strategy === 'canary';
-  const canary = useCanaryForm(traffic, isCanary ? instances : '', false, onClose);
-  const plan = usePlanForm(ref, isCanary ? 'ramp' : strategy, isCanary ? '' : instances, onClose);
-  const { write, fields, after } = isCanary ? canary : plan;
+  const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision); // each automatic increase creates a new revision
+  const form = useForm({
+    initial: { strategy: 'canary' as (typeof strategies)[number], ...canaryValues(traffic, false), ...planValues, instances: newest(traffic) },
+    rules: (values) =>
+      values.strategy === 'canary' ? { instances: !values.instances && t.plans.chooseFirst, ...canaryRules(values) } : planRules(values.strategy, values),
+  });
+  const { values } = form;
+  const { strategy, instances, share, pace } = values;
+  const request =
+    strategy === 'canary'
+      ? saveServiceRollout({ ...ref, instances, share, seconds: pace, ...guardParams(values, values), revision })
+      : planWrite(ref, strategy, values);
+  const write = useServiceRolloutWrite(ref, form, form.why ? undefined : request, onClose);
   const single = traffic.chosen.instances + traffic.others.instances < 2;
   return (
     <PreviewDialog
+      form={form}
       write={write}
       size="medium"
       onClose={onClose}
-      title={t.serviceRollouts.start}
+      title={words.start}
       submit={t.plans.start}
-      why={(single && strategy !== 'ramp' && t.serviceRollouts.needsTwo) || (!instances && t.plans.chooseFirst)}
-      after={after}
+      why={single && strategy !== 'ramp' && words.needsTwo}
+      after={<ForceField form={form} write={write} />}
     >
-      <Field label={t.serviceRollouts.strategy} hint={isCanary ? t.serviceRollouts.startText : t.plans.texts[strategy]}>
+      <FormField form={form} name="strategy" label={words.strategy} hint={strategy === 'canary' ? words.startText : t.plans.texts[strategy]}>
         {(props) => (
           <Select
             {...props}
             value={strategy}
             onChange={(event) => {
-              setStrategy(strategies[event.target.selectedIndex]!);
-              write.action.reset();
+              form.set('strategy', strategies[event.target.selectedIndex]!);
+              forgetRejection(form);
             }}
           >
             {strategies.map((one) => (
               <option key={one} value={one}>
-                {t.serviceRollouts.strategies[one]}
+                {words.strategies[one]}
               </option>
             ))}
           </Select>
         )}
-      </Field>
-      <InstanceChoice
-        of={ref}
-        label={isCanary ? t.serviceRollouts.newInstances : t.plans.chosen[strategy]}
-        value={instances}
-        onChange={(value) => {
-          setInstances(value);
-          write.action.reset();
-        }}
-      />
-      {fields}
+      </FormField>
+      <InstanceChoice form={form} of={ref} label={strategy === 'canary' ? words.newInstances : t.plans.chosen[strategy]} />
+      {strategy === 'canary' ? <CanaryFields form={form} traffic={traffic} /> : <PlanFields form={form} write={write} of={ref} kind={strategy} />}
     </PreviewDialog>
   );
 }

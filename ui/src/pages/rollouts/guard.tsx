@@ -1,68 +1,98 @@
-import { useState } from 'react';
+import { useEffect, useEffectEvent } from 'react';
 import { guardActions, type Guard, type Suggestion } from '../../api/rollouts';
-import { useT } from '../../i18n';
-import { Field, Input, Select } from '../../ui/field';
+import { SelectField, TextField } from '../../form/fields';
+import { useForm, type Form } from '../../form/form';
+import { changesOf } from '../../form/values';
+import { texts, useT } from '../../i18n';
 
 type Kind = 'config' | 'service';
 
+/** A running rollout starts with its stored guard. A new rollout rolls back, and reuses the health path of the previous attempt. */
+export const guardValues = (running: boolean, stored: Guard | undefined) => ({
+  guard: String(running ? (stored?.action ?? 'none') : 'back'),
+  healthPath: stored?.healthPath ?? '',
+  healthPort: String(stored?.healthPort ?? ''),
+});
+
+type GuardValues = ReturnType<typeof guardValues>;
+
+// Clears the values whose fields are hidden.
+function effective({ guard, healthPath, healthPort }: GuardValues): GuardValues {
+  const path = guard === 'none' ? '' : healthPath;
+  return { guard, healthPath: path, healthPort: path && healthPort };
+}
+
+export function guardRules(values: GuardValues) {
+  const { healthPath, healthPort } = effective(values);
+  return {
+    healthPath: healthPath !== '' && !/^\/[^\s#]*$/.test(healthPath) && texts().guard.badPath,
+    healthPort: healthPort !== '' && !(/^[1-9]\d*$/.test(healthPort) && Number(healthPort) <= 65535) && texts().guard.badPort,
+  };
+}
+
+/** The server polls a path with the permissions of the user who sent it, so an unchanged path is omitted. */
+export function guardParams(values: GuardValues, changed: Partial<GuardValues>) {
+  const { healthPath, healthPort } = effective(values);
+  const setsPath = 'healthPath' in changed || 'healthPort' in changed || changed.guard === 'none';
+  return { ...(changed.guard && { guard: changed.guard }), ...(setsPath && { healthPath, healthPort: Number(healthPort) }) };
+}
+
+interface FieldsProps {
+  form: Form<GuardValues>;
+  kind: Kind;
+  /** An automatic rollout requires a guard. */
+  automatic?: boolean;
+  suggested?: Suggestion | undefined;
+}
+
+export function GuardFields({ form, kind, automatic, suggested }: FieldsProps) {
+  const t = useT().guard;
+  const { guard, healthPath } = form.values;
+  const options = guardActions.filter((one) => !automatic || one !== 'none').map((one) => [one, t.actions[one]] as const);
+  const pathHint = suggested?.healthPath === healthPath ? t.suggested[suggested.source] : t.pathHint;
+  return (
+    <fieldset className="flex min-w-0 flex-wrap gap-2">
+      <legend className="mb-1.5 text-sm font-semibold">{t.title}</legend>
+      <SelectField form={form} name="guard" label={t.when[kind]} options={options} className="flex-[1_1_15rem]" />
+      {guard !== 'none' && (
+        <div className="flex flex-[1_1_16rem] gap-2">
+          <TextField form={form} name="healthPath" label={t.path} hint={pathHint} maxLength={256} placeholder="/actuator/health" className="flex-1" />
+          {healthPath && <TextField form={form} name="healthPort" label={t.port} hint={t.portHint} inputMode="numeric" className="w-24" />}
+        </div>
+      )}
+    </fieldset>
+  );
+}
+
 /**
- * The form for the guard of a config rollout or a service rollout. A running rollout keeps its stored guard until the
- * user changes it. A new rollout rolls back, and reuses the health path of the previous attempt.
- * An automatic rollout requires a guard, and starts with the suggested health path.
+ * A guard form for a dialog that loads the stored guard after it has opened. An automatic rollout starts with the
+ * suggested health path.
  */
 export function useGuard(kind: Kind, running: boolean, stored: Guard | undefined, automatic = false, suggestion?: Suggestion) {
-  const t = useT().guard;
-  const initial = { guard: running ? (stored?.action ?? 'none') : 'back', healthPath: stored?.healthPath ?? '', healthPort: String(stored?.healthPort ?? '') };
-  const [edits, setEdits] = useState<Partial<typeof initial>>({});
   const suggested = automatic && !(running && stored) ? suggestion : undefined;
-  const form = { ...initial, ...(suggested && { healthPath: suggested.healthPath, healthPort: String(suggested.healthPort ?? '') }), ...edits };
-  if (automatic && form.guard === 'none') form.guard = 'back';
-  const bind = (name: keyof typeof form) => ({
-    value: form[name],
-    onChange: (event: { target: { value: string } }) => setEdits({ ...edits, [name]: event.target.value.trim() }),
+  const start = guardValues(running, stored);
+  const initial = {
+    ...start,
+    ...(automatic && start.guard === 'none' && { guard: 'back' }),
+    ...(suggested && { healthPath: suggested.healthPath, healthPort: String(suggested.healthPort ?? '') }),
+  };
+  const form = useForm({ initial, rules: guardRules });
+  const restart = useEffectEvent((defaults: GuardValues) => {
+    const edits = Object.entries(form.changed).filter(([name, value]) => !(automatic && name === 'guard' && value === 'none'));
+    form.reset(defaults);
+    for (const [name, value] of edits) form.set(name as keyof GuardValues, value);
   });
-  const healthPath = form.guard === 'none' ? '' : form.healthPath;
-  const healthPort = healthPath && form.healthPort;
-  const badPath = healthPath !== '' && !/^\/[^\s#]*$/.test(healthPath) && t.badPath;
-  const badPort = healthPort !== '' && !(/^[1-9]\d*$/.test(healthPort) && Number(healthPort) <= 65535) && t.badPort;
-  // The server polls a path with the permissions of the user who sent it, so an unchanged path is omitted.
-  const setsPath = !running || healthPath !== initial.healthPath || healthPort !== initial.healthPort;
-  const changed = setsPath || form.guard !== initial.guard;
+  const { guard, healthPath, healthPort } = initial;
+  useEffect(() => restart({ guard, healthPath, healthPort }), [guard, healthPath, healthPort, automatic]);
+  const values = effective(form.values);
+  const changes = running ? changesOf(start, values) : values;
+  const changed = Object.keys(changes).length > 0;
   return {
     changed,
-    params: { ...(changed && { guard: form.guard }), ...(setsPath && { healthPath, healthPort: Number(healthPort) }) },
+    params: guardParams(values, changed ? { ...changes, guard: values.guard } : {}),
     /** The reason why the guard cannot be submitted. */
-    problem: badPath || badPort,
-    fields: (
-      <fieldset className="flex min-w-0 flex-wrap gap-2">
-        <legend className="mb-1.5 text-sm font-semibold">{t.title}</legend>
-        <Field label={t.when[kind]} className="flex-[1_1_15rem]">
-          {(props) => (
-            <Select {...props} {...bind('guard')}>
-              {guardActions
-                .filter((one) => !automatic || one !== 'none')
-                .map((one) => (
-                  <option key={one} value={one}>
-                    {t.actions[one]}
-                  </option>
-                ))}
-            </Select>
-          )}
-        </Field>
-        {form.guard !== 'none' && (
-          <div className="flex flex-[1_1_16rem] gap-2">
-            <Field label={t.path} hint={suggested?.healthPath === healthPath ? t.suggested[suggested.source] : t.pathHint} error={badPath} className="flex-1">
-              {(props) => <Input {...props} {...bind('healthPath')} maxLength={256} placeholder="/actuator/health" />}
-            </Field>
-            {healthPath && (
-              <Field label={t.port} hint={t.portHint} error={badPort} className="w-24">
-                {(props) => <Input {...props} {...bind('healthPort')} inputMode="numeric" />}
-              </Field>
-            )}
-          </div>
-        )}
-      </fieldset>
-    ),
+    problem: form.why,
+    fields: <GuardFields {...{ form, kind, automatic, suggested }} />,
   };
 }
 

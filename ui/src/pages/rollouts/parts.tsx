@@ -1,10 +1,12 @@
 import { useQuery } from '@tanstack/react-query';
 import type { ServiceRef } from '../../api/catalog';
+import { ApiError } from '../../api/errors';
 import { perform, type Write } from '../../api/preview';
 import { getTraffic, serviceRolloutKeys, type Side, type Traffic } from '../../api/servicerollouts';
 import { trafficKeys } from '../../api/traffic';
 import { client } from '../../app/client';
 import { usePreviewedWrite } from '../../app/preview';
+import type { Form } from '../../form/form';
 import { useT } from '../../i18n';
 import { Shares } from '../../ui/shares';
 import { Strip } from '../../ui/states';
@@ -20,8 +22,13 @@ export function useTraffic() {
   return useQuery({ queryKey: serviceRolloutKeys.of(ref), queryFn: () => getTraffic(ref), refetchInterval: usePolling() });
 }
 
-/** A write to a rollout or a plan. The page is reloaded before the dialog closes, because the next write needs the new revision. */
-export function useServiceRolloutWrite(ref: ServiceRef, write: Write | undefined, then: () => void, extra: object = {}) {
+export const isUnsafe = (error: unknown) => error instanceof ApiError && error.key === 'plan_unsafe';
+
+/**
+ * A write to a rollout or a plan. extra returns the parameters that the dry run must not get. The page is reloaded
+ * before the dialog closes, because the next write needs the new revision.
+ */
+export function useServiceRolloutWrite<V>(ref: ServiceRef, form: Form<V>, write: Write | undefined, then: () => void, extra?: () => object) {
   const reload = () =>
     Promise.all(
       [serviceRolloutKeys.of(ref), serviceRolloutKeys.list(ref.namespaceId), serviceRolloutKeys.list(''), trafficKeys.all].map((queryKey) =>
@@ -29,10 +36,10 @@ export function useServiceRolloutWrite(ref: ServiceRef, write: Write | undefined
       ),
     );
   return usePreviewedWrite(ref.namespaceId, write, {
+    form,
     consent: { notes: false },
-    send: (request, said) => perform(request, { ...said, ...extra }).finally(reload),
+    send: (request, said) => perform(request, { ...said, ...extra?.() }).finally(reload),
     then,
-    fail: () => true,
   });
 }
 

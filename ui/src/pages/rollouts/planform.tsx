@@ -1,17 +1,18 @@
 import { useQuery } from '@tanstack/react-query';
-import { useState } from 'react';
 import type { ServiceRef } from '../../api/catalog';
 import { namingKeys, queryInstances, type InstanceRow } from '../../api/naming';
 import { previewPlan, startPlan, type Plan, type PlanKind } from '../../api/traffic';
-import { useT } from '../../i18n';
-import { Checkbox } from '../../ui/choice';
-import { Field, Input, Select } from '../../ui/field';
+import type { PreviewedWrite } from '../../app/preview';
+import { CheckField, FormField, TextField } from '../../form/fields';
+import { useForm, type Form } from '../../form/form';
+import { integerFrom } from '../../form/rules';
+import { texts, useT } from '../../i18n';
+import { Select } from '../../ui/field';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { useServiceRef } from '../services/catalogparts';
 import { PreviewDialog } from '../preview/preview';
-import { useServiceRolloutWrite } from './parts';
-import { isUnsafe, Refusal } from './write';
+import { isUnsafe, useServiceRolloutWrite } from './parts';
 
 const shownTargets = 12;
 
@@ -56,9 +57,39 @@ function labelsOf(rows: InstanceRow[]): string[] {
     .sort();
 }
 
+/** The initial values of a traffic plan. A ramp-up has its own duration, because its default differs. */
+export const planValues = { instances: '', rampSeconds: '300', seconds: '0', timeout: '60', grace: '', force: false };
+
+type PlanValues = typeof planValues;
+
+const secondsRule = (seconds: string) => integerFrom(seconds, 0, 86_400);
+
+export const planRules = (kind: PlanKind, { instances, rampSeconds, seconds, timeout, grace }: PlanValues) => ({
+  instances: !instances && texts().plans.chooseFirst,
+  ...(kind === 'ramp'
+    ? { rampSeconds: secondsRule(rampSeconds) }
+    : { seconds: secondsRule(seconds), timeout: secondsRule(timeout), grace: grace && secondsRule(grace) }),
+});
+
+export function planWrite(ref: ServiceRef, kind: PlanKind, { instances, force, rampSeconds, seconds, timeout, grace }: PlanValues) {
+  const times = kind === 'ramp' ? { seconds: rampSeconds, timeout: planValues.timeout } : { seconds, timeout, grace: grace || undefined };
+  return startPlan({ ...ref, kind, instances, force, ...times });
+}
+
+/** Call it when the selection changes. A rejection, and the consent to failing calls, apply only to one selection. */
+export function forgetRejection(form: Form<PlanValues>) {
+  form.set('force', false);
+  form.showError(undefined);
+}
+
 /** Selects instances of a service by label or address. */
-export function InstanceChoice({ of, label, value, onChange }: { of: ServiceRef; label: string; value: string; onChange: (value: string) => void }) {
+export function InstanceChoice({ form, of, label }: { form: Form<PlanValues>; of: ServiceRef; label: string }) {
   const t = useT();
+  const value = form.values.instances;
+  const select = (instances: string) => {
+    form.set('instances', instances);
+    forgetRejection(form);
+  };
   const page = { ...of, pageNo: 1, pageSize: 500 };
   const rows = useQuery({ queryKey: namingKeys.instances(page), queryFn: ({ signal }) => queryInstances(page, signal) }).data?.pageItems ?? [];
   const groups = [
@@ -66,9 +97,9 @@ export function InstanceChoice({ of, label, value, onChange }: { of: ServiceRef;
     [t.plans.addresses, [...new Set(rows.map((row) => `${row.ip}:${row.port}`))]],
   ] as const;
   return (
-    <Field label={label}>
+    <FormField form={form} name="instances" label={label}>
       {(props) => (
-        <Select {...props} autoFocus value={value} onChange={(event) => onChange(event.target.value)}>
+        <Select {...props} autoFocus value={value} onChange={(event) => select(event.target.value)}>
           <option value="">–</option>
           {value && !groups.some(([, all]) => all.includes(value)) && <option>{value}</option>}
           {groups.map(
@@ -83,99 +114,68 @@ export function InstanceChoice({ of, label, value, onChange }: { of: ServiceRef;
           )}
         </Select>
       )}
-    </Field>
+    </FormField>
   );
 }
 
-type Times = Record<'seconds' | 'timeout' | 'grace', string>;
+interface PlanProps {
+  form: Form<PlanValues>;
+  write: PreviewedWrite;
+}
 
-/** The write and the fields of a traffic plan, for a PreviewDialog. Nothing is previewed while instances is empty. */
-export function usePlanForm(ref: ServiceRef, kind: PlanKind, instances: string, onClose: () => void) {
+/** Shows the instances that a traffic plan would change, and the fields for its times. */
+export function PlanFields({ form, write, of, kind }: PlanProps & { of: ServiceRef; kind: PlanKind }) {
   const t = useT();
-  // Consent to failing calls applies only to the selection that it was given for.
-  const selection = `${kind} ${instances}`;
-  const [forced, setForced] = useState('');
-  const force = forced === selection;
-  const [typed, setTyped] = useState<Partial<Record<PlanKind, Partial<Times>>>>({});
-  const times: Times = { seconds: kind === 'ramp' ? '300' : '0', timeout: '60', grace: '', ...typed[kind] };
-  const asked = { ...ref, kind, instances, force };
-  const write = useServiceRolloutWrite(ref, instances ? startPlan({ ...asked, ...times, grace: times.grace || undefined }) : undefined, onClose);
+  const { times, hints } = t.plans;
+  const asked = { ...of, kind, instances: form.values.instances, force: form.values.force };
   const plan = useQuery({
     queryKey: ['plan targets', asked],
     queryFn: () => previewPlan(asked),
-    enabled: Boolean(instances) && !write.preview.why,
+    enabled: !form.why && !write.preview.why,
     staleTime: 'static',
     retry: false,
     gcTime: 0,
   }).data;
-  const time = (name: keyof Times) => (
-    <Field label={t.plans.times[name]} hint={t.plans.hints[name]}>
-      {(props) => (
-        <Input
-          {...props}
-          type="number"
-          min={0}
-          max={86400}
-          placeholder={name === 'grace' ? t.plans.automatic : undefined}
-          value={times[name]}
-          onChange={(event) => setTyped({ ...typed, [kind]: { ...times, [name]: event.target.value } })}
-        />
+  return (
+    <>
+      {plan && <Targets plan={plan} />}
+      {kind === 'ramp' && plan?.targets.some((one) => one.was) && <Strip>{t.serviceRollouts.rampServes}</Strip>}
+      <TextField form={form} name={kind === 'ramp' ? 'rampSeconds' : 'seconds'} label={times.seconds} hint={hints.seconds} inputMode="numeric" />
+      {kind !== 'ramp' && (
+        <div className="grid gap-3 sm:grid-cols-2">
+          <TextField form={form} name="timeout" label={times.timeout} hint={hints.timeout} inputMode="numeric" />
+          <TextField form={form} name="grace" label={times.grace} hint={hints.grace} inputMode="numeric" placeholder={t.plans.automatic} />
+        </div>
       )}
-    </Field>
+    </>
   );
-  return {
-    write,
-    fields: (
-      <>
-        {plan && <Targets plan={plan} />}
-        {kind === 'ramp' && plan?.targets.some((one) => one.was) && <Strip>{t.serviceRollouts.rampServes}</Strip>}
-        {time('seconds')}
-        {kind !== 'ramp' && (
-          <div className="grid gap-3 sm:grid-cols-2">
-            {time('timeout')}
-            {time('grace')}
-          </div>
-        )}
-      </>
-    ),
-    after: (
-      <>
-        <Refusal error={write.action.error} />
-        {(force || isUnsafe(write.preview.error ?? write.action.error)) && (
-          <Checkbox label={t.plans.force} checked={force} onChange={(checked) => setForced(checked ? selection : '')} />
-        )}
-      </>
-    ),
-  };
+}
+
+/** Offers to force a plan that the server has rejected as unsafe. */
+export function ForceField({ form, write }: PlanProps) {
+  const t = useT();
+  return (form.values.force || isUnsafe(write.preview.error ?? form.error)) && <CheckField form={form} name="force" label={t.plans.force} />;
 }
 
 /** Drains the selected instances, or all instances outside a zone. */
 export function DrainForm({ kind, onClose }: { kind: 'drain' | 'zone'; onClose: () => void }) {
   const t = useT();
   const ref = useServiceRef();
-  const [instances, setInstances] = useState('');
-  const { write, fields, after } = usePlanForm(ref, kind, instances, onClose);
+  const form = useForm({ initial: planValues, rules: (values) => planRules(kind, values) });
+  const write = useServiceRolloutWrite(ref, form, form.why ? undefined : planWrite(ref, kind, form.values), onClose);
   return (
     <PreviewDialog
+      form={form}
       write={write}
       size="medium"
       onClose={onClose}
       title={t.plans.kinds[kind]}
       description={t.plans.texts[kind]}
       submit={t.plans.start}
-      why={!instances && t.plans.chooseFirst}
-      after={after}
+      after={<ForceField form={form} write={write} />}
     >
-      <InstanceChoice
-        of={ref}
-        label={t.plans.chosen[kind]}
-        value={instances}
-        onChange={(value) => {
-          setInstances(value);
-          write.action.reset();
-        }}
-      />
-      {fields}
+      <InstanceChoice form={form} of={ref} label={t.plans.chosen[kind]} />
+      <PlanFields form={form} write={write} of={ref} kind={kind} />
     </PreviewDialog>
   );
 }

@@ -3,9 +3,10 @@ import { MapPin, TrendingDown, Undo2 } from 'lucide-react';
 import { useState } from 'react';
 import type { ServiceRef } from '../../api/catalog';
 import { listPlans, trafficKeys, undoPlan, type Plan } from '../../api/traffic';
+import { CheckField } from '../../form/fields';
+import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
 import { Card } from '../../ui/page';
 import { Progress } from '../../ui/progress';
 import { Loaded, Strip } from '../../ui/states';
@@ -14,9 +15,8 @@ import { Time } from '../../ui/time';
 import { useServiceRef, usePolling } from '../services/catalogparts';
 import { Warnings } from '../preview/effect';
 import { PreviewDialog } from '../preview/preview';
-import { refOf, useServiceRolloutWrite } from './parts';
+import { isUnsafe, refOf, useServiceRolloutWrite } from './parts';
 import { DrainForm, Targets } from './planform';
-import { isUnsafe, Refusal } from './write';
 
 const icons = { drain: TrendingDown, zone: MapPin };
 const runs = (plan: Plan) => plan.state !== 'done' && plan.state !== 'undone';
@@ -24,22 +24,19 @@ const runs = (plan: Plan) => plan.state !== 'done' && plan.state !== 'undone';
 function UndoForm({ of, plan, onClose }: { of: ServiceRef; plan: Plan; onClose: () => void }) {
   const t = useT();
   const ref = refOf(of);
-  const [force, setForce] = useState(false);
-  const write = useServiceRolloutWrite(ref, undoPlan({ ...ref, id: plan.id, force }), onClose);
+  const form = useForm({ initial: { force: false } });
+  const { force } = form.values;
+  const write = useServiceRolloutWrite(ref, form, undoPlan({ ...ref, id: plan.id, force }), onClose);
   return (
     <PreviewDialog
+      form={form}
       write={write}
       size="medium"
       onClose={onClose}
       title={t.plans.undoTitle(plan.id)}
       description={t.plans.undoText}
       submit={t.plans.undo}
-      after={
-        <>
-          <Refusal error={write.action.error} />
-          {(force || isUnsafe(write.preview.error ?? write.action.error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
-        </>
-      }
+      after={(force || isUnsafe(write.preview.error ?? form.error)) && <CheckField form={form} name="force" label={t.plans.force} />}
     />
   );
 }

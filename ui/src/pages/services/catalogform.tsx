@@ -1,16 +1,15 @@
-import { useState, type ChangeEvent } from 'react';
 import { catalogKeys, criticalities, getCatalogEntry, lifecycles, saveCatalogEntry, type ServiceRef, type CatalogEntryVersion } from '../../api/catalog';
-import { ApiError } from '../../api/errors';
 import { client } from '../../app/client';
-import { useAction } from '../../app/mutate';
 import { TeamInput, UserInput, ServiceInput } from '../../app/references';
-import { useT } from '../../i18n';
+import { SaveDialog } from '../../form/dialog';
+import { AreaField, FormField, SelectField, TextField } from '../../form/fields';
+import { editing, useForm } from '../../form/form';
+import { atMost } from '../../form/rules';
+import { itemsOf } from '../../form/values';
+import { texts, useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
-import { FormDialog } from '../../ui/dialog';
-import { Area, Field, Input, Select } from '../../ui/field';
-import { Strip } from '../../ui/states';
-import { Refusal } from '../dns/write';
 import { isEnding } from './catalogparts';
+import { groupRule, serviceNameRule } from './rules';
 
 export type FieldName = keyof Dictionary['catalog']['fields'];
 
@@ -28,106 +27,79 @@ export const textsOf = (entry: Partial<CatalogEntryVersion>): Record<FieldName, 
   successor: entry.successor ?? '',
 });
 
-const isConflict = (error: unknown) => error instanceof ApiError && error.conflict;
-const reveal = (element: HTMLElement | null) => void element?.scrollIntoView({ block: 'nearest' });
+const maxItems = 20;
+const maxName = 128;
 
-/** Edits a catalog entry. Without card, it creates an entry for a planned service and prompts for its name. */
+function listRule(text: string) {
+  const items = itemsOf(text);
+  return (items.length > maxItems || items.some((item) => atMost(item, maxName))) && texts().catalog.badList(maxItems, maxName);
+}
+
+function linksRule(text: string) {
+  const lines = text.split('\n').filter((line) => line.trim());
+  const bad = lines.findIndex((line) => !/(^|\s)https?:\/\/[^\s/]\S*\s*$/i.test(line));
+  return bad >= 0 ? texts().catalog.badLink(bad + 1) : lines.length > maxItems && texts().catalog.tooManyLinks(maxItems);
+}
+
+/** Edits a catalog entry. Without entry, it creates an entry for a planned service and prompts for its name. */
 export function CatalogEntryForm({ at, entry, onClose }: { at: ServiceRef; entry?: CatalogEntryVersion; onClose: () => void }) {
   const t = useT();
   const { fields } = t.catalog;
-  const [ref, setRef] = useState(at);
-  const [base, setBase] = useState<CatalogEntryVersion>(entry ?? { lifecycle: 'planned', revision: 0 });
-  const [edits, setEdits] = useState<Partial<Record<FieldName, string>>>({});
-  const draft = { ...textsOf(base), ...edits };
-  const ending = isEnding(draft.lifecycle);
-  const run = async () => {
-    try {
-      await saveCatalogEntry(ref, { ...edits, lifecycle: draft.lifecycle, ...(!ending && { sunset: '', successor: '' }), revision: base.revision });
-    } catch (error) {
-      if (entry && isConflict(error)) setBase(await getCatalogEntry(ref));
-      throw error;
-    }
-    await client.invalidateQueries({ queryKey: catalogKeys.all }); // before the dialog closes, because the next edit needs the new revision
-  };
-  const action = useAction({ run, done: t.common.saved, stale: [['topology'], ['services']], then: onClose, fail: () => true });
-  const bind = (name: FieldName) => ({
-    value: draft[name],
-    onChange: (event: ChangeEvent<HTMLElement & { value: string }>) => setEdits({ ...edits, [name]: event.target.value }),
+  const valuesOf = (one: Partial<CatalogEntryVersion>) => ({ serviceName: at.serviceName, groupName: at.groupName, ...textsOf(one) });
+  const form = useForm({
+    initial: valuesOf(entry ?? { lifecycle: 'planned' }),
+    edit: entry && editing('catalog-entry', () => getCatalogEntry(at), valuesOf),
+    rules: (values) => ({
+      serviceName: !entry && serviceNameRule(values.serviceName),
+      groupName: !entry && groupRule(values.groupName),
+      description: atMost(values.description, 2000),
+      owner: atMost(values.owner, maxName),
+      team: atMost(values.team, maxName),
+      contacts: listRule(values.contacts),
+      tags: listRule(values.tags),
+      links: linksRule(values.links),
+    }),
+    save: async ({ values: { serviceName, groupName, lifecycle }, changed, stored }) => {
+      const ref = { ...at, serviceName, groupName };
+      if (!stored && (await getCatalogEntry(ref)).revision) throw new Error(t.catalog.exists);
+      await saveCatalogEntry(ref, { ...changed, lifecycle, ...(!isEnding(lifecycle) && { sunset: '', successor: '' }), revision: stored?.revision ?? 0 });
+      await client.invalidateQueries({ queryKey: catalogKeys.all }); // before the dialog closes, because a deletion needs the new revision
+    },
+    done: t.common.saved,
+    stale: [['topology'], ['services']],
+    then: onClose,
   });
-  const line = (name: FieldName, hint?: string, type = 'text') => (
-    <Field label={fields[name]} hint={hint}>
-      {(props) => <Input {...props} {...bind(name)} type={type} />}
-    </Field>
-  );
   return (
-    <FormDialog
-      open
-      sticky={Object.keys(edits).length > 0}
-      onClose={onClose}
-      title={entry ? t.catalog.editTitle(at.serviceName) : t.catalog.plan}
-      submit={t.common.save}
-      why={!ref.serviceName.trim() && t.catalog.needsName}
-      busy={action.isPending}
-      onSubmit={() => action.mutate()}
-    >
+    <SaveDialog form={form} onClose={onClose} title={entry ? t.catalog.editTitle(at.serviceName) : t.catalog.plan} submit={t.common.save}>
       <div className="grid gap-3 sm:grid-cols-2">
-        {!entry && (
-          <Field label={t.services.name}>
-            {(props) => <Input {...props} autoFocus value={ref.serviceName} onChange={(event) => setRef({ ...ref, serviceName: event.target.value })} />}
-          </Field>
-        )}
-        {!entry && (
-          <Field label={t.common.group}>
-            {(props) => <Input {...props} value={ref.groupName} onChange={(event) => setRef({ ...ref, groupName: event.target.value })} />}
-          </Field>
-        )}
-        <Field label={fields.description} className="sm:col-span-2">
-          {(props) => <Area {...props} {...bind('description')} autoFocus={Boolean(entry)} rows={2} />}
-        </Field>
-        <Field label={fields.owner}>{(props) => <UserInput {...props} {...bind('owner')} />}</Field>
-        <Field label={fields.team}>{(props) => <TeamInput {...props} {...bind('team')} />}</Field>
-        {line('contacts', t.catalog.commas)}
-        {line('tags', t.catalog.commas)}
-        <Field label={fields.links} hint={t.catalog.linksHint} className="sm:col-span-2">
-          {(props) => <Area {...props} {...bind('links')} rows={2} />}
-        </Field>
-        <Field label={fields.criticality}>
-          {(props) => (
-            <Select {...props} {...bind('criticality')}>
-              <option value="">–</option>
-              {criticalities.map((one) => (
-                <option key={one} value={one}>
-                  {t.catalog.criticalities[one]}
-                </option>
-              ))}
-            </Select>
-          )}
-        </Field>
-        <Field label={fields.lifecycle}>
-          {(props) => (
-            <Select {...props} {...bind('lifecycle')}>
-              {lifecycles.map((one) => (
-                <option key={one} value={one}>
-                  {t.catalog.lifecycles[one]}
-                </option>
-              ))}
-            </Select>
-          )}
-        </Field>
-        {ending && line('sunset', undefined, 'date')}
-        {ending && (
-          <Field label={fields.successor} hint={t.catalog.successorHint}>
-            {(props) => <ServiceInput {...props} {...bind('successor')} ns={ref.namespaceId} homeGroup={ref.groupName} />}
-          </Field>
+        {!entry && <TextField form={form} name="serviceName" label={t.services.name} autoFocus />}
+        {!entry && <TextField form={form} name="groupName" label={t.common.group} />}
+        <AreaField form={form} name="description" label={fields.description} autoFocus={Boolean(entry)} rows={2} className="sm:col-span-2" />
+        <FormField form={form} name="owner" label={fields.owner}>
+          {(props) => <UserInput {...props} {...form.bind('owner')} />}
+        </FormField>
+        <FormField form={form} name="team" label={fields.team}>
+          {(props) => <TeamInput {...props} {...form.bind('team')} />}
+        </FormField>
+        <TextField form={form} name="contacts" label={fields.contacts} hint={t.catalog.commas} />
+        <TextField form={form} name="tags" label={fields.tags} hint={t.catalog.commas} />
+        <AreaField form={form} name="links" label={fields.links} hint={t.catalog.linksHint} rows={2} className="sm:col-span-2" />
+        <SelectField
+          form={form}
+          name="criticality"
+          label={fields.criticality}
+          options={[['', '–'], ...criticalities.map((one) => [one, t.catalog.criticalities[one]] as const)]}
+        />
+        <SelectField form={form} name="lifecycle" label={fields.lifecycle} options={lifecycles.map((one) => [one, t.catalog.lifecycles[one]])} />
+        {isEnding(form.values.lifecycle) && (
+          <>
+            <TextField form={form} name="sunset" label={fields.sunset} type="date" />
+            <FormField form={form} name="successor" label={fields.successor} hint={t.catalog.successorHint}>
+              {(props) => <ServiceInput {...props} {...form.bind('successor')} ns={at.namespaceId} homeGroup={form.values.groupName} />}
+            </FormField>
+          </>
         )}
       </div>
-      {isConflict(action.error) ? (
-        <div role="alert" ref={reveal}>
-          <Strip>{entry ? t.catalog.conflict : t.catalog.exists}</Strip>
-        </div>
-      ) : (
-        <Refusal error={action.error} />
-      )}
-    </FormDialog>
+    </SaveDialog>
   );
 }

@@ -1,10 +1,11 @@
 import { Power, PowerOff, RotateCcw, Scale, ServerOff, Unplug, Wrench } from 'lucide-react';
-import { useState } from 'react';
 import type { InstanceRow } from '../../api/naming';
-import { useTyped } from '../../app/query';
+import { TextField } from '../../form/fields';
+import { useForm } from '../../form/form';
+import { numberFrom } from '../../form/rules';
 import { useT } from '../../i18n';
+import { useDebounced } from '../../lib/debounce';
 import { Button } from '../../ui/button';
-import { Field, Input } from '../../ui/field';
 import { PlanDialog } from '../bulk/plan';
 import { KeepForm } from './keptdrains';
 
@@ -32,8 +33,9 @@ const chosen = ({ groupName, serviceName, clusterName, ip, port, ephemeral }: Pa
 /** Previews the effect of an action on each instance, and applies it. */
 export function InstanceActions({ ns, ask, onClose, onDone }: AskProps) {
   const t = useT();
-  const [value, setValue] = useState('1');
-  const [typed, setTyped] = useTyped(value, setValue);
+  const form = useForm({ initial: { weight: '1' }, rules: ({ weight }) => ({ weight: numberFrom(weight, 0, 10_000) }) });
+  const weight = form.why ? '' : form.values.weight;
+  const value = useDebounced(weight);
   const common = {
     stale: [
       ['instances', ns],
@@ -62,32 +64,16 @@ export function InstanceActions({ ns, ask, onClose, onDone }: AskProps) {
     return <KeepForm ns={ns} address={address} onClose={onClose} onDone={onDone} />;
   }
   const weighs = action === 'weight';
-  const bad = weighs && !(Number(typed) >= 0 && Number(typed) <= 10_000 && typed !== '');
   return (
     <PlanDialog
       {...common}
       title={t.instances.actionTitle(t.instances.actions[action], rows.length)}
-      ask={bad ? undefined : { action: `instance.${action}`, namespaceId: ns, selection: rows.map(chosen), ...(weighs ? { more: { value } } : {}) }}
-      why={bad ? t.instances.badWeight : typed !== value && t.bulk.planning}
+      ask={form.why ? undefined : { action: `instance.${action}`, namespaceId: ns, selection: rows.map(chosen), ...(weighs ? { more: { value } } : {}) }}
+      why={form.why || (weight !== value && t.bulk.planning)}
       submit={t.instances.actions[action]}
       danger={action === 'deregister' || action === 'disable'}
     >
-      {weighs && (
-        <Field label={t.instances.weight}>
-          {(props) => (
-            <Input
-              {...props}
-              type="number"
-              min={0}
-              max={10_000}
-              step="any"
-              value={typed}
-              onChange={(event) => setTyped(event.target.value)}
-              className="max-w-40"
-            />
-          )}
-        </Field>
-      )}
+      {weighs && <TextField form={form} name="weight" label={t.instances.weight} inputMode="decimal" className="max-w-60" />}
     </PlanDialog>
   );
 }

@@ -1,7 +1,7 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Eye, Pencil, Workflow } from 'lucide-react';
-import { useState } from 'react';
+import { useState, type ReactNode } from 'react';
 import { batchWrite, namingKeys, queryInstances, type InstanceRow } from '../../api/naming';
 import { isEverywhere } from '../../app/everywhere';
 import { NamespaceName } from '../../app/namespace';
@@ -186,10 +186,12 @@ interface Props {
   /** The service to list. If omitted, the table covers the whole namespace. */
   of?: { group: string; service: string };
   clusters?: string[];
+  /** Shown after the filters. */
+  actions?: ReactNode;
 }
 
 /** Lists the instances of one service or of all services, with operator actions. */
-export function InstanceTable({ ns, of, clusters = [] }: Props) {
+export function InstanceTable({ ns, of, clusters = [], actions }: Props) {
   const t = useT();
   const [search, change] = useAddress();
   const { page, size } = usePaging();
@@ -240,11 +242,13 @@ export function InstanceTable({ ns, of, clusters = [] }: Props) {
           <option value="true">{t.instances.on}</option>
           <option value="false">{t.instances.off}</option>
         </Select>
+        {actions}
       </div>
       <Listing
         label={t.nav.instances}
         query={query}
         needs="naming"
+        sample={of && { name: of.service, group: of.group }}
         columns={columns(t, !of, setEditing, everywhere)}
         rowKey={instanceKey}
         nameOf={address}

@@ -6,14 +6,17 @@ import { endKeptDrain, listKeptDrains, startKeptDrain, type KeptDrain } from '..
 import { useAction } from '../../app/mutate';
 import { NamespaceName } from '../../app/namespace';
 import { may, useMe } from '../../app/server';
+import { SaveDialog } from '../../form/dialog';
+import { CheckField, FormField } from '../../form/fields';
+import { useForm } from '../../form/form';
+import { integerFrom } from '../../form/rules';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
 import { Confirm } from '../../ui/confirm';
-import { FormDialog } from '../../ui/dialog';
-import { Field, Input } from '../../ui/field';
+import { Input } from '../../ui/field';
 import { Strip } from '../../ui/states';
 import { Time } from '../../ui/time';
+import { hostRule } from './rules';
 
 const stale = [['instances'], ['services'], ['service']];
 
@@ -23,46 +26,48 @@ function parseAddress(address: string) {
   return { ip: bracketed ?? plain ?? address, port };
 }
 
+function isAddress(address: string) {
+  const { ip, port } = parseAddress(address);
+  return !hostRule(ip) && (port === undefined || !integerFrom(port, 1, 65_535));
+}
+
+/** The rejection of a drain that the user can force. */
+class Unsafe extends Error {}
+
 /** Starts a kept drain. If the server rejects it as unsafe, the form offers to force it. */
 export function KeepForm({ ns, address, onClose, onDone }: { ns: string; address: string; onClose: () => void; onDone: () => void }) {
   const t = useT();
-  const [typed, setTyped] = useState(address);
-  const [risk, setRisk] = useState('');
-  const [force, setForce] = useState(false);
-  const start = useAction({
-    run: () => startKeptDrain({ namespaceId: ns, ...parseAddress(typed.trim()), force, grace: 0, timeout: 10 }),
-    done: t.instances.kept.started(typed.trim()),
+  const words = t.instances.kept;
+  const form = useForm({
+    initial: { address, force: false },
+    rules: (values) => ({ address: !isAddress(values.address) && words.hint }),
+    params: { ip: 'address', port: 'address' },
+    save: async ({ values }) => {
+      try {
+        await startKeptDrain({ namespaceId: ns, ...parseAddress(values.address), force: values.force, grace: 0, timeout: 10 });
+      } catch (error) {
+        if (!(error instanceof ApiError) || !['drain_last', 'drain_empty'].includes(error.key)) throw error;
+        throw new Unsafe(error.key === 'drain_last' ? words.last(String(error.params.services)) : words.empty);
+      }
+      return values.address;
+    },
+    done: (drained) => words.started(drained),
     stale,
     then: onDone,
-    fail: (error) => {
-      if (!(error instanceof ApiError) || !['drain_last', 'drain_empty'].includes(error.key)) return false;
-      setRisk(error.key === 'drain_last' ? t.instances.kept.last(String(error.params.services)) : t.instances.kept.empty);
-      return true;
-    },
   });
-  const edit = (value: string) => {
-    setTyped(value);
-    setRisk('');
-    setForce(false);
+  // The rejection and the consent apply only to the address that was sent.
+  const setAddress = (typed: string) => {
+    form.set('address', typed);
+    form.set('force', false);
+    form.showError(undefined);
   };
   return (
-    <FormDialog
-      open
-      onClose={onClose}
-      title={t.instances.kept.start}
-      description={t.instances.kept.text}
-      submit={t.instances.kept.submit}
-      danger
-      busy={start.isPending}
-      why={!typed.trim() && t.instances.kept.hint}
-      onSubmit={() => start.mutate()}
-    >
-      <Field label={t.instances.address} hint={t.instances.kept.hint}>
-        {(props) => <Input {...props} autoFocus value={typed} onChange={(event) => edit(event.target.value)} />}
-      </Field>
-      {risk && <Strip>{risk}</Strip>}
-      {risk && <Checkbox label={t.instances.kept.force} checked={force} onChange={setForce} />}
-    </FormDialog>
+    <SaveDialog form={form} onClose={onClose} title={words.start} description={words.text} submit={words.submit} danger>
+      <FormField form={form} name="address" label={t.instances.address} hint={words.hint}>
+        {(props) => <Input {...props} autoFocus value={form.typed.address} onChange={(event) => setAddress(event.target.value)} />}
+      </FormField>
+      {(form.values.force || form.error instanceof Unsafe) && <CheckField form={form} name="force" label={words.force} />}
+    </SaveDialog>
   );
 }
 

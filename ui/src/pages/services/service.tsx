@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
-import { Pencil, Trash2 } from 'lucide-react';
+import { Pencil, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { deleteService, getService, namingKeys, queryServices, type ServiceRow } from '../../api/naming';
 import type { ServiceDetail } from '../../api/types';
@@ -28,6 +28,7 @@ import { Fold, tabOf } from './fold';
 import { isOffline, Protected, ProtectedStrip, StateOf } from './health';
 import { InstanceTable } from './instancetable';
 import { useMcpTab } from './mcp';
+import { NewInstanceForm } from './newinstance';
 import { ServiceAlarms } from './alarms';
 import { ServiceForm } from './serviceform';
 import { SummaryTab } from './summary';
@@ -50,11 +51,18 @@ function Crumbs({ ns, group }: { ns: string; group: string }) {
 function InstancesTab({ service, why }: { service: ServiceDetail | undefined; why: string | false }) {
   const t = useT();
   const { ns, group, name } = usePath();
+  const [adding, setAdding] = useState(false);
+  const add = service && !service.ephemeral && (
+    <Button writes icon={Plus} why={why} className="sm:ml-auto" onClick={() => setAdding(true)}>
+      {t.instances.add}
+    </Button>
+  );
   return (
     <div className="flex flex-col gap-4">
       <Card flush>
-        <InstanceTable ns={ns} of={{ group, service: name }} clusters={Object.keys(service?.clusterMap ?? {})} />
+        <InstanceTable ns={ns} of={{ group, service: name }} clusters={Object.keys(service?.clusterMap ?? {})} actions={add} />
       </Card>
+      {adding && service && <NewInstanceForm service={service} onClose={() => setAdding(false)} />}
       {service && (
         <Fold name="clusters" title={t.services.clustersAndChecks}>
           <ClustersTab service={service} why={why} />

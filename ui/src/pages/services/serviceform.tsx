@@ -1,12 +1,12 @@
-import { useState } from 'react';
-import { createService, updateService, type ServiceName } from '../../api/naming';
+import { createService, getService, updateService, type ServiceName } from '../../api/naming';
 import type { ServiceDetail } from '../../api/types';
-import { useAction } from '../../app/mutate';
-import { useT } from '../../i18n';
-import { FormDialog } from '../../ui/dialog';
-import { Field, Input, Select } from '../../ui/field';
-import { MetadataEditor } from '../../ui/metadata';
+import { SaveDialog } from '../../form/dialog';
+import { PairsField, SelectField, TextField } from '../../form/fields';
+import { editing, useForm } from '../../form/form';
+import { distinctKeys, numberFrom } from '../../form/rules';
 import { fromPairs, toPairs } from '../../form/values';
+import { useT } from '../../i18n';
+import { groupRule, serviceNameRule } from './rules';
 
 interface Props {
   ns: string;
@@ -15,90 +15,100 @@ interface Props {
   onDone?: (name: ServiceName) => void;
 }
 
+const valuesOf = (service?: ServiceDetail) => ({
+  serviceName: service?.serviceName ?? '',
+  groupName: service?.groupName ?? 'DEFAULT_GROUP',
+  protectThreshold: String(service?.protectThreshold ?? 0),
+  ephemeral: String(service?.ephemeral ?? false),
+  selectorType: service?.selector?.type ?? 'none',
+  expression: service?.selector?.expression ?? '',
+  metadata: toPairs(service?.metadata),
+});
+
+const isExpression = (text: string) =>
+  !text ||
+  text
+    .replace(/\s/g, '')
+    .split('&')
+    .every((term) => /^CONSUMER\.label\.([^=<>!]+)=PROVIDER\.label\.\1$/.test(term));
+
 /** Creates a service or edits an existing one. */
 export function ServiceForm({ ns, service, onClose, onDone }: Props) {
   const t = useT();
-  const [name, setName] = useState(service?.serviceName ?? '');
-  const [group, setGroup] = useState(service?.groupName ?? 'DEFAULT_GROUP');
-  const [threshold, setThreshold] = useState(String(service?.protectThreshold ?? 0));
-  const [pairs, setPairs] = useState(toPairs(service?.metadata));
-  const [kind, setKind] = useState(service?.selector?.type ?? 'none');
-  const [expression, setExpression] = useState(service?.selector?.expression ?? '');
-  const [ephemeral, setEphemeral] = useState(false);
-  const at = { ns, group, service: name };
-  const action = useAction({
-    run: () => {
-      const selector = kind === 'none' ? { type: 'none' } : { type: kind, expression };
-      const form = { protectThreshold: Number(threshold), metadata: fromPairs(pairs), selector, ephemeral: service ? service.ephemeral : ephemeral };
-      return service ? updateService(at, form) : createService(at, form);
+  const form = useForm({
+    initial: valuesOf(service),
+    edit: service && editing('service', () => getService({ ns, group: service.groupName, service: service.serviceName }), valuesOf),
+    rules: (values) => ({
+      serviceName: !service && serviceNameRule(values.serviceName),
+      groupName: !service && groupRule(values.groupName),
+      protectThreshold: numberFrom(values.protectThreshold, 0, 1),
+      expression: values.selectorType !== 'none' && !isExpression(values.expression) && t.services.badExpression,
+      metadata: distinctKeys(values.metadata),
+    }),
+    params: { selector: 'expression' },
+    save: async ({ values }) => {
+      const at = { ns, group: values.groupName, service: values.serviceName };
+      await (service ? updateService : createService)(at, {
+        protectThreshold: Number(values.protectThreshold),
+        metadata: fromPairs(values.metadata),
+        selector: values.selectorType === 'none' ? { type: 'none' } : { type: values.selectorType, expression: values.expression },
+        ephemeral: values.ephemeral === 'true',
+      });
+      return at;
     },
-    done: service ? t.common.saved : t.services.created(name),
+    done: (at) => (service ? t.common.saved : t.services.created(at.service)),
     stale: [
       ['services', ns],
-      ['service', ns, group, name],
+      ['service', ns],
     ],
-    then: () => {
+    then: (at) => {
       onClose();
       onDone?.(at);
     },
   });
-  const value = Number(threshold);
-  const why = !name ? t.services.nameMissing : !group ? t.edit.groupMissing : !(value >= 0 && value <= 1) && t.services.badThreshold;
   return (
-    <FormDialog
-      open
+    <SaveDialog
+      form={form}
       onClose={onClose}
       size="medium"
       title={service ? service.serviceName : t.services.create}
       submit={service ? t.common.save : t.common.create}
-      why={why}
-      busy={action.isPending}
-      onSubmit={() => action.mutate()}
     >
-      {!service && (
-        <div className="grid gap-4 sm:grid-cols-2">
-          <Field label={t.services.name}>
-            {(props) => <Input {...props} autoFocus required value={name} onChange={(event) => setName(event.target.value)} />}
-          </Field>
-          <Field label={t.common.group}>{(props) => <Input {...props} required value={group} onChange={(event) => setGroup(event.target.value)} />}</Field>
-        </div>
-      )}
       <div className="grid gap-4 sm:grid-cols-2">
-        <Field label={t.services.threshold} hint={t.services.thresholdText}>
-          {(props) => <Input {...props} type="number" min={0} max={1} step={0.05} value={threshold} onChange={(event) => setThreshold(event.target.value)} />}
-        </Field>
+        {!service && <TextField form={form} name="serviceName" label={t.services.name} autoFocus required />}
+        {!service && <TextField form={form} name="groupName" label={t.common.group} required />}
+        <TextField form={form} name="protectThreshold" label={t.services.threshold} hint={t.services.thresholdText} inputMode="decimal" />
         {!service && (
-          <Field label={t.services.kind}>
-            {(props) => (
-              <Select {...props} value={String(ephemeral)} onChange={(event) => setEphemeral(event.target.value === 'true')}>
-                <option value="false">{t.services.kinds.persistent}</option>
-                <option value="true">{t.services.kinds.ephemeral}</option>
-              </Select>
-            )}
-          </Field>
+          <SelectField
+            form={form}
+            name="ephemeral"
+            label={t.services.kind}
+            options={[
+              ['false', t.services.kinds.persistent],
+              ['true', t.services.kinds.ephemeral],
+            ]}
+          />
         )}
-        <Field label={t.services.selector}>
-          {(props) => (
-            <Select {...props} value={kind} onChange={(event) => setKind(event.target.value)}>
-              <option value="none">{t.common.none}</option>
-              <option value="label">{t.services.label}</option>
-            </Select>
-          )}
-        </Field>
-        {kind !== 'none' && (
-          <Field label={t.services.expression} className="sm:col-span-2">
-            {(props) => (
-              <Input
-                {...props}
-                value={expression}
-                onChange={(event) => setExpression(event.target.value)}
-                placeholder="CONSUMER.label.zone = PROVIDER.label.zone"
-              />
-            )}
-          </Field>
+        <SelectField
+          form={form}
+          name="selectorType"
+          label={t.services.selector}
+          options={[
+            ['none', t.common.none],
+            ['label', t.services.label],
+          ]}
+        />
+        {form.values.selectorType !== 'none' && (
+          <TextField
+            form={form}
+            name="expression"
+            label={t.services.expression}
+            placeholder="CONSUMER.label.zone = PROVIDER.label.zone"
+            className="sm:col-span-2"
+          />
         )}
       </div>
-      <MetadataEditor label={t.services.metadata} pairs={pairs} onChange={setPairs} />
-    </FormDialog>
+      <PairsField form={form} name="metadata" label={t.services.metadata} />
+    </SaveDialog>
   );
 }

@@ -3,63 +3,76 @@ import { Pencil } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
 import { getReport, resetObjective, saveObjective, slaKey, type Objective, type Report, type Timing } from '../../api/reliability';
 import { useAction } from '../../app/mutate';
+import { SaveDialog } from '../../form/dialog';
+import { CheckField, TextField } from '../../form/fields';
+import { editing, useForm } from '../../form/form';
+import { integerFrom, numberFrom } from '../../form/rules';
 import { useT } from '../../i18n';
 import { absolute, duration, number } from '../../lib/time';
 import { Button } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
-import { FormDialog } from '../../ui/dialog';
-import { Field, Input } from '../../ui/field';
 import { Card, Facts } from '../../ui/page';
 import { Loaded, Strip } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { useServiceRef } from './catalogparts';
 import { Partial } from '../configs/listenerstab';
-import { Refusal } from '../dns/write';
 import { levelOf, stateWord } from './health';
 import { Budget, dayLooks, Days, percent, StateName, Tile, useRefresh } from './slaparts';
+
+const valuesOf = ({ target, days, minShare, atMinShare = false }: Objective) => ({
+  target: String(target),
+  days: String(days),
+  minShare: String(minShare),
+  atMinShare,
+});
+
+const withoutPercentSign = (text: string) => text.replace(/\s*[%％]$/, '');
+
+const rules = ({ target, days, minShare }: ReturnType<typeof valuesOf>) => ({
+  target: numberFrom(withoutPercentSign(target), 50, 99.999),
+  days: integerFrom(days, 1, 90),
+  minShare: numberFrom(withoutPercentSign(minShare), 0, 100),
+});
 
 function ObjectiveForm({ objective, onClose }: { objective: Objective; onClose: () => void }) {
   const t = useT();
   const ref = useServiceRef();
-  const [draft, setDraft] = useState({ target: String(objective.target), days: String(objective.days), minShare: String(objective.minShare) });
-  const [atMinShare, setAtMinShare] = useState(Boolean(objective.atMinShare));
-  const action = useAction({
-    run: (reset: boolean) => (reset ? resetObjective(ref) : saveObjective({ ...ref, ...draft, atMinShare })),
-    done: t.common.saved,
-    stale: [slaKey, ['services']],
-    then: onClose,
-    fail: () => true,
+  const outcome = { done: t.common.saved, stale: [slaKey, ['services']], then: onClose };
+  const numberOf = (text?: string) => text && Number(withoutPercentSign(text));
+  const form = useForm({
+    ...outcome,
+    initial: valuesOf(objective),
+    edit: editing('objective', async () => (await getReport(ref)).objective, valuesOf),
+    rules,
+    // atMinShare is always sent, because a new minShare would otherwise clear it.
+    save: ({ values: { atMinShare }, changed: { target, days, minShare }, stored }) =>
+      saveObjective({ ...ref, target: numberOf(target), days: numberOf(days), minShare: numberOf(minShare), atMinShare, revision: stored?.revision }),
   });
-  const budget = Math.round((1 - Number(draft.target) / 100) * Number(draft.days) * 86_400);
-  const field = (name: keyof typeof draft, hint?: string | false) => (
-    <Field label={t.sla.fields[name]} hint={hint}>
-      {(props) => (
-        <Input
-          {...props}
-          autoFocus={name === 'target'}
-          inputMode="decimal"
-          value={draft[name]}
-          onChange={(event) => setDraft({ ...draft, [name]: event.target.value })}
-        />
-      )}
-    </Field>
-  );
+  const reset = useAction({
+    ...outcome,
+    run: () => resetObjective(ref),
+    fail: (error) => {
+      form.showError(error);
+      return true;
+    },
+  });
+  const problems = rules(form.values);
+  const budget = Math.round((1 - Number(withoutPercentSign(form.values.target)) / 100) * Number(form.values.days) * 86_400);
+  const allows = !problems.target && !problems.days && t.sla.allows(duration(budget));
   return (
-    <FormDialog open onClose={onClose} title={t.sla.setObjective} submit={t.common.save} busy={action.isPending} onSubmit={() => action.mutate(false)}>
-      {field('target', budget > 0 && t.sla.allows(duration(budget)))}
-      {field('days')}
-      {field('minShare', t.sla.minShareHint)}
-      <Checkbox checked={atMinShare} onChange={setAtMinShare} label={t.teams.atMinShare} />
+    <SaveDialog form={form} onClose={onClose} title={t.sla.setObjective} submit={t.common.save}>
+      <TextField form={form} name="target" label={t.sla.fields.target} hint={allows} inputMode="decimal" autoFocus />
+      <TextField form={form} name="days" label={t.sla.fields.days} inputMode="numeric" />
+      <TextField form={form} name="minShare" label={t.sla.fields.minShare} hint={t.sla.minShareHint} inputMode="decimal" />
+      <CheckField form={form} name="atMinShare" label={t.teams.atMinShare} />
       {objective.saved && (
         <div>
-          <Button writes onClick={() => action.mutate(true)}>
+          <Button writes busy={reset.isPending} onClick={() => reset.mutate()}>
             {t.sla.reset}
           </Button>
         </div>
       )}
-      <Refusal error={action.error} />
-    </FormDialog>
+    </SaveDialog>
   );
 }
 
@@ -186,13 +199,13 @@ function useReport() {
 export function SlaBrief({ why, more }: { why: string | false; more: ReactNode }) {
   const t = useT();
   const query = useReport();
-  const [editing, setEditing] = useState(false);
+  const [isOpen, setOpen] = useState(false);
   return (
     <Card
       title={t.sla.title}
       actions={
         query.data && (
-          <Button writes icon={Pencil} why={why} onClick={() => setEditing(true)}>
+          <Button writes icon={Pencil} why={why} onClick={() => setOpen(true)}>
             {t.sla.setObjective}
           </Button>
         )
@@ -217,7 +230,7 @@ export function SlaBrief({ why, more }: { why: string | false; more: ReactNode }
               <Days of={{ ...report, daily: report.daily.slice(-30) }} className="h-6 flex-1" />
               {more}
             </div>
-            {editing && <ObjectiveForm objective={report.objective} onClose={() => setEditing(false)} />}
+            {isOpen && <ObjectiveForm objective={report.objective} onClose={() => setOpen(false)} />}
           </>
         )}
       </Loaded>
