@@ -265,7 +265,7 @@ test('an empty persistent service names itself in its sample, and gets an instan
   const dialog = page.getByRole('dialog');
   const add = (within) => within.getByRole('button', { name: 'Add instance' }).click();
   const ledger = { serviceName: 'ledger', groupName: 'BOOKS' };
-  const registered = async () => JSON.parse(await on.to.get('v3/admin/ns/instance/list', ledger)).data.map((one) => [one.ip, one.port, one.ephemeral]);
+  const registered = async () => JSON.parse(await on.to.get('v3/console/ext/instances', { ...ledger, namespaceId: 'public', pageNo: 1, pageSize: 10 })).data.pageItems.map((one) => [one.ip, one.port, one.ephemeral]);
   await on.to.post('v3/admin/ns/service', { ...ledger, ephemeral: false });
   await page.goto(at('/ns/public/services/BOOKS/ledger'));
   await page.getByRole('tabpanel').locator('a[href*="/samples"]').click();

@@ -63,7 +63,7 @@ test('a timed ramp is paused, increased and ended from the list, in Chinese on a
   await done(page);
 });
 
-test('a double click starts one rollout, and an adjustment does not undo a pause that came meanwhile', { skip }, async () => {
+test('a double click starts one rollout, and an adjustment does not undo a rollback that came meanwhile', { skip }, async () => {
   const page = await on.open();
   const dialog = page.getByRole('dialog');
   const enabled = (name) => dialog.getByRole('button', { name, exact: true, disabled: false });
@@ -79,7 +79,7 @@ test('a double click starts one rollout, and an adjustment does not undo a pause
   await press(page, 'Adjust');
   await press(dialog, '50%');
   await enabled('Adjust').waitFor();
-  await on.to.post('v3/admin/governance/split/hold', orders);
+  await on.to.post('v3/admin/governance/split/back', orders);
   await enabled('Adjust').click();
   await dialog.getByText('The state of this rollout has changed.').waitFor();
   assert.equal(writes, 1);
