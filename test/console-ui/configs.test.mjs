@@ -337,3 +337,31 @@ test('speed: a table of thousands of configs appears quickly and renders few row
   await page.getByText(`of ${written}`).waitFor();
   await done(page);
 });
+
+test('Clone shows the rule of a new name at its field, and keeps the input after a failed preview', { skip }, async () => {
+  for (const dataId of ['twin-1.yaml', 'twin-2.yaml']) await on.to.publish(dataId, 'a: 1\n');
+  const page = await on.open({ allow: [/request failed: POST .*bulk\/plan/] });
+  const dialog = page.getByRole('dialog');
+  const button = (name) => dialog.getByRole('button', { name, exact: true });
+  await page.goto(at('/ns/public/configs?q=twin-'));
+  await page.getByRole('link', { name: 'twin-2.yaml' }).waitFor();
+  await page.getByRole('checkbox', { name: 'Select all rows' }).click();
+  await page.getByRole('toolbar').getByRole('button', { name: 'Clone' }).click();
+  await dialog.getByLabel('Target namespace').selectOption('staging');
+  for (const [name, rule] of [['x y.yaml', /^Use only the letters/], ['twin-1.yaml', /same data ID and group/]]) {
+    await dialog.getByLabel('Data ID 2').fill(name);
+    await dialog.getByRole('alert').getByText(rule).waitFor();
+    assert.ok(await button('Preview').isDisabled());
+  }
+  await dialog.getByLabel('Data ID 2').fill('renamed.yaml ');
+  await page.route('**/bulk/plan', (route) => route.abort(), { times: 1 });
+  await button('Preview').click();
+  await dialog.getByText('Cannot reach the server.').waitFor();
+  await button('Preview').click();
+  await button('Back').click();
+  await button('Preview').click();
+  await button('Clone').click();
+  await page.getByText('2 applied.').waitFor();
+  assert.equal(await on.to.get('v1/cs/configs', { tenant: 'staging', group: 'DEFAULT_GROUP', dataId: 'renamed.yaml' }), 'a: 1\n');
+  await done(page);
+});

@@ -119,3 +119,20 @@ test('a withdrawn change request is merged onto a later change, edited and resub
   await submitted.filter({ hasText: '35 sec' }).waitFor();
   await done(page);
 });
+
+test('a double click submits one change request', { skip }, async () => {
+  await on.to.post('v1/console/namespaces', { customNamespaceId: 'twice', namespaceName: 'Twice' });
+  await on.to.publish('twice.yaml', 'a: 1\n', { tenant: 'twice', type: 'yaml' });
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'twice' });
+  const page = await on.open({ allow });
+  const sent = [];
+  page.on('request', (request) => request.url().endsWith('/propose') && sent.push(request.url()));
+  await page.goto(at('/ns/twice/configs/DEFAULT_GROUP/twice.yaml/edit'));
+  await logIn(page);
+  await write(page, 'a: 2\n');
+  await press(page, 'Review and publish');
+  await page.getByRole('button', { name: 'Submit for approval' }).dblclick();
+  await page.getByRole('button', { name: 'Withdraw' }).waitFor();
+  assert.equal(sent.length, 1);
+  await done(page);
+});

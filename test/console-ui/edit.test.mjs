@@ -225,3 +225,63 @@ test('after a publish, the editor does not block navigation, even before it has 
   assert.equal(await page.getByRole('tab', { selected: true }).innerText(), 'Changes');
   await done(page);
 });
+
+const press = (within, name) => within.getByRole('button', { name }).click();
+
+test('a new config states the rule for its data ID, and XML is not called invalid by Format', { skip }, async () => {
+  const page = await on.open();
+  await visit(page, at('/ns/public/configs/new'));
+  await write(page, '<configuration><root level="INFO"/></configuration>');
+  for (const dataId of ['a/b.yaml', '中文配置.yaml']) {
+    await page.getByLabel('Data ID').fill(dataId);
+    await page.getByRole('alert').getByText('Use only the letters A–Z and a–z, digits, and _ - . :').waitFor();
+    assert.ok(await page.getByRole('button', { name: 'Review and publish' }).isDisabled());
+  }
+  await page.getByLabel('Data ID').fill(' logback.xml ');
+  await press(page, 'Format');
+  await page.getByText('Formatting is not available for XML.').waitFor();
+  await page.getByLabel('Tags (a, b)').fill('red, blue');
+  await press(page, 'Review and publish');
+  await press(page.getByRole('dialog'), /^Publish/);
+  await page.getByText('Config published.').waitFor();
+  const { pageItems } = JSON.parse(await on.to.get('v3/console/ext/configs', { namespaceId: 'public', tags: 'blue' })).data;
+  assert.deepEqual(pageItems.map((one) => [one.dataId, one.tags.sort()]), [['logback.xml', ['blue', 'red']]]);
+  await done(page);
+});
+
+for (const live of [false, true]) {
+  test(`a publish whose response is lost is not blamed on another user, with live updates ${live ? 'on' : 'off'}`, { skip }, async () => {
+    const dataId = `lost-${live}.yaml`;
+    await on.to.publish(dataId, 'a: 1\n', { type: 'yaml' });
+    const page = await on.open({ settings: { live }, allow: [/request failed: POST .*publish/, /^409 POST .*publish$/] });
+    await visit(page, edit(dataId));
+    await page.route('**/config/publish', (route) => route.fetch().then(() => route.abort()), { times: 1 });
+    await write(page, 'a: 2\npassword: hunter2\n');
+    await page.getByLabel('Tags (a, b)').fill('one, two');
+    await press(page, 'Review and publish');
+    await press(page.getByRole('dialog'), /^Publish/);
+    if (!live) {
+      await page.getByText('Cannot reach the server.').waitFor();
+      await press(page.getByRole('dialog'), /^Publish/);
+    }
+    await page.getByText('Config published.').waitFor();
+    await page.getByRole('tab', { name: /^Listeners/, selected: true }).waitFor();
+    await done(page);
+  });
+}
+
+test('a description that another user has changed is shown with both values', { skip }, async () => {
+  await on.to.publish('described.yaml', 'a: 1\n', { type: 'yaml', desc: 'old' });
+  const page = await on.open();
+  await visit(page, edit('described.yaml'));
+  await page.getByLabel('Description').fill('mine');
+  await on.to.publish('described.yaml', 'a: 1\n', { type: 'yaml', desc: 'theirs' });
+  await press(page, 'Review and publish');
+  await press(page.getByRole('dialog'), /^Publish/);
+  await page.getByRole('alert').getByText('Another user changed this to “theirs”. Save again to replace it with “mine”.').waitFor();
+  await press(page, 'Review and publish');
+  await press(page.getByRole('dialog'), /^Publish/);
+  await page.getByText('Config published.').waitFor();
+  assert.equal(JSON.parse(await on.to.get('v3/console/ext/config', { groupName: 'DEFAULT_GROUP', dataId: 'described.yaml' })).data.desc, 'mine');
+  await done(page);
+});

@@ -181,3 +181,22 @@ test('a config is compared with a suggested or searched config, and e focuses it
   await page.locator('.cm-content:focus').waitFor();
   await done(page);
 });
+
+test('a search ignores a pasted space and mentions letter case, and a space in the new value gets a warning', { skip }, async () => {
+  await on.to.publish('hosts.yaml', 'host: db1.corp.local\n', { tenant: 'dev', type: 'yaml' });
+  const page = await on.open({ allow });
+  await page.goto(at('/keys'));
+  await logIn(page);
+  await page.getByLabel('Value contains').fill('DB1.CORP.LOCAL');
+  await press(page, 'Find');
+  await page.getByText(/^Searched .* The search for a value is case-sensitive/).waitFor();
+  await page.getByLabel('Value contains').fill('db1.corp.local ');
+  await press(page, 'Find');
+  await page.getByRole('status').getByText('The search for a value is case-sensitive').waitFor();
+  await page.getByLabel('Replace with').fill('db2.corp.local ');
+  const warning = 'The new value starts or ends with a space';
+  await page.getByText(warning).waitFor();
+  await press(page, 'Review 1 change');
+  await page.getByRole('dialog').getByText(warning).waitFor();
+  await done(page);
+});

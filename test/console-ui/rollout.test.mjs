@@ -88,6 +88,8 @@ test('a percentage rollout is started from the review, increased, submitted for 
   await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
   await page.reload();
   await press(page, 'Adjust');
+  assert.equal(await dialog.getByLabel('Percentage of clients').inputValue(), '50');
+  await press(dialog, '100%');
   await dialog.getByText(`Affects ${30 - half} of 30 clients`).waitFor();
   await dialog.getByRole('button', { name: /^Submit for/ }).click();
   await page.getByRole('link', { name: 'Review', exact: true }).click();
@@ -269,5 +271,34 @@ test('a canary for one client is approved by its diff from the main version, and
   await page.goto(at('/changes?name=orders.yaml'));
   await page.getByText('nacos rolled back a rollout of orders.yaml', { exact: true }).click();
   await showsThreeLines(page);
+  await done(page);
+});
+
+test('selecting specific clients replaces the default percentage, but not a percentage that the user chose', { skip }, async () => {
+  await on.to.publish('narrow.yaml', 'a: 1\n', { type: 'yaml' });
+  const page = await on.open({ allow: [/^401 GET .*ext\/me$/] });
+  const dialog = page.getByRole('dialog');
+  const kind = (name) => dialog.getByRole('checkbox', { name });
+  await page.goto(at('/ns/public/configs/DEFAULT_GROUP/narrow.yaml/edit'));
+  await logIn(page);
+  await write(page, 'a: 2\n');
+  const review = async () => {
+    await press(page, 'Review and publish');
+    await dialog.getByRole('radio', { name: 'As a rollout' }).check();
+  };
+  await review();
+  await press(dialog, '25%');
+  await kind('Specific clients').check();
+  assert.ok(await kind('Percentage').isChecked());
+  await press(dialog, 'Close');
+
+  await review();
+  assert.ok(await kind('Percentage').isChecked());
+  await kind('Specific clients').check();
+  await dialog.getByLabel('Client addresses').fill('10.9.0.1');
+  await press(dialog, 'Publish to these clients');
+  await dialog.waitFor({ state: 'detached' });
+  const { gray } = JSON.parse(await on.to.get('v3/console/ext/config', { groupName: 'DEFAULT_GROUP', dataId: 'narrow.yaml' })).data;
+  assert.deepEqual(gray[0].addresses, ['10.9.0.1']);
   await done(page);
 });

@@ -66,26 +66,30 @@ export function usePreviews(writes: Write[]): Previews {
   };
 }
 
-interface Options<R> extends Omit<Action<void, R>, 'run'> {
+interface Options<R, S> extends Omit<Action<void, R>, 'run'> {
   /** The form that the write comes from. It shows the errors of its fields, and stops the write after a conflict. */
-  form?: Pick<Form<object>, 'showError'> & { prepare: () => Promise<unknown> };
+  form?: Pick<Form<object>, 'showError'> & { prepare: () => Promise<S> };
   consent?: ConsentOptions;
-  /** Replaces the default request, for example to add parameters that the dry run must not get. */
-  send?: (write: Write, said: object) => Promise<R>;
+  /** Replaces the default request, for example to add parameters that the dry run must not get, or the form's merged values. */
+  send?: (write: Write, said: object, submission: S) => Promise<R>;
 }
 
 /**
  * A write that can be confirmed only after its preview has loaded. The preview decides whether it is
  * submitted as a change request. Pass undefined while the input is incomplete.
  */
-export function usePreviewedWrite<R = unknown>(ns: string, write: Write | undefined, { form, consent: options, send = perform, fail, ...rest }: Options<R>) {
+export function usePreviewedWrite<R = unknown, S = unknown>(
+  ns: string,
+  write: Write | undefined,
+  { form, consent: options, send = perform, fail, ...rest }: Options<R, S>,
+) {
   const preview = usePreviews(write ? [write] : []);
   const consent = useConsent(ns, { ...options, approval: preview.data?.[0]?.requiresApproval ?? false });
   const action = useAction<void, R>({
     ...rest,
     run: async () => {
-      await form?.prepare();
-      return send(write!, consent.said);
+      const submission = await form?.prepare();
+      return send(write!, consent.said, submission as S);
     },
     fail: (error) => {
       if (error instanceof ApiError && (error.key === 'review_required' || error.key === 'rolled_back_gets_traffic')) preview.refetch();

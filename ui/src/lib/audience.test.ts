@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { audienceOf, faultOf, listOf, toggled, spreadsFailure, wider } from './audience';
+import { audienceOf, faultOf, listOf, toggled, spreadsFailure } from './audience';
 
 test('a list of terms comes back from the form as it was', () => {
   const list = 'share:2.5,label:a/b=c=d,label:v=2,zone:hz,net:10.0.0.0/8,fe80::1';
   expect(listOf(audienceOf(list.split(',')))).toBe(list);
-  expect(listOf(wider(audienceOf(['10.0.0.1', 'share:10', ' share:5'])))).toBe('share:25,10.0.0.1');
+  expect(listOf(audienceOf(['10.0.0.1', 'share:10', ' share:5']))).toBe('share:10,10.0.0.1');
 });
 
 test('a kind that is on needs a sound value', () => {

@@ -55,10 +55,6 @@ export function faultOf(audience: Audience): Kind | undefined {
 
 export const steps = [1, 5, 10, 25, 50, 100];
 
-/** Returns the target with its percentage increased to the next step, if it has a percentage. */
-export const wider = (audience: Audience): Audience =>
-  audience.share ? { ...audience, share: String(steps.find((step) => step > Number(audience.share)) ?? 100) } : audience;
-
 /** Reports whether a write sends a failing config version to more clients, now or in the later stages of an automatic rollout. */
 export function spreadsFailure(effects: Effect[] = [], automatic = false): boolean {
   const shareOf = (list: string) => Number(audienceOf(list.split(',')).share ?? 0);

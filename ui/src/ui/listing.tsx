@@ -4,11 +4,11 @@ import type { ReactNode } from 'react';
 import type { Page } from '../api/types';
 import { useAddress, usePaging, usePath } from '../app/query';
 import { isEverywhere } from '../app/everywhere';
-import { may, seenIn, seesAll, useMe, type Kind } from '../app/server';
+import { seesAll, useMe, type Kind } from '../app/server';
 import { useT } from '../i18n';
 import { linkLook } from './link';
 import { Pager } from './pager';
-import { Denied, Loaded, NoMatch, PartSeen, RowSkeleton } from './states';
+import { Loaded, NoMatch, PartSeen, RowSkeleton, UnlessDenied } from './states';
 import { Table, type Column, type Sort } from './table';
 
 interface Props<T> {
@@ -41,26 +41,31 @@ export function Listing<T>({ query, filtered, onClear, empty, elsewhere, needs, 
   const me = useMe();
   const { ns } = usePath();
   const everywhere = isEverywhere(useAddress()[0]);
-  const reads = (kind: Kind) => (everywhere ? seenIn(me).length > 0 : may(me, ns, kind, 'r'));
-  const whole = (kind: Kind) => (everywhere ? me.admin : seesAll(me, ns, kind));
+  const blank = () => {
+    if (filtered && onClear) return <NoMatch onClear={onClear}>{elsewhere}</NoMatch>;
+    if (!needs) return empty;
+    if (!(everywhere ? me.admin : seesAll(me, ns, needs))) return <PartSeen />;
+    return (
+      <>
+        {empty}
+        <p className="relative -mt-10 pb-10 text-center text-sm">
+          <Link to="/ns/$ns/samples" params={{ ns }} search={needs === 'naming' ? { kind: 'service' } : {}} className={linkLook}>
+            {t.nav.samples}
+          </Link>
+        </p>
+      </>
+    );
+  };
   return (
     <Loaded query={query} shape={<RowSkeleton />}>
       {(data) => {
         if (!data.totalCount && !data.pageItems.length) {
-          if (needs && !reads(needs)) return <Denied kind={needs} />;
-          if (filtered && onClear) return <NoMatch onClear={onClear}>{elsewhere}</NoMatch>;
-          if (!needs) return empty;
-          return !whole(needs) ? (
-            <PartSeen />
+          return needs ? (
+            <UnlessDenied kind={needs} everywhere={everywhere}>
+              {blank()}
+            </UnlessDenied>
           ) : (
-            <>
-              {empty}
-              <p className="relative -mt-10 pb-10 text-center text-sm">
-                <Link to="/ns/$ns/samples" params={{ ns }} search={needs === 'naming' ? { kind: 'service' } : {}} className={linkLook}>
-                  {t.nav.samples}
-                </Link>
-              </p>
-            </>
+            blank()
           );
         }
         return (

@@ -1,11 +1,12 @@
 import { Link, useParams } from '@tanstack/react-router';
 import { Ban, CircleAlert, Inbox, RefreshCw, SearchX, type LucideIcon } from 'lucide-react';
-import type { ReactNode } from 'react';
+import { useEffect, useState, type ReactNode } from 'react';
 import { ApiError, Unreachable } from '../api/errors';
 import { useT } from '../i18n';
 import { errorText } from '../i18n/errors';
+import { refreshCaller } from '../app/activity';
 import { useNamespaces } from '../app/namespace';
-import { may, serverVersion, useMe, type Kind } from '../app/server';
+import { may, seenIn, serverVersion, useMe, type Kind } from '../app/server';
 import { Button } from './button';
 import { CopyButton } from './copybutton';
 import { cx } from './cx';
@@ -67,6 +68,25 @@ export function Denied({ kind }: { kind?: Kind }) {
       ))}
     </Blank>
   );
+}
+
+/**
+ * Wraps the empty state of a namespace's list. The server omits what the user may not read, so the user's permissions
+ * are loaded again before the list is called empty.
+ */
+export function UnlessDenied({ kind, everywhere = false, children }: { kind: Kind; everywhere?: boolean; children: ReactNode }) {
+  const me = useMe();
+  const { ns = '' } = useParams({ strict: false }) as { ns?: string };
+  const [checked, setChecked] = useState<string>();
+  useEffect(() => {
+    let current = true;
+    if (me.loginRequired) void refreshCaller().then(() => current && setChecked(ns));
+    return () => {
+      current = false;
+    };
+  }, [me.loginRequired, ns]);
+  if (me.loginRequired && checked !== ns) return <RowSkeleton rows={3} />;
+  return (everywhere ? seenIn(me).length > 0 : may(me, ns, kind, 'r')) ? children : <Denied kind={kind} />;
 }
 
 /** The empty state for a user who can see only part of the namespace. */
@@ -206,7 +226,8 @@ export function Loaded<T>({
   crumbs?: ReactNode;
   children: (data: T) => ReactNode;
 }) {
-  if (query.data !== undefined) return <>{children(query.data)}</>;
+  const denied = query.error instanceof ApiError && query.error.forbidden; // earlier data must not hide a loss of access
+  if (query.data !== undefined && !denied) return <>{children(query.data)}</>;
   return (
     <>
       {title && <PageHead title={title} {...(crumbs ? { crumbs } : {})} />}

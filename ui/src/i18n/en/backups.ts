@@ -56,6 +56,8 @@ export const backups = {
     source: 'Source',
     history: 'An earlier time',
     time: 'Local time',
+    noBackup: 'Backup not found',
+    noBackupText: (name: string) => `The backup ${name} does not exist or has been deleted. Select another source.`,
     nothing: 'No data for this namespace at the selected time',
     unchanged: 'Show unchanged items',
     equal: 'No changes since the selected time',

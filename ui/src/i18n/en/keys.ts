@@ -11,6 +11,8 @@ export const byKey = {
     key: 'Key contains',
     wholeWords: 'Whole words',
     onlyWholeWords: 'To match part of a name or number, clear “Whole words”.',
+    caseSensitive: 'The search for a value is case-sensitive.',
+    spaces: 'The new value starts or ends with a space, which will be published too.',
     occurrence: (index: number, count: number) => `match ${index} of ${count}`,
     find: 'Find',
     start: 'Enter a value, a key or both',

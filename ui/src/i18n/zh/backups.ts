@@ -57,6 +57,8 @@ export const backups: Pick<Dictionary, 'backups' | 'missingData' | 'restore'> = 
     source: '来源',
     history: '过去的时间点',
     time: '本地时间',
+    noBackup: '未找到备份',
+    noBackupText: (name) => `备份 ${name} 不存在或已被删除，请选择其他来源。`,
     nothing: '没有此命名空间在当时的记录',
     unchanged: '显示未变更的项',
     equal: '此后没有任何变更',

@@ -8,6 +8,8 @@ export const byKey: Pick<Dictionary, 'byKey'> = {
     value: '值包含',
     wholeWords: '全词匹配',
     onlyWholeWords: '要匹配名称或数字的一部分，请取消“全词匹配”。',
+    caseSensitive: '按值搜索区分大小写。',
+    spaces: '新值的开头或结尾有空格，空格也会一并发布。',
     occurrence: (index, count) => `第 ${index} 处，共 ${count} 处`,
     valueHint: '密码、主机名或地址',
     key: '配置项包含',

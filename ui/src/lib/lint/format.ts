@@ -1,3 +1,5 @@
+export const canFormat = (type: string) => ['json', 'yaml', 'properties', 'text'].includes(type);
+
 /** Returns the text with only its layout changed, or undefined if it cannot be formatted. */
 export async function format(type: string, text: string): Promise<string | undefined> {
   if (type === 'json') return formatJSON(text);

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { GitCompareArrows, Rewind, RotateCcw } from 'lucide-react';
+import { GitCompareArrows, Rewind, RotateCcw, SearchX } from 'lucide-react';
 import { useId, useState } from 'react';
 import { backupsQuery, keyOf, namespacesIn, viewPast, type Entry, type Past } from '../../api/backups';
 import { changesKey, listChanges } from '../../api/changes';
@@ -21,6 +21,8 @@ import { Restore, Versions } from './dialogs';
 import { UnlistedNodes } from './unlisted';
 
 const levels = { same: 'unknown', changed: 'warn', deleted: 'bad', added: 'ok', unknown: 'unknown' } as const;
+
+const isMissing = (error: unknown) => error instanceof ApiError && error.missing;
 
 // The change history kinds that each restore source covers.
 const inHistory = 'config,change set,draft';
@@ -141,15 +143,15 @@ export function RestorePage() {
   const shown = useNamespace();
   const here = owns(me, shown) ? shown : (owned(me)[0] ?? shown);
   const [namespaceId, at] = [search.namespace ?? here, Number(search.at) || hourAgo];
-  const [id, setId] = useTyped(namespaceId, (value) => value && change({ namespace: value }));
+  const [id, setId] = useTyped(namespaceId, (value) => value.trim() && change({ namespace: value.trim() }));
   const [time, setTime] = useTyped(localTime(at), (value) => value && change({ at: String(Date.parse(value)) }));
   const past: Past = search.backup ? { namespaceId, backup: search.backup } : { namespaceId, at };
   const namespaces = (useNamespaces().data ?? []).filter((one) => owns(me, one.namespace || 'public'));
   const { backups = [], nodes } = useQuery(backupsQuery).data ?? {};
   const { backup = '' } = search;
   const made = backups.find((one) => one.name === backup)?.created;
-  const saved =
-    useQuery({ queryKey: ['namespaces in', backup], queryFn: () => namespacesIn(backup), enabled: Boolean(backup), staleTime: Infinity }).data ?? [];
+  const content = useQuery({ queryKey: ['namespaces in', backup], queryFn: () => namespacesIn(backup), enabled: Boolean(backup), staleTime: Infinity });
+  const saved = content.data ?? [];
   const query = useQuery({ queryKey: ['timemachine', past], queryFn: () => viewPast(past), gcTime: 0 });
   return (
     <>
@@ -203,8 +205,14 @@ export function RestorePage() {
         )}
       </div>
       <Card flush>
-        {query.error instanceof ApiError && query.error.missing ? (
-          <Blank icon={Rewind} title={words.nothing} />
+        {isMissing(content.error) ? (
+          <Blank icon={SearchX} title={words.noBackup} text={words.noBackupText(backup)} />
+        ) : isMissing(query.error) ? (
+          content.isLoading ? (
+            <RowSkeleton />
+          ) : (
+            <Blank icon={Rewind} title={words.nothing} />
+          )
         ) : (
           <Loaded query={query} shape={<RowSkeleton />}>
             {({ entries }) => <Entries key={JSON.stringify(past)} past={past} since={backup ? millis(made) || undefined : at} entries={entries} />}

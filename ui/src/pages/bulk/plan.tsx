@@ -8,6 +8,8 @@ import { useConsent } from '../../app/consent';
 import { useAction } from '../../app/mutate';
 import { usePreviews, type Previews } from '../../app/preview';
 import { NamespaceName } from '../../app/namespace';
+import { useForm, type Problems } from '../../form/form';
+import type { Name } from '../../form/values';
 import { useT } from '../../i18n';
 import { useStore } from '../../lib/store';
 import { Button } from '../../ui/button';
@@ -42,9 +44,22 @@ interface Props {
   again?: (items: Item[]) => readonly object[];
   /** Closes the dialog automatically if there is nothing to report. */
   leave?: boolean;
+  /** Returns to the form that the request comes from. It receives the error if no plan could be created. */
+  onBack?: (error?: unknown) => void;
   onClose: () => void;
   onDone: () => void;
   children?: ReactNode;
+}
+
+/** Switches between a form and the plan that its values describe. The form keeps its values, and shows why a plan failed. */
+export function usePlanStep<V extends object>(initial: V, rules: (values: V) => Problems<V>, params: Record<string, Name<V>>) {
+  const [planned, setPlanned] = useState(false);
+  const form = useForm({ initial, rules, params, save: async () => setPlanned(true) });
+  const onBack = (error?: unknown) => {
+    setPlanned(false);
+    form.showError(error);
+  };
+  return { form, planned, onBack };
 }
 
 // Polls a plan while it is being applied.
@@ -150,7 +165,7 @@ const asks = ({ target, effect }: Item) => effect !== 'none' && (target.kind ===
 const toDo = (plan: Plan) => plan.items.filter((item) => item.effect !== 'none' && item.allowed).length;
 
 /** Previews a bulk plan, applies it after confirmation, shows each item's outcome, and offers an undo. */
-export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, done, again, leave, onClose, onDone, children }: Props) {
+export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, done, again, leave, onBack, onClose, onDone, children }: Props) {
   const t = useT();
   const [asked, setAsked] = useState<Ask>();
   const now = asked ?? ask;
@@ -163,7 +178,12 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
     retry: false,
     refetchOnWindowFocus: false,
     refetchOnReconnect: false,
+    networkMode: 'always',
   });
+  // biome-ignore lint/correctness/useExhaustiveDependencies: each error is handled once, not on every render.
+  useEffect(() => {
+    if (query.error && !asked && !query.data) onBack?.(query.error);
+  }, [query.error]);
   const [later, setLater] = useState<Plan>(); // the applied plan, or the plan that undoes it
   const [typed, setTyped] = useState('');
   const plan = later ?? query.data;
@@ -254,6 +274,11 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
           </>
         ) : (
           <>
+            {onBack && !later && !asked && !apply.isPending && (
+              <Button className="mr-auto" onClick={() => onBack()}>
+                {t.common.back}
+              </Button>
+            )}
             <Button autoFocus onClick={close}>
               {t.common.cancel}
             </Button>

@@ -3,23 +3,25 @@ import { Link } from '@tanstack/react-router';
 import { Check, Pencil, Undo2, X } from 'lucide-react';
 import { useState } from 'react';
 import { decide, changeRequestKeys, getChangeRequest, type ChangeRequestView, type Verdict } from '../../api/changerequests';
+import { ApiError } from '../../api/errors';
 import type { Guard } from '../../api/rollouts';
 import { client } from '../../app/client';
 import { useFailureGate } from '../../app/failure';
-import { useAction } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';
 import { usePath } from '../../app/query';
 import { hasInvalidSyntax, useSyntaxGate } from '../../app/syntax';
+import { SaveDialog } from '../../form/dialog';
+import { TextField } from '../../form/fields';
+import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
 import { spreadsFailure } from '../../lib/audience';
 import { duration } from '../../lib/time';
 import { Button } from '../../ui/button';
-import { FormDialog } from '../../ui/dialog';
-import { Field, Input } from '../../ui/field';
 import { linkLook } from '../../ui/link';
 import { Card, Facts, PageHead } from '../../ui/page';
 import { Loaded, Strip } from '../../ui/states';
 import { Time } from '../../ui/time';
+import { complain } from '../../ui/toast';
 import { PreviewView } from '../preview/preview';
 import { GuardSummary } from '../rollouts/guard';
 import { ApproverWarning } from './approver';
@@ -47,7 +49,6 @@ function extrasOf({ also = [] }: ChangeRequestView): { guard?: Guard; seconds?: 
 function Decision({ request, verdict, onClose }: { request: ChangeRequestView; verdict: Verdict; onClose: () => void }) {
   const t = useT();
   const nameOf = useNamespaceNames();
-  const [note, setNote] = useState('');
   const ns = request.namespaceId;
   const { guard, seconds, others } = extrasOf(request);
   const isRollout = !others.length && request.configs.every((one) => one.grayName);
@@ -60,32 +61,34 @@ function Decision({ request, verdict, onClose }: { request: ChangeRequestView; v
       : t.changeRequests.approveText(count, nameOf(ns));
   const syntax = useSyntaxGate(verdict === 'approve' && Boolean(request.preview && hasInvalidSyntax(request.preview)));
   const failure = useFailureGate(verdict === 'approve' && spreadsFailure(request.preview?.effects, Boolean(seconds)));
-  const action = useAction({
-    run: () => decide(request.draftId, verdict, note).finally(() => client.invalidateQueries({ queryKey: changeRequestKeys.all })),
+  const form = useForm({
+    initial: { note: '' },
+    save: ({ values }) => decide(request.draftId, verdict, values.note).finally(() => client.invalidateQueries({ queryKey: changeRequestKeys.all })),
     stale: [
       ['config', ns],
       ['configs', ns],
     ],
     then: onClose,
+    fail: (error) => {
+      if (!(error instanceof ApiError) || error.field) return false;
+      complain(error); // this dialog closes if the request is no longer open
+      return true;
+    },
   });
   return (
-    <FormDialog
-      open
+    <SaveDialog
+      form={form}
       onClose={onClose}
       title={t.changeRequests.verdicts[verdict]}
       description={verdict === 'approve' ? outcome : t.changeRequests.closeText}
       submit={t.changeRequests.verdicts[verdict]}
       why={syntax.why || failure.why}
-      busy={action.isPending}
-      onSubmit={() => action.mutate()}
     >
       {verdict === 'approve' && guard && <GuardSummary kind="config" guard={guard} />}
-      <Field label={t.changeRequests.comment}>
-        {(props) => <Input {...props} maxLength={500} value={note} onChange={(event) => setNote(event.target.value)} />}
-      </Field>
+      <TextField form={form} name="note" label={t.changeRequests.comment} maxLength={500} />
       {syntax.field}
       {failure.field}
-    </FormDialog>
+    </SaveDialog>
   );
 }
 

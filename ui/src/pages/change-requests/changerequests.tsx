@@ -13,7 +13,7 @@ import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { linkLook } from '../../ui/link';
 import { Card, PageHead } from '../../ui/page';
-import { Blank, Loaded, RowSkeleton } from '../../ui/states';
+import { Blank, Loaded, RowSkeleton, UnlessDenied } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { PolicyForm } from '../namespaces/policy';
@@ -104,13 +104,15 @@ export function ChangeRequestsPage() {
                 ]}
               />
             ) : (
-              <Blank icon={GitPullRequest} title={t.changeRequests.none} text={t.changeRequests.noneText}>
-                {of && owns(me, ns) && policy === null && (
-                  <Button writes look="primary" onClick={() => setEditing('setUp')}>
-                    {t.changeRequests.setUp}
-                  </Button>
-                )}
-              </Blank>
+              <UnlessDenied kind="config" everywhere={!of}>
+                <Blank icon={GitPullRequest} title={t.changeRequests.none} text={t.changeRequests.noneText}>
+                  {of && owns(me, ns) && policy === null && (
+                    <Button writes look="primary" onClick={() => setEditing('setUp')}>
+                      {t.changeRequests.setUp}
+                    </Button>
+                  )}
+                </Blank>
+              </UnlessDenied>
             )
           }
         </Loaded>

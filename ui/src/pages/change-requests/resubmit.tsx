@@ -4,8 +4,9 @@ import { useState } from 'react';
 import { maskToken } from '../../api/config';
 import { rebaseChangeRequest, resubmitChangeRequest, targetKey, type ChangeRequest, type RebasedChange } from '../../api/changerequests';
 import { useConsent } from '../../app/consent';
-import { useAction } from '../../app/mutate';
 import { useSyntaxGate } from '../../app/syntax';
+import { FormError } from '../../form/errors';
+import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { Button } from '../../ui/button';
@@ -87,7 +88,6 @@ export function ResubmitDialog({ request, onClose }: { request: ChangeRequest; o
   const t = useT();
   const words = t.changeRequests.resubmit;
   const [revealed, setRevealed] = useState(false);
-  const [edits, setEdits] = useState<Record<string, string | undefined>>({});
   const [selected, setSelected] = useState<string>();
   const [invalid, setInvalid] = useState<Record<string, boolean>>({});
   const syntax = useSyntaxGate(Object.values(invalid).includes(true));
@@ -98,20 +98,23 @@ export function ResubmitDialog({ request, onClose }: { request: ChangeRequest; o
     gcTime: 0,
   });
   const changes = query.data?.changes ?? [];
-  const editOf = (change: RebasedChange) => edits[targetKey(change)];
-  const unresolved = changes.filter((change) => change.conflict && editOf(change) === undefined);
-  const shown = changes.find((change) => targetKey(change) === selected) ?? changes.find((change) => change.conflict) ?? changes[0];
   const consent = useConsent(request.namespaceId, { offer: true });
-  const action = useAction({
-    run: async () => {
+  const form = useForm({
+    initial: { edits: {} as Record<string, string | undefined> },
+    raw: ['edits'],
+    save: async ({ values: { edits } }) => {
       // Edited content replaces a config, so it must be based on what is published now.
       const latest = await rebaseChangeRequest(request.draftId, true);
-      const stale = changes.filter((change, i) => editOf(change) !== undefined && latest.changes[i]?.currentMd5 !== change.currentMd5);
+      const stale = changes.filter((change, i) => edits[targetKey(change)] !== undefined && latest.changes[i]?.currentMd5 !== change.currentMd5);
       if (stale.length) throw new Error(words.stale(stale.map((change) => change.dataId).join(', ')));
       return resubmitChangeRequest(request.draftId, edits, consent.said);
     },
     proposed: onClose,
   });
+  const { edits } = form.typed;
+  const editOf = (change: RebasedChange) => edits[targetKey(change)];
+  const unresolved = changes.filter((change) => change.conflict && editOf(change) === undefined);
+  const shown = changes.find((change) => targetKey(change) === selected) ?? changes.find((change) => change.conflict) ?? changes[0];
   const texts = Object.values(edits).filter((text) => text !== undefined);
   const why =
     (!query.data && t.states.loading) ||
@@ -131,12 +134,13 @@ export function ResubmitDialog({ request, onClose }: { request: ChangeRequest; o
       footer={
         <>
           <Button onClick={onClose}>{t.common.cancel}</Button>
-          <Button writes look="primary" icon={Send} busy={action.isPending} why={why} onClick={() => action.mutate()}>
+          <Button writes look="primary" icon={Send} busy={form.busy} why={why} onClick={form.submit}>
             {t.changeRequests.submit}
           </Button>
         </>
       }
     >
+      <FormError form={form} />
       <Loaded query={query}>
         {() => (
           <div className="grid flex-1 gap-4 lg:min-h-0 lg:grid-cols-[minmax(0,1fr)_20rem]">
@@ -147,7 +151,7 @@ export function ResubmitDialog({ request, onClose }: { request: ChangeRequest; o
                   change={shown}
                   edited={editOf(shown)}
                   revealed={revealed}
-                  onEdit={(text) => setEdits((old) => ({ ...old, [targetKey(shown)]: text }))}
+                  onEdit={(text) => form.set('edits', { ...edits, [targetKey(shown)]: text })}
                   onInvalid={(is) => setInvalid((old) => ({ ...old, [targetKey(shown)]: is }))}
                   onReveal={() => setRevealed(true)}
                 />

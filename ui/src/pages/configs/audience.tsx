@@ -1,8 +1,9 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
-import { useState } from 'react';
 import { previewGray, type ConfigName } from '../../api/config';
 import { ApiError } from '../../api/errors';
 import { isAutomatic, rolloutQuery, type Rollout } from '../../api/rollouts';
+import { useFieldErrors } from '../../form/errors';
+import type { Form } from '../../form/form';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { errorText } from '../../i18n/errors';
@@ -37,6 +38,25 @@ function audienceProblem(t: Dictionary, audience: Audience): string | false {
   return fault ? t.rollouts.faults[fault] : !listOf(audience) && t.gray.ruleMissing;
 }
 
+/** The form values of a rollout's target. A kind is null while it is disabled. */
+export type TargetValues = Record<Kind, string | null> & {
+  /** False while a new rollout has the default target. */
+  chosen: boolean;
+  /** The duration of an automatic rollout, or null for the default. */
+  seconds: number | null;
+};
+
+type TargetForm = Form<TargetValues>;
+
+/** Returns the form values for the addresses of a running rollout, or for a new rollout if there are none. */
+export function targetValues(addresses?: string[]): TargetValues {
+  const none = { share: null, count: null, label: null, zone: null, address: null };
+  return { ...none, ...audienceOf(addresses ?? []), chosen: addresses !== undefined, seconds: null };
+}
+
+export const audienceIn = (values: TargetValues): Audience =>
+  Object.fromEntries(kinds.flatMap((kind) => (values[kind] === null ? [] : [[kind, values[kind]]])));
+
 interface FieldProps {
   at: ConfigName;
   value: string;
@@ -68,10 +88,18 @@ function Addresses({ at, value, error, onChange }: FieldProps) {
   );
 }
 
-function KindField({ kind, ...field }: FieldProps & { kind: Kind }) {
+function KindField({ form, kind, ...field }: FieldProps & { form: TargetForm; kind: Kind }) {
+  const { conflicts } = useFieldErrors(form, kind);
+  return (
+    <>
+      {kind === 'address' ? <Addresses {...field} /> : <Term kind={kind} {...field} />}
+      {conflicts}
+    </>
+  );
+}
+
+function Term({ kind, value, error, onChange }: FieldProps & { kind: Exclude<Kind, 'address'> }) {
   const t = useT();
-  const { value, error, onChange } = field;
-  if (kind === 'address') return <Addresses {...field} />;
   const example = { share: '10', count: '1', label: 'version=2', zone: 'hangzhou-a' }[kind];
   return (
     <>
@@ -104,8 +132,13 @@ function KindField({ kind, ...field }: FieldProps & { kind: Kind }) {
   );
 }
 
-function AudienceFields({ at, value, error, onChange }: { at: ConfigName; value: Audience; error: string; onChange: (value: Audience) => void }) {
+function AudienceFields({ at, form, value, error }: { at: ConfigName; form: TargetForm; value: Audience; error: string }) {
   const t = useT();
+  const onChange = (next: Audience) => {
+    for (const kind of kinds) form.set(kind, next[kind] ?? null);
+    form.set('chosen', true);
+  };
+  const chosen = form.values.chosen ? value : {}; // selecting a kind replaces the default, which would otherwise widen the canary
   const on = kinds.filter((kind) => value[kind] !== undefined);
   // The server's message quotes the item that it rejects.
   const rejected = on.find((kind) => itemsOf(listOf({ [kind]: value[kind] })).some((item) => error.includes(`"${item}"`))) ?? on.at(-1);
@@ -114,12 +147,13 @@ function AudienceFields({ at, value, error, onChange }: { at: ConfigName; value:
       <fieldset className="grid grid-cols-[repeat(auto-fill,minmax(8.5rem,1fr))] gap-2">
         <legend className="mb-1.5 text-xs font-medium text-fg-2">{on.length > 1 ? t.rollouts.whoAny : t.rollouts.who}</legend>
         {kinds.map((kind) => (
-          <Checkbox key={kind} checked={on.includes(kind)} label={t.rollouts.kinds[kind]} onChange={(checked) => onChange(toggled(value, kind, checked))} />
+          <Checkbox key={kind} checked={on.includes(kind)} label={t.rollouts.kinds[kind]} onChange={(checked) => onChange(toggled(chosen, kind, checked))} />
         ))}
       </fieldset>
       {on.map((kind) => (
         <KindField
           key={kind}
+          form={form}
           kind={kind}
           at={at}
           value={value[kind]!}
@@ -194,24 +228,23 @@ function DurationField({ seconds, onChange }: { seconds: number; onChange: (seco
 }
 
 /**
- * The form for a rollout's target and guard. A running rollout has an initial target. A new rollout targets 10% of
+ * The fields for a rollout's target and guard. A running rollout has addresses. A new rollout targets 10% of
  * the clients, or one client if there are few listeners or 10% would select none.
  * An automatic rollout has a duration instead. With new content, it keeps only the addresses in its target, and so returns to the first stage.
  */
-export function useTarget(at: ConfigName, initial: Audience | undefined, enabled = true, automatic = false) {
+export function useTarget(at: ConfigName, form: TargetForm, addresses: string[] | undefined, enabled = true, automatic = false) {
   const t = useT();
-  const [chosen, choose] = useState(initial);
-  const [chosenSeconds, setSeconds] = useState<number>();
+  const chosen = form.values.chosen ? audienceIn(form.typed) : undefined;
   const probe = useQuery({ ...matchesQuery(at, 'beta', listOf(firstAudience)), enabled: enabled && !automatic && !chosen, staleTime: 'static' });
   const audience = chosen ?? (probe.data?.total && (probe.data.total < minListenersForShare || !probe.data.count) ? { count: '1' } : firstAudience);
-  const incomplete = (!chosen && probe.isPending && t.preview.loading) || audienceProblem(t, audience);
+  const incomplete = (!chosen && probe.isPending && t.preview.loading) || audienceProblem(t, chosen ? audienceIn(form.values) : audience);
   const list = enabled && !automatic && !incomplete ? listOf(audience) : '';
   const { error } = useMatches(at, 'beta', list);
   const status = useQuery({ ...rolloutQuery(at), enabled });
-  const guard = useGuard('config', initial !== undefined, status.data?.guard, automatic, status.data?.suggested);
+  const guard = useGuard('config', addresses !== undefined, status.data?.guard, automatic, status.data?.suggested);
   if (automatic) {
-    const seconds = chosenSeconds ?? status.data?.progress?.seconds ?? 300;
-    const kept = itemsOf(initial?.address).filter((item) => !item.includes('/'));
+    const seconds = form.values.seconds ?? status.data?.progress?.seconds ?? 300;
+    const kept = itemsOf(audienceOf(addresses ?? []).address).filter((item) => !item.includes('/'));
     return {
       list: automaticList(kept),
       failing: status.data?.health?.verdict === 'failing',
@@ -219,7 +252,7 @@ export function useTarget(at: ConfigName, initial: Audience | undefined, enabled
       problem: (status.isPending && t.preview.loading) || guard.problem,
       fields: (
         <>
-          <DurationField seconds={seconds} onChange={setSeconds} />
+          <DurationField seconds={seconds} onChange={(next) => form.set('seconds', next)} />
           {guard.fields}
         </>
       ),
@@ -234,7 +267,7 @@ export function useTarget(at: ConfigName, initial: Audience | undefined, enabled
     fields: (
       <>
         {isAutomatic(status.data) && <Strip>{t.auto.becomesManual}</Strip>}
-        <AudienceFields at={at} value={audience} error={error} onChange={choose} />
+        <AudienceFields at={at} form={form} value={audience} error={error} />
         <Matches at={at} kind="beta" value={list} />
         {guard.fields}
       </>

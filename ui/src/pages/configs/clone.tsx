@@ -1,29 +1,21 @@
-import { useState } from 'react';
 import type { ConfigRow, Policy } from '../../api/config';
 import { useNamespaces } from '../../app/namespace';
 import { may, useMe } from '../../app/server';
-import { useT } from '../../i18n';
-import { FormDialog } from '../../ui/dialog';
-import { Field, Input, Select } from '../../ui/field';
-import { PlanDialog } from '../bulk/plan';
+import { SaveDialog } from '../../form/dialog';
+import { SelectField } from '../../form/fields';
+import type { Form } from '../../form/form';
+import { texts, useT } from '../../i18n';
+import { Field, Input } from '../../ui/field';
+import { PlanDialog, usePlanStep } from '../bulk/plan';
+import { dataIdRule, groupRule } from './rules';
 import type { Chosen } from './selection';
 
 const allPolicies = ['ABORT', 'SKIP', 'OVERWRITE'] as const;
 
-export function PolicySelect({ value, policies = allPolicies, onChange }: { value: Policy; policies?: readonly Policy[]; onChange: (policy: Policy) => void }) {
-  const t = useT();
+export function PolicySelect({ form, policies = allPolicies }: { form: Form<{ policy: Policy }>; policies?: readonly Policy[] }) {
+  const t = useT().transfer;
   return (
-    <Field label={t.transfer.policy} hint={t.transfer.policyText[value]}>
-      {(props) => (
-        <Select {...props} value={value} onChange={(event) => onChange(event.target.value as Policy)}>
-          {policies.map((key) => (
-            <option key={key} value={key}>
-              {t.transfer.policies[key]}
-            </option>
-          ))}
-        </Select>
-      )}
-    </Field>
+    <SelectField form={form} name="policy" label={t.policy} hint={t.policyText[form.values.policy]} options={policies.map((key) => [key, t.policies[key]])} />
   );
 }
 
@@ -36,6 +28,47 @@ interface Props {
 type Row = Pick<ConfigRow, 'id' | 'groupName' | 'dataId'>;
 const noRows: Row[] = [];
 
+type Item = Record<'groupName' | 'dataId' | 'asGroup' | 'asDataId', string>;
+
+// Returns the broken rules of each new name. The server decides about a name that is copied unchanged.
+function nameProblems(items: Item[]) {
+  const seen = new Set<string>();
+  return items.map(({ groupName, dataId, asGroup, asDataId }) => {
+    const name = JSON.stringify([asGroup, asDataId]);
+    const repeated = seen.has(name) && texts().transfer.nameRepeated;
+    seen.add(name);
+    return { asDataId: (asDataId !== dataId && dataIdRule(asDataId)) || repeated, asGroup: asGroup !== groupName && groupRule(asGroup) };
+  });
+}
+
+function Names({ form }: { form: Form<{ selection: Item[] }> }) {
+  const t = useT();
+  const items = form.typed.selection;
+  const problems = nameProblems(form.values.selection);
+  const columns = [
+    ['asDataId', t.configs.dataId],
+    ['asGroup', t.common.group],
+  ] as const;
+  return (
+    <div className="grid grid-cols-2 gap-x-3 gap-y-2">
+      {columns.map(([field, label]) => (
+        <span key={field} className="text-xs font-medium text-fg-2">
+          {label}
+        </span>
+      ))}
+      {items.flatMap((item, i) =>
+        columns.map(([field, label]) => (
+          <Field key={`${i} ${field}`} label={`${label} ${i + 1}`} error={problems[i]![field]} className="*:[label]:sr-only relative">
+            {(props) => (
+              <Input {...props} value={item[field]} onChange={(event) => form.set('selection', items.with(i, { ...item, [field]: event.target.value }))} />
+            )}
+          </Field>
+        )),
+      )}
+    </div>
+  );
+}
+
 /**
  * Clones configs to another namespace or to new names. The user chooses the destination and then reviews the effect on
  * each config.
@@ -46,14 +79,20 @@ export function CloneDialog({ ns, chosen, onClose }: Props) {
   const t = useT();
   const me = useMe();
   const { data: namespaces = [] } = useNamespaces();
-  const [target, setTarget] = useState('');
-  const [policy, setPolicy] = useState<Policy>('SKIP');
-  const [items, setItems] = useState(() => rows.map(({ id, groupName, dataId }) => ({ id, groupName, dataId, asGroup: groupName, asDataId: dataId })));
-  const [planned, setPlanned] = useState(false);
-  const edit = (index: number, part: { asGroup?: string; asDataId?: string }) => setItems(items.map((item, i) => (i === index ? { ...item, ...part } : item)));
-  const same = target === ns && ('all' in chosen || items.some((item) => item.dataId === item.asDataId && item.groupName === item.asGroup));
-  const why = !target ? t.transfer.targetMissing : same ? t.transfer.sameName : items.some((item) => !item.asDataId || !item.asGroup) && t.transfer.nameMissing;
-  const selection = items.map(({ groupName, dataId, asGroup, asDataId }) => ({ groupName, dataId, asGroup, asDataId }));
+  const { form, planned, onBack } = usePlanStep(
+    { target: '', policy: 'SKIP' as Policy, selection: rows.map(({ groupName, dataId }) => ({ groupName, dataId, asGroup: groupName, asDataId: dataId })) },
+    ({ target, selection }) => {
+      const same = target === ns && ('all' in chosen || selection.some((item) => item.dataId === item.asDataId && item.groupName === item.asGroup));
+      return {
+        target: !target ? t.transfer.targetMissing : same && t.transfer.sameName,
+        selection: nameProblems(selection)
+          .flatMap(Object.values<string | false>)
+          .find(Boolean),
+      };
+    },
+    { targetNamespaceId: 'target' },
+  );
+  const { target, policy, selection } = form.values;
   if (planned) {
     const to = { targetNamespaceId: target, policy };
     return (
@@ -68,42 +107,26 @@ export function CloneDialog({ ns, chosen, onClose }: Props) {
             ? rest.map(({ target: { groupName, dataId } }) => ({ groupName, dataId }))
             : selection.filter((one) => rest.some((item) => item.target.groupName === one.asGroup && item.target.dataId === one.asDataId))
         }
+        onBack={onBack}
         onClose={onClose}
         onDone={onClose}
       />
     );
   }
+  const writable = namespaces.filter((one) => may(me, one.namespace || 'public', 'config', 'w'));
   return (
-    <FormDialog local open onClose={onClose} size="large" title={t.transfer.cloneTitle(count)} submit={t.bulk.plan} why={why} onSubmit={() => setPlanned(true)}>
+    <SaveDialog local form={form} onClose={onClose} size="large" title={t.transfer.cloneTitle(count)} submit={t.bulk.plan}>
       <div className="grid gap-4 sm:grid-cols-2">
-        <Field label={t.transfer.target}>
-          {(props) => (
-            <Select {...props} autoFocus value={target} onChange={(event) => setTarget(event.target.value)}>
-              <option value="">{t.transfer.choose}</option>
-              {namespaces
-                .filter((one) => may(me, one.namespace || 'public', 'config', 'w'))
-                .map((one) => (
-                  <option key={one.namespace} value={one.namespace}>
-                    {one.namespaceShowName}
-                  </option>
-                ))}
-            </Select>
-          )}
-        </Field>
-        <PolicySelect value={policy} policies={allPolicies.slice(1)} onChange={setPolicy} />
+        <SelectField
+          form={form}
+          name="target"
+          label={t.transfer.target}
+          autoFocus
+          options={[['', t.transfer.choose], ...writable.map((one) => [one.namespace, one.namespaceShowName] as const)]}
+        />
+        <PolicySelect form={form} policies={allPolicies.slice(1)} />
       </div>
-      {items.length > 0 && (
-        <div className="grid grid-cols-2 gap-x-3 gap-y-2">
-          <span className="text-xs font-medium text-fg-2">{t.configs.dataId}</span>
-          <span className="text-xs font-medium text-fg-2">{t.common.group}</span>
-          {items.map((item, i) => (
-            <div key={item.id} className="contents">
-              <Input aria-label={`${t.configs.dataId} ${i + 1}`} value={item.asDataId} onChange={(event) => edit(i, { asDataId: event.target.value })} />
-              <Input aria-label={`${t.common.group} ${i + 1}`} value={item.asGroup} onChange={(event) => edit(i, { asGroup: event.target.value })} />
-            </div>
-          ))}
-        </div>
-      )}
-    </FormDialog>
+      {selection.length > 0 && <Names form={form} />}
+    </SaveDialog>
   );
 }

@@ -4,28 +4,12 @@ import { configKeys, getFull, revealWhole, type ConfigFull } from '../../api/con
 import { useAction } from '../../app/mutate';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
-import { typeOf } from '../../lib/lint/check';
 import { Loaded } from '../../ui/states';
 import { useMayReveal } from './secrets';
 import { EditForm } from './editform';
-import type { Base } from './edittypes';
+import { baseOf, type Base } from './edittypes';
 
 const blank: Base = { exists: false, md5: '', content: '', type: 'text', desc: '', app: '', tags: '', user: '', listeners: 0, gray: [] };
-
-function baseOf(config: ConfigFull): Base {
-  return {
-    exists: true,
-    md5: config.md5 ?? '',
-    content: config.content,
-    type: config.type || typeOf(config.dataId) || 'text',
-    desc: config.desc ?? '',
-    app: config.appName ?? '',
-    tags: config.configTags ?? '',
-    user: config.user ?? '',
-    listeners: config.listeners,
-    gray: config.gray,
-  };
-}
 
 // Editing starts from freshly fetched content, not from the cache, and that content remains the base. A concurrent
 // publish is announced, and is merged only when the user chooses to.

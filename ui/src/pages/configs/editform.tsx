@@ -1,12 +1,16 @@
 import { useBlocker, useNavigate } from '@tanstack/react-router';
 import { AlignLeft, Eye, EyeOff, LockKeyhole, Maximize2, Minimize2, Search, Send, WrapText } from 'lucide-react';
-import { useMemo, useRef, useState } from 'react';
-import { maskToken, type ConfigName } from '../../api/config';
+import { useEffect, useMemo, useRef, useState } from 'react';
+import { getFull, maskToken, type ConfigName } from '../../api/config';
+import { ApiError } from '../../api/errors';
 import { checkRewrite } from '../../api/keys';
 import { useAddress } from '../../app/query';
 import { useServer } from '../../app/server';
+import { FormField, SelectField, TextField } from '../../form/fields';
+import { editing, useForm, type Form } from '../../form/form';
+import { itemsOf } from '../../form/values';
 import { useT } from '../../i18n';
-import { format } from '../../lib/lint/format';
+import { canFormat, format } from '../../lib/lint/format';
 import { lintLimit, typeOf, types } from '../../lib/lint/check';
 import type { Problem } from '../../lib/lint/found';
 import { secretsIn } from '../../lib/secrets';
@@ -18,29 +22,48 @@ import type { EditorHandle } from '../../ui/code/editor';
 import { CodeEditor } from '../../ui/code/lazy';
 import { Confirm } from '../../ui/confirm';
 import { cx } from '../../ui/cx';
-import { Field, Input, Select } from '../../ui/field';
+import { Input } from '../../ui/field';
 import { PageHead } from '../../ui/page';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
-import { complain } from '../../ui/toast';
+import { complain, say } from '../../ui/toast';
 import { Crumbs } from './config';
 import { matchedLine } from './match';
 import { resume, useDrafts } from './draft';
-import { mergeFields } from './mergefields';
 import { Problems } from './problems';
+import { usePublisher } from './publisher';
+import { dataIdRule, groupRule, tagsRule, textRule } from './rules';
 import { Review } from './editreview';
 import { ResumeStrip } from './resume';
-import type { Base, Written } from './edittypes';
+import { baseOf, type Base, type Fields, type Written } from './edittypes';
 
 const encoder = new TextEncoder();
-const differs = (a: Written, b: Written) => a.content !== b.content || a.type !== b.type || a.desc !== b.desc || a.app !== b.app || a.tags !== b.tags;
+const metadata = ['type', 'desc', 'app', 'tags'] as const;
+const metadataOf = ({ type, desc, app, tags }: Omit<Written, 'content'>) => ({ type, desc, app, tags });
 
-function nameProblem(t: ReturnType<typeof useT>, dataId: string, group: string): string {
-  if (!dataId) return t.edit.dataIdMissing;
-  if (!group) return t.edit.groupMissing;
-  if (/[\s@#$%^&*]/.test(dataId) || /[\s@#$%^&*]/.test(group)) return t.edit.badName;
-  if (dataId.length > 255 || group.length > 127) return t.edit.longName;
-  return '';
+const tagList = (text: string) => itemsOf(text).join(',');
+
+// The form for the name and the metadata. A stored value is not checked, because it is sent only if the user changes it.
+function useFields(name: ConfigName, base: Base, fresh: boolean) {
+  const valuesOf = (version: Base): Fields => ({ dataId: name.dataId, group: name.group, ...metadataOf(version) });
+  // The publish itself reports a deletion, which the user then resolves in the merge dialog.
+  const read = () => getFull(name).then(baseOf, (error: unknown) => (error instanceof ApiError && error.missing ? base : Promise.reject(error)));
+  const rules = ({ dataId, group, app, tags, desc }: Fields) => ({
+    dataId: fresh && dataIdRule(dataId),
+    group: fresh && groupRule(group),
+    app: app !== base.app && textRule(app),
+    tags: tags !== base.tags && tagsRule(tags),
+    desc: desc !== base.desc && textRule(desc),
+  });
+  // Stored tags that differ from the typed ones only in spacing are not a conflict.
+  const storedValues = (version: Base): Fields => valuesOf(version.tags === tagList(form.values.tags) ? { ...version, tags: form.values.tags } : version);
+  const form: Form<Fields> = useForm({
+    initial: valuesOf(base),
+    edit: base.exists && editing('config', read, storedValues),
+    rules,
+    params: { groupName: 'group', appName: 'app' },
+  });
+  return { form, problem: Object.values(rules(form.values)).find(Boolean) };
 }
 
 // unsaved is a function because a publish must lift the guard before the next render.
@@ -69,11 +92,13 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
   const editor = useRef<EditorHandle>(null);
   const published = useRef(false);
   const [base, setBase] = useState(first);
-  const [written, setWritten] = useState<Written>(first);
+  const [content, setContent] = useState(first.content);
+  const { form, problem } = useFields(name, base, fresh);
+  const { dataId, group } = form.values;
+  const written: Written = { ...metadataOf(form.values), content };
   const typed = useRef('');
-  typed.current = written.content;
-  const [dataId, setDataId] = useState(name.dataId);
-  const [group, setGroup] = useState(name.group);
+  typed.current = content;
+  const publisher = usePublisher({ ...form.values, content });
   const [problems, setProblems] = useState<Problem[]>([]);
   const [cursor, setCursor] = useState<[number, number]>([1, 1]);
   const [tall, setTall] = useState(false);
@@ -81,16 +106,18 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
   const [hiding, setHiding] = useState(() => settings.get().secrets && !revealed);
   const masked = Boolean(secrets);
   const secret = useMemo(() => !masked && secretsIn(base.content).length > 0, [masked, base.content]);
-  const edit = (part: Partial<Written>) => setWritten((old) => ({ ...old, ...part }));
-  const dirty = differs(written, base);
+  const dirty = content !== base.content || metadata.some((field) => field in form.changed);
   const size = encoder.encode(written.content).length;
   const guard = useLeaveGuard(() => dirty && !published.current);
   const target = { ns: name.ns, group, dataId };
-  const from = { content: base.content, type: base.type, desc: base.desc, app: base.app, tags: base.tags };
-  const drafts = useDrafts(name, fresh, dirty ? { ...written, group, dataId, base: base.md5, from } : undefined);
+  const drafts = useDrafts(
+    name,
+    fresh,
+    dirty ? { ...written, group, dataId, base: base.md5, from: { ...metadataOf(base), content: base.content } } : undefined,
+  );
 
   const why =
-    (fresh && nameProblem(t, dataId, group)) ||
+    problem ||
     (!written.content.trim() && t.edit.empty) ||
     (size > has.limits.maxContent && t.edit.tooLarge(bytes(has.limits.maxContent))) ||
     (!fresh && !dirty && t.edit.unchanged) ||
@@ -98,6 +125,7 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
   const review = () => (why ? complain(new Error(why)) : setReviewing(true));
   const tidy = async () => {
     const { type, content: baseContent } = written;
+    if (!canFormat(type)) throw new Error(t.edit.noFormatter(type.toUpperCase()));
     const content = await format(type, baseContent);
     if (content === undefined) throw new Error(t.edit.cannotFormat);
     if (content === baseContent) return;
@@ -108,9 +136,8 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
     if (typed.current === baseContent) editor.current?.replace(content); // otherwise the user typed during the check
   };
   const named = (value: string) => {
-    setDataId(value);
-    const guess = typeOf(value);
-    if (guess) edit({ type: guess });
+    form.set('dataId', value);
+    form.set('type', typeOf(value.trim()) || written.type);
   };
   const forget = () => {
     published.current = true;
@@ -120,6 +147,18 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
     forget();
     void navigate({ to: '/ns/$ns/configs/$group/$name', params: { ns: name.ns, group, name: dataId }, search: { tab }, ignoreBlocker: true });
   };
+  // A publish whose response was lost becomes the base of any edits that the user has made since.
+  const arrived = (version: Base) => {
+    say(t.edit.done);
+    setReviewing(false);
+    if (!publisher.editedSince) finish('listeners');
+    else setBase(version);
+  };
+  const own = fresh || latest.md5 === base.md5 ? undefined : publisher.ownContent(latest);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the publish is reported once, when it arrives.
+  useEffect(() => {
+    if (own !== undefined && !published.current) arrived({ ...latest, content: own });
+  }, [own]);
   const back = () =>
     void (fresh
       ? navigate({ to: '/ns/$ns/configs', params: { ns: name.ns } })
@@ -150,9 +189,10 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
               const resumed = resume(offer.draft, base);
               drafts.take(offer);
               setBase(resumed.base);
-              setWritten(resumed.written);
-              setGroup(offer.draft.group);
-              setDataId(offer.draft.dataId);
+              setContent(resumed.written.content);
+              for (const field of metadata) form.set(field, resumed.written[field]);
+              form.set('group', offer.draft.group);
+              form.set('dataId', offer.draft.dataId);
             }}
             onDrop={() => drafts.discard(offer)}
           />
@@ -170,37 +210,23 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
             {t.secrets.hidden(secrets.count)} {t.secrets.replace}
           </Strip>
         )}
-        {latest.md5 !== base.md5 && (
+        {latest.md5 !== base.md5 && own === undefined && (
           <Strip action={<Button onClick={() => setReviewing(true)}>{t.edit.viewMerge}</Button>}>{t.edit.published(latest.user)}</Strip>
         )}
       </div>
       <div className="mb-3 grid grid-cols-2 gap-3 lg:grid-cols-6">
         {fresh && (
-          <Field label={t.configs.dataId} className="max-sm:col-span-2 lg:col-span-4" error={dataId !== '' && nameProblem(t, dataId, group || 'x')}>
-            {(props) => <Input {...props} autoFocus required value={dataId} onChange={(event) => named(event.target.value)} placeholder="application.yaml" />}
-          </Field>
+          <FormField form={form} name="dataId" label={t.configs.dataId} hint={t.edit.nameRule} className="max-sm:col-span-2 lg:col-span-4">
+            {(props) => (
+              <Input {...props} autoFocus required value={form.typed.dataId} onChange={(event) => named(event.target.value)} placeholder="application.yaml" />
+            )}
+          </FormField>
         )}
-        {fresh && (
-          <Field label={t.common.group} className="max-sm:col-span-2 lg:col-span-2">
-            {(props) => <Input {...props} required value={group} onChange={(event) => setGroup(event.target.value)} />}
-          </Field>
-        )}
-        <Field label={t.configs.type}>
-          {(props) => (
-            <Select {...props} value={written.type} onChange={(event) => edit({ type: event.target.value })}>
-              {(types.includes(written.type) ? types : [...types, written.type]).map((type) => (
-                <option key={type}>{type}</option>
-              ))}
-            </Select>
-          )}
-        </Field>
-        <Field label={t.configs.app}>{(props) => <Input {...props} value={written.app} onChange={(event) => edit({ app: event.target.value })} />}</Field>
-        <Field label={t.edit.tags} className="lg:col-span-2">
-          {(props) => <Input {...props} value={written.tags} onChange={(event) => edit({ tags: event.target.value })} />}
-        </Field>
-        <Field label={t.common.description} className="lg:col-span-2">
-          {(props) => <Input {...props} value={written.desc} onChange={(event) => edit({ desc: event.target.value })} />}
-        </Field>
+        {fresh && <TextField form={form} name="group" label={t.common.group} className="max-sm:col-span-2 lg:col-span-2" required />}
+        <SelectField form={form} name="type" label={t.configs.type} options={[...new Set([...types, written.type])].map((type) => [type, type])} />
+        <TextField form={form} name="app" label={t.configs.app} />
+        <TextField form={form} name="tags" label={t.edit.tags} className="lg:col-span-2" />
+        <TextField form={form} name="desc" label={t.common.description} className="lg:col-span-2" />
       </div>
       <div
         className={cx(
@@ -244,29 +270,32 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
               label={t.config.contentOf(dataId || t.configs.create)}
               original={fresh ? undefined : base.content}
               hidden={secret && hiding ? t.config.secret : undefined}
-              onChange={(content) => edit({ content })}
+              onChange={setContent}
               onProblems={setProblems}
               onCursor={(line, column) => setCursor([line, column])}
               onSubmit={review}
             />
           </div>
         </div>
-        <Problems problems={problems} onGo={(problem) => editor.current?.goTo(problem.line, problem.column)} />
+        <Problems problems={problems} onGo={({ line, column }) => editor.current?.goTo(line, column)} />
       </div>
       {reviewing && (
         <Review
           name={target}
           base={base}
           latest={latest}
-          written={written}
+          form={form}
+          publisher={publisher}
+          written={{ ...written, tags: tagList(written.tags) }}
           problems={problems}
           masks={!masked && hiding}
           fresh={fresh}
           onClose={() => setReviewing(false)}
-          onMerged={(content, on) => {
+          onMerged={(merged, on) => {
             setBase(on);
-            setWritten({ ...mergeFields(base, written, on), content });
+            setContent(merged);
           }}
+          onArrived={arrived}
           onDone={finish}
           onProposed={forget}
         />

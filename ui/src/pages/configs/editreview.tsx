@@ -2,26 +2,32 @@ import { Link } from '@tanstack/react-router';
 import { Send, TriangleAlert } from 'lucide-react';
 import { useEffect, useState, type ReactNode } from 'react';
 import { currentIn, maskToken, publish, type ConfigName, type Current } from '../../api/config';
+import { ApiError } from '../../api/errors';
 import { staleAfter } from '../../api/rollouts';
 import { useNamespaceName } from '../../app/namespace';
 import { usePreviewedWrite } from '../../app/preview';
+import { FormError } from '../../form/errors';
+import { Overtaken, useForm, type Form } from '../../form/form';
 import { useT } from '../../i18n';
-import { audienceOf } from '../../lib/audience';
 import type { Problem } from '../../lib/lint/found';
 import { Button } from '../../ui/button';
 import { Dialog } from '../../ui/dialog';
 import { buttonLink } from '../../ui/link';
-import { useTarget } from './audience';
+import { complain } from '../../ui/toast';
+import { targetValues, useTarget } from './audience';
 import { PreviewPane } from '../preview/preview';
 import { spreadsFailure } from '../preview/words';
-import { mergeFields } from './mergefields';
-import type { Base, Written } from './edittypes';
+import type { Base, Fields, Written } from './edittypes';
 import { Merge } from './merge';
+import type { Publisher } from './publisher';
 
 interface Props {
   name: ConfigName;
   base: Base;
   latest: Base;
+  /** The editor's form, which shows the errors and conflicts of its fields. */
+  form: Form<Fields>;
+  publisher: Publisher;
   written: Written;
   problems: Problem[];
   /** True if secrets are masked in the editor. */
@@ -30,6 +36,8 @@ interface Props {
   fresh: boolean;
   onClose: () => void;
   onMerged: (content: string, on: Base) => void;
+  /** Receives the version that an earlier publish created, although its response was lost. */
+  onArrived: (version: Base) => void;
   /** Receives the config page's tab that shows the progress of the publish. */
   onDone: (tab: string) => void;
   onProposed: () => void;
@@ -45,8 +53,6 @@ function Warning({ children }: { children: ReactNode }) {
 }
 
 const asBase = (base: Base, current: Current): Base => ({ ...base, exists: current.exists, md5: current.md5, content: current.content, user: current.user });
-
-const metadataDiffers = (a: Written, b: Written) => a.type !== b.type || a.app !== b.app || a.tags !== b.tags || a.desc !== b.desc;
 
 const scopes = ['all', 'some', 'automatic'] as const;
 
@@ -71,23 +77,24 @@ function Scope({ scope, onChange }: { scope: ScopeName; onChange: (scope: ScopeN
 }
 
 /** The review dialog before a publish. It shows the changes, the affected clients and any concurrent publish. */
-export function Review({ name, base, latest, written, problems, masks, fresh, onClose, onMerged, onDone, onProposed }: Props) {
+export function Review({ name, base, latest, form, publisher, written, problems, masks, fresh, onClose, onMerged, onArrived, onDone, onProposed }: Props) {
   const t = useT();
   const namespaceName = useNamespaceName(name.ns);
   const [current, setCurrent] = useState<Base | undefined>(latest.md5 !== base.md5 ? latest : undefined);
-  const [scope, setScope] = useState<ScopeName>('all');
-  const [some, automatic] = [scope !== 'all', scope === 'automatic'];
   const [beta] = useState(latest.gray.find((gray) => gray.kind === 'beta')); // captured when the dialog opens
-  const target = useTarget(name, beta?.addresses && audienceOf(beta.addresses), some, automatic);
+  const rollout = useForm({ initial: { scope: 'all' as ScopeName, ...targetValues(beta?.addresses) } });
+  const { scope } = rollout.values;
+  const [some, automatic] = [scope !== 'all', scope === 'automatic'];
+  const target = useTarget(name, rollout, beta?.addresses, some, automatic);
   const unfit = some && (target.problem || (base.content === written.content && t.gray.sameContent));
   const warnings = problems.filter((problem) => problem.severity === 'warning').length;
   // The server retains a field that is omitted, so another user's change to that field survives.
-  const changed = (field: keyof Written) => (base.exists && written[field] === base[field] ? undefined : written[field]);
+  const changed = (field: keyof Written) => (base.exists && !(field in form.changed) ? undefined : written[field]);
   const write = some
     ? publish(name, { content: written.content, betaIps: target.list, ...target.guard.params, expect: beta?.md5 ?? 'absent', baseMd5: base.md5 })
     : publish(name, {
         content: written.content,
-        type: mergeFields(base, written, latest).type,
+        type: changed('type') ?? latest.type,
         desc: changed('desc'),
         appName: changed('app'),
         tags: changed('tags'),
@@ -95,21 +102,34 @@ export function Review({ name, base, latest, written, problems, masks, fresh, on
       });
   const onConflict = (error: unknown) => {
     const now = currentIn(error);
-    if (now && !now.grayName) setCurrent(asBase(base, now));
-    return Boolean(now && !now.grayName);
+    if (!now || now.grayName) return false;
+    const own = fresh && publisher.editedSince ? undefined : publisher.ownContent(now);
+    if (own === undefined) setCurrent(asBase(base, now));
+    else onArrived({ ...asBase(base, now), content: own });
+    return true;
+  };
+  // The fields are behind this dialog, so it closes to show an error that belongs to one of them.
+  const onFieldError = (error: unknown) => {
+    if (error instanceof Overtaken || (error instanceof ApiError && form.shown.has(error.field ?? ''))) onClose();
+    form.showError(error);
+    return true;
   };
   const { preview, consent, action, effects, why } = usePreviewedWrite(
     name.ns,
     current || unfit ? undefined : { ...write, unmasked: !base.content.includes(maskToken) },
     {
+      form,
       consent: { offer: true },
+      send: (previewed, said, { values: { type } }) => publisher.send(some ? previewed : { ...previewed, params: { ...previewed.params, type } }, said),
       done: some ? t.gray.started : t.edit.done,
       stale: staleAfter(name),
       then: () => onDone(some ? 'gray' : 'listeners'),
       proposed: onProposed,
       fail: (error) => {
-        if (currentIn(error)?.grayName) onClose(); // another rollout has started, which the next review shows
-        return onConflict(error);
+        if (!currentIn(error)?.grayName) return onConflict(error) || onFieldError(error);
+        onClose(); // another rollout has started, which the next review shows
+        complain(error);
+        return true;
       },
     },
   );
@@ -147,6 +167,7 @@ export function Review({ name, base, latest, written, problems, masks, fresh, on
         onMerged={(content) => {
           onMerged(content, current);
           setCurrent(undefined);
+          form.prepare().catch(onFieldError); // merges the metadata
         }}
       />
     );
@@ -180,15 +201,16 @@ export function Review({ name, base, latest, written, problems, masks, fresh, on
       }
     >
       <div className="grid flex-1 gap-4 lg:min-h-0 lg:grid-cols-[minmax(0,1fr)_20rem]">
-        <div className="min-w-0 lg:overflow-y-auto">
+        <div className="flex min-w-0 flex-col gap-3 lg:overflow-y-auto">
+          {form.error !== preview.error && <FormError form={form} />}
           <PreviewPane preview={preview} idle={unfit} />
         </div>
         <div className="flex flex-col gap-4 text-sm lg:overflow-y-auto lg:p-1">
-          {base.exists && <Scope scope={scope} onChange={setScope} />}
+          {base.exists && <Scope scope={scope} onChange={(next) => rollout.set('scope', next)} />}
           <ul className="flex flex-col gap-2 empty:hidden">
             {warnings > 0 && <Warning>{t.edit.warnings(warnings)}</Warning>}
             {some && beta && <Warning>{t.rollouts.replaces}</Warning>}
-            {some && metadataDiffers(base, written) && <Warning>{t.rollouts.contentOnly}</Warning>}
+            {some && form.isEdited && <Warning>{t.rollouts.contentOnly}</Warning>}
           </ul>
           {some && target.fields}
           {consent.fields}

@@ -1,4 +1,5 @@
-import type { Gray } from '../../api/config';
+import type { ConfigFull, Gray } from '../../api/config';
+import { typeOf } from '../../lib/lint/check';
 
 /** The state of the config when editing began. */
 export interface Base {
@@ -15,5 +16,23 @@ export interface Base {
   /** The running rollouts. */
   gray: Gray[];
 }
+
+export function baseOf(config: ConfigFull): Base {
+  return {
+    exists: true,
+    md5: config.md5 ?? '',
+    content: config.content,
+    type: config.type || typeOf(config.dataId) || 'text',
+    desc: config.desc ?? '',
+    app: config.appName ?? '',
+    tags: config.configTags ?? '',
+    user: config.user ?? '',
+    listeners: config.listeners,
+    gray: config.gray,
+  };
+}
+
+/** The fields of the editor's form. The content is not one of them, because it is merged line by line. */
+export type Fields = Pick<Base, 'type' | 'desc' | 'app' | 'tags'> & { dataId: string; group: string };
 
 export type Written = Pick<Base, 'content' | 'type' | 'desc' | 'app' | 'tags'>;

@@ -2,20 +2,22 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Contrast, Eye, Pencil, Undo2 } from 'lucide-react';
 import { useState } from 'react';
-import { maskToken, publish, revealWhole, type ConfigFull, type ConfigName, type Gray } from '../../api/config';
+import { getFull, maskToken, publish, revealWhole, type ConfigFull, type ConfigName, type Gray } from '../../api/config';
 import { isAutomatic, rolloutQuery, staleAfter, statusInterval, type Guard, type Holding, type Rollout, type RolloutStatus } from '../../api/rollouts';
 import { useAction } from '../../app/mutate';
 import { usePending } from '../../app/pending';
 import { usePreviewedWrite } from '../../app/preview';
 import { useAddress } from '../../app/query';
+import { FormError } from '../../form/errors';
+import { CheckField, SelectField, TextField } from '../../form/fields';
+import { editing, useForm } from '../../form/form';
 import { useT } from '../../i18n';
-import { audienceOf } from '../../lib/audience';
+import { listOf } from '../../lib/audience';
 import { settings } from '../../lib/settings';
 import { Button } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
 import { CodeEditor } from '../../ui/code/lazy';
 import { Dialog } from '../../ui/dialog';
-import { Field, Input, SearchInput, Select } from '../../ui/field';
+import { SearchInput } from '../../ui/field';
 import { buttonLink } from '../../ui/link';
 import { Card } from '../../ui/page';
 import { warningText } from '../preview/words';
@@ -25,12 +27,14 @@ import { Table, type Column } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { PreviewPane } from '../preview/preview';
 import { GuardSummary } from '../rollouts/guard';
-import { audienceText, byAddress, Matches, useTarget } from './audience';
+import { audienceIn, audienceText, byAddress, Matches, targetValues, useTarget } from './audience';
 import { failureText, HealthCard, healthColumn, pauseText } from './health';
 import { Partial } from './listenerstab';
 import { ProgressCard } from './progress';
+import { usePublisher } from './publisher';
 import { RecoveryStrip } from './repair';
 import { Outdated, RolloutActions, RolloutDiff, RolloutShares } from './rolloutactions';
+import { rolloutTagRule } from './rules';
 import { useMayReveal } from './secrets';
 
 const nameOf = (config: ConfigFull): ConfigName => ({ ns: config.namespaceId || 'public', group: config.groupName, dataId: config.dataId });
@@ -42,13 +46,31 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
   const [config] = useState(opened);
   const at = nameOf(config);
   const beta = config.gray.find((gray) => gray.kind === 'beta');
-  const [kind, setKind] = useState<'beta' | 'tag'>(from?.kind === 'tag' || (!from && beta) ? 'tag' : 'beta');
-  const [automatic, setAutomatic] = useState(isAutomatic(useQuery(rolloutQuery(at)).data));
-  const target = useTarget(at, beta?.addresses && audienceOf(beta.addresses), kind === 'beta', automatic);
-  const [tag, setTag] = useState(from?.tag ?? '');
-  const [content, setContent] = useState((from ?? config).content);
-  const existing = kind === 'beta' ? beta : config.gray.find((gray) => gray.tag === tag.trim());
-  const problem = kind === 'beta' ? target.problem : !tag.trim() && t.gray.ruleMissing;
+  const initial = {
+    kind: (from?.kind === 'tag' || (!from && beta) ? 'tag' : 'beta') as 'beta' | 'tag',
+    automatic: isAutomatic(useQuery(rolloutQuery(at)).data),
+    tag: from?.tag ?? '',
+    content: (from ?? config).content,
+    ...targetValues(beta?.addresses),
+  };
+  // Only the target is merged. The write's precondition detects a change of the content.
+  const readTarget = async () => {
+    const addresses = (await getFull(at)).gray.find((gray) => gray.kind === 'beta')?.addresses;
+    if (!addresses) throw new Error(t.gray.none);
+    return addresses;
+  };
+  const form = useForm({
+    initial,
+    edit: from?.kind === 'beta' && editing('config-rollout-content', readTarget, (addresses) => ({ ...initial, ...targetValues(addresses) })),
+    raw: ['content'],
+    rules: ({ kind, tag }) => ({ tag: kind === 'tag' && !from && rolloutTagRule(tag) }),
+  });
+  const { kind, automatic, tag, content } = form.values;
+  const setContent = (text: string) => form.set('content', text);
+  const target = useTarget(at, form, beta?.addresses, kind === 'beta', automatic);
+  const publisher = usePublisher(form.values);
+  const existing = kind === 'beta' ? beta : config.gray.find((gray) => gray.tag === tag);
+  const problem = kind === 'beta' ? target.problem : !from && form.why;
   const type = config.type ?? 'text';
   const mayNot = useMayReveal();
   const uncover = useAction({
@@ -63,7 +85,7 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
     content,
     expect: existing?.md5 ?? 'absent',
     baseMd5: config.md5 ?? undefined,
-    ...(kind === 'beta' ? { betaIps: target.list, ...target.guard.params } : { tag: tag.trim() }),
+    ...(kind === 'beta' ? { betaIps: target.list, ...target.guard.params } : { tag }),
   });
   const {
     preview,
@@ -71,7 +93,12 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
     action,
     why: blocked,
   } = usePreviewedWrite(at.ns, why ? undefined : write, {
+    form,
     consent: { offer: true },
+    send: (previewed, said, { values, stored }) => {
+      const betaIps = stored && !automatic && listOf(audienceIn(values));
+      return publisher.send(betaIps ? { ...previewed, params: { ...previewed.params, betaIps } } : previewed, said);
+    },
     done: t.gray.started,
     stale: staleAfter(at),
     then: onClose,
@@ -118,29 +145,25 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
               hidden={hides && settings.get().secrets ? t.config.secret : undefined}
             />
           </div>
+          {form.error !== preview.error && <FormError form={form} />}
           <PreviewPane preview={preview} idle={why} />
         </div>
         <div className="flex flex-col gap-4 lg:overflow-y-auto lg:p-1">
           {!from && (
-            <Field label={t.gray.rule}>
-              {(props) => (
-                <Select {...props} value={kind} onChange={(event) => setKind(event.target.value as 'beta')}>
-                  <option value="beta">{t.gray.byAddress}</option>
-                  <option value="tag">{t.gray.byTag}</option>
-                </Select>
-              )}
-            </Field>
+            <SelectField
+              form={form}
+              name="kind"
+              label={t.gray.rule}
+              options={[
+                ['beta', t.gray.byAddress],
+                ['tag', t.gray.byTag],
+              ]}
+            />
           )}
-          {kind === 'beta' && <Checkbox checked={automatic} onChange={setAutomatic} label={t.auto.title} />}
-          {kind === 'beta' ? (
-            target.fields
-          ) : (
-            <Field label={t.gray.tag} hint={t.gray.tagText}>
-              {(props) => <Input {...props} readOnly={Boolean(from)} value={tag} onChange={(event) => setTag(event.target.value)} />}
-            </Field>
-          )}
+          {kind === 'beta' && <CheckField form={form} name="automatic" label={t.auto.title} />}
+          {kind === 'beta' ? target.fields : <TextField form={form} name="tag" label={t.gray.tag} hint={t.gray.tagText} readOnly={Boolean(from)} />}
           {existing && !from && <Strip>{t.rollouts.replaces}</Strip>}
-          {kind === 'tag' && <Matches at={at} kind={kind} value={tag.trim()} />}
+          {kind === 'tag' && <Matches at={at} kind={kind} value={tag} />}
           {consent.fields}
         </div>
       </div>

@@ -9,6 +9,8 @@ import { useNamespaceName } from '../../app/namespace';
 import { usePath } from '../../app/query';
 import { useServer } from '../../app/server';
 import { hasInvalidSyntax, useSyntaxGate, withEditorCheck } from '../../app/syntax';
+import { FormError } from '../../form/errors';
+import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { errorText } from '../../i18n/errors';
@@ -120,13 +122,11 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
   const t = useT();
   const { ns } = usePath();
   const navigate = useNavigate();
-  const [policy, setPolicy] = useState<Policy>('SKIP');
-  const preview = plan.preview && { ...plan.preview, effects: plan.preview.effects.filter((one) => policy === 'OVERWRITE' || one.action === 'create') };
-  const syntax = useSyntaxGate(Boolean(preview && hasInvalidSyntax(preview)));
   const [step, setStep] = useState<Step>();
   const consent = useConsent(ns, { changeRequests: true });
-  const action = useAction({
-    run: () => importConfigs(ns, policy, file, consent.said, setStep),
+  const form = useForm({
+    initial: { policy: 'SKIP' as Policy },
+    save: ({ values }) => importConfigs(ns, values.policy, file, consent.said, setStep),
     done: (result) => t.transfer.result(result.succCount, result.skipCount, result.failData?.length ?? 0),
     stale: [
       ['configs', ns],
@@ -134,6 +134,9 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
     ],
     then: () => void navigate({ to: '/ns/$ns/configs', params: { ns } }),
   });
+  const { policy } = form.values;
+  const preview = plan.preview && { ...plan.preview, effects: plan.preview.effects.filter((one) => policy === 'OVERWRITE' || one.action === 'create') };
+  const syntax = useSyntaxGate(Boolean(preview && hasInvalidSyntax(preview)));
   const blocked = plan.items.some((item) => !item.may);
   const stops = policy === 'ABORT' && plan.counts.new < plan.items.length;
   const shownPreview = preview && preview.effects.length > 0 && !stops ? preview : undefined;
@@ -147,24 +150,25 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
       <Card>
         <div className="flex flex-wrap items-end justify-between gap-4">
           <div className="w-full sm:w-96">
-            <PolicySelect value={policy} onChange={setPolicy} />
+            <PolicySelect form={form} />
           </div>
           {consent.fields && <div className="w-full sm:w-96">{consent.fields}</div>}
           <div className="flex gap-2">
-            <Button why={action.isPending && t.common.loading} onClick={onAgain}>
+            <Button why={form.busy && t.common.loading} onClick={onAgain}>
               {t.transfer.otherFile}
             </Button>
-            <Button writes look="primary" icon={Upload} busy={action.isPending} why={why} onClick={() => action.mutate()}>
+            <Button writes look="primary" icon={Upload} busy={form.busy} why={why} onClick={form.submit}>
               {consent.submit ?? t.transfer.import(count)}
             </Button>
           </div>
         </div>
-        {action.isPending && (
+        {form.busy && (
           <div className="mt-4">
             <FileProgress step={step} />
           </div>
         )}
       </Card>
+      <FormError form={form} />
       {plan.previewError && <Strip tone="bad">{blocked ? t.transfer.refused : plan.previewError}</Strip>}
       {syntax.field}
       <h2 className="text-sm font-semibold">{t.transfer.plan(plan.counts.new, plan.counts.different, plan.counts.same)}</h2>

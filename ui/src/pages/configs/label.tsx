@@ -1,10 +1,11 @@
-import { useState } from 'react';
+import { SaveDialog } from '../../form/dialog';
+import { CheckField, FieldGroup, SelectField, TextField } from '../../form/fields';
+import { itemsOf } from '../../form/values';
 import { useT } from '../../i18n';
 import { types } from '../../lib/lint/check';
-import { Checkbox } from '../../ui/choice';
-import { FormDialog } from '../../ui/dialog';
-import { Field, Input, Select } from '../../ui/field';
-import { PlanDialog } from '../bulk/plan';
+import { Input } from '../../ui/field';
+import { PlanDialog, usePlanStep } from '../bulk/plan';
+import { tagsRule, textRule } from './rules';
 import { countOf, type Chosen } from './selection';
 
 interface Props {
@@ -14,40 +15,31 @@ interface Props {
   onDone: () => void;
 }
 
-const maxText = 128; // maximum length of an application name or a description
 const tagActions = ['', 'addTags', 'removeTags', 'setTags'] as const;
 
-// A text field that replaces the existing values only if its checkbox is selected.
-function Replaced({ label, value, onChange }: { label: string; value: string | undefined; onChange: (value: string | undefined) => void }) {
-  const t = useT();
-  return (
-    <div className="flex flex-col gap-1.5">
-      <Checkbox label={t.label.replace(label)} checked={value !== undefined} onChange={(on) => onChange(on ? '' : undefined)} />
-      {value !== undefined && (
-        <Input aria-label={label} autoFocus maxLength={maxText} placeholder={t.label.blank} value={value} onChange={(event) => onChange(event.target.value)} />
-      )}
-    </div>
-  );
-}
+// The application and the description replace the existing values only if their checkboxes are selected.
+const initial = { type: '', action: '' as (typeof tagActions)[number], tags: '', setsApp: false, app: '', setsDesc: false, desc: '' };
 
 /** Edits the metadata of several configs. The user enters the changes and then reviews the effect on each config. */
 export function LabelDialog({ ns, chosen, onClose, onDone }: Props) {
   const t = useT();
   const count = countOf(chosen);
-  const [type, setType] = useState('');
-  const [app, setApp] = useState<string>();
-  const [desc, setDesc] = useState<string>();
-  const [action, setAction] = useState<(typeof tagActions)[number]>('');
-  const [tags, setTags] = useState('');
-  const [planned, setPlanned] = useState(false);
-  const listed = action !== '' && tags.trim() === '' && action !== 'setTags';
-  const why = listed ? t.label.tagsMissing : !type && app === undefined && desc === undefined && !action && t.label.nothing;
+  const { form, planned, onBack } = usePlanStep(
+    initial,
+    ({ action, tags, setsApp, app, setsDesc, desc }) => ({
+      tags: action !== '' && ((action !== 'setTags' && !itemsOf(tags).length && t.label.tagsMissing) || (action !== 'removeTags' && tagsRule(tags))),
+      app: setsApp && textRule(app),
+      desc: setsDesc && textRule(desc),
+    }),
+    { setType: 'type', setAppName: 'app', setDesc: 'desc', addTags: 'tags', removeTags: 'tags', setTags: 'tags' },
+  );
+  const { type, action, tags, setsApp, app, setsDesc, desc } = form.values;
   if (planned) {
     const more = {
       ...(type && { setType: type }),
-      ...(app !== undefined && { setAppName: app }),
-      ...(desc !== undefined && { setDesc: desc }),
-      ...(action && { [action]: tags }),
+      ...(setsApp && { setAppName: app }),
+      ...(setsDesc && { setDesc: desc }),
+      ...(action && { [action]: itemsOf(tags).join(',') }),
     };
     return (
       <PlanDialog
@@ -67,6 +59,7 @@ export function LabelDialog({ ns, chosen, onClose, onDone }: Props) {
         ]}
         done={t.label.done}
         again={(items) => items.map(({ target: { groupName, dataId } }) => ({ groupName, dataId }))}
+        onBack={onBack}
         onClose={onClose}
         onDone={onDone}
       >
@@ -74,43 +67,33 @@ export function LabelDialog({ ns, chosen, onClose, onDone }: Props) {
       </PlanDialog>
     );
   }
+  const replaced = (checkbox: 'setsApp' | 'setsDesc', name: 'app' | 'desc', label: string) => (
+    <div className="flex flex-col gap-1.5">
+      <CheckField form={form} name={checkbox} label={t.label.replace(label)} />
+      {form.values[checkbox] && (
+        <FieldGroup form={form} name={name}>
+          <Input aria-label={label} autoFocus placeholder={t.label.blank} {...form.bind(name)} />
+        </FieldGroup>
+      )}
+    </div>
+  );
   return (
-    <FormDialog
+    <SaveDialog
       local
-      open
+      form={form}
       onClose={onClose}
       title={t.label.title(count)}
       description={t.label.text}
       submit={t.bulk.plan}
-      why={why}
-      onSubmit={() => setPlanned(true)}
+      why={!type && !action && !setsApp && !setsDesc && t.label.nothing}
     >
-      <Field label={t.configs.type}>
-        {(props) => (
-          <Select {...props} autoFocus value={type} onChange={(event) => setType(event.target.value)}>
-            <option value="">{t.label.leave}</option>
-            {types.map((one) => (
-              <option key={one}>{one}</option>
-            ))}
-          </Select>
-        )}
-      </Field>
+      <SelectField form={form} name="type" label={t.configs.type} autoFocus options={['', ...types].map((one) => [one, one || t.label.leave])} />
       <div className="grid gap-3 sm:grid-cols-2">
-        <Field label={t.configs.tags}>
-          {(props) => (
-            <Select {...props} value={action} onChange={(event) => setAction(event.target.value as typeof action)}>
-              {tagActions.map((one) => (
-                <option key={one} value={one}>
-                  {one ? t.label.tagActions[one] : t.label.leave}
-                </option>
-              ))}
-            </Select>
-          )}
-        </Field>
-        {action && <Field label={t.label.tagList}>{(props) => <Input {...props} value={tags} onChange={(event) => setTags(event.target.value)} />}</Field>}
+        <SelectField form={form} name="action" label={t.configs.tags} options={tagActions.map((one) => [one, one ? t.label.tagActions[one] : t.label.leave])} />
+        {action && <TextField form={form} name="tags" label={t.label.tagList} />}
       </div>
-      <Replaced label={t.configs.app} value={app} onChange={setApp} />
-      <Replaced label={t.common.description} value={desc} onChange={setDesc} />
-    </FormDialog>
+      {replaced('setsApp', 'app', t.configs.app)}
+      {replaced('setsDesc', 'desc', t.common.description)}
+    </SaveDialog>
   );
 }

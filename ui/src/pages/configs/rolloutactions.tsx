@@ -3,18 +3,21 @@ import { CheckCheck, TrendingUp, Undo2 } from 'lucide-react';
 import { useState } from 'react';
 import { getFull, promoteGray, removeGray, type ConfigFull, type Gray } from '../../api/config';
 import { ApiError } from '../../api/errors';
-import { configOf, staleAfter, adjustRollout, type Rollout } from '../../api/rollouts';
+import { perform } from '../../api/preview';
+import { configOf, rolloutQuery, staleAfter, adjustRollout, type Rollout } from '../../api/rollouts';
 import { client } from '../../app/client';
 import { useFailureGate } from '../../app/failure';
 import { usePreviewedWrite } from '../../app/preview';
+import { editing, useForm } from '../../form/form';
 import { useT } from '../../i18n';
-import { audienceOf, automaticList, listOf, wider } from '../../lib/audience';
+import { audienceOf, automaticList, listOf } from '../../lib/audience';
 import { Button } from '../../ui/button';
 import { CodeDiff } from '../../ui/code/lazy';
 import { Shares } from '../../ui/shares';
 import { Loaded, Strip } from '../../ui/states';
+import { complain } from '../../ui/toast';
 import { PreviewDialog } from '../preview/preview';
-import { audienceText, useTarget } from './audience';
+import { audienceIn, audienceText, targetValues, useTarget } from './audience';
 import { offerRepair } from './repair';
 
 interface Props {
@@ -64,11 +67,11 @@ export function Outdated({ gray }: { gray: Gray }) {
 // Returns an error handler for concurrent changes. It closes the dialog, and the page shows the current state.
 function overtaken({ rollout, onClose }: Props) {
   return (error: unknown) => {
-    if (error instanceof ApiError && (error.conflict || error.missing || error.key === 'gray_outdated')) {
-      onClose();
-      for (const queryKey of staleAfter(configOf(rollout))) void client.invalidateQueries({ queryKey });
-    }
-    return false;
+    if (!(error instanceof ApiError && (error.conflict || error.missing || error.key === 'gray_outdated'))) return false;
+    onClose();
+    complain(error);
+    for (const queryKey of staleAfter(configOf(rollout))) void client.invalidateQueries({ queryKey });
+    return true;
   };
 }
 
@@ -84,22 +87,34 @@ const writeOptions = (props: Props, done: string) => ({
 /** Changes the target and the guard of a rollout, or resumes an automatic rollout. */
 export function AdjustDialog({ resume = false, ...props }: Props & { resume?: boolean }) {
   const t = useT();
-  const { rollout, onClose } = props;
+  const { onClose } = props;
+  const [rollout, setRollout] = useState(props.rollout);
   const at = configOf(rollout);
-  const now = audienceOf(rollout.addresses ?? []);
-  const target = useTarget(at, wider(now), true, resume);
-  const why = target.problem || (target.list === listOf(now) && !target.guard.changed && !target.paused && t.rollouts.same);
+  // Only the target is read again. The write stays conditional on the content that the user has seen.
+  const read = async () => {
+    const addresses = (await rolloutQuery(at).queryFn()).rollouts.find((one) => one.name === rollout.name)?.addresses;
+    if (!addresses) throw new Error(t.gray.none);
+    setRollout({ ...rollout, addresses });
+    return addresses;
+  };
+  const form = useForm({ initial: targetValues(rollout.addresses), edit: !resume && editing('config-rollout-target', read, targetValues) });
+  const target = useTarget(at, form, rollout.addresses ?? [], true, resume);
+  const why = target.problem || (target.list === listOf(audienceOf(rollout.addresses ?? [])) && !target.guard.changed && !target.paused && t.rollouts.same);
   const write = usePreviewedWrite(
     at.ns,
     why ? undefined : adjustRollout(rollout, resume ? automaticList(rollout.addresses) : target.list, target.guard.params),
     {
       ...writeOptions(props, t.rollouts.adjusted),
+      form,
       consent: { offer: true },
+      send: (previewed, said, { values, stored }) =>
+        perform(stored ? adjustRollout({ ...rollout, addresses: stored }, listOf(audienceIn(values)), target.guard.params) : previewed, said),
     },
   );
   const failure = useFailureGate(target.failing === true && !write.preview.override); // the preview of a resume shows no new clients yet
   return (
     <PreviewDialog
+      form={{ ...form, why: false }} // an unchanged target is submitted to change the guard, or to end a pause
       write={write}
       onClose={onClose}
       title={resume ? t.auto.resumeTitle(at.dataId) : t.rollouts.adjustTitle(at.dataId)}

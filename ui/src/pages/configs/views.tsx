@@ -4,11 +4,13 @@ import { useAction } from '../../app/mutate';
 import { keep, usePref } from '../../app/prefs';
 import { useAddress, type Search } from '../../app/query';
 import { useMe } from '../../app/server';
+import { SaveDialog } from '../../form/dialog';
+import { TextField } from '../../form/fields';
+import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
 import { isView, maxViewName, maxViews, viewsOf, withView, type View } from '../../lib/views';
 import { Button, IconButton } from '../../ui/button';
-import { Dialog, FormDialog } from '../../ui/dialog';
-import { Field, Input } from '../../ui/field';
+import { Dialog } from '../../ui/dialog';
 import { Menu, MenuItem, MenuLabel, MenuLine } from '../../ui/menu';
 
 const key = 'views.configs';
@@ -19,34 +21,32 @@ interface Props {
   filtered: boolean;
 }
 
-function SaveDialog({ views, search, onClose }: { views: View[]; search: Search; onClose: () => void }) {
+function SaveView({ views, search, onClose }: { views: View[]; search: Search; onClose: () => void }) {
   const t = useT();
   const me = useMe();
-  const [name, setName] = useState('');
-  const wanted = name.trim();
-  const there = views.some((one) => one.name === wanted);
-  const action = useAction({
-    run: () => keep(key, (now) => withView(viewsOf(now), { name: wanted, search: search as Record<string, string> })),
-    done: t.views.saved(wanted),
+  const exists = (name: string) => views.some((one) => one.name === name);
+  const form = useForm({
+    initial: { name: '' },
+    rules: ({ name }) => ({ name: !name ? t.views.nameMissing : !exists(name) && views.length >= maxViews && t.views.full(maxViews) }),
+    save: async ({ values: { name } }) => {
+      await keep(key, (now) => withView(viewsOf(now), { name, search: search as Record<string, string> }));
+      return name;
+    },
+    done: (name) => t.views.saved(name),
     then: onClose,
   });
-  const why = !wanted ? t.views.nameMissing : !there && views.length >= maxViews && t.views.full(maxViews);
+  const { name } = form.values;
   return (
-    <FormDialog
+    <SaveDialog
       local={!me.username}
-      open
+      form={form}
       onClose={onClose}
       title={t.views.save}
       description={me.username ? t.views.follows(me.username) : t.views.stays}
       submit={t.common.save}
-      why={why}
-      busy={action.isPending}
-      onSubmit={() => action.mutate()}
     >
-      <Field label={t.views.name} hint={there ? t.views.replaces(wanted) : undefined}>
-        {(props) => <Input {...props} autoFocus maxLength={maxViewName} value={name} onChange={(event) => setName(event.target.value)} />}
-      </Field>
-    </FormDialog>
+      <TextField form={form} name="name" label={t.views.name} hint={exists(name) && t.views.replaces(name)} autoFocus maxLength={maxViewName} />
+    </SaveDialog>
   );
 }
 
@@ -113,7 +113,7 @@ export function Views({ names, filtered }: Props) {
           </MenuItem>
         )}
       </Menu>
-      {dialog === 'save' && <SaveDialog views={views} search={chosen} onClose={close} />}
+      {dialog === 'save' && <SaveView views={views} search={chosen} onClose={close} />}
       {dialog === 'manage' && <ManageDialog views={views} onClose={close} />}
     </>
   );

@@ -3,6 +3,7 @@ import { maskToken } from '../../api/config';
 import type { Copy } from '../../api/keys';
 import { useNamespaceName } from '../../app/namespace';
 import { useT } from '../../i18n';
+import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 
 /** Groups items by key, preserving their order. */
@@ -23,6 +24,18 @@ export const NamespaceName = ({ id }: { id: string }) => useNamespaceName(id);
 export function CopyName({ gray }: { gray: string }) {
   const t = useT();
   return gray ? <Badge level="gray">{t.byKey.gray(gray)}</Badge> : <Badge>{t.byKey.main}</Badge>;
+}
+
+/** Warns about spaces around a new value, which are invisible and are usually pasted by accident. */
+export function SpaceWarning({ value }: { value: string }) {
+  const t = useT();
+  return (
+    value !== value.trim() && (
+      <div role="alert" className="w-full">
+        <Strip>{t.byKey.spaces}</Strip>
+      </div>
+    )
+  );
 }
 
 function Masked({ text }: { text: string }) {

@@ -3,6 +3,8 @@ import { Replace, Search, SearchX } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { find, type Found, type Replacement, type Sought } from '../../api/keys';
 import { useAddress } from '../../app/query';
+import { TextField } from '../../form/fields';
+import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
 import { useStore } from '../../lib/store';
 import { absolute } from '../../lib/time';
@@ -13,7 +15,7 @@ import { Card, PageHead } from '../../ui/page';
 import { Blank, Loaded, Strip } from '../../ui/states';
 import { handed } from './link';
 import { idOf, Matches, openHits } from './matches';
-import { configOf } from './parts';
+import { configOf, SpaceWarning } from './parts';
 import { Outcomes, ReviewDialog, type Outcome } from './review';
 
 function Results({ sought, found, onDone }: { sought: Sought; found: Found; onDone: (outcomes: Outcome[]) => void }) {
@@ -21,17 +23,19 @@ function Results({ sought, found, onDone }: { sought: Sought; found: Found; onDo
   const { items } = found;
   // A value search preselects all hits. A key search does not, because the matching keys may be unrelated.
   const [chosen, setChosen] = useState(() => new Set(sought.secretValue ? openHits(items) : []));
-  const [value, setValue] = useState('');
   const [replacement, setReplacement] = useState<Replacement>();
   const choose = (ids: string[], on: boolean) => setChosen(new Set(on ? [...chosen, ...ids] : [...chosen].filter((id) => !ids.includes(id))));
-  const why = (!chosen.size && t.byKey.chooseFirst) || (!value && t.byKey.valueFirst);
-  const review = () => {
+  const review = async (value: string) => {
     const selection = items.map((match) => {
       const { namespaceId, groupName, dataId, grayName, md5 } = match;
       return { namespaceId, groupName, dataId, grayName, md5, hits: [...match.hits.keys()].filter((i) => chosen.has(idOf(match, i))) };
     });
     setReplacement({ ...sought, match: found.match, secretReplacement: value, selection: selection.filter((one) => one.hits.length) });
   };
+  // The new value may be a password, so it is not trimmed.
+  const form = useForm({ initial: { value: '' }, raw: ['value'], save: ({ values }) => review(values.value) });
+  const why = (!chosen.size && t.byKey.chooseFirst) || (!form.values.value && t.byKey.valueFirst);
+  const caseHint = /\p{LC}/u.test(sought.secretValue) && t.byKey.caseSensitive;
   return (
     <>
       {found.truncated && <Strip>{t.byKey.truncated}</Strip>}
@@ -42,7 +46,9 @@ function Results({ sought, found, onDone }: { sought: Sought; found: Found; onDo
           <Blank
             icon={SearchX}
             title={t.byKey.none}
-            text={[t.byKey.searched(found.searched), sought.secretValue && found.match === 'word' && t.byKey.onlyWholeWords].filter(Boolean).join(' ')}
+            text={[t.byKey.searched(found.searched), caseHint, sought.secretValue && found.match === 'word' && t.byKey.onlyWholeWords]
+              .filter(Boolean)
+              .join(' ')}
           />
         </Card>
       )}
@@ -56,7 +62,7 @@ function Results({ sought, found, onDone }: { sought: Sought; found: Found; onDo
                 new Set(items.map((match) => match.namespaceId)).size,
               )}
             </span>{' '}
-            {t.byKey.since(absolute(found.since))} {found.partial && t.byKey.partial}
+            {caseHint} {t.byKey.since(absolute(found.since))} {found.partial && t.byKey.partial}
           </p>
           <Matches items={items} chosen={chosen} onChoose={choose} />
           <form
@@ -64,15 +70,19 @@ function Results({ sought, found, onDone }: { sought: Sought; found: Found; onDo
             className="z-20 flex flex-wrap items-end gap-2 rounded-xl border border-line bg-raised px-4 py-2.5 shadow-pop sm:sticky sm:bottom-3"
             onSubmit={(event) => {
               event.preventDefault();
-              if (!why) review();
+              if (!why) form.submit();
             }}
           >
-            <Field label={sought.secretValue ? t.byKey.replaceBy : t.byKey.setTo} className="flex-[1_1_14rem]">
-              {(props) => <Input {...props} value={value} onChange={(event) => setValue(event.target.value)} className="font-mono" />}
-            </Field>
+            <TextField
+              form={form}
+              name="value"
+              label={sought.secretValue ? t.byKey.replaceBy : t.byKey.setTo}
+              className="flex-[1_1_14rem] [&_input]:font-mono"
+            />
             <Button type="submit" look="primary" icon={Replace} why={why}>
               {t.byKey.review(chosen.size)}
             </Button>
+            <SpaceWarning value={form.values.value} />
           </form>
         </>
       )}
@@ -90,7 +100,7 @@ export function ReplacePage() {
   const [typed, setTyped] = useState<Sought>({ key, secretValue: asked.secretValue });
   const [outcomes, setOutcomes] = useState<Outcome[]>();
   const [wholeWords, setWholeWords] = useState(true);
-  const sought: Sought = { key: asked.key, secretValue: asked.secretValue, match: wholeWords ? 'word' : 'substring' };
+  const sought: Sought = { key: asked.key, secretValue: asked.secretValue.trim(), match: wholeWords ? 'word' : 'substring' };
   const ask = (next: Sought) => {
     setAsked({ ...next, round: asked.round + 1 });
     setTyped(next);

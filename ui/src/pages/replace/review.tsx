@@ -5,12 +5,13 @@ import { changeRequestKeys, isChangeRequest, type ChangeRequest } from '../../ap
 import { previewReplacement, replaceIn, type Applied, type Change, type Replacement } from '../../api/keys';
 import { listPolicies, policiesKey } from '../../api/policy';
 import { perform } from '../../api/preview';
-import { useAction } from '../../app/mutate';
 import { useNamespaceNames } from '../../app/namespace';
 import { usePreviews } from '../../app/preview';
+import { SaveDialog } from '../../form/dialog';
+import { TextField } from '../../form/fields';
+import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
-import { FormDialog } from '../../ui/dialog';
 import { Field, Input } from '../../ui/field';
 import { linkLook } from '../../ui/link';
 import { Card } from '../../ui/page';
@@ -18,7 +19,7 @@ import { Progress } from '../../ui/progress';
 import { Loaded, Strip } from '../../ui/states';
 import { State } from '../../ui/status';
 import { PreviewPane } from '../preview/preview';
-import { configOf, NamespaceName } from './parts';
+import { configOf, NamespaceName, SpaceWarning } from './parts';
 
 /** The outcome of one namespace's change set. */
 export type Outcome = { ns: string } & ({ applied: Applied } | { changeRequest: ChangeRequest } | { error: unknown });
@@ -53,8 +54,6 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
     retry: false,
   });
   const policies = useQuery({ queryKey: policiesKey, queryFn: listPolicies, staleTime: 0 });
-  const [note, setNote] = useState('');
-  const [typed, setTyped] = useState<Record<string, string>>({});
   const [done, setDone] = useState(0);
   const problems = query.data?.changes.filter((one) => one.problem) ?? [];
   const spaces = [...new Set(query.data?.changes.filter((one) => one.lines.length).map((one) => one.namespaceId))];
@@ -63,15 +62,26 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
     : spaces.map((ns) => replaceIn(ns, { ...replacement, selection: replacement.selection.filter((one) => one.namespaceId === ns) }));
   const preview = usePreviews(writes);
   const asked = policies.data?.filter((one) => spaces.includes(one.namespaceId)) ?? [];
-  const action = useAction({
-    run: async () => {
+  const needsNote = asked.some((one) => one.noteRequired);
+  const leaks = (note: string) =>
+    Boolean(query.data?.secret) && [replacement.secretValue, replacement.secretReplacement.trim()].some((value) => value && note.includes(value));
+  const form = useForm({
+    initial: { note: '', confirmed: {} as Record<string, string> },
+    rules: ({ note, confirmed }) => {
+      const unconfirmed = asked.find((one) => one.protected && ![one.namespaceId, nameOf(one.namespaceId)].includes(confirmed[one.namespaceId] ?? ''));
+      return {
+        note: (leaks(note) && t.byKey.noteLeaks) || (needsNote && !note && t.policy.noteFirst),
+        confirmed: unconfirmed && t.policy.typeFirst(nameOf(unconfirmed.namespaceId)),
+      };
+    },
+    save: async ({ values: { note, confirmed } }) => {
       const { changes } = (await query.refetch({ throwOnError: true })).data!;
       if (changes.some((one) => one.problem)) return undefined;
       const outcomes: Outcome[] = [];
       for (const [i, ns] of spaces.entries()) {
         const said = {
-          confirm: typed[ns] === nameOf(ns) ? ns : typed[ns],
-          note: note.trim() || undefined,
+          confirm: confirmed[ns] === nameOf(ns) ? ns : confirmed[ns],
+          note: note || undefined,
           propose: preview.data![i]!.requiresApproval || undefined,
         };
         outcomes.push(
@@ -88,44 +98,38 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
     then: (outcomes) => outcomes && onDone(outcomes),
   });
   const needApproval = preview.data?.filter((one) => one.requiresApproval).length ?? 0;
-  const needsNote = asked.some((one) => one.noteRequired);
-  const leaks = Boolean(query.data?.secret) && [replacement.secretValue, replacement.secretReplacement].some((value) => value && note.includes(value));
-  const unconfirmed = asked.find((one) => one.protected && ![one.namespaceId, nameOf(one.namespaceId)].includes(typed[one.namespaceId] ?? ''));
+  const { confirmed } = form.typed;
   const why =
     ((!query.data || policies.isPending) && t.bulk.planning) ||
     (problems.length > 0 && t.byKey.blocked(problems.length)) ||
     (!spaces.length && t.bulk.nothing) ||
-    preview.why ||
-    (leaks && t.byKey.noteLeaks) ||
-    (needsNote && !note.trim() && t.policy.noteFirst) ||
-    (unconfirmed && t.policy.typeFirst(nameOf(unconfirmed.namespaceId)));
+    preview.why;
   return (
-    <FormDialog
-      open
+    <SaveDialog
+      form={form}
       size="large"
-      sticky={action.isPending}
-      onClose={() => action.isPending || onClose()}
+      sticky={form.busy}
+      onClose={() => form.busy || onClose()}
       title={t.byKey.reviewTitle(new Set(replacement.selection.map(configOf)).size)}
       description={preview.data && t.byKey.reviewText(spaces.length - needApproval, needApproval)}
       submit={!needApproval ? t.byKey.replace : needApproval < spaces.length ? t.byKey.replaceAndSubmit : t.changeRequests.submit}
-      busy={action.isPending}
       why={why}
-      onSubmit={() => action.mutate()}
     >
-      {action.isPending && spaces.length > 1 && <Progress done={done} of={spaces.length} />}
+      {form.busy && spaces.length > 1 && <Progress done={done} of={spaces.length} />}
       {problems.length > 0 && (
         <div role="alert">
           <Strip tone="bad">{t.byKey.blocked(problems.length)}</Strip>
         </div>
       )}
-      <Field label={needsNote ? t.policy.note : t.policy.noteOffered} error={leaks && t.byKey.noteLeaks}>
-        {(props) => <Input {...props} required={needsNote} maxLength={500} value={note} onChange={(event) => setNote(event.target.value)} />}
-      </Field>
+      <SpaceWarning value={replacement.secretReplacement} />
+      <TextField form={form} name="note" label={needsNote ? t.policy.note : t.policy.noteOffered} required={needsNote} maxLength={500} />
       {asked
         .filter((one) => one.protected)
         .map(({ namespaceId: ns }) => (
           <Field key={ns} label={t.policy.type(nameOf(ns))}>
-            {(props) => <Input {...props} required value={typed[ns] ?? ''} onChange={(event) => setTyped({ ...typed, [ns]: event.target.value })} />}
+            {(props) => (
+              <Input {...props} required value={confirmed[ns] ?? ''} onChange={(event) => form.set('confirmed', { ...confirmed, [ns]: event.target.value })} />
+            )}
           </Field>
         ))}
       <Loaded query={query}>
@@ -139,7 +143,7 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
           </>
         )}
       </Loaded>
-    </FormDialog>
+    </SaveDialog>
   );
 }
 
