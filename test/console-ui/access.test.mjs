@@ -371,3 +371,20 @@ test('a user without permissions sees a notice on each page and no write control
   }
   await done(page);
 });
+
+test('a list is denied, not empty, for a user who has just lost access', { skip }, async () => {
+  const to = api(on.server.local, JSON.parse(await api(on.server.local).post('v1/auth/users/login', { username: 'nacos', password })).accessToken);
+  const permission = { role: 'leavers', resource: 'public:*:*', action: 'r' };
+  await to.post('v1/auth/users', { username: 'leaver', password });
+  await to.post('v1/auth/roles', { username: 'leaver', role: 'leavers' });
+  await to.post('v1/auth/permissions', permission);
+  const page = await on.open({ allow: [...allow, /^403 GET/] });
+  await page.goto(at('/ns/public/configs'));
+  await logIn(page, 'leaver');
+  await page.getByRole('link', { name: 'order.yaml', exact: true }).waitFor();
+  await to.delete('v1/auth/permissions', permission);
+  await page.goto(at('/ns/public/configs?sort=size'));
+  await page.getByRole('main').getByText('Access denied', { exact: true }).waitFor();
+  await to.delete('v1/auth/users', { username: 'leaver' });
+  await done(page);
+});

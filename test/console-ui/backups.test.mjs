@@ -66,3 +66,9 @@ test('the backup and restore pages are translated into Chinese, accessible, and 
   await page.getByText('还没有备份').waitFor();
   await done(page);
 });
+
+test('a link to a missing backup says that the backup is missing', { skip }, async () => {
+  const page = await enter('/timemachine?backup=gone.zip', { allow: [/^404 GET .*timemachine/] });
+  await page.getByText('The backup gone.zip does not exist or has been deleted.').waitFor();
+  await done(page);
+});

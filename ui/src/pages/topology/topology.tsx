@@ -11,7 +11,7 @@ import { CopyButton } from '../../ui/copybutton';
 import { SearchInput, Select } from '../../ui/field';
 import { linkLook, ServiceLink } from '../../ui/link';
 import { Card, PageHead } from '../../ui/page';
-import { Blank, Loaded, Strip } from '../../ui/states';
+import { Blank, Loaded, Strip, UnlessDenied } from '../../ui/states';
 import { State } from '../../ui/status';
 import { Findings, Period, useDays } from '../services/dependencies';
 import { ExportButton } from '../services/catalogparts';
@@ -75,7 +75,13 @@ function Body({ data }: { data: Topology }) {
   const focused = data.nodes.find((node) => node.id === search.focus);
   const blank = !data.nodes.length && (
     <Card>
-      <Blank icon={Waypoints} title={data.alone ? t.topology.nobody : t.services.none} text={data.alone ? t.topology.alone(data.alone) : t.services.noneText} />
+      <UnlessDenied kind="naming">
+        <Blank
+          icon={Waypoints}
+          title={data.alone ? t.topology.nobody : t.services.none}
+          text={data.alone ? t.topology.alone(data.alone) : t.services.noneText}
+        />
+      </UnlessDenied>
     </Card>
   );
   const graph = search.view !== 'findings';
