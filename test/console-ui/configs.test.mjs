@@ -146,7 +146,7 @@ test('unpublished text survives closing the window', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/ns/public/configs/DEFAULT_GROUP/payment.json/edit'));
   await write(page, '{"currency": "CNY"}');
-  await page.waitForFunction(() => Object.keys(localStorage).some((key) => key.startsWith('nc.draft.')));
+  await page.waitForFunction(() => Object.keys(localStorage).some((key) => key.includes('/draft.')));
   const again = await on.open({ context: page.context() });
   await again.goto(at('/ns/public/configs/DEFAULT_GROUP/payment.json/edit'));
   await again.getByRole('button', { name: 'Resume editing' }).click();

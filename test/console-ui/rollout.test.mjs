@@ -275,6 +275,7 @@ test('a canary for one client is approved by its diff from the main version, and
 });
 
 test('selecting specific clients replaces the default percentage, but not a percentage that the user chose', { skip }, async () => {
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' }).then(() => on.to.delete('v3/admin/cs/draft/policy', { namespaceId: 'public' })); // an earlier test may have left a policy
   await on.to.publish('narrow.yaml', 'a: 1\n', { type: 'yaml' });
   const page = await on.open({ allow: [/^401 GET .*ext\/me$/] });
   const dialog = page.getByRole('dialog');
