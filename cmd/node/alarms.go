@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -121,11 +123,21 @@ func (p *alarmPart) send(ctx context.Context, to *notify.Target, m notify.Messag
 }
 
 func (p *alarmPart) consoleURL() string {
-	own := url.URL{Scheme: "http", Host: p.cluster.allNodes.Self(), Path: p.env.settings.Server.ContextPath}
+	own := url.URL{Scheme: "http", Host: linkHost(&p.env.settings, p.cluster.allNodes.Self()), Path: p.env.settings.Server.ContextPath}
 	if p.env.settings.TLS.Enabled {
 		own.Scheme = "https"
 	}
 	return cmp.Or(p.env.settings.Alarms.Console, own.String())
+}
+
+// linkHost returns the host and port for links to the node whose advertised address is self. A
+// standalone server detects that address without regard to the one that it listens on.
+func linkHost(set *settings.Settings, self string) string {
+	bound := strings.Trim(set.Server.Bind, "[]")
+	if !set.Cluster.Standalone || set.Cluster.SelfIP != "" || bound == "" || net.ParseIP(bound).IsUnspecified() {
+		return self
+	}
+	return net.JoinHostPort(bound, strconv.Itoa(set.Server.Port))
 }
 
 // summarizeTargets returns the names of the first few configs in a change request, or its ID if it

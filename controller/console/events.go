@@ -198,7 +198,7 @@ func forwardEvent(q *middleware.Request, s *eventStream, ev live.Event, wanted [
 		if !matchesTopic(wanted, live.Metrics) {
 			return nil
 		}
-		return s.send("tick", map[string]any{"t": ev.At.UnixMilli(), "values": ev.Tick})
+		return s.send("tick", map[string]any{"t": ev.At.UnixMilli(), "values": live.VisibleSeries(q.Viewer(), ev.Tick)})
 	}
 	if topics := visibleTopics(q, ev.Topics, wanted); len(topics) > 0 {
 		return s.send("invalidate", map[string]any{"seq": ev.Seq, "topics": topics})

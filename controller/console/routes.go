@@ -144,7 +144,7 @@ func (h *pageHandlers) metrics(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return h.Monitor.Figures(span, names), nil
+	return h.Monitor.Figures(q.Viewer(), span, names), nil
 }
 
 // chartAnnotations returns the releases and leader changes in a time range, by default the last 24

@@ -253,6 +253,8 @@ type ReleaseText struct {
 	// Stable is the content of the main version when a rollout started or ended. The clients of the
 	// rollout received it before the start and after the end.
 	Stable *string `json:"stable,omitempty"`
+
+	Attributes []service.AttributeChange `json:"attributes,omitempty"` // see Service.AttributesChangedBy
 }
 
 // mainVersionAt returns the main version at the time of a rollout's history row, or nil if there is none.
@@ -312,7 +314,10 @@ func (s *Service) Release(ctx context.Context, k Key, nid int64) (ReleaseText, e
 		r.Content, r.MD5 = after.Content, after.MD5
 	}
 	r.Current = r.MD5 != "" && r.MD5 == s.MD5(k, r.Gray)
-	return r, nil
+	if r.MD5 == r.Previous {
+		r.Attributes, err = s.AttributesChangedBy(ctx, h)
+	}
+	return r, err
 }
 
 // requireVersion returns the history row nid of config k with its content, or service.NotFound if

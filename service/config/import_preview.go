@@ -11,7 +11,7 @@ type Planned struct {
 	Type    string
 	Content string
 	Exists  bool
-	Same    bool // the existing config has the same content
+	Same    bool // the existing config has the same content, and the import would change none of its attributes
 }
 
 // Plan summarizes an import preview.
@@ -37,7 +37,7 @@ func (s *Service) PlanImport(ctx context.Context, tenant string, file Source, au
 	err = a.forEachConfig(ctx, func(m *archivedConfig, content string) error {
 		x := &Planned{Key: m.key(tenant), Type: m.configType(), Content: content}
 		if c := s.Copy(x.Key, ""); c != nil && authorize(x.Key) == nil {
-			x.Exists, x.Same = true, c.MD5 == Digest(content)
+			x.Exists, x.Same = true, c.Matches(Digest(content), m.toPublish(x.Key, content, Author{}).attributesOver(c.Attributes()))
 		}
 		report(x)
 		return nil

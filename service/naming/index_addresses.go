@@ -272,6 +272,6 @@ func (r *Registry) EachPublished(id string, fn func(k *Key, reported *Instance, 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, reg := range c.oldestFirst() {
-		fn(&reg.entry.key, reg.reported, reg.entry.brief != nil && reg.entry.brief.faultyCount == 0)
+		fn(&reg.entry.key, reg.reported, reg.entry.brief != nil && reg.entry.brief.faultyCount == 0 && reg.entry.brief.standbyCount == 0)
 	}
 }

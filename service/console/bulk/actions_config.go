@@ -1,6 +1,7 @@
 package bulk
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"strings"
@@ -230,12 +231,13 @@ func (c *copyConfig) authorize(ctx context.Context, s *Acts, actor *Actor, check
 }
 
 func (c *copyConfig) plan(p *planner) Item {
-	c.md5, c.expectedMD5 = p.config.MD5(c.from, ""), p.config.MD5(c.to, "")
+	source, target := p.config.Copy(c.from, ""), p.config.Copy(c.to, "")
+	c.md5, c.expectedMD5 = cmp.Or(source, &config.Copy{}).MD5, cmp.Or(target, &config.Copy{}).MD5
 	it := Item{Target: configTargetOf(c.to), Effect: Create, Before: p.configState(c.to), After: p.configState(c.from)}
 	switch {
 	case c.md5 == "":
 		it.Effect, it.Warnings = None, []Warning{newWarning("missing")}
-	case c.md5 == c.expectedMD5:
+	case target != nil && target.Matches(source.MD5, source.Attributes()):
 		it.Effect, it.Warnings = None, []Warning{newWarning("same")}
 	case c.expectedMD5 != "" && !c.overwrite:
 		it.Effect, it.Warnings = None, []Warning{newWarning("exists")}

@@ -98,6 +98,9 @@ type Event struct {
 	Configs  []config.Made `json:"configs,omitempty"` // the writes of a change set
 	Count    int           `json:"count,omitempty"`   // the number of writes; Configs may be truncated
 
+	// Attributes are the attributes that a publish changed, if it left the content as it was.
+	Attributes []service.AttributeChange `json:"attributes,omitempty"`
+
 	Undoable   bool `json:"undoable"`
 	Promoted   bool `json:"promoted,omitempty"`   // the event removed a config rollout whose content had become the main version
 	TimedStep  bool `json:"timedStep,omitempty"`  // a scheduled step of a rollout or plan

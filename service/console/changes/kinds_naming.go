@@ -175,6 +175,9 @@ func (s *Service) lookupSwitch(x *Subject) *switchState {
 	if json.Unmarshal(encode(s.o.Naming.Switches()), &all) != nil || len(all[x.Name]) == 0 || strings.ContainsAny(string(all[x.Name][:1]), "[{") {
 		return nil
 	}
+	if string(all[x.Name]) == "null" { // never set
+		return &switchState{}
+	}
 	return &switchState{strings.Trim(string(all[x.Name]), `"`)}
 }
 

@@ -176,14 +176,30 @@ func (s *Service) scanConfigHistory(ctx context.Context, q *Query, before int64,
 	if q.Namespace != "" {
 		f.Tenant = new(config.Namespace(q.Namespace))
 	}
-	var promotedErr error
+	var detailErr error
+	replaced := map[config.Key]string{} // the digest that each config's last scanned row replaced
+	// mayKeepContent avoids a database read for most rows. It must be called once for every row, newest first.
+	mayKeepContent := func(h *config.HistoryRow) bool {
+		if h.PublishType == "gray" {
+			return false
+		}
+		after, known := replaced[h.ConfigKey]
+		if !known && before == 0 && q.To.IsZero() { // the config has no newer row
+			after, known = s.o.Config.MD5(h.ConfigKey, ""), true
+		}
+		replaced[h.ConfigKey] = h.MD5
+		return !known || after == h.MD5
+	}
 	page, err := s.o.Config.FindReleases(historyContext(ctx, viewer), f, q.Limit, func(h *config.HistoryRow) bool {
 		e := eventOf(new(config.ReleaseOf(h)), strings.TrimSpace(h.Op))
 		e.Undoable = config.Revertible(h)
-		wanted := q.matches(e) && s.canView(viewer, e)
+		wanted, sameContent := q.matches(e) && s.canView(viewer, e), mayKeepContent(h)
 		if wanted {
-			if promotedErr == nil {
-				e.Promoted, promotedErr = s.o.Config.Promoted(ctx, h)
+			if detailErr == nil {
+				e.Promoted, detailErr = s.o.Config.Promoted(ctx, h)
+			}
+			if detailErr == nil && sameContent {
+				e.Attributes, detailErr = s.o.Config.AttributesChangedBy(ctx, h)
 			}
 			scan.events = append(scan.events, e)
 		}
@@ -191,7 +207,7 @@ func (s *Service) scanConfigHistory(ctx context.Context, q *Query, before int64,
 	})
 	scan.lastTime = page.Reached
 	scan.resumeBefore, _ = strconv.ParseInt(cmp.Or(page.Next, "0"), 10, 64)
-	return scan, cmp.Or(err, promotedErr)
+	return scan, cmp.Or(err, detailErr)
 }
 
 // eventOf converts a config release to an event. operation is the history row's I (insert), U

@@ -168,6 +168,8 @@ func (s *Service) recordCall(r *audit.Record, act *audit.Act) {
 	ns := service.NamespaceID(cmp.Or(r.Params["namespaceId"], r.Params["tenant"]))
 	group := cmp.Or(r.Params["groupName"], r.Params["group"], naming.DefaultGroup)
 	switch name := r.Params["serviceName"]; {
+	case r.Resource == "console/permissions": // the role already had the permission, so nothing happened
+		return
 	case r.Resource == "": // login is the only public endpoint that writes nothing
 		e.User = cmp.Or(r.User, r.Params["username"])
 		e.Subject, e.Params = newSubject(kindLogin, "", "", e.User, ""), nil

@@ -79,6 +79,8 @@ type Pair struct {
 	Right  *Side  `json:"right"`
 	*KeyChanges
 
+	Attributes []service.AttributeChange `json:"attributes,omitempty"` // changes from the left config to the right config
+
 	State   string `json:"-"`
 	configs [2]*config.Found
 }
@@ -161,7 +163,7 @@ func pairState(left, right *config.Found) string {
 		return OnlyLeft
 	case left == nil:
 		return OnlyRight
-	case left.Item.Formal.MD5 == right.Item.Formal.MD5 && maps.Equal(canaryDigests(left), canaryDigests(right)):
+	case left.Item.Formal.Matches(right.Item.Formal.MD5, right.Item.Formal.Attributes()) && maps.Equal(canaryDigests(left), canaryDigests(right)):
 		return Same
 	default:
 		return Different
@@ -208,6 +210,7 @@ func (c Configs) fillPairs(ctx context.Context, viewer auth.Viewer, secrets mask
 		r.Left, r.Right = side(r.configs[0]), side(r.configs[1])
 		if r.State == Different {
 			r.KeyChanges = c.keyChanges(ctx, secrets, r.configs[0], r.configs[1], &budget)
+			r.Attributes = r.configs[0].Item.Formal.Attributes().ChangesTo(r.configs[1].Item.Formal.Attributes())
 		}
 	}
 }

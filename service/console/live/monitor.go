@@ -2,6 +2,9 @@ package live
 
 import (
 	"context"
+	"maps"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -175,9 +178,25 @@ type Figures struct {
 }
 
 // Figures returns this node's time series for the most recent span. If names is empty, it returns
-// all series.
-func (m *Monitor) Figures(span time.Duration, names []string) Figures {
-	return Figures{m.o.Peers.Self(), m.series.Since(span, names), seriesUnits()}
+// all series that the viewer may see.
+func (m *Monitor) Figures(viewer auth.Viewer, span time.Duration, names []string) Figures {
+	w := m.series.Since(span, names)
+	w.Values = VisibleSeries(viewer, w.Values)
+	return Figures{m.o.Peers.Self(), w, seriesUnits()}
+}
+
+// VisibleSeries returns the series that a viewer may see, without modifying all. The counts that
+// cover every namespace require the same permission as the node list, which also has them.
+func VisibleSeries[T any](viewer auth.Viewer, all map[string]T) map[string]T {
+	if viewer.Sees(auth.Resource{Fixed: "/v1/core/cluster"}) {
+		return all
+	}
+	visible := maps.Clone(all)
+	maps.DeleteFunc(visible, func(name string, _ T) bool {
+		family, _, _ := strings.Cut(name, ".")
+		return !slices.Contains([]string{"http", "push", "cpu", "load", "memory", "goroutines"}, family)
+	})
+	return visible
 }
 
 // rpcIsNode is the peer request that finds the node with an address. Nodes that cannot receive a

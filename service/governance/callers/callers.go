@@ -76,13 +76,15 @@ type callsRequest struct {
 }
 
 type callsResponse struct {
-	Calls []Call
-	Lossy bool // some calls were dropped because of a limit
+	Calls    []Call
+	Outlooks []outlook // only for a request that names a service
+	Lossy    bool      // some calls were dropped because of a limit
 }
 
 func (s *Service) localCalls(q callsRequest) (resp callsResponse) {
 	if q.Namespace == "" {
 		s.appendCalls(&resp, q.Service, true)
+		resp.Outlooks = s.localOutlooks(q.Service, resp.Calls)
 	} else {
 		for _, k := range s.gate.Limited(q.Namespace) {
 			s.appendCalls(&resp, k, false)
@@ -143,7 +145,10 @@ func (s *Service) appendCalls(resp *callsResponse, k naming.Key, includeAllowed 
 // nodes yields a single Call.
 func (s *Service) collectAll(ctx context.Context, q callsRequest, viewer auth.Viewer) (merged callsResponse, statuses []peers.Answer) {
 	var all []Call
-	collect := func(a callsResponse) { all, merged.Lossy = append(all, a.Calls...), merged.Lossy || a.Lossy }
+	collect := func(a callsResponse) {
+		all, merged.Lossy = append(all, a.Calls...), merged.Lossy || a.Lossy
+		merged.Outlooks = append(merged.Outlooks, a.Outlooks...)
+	}
 	collect(s.localCalls(q))
 	statuses = peers.Ask(ctx, s.peers, rpcCallers, q, collect)
 	slices.SortFunc(all, func(x, y Call) int { return compareCalls(&x, &y) })
@@ -213,6 +218,8 @@ type Row struct {
 	Known    int         `json:"known"`    // total number of clients
 	Denied   int         `json:"denied"`   // number of denied clients
 	Clients  []Client    `json:"clients"`  // at most maxClients, denied clients first
+
+	Outlook string `json:"outlook,omitempty"` // the predicted result of the next lookup: allowed, denied or unknown
 }
 
 // List holds the callers of a service, denied callers first.
@@ -222,6 +229,8 @@ type List struct {
 	Rows       []*Row `json:"-"`
 	Mode       string `json:"mode,omitempty"` // mode of the service's intentions
 	Denied     int    `json:"denied"`         // number of rows with a denied client
+	Blocked    int    `json:"blocked"`        // number of rows with a denied client, or whose next lookup will be denied
+	Unknown    int    `json:"unknown"`        // number of other rows whose next lookup may be denied
 	Incomplete bool   `json:"incomplete"`     // a node could not report all of its clients
 }
 
@@ -253,6 +262,7 @@ func (s *Service) Of(ctx context.Context, k naming.Key, r *usage.Report, viewer 
 		}
 		rows[c.From].add(&c.Client)
 	}
+	s.addOutlooks(&list, k, rows, merged.Outlooks, viewer)
 	list.Rows = slices.SortedFunc(maps.Values(rows), func(x, y *Row) int {
 		return cmp.Or(trueFirst(x.Denied > 0, y.Denied > 0), cmp.Compare(x.From.Name, y.From.Name), cmp.Compare(x.From.String(), y.From.String()))
 	})

@@ -216,6 +216,30 @@ func (g *Gate) Denies(k naming.Key, c naming.Caller) bool {
 	return p != nil && p.denies(c)
 }
 
+// Predict is like Denies for a caller whose user is unknown. certain is false if the result
+// depends on the user.
+func (g *Gate) Predict(k naming.Key, address, app string) (denied, certain bool) {
+	p := g.policyOf(k)
+	if p == nil {
+		return false, true
+	}
+	c := naming.Caller{Address: address, App: app}
+	if !p.denies(c) {
+		return false, len(p.Deny.users) == 0
+	}
+	onlyDenyList := Policy{Default: Allow, Deny: p.Deny}
+	return true, len(p.Allow.users) == 0 || onlyDenyList.denies(c)
+}
+
+// Modified returns the time of the last change to a service's policy in Unix ms, or 0 if it has no
+// policy.
+func (g *Gate) Modified(k naming.Key) int64 {
+	if !g.Covers(k) {
+		return 0
+	}
+	return g.policies.Read(k.Record()).Modified
+}
+
 // Mode returns the mode of a service's policy, or "" if it has none.
 func (g *Gate) Mode(k naming.Key) string {
 	if p := g.policyOf(k); p != nil {

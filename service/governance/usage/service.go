@@ -57,7 +57,7 @@ type Service struct {
 func New(o Options) *Service {
 	s := &Service{
 		o: o, callers: callerResolver{naming: o.Naming, seed: maphash.MakeSeed()},
-		table: table{named: map[string]*Seen{}, others: map[string]*Seen{}, reads: map[string]*Seen{}, recordingSince: time.Now().UnixMilli()},
+		table: table{named: map[string]*Seen{}, others: map[string]*Seen{}, reads: map[string]*Seen{}, lookups: map[string]*Seen{}, recordingSince: time.Now().UnixMilli()},
 	}
 	if err := s.table.load(o.File); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		o.Log.Warn("failed to load recorded dependencies; recording starts from scratch", "file", o.File, "error", err)
@@ -119,6 +119,7 @@ func (s *Service) drainQueries(now time.Time) {
 		seen := Seen{First: ms, Last: ms, Queries: count}
 		s.addEdge(target, ip, app, seen)
 		s.table.addRead(target, ip, app, seen)
+		s.table.addLookup(target, ip, app, seen)
 	})
 	if s.o.Queries.dropped.Swap(false) {
 		s.table.lastLoss = ms

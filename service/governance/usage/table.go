@@ -16,7 +16,8 @@ const (
 	maxNamedEdges = 100_000
 	maxNamedBytes = MaxEdges * 2 * maxTargetLength
 	// MaxEdges limits the additional edges that record that a target is used by "others", so that a
-	// full table does not make the target look unused. It also limits the recorded config reads.
+	// full table does not make the target look unused. It also limits the recorded config reads
+	// and service lookups.
 	MaxEdges = 20_000
 	// MaxDays is how long an edge is kept after it was last seen.
 	MaxDays = 90
@@ -41,6 +42,7 @@ func (s *Seen) add(o Seen) {
 type table struct {
 	named, others  map[string]*Seen
 	reads          map[string]*Seen // config reads per address and application
+	lookups        map[string]*Seen // service lookups per address and application
 	recordingSince int64            // Unix ms when recording began
 	lastLoss       int64            // Unix ms of the latest use that was dropped
 	namedBytes     int              // total size of the keys in named
@@ -138,9 +140,11 @@ func (t *table) trim(now, retentionTime time.Time) {
 			t.remove(key)
 		}
 	}
-	maps.DeleteFunc(t.reads, func(_ string, s *Seen) bool { return s.Last < expiryCutoff })
-	for _, key := range evictable(t.reads, MaxEdges, idleCutoff) {
-		delete(t.reads, key)
+	for _, byClient := range []map[string]*Seen{t.reads, t.lookups} {
+		maps.DeleteFunc(byClient, func(_ string, s *Seen) bool { return s.Last < expiryCutoff })
+		for _, key := range evictable(byClient, MaxEdges, idleCutoff) {
+			delete(byClient, key)
+		}
 	}
 	for _, key := range evictable(t.others, MaxEdges, idleCutoff) {
 		t.lastLoss = max(t.lastLoss, t.others[key].Last)

@@ -68,9 +68,9 @@ func New(o Options) *Service {
 // have the state listeners.Behind, listeners.Missing or listeners.Gray.
 const (
 	stateDenied    = "denied"    // the client lacks a permission, or an intention denies one of its subscriptions
-	stateEmpty     = "empty"     // a subscribed service has no serving instance
+	stateEmpty     = "empty"     // a subscribed or requested service has no serving instance
 	stateUnhealthy = "unhealthy" // a registered instance is unhealthy
-	stateDisabled  = "off"       // a registered instance is disabled or has weight 0
+	stateDisabled  = "off"       // a registered instance is disabled, has weight 0, or is excluded by a rollout
 	stateOK        = "ok"
 	stateReads     = "reads" // the client reads configs without listening for changes
 )
@@ -114,6 +114,8 @@ type Detail struct {
 	Instances     []Use           `json:"instances"`
 	Subscriptions []Use           `json:"subscriptions"`
 	Configs       []listeners.Row `json:"configs"` // configs read without listening have the state "reads"
+
+	Lookups []Use `json:"lookups,omitempty"` // services that it recently looked up in the wrong group or namespace
 }
 
 // Connection is a naming client, identified by its ID in the registry.
@@ -161,6 +163,7 @@ func (c *Client) mergeFrom(x *Client) {
 		d.Instances = append(d.Instances, e.Instances...)
 		d.Subscriptions = append(d.Subscriptions, e.Subscriptions...)
 		d.Configs = append(d.Configs, e.Configs...)
+		d.Lookups = append(d.Lookups, e.Lookups...)
 	}
 }
 
@@ -266,6 +269,7 @@ func (s *Service) normalizeDetail(c *Client, viewer auth.Viewer) {
 	}
 	d.Instances = dedupeByWorstState(d.Instances, useState, useName)
 	d.Subscriptions = dedupeByWorstState(d.Subscriptions, useState, useName)
+	d.Lookups = slices.DeleteFunc(dedupeByWorstState(d.Lookups, useState, useName), func(u Use) bool { return slices.Contains(d.Subscriptions, u) })
 	d.Configs = dedupeByWorstState(d.Configs, func(r listeners.Row) string { return listenerState(&r.Line) }, func(a, b listeners.Row) int {
 		return cmp.Or(cmp.Compare(a.DataID, b.DataID), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Namespace, b.Namespace))
 	})

@@ -20,6 +20,10 @@ import (
 // other sign of life.
 const readerTTL = 24 * time.Hour
 
+// lookupTTL is how long a client is listed after a misdirected lookup. It is short, because a client
+// that has been corrected gives no sign of it.
+const lookupTTL = 10 * time.Minute
+
 // collector builds one node's partial client records, or parts. Merging the parts from all nodes
 // gives the complete records.
 type collector struct {
@@ -59,6 +63,9 @@ func (s *Service) localClients(q *clientsRequest, roll naming.Roll) (parts []*Cl
 	if c.Listeners != nil {
 		c.addConfigs()
 	}
+	if c.Naming != nil {
+		c.addMisdirectedLookups()
+	}
 	c.addDenials(q.NamespaceIDs)
 	var ids []string // the naming clients to add
 	switch {
@@ -89,7 +96,7 @@ func (c *collector) partFor(id clientIdentity) *Client {
 	if p == nil {
 		p = &Client{IP: id.ip, App: id.app, State: stateReads, Nodes: []string{c.Peers.Self()}}
 		if c.onlyIP != "" {
-			p.Detail = &Detail{[]Connection{}, []Use{}, []Use{}, []listeners.Row{}}
+			p.Detail = &Detail{Connections: []Connection{}, Instances: []Use{}, Subscriptions: []Use{}, Configs: []listeners.Row{}}
 		}
 		c.parts[id] = p
 	}
@@ -182,10 +189,43 @@ func (c *collector) addInstances(p *Client, id string) {
 	})
 }
 
+// addMisdirectedLookups adds the clients that recently looked up a service without instances, while
+// a service of that name has instances in another group or namespace. Other lookups are omitted,
+// because frameworks routinely probe for services that do not exist.
+func (c *collector) addMisdirectedLookups() {
+	since := time.Now().Add(-lookupTTL).UnixMilli()
+	missed := c.Usage.LookupsHere(func(l *usage.Lookup) bool { return l.Last >= since && c.includesIP(l.IP) })
+	missed = slices.DeleteFunc(missed, func(l usage.Lookup) bool { return !c.seesService(l.Key) || len(c.Naming.View(l.Key).Instances) > 0 })
+	if len(missed) == 0 {
+		return
+	}
+	hasNamesake := map[string]bool{} // by service name
+	for _, l := range missed {
+		hasNamesake[l.Key.Service] = false
+	}
+	for _, v := range c.Naming.Shown(func(k naming.Key) bool {
+		_, sought := hasNamesake[k.Service]
+		return sought && c.seesService(k)
+	}) {
+		hasNamesake[v.Key.Service] = hasNamesake[v.Key.Service] || len(v.Instances) > 0
+	}
+	for _, l := range missed {
+		if !hasNamesake[l.Key.Service] {
+			continue
+		}
+		p := c.partFor(newClientIdentity(l.IP, l.App))
+		c.recordActivity(p, l.Key.Namespace, stateEmpty)
+		p.Seen = max(p.Seen, l.Last)
+		if p.Detail != nil {
+			p.Detail.Lookups = append(p.Detail.Lookups, Use{Namespace: l.Key.Namespace, Group: l.Key.Group, Service: l.Key.Service, State: stateEmpty})
+		}
+	}
+}
+
 // serviceState holds the facts about a service that determine the states of its clients.
 type serviceState struct {
 	hasNoServing bool
-	faults       map[naming.At]string // states of the instances that are unhealthy, disabled or of weight 0
+	faults       map[naming.At]string // states of the instances that get no traffic
 	denied       map[string]bool      // whether an intention denies a subscriber, keyed by subscriber ID
 }
 
@@ -207,7 +247,7 @@ func (c *collector) serviceStateOf(k naming.Key) *serviceState {
 	}
 	v := c.Naming.View(k)
 	o := &serviceState{v.Serving() == 0, map[naming.At]string{}, map[string]bool{}}
-	for _, in := range v.Instances {
+	for _, in := range v.Served().Instances {
 		switch at := (naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}); {
 		case !in.Healthy:
 			o.faults[at] = stateUnhealthy

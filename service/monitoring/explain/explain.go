@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
@@ -55,6 +56,9 @@ type Explanation struct {
 	Gets    bool   `json:"gets"` // the verdict: the client receives the config or instance
 	Summary string `json:"summary"`
 	Steps   []Step `json:"steps"`
+
+	// Similar lists the services of the same name that have instances, if the requested service has none.
+	Similar []service.Subject `json:"similar,omitempty"`
 }
 
 // Step is one evaluated rule or relevant fact.

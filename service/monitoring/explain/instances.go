@@ -51,16 +51,7 @@ func (s *Service) Instances(ctx context.Context, q InstanceQuestion, viewer auth
 	listed, total := s.addInstanceSteps(ctx, &e, &q, v)
 	if total == 0 {
 		e.add(outcomeNo, "not_registered", cmp.Or(q.Instance, e.sprintf("instances")), "not registered for %s in the namespace %s; %s", v.Grouped, q.Key.Namespace, e.sprintf(expiryAdvice))
-		var names []string
-		for _, other := range s.o.Naming.Shown(func(k naming.Key) bool {
-			return strings.EqualFold(k.Service, q.Key.Service) && viewer.Sees(k.Resource())
-		}) {
-			if slices.ContainsFunc(other.Instances, q.selects) {
-				names = append(names, other.Key.Namespace+"/"+other.Grouped)
-			}
-		}
-		slices.Sort(names)
-		e.suggestNames(names)
+		s.suggestServices(&e, &q, viewer)
 	}
 	e.Gets = listed > 0
 	switch {
@@ -72,6 +63,30 @@ func (s *Service) Instances(ctx context.Context, q InstanceQuestion, viewer auth
 		e.Summary = e.sprintf("The client does not get %s.", q.Instance)
 	}
 	return e.Explanation, nil
+}
+
+// suggestServices adds the services that have the requested instances and whose names differ only in
+// namespace, group or letter case. Those in the requested namespace come first.
+func (s *Service) suggestServices(e *builder, q *InstanceQuestion, viewer auth.Viewer) {
+	all := s.o.Naming.Shown(func(k naming.Key) bool {
+		return strings.EqualFold(k.Service, q.Key.Service) && viewer.Sees(k.Resource())
+	})
+	all = slices.DeleteFunc(all, func(v *naming.View) bool { return !slices.ContainsFunc(v.Instances, q.selects) })
+	otherNamespace := func(v *naming.View) string {
+		if v.Key.Namespace == q.Key.Namespace {
+			return ""
+		}
+		return v.Key.Namespace
+	}
+	slices.SortFunc(all, func(a, b *naming.View) int {
+		return cmp.Or(cmp.Compare(otherNamespace(a), otherNamespace(b)), cmp.Compare(a.Grouped, b.Grouped))
+	})
+	var names []string
+	for _, v := range all[:min(len(all), maxSuggestions)] {
+		names = append(names, v.Key.Namespace+"/"+v.Grouped)
+		e.Similar = append(e.Similar, service.Subject{Kind: "service", Namespace: v.Key.Namespace, Group: v.Key.Group, Name: v.Key.Service})
+	}
+	e.suggestNames(names)
 }
 
 func (q *InstanceQuestion) selects(in *naming.Instance) bool {
