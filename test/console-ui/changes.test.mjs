@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { accessibility, settled, visit } from './browser.mjs';
 import { api } from './seed.mjs';
 import { done, password, stage } from './stage.mjs';
+import { eventually } from './wait.mjs';
 
 const config = (dataId, tenant = 'prod') => ({ tenant, group: 'G', dataId });
 const order = { namespaceId: 'prod', serviceName: 'order' };
@@ -235,5 +236,42 @@ test('one namespace selector keeps the open config, and scopes lists, Overview a
   await select('all');
   await page.waitForURL(/configs\?q=both&in=all$/);
   await main.getByRole('row', { name: /both\.yaml/ }).nth(1).waitFor();
+  await done(page);
+});
+
+test('a change of tags, a cleared switch and a repeated grant are described as they happened', { skip }, async () => {
+  for (const config_tags of ['red', 'blue']) await on.to.post('v1/cs/configs', { ...config('tagged.yaml'), type: 'yaml', content: 'a: 1', config_tags });
+  for (const value of ['UP', 'null']) await on.to.put('v1/ns/operator/switches', { entry: 'overriddenServerStatus', value });
+  await on.to.post('v3/auth/permission', { role: 'ops', resource: 'prod:*:*', action: 'rw' });
+  const page = await enter('nacos', '/changes');
+  for (const text of ['changed the config tagged.yaml: tags red → blue', 'set the switch overriddenServerStatus to UP', 'cleared the switch overriddenServerStatus']) {
+    await page.getByText(`nacos ${text}`).first().waitFor();
+  }
+  assert.equal(await page.getByText(/called POST .*permission/).count(), 0);
+  await visit(page, at('/ns/prod/configs/G/tagged.yaml?tab=history'));
+  await page.getByRole('button', { name: /Content unchanged/ }).waitFor();
+  await page.getByRole('definition').filter({ hasText: 'red → blue' }).waitFor();
+  await done(page);
+});
+
+test('restoring a config into a deleted namespace warns', { skip }, async () => {
+  await on.to.post('v1/console/namespaces', { customNamespaceId: 'closed', namespaceName: 'closed' });
+  await on.to.post('v1/cs/configs', { ...config('orphan.yaml', 'closed'), content: 'a: 1' });
+  await on.to.delete('v1/cs/configs', config('orphan.yaml', 'closed'));
+  await on.to.delete('v1/console/namespaces', { namespaceId: 'closed' });
+  const page = await enter('nacos', '/changes?show=deleted&q=orphan');
+  await page.getByRole('button', { name: 'Restore…' }).click();
+  await page.getByRole('dialog').getByText('The namespace closed does not exist.').waitFor();
+  await done(page);
+});
+
+test('a user of one namespace does not get the server’s total counts', { skip }, async () => {
+  const seriesOf = async (user) => Object.keys(JSON.parse(await user.get('v3/console/ext/metrics')).data.series);
+  await eventually('the first sample', async () => (await seriesOf(on.to)).includes('instances.serving'));
+  const visible = await seriesOf(li);
+  assert.ok(visible.includes('cpu'));
+  assert.deepEqual(visible.filter((name) => /instances|services|configs|clients/.test(name)), []);
+  const page = await enter('li', '/cluster/charts');
+  await settled(page);
   await done(page);
 });

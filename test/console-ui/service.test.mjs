@@ -100,3 +100,12 @@ test('intentions that change rules are submitted for approval, and other intenti
   assert.equal(JSON.parse(await on.to.get(`${governance}/intention`, { serviceName: 'orders' })).data.mode, 'enforce');
   await done(page);
 });
+
+test('an empty service does not claim to be persistent before its first instance decides', { skip }, async () => {
+  await on.to.post('v2/ns/service', { serviceName: 'legacy', ephemeral: false });
+  const page = await enter('/ns/public/services/DEFAULT_GROUP/legacy?tab=summary');
+  await page.getByText('The first instance makes this service ephemeral or persistent.').waitFor();
+  await on.to.register('legacy', '127.0.0.15', 80, { metadata });
+  await page.getByRole('definition').filter({ hasText: /^ephemeral$/ }).waitFor();
+  await done(page);
+});

@@ -58,3 +58,30 @@ test('a timed ramp is paused, increased and ended from the list, in Chinese on a
   assert.equal(await weights(), '10.0.1.1 1, 10.0.1.2 1, 10.0.2.1 1');
   await done(page);
 });
+
+test('an instance that a rollout excludes says so, and Promote warns about a version that cannot serve', { skip }, async () => {
+  const cart = { serviceName: 'cart' };
+  const register = (ip, more = {}) => on.to.post('v1/ns/instance', { ...cart, ip, port: 80, metadata: `version=${ip[5]},preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000`, ...more });
+  for (const ip of ['10.1.1.1', '10.1.1.2', '10.1.2.1']) await register(ip);
+  await on.to.put('v3/admin/governance/split', { ...cart, instances: 'version=2', share: 10 });
+  await on.to.put('v1/ns/instance', { ...cart, ip: '10.1.2.1', port: 80, weight: 0 });
+  const page = await on.open();
+  const dialog = page.getByRole('dialog');
+  await visit(page, at('/ns/public/services/DEFAULT_GROUP/cart?tab=traffic'));
+  await press(page, 'Promote');
+  await dialog.getByText('version=2 has no serving instances. The other instances keep all traffic for now').waitFor();
+  await press(dialog, 'Cancel');
+
+  await on.to.put('v1/ns/instance', { ...cart, ip: '10.1.2.1', port: 80, weight: 1 });
+  await on.to.put('v3/admin/governance/split', { ...cart, share: 100 });
+  await visit(page, at('/ns/public/services/DEFAULT_GROUP/cart?tab=instances'));
+  await page.getByText('1 of 3 instances serving').waitFor();
+  await page.getByText('2 excluded by the rollout').waitFor();
+  await page.getByRole('row', { name: /10\.1\.2\.1:80.*Healthy/ }).waitFor();
+  await page.getByRole('row', { name: /10\.1\.1\.1:80.*No traffic: excluded by the rollout/ }).getByRole('button', { name: /^Why/ }).click();
+  await dialog.getByText('10.1.1.1:80 is not receiving traffic.').waitFor();
+  await dialog.getByRole('link', { name: 'View rollout' }).waitFor();
+  await visit(page, at('/ns/public/clients/10.1.1.1'));
+  await page.getByRole('row', { name: /cart.*No traffic/ }).waitFor();
+  await done(page);
+});

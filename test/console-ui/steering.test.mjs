@@ -87,3 +87,26 @@ test('a blue-green swap is applied and reverted, in Chinese on a phone', { skip 
   assert.deepEqual(await discover('web'), ['10.0.0.7']);
   await done(page);
 });
+
+test('Enforce also counts the callers that have made no lookup since the intention was saved', { skip }, async () => {
+  const stock = { serviceName: 'stock' };
+  await on.to.register('stock', '10.0.5.1', 80, { metadata: 'preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000' });
+  for (const app of ['web', 'batch', 'report', 'cron']) await on.to.get('v1/ns/instance/list', { ...stock, app });
+  await on.to.put('v3/admin/governance/intention', { ...stock, allow: 'app:web' });
+  await on.to.get('v1/ns/instance/list', { ...stock, app: 'cron' });
+  const page = await on.open();
+  const dialog = page.getByRole('dialog');
+  await visit(page, at('/ns/public/services/DEFAULT_GROUP/stock?tab=callers'));
+  await page.getByRole('row', { name: /report.*Would be denied/ }).waitFor();
+  await press(page, 'Enforce');
+  await dialog.getByText('This will block 3 known callers.').waitFor();
+  assert.equal(await dialog.getByText('may block').count(), 0);
+  await press(dialog, 'Cancel');
+
+  await on.to.put('v3/admin/governance/intention', { ...stock, allow: 'app:web,user:ann' }); // earlier lookups do not record their user
+  await page.reload();
+  await press(page, 'Enforce');
+  await dialog.getByText('This will block 1 known caller.').waitFor();
+  await dialog.getByText('This may block 2 callers').waitFor();
+  await done(page);
+});

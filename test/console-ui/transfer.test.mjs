@@ -193,3 +193,27 @@ test('a rollout by tag reaches the clients that send the tag', { skip }, async (
   assert.match(await ask({ 'Vipserver-Tag': 'canary' }), /EUR/);
   await done(page);
 });
+
+test('compare, import and clone notice a config that differs only in its type, description and tags', { skip }, async () => {
+  for (const id of ['from', 'onto']) await on.to.post('v1/console/namespaces', { customNamespaceId: id, namespaceName: id });
+  await on.to.publish('app.yaml', 'a: 1', { tenant: 'from', type: 'yaml', desc: 'new', config_tags: 'a,b' });
+  await on.to.publish('app.yaml', 'a: 1', { tenant: 'onto', type: 'text', desc: 'old', config_tags: 'a' });
+  for (const [tenant, config_tags] of [['from', 'a,b'], ['onto', 'b,a']]) await on.to.publish('twin.yaml', 'a: 1', { tenant, type: 'yaml', config_tags });
+  const page = await on.open();
+  const dialog = page.getByRole('dialog');
+  await page.goto(at('/ns/onto/import'));
+  const archive = await on.to.file('v3/console/ext/config/export', { namespaceId: 'from' });
+  await page.locator('input[type=file]').setInputFiles({ name: 'from.zip', mimeType: 'application/zip', buffer: archive });
+  await page.getByText('0 new, 1 different, 1 identical').waitFor();
+
+  await page.goto(at('/compare?left=from&right=onto'));
+  await page.getByRole('row', { name: /app\.yaml.*Different.*Type, Tags, Description/ }).getByRole('button').click();
+  await dialog.getByRole('definition').filter({ hasText: 'text → yaml' }).waitFor();
+  await dialog.getByRole('button', { name: 'Copy entire config' }).click();
+  await dialog.getByRole('button', { name: /^Copy to onto/ }).click();
+  await eventually('the copy', async () => {
+    const { type, desc, configTags } = JSON.parse(await on.to.get('v1/cs/configs', { show: 'all', tenant: 'onto', group: 'DEFAULT_GROUP', dataId: 'app.yaml' }));
+    return `${type} ${desc} ${configTags}` === 'yaml new a,b';
+  });
+  await done(page);
+});

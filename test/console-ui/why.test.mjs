@@ -101,3 +101,16 @@ test('a disabled instance is enabled from the dialog, and a denied caller links 
   assert.deepEqual(await page.getByRole('table').getByText(/^10\.9\.1\.\d+:80$/).allTextContents(), ['10.9.1.9:80', '10.9.1.10:80']);
   await done(page);
 });
+
+test('a plain HTTP caller that asks for the wrong group is listed, with a link to the right group', { skip }, async () => {
+  await on.to.register('ledger', '10.9.1.1', 80, { groupName: 'FINANCE', metadata: 'preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000' });
+  await on.to.get('v1/ns/instance/list', { serviceName: 'ledger', app: 'invoicer', clientIP: '10.9.1.2' });
+  await on.to.get('v1/ns/instance/list', { serviceName: 'nowhere', app: 'prober', clientIP: '10.9.1.3' });
+  const page = await on.open();
+  await page.goto(at('/ns/public/clients'));
+  const dialog = await ask(page, /^invoicer.*No instances/, 'A service of this name has instances elsewhere.');
+  assert.equal(await page.getByText('prober').count(), 0);
+  await dialog.getByRole('link', { name: /FINANCE › ledger/ }).click();
+  await page.getByRole('row', { name: /10\.9\.1\.1:80/ }).waitFor();
+  await done(page);
+});

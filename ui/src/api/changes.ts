@@ -1,5 +1,5 @@
 import { get } from './http';
-import type { Write } from './preview';
+import type { AttributeChange, Write } from './preview';
 import type { Answering } from './types';
 
 export interface Subject {
@@ -44,6 +44,8 @@ export interface ChangeEvent {
   count?: number;
   /** The event removed a config rollout whose content had become the main version. */
   promoted?: boolean;
+  /** The attributes that a publish changed, if it left the content as it was. */
+  attributes?: AttributeChange[];
   /** An address drain or its undo. */
   drain?: boolean;
   undoable: boolean;

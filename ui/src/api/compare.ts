@@ -1,4 +1,5 @@
 import { get } from './http';
+import type { AttributeChange } from './preview';
 import type { Page } from './types';
 
 export type PairState = 'different' | 'left' | 'right' | 'same';
@@ -31,6 +32,8 @@ export interface Pair {
   counts?: { added: number; removed: number; changed: number };
   /** True if secrets were masked and therefore not compared. */
   masked?: boolean;
+  /** The changes from the left config to the right config. */
+  attributes?: AttributeChange[];
 }
 
 interface Comparison {

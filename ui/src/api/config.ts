@@ -1,7 +1,7 @@
 import { ApiError } from './errors';
 import { address, get, post, postFile, type Step } from './http';
 import type { Said } from './policy';
-import type { Preview, Write } from './preview';
+import type { AttributeChange, Preview, Write } from './preview';
 import type { Cursor } from './session';
 import { everywhere, paging, type Answering, type ConfigDetail, type ImportResult, type Page } from './types';
 
@@ -165,6 +165,8 @@ interface VersionFull extends Version {
   previous: string | null;
   /** For the start or end of a rollout, the stable version at that time. */
   stable?: string;
+  /** The attributes that a publish changed, if it left the content as it was. */
+  attributes?: AttributeChange[];
 }
 
 /** Returns the content that clients received before and after a version. Outside a rollout, they receive the stable version. */

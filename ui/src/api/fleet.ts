@@ -64,7 +64,7 @@ export interface Connection {
 }
 
 export interface ClientFull extends Client {
-  detail: { connections: Connection[]; instances: Use[]; subscriptions: Use[]; configs: ClientConfig[] };
+  detail: { connections: Connection[]; instances: Use[]; subscriptions: Use[]; lookups?: Use[]; configs: ClientConfig[] };
   answered: Answering[];
 }
 
@@ -81,6 +81,8 @@ export interface Explanation {
   gets: boolean;
   summary: string;
   steps: { outcome: 'yes' | 'no' | 'note'; reason: string; subject: string; text: string }[] | null;
+  /** The services of the same name that have instances, if the requested service has none. */
+  similar?: { namespaceId: string; groupName: string; name: string }[];
 }
 
 /** The request counts of a client in the last minute. */

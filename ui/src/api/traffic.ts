@@ -48,6 +48,8 @@ export interface CallerRow extends Pick<Edge, 'via' | 'inferred' | 'queries' | '
   /** The number of the caller's clients that subscribe or are denied. clients lists only a sample. */
   known: number;
   denied: number;
+  /** The predicted result of the next lookup, for a caller that has made none since the intention changed. */
+  outlook?: 'allowed' | 'denied' | 'unknown';
   clients: {
     ip: string;
     address: string;
@@ -100,6 +102,10 @@ export const deleteIntentions = (asked: Params) => del(`${root}/intention`, aske
 export const getDenied = (ref: ServiceRef) => get<{ callers: Denial[]; lossy: boolean; answered: Answering[] }>(`${root}/intention/denied`, ref);
 export const listIntentions = (asked: Params) => get<Page<Limit>>(`${root}/intention/list`, asked);
 export const listCallers = (asked: Params, signal: AbortSignal) =>
-  get<Page<CallerRow> & Coverage & { mode?: Mode; denied: number; incomplete: boolean }>('v3/console/ext/callers', asked, signal);
+  get<Page<CallerRow> & Coverage & { mode?: Mode; denied: number; blocked: number; unknown: number; incomplete: boolean }>(
+    'v3/console/ext/callers',
+    asked,
+    signal,
+  );
 export const countDenied = (namespaceId: string) =>
   get<{ counts: Record<string, number>; lossy: boolean; answered: Answering[] }>('v3/console/ext/callers/denied', { namespaceId });

@@ -169,6 +169,9 @@ export const changes = {
       startPlan: (service: string) => `started a drain or ramp-up of ${service}`,
       changePlan: (service: string) => `advanced or undid a drain or ramp-up of ${service}`,
       setSwitch: (name: string, was: string, now: string) => `changed the switch ${name} from ${was} to ${now}`,
+      initSwitch: (name: string, now: string) => `set the switch ${name} to ${now}`,
+      clearSwitch: (name: string) => `cleared the switch ${name}`,
+      changeSwitch: (name: string) => `changed the switch ${name}`,
       addRecords: (records: string, zone: string) => `added ${records} to the zone ${zone}`,
       removeRecords: (records: string, zone: string) => `removed ${records} from the zone ${zone}`,
       changeRecords: (records: string, zone: string) => `changed ${records} in the zone ${zone}`,
@@ -218,7 +221,8 @@ export const changes = {
     },
     thing: (kind: string, name: string) => `the ${kind} of ${name}`,
     things: {
-      description: (name) => `the description of ${name}`,
+      config: (name) => `the config ${name}`,
+      description: (name) => `the config ${name}`,
       instance: (name, part) => `the instance ${part} of ${name}`,
       service: (name) => `the service settings for ${name}`,
       cluster: (name, part) => `the settings for cluster ${part} of ${name}`,
@@ -241,6 +245,8 @@ export const changes = {
       silence: (name) => `a silence for ${name}`,
     } as Record<string, (name: string, part: string) => string>,
     fields: {
+      appName: 'application',
+      desc: 'description',
       enabled: 'enabled',
       protectThreshold: 'protection threshold',
       checkPort: 'health check port',

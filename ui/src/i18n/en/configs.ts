@@ -120,6 +120,7 @@ export const configs = {
   history: {
     kinds: { create: 'Created', publish: 'Published', remove: 'Deleted', gray: 'Rollout', gray_remove: 'Rollout ended', baseline: 'Earlier content' },
     steps: { started: 'Rollout started', changed: 'Rollout changed', promoted: 'Rollout promoted', aborted: 'Rollout rolled back' },
+    sameContent: 'Content unchanged',
     approvedBy: (name: string) => `approved by ${name}`,
     current: 'current',
     none: 'No published versions yet',
@@ -214,7 +215,7 @@ export const configs = {
     nextChange: 'Next change',
     split: 'Side by side',
     unified: 'Unified',
-    same: 'The two versions are identical.',
+    same: 'The content is identical.',
   },
   edit: {
     review: 'Review and publish',

@@ -7,6 +7,8 @@ export const preview = {
     title: 'Preview',
     loading: 'Waiting for the preview',
     nothing: 'Nothing would change.',
+    noNamespace: (id: string) =>
+      `The namespace ${id} does not exist. Clients can read configs in it, but the console does not list the namespace until an administrator undoes its deletion in Changes or creates it.`,
     global: 'Server-wide',
     changes: (count: number) => s(count, 'change', 'changes'),
     approval: 'Requires approval',

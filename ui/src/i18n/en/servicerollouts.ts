@@ -71,6 +71,8 @@ export const serviceRollouts = {
       service_flapping: 'instances were flapping',
     },
     alarm: (condition: string) => `the alarm ${condition} fired`,
+    promotesNothing: (name: string) =>
+      `${name} has no serving instances. The other instances keep all traffic for now, and lose all of it to the first instance of ${name} that serves.`,
     chosenGone: (name: string) => `${name} has no serving instances, so the other instances receive all traffic.`,
     othersGone: (name: string) => `No other instances are serving, so ${name} receives all traffic.`,
     ignoring: {

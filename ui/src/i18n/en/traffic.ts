@@ -83,6 +83,7 @@ export const traffic = {
       `Denied callers will no longer be able to discover ${name} over HTTP, gRPC or DNS. Denied subscribers will receive an empty instance list.`,
     liftText: (name: string) =>
       `Denied callers will be able to discover ${name} again. Any Sentinel and Dubbo rules written for this intention will be removed.`,
+    mayCutOff: (count: number) => `This may block ${count} ${count === 1 ? 'caller' : 'callers'} whose access is unknown until the next lookup.`,
     cutsOff: (count: number) => `This will block ${count} known ${count === 1 ? 'caller' : 'callers'}.`,
     rules: 'Generated rules',
     drifted: 'out of sync: save again',

@@ -35,7 +35,7 @@ export const why = {
       missing: 'Config not found',
       unhealthy: 'Unhealthy',
       empty: 'No instances',
-      off: 'Disabled or weight 0',
+      off: 'No traffic',
       gray: 'In a rollout',
       ok: 'OK',
       current: 'Current',
@@ -130,6 +130,7 @@ export const why = {
     denied: 'An intention denies this client, so it receives no instances of the service.',
     deniedAdvice: 'If this client needs to call the service, allow it in the service’s intention.',
     emptyAdvice: 'Start the service, or check that both applications use the same namespace, group and service name.',
+    similarAdvice: 'A service of this name has instances elsewhere. Correct the group or namespace in the caller’s settings.',
     sickAdvice: 'Check the instance’s process. The instance recovers as soon as its client reports it healthy or its health check passes.',
   },
 };

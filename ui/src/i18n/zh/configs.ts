@@ -138,6 +138,7 @@ export const configs: Pick<Dictionary, Part> = {
   history: {
     kinds: { create: '创建', publish: '发布', remove: '删除', gray: '灰度', gray_remove: '灰度结束', baseline: '更早的内容' },
     steps: { started: '开始灰度', changed: '调整灰度', promoted: '全量发布', aborted: '回滚灰度' },
+    sameContent: '内容未变',
     approvedBy: (name) => `由 ${name} 批准`,
     current: '当前',
     none: '还没有发布过',
@@ -228,7 +229,7 @@ export const configs: Pick<Dictionary, Part> = {
     nextChange: '下一处改动',
     split: '并排',
     unified: '合并',
-    same: '两段文本相同。',
+    same: '内容相同。',
   },
   edit: {
     review: '检查并发布',

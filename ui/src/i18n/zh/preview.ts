@@ -6,6 +6,7 @@ export const preview: Pick<Dictionary, 'preview'> = {
     title: '预览',
     loading: '正在生成预览',
     nothing: '不会产生任何变化。',
+    noNamespace: (id) => `命名空间 ${id} 不存在。客户端可以读取其中的配置，但在管理员从“变更”中撤销删除或重新创建它之前，控制台不会列出该命名空间。`,
     global: '全局',
     changes: (count) => `${count} 项变更`,
     approval: '需要审批',

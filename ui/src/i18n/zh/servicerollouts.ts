@@ -59,6 +59,7 @@ export const serviceRollouts: Pick<Dictionary, 'serviceRollouts'> = {
     guardActed: { hold: (from, reason) => `已在 ${from}% 时自动暂停：${reason}。`, back: (from, reason) => `已从 ${from}% 自动回滚：${reason}。` },
     reasons: { unhealthy: '新版本不健康或已消失', service_down: '服务没有可用实例', service_shrunk: '服务实例不足', service_flapping: '实例反复掉线' },
     alarm: (condition) => `触发了告警 ${condition}`,
+    promotesNothing: (name) => `${name} 没有可用实例。其他实例暂时仍承接全部流量；${name} 一旦有实例可用，全部流量将立即转给该实例。`,
     chosenGone: (name) => `${name} 没有可用实例，全部流量由其他实例承接。`,
     othersGone: (name) => `没有其他可用实例，全部流量由 ${name} 承接。`,
     ignoring: {

@@ -71,6 +71,7 @@ export const traffic: Pick<Dictionary, 'plans' | 'intentions'> = {
     steps: { enforce: '启用拦截', observe: '仅观察', remove: '删除调用授权' },
     enforceText: (name) => `被拒绝的调用方将无法通过 HTTP、gRPC 或 DNS 发现 ${name}，已有的订阅会收到空列表。`,
     liftText: (name) => `被拒绝的调用方将能重新发现 ${name}。已为 Sentinel 和 Dubbo 写入的规则会被移除。`,
+    mayCutOff: (count) => `有 ${count} 个调用方可能被切断，要到它们下次查询时才能确定。`,
     cutsOff: (count) => `这将切断 ${count} 个已知调用方。`,
     rules: '已写入',
     drifted: '不一致：请重新保存',

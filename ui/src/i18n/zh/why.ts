@@ -33,7 +33,7 @@ export const why: Pick<Dictionary, 'why'> = {
       missing: '配置不存在',
       unhealthy: '不健康',
       empty: '无可用实例',
-      off: '已下线或权重为 0',
+      off: '无流量',
       gray: '灰度',
       ok: '正常',
       current: '最新',
@@ -121,6 +121,7 @@ export const why: Pick<Dictionary, 'why'> = {
     denied: '该客户端不被允许调用此服务，得不到任何实例。',
     deniedAdvice: '如果它应当调用此服务，请在该服务的调用授权中允许它。',
     emptyAdvice: '请启动该服务，或检查两个应用中的命名空间、分组和服务名。',
+    similarAdvice: '同名服务在其他位置有实例。请修正调用方配置中的分组或命名空间。',
     sickAdvice: '客户端上报健康或健康检查通过后，实例会立即恢复。请检查它的进程。',
   },
 };

@@ -36,13 +36,13 @@ export function useCallers(more: Params) {
 export function Verdict({ row, mode }: { row: CallerRow; mode: Mode | undefined }) {
   const t = useT();
   const changed = useIntentions().data?.modified ?? 0;
-  if (mode && row.denied) {
+  if (mode && (row.denied || row.outlook === 'denied')) {
     return (
       <span>
         <State level={mode === 'enforce' ? 'bad' : 'warn'} className="font-medium whitespace-normal!">
           {t.intentions.denied[mode]}
         </State>{' '}
-        {row.denied < row.known && <span className="text-xs text-fg-2">{t.callers.some(row.denied, row.known)}</span>}
+        {row.denied > 0 && row.denied < row.known && <span className="text-xs text-fg-2">{t.callers.some(row.denied, row.known)}</span>}
       </span>
     );
   }

@@ -8,10 +8,11 @@ import { Button } from '../../ui/button';
 import { FormDialog } from '../../ui/dialog';
 import { linkLook } from '../../ui/link';
 import { Card, Facts } from '../../ui/page';
-import { Loaded, Strip } from '../../ui/states';
+import { Loaded } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { useServiceRef, usePolling } from '../services/catalogparts';
+import { BlockedCallers } from './blocked';
 import { IntentionForm, parseCaller } from './intentionform';
 import { useLimitWrite } from './limitwrite';
 
@@ -31,7 +32,6 @@ function StepForm({ step, base, onClose }: { step: Step; base: Intentions; onClo
   const words = useT().intentions;
   const ref = useServiceRef();
   const rules = Boolean(base.sentinelApp || base.dubbo);
-  const denied = useDenied().data?.callers.length ?? 0;
   const asked = { ...ref, revision: base.revision };
   const { consent, action, outcome } = useLimitWrite({
     ns: ref.namespaceId,
@@ -52,7 +52,7 @@ function StepForm({ step, base, onClose }: { step: Step; base: Intentions; onClo
       onSubmit={() => action.mutate()}
     >
       <p className="text-sm wrap-anywhere">{step === 'enforce' ? words.enforceText(ref.serviceName) : words.liftText(ref.serviceName)}</p>
-      {step === 'enforce' && denied > 0 && <Strip>{words.cutsOff(denied)}</Strip>}
+      {step === 'enforce' && <BlockedCallers />}
       {consent.fields}
       {outcome}
     </FormDialog>

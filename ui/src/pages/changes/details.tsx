@@ -120,7 +120,7 @@ export function Details({ row }: { row: Row }) {
       {all.slice(0, count).map((event) => (
         <div key={event.id} className="flex min-w-0 flex-col gap-1.5">
           {(all.length > 1 || event !== head) && <p className="font-medium">{sentence(event, words)}</p>}
-          {event.nid ? !event.promoted && <ConfigDiff event={event} /> : <Fields event={event} />}
+          {event.nid && !event.attributes ? !event.promoted && <ConfigDiff event={event} /> : <Fields event={event} />}
           {isSet(event) && <p>{event.configs?.map((one) => `${one.groupName}/${one.dataId}`).join(', ')}</p>}
           {linkTo(event, words.goTo)}
         </div>

@@ -137,7 +137,8 @@ export interface Difference {
 }
 
 /** Returns the fields that an event of any kind changed. */
-export function differences({ before, after }: ChangeEvent): Difference[] {
+export function differences({ before, after, attributes }: ChangeEvent): Difference[] {
+  if (attributes) return attributes.map((one) => ({ field: one.name, was: one.before || undefined, now: one.after || undefined }));
   const [was, now] = [new Map(flat(before, '')), new Map(flat(after, ''))];
   return [...new Set([...was.keys(), ...now.keys()])]
     .filter((field) => was.get(field) !== now.get(field) && field !== 'revision')

@@ -81,6 +81,14 @@ function request({ before, after }: ChangeEvent, words: Words): string | undefin
   return words.requests[String(after?.state ?? 'removed')]?.(listed([...new Set(configs.map((one) => one.dataId))], words));
 }
 
+function switchChange({ before, after }: ChangeEvent, words: Words, name: string): string {
+  if (!before || !after) return words.did.changeSwitch(name); // the value is a list, which is not recorded
+  // Earlier releases recorded an unset switch as "null".
+  const [was, now] = [before, after].map(({ value }) => (value === 'null' ? '' : shortened(String(value ?? ''))));
+  if (!now) return words.did.clearSwitch(name);
+  return was ? words.did.setSwitch(name, was, now) : words.did.initSwitch(name, now);
+}
+
 function plan({ before, after }: ChangeEvent, words: Words, name: string): string {
   const count = (state: unknown) => JSON.stringify(state ?? {}).split('"targets"').length;
   return (count(after) > count(before) ? words.did.startPlan : words.did.changePlan)(name);
@@ -117,8 +125,10 @@ function mcpChange(name: string, words: Words) {
 }
 
 const tellers: Record<string, Teller> = {
-  config: ({ action, subject, promoted }, words, name) =>
-    promoted ? words.gray.promote(name) : action !== 'call' && (subject.part ? words.gray : isRule.test(name) ? words.rule : words.config)[action](name),
+  config: ({ action, subject, promoted, attributes }, words, name) =>
+    promoted
+      ? words.gray.promote(name)
+      : action !== 'call' && !attributes && (subject.part ? words.gray : isRule.test(name) ? words.rule : words.config)[action](name),
   'change set': ({ configs = [], count = 0 }, words, name) =>
     mcpChange(name, words) ||
     (!words.sets[name] && rolloutStep(configs, words)) ||
@@ -131,7 +141,7 @@ const tellers: Record<string, Teller> = {
     ),
   instance,
   health: (event, words, name) => (event.after?.healthy ? words.did.healthy : words.did.unhealthy)(addressOf(event), name),
-  switch: ({ before, after }, words, name) => words.did.setSwitch(name, shortened(String(before?.value)), shortened(String(after?.value))),
+  switch: switchChange,
   role: ({ subject, after }, words, name) =>
     !subject.part ? words.did.deleteRole(name) : (after ? words.did.giveRole : words.did.takeRole)(subject.part, name),
   'reviewed namespace': ({ action, subject }, words) =>

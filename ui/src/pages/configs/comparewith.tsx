@@ -1,7 +1,7 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { ArrowLeftRight } from 'lucide-react';
 import { useState } from 'react';
-import { configKeys, getFull, queryConfigs, type ConfigName } from '../../api/config';
+import { configKeys, getFull, queryConfigs, type ConfigFull, type ConfigName } from '../../api/config';
 import { useNamespaces } from '../../app/namespace';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -12,6 +12,7 @@ import { SearchInput, Select } from '../../ui/field';
 import { Loaded } from '../../ui/states';
 import { CopyDiff, KeyChoice, transferOf, useSideNames } from '../replace/copy';
 import { NamespaceName } from '../replace/parts';
+import { AttributeChanges } from './attributes';
 import { closestFirst, stemOf } from './siblings';
 
 // Searches all readable configs. Until the user types, it suggests configs with similar names.
@@ -65,6 +66,19 @@ function Picker({ config, onChoose }: { config: ConfigName; onChoose: (other: Co
   );
 }
 
+// The attributes of a config, in the form in which the server compares them.
+const attributesOf = (config: ConfigFull): Record<string, string> => ({
+  type: config.type || 'text',
+  appName: config.appName?.trim() ?? '',
+  tags: [...new Set(config.configTags?.split(',').filter(Boolean))].sort().join(','),
+  desc: config.desc?.trim() ?? '',
+});
+
+const attributeChanges = (from: ConfigFull, to: ConfigFull) =>
+  Object.entries(attributesOf(from))
+    .map(([name, before]) => ({ name, before, after: attributesOf(to)[name]! }))
+    .filter(({ before, after }) => before !== after);
+
 function Comparison({ source, target, onDone }: { source: ConfigName; target: ConfigName; onDone: () => void }) {
   const t = useT();
   const transfer = transferOf(source, target);
@@ -75,6 +89,7 @@ function Comparison({ source, target, onDone }: { source: ConfigName; target: Co
       {([from, to]) => (
         <>
           <KeyChoice transfer={transfer} onDone={onDone} lockedText={{ format: t.compare.textOnly }} />
+          <AttributeChanges changes={attributeChanges(to, from)} />
           <CopyDiff names={names} source={from.content} target={to.content} type={to.type || 'text'} />
         </>
       )}

@@ -22,6 +22,7 @@ import type { Row } from '../changes/rows';
 import { userOf } from '../changes/sentence';
 import { UndoDialog } from '../changes/undo';
 import { PreviewDialog } from '../preview/preview';
+import { AttributeChanges } from './attributes';
 import { offerRepair } from './repair';
 
 const levels: Record<Version['kind'], Level> = { create: 'ok', publish: 'info', remove: 'bad', gray: 'gray', gray_remove: 'unknown', baseline: 'unknown' };
@@ -33,6 +34,7 @@ export function KindBadge({ version }: { version: Pick<Version, 'kind'> & Partia
   const t = useT();
   // Without previousMd5, as in the marks of a chart, the step of a rollout is unknown.
   const { kind, previousMd5, promoted } = version;
+  if (kind === 'publish' && previousMd5 && version.md5 === previousMd5) return <Badge level="unknown">{t.history.sameContent}</Badge>;
   const step =
     previousMd5 === undefined
       ? undefined
@@ -129,6 +131,7 @@ function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: 
           </Button>
         )}
       </div>
+      {against === 'previous' && <AttributeChanges changes={version.attributes} />}
       <CodeDiff
         masks
         before={before}

@@ -15,7 +15,7 @@ import { relative } from '../../lib/time';
 import { Button } from '../../ui/button';
 import { cx } from '../../ui/cx';
 import { Field, Input } from '../../ui/field';
-import { buttonLink } from '../../ui/link';
+import { buttonLink, linkLook } from '../../ui/link';
 import { Loaded } from '../../ui/states';
 import { addressOf, pathOf } from './parts';
 
@@ -29,9 +29,10 @@ const has = (said: Explanation | undefined, ...reasons: string[]) => Boolean(sai
 /** Lists the steps of the server's diagnosis. */
 function Steps({ query }: { query: UseQueryResult<Explanation> }) {
   const t = useT();
-  // Omit the login step, because the console specifies no user, and the similar configs, which are shown separately
+  // Omit the login step, because the console specifies no user, and the similar names, which are shown separately
   // with links.
-  const shown = (said: Explanation) => (said.steps ?? []).filter((step) => step.reason !== 'login' && !(step.reason === 'elsewhere' && has(said, 'missing')));
+  const shown = (said: Explanation) =>
+    (said.steps ?? []).filter((step) => step.reason !== 'login' && !(step.reason === 'elsewhere' && (said.similar || has(said, 'missing'))));
   return (
     <Loaded query={query} rows={2}>
       {(said) => (
@@ -147,6 +148,22 @@ export function ConfigAnswer({ row }: { row: ClientConfig }) {
   );
 }
 
+function SimilarServices({ all }: { all: NonNullable<Explanation['similar']> }) {
+  const t = useT();
+  const nameOf = useNamespaceNames();
+  return (
+    <ul aria-label={t.why.near} className="flex w-full flex-col gap-2 text-sm wrap-anywhere">
+      {all.map(({ namespaceId: ns, groupName: group, name }) => (
+        <li key={`${ns}/${group}/${name}`}>
+          <Link to="/ns/$ns/services/$group/$name" params={{ ns, group, name }} className={`${linkLook} inline-flex min-h-6 items-center`}>
+            {nameOf(ns)} › {group} › {name}
+          </Link>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
 /** Returns an instance to service, so that it receives traffic again. */
 function Revive({ use, weightless }: { use: Omit<Use, 'state'>; weightless: boolean }) {
   const t = useT();
@@ -193,11 +210,17 @@ export function ServiceAnswer({ use, caller }: { use: Omit<Use, 'state'>; caller
   const sick = has(said, 'unhealthy', 'listed_unhealthy', 'protected');
   const title =
     instance && !client && said
-      ? t.why.instance[idle ? 'off' : sick ? 'sick' : said.gets ? 'serves' : 'absent'](instance)
+      ? t.why.instance[idle || has(said, 'split') ? 'off' : sick ? 'sick' : said.gets ? 'serves' : 'absent'](instance)
       : has(said, 'intentions')
         ? t.why.denied
         : said?.summary;
-  const advice = has(said, 'intentions') ? t.why.deniedAdvice : has(said, 'not_registered') ? t.why.emptyAdvice : sick && t.why.sickAdvice;
+  const advice = has(said, 'intentions')
+    ? t.why.deniedAdvice
+    : said?.similar
+      ? t.why.similarAdvice
+      : has(said, 'not_registered')
+        ? t.why.emptyAdvice
+        : sick && t.why.sickAdvice;
   const tab = (name: string, text: string, look?: 'primary') => (
     <Link to="/ns/$ns/services/$group/$name" params={{ ns: at.ns, group: at.group, name: at.service }} search={{ tab: name }} className={buttonLink(look)}>
       {text}
@@ -207,8 +230,10 @@ export function ServiceAnswer({ use, caller }: { use: Omit<Use, 'state'>; caller
     <>
       {title && (
         <Verdict title={title} advice={advice}>
+          {said?.similar && <SimilarServices all={said.similar} />}
           {instance && idle && <Revive use={use} weightless={!has(said, 'disabled')} />}
           {!instance && (idle || sick) && tab('instances', t.why.openInstances)}
+          {has(said, 'split') && tab('traffic', t.why.openRollout)}
           {has(said, 'intentions', 'intentions_unchecked') && tab('callers', t.why.openCallers, has(said, 'intentions') ? 'primary' : undefined)}
         </Verdict>
       )}

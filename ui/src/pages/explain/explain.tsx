@@ -94,12 +94,12 @@ const maxAnswers = 3;
 function Answers({ client }: { client: ClientFull }) {
   const t = useT();
   const { ns } = usePath();
-  const { configs, instances, subscriptions } = client.detail;
+  const { configs, instances, subscriptions, lookups = [] } = client.detail;
   const all = [
     ...configs
       .filter((row) => !row.optional)
       .map((row) => ({ row, key: `${row.namespaceId}/${row.groupName}/${row.dataId}`, name: row.dataId, answer: <ConfigAnswer row={row} /> })),
-    ...[...subscriptions, ...instances].map((row) => ({
+    ...[...subscriptions, ...lookups, ...instances].map((row) => ({
       row,
       key: `${row.namespaceId}@${row.groupName}@${row.serviceName}@${row.port}`,
       name: row.serviceName,

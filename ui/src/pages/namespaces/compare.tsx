@@ -20,6 +20,8 @@ import { Blank, Loaded, Strip } from '../../ui/states';
 import { Badge, type Level } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { PlanDialog } from '../bulk/plan';
+import { AttributeChanges } from '../configs/attributes';
+import { attributeName } from '../preview/words';
 import { CopyDiff, KeyChoice, transferOf } from '../replace/copy';
 
 const levels: Record<PairState, Level> = { left: 'ok', right: 'gray', different: 'warn', same: 'unknown' };
@@ -27,8 +29,7 @@ const states = ['different', 'left', 'right', 'same'] as const;
 const perPage = 100;
 const keyOf = (pair: Pair) => `${pair.groupName}/${pair.dataId}`;
 const grayOf = (side: Side | null) => side?.grayNames?.replaceAll(',', ', ') ?? '';
-const onlyGrayDiffers = (pair: StatedPair) =>
-  pair.state === 'different' && pair.left?.md5 === pair.right?.md5 && Boolean(grayOf(pair.left) || grayOf(pair.right));
+const onlyGrayDiffers = (pair: StatedPair) => pair.state === 'different' && pair.left?.md5 === pair.right?.md5 && !pair.attributes;
 
 function Choose({ label, value, onChange }: { label: string; value: string; onChange: (ns: string) => void }) {
   const t = useT();
@@ -108,7 +109,7 @@ function Difference({ left, right, pair, onClose, onCopy }: DifferenceProps) {
       title={dataId}
       description={group}
       footer={
-        differs && (
+        (differs || pair.attributes) && (
           <Button why={!may(me, right, 'config', 'w') && t.configs.mayNot} onClick={onCopy}>
             {t.byKey.copyWhole}
           </Button>
@@ -124,6 +125,7 @@ function Difference({ left, right, pair, onClose, onCopy }: DifferenceProps) {
             </p>
           ),
       )}
+      <AttributeChanges changes={pair.attributes?.map(({ name, before, after }) => ({ name, before: after, after: before }))} />
       {differs && pair.right ? (
         <KeyChoice transfer={transferOf({ ns: left, group, dataId }, { ns: right, group, dataId })} onDone={onClose}>
           <Keys pair={pair} />
@@ -175,6 +177,8 @@ function CopyOver({ source, target, pairs, onClose, onDone }: CopyProps) {
 function KeyCount({ pair }: { pair: StatedPair }) {
   const t = useT();
   if (onlyGrayDiffers(pair)) return <span className="text-fg-3">{t.compare.onlyGray}</span>;
+  if (pair.attributes && pair.left?.md5 === pair.right?.md5)
+    return <span className="text-fg-3">{pair.attributes.map((one) => attributeName(t, one)).join(t.changes.comma)}</span>;
   if (!pair.counts) return <span className="text-fg-3">–</span>;
   if (!pair.semantic) return <span className="text-fg-3">{t.compare.asText}</span>;
   const { added: removed, removed: added, changed } = pair.counts;

@@ -2,7 +2,7 @@ import { RefreshCw } from 'lucide-react';
 import { useState, type ComponentProps, type ReactNode } from 'react';
 import { ApiError } from '../../api/errors';
 import type { Preview } from '../../api/preview';
-import { useNamespaceName } from '../../app/namespace';
+import { useNamespaceName, useNamespaces } from '../../app/namespace';
 import type { PreviewedWrite, Previews } from '../../app/preview';
 import { FormError } from '../../form/errors';
 import type { Form } from '../../form/form';
@@ -19,6 +19,19 @@ import { spreadsFailure } from './words';
 
 const maxExpanded = 3; // effects; each diff creates two editors
 const pageSize = 50;
+
+// The server accepts configs in a namespace that does not exist, as Nacos does, but no list shows them.
+function MissingNamespace({ id, effects }: { id: string; effects: Preview['effects'] }) {
+  const t = useT();
+  const { data } = useNamespaces();
+  const creates = (kind: string) => effects.some((effect) => effect.kind === kind && effect.action === 'create');
+  if (!data || data.some((one) => (one.namespace || 'public') === id) || !creates('config') || creates('namespace')) return null;
+  return (
+    <div className="px-3 pt-3">
+      <Strip>{t.preview.noNamespace(id)}</Strip>
+    </div>
+  );
+}
 
 interface ViewProps {
   preview: Preview;
@@ -59,6 +72,7 @@ export function PreviewView({ preview: { namespaceId, requiresApproval, effects 
           <ApproverWarning ns={namespaceId} />
         </div>
       )}
+      {request !== 'closed' && <MissingNamespace id={namespaceId} effects={effects} />}
       {!effects.length && <p className="p-3 text-fg-2">{t.preview.nothing}</p>}
       <ul className="divide-y divide-line empty:hidden">
         {ordered.slice(0, count).map((effect, i) => (

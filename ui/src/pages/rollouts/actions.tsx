@@ -5,6 +5,7 @@ import { endServiceRollout, saveServiceRollout, stopServiceRollout, type Traffic
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
+import { Strip } from '../../ui/states';
 import { PreviewDialog } from '../preview/preview';
 import { Refusal } from './write';
 import { AdjustRollout } from './form';
@@ -41,6 +42,7 @@ function Confirm({ traffic, action, onClose }: { traffic: Traffic; action: Exclu
   const rejected = (key: string) => write.action.error instanceof ApiError && write.action.error.key === key;
   const needed = rejected('split_needed');
   const warned = write.effects.some((effect) => effect.warnings?.some((warning) => warning.key === 'rolled_back_gets_traffic'));
+  const unready = action === 'all' && !traffic.chosen.serving;
   const revives = action === 'end' && (accepted || warned || rejected('rolled_back_gets_traffic') || rejected('rolled_back_unknown'));
   return (
     <PreviewDialog
@@ -50,7 +52,7 @@ function Confirm({ traffic, action, onClose }: { traffic: Traffic; action: Exclu
       title={t.serviceRollouts.titles[action](ref.serviceName)}
       description={(action === 'back' && traffic.split?.plan ? t.serviceRollouts.swapBack : t.serviceRollouts.texts[action])(traffic.chosen.name)}
       submit={t.serviceRollouts.actions[action]}
-      danger={revives || force}
+      danger={revives || force || unready}
       why={revives && !accepted && t.errorKeys.rolled_back_gets_traffic}
       after={
         <>
@@ -59,7 +61,9 @@ function Confirm({ traffic, action, onClose }: { traffic: Traffic; action: Exclu
           {revives && <Checkbox label={t.serviceRollouts.forceEnd} checked={accepted} onChange={setAccepted} />}
         </>
       }
-    />
+    >
+      {unready && <Strip>{t.serviceRollouts.promotesNothing(traffic.chosen.name)}</Strip>}
+    </PreviewDialog>
   );
 }
 

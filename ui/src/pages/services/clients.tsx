@@ -181,7 +181,7 @@ function Nodes({ client }: { client: ClientFull }) {
 function Body({ client }: { client: ClientFull }) {
   const t = useT();
   const { ns } = usePath();
-  const { configs, instances, subscriptions } = client.detail;
+  const { configs, instances, subscriptions, lookups } = client.detail;
   return (
     <>
       <PageHead
@@ -230,6 +230,7 @@ function Body({ client }: { client: ClientFull }) {
         )}
         <Uses title={t.clients.published(instances.length)} rows={instances} ip={client.ip} />
         <Uses title={t.clients.subscribed(subscriptions.length)} rows={subscriptions} ip={client.ip} />
+        {lookups && <Uses title={t.clients.lookedUp(lookups.length)} rows={lookups} ip={client.ip} />}
       </div>
     </>
   );

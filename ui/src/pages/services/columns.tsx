@@ -9,7 +9,7 @@ import { Badge, Share } from '../../ui/status';
 import type { Column } from '../../ui/table';
 import { LifecycleBadge } from './catalogparts';
 import { Budget, Days, percent } from './slaparts';
-import { isOffline, levelOf, Protected, StateOf } from './health';
+import { isOffline, levelOf, Protected, StateOf, totalOf } from './health';
 
 export const views = ['state', 'owners', 'sla'] as const;
 export type View = (typeof views)[number];
@@ -67,7 +67,7 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, hasOwner
         <StateOf row={row} />
         {view !== 'state' && row.expected > 0 && (
           <span className="text-xs text-fg-3 tabular-nums">
-            {row.serving}/{row.expected}
+            {row.serving}/{totalOf(row)}
           </span>
         )}
         <Protected row={row} />
@@ -158,7 +158,7 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, hasOwner
       sortable: true,
       width: '8.5rem',
       narrow: '5rem',
-      cell: (row) => (row.expected ? <Share part={row.serving} whole={row.expected} level={levelOf(row)} /> : none),
+      cell: (row) => (row.expected ? <Share part={row.serving} whole={totalOf(row)} level={levelOf(row)} /> : none),
     },
     ...(hasOwners ? [owner] : []),
     sla,

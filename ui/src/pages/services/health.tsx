@@ -9,6 +9,12 @@ import { Badge, State, type Level } from '../../ui/status';
 /** Reports whether a service has healthy instances but none of them receives traffic. */
 export const isOffline = (row: Pick<ServiceRow, 'healthy' | 'serving'>) => row.healthy > 0 && row.serving === 0;
 
+/** Returns the number of instances that would serve if a rollout did not exclude them. They do not count as expected. */
+export const standbyOf = (row: ServiceRow) => Math.max(0, row.instances - row.expected);
+
+/** Returns the number of instances that a service has or, while it has lost some, should have. */
+export const totalOf = (row: ServiceRow) => row.expected + standbyOf(row);
+
 /** The server's severity of a service, as a status color. */
 export const levelOf = ({ level }: Pick<ServiceRow, 'level'>): Level => (level === 'idle' ? 'unknown' : level);
 

@@ -48,11 +48,19 @@ function OnOff({ row }: { row: InstanceRow }) {
 // Shows an instance's state and, if it is unhealthy, the cause.
 function InstanceState({ row }: { row: InstanceRow }) {
   const t = useT();
-  const excluded = row.enabled ? row.weight <= 0 && t.instances.zeroWeight : row.kept ? t.instances.kept.state : t.instances.off;
+  const own = row.enabled ? row.weight <= 0 && t.instances.zeroWeight : row.kept ? t.instances.kept.state : t.instances.off;
+  // A rollout has the last word: it can exclude an instance, or fall back to one that its client disabled.
+  const excluded = row.effectiveWeight === undefined ? own : row.effectiveWeight === 0 && (own || t.instances.noShare);
   const state = (
     <span className="flex flex-wrap items-center gap-x-2.5">
       {!row.healthy && <State level="bad">{t.instances.unhealthy}</State>}
-      {excluded ? <State level="unknown">{excluded}</State> : row.healthy && <State level="ok">{t.instances.healthy}</State>}
+      {excluded ? (
+        <State level="unknown" className="whitespace-normal!">
+          {excluded}
+        </State>
+      ) : (
+        row.healthy && <State level="ok">{t.instances.healthy}</State>
+      )}
       <WhyInstance row={row} healthy={row.healthy && !excluded} />
     </span>
   );

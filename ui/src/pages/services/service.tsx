@@ -25,7 +25,7 @@ import { TrafficTab } from '../rollouts/tab';
 import { ActivityTab } from './activity';
 import { ClustersTab } from './clusters';
 import { Fold, tabOf } from './fold';
-import { isOffline, Protected, ProtectedStrip, StateOf } from './health';
+import { isOffline, Protected, ProtectedStrip, StateOf, standbyOf, totalOf } from './health';
 import { InstanceTable } from './instancetable';
 import { useMcpTab } from './mcp';
 import { ServiceAlarms } from './alarms';
@@ -108,7 +108,7 @@ function Body({ service, row }: { service: ServiceDetail | undefined; row: Servi
   const mcp = useMcpTab();
   const tabs = [
     { key: 'instances', title: titles.instances, content: () => <InstancesTab service={service} why={refused} /> },
-    { key: 'summary', title: titles.summary, content: () => <SummaryTab service={service} why={refused} /> },
+    { key: 'summary', title: titles.summary, content: () => <SummaryTab service={service} empty={row?.instances === 0} why={refused} /> },
     { key: 'callers', title: titles.callers, content: () => <CallersTab why={refused} /> },
     { key: 'traffic', title: titles.traffic, content: () => <TrafficTab why={refused} /> },
     { key: 'changes', title: titles.changes, content: () => <ChangesTab /> },
@@ -129,7 +129,8 @@ function Body({ service, row }: { service: ServiceDetail | undefined; row: Servi
               <span className="text-sm">
                 <StateOf row={row} />
               </span>
-              {row.expected > 0 && <span className="text-sm text-fg-2">{t.services.sentence(row.serving, row.expected)}</span>}
+              {row.expected > 0 && <span className="text-sm text-fg-2">{t.services.sentence(row.serving, totalOf(row))}</span>}
+              {standbyOf(row) > 0 && <Badge level="unknown">{t.services.standby(standbyOf(row))}</Badge>}
               <Protected row={row} />
               {isOffline(row) && <Badge level="bad">{t.services.offline}</Badge>}
               <DeniedMark />

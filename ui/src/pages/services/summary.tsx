@@ -85,7 +85,7 @@ function Configs() {
   );
 }
 
-function Settings({ service }: { service: ServiceDetail | undefined }) {
+function Settings({ service, empty }: { service: ServiceDetail | undefined; empty: boolean }) {
   const t = useT();
   const { ns, group, name } = usePath();
   const dns = useQuery({ queryKey: dnsKeys.names(ns, group, name), queryFn: () => getNames(ns, group, name) }).data;
@@ -95,7 +95,7 @@ function Settings({ service }: { service: ServiceDetail | undefined }) {
       <Facts
         items={[
           [t.summary.dnsName, dns && (dns.enabled ? first && <Copyable text={first} /> : <To tab="dns">{t.summary.dnsOff}</To>)],
-          service && [t.services.kind, service.ephemeral ? t.services.kinds.ephemeral : t.services.kinds.persistent],
+          service && [t.services.kind, service.ephemeral ? t.services.kinds.ephemeral : empty ? t.services.kindUndecided : t.services.kinds.persistent],
           service && [t.services.threshold, `${number(service.protectThreshold * 100)}%`],
           service && [
             t.services.selector,
@@ -109,7 +109,7 @@ function Settings({ service }: { service: ServiceDetail | undefined }) {
 }
 
 /** The summary tab of the current service. */
-export function SummaryTab({ service, why }: { service: ServiceDetail | undefined; why: string | false }) {
+export function SummaryTab({ service, empty, why }: { service: ServiceDetail | undefined; empty: boolean; why: string | false }) {
   const t = useT();
   const { ns, group, name } = usePath();
   return (
@@ -126,7 +126,7 @@ export function SummaryTab({ service, why }: { service: ServiceDetail | undefine
         <div className="flex min-w-0 flex-col gap-4">
           <OwnerCard />
           <SlaBrief why={why} more={<To tab="sla">{t.summary.report}</To>} />
-          <Settings service={service} />
+          <Settings service={service} empty={empty} />
         </div>
       </div>
       <Fold name="sla" title={t.summary.slaReport}>
