@@ -127,10 +127,12 @@ test("changing a password ends the user's other sessions", { skip }, async () =>
   await dialog.getByLabel('New password').fill(`${password}-new`);
   await dialog.getByLabel('Confirm password').fill(`${password}-new`);
   await dialog.getByRole('button', { name: 'Save' }).click();
-  await page.getByText('Incorrect username or password.').waitFor();
+  await dialog.getByLabel('Current password').and(page.locator('[aria-invalid]')).waitFor();
+  await dialog.getByRole('alert').getByText('The current password is incorrect.').waitFor();
   await dialog.getByLabel('Current password').fill(password);
   await dialog.getByRole('button', { name: 'Save' }).click();
   await page.getByText('Password changed.').waitFor();
+  assert.equal(await page.locator('[data-toasts] [role=alert]').count(), 0);
   await page.goto(at('/ns/public/configs?q=order'));
   await page.getByRole('link', { name: 'order.yaml', exact: true }).waitFor();
   await other.reload();
@@ -281,9 +283,7 @@ test('a user with access to one namespace starts there, write-only access is exp
   await dialog.getByLabel('Role').fill('r'.repeat(51));
   await dialog.getByLabel('Username').fill('newcomer');
   await dialog.getByLabel('Password for newcomer').fill(password);
-  await dialog.getByRole('button', { name: 'Add' }).click();
-  const wrong = admin.getByText(/role must be 1 to 50/);
-  await wrong.waitFor();
+  await dialog.getByText('Enter at most 50 characters.').waitFor();
   await dialog.getByLabel('Role').fill('ROLE_ADMIN');
   await dialog.getByRole('button', { name: 'Add' }).click();
   await admin.getByText('Role ROLE_ADMIN assigned to newcomer.').waitFor();
@@ -291,6 +291,10 @@ test('a user with access to one namespace starts there, write-only access is exp
   await appointed.getByRole('button').click();
   await admin.getByRole('button', { name: 'Remove', exact: true }).click();
   await admin.locator('tr', { hasText: 'newcomer' }).waitFor({ state: 'detached' });
+  await admin.getByRole('row').filter({ hasText: 'ROLE_ADMIN' }).getByRole('button').click();
+  await admin.getByRole('button', { name: 'Remove', exact: true }).click(); // the last administrator cannot be removed
+  const wrong = admin.locator('[data-toasts] [role=alert]');
+  await wrong.waitFor();
   await admin.goto(at('/namespaces'));
   await wrong.waitFor({ state: 'detached' });
   await admin.context().close();
@@ -369,5 +373,69 @@ test('a user without permissions sees a notice on each page and no write control
     await page.goto(at(path));
     await page.getByText('Access denied').first().waitFor();
   }
+  await done(page);
+});
+
+test('the name of a new user is trimmed, and the password is not', { skip }, async () => {
+  await on.to.post('v1/auth/users', { username: 'ann', password });
+  const page = await enter('/access/users');
+  const dialog = page.getByRole('dialog');
+  await page.getByRole('button', { name: 'New user' }).click();
+  await dialog.getByLabel('Username').fill(' ann');
+  await dialog.getByText('The user ann already exists.').waitFor();
+  await dialog.getByLabel('Username').fill('carl ');
+  for (const label of ['New password', 'Confirm password']) await dialog.getByLabel(label).fill(`${password} `);
+  await dialog.getByRole('button', { name: 'Create' }).click();
+  await page.getByText('carl created.').waitFor();
+  await api(on.server.local).post('v1/auth/users/login', { username: 'carl', password: `${password} ` });
+  await done(page);
+});
+
+test('the namespace form states the rule for names, and namespaces with one name are shown with their IDs', { skip }, async () => {
+  for (const id of ['twin-a', 'twin-b']) await on.to.post('v1/console/namespaces', { customNamespaceId: id, namespaceName: 'Twin' });
+  const page = await enter('/namespaces');
+  const dialog = page.getByRole('dialog');
+  const press = (name) => page.getByRole('button', { name, exact: true }).click();
+  await page.getByRole('button', { name: 'Actions for Twin (twin-b)' }).waitFor();
+  await press('New namespace');
+  await dialog.getByRole('textbox', { name: 'Name' }).fill('R&D');
+  await dialog.getByRole('alert').getByText('The name cannot contain @ # $ % ^ & or *.').waitFor();
+  assert.ok(await dialog.getByRole('button', { name: 'Create' }).isDisabled());
+  await press('Cancel');
+  for (const [path, button] of [['/access/permissions', 'Grant permission'], ['/access/tokens', 'New token']]) {
+    await page.goto(at(path));
+    await press(button);
+    assert.deepEqual(await dialog.getByLabel('Namespace').selectOption({ label: 'Twin (twin-b)' }), ['twin-b']);
+    await press('Cancel');
+  }
+  await page.goto(at('/teams'));
+  await press('New team');
+  await dialog.getByLabel('Add a namespace').fill('Twin');
+  await dialog.getByText('Enter one of their IDs: twin-a, twin-b').waitFor();
+  await done(page);
+});
+
+test('the code font size can be typed digit by digit', { skip }, async () => {
+  const page = await enter('/settings');
+  const size = page.getByLabel('Code font size');
+  await size.selectText();
+  await page.keyboard.type('1');
+  await page.getByText('Enter a whole number from 10 to 24.').waitFor();
+  await page.keyboard.type('4');
+  assert.equal(await size.inputValue(), '14');
+  await page.waitForFunction(() => JSON.parse(localStorage.getItem('nc.settings')).editorSize === 14);
+  await done(page);
+});
+
+test('an expired password is replaced, and the login continues with the new password', { skip }, async () => {
+  await on.to.post('v1/auth/users', { username: 'otto', password });
+  const page = await on.open({ allow: [...allow, /^403 /] });
+  const expired = { status: 403, json: { code: 403, message: 'password expired', error: { key: 'password_expired' } } };
+  await page.route(/ext\/session$/, (route) => route.fulfill(expired), { times: 1 });
+  await page.goto(at('/settings'));
+  await logIn(page, 'otto');
+  for (const label of ['New password', 'Confirm password']) await page.getByLabel(label).fill(`${password}-new`);
+  await page.getByRole('button', { name: 'Change password and log in' }).click();
+  await page.getByRole('button', { name: 'Account otto' }).waitFor();
   await done(page);
 });

@@ -87,6 +87,26 @@ test('a switch is set by its server-side name, and the server stores the value',
   await done(page);
 });
 
+test('a numeric switch states its range, and the server status is a choice', { skip }, async () => {
+  const page = await on.open();
+  const dialog = page.getByRole('dialog');
+  await page.goto(at('/cluster/switches'));
+  for (const [name, value, rule] of [['clientBeatInterval', '-5', 'from 1000 to'], ['checkTimes', '0', 'from 1 to']]) {
+    await page.getByRole('button', { name: `Edit ${name}` }).click();
+    await dialog.getByLabel('Value').fill(value);
+    await dialog.getByRole('alert').getByText(rule).waitFor();
+    assert.ok(await dialog.getByRole('button', { name: 'Save' }).isDisabled());
+    await dialog.getByRole('button', { name: 'Cancel' }).click();
+  }
+  for (const [choice, shown] of [['UP', 'UP'], ['No override', '–']]) {
+    await page.getByRole('button', { name: 'Edit overriddenServerStatus' }).click();
+    await dialog.getByLabel('Value').selectOption(choice);
+    await dialog.getByRole('button', { name: 'Save' }).click();
+    await page.getByRole('row', { name: /overriddenServerStatus/ }).getByRole('cell', { name: shown, exact: true }).waitFor();
+  }
+  await done(page);
+});
+
 test('two namespaces are compared, and missing configs are copied', { skip }, async () => {
   await on.to.publish('order.yaml', 'server:\n  port: 1\n', { tenant: 'staging', type: 'yaml' });
   await on.to.publish('only-here.json', '{}', { tenant: 'staging', type: 'json' });

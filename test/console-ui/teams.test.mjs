@@ -4,9 +4,11 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import { accessibility, settled, visit } from './browser.mjs';
 import { api } from './seed.mjs';
 import { done, logIn, password, stage, write } from './stage.mjs';
+import { onEveryNode } from './wait.mjs';
 
 const as = async (server, username) => api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username, password })).accessToken);
 
@@ -242,5 +244,61 @@ test('editing a team preserves a permission that the form cannot represent, in C
   await page.getByRole('listitem').filter({ hasText: 'bob 可以在 public 中读写配置、查看服务。' }).getByText('prod:G:config/*').click(); // dismisses the tooltip of the button that regained the focus
   await page.getByRole('tooltip').waitFor({ state: 'detached' });
   await inspect(page);
+  await done(page);
+});
+
+test('an approval policy that cannot be saved leaves no account, team or other change behind', { skip }, async () => {
+  await on.to.post('v1/console/namespaces', { customNamespaceId: 'atomic', namespaceName: 'atomic' });
+  const lists = ['v3/auth/user/search', 'v3/console/ext/teams', 'v3/console/ext/namespace/policies'];
+  const state = () => Promise.all(lists.map(async (path) => JSON.parse(await on.to.get(path, { username: '' })).data));
+  const before = await state();
+  const page = await on.open({ allow: [...allow, /^503 PUT/] });
+  const dialog = page.getByRole('dialog', { name: 'Policy for atomic' });
+  const save = dialog.getByRole('button', { name: 'Save' });
+  await page.goto(at('/namespaces?approval=atomic'));
+  await logIn(page);
+  await dialog.getByLabel('Approvers', { exact: true }).click();
+  await page.locator('[data-radix-popper-content-wrapper] input').first().fill('nina');
+  await page.getByRole('checkbox', { name: 'Add "nina"' }).click();
+  await page.keyboard.press('Escape');
+  await dialog.getByLabel('Password for nina').fill(password);
+  await dialog.getByLabel('Label').fill('PROD');
+  await dialog.getByLabel('Add a team').selectOption('pay');
+  await dialog.getByLabel('Configs exempt from approval').fill('app.yaml');
+  await dialog.getByRole('alert').getByText('“app.yaml” is not a valid exemption.').waitFor();
+  assert.ok(await save.isDisabled());
+
+  await dialog.getByLabel('Configs exempt from approval').fill('*/app.yaml');
+  await page.route(/draft\/policy$/, (route) => route.fulfill({ status: 503, json: { code: 503, error: { key: 'unavailable' } } }), { times: 1 });
+  await save.click();
+  await dialog.getByText('The server is temporarily unavailable').waitFor();
+  await onEveryNode('the save is undone', async () => isDeepStrictEqual(await state(), before));
+  await dialog.getByLabel('Password for nina').waitFor();
+  await save.click();
+  await dialog.waitFor({ state: 'detached' });
+  await as(on.server, 'nina');
+  await done(page);
+});
+
+test('deleting the only approver, as a user or a team, gives a warning', { skip }, async () => {
+  for (const [ns, members, approvers] of [['solo', ['sue'], 'sue'], ['duo', ['tim', 'tom'], 'team:duo-leads'], ['spare', ['uma'], 'uma,nacos']]) {
+    const passwords = JSON.stringify(Object.fromEntries(members.map((user) => [user, password])));
+    const rights = JSON.stringify([{ namespaceId: ns, config: 'rw', naming: 'rw' }]);
+    await on.to.put('v3/console/ext/team', { name: `${ns}-leads`, join: JSON.stringify(members), passwords, rights, newNamespaces: `["${ns}"]` });
+    await on.to.put('v3/admin/cs/draft/policy', { namespaceId: ns, approvers });
+  }
+  const page = await on.open({ allow });
+  const dialog = page.getByRole('dialog');
+  await page.goto(at('/teams'));
+  await logIn(page);
+  await page.getByRole('button', { name: 'New team' }).waitFor();
+  for (const [kind, name, ns] of [['user', 'sue', 'solo'], ['user', 'tim'], ['user', 'uma'], ['team', 'solo-leads', 'solo'], ['team', 'duo-leads', 'duo'], ['team', 'spare-leads']]) {
+    await visit(page, at(`${kind === 'user' ? '/access/users' : '/teams'}?q=${name}`));
+    await page.getByRole('button', { name: `Delete ${kind} ${name}` }).click();
+    await dialog.getByRole('button', { name: 'Delete', disabled: false }).waitFor();
+    const warnings = ns ? [`After this, nobody can approve change requests in ${ns}. Add another approver to the approval policy first.`] : [];
+    assert.deepEqual(await dialog.getByRole('alert').allTextContents(), warnings, name);
+    await dialog.getByRole('button', { name: 'Cancel' }).click();
+  }
   await done(page);
 });

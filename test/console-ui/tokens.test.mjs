@@ -119,3 +119,12 @@ test('the permission form warns of a permission that can never match', { skip },
   await dialog.getByRole('button', { name: 'Close' }).last().click();
   await page.getByRole('row', { name: /A\|B.*No effect/ }).waitFor();
 });
+
+test('a duplicate token name is rejected at its field', { skip }, async () => {
+  await (await as(on.server, 'olga')).post('v3/console/ext/token', { name: 'deploy', scope: '[{"resource":"shop:*:config/*","action":"r"}]' });
+  const { page, dialog } = await enter('/access/tokens');
+  await page.getByRole('button', { name: 'New token' }).click();
+  await dialog.getByLabel('Name', { exact: true }).fill('deploy ');
+  await dialog.getByRole('alert').getByText('You already have a token named deploy.').waitFor();
+  assert.ok(await dialog.getByRole('button', { name: 'Create' }).isDisabled());
+});

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 
 const path = 'v1/console/namespaces';
+const approval = 'v3/admin/cs/draft/policy';
 
 export const rows = {
   namespace: {
@@ -15,6 +16,31 @@ export const rows = {
     check: async (to) => {
       const { namespaceShowName, namespaceDesc } = JSON.parse(await to.get(path)).data.find((one) => one.namespace === 'forms');
       assert.deepEqual([namespaceShowName, namespaceDesc], ['Renamed', 'theirs']);
+    },
+  },
+  'namespace-policy': {
+    prepare: async (to) => {
+      await to.post(path, { customNamespaceId: 'ruled', namespaceName: 'Ruled' });
+      await to.put(approval, { namespaceId: 'ruled', exempt: 'dubbo' });
+    },
+    open: async (page, at) => {
+      await page.goto(at('/namespaces?q=ruled'));
+      await page.getByRole('button', { name: 'Actions for Ruled' }).click();
+      await page.getByRole('menuitem', { name: 'Policy' }).click();
+    },
+    edit: async (form) => {
+      await form.getByLabel('Label').fill(' PROD ');
+      await form.getByLabel('Configs exempt from approval').fill('mcp, G/* ');
+    },
+    other: async (to) => {
+      await to.put('v3/console/ext/namespace/policy', { namespaceId: 'ruled', color: 'red' });
+      await to.put(approval, { namespaceId: 'ruled', approvers: 'nacos' });
+    },
+    writes: 2,
+    check: async (to) => {
+      const find = async (list) => JSON.parse(await to.get(list)).data.find((one) => one.namespaceId === 'ruled');
+      const [{ label, color }, { approvers, exempt }] = [await find('v3/console/ext/namespace/policies'), await find(`${approval}/list`)];
+      assert.deepEqual([label, color, approvers, exempt], ['PROD', 'red', ['nacos'], ['mcp', 'G/*']]);
     },
   },
 };

@@ -11,6 +11,9 @@ export const accessKeys = {
 
 const fuzzy = (text: string) => (text ? `*${text}*` : '');
 
+/** The maximum length of a username or a role, in characters. */
+export const maxNameLength = 50;
+
 export const listUsers = (name: string, page: number, size: number) =>
   get<Page<UserRow>>('v3/auth/user/list', { username: fuzzy(name), search: 'blur', pageNo: page, pageSize: size });
 

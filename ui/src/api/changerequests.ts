@@ -73,5 +73,7 @@ export const targetKey = ({ groupName, dataId, grayName }: Target) => `${groupNa
 export const resubmitChangeRequest = (draftId: string, contents: Record<string, string | undefined>, said: Said) =>
   post<ChangeRequest>(`${root}/resubmit`, { draftId, contents: JSON.stringify(contents), ...said });
 export const listApprovalPolicies = () => get<ApprovalPolicy[]>(`${root}/policy/list`);
-export const requireApproval = (namespaceId: string, approvers: string, exempt: string) => put(`${root}/policy`, { namespaceId, approvers, exempt });
+/** An undefined list keeps its stored value. */
+export const requireApproval = (namespaceId: string, approvers: string | undefined, exempt: string | undefined) =>
+  put(`${root}/policy`, { namespaceId, approvers, exempt });
 export const liftApproval = (namespaceId: string) => del(`${root}/policy`, { namespaceId });

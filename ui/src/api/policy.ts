@@ -27,4 +27,5 @@ export const policiesKey = ['namespaces', 'policies'] as const;
 
 export const listPolicies = () => get<Policy[]>(`${root}/policies`);
 
-export const setPolicy = (policy: Policy) => put<boolean>(`${root}/policy`, { ...policy });
+/** Changes the given fields of a policy. */
+export const setPolicy = (namespaceId: string, fields: Partial<Policy>) => put<boolean>(`${root}/policy`, { namespaceId, ...fields });

@@ -1,20 +1,23 @@
 import { useQuery } from '@tanstack/react-query';
 import { KeyRound } from 'lucide-react';
 import { useEffect, useState, type ReactNode } from 'react';
+import { maxNameLength } from '../api/access';
 import { ApiError } from '../api/errors';
 import { fleetQuery } from '../api/fleet';
 import { changeExpiredPassword, getMe, logIn, setUp, type Me } from '../api/session';
+import { FormError } from '../form/errors';
+import { CheckField, TextField } from '../form/fields';
+import { useForm } from '../form/form';
+import { atMost } from '../form/rules';
 import { useT } from '../i18n';
 import { errorText } from '../i18n/errors';
 import { change, settings } from '../lib/settings';
 import { useStore } from '../lib/store';
 import { Button } from '../ui/button';
-import { Checkbox } from '../ui/choice';
 import { CopyButton } from '../ui/copybutton';
 import { Field, Input, Password } from '../ui/field';
 import { Logo } from './header';
-import { useAction } from './mutate';
-import { usePasswordRules } from './password';
+import { NewPasswordFields, usePasswordRules } from './password';
 import { caller, server, useServer } from './server';
 import { hasProvider, leaveToLogIn, logInBeside, ofProvider, onLoginBeside, outcome } from './sso';
 
@@ -49,6 +52,29 @@ function Entrance({ title, text, children }: { title: string; text?: string; chi
   );
 }
 
+function Fields({ onSubmit, children }: { onSubmit: () => void; children: ReactNode }) {
+  return (
+    <form
+      className="flex flex-col gap-4"
+      onSubmit={(event) => {
+        event.preventDefault();
+        onSubmit();
+      }}
+    >
+      {children}
+    </form>
+  );
+}
+
+function Problem({ text }: { text: string | false | undefined }) {
+  if (!text) return null;
+  return (
+    <p role="alert" className="rounded-md bg-bad-soft px-3 py-2 text-sm text-bad">
+      {text}
+    </p>
+  );
+}
+
 function useCountdown(): [number, (seconds: number) => void] {
   const [left, setLeft] = useState(0);
   useEffect(() => {
@@ -67,11 +93,7 @@ function SingleSignOn({ beside, onDone }: { beside: boolean; onDone: (me: Me) =>
   useEffect(() => (beside ? onLoginBeside(() => void getMe().then(onDone, () => undefined)) : undefined), [beside, onDone]);
   return (
     <>
-      {problem && (
-        <p role="alert" className="rounded-md bg-bad-soft px-3 py-2 text-sm text-bad">
-          {problem}
-        </p>
-      )}
+      <Problem text={problem} />
       <Button look="primary" icon={KeyRound} autoFocus onClick={beside ? logInBeside : leaveToLogIn} className="h-9 w-full">
         {t.login.sso}
       </Button>
@@ -82,33 +104,26 @@ function SingleSignOn({ beside, onDone }: { beside: boolean; onDone: (me: Me) =>
 /** The form that replaces an expired password. */
 function ExpiredForm({ username, old, onChanged, onCancel }: { username: string; old: string; onChanged: (next: string) => void; onCancel: () => void }) {
   const t = useT();
-  const { hint, weak } = usePasswordRules();
-  const [next, setNext] = useState('');
-  const [again, setAgain] = useState('');
-  const save = useAction({ run: () => changeExpiredPassword(username, old, next), then: () => onChanged(next) });
-  const why = weak(next) || (next !== again && t.login.differ);
+  const form = useForm({
+    initial: { password: '', again: '' },
+    raw: ['password', 'again'],
+    rules: usePasswordRules().newPasswordRules,
+    params: { new: 'password' },
+    save: ({ values }) => changeExpiredPassword(username, old, values.password).then(() => values.password),
+    then: onChanged,
+  });
   return (
-    <form
-      className="flex flex-col gap-4"
-      onSubmit={(event) => {
-        event.preventDefault();
-        if (!why && !save.isPending) save.mutate();
-      }}
-    >
+    <Fields onSubmit={form.submit}>
       <p role="alert" className="rounded-md bg-warn-soft px-3 py-2 text-sm text-warn">
         {t.errorKeys.password_expired}
       </p>
-      <Field label={t.login.next} hint={hint}>
-        {(props) => <Password {...props} autoFocus autoComplete="new-password" value={next} onChange={(event) => setNext(event.target.value)} />}
-      </Field>
-      <Field label={t.login.again} error={again !== '' && next !== again && t.login.differ}>
-        {(props) => <Password {...props} autoComplete="new-password" value={again} onChange={(event) => setAgain(event.target.value)} />}
-      </Field>
-      <Button look="primary" type="submit" busy={save.isPending} why={why} onClick={() => undefined} className="h-9 w-full">
+      <NewPasswordFields form={form} autoFocus />
+      <FormError form={form} />
+      <Button look="primary" type="submit" busy={form.busy} why={form.why} className="h-9 w-full">
         {t.loginPolicy.changeAndLogIn}
       </Button>
       <Button onClick={onCancel}>{t.common.cancel}</Button>
-    </form>
+    </Fields>
   );
 }
 
@@ -117,50 +132,47 @@ export function LoginForm({ name: was, onDone }: { name?: string; onDone: (me: M
   const t = useT();
   const sso = hasProvider();
   const name = was && !ofProvider(was) ? was : '';
-  const [username, setUsername] = useState(name);
-  const [password, setPassword] = useState('');
-  const [problem, setProblem] = useState('');
-  const [busy, setBusy] = useState(false);
   const { auth } = useServer();
-  const [expired, setExpired] = useState(false);
+  const [expiry, setExpiry] = useState<'expired' | 'replaced'>();
   const [recovering, setRecovering] = useState(false);
   const [left, wait] = useCountdown();
-  const submit = async (secret: string) => {
-    if (busy || left > 0) return;
-    setBusy(true);
-    try {
-      onDone(await logIn(username, secret));
-    } catch (error) {
-      const key = error instanceof ApiError && error.key;
-      if (key === 'password_expired') return setExpired(true);
+  const form = useForm({
+    initial: { username: name, password: '' },
+    raw: ['username', 'password'], // the name of an existing account can start or end with a space
+    save: ({ values }) => logIn(values.username, values.password),
+    then: (me) => onDone(me),
+    fail: (error): boolean => {
+      const { key, params } = error instanceof ApiError ? error : { key: '', params: undefined };
+      if (key === 'password_expired') {
+        setExpiry('expired');
+        return true;
+      }
       if (key === 'sso_only') {
         server.set({ ...server.get()!, auth: { ...auth, ssoOnly: true } }); // the policy may be newer than the page
         setRecovering(false);
       }
-      const throttled = error instanceof ApiError && error.key === 'throttled';
-      if (throttled) wait(Math.max(1, Math.ceil(Number(error.params.retryAfter) || 5)));
-      const text = key === 'password' && auth.lockout ? `${errorText(error)} ${t.loginPolicy.mayBeLocked}` : errorText(error);
-      setProblem(throttled ? '' : text);
-      setPassword('');
-    } finally {
-      setBusy(false);
-    }
+      if (key === 'throttled') wait(Math.max(1, Math.ceil(Number(params?.retryAfter) || 5)));
+      form.set('password', '');
+      return key === 'throttled';
+    },
+  });
+  useEffect(() => {
+    if (expiry !== 'replaced') return;
+    setExpiry(undefined);
+    form.submit();
+  }, [expiry, form]);
+  const logInWith = (password: string) => {
+    form.set('password', password);
+    setExpiry('replaced');
   };
-  const changed = (next: string) => {
-    setExpired(false);
-    setProblem('');
-    setPassword(next);
-    void submit(next);
-  };
-  if (expired) return <ExpiredForm username={username} old={password} onChanged={changed} onCancel={() => setExpired(false)} />;
+  const mayBeLocked = auth.lockout && form.error instanceof ApiError && form.error.key === 'password';
+  const problem = Boolean(form.error) && `${errorText(form.error)} ${mayBeLocked ? t.loginPolicy.mayBeLocked : ''}`.trim();
+  if (expiry === 'expired')
+    return <ExpiredForm username={form.values.username} old={form.values.password} onChanged={logInWith} onCancel={() => setExpiry(undefined)} />;
   if (sso && auth.ssoOnly && !recovering)
     return (
       <div className="flex flex-col gap-4">
-        {problem && (
-          <p role="alert" className="rounded-md bg-bad-soft px-3 py-2 text-sm text-bad">
-            {problem}
-          </p>
-        )}
+        <Problem text={problem} />
         <SingleSignOn beside={was !== undefined} onDone={onDone} />
         <button type="button" className="h-6 text-xs text-fg-2 underline" onClick={() => setRecovering(true)}>
           {t.loginPolicy.recover}
@@ -168,13 +180,7 @@ export function LoginForm({ name: was, onDone }: { name?: string; onDone: (me: M
       </div>
     );
   return (
-    <form
-      className="flex flex-col gap-4"
-      onSubmit={(event) => {
-        event.preventDefault();
-        void submit(password);
-      }}
-    >
+    <Fields onSubmit={() => left > 0 || form.submit()}>
       {sso && <SingleSignOn beside={was !== undefined} onDone={onDone} />}
       {sso && (
         <p className="flex items-center gap-3 text-xs text-fg-2 before:h-px before:flex-1 before:bg-line after:h-px after:flex-1 after:bg-line">
@@ -182,39 +188,16 @@ export function LoginForm({ name: was, onDone }: { name?: string; onDone: (me: M
         </p>
       )}
       <Field label={t.login.user}>
-        {(props) => (
-          <Input
-            {...props}
-            required
-            autoFocus={!name && !sso}
-            autoComplete="username"
-            autoCapitalize="none"
-            value={username}
-            onChange={(event) => setUsername(event.target.value)}
-          />
-        )}
+        {(props) => <Input {...props} {...form.bind('username')} required autoFocus={!name && !sso} autoComplete="username" autoCapitalize="none" />}
       </Field>
       <Field label={t.login.password}>
-        {(props) => (
-          <Password
-            {...props}
-            required
-            autoFocus={Boolean(name)}
-            autoComplete="current-password"
-            value={password}
-            onChange={(event) => setPassword(event.target.value)}
-          />
-        )}
+        {(props) => <Password {...props} {...form.bind('password')} required autoFocus={Boolean(name)} autoComplete="current-password" />}
       </Field>
-      {(problem || left > 0) && (
-        <p role="alert" className="rounded-md bg-bad-soft px-3 py-2 text-sm text-bad">
-          {left > 0 ? t.login.wait(left) : problem}
-        </p>
-      )}
-      <Button look={sso ? 'plain' : 'primary'} type="submit" busy={busy} disabled={left > 0} onClick={() => undefined} className="h-9 w-full">
+      <Problem text={left > 0 ? t.login.wait(left) : problem} />
+      <Button look={sso ? 'plain' : 'primary'} type="submit" busy={form.busy} disabled={left > 0} className="h-9 w-full">
         {t.login.logIn}
       </Button>
-    </form>
+    </Fields>
   );
 }
 
@@ -281,98 +264,63 @@ function ClosingNotice() {
 export function SetupForm({ onDone }: { onDone: (me: Me) => void }) {
   const t = useT();
   const has = useServer();
-  const { hint, weak } = usePasswordRules();
+  const { newPasswordRules } = usePasswordRules();
   const suggested = has.auth.setupUser ?? reservedName;
-  const [username, setUsername] = useState(suggested);
-  const [password, setPassword] = useState('');
-  const [again, setAgain] = useState('');
-  const [code, setCode] = useState('');
   const [needsCode, setNeedsCode] = useState(!has.auth.setupHere);
-  const [invented, setInvented] = useState('');
-  const [stored, setStored] = useState(false);
-  const [problem, setProblem] = useState('');
-  const [busy, setBusy] = useState(false);
+  const form = useForm({
+    initial: { username: suggested, password: '', again: '', code: '', invented: '', stored: false },
+    raw: ['password', 'again'],
+    rules: (values) => ({
+      username: values.username ? atMost(values.username, maxNameLength) : t.login.userMissing,
+      ...newPasswordRules(values),
+      invented: values.invented === values.password && !values.stored && t.login.storeFirst,
+      code: needsCode && !values.code && t.login.codeMissing,
+    }),
+    save: ({ values }) => setUp(values.username, values.password, values.code),
+    then: (me) => onDone(me),
+    fail: (error) => {
+      if (error instanceof ApiError && error.key === 'setup') setNeedsCode(true); // the name belongs to an existing user
+      return false;
+    },
+  });
+  const { username, password, invented } = form.values;
   const reservedWarning = suggested === reservedName ? has.auth.setupReplaces && t.login.setupReplaces : t.login.setupOverwrites;
   const warning = username === reservedName && reservedWarning;
-  const why =
-    (!username.trim() && t.login.userMissing) ||
-    weak(password) ||
-    (password !== again && t.login.differ) ||
-    (invented && !stored && t.login.storeFirst) ||
-    (needsCode && !code && t.login.codeMissing);
-  const submit = async () => {
-    if (why || busy) return;
-    setBusy(true);
-    try {
-      onDone(await setUp(username.trim(), password, code));
-    } catch (error) {
-      if (error instanceof ApiError && error.key === 'setup') setNeedsCode(true); // the name belongs to an existing user
-      setProblem(errorText(error));
-    } finally {
-      setBusy(false);
-    }
-  };
   const generate = () => {
     const text = invent();
-    setInvented(text);
-    setPassword(text);
-    setAgain(text);
-    setStored(false);
+    for (const name of ['invented', 'password', 'again'] as const) form.set(name, text);
+    form.set('stored', false);
   };
   return (
-    <form
-      className="flex flex-col gap-4"
-      onSubmit={(event) => {
-        event.preventDefault();
-        void submit();
-      }}
-    >
+    <Fields onSubmit={form.submit}>
       {has.auth.closes && <ClosingNotice />}
-      <Field label={t.login.user} hint={suggested !== reservedName && !warning ? t.login.setupKeeps : undefined}>
-        {(props) => <Input {...props} autoComplete="username" autoCapitalize="none" value={username} onChange={(event) => setUsername(event.target.value)} />}
-      </Field>
+      <TextField
+        form={form}
+        name="username"
+        label={t.login.user}
+        hint={suggested !== reservedName && !warning && t.login.setupKeeps}
+        autoComplete="username"
+        autoCapitalize="none"
+      />
       {warning && <p className="rounded-md bg-warn-soft px-3 py-2 text-sm text-warn">{warning}</p>}
-      <Field label={t.login.next} hint={hint}>
-        {(props) => (
-          <Password
-            {...props}
-            autoComplete="new-password"
-            value={password}
-            onChange={(event) => {
-              setPassword(event.target.value);
-              setInvented('');
-            }}
-          />
-        )}
-      </Field>
-      <Field label={t.login.again} error={again !== '' && password !== again && t.login.differ}>
-        {(props) => <Password {...props} autoComplete="new-password" value={again} onChange={(event) => setAgain(event.target.value)} />}
-      </Field>
-      {needsCode && (
-        <Field label={t.login.code} hint={t.login.codeText}>
-          {(props) => <Input {...props} value={code} onChange={(event) => setCode(event.target.value)} />}
-        </Field>
-      )}
-      {invented ? (
+      <NewPasswordFields form={form} />
+      {needsCode && <TextField form={form} name="code" label={t.login.code} hint={t.login.codeText} />}
+      {invented && invented === password ? (
         <div className="flex flex-col gap-2 rounded-lg bg-sunken p-3">
           <div className="flex items-center justify-between gap-2">
             <code className="font-mono text-sm break-all select-all">{invented}</code>
             <CopyButton text={invented} />
           </div>
-          <Checkbox checked={stored} onChange={setStored} label={t.login.stored} />
+          <CheckField form={form} name="stored" label={t.login.stored} />
         </div>
       ) : (
         <Button onClick={generate}>{t.login.generate}</Button>
       )}
-      {problem && (
-        <p role="alert" className="rounded-md bg-bad-soft px-3 py-2 text-sm text-bad">
-          {problem}
-        </p>
-      )}
-      <Button look="primary" type="submit" busy={busy} why={why} onClick={() => undefined} className="h-9 w-full">
+      <FormError form={form} />
+      <Button look="primary" type="submit" busy={form.busy} why={form.why} className="h-9 w-full">
         {t.login.create}
       </Button>
-    </form>
+    </Fields>
   );
 }
 

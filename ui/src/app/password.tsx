@@ -1,26 +1,48 @@
 import { useState } from 'react';
+import { ApiError } from '../api/errors';
 import { changePassword } from '../api/session';
+import { SaveDialog } from '../form/dialog';
+import { TextField } from '../form/fields';
+import { useForm, type Form } from '../form/form';
 import { useT } from '../i18n';
-import { FormDialog } from '../ui/dialog';
-import { Field, Password } from '../ui/field';
 import { reconnect } from './live';
-import { useAction } from './mutate';
 import { useServer } from './server';
 
 const classes = [/\p{Ll}/u, /\p{Lu}/u, /\p{Nd}/u, /[^\p{Ll}\p{Lu}\p{Nd}]/u];
+const maxBytes = 72;
 
-/** Returns a description of the password rules, and a function that says why a password violates them. */
-export function usePasswordRules(): { hint: string; weak: (password: string) => string } {
+interface NewPassword {
+  password: string;
+  again: string;
+}
+
+/** Returns a description of the password rules, a function that says why a password violates them, and the rules of NewPasswordFields. */
+export function usePasswordRules() {
   const t = useT();
   const { minLength = 8, minClasses = 0 } = useServer().auth; // without a login policy, the minimum only catches mistakes
   const mixed = minClasses > 1 ? t.loginPolicy.needsClasses(minClasses) : '';
+  const weak = (password: string) => {
+    if ([...password].length < minLength) return t.login.tooShort(minLength);
+    if (new TextEncoder().encode(password).length > maxBytes) return t.login.tooLong(maxBytes);
+    return classes.filter((one) => one.test(password)).length < minClasses ? mixed : '';
+  };
   return {
     hint: `${t.login.rules(minLength)} ${mixed}`.trim(),
-    weak: (password) => {
-      if ([...password].length < minLength) return t.login.tooShort(minLength);
-      return classes.filter((one) => one.test(password)).length < minClasses ? mixed : '';
-    },
+    weak,
+    newPasswordRules: ({ password, again }: NewPassword) => ({ password: weak(password), again: password !== again && t.login.differ }),
   };
+}
+
+/** A new password and its confirmation. The form must list both fields as raw. */
+export function NewPasswordFields({ form, autoFocus }: { form: Form<NewPassword>; autoFocus?: boolean }) {
+  const t = useT();
+  const { hint } = usePasswordRules();
+  return (
+    <>
+      <TextField form={form} name="password" type="password" autoComplete="new-password" label={t.login.next} hint={hint} autoFocus={autoFocus} />
+      <TextField form={form} name="again" type="password" autoComplete="new-password" label={t.login.again} />
+    </>
+  );
 }
 
 export function PasswordDialog({ open, onClose }: { open: boolean; onClose: () => void }) {
@@ -29,33 +51,27 @@ export function PasswordDialog({ open, onClose }: { open: boolean; onClose: () =
 
 function PasswordForm({ onClose }: { onClose: () => void }) {
   const t = useT();
-  const { hint, weak } = usePasswordRules();
-  const [old, setOld] = useState('');
-  const [next, setNext] = useState('');
-  const [again, setAgain] = useState('');
-  // A password change replaces the session that opened the live update stream.
-  const save = useAction({ run: () => changePassword(old, next).then(reconnect), done: t.login.passwordChanged, then: onClose });
-  const why = !old ? t.login.currentMissing : weak(next) || (next !== again && t.login.differ);
+  const { newPasswordRules } = usePasswordRules();
+  const [isWrong, setWrong] = useState(false);
+  const form = useForm({
+    initial: { old: '', password: '', again: '' },
+    raw: ['old', 'password', 'again'],
+    rules: (values) => ({ old: !values.old ? t.login.currentMissing : isWrong && t.login.currentWrong, ...newPasswordRules(values) }),
+    params: { new: 'password' },
+    // A password change replaces the session that opened the live update stream.
+    save: ({ values }) => changePassword(values.old, values.password).then(reconnect),
+    done: t.login.passwordChanged,
+    then: onClose,
+    fail: (error) => {
+      const wrong = error instanceof ApiError && error.key === 'password';
+      setWrong(wrong);
+      return wrong;
+    },
+  });
   return (
-    <FormDialog
-      open
-      onClose={onClose}
-      title={t.nav.password}
-      description={t.login.passwordText}
-      submit={t.common.save}
-      busy={save.isPending}
-      why={why}
-      onSubmit={() => save.mutate()}
-    >
-      <Field label={t.login.current}>
-        {(props) => <Password {...props} autoFocus autoComplete="current-password" value={old} onChange={(event) => setOld(event.target.value)} />}
-      </Field>
-      <Field label={t.login.next} hint={hint}>
-        {(props) => <Password {...props} autoComplete="new-password" value={next} onChange={(event) => setNext(event.target.value)} />}
-      </Field>
-      <Field label={t.login.again} error={again !== '' && next !== again && t.login.differ}>
-        {(props) => <Password {...props} autoComplete="new-password" value={again} onChange={(event) => setAgain(event.target.value)} />}
-      </Field>
-    </FormDialog>
+    <SaveDialog form={form} onClose={onClose} title={t.nav.password} description={t.login.passwordText} submit={t.common.save}>
+      <TextField form={form} name="old" type="password" autoFocus autoComplete="current-password" label={t.login.current} onInput={() => setWrong(false)} />
+      <NewPasswordFields form={form} />
+    </SaveDialog>
   );
 }

@@ -4,7 +4,7 @@ import type { ReactNode } from 'react';
 import { ApiError, Unreachable } from '../api/errors';
 import { useT } from '../i18n';
 import { errorText } from '../i18n/errors';
-import { useNamespaces } from '../app/namespace';
+import { useNamespaceNames } from '../app/namespace';
 import { may, serverVersion, useMe, type Kind } from '../app/server';
 import { Button } from './button';
 import { CopyButton } from './copybutton';
@@ -49,7 +49,7 @@ export function Denied({ kind }: { kind?: Kind }) {
   const t = useT();
   const me = useMe();
   const { ns = '' } = useParams({ strict: false }) as { ns?: string };
-  const { data = [] } = useNamespaces();
+  const nameOf = useNamespaceNames();
   const writes = kind && may(me, ns, kind, 'w');
   const area = kind === 'naming' ? 'services' : 'configs';
   const there = (id: string): string => `/ns/${encodeURIComponent(id)}/${area}`;
@@ -62,7 +62,7 @@ export function Denied({ kind }: { kind?: Kind }) {
     <Blank icon={Ban} title={writes ? t.states.writeOnly : t.states.forbidden} text={writes ? t.states.writeOnlyText : t.errors.forbidden}>
       {others.map((id) => (
         <Link key={id} to={there(id)} className={buttonLink()}>
-          {t.states.goTo(data.find((one) => one.namespace === id)?.namespaceShowName || id)}
+          {t.states.goTo(nameOf(id))}
         </Link>
       ))}
     </Blank>

@@ -27,6 +27,9 @@ export const changeRequests = {
     exemptHint:
       'GROUP/NAME patterns, separated by commas. Use * as a wildcard. Add “dubbo” if Dubbo stores its metadata in this namespace, and “mcp” if MCP servers register in it.',
     closedToo: 'Include closed',
+    badExempt: (entry: string) => `“${entry}” is not a valid exemption. Enter GROUP/NAME, such as */app.yaml, or “dubbo” or “mcp”.`,
+    listLimit: (entries: number, bytes: number) => `The list is limited to ${entries} entries of ${bytes} bytes each.`,
+    lifted: 'Another user has turned off approval. Turn it on again to save the approvers and exemptions.',
     none: 'No open change requests',
     noneText: 'When a namespace requires approval, submitted changes appear here.',
     change: 'Change',

@@ -19,6 +19,8 @@ export const tokens = {
     expired: 'expired',
     nameHint: 'Letters, digits, _ . and -',
     nameMissing: 'Enter a token name',
+    badName: 'Use up to 40 letters, digits, underscores, dots and hyphens',
+    taken: (name: string) => `You already have a token named ${name}. Revoke it, or choose another name.`,
     scopeMissing: 'Grant the token at least one permission',
     configs: { '': 'None', r: 'Read', rw: 'Read and write' },
     services: { '': 'None', lookUp: 'Look up', register: 'Look up and register', manage: 'Manage' },

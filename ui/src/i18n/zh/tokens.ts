@@ -21,6 +21,8 @@ export const tokens: Pick<Dictionary, 'tokens'> = {
     expired: '已过期',
     nameHint: '字母、数字以及 _ . -',
     nameMissing: '请输入令牌名称',
+    badName: '仅限字母、数字以及 _ . -，最多 40 个字符',
+    taken: (name) => `您已有名为 ${name} 的令牌。请先吊销该令牌，或换一个名称。`,
     scopeMissing: '请为令牌选择权限',
     configs: { '': '无权限', r: '只读', rw: '读写' },
     services: { '': '无权限', lookUp: '查询', register: '查询和注册', manage: '管理' },

@@ -1,20 +1,23 @@
-import { useMutation, useQuery } from '@tanstack/react-query';
+import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { ShieldCheck, ShieldX } from 'lucide-react';
 import { useState } from 'react';
-import { explain, type Explanation, type Question } from '../../api/session';
+import { explain, type Explanation } from '../../api/session';
 import { teamsQuery } from '../../api/teams';
 import type { UserRow } from '../../api/types';
-import { useNamespaces } from '../../app/namespace';
-import { ServiceInput } from '../../app/references';
+import { NamespaceSelect, ServiceInput } from '../../app/references';
+import { FormError } from '../../form/errors';
+import { FormField, SelectField } from '../../form/fields';
+import { useForm } from '../../form/form';
+import { required } from '../../form/rules';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { cx } from '../../ui/cx';
 import { Dialog } from '../../ui/dialog';
-import { Field, Input, Select } from '../../ui/field';
+import { Input } from '../../ui/field';
 import { linkLook } from '../../ui/link';
 import { Facts } from '../../ui/page';
-import { Failure, Loaded } from '../../ui/states';
+import { Loaded } from '../../ui/states';
 import { Sentences } from './teamsentences';
 import { LastLogin, useLoginReport } from './login';
 
@@ -52,21 +55,19 @@ function Answer({ said }: { said: Explanation }) {
   );
 }
 
+const defaultGroup = 'DEFAULT_GROUP'; // also the group of all MCP servers
+
 /** Explains why a user is allowed or denied an action. */
 function Check({ user }: { user: string }) {
   const t = useT();
-  const { data: namespaces = [] } = useNamespaces();
-  const [question, setQuestion] = useState<Question>({
-    username: user,
-    action: 'r',
-    namespaceId: 'public',
-    groupName: 'DEFAULT_GROUP',
-    type: 'config',
-    name: '',
+  const [answer, setAnswer] = useState<Explanation>();
+  const form = useForm({
+    initial: { action: 'r', namespaceId: 'public', groupName: defaultGroup, type: 'config', name: '' },
+    rules: ({ name }) => ({ name: required(name) }),
+    save: ({ values }) => explain({ ...values, username: user, ...(values.type === 'ai' && { groupName: defaultGroup }) }),
+    then: (said) => setAnswer(said),
   });
-  const groupName = question.type === 'ai' ? 'DEFAULT_GROUP' : question.groupName; // MCP servers have no group of their own
-  const action = useMutation({ mutationFn: explain });
-  const set = (part: Partial<Question>) => setQuestion({ ...question, ...part });
+  const { type, namespaceId, groupName } = form.values;
   return (
     <details className="border-t border-line pt-3">
       <summary className="cursor-pointer py-1 text-sm font-medium">{t.teams.check}</summary>
@@ -75,61 +76,41 @@ function Check({ user }: { user: string }) {
           className="grid gap-4 sm:grid-cols-2"
           onSubmit={(event) => {
             event.preventDefault();
-            action.mutate({ ...question, groupName });
+            form.submit();
           }}
         >
-          <Field label={t.access.action}>
-            {(props) => (
-              <Select {...props} value={question.action} onChange={(event) => set({ action: event.target.value })}>
-                <option value="r">{t.access.actions.r}</option>
-                <option value="w">{t.access.actions.w}</option>
-              </Select>
-            )}
-          </Field>
-          <Field label={t.common.namespace}>
-            {(props) => (
-              <Select {...props} value={question.namespaceId} onChange={(event) => set({ namespaceId: event.target.value })}>
-                {namespaces.map((one) => (
-                  <option key={one.namespace} value={one.namespace}>
-                    {one.namespaceShowName}
-                  </option>
-                ))}
-              </Select>
-            )}
-          </Field>
-          <Field label={t.access.kind}>
-            {(props) => (
-              <Select {...props} value={question.type} onChange={(event) => set({ type: event.target.value })}>
-                <option value="config">{t.samples.config}</option>
-                <option value="naming">{t.samples.service}</option>
-                <option value="ai">{t.mcp.kind}</option>
-              </Select>
-            )}
-          </Field>
-          <Field label={t.common.group}>
-            {(props) => <Input {...props} disabled={question.type === 'ai'} value={groupName} onChange={(event) => set({ groupName: event.target.value })} />}
-          </Field>
-          <Field label={t.common.name}>
+          <SelectField form={form} name="action" label={t.access.action} options={(['r', 'w'] as const).map((key) => [key, t.access.actions[key]])} />
+          <FormField form={form} name="namespaceId" label={t.common.namespace}>
+            {(props) => <NamespaceSelect {...props} {...form.bind('namespaceId')} />}
+          </FormField>
+          <SelectField
+            form={form}
+            name="type"
+            label={t.access.kind}
+            options={[
+              ['config', t.samples.config],
+              ['naming', t.samples.service],
+              ['ai', t.mcp.kind],
+            ]}
+          />
+          <FormField form={form} name="groupName" label={t.common.group}>
+            {(props) => <Input {...props} {...form.bind('groupName')} {...(type === 'ai' && { disabled: true, value: defaultGroup })} />}
+          </FormField>
+          <FormField form={form} name="name" label={t.common.name}>
             {(props) =>
-              question.type === 'naming' ? (
-                <ServiceInput
-                  ns={question.namespaceId}
-                  group={question.groupName}
-                  {...props}
-                  required
-                  value={question.name}
-                  onChange={(event) => set({ name: event.target.value })}
-                />
+              type === 'naming' ? (
+                <ServiceInput {...props} {...form.bind('name')} ns={namespaceId} group={groupName} required />
               ) : (
-                <Input {...props} required value={question.name} onChange={(event) => set({ name: event.target.value })} />
+                <Input {...props} {...form.bind('name')} required />
               )
             }
-          </Field>
-          <Button look="primary" type="submit" busy={action.isPending} onClick={() => undefined} className="sm:col-span-2 sm:justify-self-start">
+          </FormField>
+          <Button look="primary" type="submit" busy={form.busy} why={form.why} className="sm:col-span-2 sm:justify-self-start">
             {t.access.askButton}
           </Button>
         </form>
-        {action.data ? <Answer said={action.data} /> : action.error && <Failure error={action.error} />}
+        <FormError form={form} />
+        {answer && !form.busy && !form.error && <Answer said={answer} />}
       </div>
     </details>
   );

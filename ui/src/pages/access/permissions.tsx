@@ -4,15 +4,17 @@ import { useState } from 'react';
 import { accessKeys, grant, listPermissions, revoke } from '../../api/access';
 import type { PermissionRow } from '../../api/types';
 import { useAction } from '../../app/mutate';
-import { useNamespaces } from '../../app/namespace';
 import { useAddress, usePaging, useTyped } from '../../app/query';
-import { ServiceInput, TeamInput } from '../../app/references';
+import { NamespaceSelect, ServiceInput, TeamInput } from '../../app/references';
 import { mayGlobal, useMe } from '../../app/server';
+import { SaveDialog } from '../../form/dialog';
+import { FormField, SelectField } from '../../form/fields';
+import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
 import { Confirm } from '../../ui/confirm';
-import { Dialog, FormDialog } from '../../ui/dialog';
-import { Field, Input, SearchInput, Select } from '../../ui/field';
+import { Dialog } from '../../ui/dialog';
+import { Input, SearchInput } from '../../ui/field';
 import { Listing } from '../../ui/listing';
 import { Card } from '../../ui/page';
 import { Blank } from '../../ui/states';
@@ -22,25 +24,25 @@ import { NeverMatches } from './warning';
 
 const star = '*';
 
+const blank = { role: '', ns: 'public', group: star, kind: star, name: star, action: 'r' };
+
+// MCP servers have no group of their own.
+const resourceOf = ({ ns, group, kind, name }: typeof blank) => `${ns}:${(kind !== 'ai' && group) || star}:${kind === star ? star : `${kind}/${name || star}`}`;
+
 function GrantForm({ onClose }: { onClose: () => void }) {
   const t = useT();
-  const { data: namespaces = [] } = useNamespaces();
-  const [role, setRole] = useState('');
-  const [ns, setNs] = useState('public');
-  const [typedGroup, setGroup] = useState(star);
-  const [kind, setKind] = useState(star);
-  const [name, setName] = useState(star);
-  const [action, setAction] = useState('r');
-  const group = kind === 'ai' ? star : typedGroup; // MCP servers have no group of their own
-  const what = kind === star ? star : `${kind}/${name || star}`;
-  const resource = `${ns}:${group || star}:${what}`;
-  const mutation = useAction({
-    run: () => grant({ role, resource, action }),
-    done: (warning) => (warning ? '' : t.access.granted(role, resource)),
+  const [warning, setWarning] = useState('');
+  const form = useForm({
+    initial: blank,
+    rules: ({ role }) => ({ role: !role && t.access.roleMissing }),
+    save: async ({ values }) => ({ ...values, warning: await grant({ ...values, resource: resourceOf(values) }) }),
+    done: (granted) => (granted.warning ? '' : t.access.granted(granted.role, resourceOf(granted))),
     stale: [accessKeys.all],
-    then: (warning) => warning || onClose(),
+    then: (granted) => (granted.warning ? setWarning(granted.warning) : onClose()),
   });
-  if (mutation.data) {
+  const { role, ns, kind, action } = form.values;
+  const resource = resourceOf(form.values);
+  if (warning) {
     return (
       <Dialog
         open
@@ -53,74 +55,55 @@ function GrantForm({ onClose }: { onClose: () => void }) {
           </Button>
         }
       >
-        <NeverMatches warning={mutation.data} />
+        <NeverMatches warning={warning} />
       </Dialog>
     );
   }
   return (
-    <FormDialog
-      open
-      onClose={onClose}
-      size="medium"
-      title={t.access.grant}
-      submit={t.common.add}
-      why={!role && t.access.roleMissing}
-      busy={mutation.isPending}
-      onSubmit={() => mutation.mutate()}
-    >
+    <SaveDialog form={form} onClose={onClose} size="medium" title={t.access.grant} submit={t.common.add}>
       <div className="grid gap-4 sm:grid-cols-2">
-        <Field label={t.access.role} hint={t.access.roleFirst}>
-          {(props) => <TeamInput {...props} autoFocus value={role} onChange={(event) => setRole(event.target.value)} />}
-        </Field>
-        <Field label={t.access.action} hint={action === 'w' && t.access.writeOnlyText}>
-          {(props) => (
-            <Select {...props} value={action} onChange={(event) => setAction(event.target.value)}>
-              {(['r', 'rw', 'w'] as const).map((key) => (
-                <option key={key} value={key}>
-                  {t.access.actions[key]}
-                </option>
-              ))}
-            </Select>
-          )}
-        </Field>
-        <Field label={t.common.namespace}>
-          {(props) => (
-            <Select {...props} value={ns} onChange={(event) => setNs(event.target.value)}>
-              {namespaces.map((one) => (
-                <option key={one.namespace} value={one.namespace}>
-                  {one.namespaceShowName}
-                </option>
-              ))}
-            </Select>
-          )}
-        </Field>
-        <Field label={t.common.group} hint={t.access.starText}>
-          {(props) => <Input {...props} disabled={kind === 'ai'} value={group} onChange={(event) => setGroup(event.target.value)} />}
-        </Field>
-        <Field label={t.access.kind} hint={kind === 'discovery' && t.access.discoveryText}>
-          {(props) => (
-            <Select {...props} value={kind} onChange={(event) => setKind(event.target.value)}>
-              <option value={star}>{t.common.all}</option>
-              <option value="config">{t.samples.config}</option>
-              <option value="naming">{t.samples.service}</option>
-              <option value="discovery">{t.access.discovery}</option>
-              <option value="ai">{t.mcp.kind}</option>
-              <option value="reveal">{t.secrets.kind}</option>
-            </Select>
-          )}
-        </Field>
-        <Field label={t.common.name} hint={t.access.starText}>
+        <FormField form={form} name="role" label={t.access.role} hint={t.access.roleFirst}>
+          {(props) => <TeamInput {...props} {...form.bind('role')} autoFocus />}
+        </FormField>
+        <SelectField
+          form={form}
+          name="action"
+          label={t.access.action}
+          hint={action === 'w' && t.access.writeOnlyText}
+          options={(['r', 'rw', 'w'] as const).map((key) => [key, t.access.actions[key]])}
+        />
+        <FormField form={form} name="ns" label={t.common.namespace}>
+          {(props) => <NamespaceSelect {...props} {...form.bind('ns')} />}
+        </FormField>
+        <FormField form={form} name="group" label={t.common.group} hint={t.access.starText}>
+          {(props) => <Input {...props} {...form.bind('group')} {...(kind === 'ai' && { disabled: true, value: star })} />}
+        </FormField>
+        <SelectField
+          form={form}
+          name="kind"
+          label={t.access.kind}
+          hint={kind === 'discovery' && t.access.discoveryText}
+          options={[
+            [star, t.common.all],
+            ['config', t.samples.config],
+            ['naming', t.samples.service],
+            ['discovery', t.access.discovery],
+            ['ai', t.mcp.kind],
+            ['reveal', t.secrets.kind],
+          ]}
+        />
+        <FormField form={form} name="name" label={t.common.name} hint={t.access.starText}>
           {(props) =>
             kind === 'naming' ? (
-              <ServiceInput {...props} ns={ns} value={name} onChange={(event) => setName(event.target.value)} />
+              <ServiceInput {...props} {...form.bind('name')} ns={ns} />
             ) : (
-              <Input {...props} disabled={kind === star} value={name} onChange={(event) => setName(event.target.value)} />
+              <Input {...props} {...form.bind('name')} disabled={kind === star} />
             )
           }
-        </Field>
+        </FormField>
       </div>
       <p className="rounded-md bg-sunken px-3 py-2 font-mono text-xs wrap-anywhere">{resource}</p>
-    </FormDialog>
+    </SaveDialog>
   );
 }
 

@@ -7,14 +7,17 @@ import { client } from '../../app/client';
 import { useAction } from '../../app/mutate';
 import { server, useServer } from '../../app/server';
 import { hasProvider } from '../../app/sso';
+import { SaveDialog } from '../../form/dialog';
+import { CheckField, FieldGroup, TextField } from '../../form/fields';
+import { editing, useForm, type Editing, type Problems } from '../../form/form';
+import { pairChanges } from '../../form/values';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
-import { FormDialog } from '../../ui/dialog';
-import { Field, Input, Select } from '../../ui/field';
+import { Field, Select } from '../../ui/field';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
+import { valueAt, withPair } from './pairs';
 
 // Each numeric rule, with the size of its displayed unit and its maximum in that unit.
 const fields = [
@@ -26,15 +29,44 @@ const fields = [
   ['idleSeconds', 60, 1440],
 ] as const;
 
-// Holds the account types that a dialog edits, and saves them together with any changed rules.
-function useAccountTypes(accounts: LoginAccount[], onClose: () => void) {
+function valuesOf({ rules, accounts }: LoginPolicy) {
+  const numbers = Object.fromEntries(fields.map(([key, unit]) => [key, String(Number((rules[key] / unit).toFixed(4)) || '')]));
+  return {
+    ...(numbers as Record<(typeof fields)[number][0], string>),
+    ssoOnly: rules.ssoOnly,
+    rejectPasswords: Boolean(rules.rejectPasswords),
+    types: accounts.flatMap(({ username, type }) => (type ? { key: username, value: type } : [])),
+    newAdmin: '',
+  };
+}
+
+type Values = ReturnType<typeof valuesOf>;
+
+function rulesOf({ types: _types, newAdmin: _newAdmin, ...changed }: Partial<Values>): Partial<LoginRules> {
+  const numbers = fields.filter(([key]) => key in changed).map(([key, unit]) => [key, Number(changed[key]) * unit]);
+  return { ...changed, ...Object.fromEntries(numbers) };
+}
+
+interface Options {
+  policy: LoginPolicy;
+  /** The accounts whose type the form edits. */
+  accounts: LoginAccount[];
+  edit: Editing<Values, LoginPolicy>;
+  rules?: (values: Values) => Problems<Values>;
+  onClose: () => void;
+}
+
+// Returns a form that saves account types together with any changed rules, and the fields for the types.
+function usePolicyForm({ policy, accounts, edit, rules, onClose }: Options) {
   const words = useT().loginPolicy;
-  const [marks, setMarks] = useState(new Map<string, string>());
-  const [newAdmin, setNewAdmin] = useState<string>(); // undefined until the server requires one
-  const save = useAction({
-    run: async (rules: Partial<LoginRules>) => {
-      await changeLoginPolicy(rules, marks, newAdmin ?? '');
-    },
+  const [needsAdmin, setNeedsAdmin] = useState(false);
+  const form = useForm({
+    initial: valuesOf(policy),
+    edit,
+    raw: ['types'],
+    rules: (values) => ({ ...rules?.(values), newAdmin: needsAdmin && !values.newAdmin && words.newAdminMissing }),
+    save: ({ values, before, changed }) =>
+      changeLoginPolicy(rulesOf(changed), new Map(Object.entries(pairChanges(before.types, values.types).set)), needsAdmin ? values.newAdmin : ''),
     done: words.saved,
     stale: [accessKeys.all],
     then: () => {
@@ -43,124 +75,94 @@ function useAccountTypes(accounts: LoginAccount[], onClose: () => void) {
     },
     fail: (error) => {
       void client.invalidateQueries({ queryKey: loginPolicyQuery.queryKey }); // SDKs may have used another account
-      const needsAdmin = error instanceof ApiError && error.key === 'policy_last_admin';
-      if (needsAdmin) setNewAdmin('');
-      return needsAdmin;
+      const isLastAdmin = error instanceof ApiError && error.key === 'policy_last_admin';
+      if (isLastAdmin) setNeedsAdmin(true);
+      return isLastAdmin && !needsAdmin;
     },
   });
-  const typeOf = (account: LoginAccount) => marks.get(account.username) ?? account.type ?? '';
   const mark = (user: string, type: string) => {
-    setMarks(new Map(marks).set(user, type));
-    setNewAdmin(undefined);
+    form.set('types', withPair(form.typed.types, user, type || undefined));
+    setNeedsAdmin(false);
   };
+  const typeFields = accounts.length > 0 && (
+    <FieldGroup form={form} name="types">
+      <div className="flex flex-col gap-4">
+        {accounts.map(({ username, type: saved, usedBySdk }) => {
+          const type = valueAt(form.typed.types, username) ?? '';
+          return (
+            <Field key={username} label={username} hint={usedBySdk && words.usedBySdk} className="wrap-anywhere">
+              {(props) => (
+                <Select {...props} value={type} onChange={(event) => mark(username, event.target.value)}>
+                  {!(saved && type) && <option value="">{words.unmarked}</option>}
+                  <option value="person">{words.person}</option>
+                  <option value="application">{words.application}</option>
+                </Select>
+              )}
+            </Field>
+          );
+        })}
+      </div>
+    </FieldGroup>
+  );
   const inputs = (
     <>
-      {accounts.map((account) => (
-        <Field key={account.username} label={account.username} hint={account.usedBySdk ? words.usedBySdk : undefined} className="wrap-anywhere">
-          {(props) => (
-            <Select {...props} value={typeOf(account)} onChange={(event) => mark(account.username, event.target.value)}>
-              {!account.type && <option value="">{words.unmarked}</option>}
-              <option value="person">{words.person}</option>
-              <option value="application">{words.application}</option>
-            </Select>
-          )}
-        </Field>
-      ))}
-      {newAdmin !== undefined && (
-        <Field label={words.newAdmin} hint={words.newAdminText}>
-          {(props) => <Input {...props} autoFocus value={newAdmin} onChange={(event) => setNewAdmin(event.target.value)} />}
-        </Field>
-      )}
+      {typeFields}
+      {needsAdmin && <TextField form={form} name="newAdmin" label={words.newAdmin} hint={words.newAdminText} autoFocus />}
     </>
   );
-  return { save, inputs, why: newAdmin === '' && words.newAdminMissing, undecided: accounts.find((account) => !typeOf(account)) };
+  return { form, inputs };
 }
 
 export function PolicyDialog({ policy, onClose }: { policy: LoginPolicy; onClose: () => void }) {
   const t = useT();
   const words = t.loginPolicy;
   const { auth } = useServer();
-  const [typed, setTyped] = useState<Record<string, string>>({});
-  const [changed, setChanged] = useState<Partial<LoginRules>>({});
   const accounts = policy.accounts.filter((account) => account.usedBySdk || account.type === 'application');
-  const types = useAccountTypes(accounts, onClose);
-  const rules = { ...policy.rules, ...changed };
-  const turnsOn = (['maxFailures', 'expirySeconds', 'rejectPasswords'] as const).some((key) => rules[key] && !policy.rules[key]);
-  const invalid = fields.filter(([key, , max]) => !/^\d*$/.test(typed[key] ?? '') || Number(typed[key]) > max);
-  const why =
-    (invalid[0] && words.range(invalid[0][2])) ||
-    (rules.maxFailures > 0 && !rules.lockoutSeconds && words.durationMissing) ||
-    (turnsOn && types.undecided && words.decide(types.undecided.username)) ||
-    types.why;
+  const saved = valuesOf(policy); // a duration that was set elsewhere can be a fraction of its unit
+  const rules = (values: Values): Problems<Values> => {
+    const invalid = fields.filter(([key, , max]) => values[key] !== saved[key] && (!/^\d*$/.test(values[key]) || Number(values[key]) > max));
+    const turnsOn = (['maxFailures', 'expirySeconds', 'rejectPasswords'] as const).some((key) => Number(values[key]) && !policy.rules[key]);
+    const undecided = accounts.find((account) => !valueAt(values.types, account.username));
+    return {
+      lockoutSeconds: Number(values.maxFailures) > 0 && !Number(values.lockoutSeconds) && words.durationMissing,
+      ...Object.fromEntries(invalid.map(([key, , max]) => [key, words.range(max)])),
+      types: turnsOn && undecided && words.decide(undecided.username),
+    };
+  };
+  const { form, inputs } = usePolicyForm({ policy, accounts, edit: editing('login-policy', loginPolicyQuery.queryFn, valuesOf), rules, onClose });
   return (
-    <FormDialog
-      open
-      size="medium"
-      onClose={onClose}
-      title={words.title}
-      description={words.text}
-      submit={t.common.save}
-      why={why}
-      busy={types.save.isPending}
-      onSubmit={() => types.save.mutate(changed)}
-    >
+    <SaveDialog form={form} size="medium" onClose={onClose} title={words.title} description={words.text} submit={t.common.save}>
       {!auth.loginRequired && <Strip>{words.consoleOpen}</Strip>}
       <div className="grid gap-4 sm:grid-cols-2">
-        {fields.map(([key, unit, max]) => (
-          <Field
+        {fields.map(([key]) => (
+          <TextField
             key={key}
+            form={form}
+            name={key}
             label={words.rules[key]}
-            hint={key === 'minClasses' ? words.classes : undefined}
-            error={invalid.some(([one]) => one === key) && words.range(max)}
-          >
-            {(props) => (
-              <Input
-                {...props}
-                inputMode="numeric"
-                placeholder={words.off}
-                value={typed[key] ?? (Number((rules[key] / unit).toFixed(4)) || '')}
-                onChange={({ target: { value } }) => {
-                  setTyped({ ...typed, [key]: value });
-                  setChanged({ ...changed, [key]: Number(value) * unit });
-                }}
-              />
-            )}
-          </Field>
+            hint={key === 'minClasses' && words.classes}
+            inputMode="numeric"
+            placeholder={words.off}
+          />
         ))}
       </div>
-      {(hasProvider() || policy.rules.ssoOnly) && (
-        <Checkbox checked={rules.ssoOnly} onChange={(ssoOnly) => setChanged({ ...changed, ssoOnly })} label={words.rules.ssoOnly} />
+      {(['ssoOnly', 'rejectPasswords'] as const).map(
+        (key) => (hasProvider() || policy.rules[key]) && <CheckField key={key} form={form} name={key} label={words.rules[key]} />,
       )}
-      {(hasProvider() || policy.rules.rejectPasswords) && (
-        <Checkbox
-          checked={Boolean(rules.rejectPasswords)}
-          onChange={(rejectPasswords) => setChanged({ ...changed, rejectPasswords })}
-          label={words.rules.rejectPasswords}
-        />
-      )}
-      {rules.rejectPasswords && !auth.enforced && <Strip>{words.clientsOpen}</Strip>}
+      {form.values.rejectPasswords && !auth.enforced && <Strip>{words.clientsOpen}</Strip>}
       {accounts.length > 0 && <p className="border-t border-line pt-3 text-sm text-fg-2">{words.typeText}</p>}
-      {types.inputs}
-    </FormDialog>
+      {inputs}
+    </SaveDialog>
   );
 }
 
-export function AccountTypeDialog({ account, onClose }: { account: LoginAccount; onClose: () => void }) {
+export function AccountTypeDialog({ policy, account, onClose }: { policy: LoginPolicy; account: LoginAccount; onClose: () => void }) {
   const t = useT();
-  const { save, inputs, why } = useAccountTypes([account], onClose);
+  const { form, inputs } = usePolicyForm({ policy, accounts: [account], edit: editing('account-type', loginPolicyQuery.queryFn, valuesOf), onClose });
   return (
-    <FormDialog
-      open
-      onClose={onClose}
-      title={t.loginPolicy.typeOf(account.username)}
-      description={t.loginPolicy.typeText}
-      submit={t.common.save}
-      why={why}
-      busy={save.isPending}
-      onSubmit={() => save.mutate({})}
-    >
+    <SaveDialog form={form} onClose={onClose} title={t.loginPolicy.typeOf(account.username)} description={t.loginPolicy.typeText} submit={t.common.save}>
       {inputs}
-    </FormDialog>
+    </SaveDialog>
   );
 }
 

@@ -2,45 +2,63 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Plus, Shield, Unlink } from 'lucide-react';
 import { useState } from 'react';
-import { accessKeys, adminRole, bindRole, listRoles, unbindRole } from '../../api/access';
+import { accessKeys, adminRole, bindRole, listRoles, maxNameLength, unbindRole } from '../../api/access';
 import { isOutside } from '../../api/teams';
 import type { RoleRow } from '../../api/types';
 import { useAction } from '../../app/mutate';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { TeamInput, UserInput, useUserNames } from '../../app/references';
 import { mayGlobal, useMe } from '../../app/server';
+import { SaveDialog } from '../../form/dialog';
+import { FormField } from '../../form/fields';
+import { useForm } from '../../form/form';
+import { atMost } from '../../form/rules';
+import type { Pair } from '../../form/values';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
 import { Confirm } from '../../ui/confirm';
-import { FormDialog } from '../../ui/dialog';
-import { Field, SearchInput } from '../../ui/field';
+import { SearchInput } from '../../ui/field';
 import { linkLook } from '../../ui/link';
 import { Listing } from '../../ui/listing';
 import { Card } from '../../ui/page';
 import { Blank } from '../../ui/states';
-import { useNewUsers } from './newusers';
+import { createUsers, NewUserFields, useNewUsersRule } from './newusers';
+import { allOrNothing } from './steps';
 
 function BindForm({ onClose }: { onClose: () => void }) {
   const t = useT();
-  const [role, setRole] = useState('');
-  const [username, setUsername] = useState('');
   const users = useUserNames();
-  const newUsers = useNewUsers(username && users && !users.includes(username) && !isOutside(username) ? [username] : []);
-  const action = useAction({
-    run: () => newUsers.create().then(() => bindRole(role, username)),
-    done: t.access.bound(username, role),
+  const newUsersRule = useNewUsersRule();
+  const newUsers = (username: string) => (username && users && !users.includes(username) && !isOutside(username) ? [username] : []);
+  const form = useForm({
+    initial: { role: '', username: '', passwords: [] as Pair[] },
+    raw: ['passwords'],
+    rules: ({ role, username, passwords }) => ({
+      role: role ? atMost(role, maxNameLength) : t.access.roleMissing,
+      username: !username && t.access.nameMissing,
+      passwords: newUsersRule(newUsers(username), passwords),
+    }),
+    save: async ({ values }) => {
+      await allOrNothing(async (onFailure) => {
+        await createUsers(newUsers(values.username), values.passwords, onFailure);
+        await bindRole(values.role, values.username);
+      });
+      return values;
+    },
+    done: ({ username, role }) => t.access.bound(username, role),
     stale: [accessKeys.all],
     then: onClose,
   });
-  const why = !role ? t.access.roleMissing : !username ? t.access.nameMissing : newUsers.why;
   return (
-    <FormDialog open onClose={onClose} title={t.access.bind} submit={t.common.add} why={why} busy={action.isPending} onSubmit={() => action.mutate()}>
-      <Field label={t.access.role} hint={t.access.roleText}>
-        {(props) => <TeamInput {...props} autoFocus value={role} onChange={(event) => setRole(event.target.value)} />}
-      </Field>
-      <Field label={t.login.user}>{(props) => <UserInput {...props} value={username} onChange={(event) => setUsername(event.target.value)} />}</Field>
-      {newUsers.fields}
-    </FormDialog>
+    <SaveDialog form={form} onClose={onClose} title={t.access.bind} submit={t.common.add}>
+      <FormField form={form} name="role" label={t.access.role} hint={t.access.roleText}>
+        {(props) => <TeamInput {...props} {...form.bind('role')} autoFocus />}
+      </FormField>
+      <FormField form={form} name="username" label={t.login.user}>
+        {(props) => <UserInput {...props} {...form.bind('username')} />}
+      </FormField>
+      <NewUserFields form={form} names={newUsers(form.values.username)} />
+    </SaveDialog>
   );
 }
 

@@ -1,35 +1,93 @@
 import { useQuery } from '@tanstack/react-query';
 import { X } from 'lucide-react';
-import { useRef, useState } from 'react';
-import { accessKeys } from '../../api/access';
+import { useRef } from 'react';
+import { accessKeys, maxNameLength } from '../../api/access';
 import { namespacesKey } from '../../api/core';
 import { alarmsKey, receiversQuery } from '../../api/reliability';
 import { isOutside, saveTeam, teamsQuery, userNamesQuery, type Level, type Rights, type Team, type TeamChange } from '../../api/teams';
-import { useAction } from '../../app/mutate';
 import { useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { usePasswordRules } from '../../app/password';
 import { useAddress } from '../../app/query';
 import { owned, owns, useMe } from '../../app/server';
-import { useT } from '../../i18n';
+import { SaveDialog } from '../../form/dialog';
+import { CheckField, FieldGroup, SelectField, TextField } from '../../form/fields';
+import { editing, useForm } from '../../form/form';
+import { atMost } from '../../form/rules';
+import type { Pair } from '../../form/values';
+import { texts, useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { Button, IconButton } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
-import { FormDialog } from '../../ui/dialog';
-import { Field, Input, Password, Select } from '../../ui/field';
+import { Field, Password, Select } from '../../ui/field';
 import { Badge } from '../../ui/status';
-import { useDraft } from '../alarms/draft';
-import { Refusal } from '../dns/write';
 import { Approvers } from '../namespaces/approval';
+import { bindPassword, useNewUsersRule } from './newusers';
+import { keysOf, toSet, valueAt, without } from './pairs';
 import { Adder, LevelOptions, Part } from './teamparts';
 import { listed, Sentences, useTeamTitles } from './teamsentences';
 
 const blank: Team = { name: '', admin: false, members: [], rights: [], other: [], receivers: [], mayStaff: true };
 
-const without = (all: string[], some: string[]) => all.filter((one) => !some.includes(one));
+// The form holds each kind of access separately, by namespace, so that concurrent changes to different kinds are merged.
+const accessOf = (rights: Rights[]) => ({
+  config: rights.map((one) => ({ key: one.namespaceId, value: one.config as string })),
+  naming: rights.map((one) => ({ key: one.namespaceId, value: one.naming as string })),
+  owner: toSet(rights.filter((one) => one.owner).map((one) => one.namespaceId)),
+});
+
+const valuesOf = (team: Team) => ({
+  name: team.name,
+  members: toSet(team.members),
+  ...accessOf(team.rights),
+  receivers: toSet(team.receivers),
+  passwords: [] as Pair[],
+  // The text in the two inputs that add a member and a namespace.
+  member: '',
+  place: '',
+  // The new receiver.
+  adding: false,
+  type: 'webhook',
+  secretUrl: '',
+  secret: '',
+});
+
+type Values = ReturnType<typeof valuesOf>;
+
+const teamOf = ({ members, receivers, config, naming, owner }: Values) => ({
+  members: keysOf(members),
+  receivers: keysOf(receivers),
+  rights: [...new Set(keysOf([...config, ...naming, ...owner]))].map(
+    (ns): Rights => ({
+      namespaceId: ns,
+      config: (valueAt(config, ns) ?? '') as Level,
+      naming: (valueAt(naming, ns) ?? '') as Level,
+      owner: keysOf(owner).includes(ns),
+    }),
+  ),
+});
+
+type Edited = ReturnType<typeof teamOf>;
+
+const findTeam = async (name: string) => (await teamsQuery.queryFn()).find((one) => one.name === name);
+
+async function readTeam(name: string): Promise<Team> {
+  const found = await findTeam(name);
+  if (!found) throw new Error(texts().errors.missing);
+  return found;
+}
+
+const isSigned = (type: string) => type !== 'wecom' && type !== 'slack';
+
+const receiverOf = ({ type, secretUrl, secret }: Values) => ({
+  type,
+  secretUrl,
+  secret: isSigned(type) ? secret : '',
+  language: settings.get().language === 'zh' ? 'zh' : 'en',
+});
 
 /** Returns only the differences, so that concurrent changes by other users are preserved. */
-function difference(was: Team, now: Team): Omit<TeamChange, 'passwords' | 'newNamespaces'> {
-  const of = (team: Team, id: string): Rights => team.rights.find((one) => one.namespaceId === id) ?? { namespaceId: id, config: '', naming: '' };
+function difference(was: Edited, now: Edited): Omit<TeamChange, 'passwords' | 'newNamespaces'> {
+  const of = (team: Edited, id: string): Rights => team.rights.find((one) => one.namespaceId === id) ?? { namespaceId: id, config: '', naming: '' };
   const ids = [...new Set([...was.rights, ...now.rights].map((one) => one.namespaceId))];
   return {
     join: without(now.members, was.members),
@@ -82,8 +140,9 @@ function RightsRow({ rights, title, isNew, onChange }: { rights: Rights; title: 
 export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) {
   const t = useT();
   const words = t.teams;
-  const { hint, weak } = usePasswordRules();
-  const teams = useQuery(teamsQuery);
+  const { hint } = usePasswordRules();
+  const newUsersRule = useNewUsersRule();
+  const teams = useQuery(teamsQuery).data;
   const me = useMe();
   const users = useQuery({ ...userNamesQuery, enabled: me.admin }).data;
   const nameOf = useNamespaceNames();
@@ -92,95 +151,91 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
   const titleOf = useTeamTitles();
   const [, changeAddress] = useAddress();
   const approval = useRef<string>(undefined); // the namespace whose policy opens after saving
+  const attempted = useRef<string>(undefined); // the name of a new team that a failed save may have partly created
   const prefixes = owned(me).map((ns) => `${ns}/`);
-  const [was, setWas] = useState(old ?? blank);
-  const [team, setTeam] = useState(was);
-  const [passwords, setPasswords] = useState(new Map<string, string>());
-  const [member, setMember] = useState('');
-  const [place, setPlace] = useState('');
-  const [adding, setAdding] = useState(false);
-  const { draft, line, choice } = useDraft({ type: 'webhook', secretUrl: '', secret: '' });
-  const edit = (part: Partial<Team>) => setTeam({ ...team, ...part });
+  const was = old ?? blank;
 
-  const name = team.name.trim();
-  const change = difference(was, team);
   const known = (id: string) => namespaces?.find((one) => (one.namespace || 'public') === id);
-  const newUsers = change.join.filter((user) => users && !users.includes(user) && !isOutside(user));
-  const newNamespaces = change.rights.filter((one) => namespaces && !known(one.namespaceId) && (one.config || one.naming)).map((one) => one.namespaceId);
+  const named = (text: string) => namespaces?.filter((one) => one.namespaceShowName === text) ?? [];
+  const placeOf = (text: string) => (!known(text) && named(text).length === 1 ? named(text)[0]!.namespace : text);
+  const newUsersIn = (members: string[]) => without(members, was.members).filter((user) => users && !users.includes(user) && !isOutside(user));
+  const newNamespacesIn = (rights: Rights[]) =>
+    rights.filter((one) => namespaces && !known(one.namespaceId) && (one.config || one.naming)).map((one) => one.namespaceId);
+  const prefixRule = (name: string) => !me.admin && !prefixes.some((prefix) => name.startsWith(prefix)) && words.prefixed(prefixes[0] ?? '');
+  const nameRule = (name: string) => {
+    if (!name) return words.nameMissing;
+    const isTaken = name !== attempted.current && teams?.some((one) => one.name.toLowerCase() === name.toLowerCase());
+    return isTaken ? words.taken : prefixRule(name) || atMost(name, maxNameLength);
+  };
+  const placeRule = (text: string) => {
+    if (!text || known(placeOf(text))) return false;
+    if (named(text).length > 1)
+      return words.ambiguous(
+        named(text)
+          .map((one) => one.namespace)
+          .join(', '),
+      );
+    return me.admin ? !/^[\w-]{1,128}$/.test(text) && t.namespaces.badId : namespaces !== undefined && words.notOwned;
+  };
+  const finish = () => {
+    onClose();
+    if (approval.current) changeAddress({ approval: approval.current });
+  };
+  const form = useForm({
+    initial: valuesOf(was),
+    edit: old && editing('team', () => readTeam(old.name), valuesOf),
+    raw: ['passwords', 'secret'],
+    rules: ({ name, member, place, members, passwords, adding, secretUrl }) => ({
+      name: !old && nameRule(name),
+      member: member && words.pending(member),
+      place: place && words.pending(place),
+      members: was.mayStaff && !members.length && words.memberMissing,
+      passwords: newUsersRule(newUsersIn(keysOf(members)), passwords),
+      secretUrl: adding && !/^https?:\/\/./i.test(secretUrl) && (secretUrl ? words.badUrl : words.urlMissing),
+    }),
+    params: { join: 'members', leave: 'members', rights: 'config' },
+    save: async ({ values, stored }) => {
+      const { name } = values;
+      const change = difference(stored ?? (attempted.current === name ? await findTeam(name) : undefined) ?? blank, teamOf(values));
+      const passwords = Object.fromEntries(newUsersIn(change.join).map((user) => [user, valueAt(values.passwords, user) ?? '']));
+      attempted.current = name;
+      await saveTeam(name, { ...change, passwords, newNamespaces: newNamespacesIn(change.rights) }, values.adding ? receiverOf(values) : {});
+      return name;
+    },
+    done: (name) => words.saved(titleOf(name)),
+    stale: [accessKeys.all, namespacesKey, alarmsKey],
+    then: finish,
+  });
+  const { name, adding, type, place } = form.values;
+  const team = { ...was, ...teamOf(form.values) };
+  const change = difference(was, team);
+  const newUsers = newUsersIn(team.members);
+  const newNamespaces = newNamespacesIn(change.rights);
   const orphans = change.untell.filter((one) => receivers.find((receiver) => receiver.name === one)?.teams?.every((other) => other === name));
   const general = receivers.filter((one) => !one.teams).map((one) => one.name);
   const told = [...new Set([...team.receivers, ...(adding ? [name || '…'] : [])])];
-  const signs = draft.type !== 'wecom' && draft.type !== 'slack';
-  const action = useAction({
-    run: () =>
-      saveTeam(
-        name,
-        { ...change, newNamespaces, passwords: Object.fromEntries(newUsers.map((user) => [user, passwords.get(user) ?? ''])) },
-        adding ? { ...draft, ...(!signs && { secret: '' }), language: settings.get().language === 'zh' ? 'zh' : 'en' } : {},
-      ),
-    done: words.saved(titleOf(name)),
-    stale: [accessKeys.all, namespacesKey, alarmsKey],
-    then: () => {
-      onClose();
-      if (approval.current) changeAddress({ approval: approval.current });
-    },
-    fail: () => {
-      // The save may have partly succeeded, so base the next attempt on the current state.
-      void teams.refetch().then(({ data }) => setWas(data?.find((one) => one.name === name) ?? was));
-      return true;
-    },
-  });
-
+  const setRights = (rights: Rights[]) => {
+    const access = accessOf(rights);
+    for (const kind of ['config', 'naming', 'owner'] as const) form.set(kind, access[kind]);
+  };
+  const isSaved = old && !form.isEdited;
   const save = (setUp?: string) => {
     approval.current = setUp;
-    action.mutate();
+    if (isSaved) finish();
+    else form.submit();
   };
-  const placeOf = (text: string) => (known(text) ? text : (namespaces?.find((one) => one.namespaceShowName === text)?.namespace ?? text));
-  const badId =
-    place.trim() !== '' &&
-    !known(placeOf(place.trim())) &&
-    (me.admin ? !/^[\w-]{1,128}$/.test(place.trim()) && t.namespaces.badId : namespaces !== undefined && words.notOwned);
-  const misnamed = !old && !me.admin && !prefixes.some((prefix) => name.startsWith(prefix)) && words.prefixed(prefixes[0] ?? '');
-  const taken = name !== was.name && !action.isPending && teams.data?.some((one) => one.name.toLowerCase() === name.toLowerCase()) && words.taken;
-  const unsafe = newUsers.find((user) => weak(passwords.get(user) ?? ''));
-  const typed = member.trim() || place.trim();
-  const why =
-    (!name && words.nameMissing) ||
-    taken ||
-    misnamed ||
-    (typed && words.pending(typed)) ||
-    (team.mayStaff && !team.members.length && words.memberMissing) ||
-    (unsafe && words.passwordMissing(unsafe, weak(passwords.get(unsafe) ?? ''))) ||
-    (adding && !draft.secretUrl && words.urlMissing);
   const { mail: _, ...types } = t.alarms.types;
   return (
-    <FormDialog
-      open
+    <SaveDialog
+      form={{ ...form, submit: () => save() }}
       size="large"
-      sticky={team !== (old ?? blank) || adding}
       onClose={onClose}
       title={old ? words.through(titleOf(old.name)) : words.create}
       submit={t.common.save}
-      why={why}
-      busy={action.isPending}
-      onSubmit={() => save()}
     >
       <div className="grid gap-5 md:grid-cols-[minmax(0,1fr)_17rem]">
         <div className="flex min-w-0 flex-col gap-5">
-          {!old && (
-            <Field label={t.common.name} hint={misnamed} error={taken}>
-              {(props) => (
-                <Input
-                  {...props}
-                  autoFocus
-                  maxLength={50}
-                  readOnly={was !== blank}
-                  value={team.name}
-                  onChange={(event) => edit({ name: event.target.value })}
-                />
-              )}
-            </Field>
-          )}
+          {!old && <TextField form={form} name="name" label={t.common.name} hint={prefixRule(name)} autoFocus />}
           <Part title={words.members}>
             {!team.mayStaff && <p className="text-xs text-fg-3">{words.staffedByAdmins}</p>}
             {team.mayStaff && (
@@ -188,9 +243,9 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
                 label={words.addMember}
                 hint={me.admin ? words.memberHint : words.ownersMemberHint}
                 known={without(users ?? [], team.members).map((user) => [user, ''])}
-                text={member}
-                onText={setMember}
-                onAdd={(user) => edit({ members: [...new Set([...team.members, user])] })}
+                text={form.typed.member}
+                onText={(text) => form.set('member', text)}
+                onAdd={(user) => form.set('members', toSet([...team.members, user]))}
               />
             )}
             {team.members.map((user) => (
@@ -200,33 +255,29 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
                 </span>
                 {newUsers.includes(user) && (
                   <div className="w-40 sm:w-78">
-                    <Password
-                      aria-label={words.passwordOf(user)}
-                      placeholder={words.passwordOf(user)}
-                      autoComplete="new-password"
-                      value={passwords.get(user) ?? ''}
-                      onChange={(event) => setPasswords(new Map(passwords).set(user, event.target.value))}
-                    />
+                    <Password {...bindPassword(form, user)} aria-label={words.passwordOf(user)} placeholder={words.passwordOf(user)} />
                   </div>
                 )}
-                {team.mayStaff && <IconButton label={words.drop(user)} icon={X} onClick={() => edit({ members: without(team.members, [user]) })} />}
+                {team.mayStaff && <IconButton label={words.drop(user)} icon={X} onClick={() => form.set('members', toSet(without(team.members, [user])))} />}
               </div>
             ))}
-            {unsafe && <p className="text-xs text-fg-3">{hint}</p>}
+            <FieldGroup form={form} name="members" className="empty:hidden">
+              {newUsers.length > 0 && <p className="text-xs text-fg-3">{hint}</p>}
+            </FieldGroup>
           </Part>
           <Part title={t.nav.namespaces}>
             <Adder
               label={words.addNamespace}
               hint={me.admin ? words.namespaceHint : words.ownersNamespaceHint}
-              error={badId}
+              error={placeRule(place)}
               known={(namespaces ?? [])
                 .filter((one) => !team.rights.some(({ namespaceId }) => namespaceId === one.namespace))
-                .map((one) => [one.namespace, one.namespaceShowName])}
-              text={place}
-              onText={setPlace}
+                .map((one) => [one.namespace, nameOf(one.namespace)])}
+              text={form.typed.place}
+              onText={(text) => form.set('place', text)}
               onAdd={(text) =>
                 team.rights.some((one) => one.namespaceId === placeOf(text)) ||
-                edit({ rights: [...team.rights, { namespaceId: placeOf(text), config: 'r', naming: 'r' }] })
+                setRights([...team.rights, { namespaceId: placeOf(text), config: 'r', naming: 'r' }])
               }
             />
             {team.rights.map((one) => (
@@ -235,8 +286,13 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
                 rights={one}
                 title={nameOf(one.namespaceId)}
                 isNew={newNamespaces.includes(one.namespaceId)}
-                onChange={(next) => edit({ rights: team.rights.flatMap((other) => (other === one ? (next ?? []) : other)) })}
+                onChange={(next) => setRights(team.rights.flatMap((other) => (other === one ? (next ?? []) : other)))}
               />
+            ))}
+            {(['config', 'naming'] as const).map((kind) => (
+              <FieldGroup key={kind} form={form} name={kind} className="empty:hidden">
+                {form.conflicts.some((one) => one.field === kind) && <p className="font-medium">{kind === 'config' ? t.nav.configs : t.nav.services}</p>}
+              </FieldGroup>
             ))}
           </Part>
           {me.admin && (
@@ -248,15 +304,17 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
                     key={one.name}
                     label={`${one.name} (${t.alarms.types[one.type]})`}
                     checked={team.receivers.includes(one.name)}
-                    onChange={(on) => edit({ receivers: on ? [...team.receivers, one.name] : without(team.receivers, [one.name]) })}
+                    onChange={(on) => form.set('receivers', toSet(on ? [...team.receivers, one.name] : without(team.receivers, [one.name])))}
                   />
                 ))}
-              {(adding || !receivers.some((one) => one.name === name)) && <Checkbox label={words.newReceiver} checked={adding} onChange={setAdding} />}
+              {(adding || !receivers.some((one) => one.name === name)) && <CheckField form={form} name="adding" label={words.newReceiver} />}
               {adding && (
                 <div className="grid gap-3 sm:grid-cols-2">
-                  {choice('type', t.alarms.type, types)}
-                  {signs && line('secret', t.alarms.secret, false, { type: 'password', autoComplete: 'new-password', placeholder: t.alarms.optional })}
-                  <div className="sm:col-span-2">{line('secretUrl', 'URL', t.alarms.urlHint)}</div>
+                  <SelectField form={form} name="type" label={t.alarms.type} options={Object.entries(types)} />
+                  {isSigned(type) && (
+                    <TextField form={form} name="secret" label={t.alarms.secret} type="password" autoComplete="new-password" placeholder={t.alarms.optional} />
+                  )}
+                  <TextField form={form} name="secretUrl" label="URL" hint={t.alarms.urlHint} className="sm:col-span-2" />
                 </div>
               )}
               {general.length > 0 && <p className="text-xs text-fg-3 wrap-anywhere">{words.general(listed(general))}</p>}
@@ -271,7 +329,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
             .map(({ namespaceId: ns }) => (
               <div key={ns} className="flex flex-col items-start gap-1.5">
                 {known(ns) ? <Approvers ns={ns} team={was.name} /> : <p>{t.changeRequests.approversIn(ns, words.administrators)}</p>}
-                <Button writes why={why} busy={action.isPending} onClick={() => save(ns)}>
+                <Button writes why={!isSaved && form.why} busy={form.busy} onClick={() => save(ns)}>
                   {t.changeRequests.saveAndSetUp}
                 </Button>
               </div>
@@ -283,7 +341,6 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
           {orphans.length > 0 && <p className="font-medium">{words.orphans(listed(orphans))}</p>}
         </div>
       </div>
-      <Refusal error={action.error} />
-    </FormDialog>
+    </SaveDialog>
   );
 }

@@ -14,10 +14,23 @@ import { SearchInput } from '../../ui/field';
 import { Card, PageHead } from '../../ui/page';
 import { Pager } from '../../ui/pager';
 import { Blank, Loaded, NoMatch, RowSkeleton } from '../../ui/states';
+import { useLastApproverWarning } from './lastapprover';
 import { RoleLinks } from './rolelinks';
 import { SetUpApproval } from '../namespaces/setup';
 import { TeamForm } from './teamform';
 import { listed, Sentences, useTeamTitles } from './teamsentences';
+
+function DeleteTeam({ name, title, onClose }: { name: string; title: string; onClose: () => void }) {
+  const t = useT();
+  const { why, warning } = useLastApproverWarning({ team: name });
+  const remove = useAction({ run: () => deleteTeam(name), done: t.teams.removed(title), stale: [accessKeys.all], then: onClose });
+  return (
+    <Confirm open onClose={onClose} title={t.teams.remove(title)} submit={t.common.delete} why={why} busy={remove.isPending} onConfirm={() => remove.mutate()}>
+      <p>{t.teams.removeText}</p>
+      {warning}
+    </Confirm>
+  );
+}
 
 function Row({ team, writes }: { team: Team; writes: boolean }) {
   const t = useT();
@@ -26,7 +39,6 @@ function Row({ team, writes }: { team: Team; writes: boolean }) {
   const [dialog, setDialog] = useState<'edit' | 'delete'>();
   const title = useTeamTitles()(team.name);
   const close = () => setDialog(undefined);
-  const remove = useAction({ run: () => deleteTeam(team.name), done: words.removed(title), stale: [accessKeys.all], then: close });
   return (
     <li className="gutter flex items-start gap-2 py-3 text-sm">
       <div className="flex min-w-0 flex-1 flex-col gap-0.5">
@@ -42,11 +54,7 @@ function Row({ team, writes }: { team: Team; writes: boolean }) {
         </span>
       )}
       {dialog === 'edit' && <TeamForm old={team} onClose={close} />}
-      {dialog === 'delete' && (
-        <Confirm open onClose={close} title={words.remove(title)} submit={t.common.delete} busy={remove.isPending} onConfirm={() => remove.mutate()}>
-          <p>{words.removeText}</p>
-        </Confirm>
-      )}
+      {dialog === 'delete' && <DeleteTeam name={team.name} title={title} onClose={close} />}
     </li>
   );
 }

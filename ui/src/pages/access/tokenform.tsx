@@ -2,18 +2,18 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { getSamples } from '../../api/session';
 import { createToken, tokensQuery, type Permission, type Token } from '../../api/tokens';
-import { useAction } from '../../app/mutate';
-import { useNamespace, useNamespaces } from '../../app/namespace';
+import { useNamespace } from '../../app/namespace';
+import { NamespaceSelect } from '../../app/references';
 import { useMe, useServer } from '../../app/server';
+import { SaveDialog } from '../../form/dialog';
+import { CheckField, FormField, SelectField, TextField } from '../../form/fields';
+import { useForm } from '../../form/form';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
 import { CopyButton } from '../../ui/copybutton';
-import { Dialog, FormDialog } from '../../ui/dialog';
-import { Area, Field } from '../../ui/field';
+import { Dialog } from '../../ui/dialog';
+import { Area } from '../../ui/field';
 import { Snippet } from '../../ui/snippet';
-import { useDraft } from '../alarms/draft';
-import { Refusal } from '../dns/write';
 import { NeverMatches } from './warning';
 
 const day = 86_400; // seconds, as are all lifetimes in this file
@@ -28,6 +28,15 @@ const isPermission = (line: string) => /.=(r|w|rw)$/.test(line);
 function permissionOf(line: string): Permission {
   const at = line.lastIndexOf('=');
   return { resource: line.slice(0, at), action: line.slice(at + 1) };
+}
+
+const defaults = { name: '', admin: false, configs: 'r', services: '', mcp: '', further: '' };
+
+// Returns the scope as lines of the form RESOURCE=ACTION.
+function scopeOf({ admin, ns, configs, services, mcp, further }: typeof defaults & { ns: string }): string[] {
+  if (admin) return [];
+  const chosen = [configs && `config/*=${configs}`, onServices[services], mcp && `ai/*=${mcp}`].filter(Boolean).map((right) => `${ns}:*:${right}`);
+  return [...chosen, ...further.split('\n').map((line) => line.trim())].filter(Boolean);
 }
 
 // The example request for each kind of resource, without the namespace ID.
@@ -99,65 +108,56 @@ export function TokenForm({ onClose }: { onClose: () => void }) {
   const words = t.tokens;
   const me = useMe();
   const here = useNamespace();
-  const namespaces = Object.fromEntries((useNamespaces().data ?? []).map((one) => [one.namespace || 'public', one.namespaceShowName]));
+  const tokens = useQuery(tokensQuery).data;
   const { limits, modules } = useServer();
   const limit = Math.floor((limits.maxTokenLifetime ?? builtInLimit * 1000) / 1000);
   const limited = limit < builtInLimit;
   const lifetimes = limited ? [...usualLifetimes.filter((one) => one < limit), limit] : usualLifetimes;
   const lifetimeText = (seconds: number) =>
     seconds % day === 0 ? words.days(seconds / day) : seconds % 3600 === 0 ? words.hours(seconds / 3600) : words.seconds(seconds);
-  const { draft, edited, line, choice } = useDraft({ name: '', lifetime: String(Math.min(90 * day, limit)), ns: here, configs: 'r', services: '', mcp: '' });
-  const [admin, setAdmin] = useState(false);
-  const [further, setFurther] = useState('');
-  const name = draft.name.trim();
-  const chosen = [draft.configs && `config/*=${draft.configs}`, onServices[draft.services], draft.mcp && `ai/*=${draft.mcp}`]
-    .filter(Boolean)
-    .map((right) => `${draft.ns}:*:${right}`);
-  const lines = admin
-    ? []
-    : [
-        ...chosen,
-        ...further
-          .split('\n')
-          .map((one) => one.trim())
-          .filter(Boolean),
-      ];
-  const odd = lines.find((one) => !isPermission(one));
-  const action = useAction({ run: () => createToken(name, draft.lifetime, admin, lines.map(permissionOf)), stale: [tokensQuery.queryKey], fail: () => true });
-  const granted = (['configs', 'services', 'mcp'] as const).find((kind) => admin || draft[kind]) ?? 'configs';
-  if (action.data) return <Secret token={action.data} ns={draft.ns} kind={modules.config ? granted : 'services'} onClose={onClose} />;
-  const why = (!name && words.nameMissing) || (!admin && !lines.length && words.scopeMissing) || (odd && words.badLine(odd));
+  const [token, setToken] = useState<SecretProps['token']>();
+  const nameRule = (name: string) => {
+    if (!/^[\p{L}\p{N}_.-]{1,40}$/u.test(name)) return name ? words.badName : words.nameMissing;
+    return tokens?.some((one) => one.username === me.username && one.name === name) && words.taken(name);
+  };
+  const form = useForm({
+    initial: { ...defaults, lifetime: String(Math.min(90 * day, limit)), ns: here },
+    rules: (values) => {
+      const lines = scopeOf(values);
+      const odd = lines.find((line) => !isPermission(line));
+      return { name: nameRule(values.name), configs: !values.admin && !lines.length && words.scopeMissing, further: odd && words.badLine(odd) };
+    },
+    params: { duration: 'lifetime' },
+    save: ({ values }) => createToken(values.name, values.lifetime, values.admin, scopeOf(values).map(permissionOf)),
+    stale: [tokensQuery.queryKey],
+    then: (created) => setToken(created),
+  });
+  const { values } = form;
+  const granted = (['configs', 'services', 'mcp'] as const).find((kind) => values.admin || values[kind]) ?? 'configs';
+  if (token) return <Secret token={token} ns={values.ns} kind={modules.config ? granted : 'services'} onClose={onClose} />;
   return (
-    <FormDialog
-      open
-      sticky={edited}
-      onClose={onClose}
-      title={words.create}
-      submit={t.common.create}
-      why={why}
-      busy={action.isPending}
-      onSubmit={() => action.mutate()}
-    >
+    <SaveDialog form={form} onClose={onClose} title={words.create} submit={t.common.create}>
       <div className="grid items-start gap-3 sm:grid-cols-2">
-        {line('name', t.common.name, words.nameHint, { autoFocus: true, maxLength: 40 })}
-        {choice('lifetime', words.valid, Object.fromEntries(lifetimes.map((n) => [n, lifetimeText(n)])))}
+        <TextField form={form} name="name" label={t.common.name} hint={words.nameHint} autoFocus />
+        <SelectField form={form} name="lifetime" label={words.valid} options={lifetimes.map((seconds) => [String(seconds), lifetimeText(seconds)])} />
       </div>
       {limited && <p className="text-xs text-fg-2">{words.limit(lifetimeText(limit))}</p>}
-      {me.admin && <Checkbox checked={admin} onChange={setAdmin} label={words.admin} />}
-      {!admin && (
+      {me.admin && <CheckField form={form} name="admin" label={words.admin} />}
+      {!values.admin && (
         <>
           <div className="grid gap-3 sm:grid-cols-2">
-            {choice('ns', t.common.namespace, namespaces)}
-            {choice('configs', t.nav.configs, words.configs)}
-            {choice('services', t.nav.services, words.services)}
-            {choice('mcp', t.mcp.servers, words.configs)}
+            <FormField form={form} name="ns" label={t.common.namespace}>
+              {(props) => <NamespaceSelect {...props} {...form.bind('ns')} />}
+            </FormField>
+            <SelectField form={form} name="configs" label={t.nav.configs} options={Object.entries(words.configs)} />
+            <SelectField form={form} name="services" label={t.nav.services} options={Object.entries(words.services)} />
+            <SelectField form={form} name="mcp" label={t.mcp.servers} options={Object.entries(words.configs)} />
           </div>
-          <Field label={words.further} hint={words.furtherHint}>
-            {(props) => <Area {...props} rows={2} className="font-mono" value={further} onChange={(event) => setFurther(event.target.value)} />}
-          </Field>
+          <FormField form={form} name="further" label={words.further} hint={words.furtherHint}>
+            {(props) => <Area {...props} {...form.bind('further')} rows={2} className="font-mono" />}
+          </FormField>
         </>
       )}
-      <Refusal error={action.error} />
-    </FormDialog>
+    </SaveDialog>
   );
 }

@@ -2,29 +2,34 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { KeyRound, Plus, ShieldCheck, Trash2, UserCog, Users } from 'lucide-react';
 import { useState } from 'react';
-import { accessKeys, createUser, deleteUser, listUsers, resetPassword, type TokenChoice } from '../../api/access';
+import { accessKeys, createUser, deleteUser, listUsers, maxNameLength, resetPassword, type TokenChoice } from '../../api/access';
 import { ApiError } from '../../api/errors';
 import { type LoginAccount, loginPolicyQuery } from '../../api/loginpolicy';
 import { isOutside } from '../../api/teams';
 import type { UserRow } from '../../api/types';
 import { useAction } from '../../app/mutate';
-import { usePasswordRules } from '../../app/password';
+import { NewPasswordFields, usePasswordRules } from '../../app/password';
 import { useAddress, usePaging, useTyped } from '../../app/query';
+import { useUserNames } from '../../app/references';
 import { mayGlobal, useMe } from '../../app/server';
 import { ofProvider } from '../../app/sso';
+import { SaveDialog } from '../../form/dialog';
+import { TextField } from '../../form/fields';
+import { useForm } from '../../form/form';
+import { atMost } from '../../form/rules';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
 import { Button, IconButton } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { Confirm } from '../../ui/confirm';
-import { FormDialog } from '../../ui/dialog';
-import { Field, Input, Password, SearchInput } from '../../ui/field';
+import { SearchInput } from '../../ui/field';
 import { linkLook } from '../../ui/link';
 import { Listing } from '../../ui/listing';
 import { Card } from '../../ui/page';
 import { Blank } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { UserRights } from './explain';
+import { useLastApproverWarning } from './lastapprover';
 import { useLoginReport } from './login';
 import { AccountBadge, AccountTypeDialog, LockedAccounts, PolicyDialog } from './policy';
 
@@ -32,6 +37,8 @@ function DeleteUser({ name, groups, onClose }: { name: string; groups: UserRow['
   const t = useT();
   const [inUse, setInUse] = useState<{ tokens: string; nodes: string }>();
   const [choice, setChoice] = useState<TokenChoice>();
+  const otherNames = useLoginReport(name, groups).data?.otherNames ?? [];
+  const lastApprover = useLastApproverWarning({ users: [name, ...otherNames] });
   const remove = useAction({
     run: () => deleteUser(name, choice),
     done: (tokens) => {
@@ -65,11 +72,12 @@ function DeleteUser({ name, groups, onClose }: { name: string; groups: UserRow['
       title={t.access.deleteUser(name)}
       submit={t.common.delete}
       busy={remove.isPending}
-      why={inUse && !choice && t.access.chooseForTokens}
+      why={lastApprover.why || (inUse && !choice && t.access.chooseForTokens)}
       onConfirm={() => remove.mutate()}
     >
       <p>{t.access.deleteUserText}</p>
-      <LinkedNames user={name} groups={groups} />
+      {otherNames.length > 0 && <p>{t.access.login.alsoDeletes(otherNames.join(', '))}</p>}
+      {lastApprover.warning}
       {inUse && (
         <>
           <p role="alert" className="font-medium text-bad">
@@ -85,40 +93,31 @@ function DeleteUser({ name, groups, onClose }: { name: string; groups: UserRow['
 
 function UserForm({ name, onClose }: { name?: string; onClose: () => void }) {
   const t = useT();
-  const { hint, weak } = usePasswordRules();
-  const [username, setUsername] = useState(name ?? '');
-  const [password, setPassword] = useState('');
-  const [again, setAgain] = useState('');
-  const action = useAction({
-    run: () => (name ? resetPassword(name, password) : createUser(username, password)),
-    done: name ? t.access.passwordReset(name) : t.access.userCreated(username),
+  const { newPasswordRules } = usePasswordRules();
+  const users = useUserNames();
+  const nameRule = (username: string) =>
+    !username ? t.access.nameMissing : users?.includes(username) ? t.access.userTaken(username) : atMost(username, maxNameLength);
+  const form = useForm({
+    initial: { username: name ?? '', password: '', again: '' },
+    raw: ['password', 'again'],
+    rules: (values) => ({ username: !name && nameRule(values.username), ...newPasswordRules(values) }),
+    params: { newPassword: 'password' },
+    save: ({ values: { username, password } }) => (name ? resetPassword : createUser)(username, password).then(() => username),
+    done: name ? t.access.passwordReset : t.access.userCreated,
     stale: [accessKeys.all],
     then: onClose,
   });
-  const why = !username ? t.access.nameMissing : weak(password) || (password !== again && t.login.differ);
   return (
-    <FormDialog
-      open
+    <SaveDialog
+      form={form}
       onClose={onClose}
       title={name ? t.access.resetTitle(name) : t.access.createUser}
       description={name && t.access.resetText}
       submit={name ? t.common.save : t.common.create}
-      why={why}
-      busy={action.isPending}
-      onSubmit={() => action.mutate()}
     >
-      {!name && (
-        <Field label={t.login.user}>
-          {(props) => <Input {...props} autoFocus required value={username} onChange={(event) => setUsername(event.target.value)} />}
-        </Field>
-      )}
-      <Field label={t.login.next} hint={hint}>
-        {(props) => <Password {...props} autoComplete="new-password" value={password} onChange={(event) => setPassword(event.target.value)} />}
-      </Field>
-      <Field label={t.login.again} error={again !== '' && password !== again && t.login.differ}>
-        {(props) => <Password {...props} autoComplete="new-password" value={again} onChange={(event) => setAgain(event.target.value)} />}
-      </Field>
-    </FormDialog>
+      {!name && <TextField form={form} name="username" label={t.login.user} autoFocus required />}
+      <NewPasswordFields form={form} />
+    </SaveDialog>
   );
 }
 
@@ -133,12 +132,6 @@ function UserName({ user, account, now }: { user: UserRow; account: LoginAccount
       )}
     </span>
   );
-}
-
-function LinkedNames({ user, groups }: { user: string; groups: string[] | undefined }) {
-  const t = useT();
-  const names = useLoginReport(user, groups).data?.otherNames ?? [];
-  return names.length > 0 && <p className="wrap-anywhere">{t.access.login.alsoDeletes(names.join(', '))}</p>;
 }
 
 export function UsersTab() {
@@ -243,7 +236,7 @@ export function UsersTab() {
         />
       )}
       {dialog?.kind === 'policy' && policy.data && <PolicyDialog policy={policy.data} onClose={close} />}
-      {dialog?.kind === 'type' && policy.data && <AccountTypeDialog account={accountOf(dialog.name)} onClose={close} />}
+      {dialog?.kind === 'type' && policy.data && <AccountTypeDialog policy={policy.data} account={accountOf(dialog.name)} onClose={close} />}
       {dialog?.kind === 'create' && <UserForm onClose={close} />}
       {dialog?.kind === 'reset' && <UserForm name={dialog.name} onClose={close} />}
       {dialog?.kind === 'delete' && (

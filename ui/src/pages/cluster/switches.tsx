@@ -2,20 +2,16 @@ import { useQuery } from '@tanstack/react-query';
 import { Pencil } from 'lucide-react';
 import { useState } from 'react';
 import { getSwitches, putSwitch, type NamedValue } from '../../api/session';
-import { useAction } from '../../app/mutate';
 import { mayGlobal, useMe } from '../../app/server';
+import { SaveDialog } from '../../form/dialog';
+import { SelectField, TextField } from '../../form/fields';
+import { editing, useForm } from '../../form/form';
+import { integerFrom, numberFrom } from '../../form/rules';
 import { useT } from '../../i18n';
 import { IconButton } from '../../ui/button';
-import { FormDialog } from '../../ui/dialog';
-import { Field, Input, Select } from '../../ui/field';
 import { Card, PageHead } from '../../ui/page';
 import { Loaded, RowSkeleton } from '../../ui/states';
 import { Table } from '../../ui/table';
-
-interface Scalar {
-  name: string;
-  value: string;
-}
 
 // Maps the listed name of each switch to the name that sets it. Other switches are read-only or have no effect.
 const setters: Record<string, string> = {
@@ -36,35 +32,58 @@ const setters: Record<string, string> = {
 const scalar = (value: unknown) => typeof value === 'boolean' || typeof value === 'number' || typeof value === 'string';
 const shown = (value: unknown) => (scalar(value) ? String(value) : value === null ? '' : JSON.stringify(value));
 
-function Change({ one, onClose }: { one: Scalar; onClose: () => void }) {
+const day = 86_400_000; // milliseconds
+
+// The range of each integer switch.
+const ranges: Record<string, [min: number, max: number]> = { defaultPushCacheMillis: [10_000, day], clientBeatInterval: [1000, day], checkTimes: [1, 100] };
+
+const statuses = ['UP', 'DOWN', 'STARTING', 'PAUSED', 'READ_ONLY', 'WRITE_ONLY'];
+
+// The timing of a health check has three fields. Any other switch has a single value.
+function valuesOf(stored: unknown) {
+  const { min = '', max = '', factor = '' } = (scalar(stored) ? {} : (stored ?? {})) as Record<string, number>;
+  return { value: scalar(stored) ? String(stored) : '', min: String(min), max: String(max), factor: String(factor) };
+}
+
+function Change({ one: { name, value: stored }, onClose }: { one: NamedValue; onClose: () => void }) {
   const t = useT();
-  const [value, setValue] = useState(one.value);
-  const action = useAction({ run: () => putSwitch(setters[one.name]!, value), done: t.common.saved, stale: [['switches']], then: onClose });
-  const flag = one.value === 'true' || one.value === 'false';
+  const words = t.switches;
+  const range = ranges[name];
+  const isTiming = name.endsWith('HealthParams');
+  const form = useForm({
+    initial: valuesOf(stored),
+    edit: editing('switch', async () => (await getSwitches()).find((one) => one.name === name)?.value, valuesOf),
+    rules: ({ value, min, max, factor }) => ({
+      value: range && integerFrom(value, ...range),
+      min: isTiming && integerFrom(min, 500, day),
+      max: isTiming && (integerFrom(max, 3000, day) || (Number(max) < Number(min) && words.belowMinimum)),
+      factor: isTiming && numberFrom(factor, 0, 1),
+    }),
+    save: ({ values: { value, min, max, factor } }) => {
+      const timing = JSON.stringify({ min: Number(min), max: Number(max), factor: Number(factor) });
+      return putSwitch(setters[name]!, isTiming ? timing : range ? String(Number(value)) : value || 'null'); // null removes the status override
+    },
+    done: t.common.saved,
+    stale: [['switches']],
+    then: onClose,
+  });
+  const choices: [string, string][] =
+    typeof stored === 'boolean'
+      ? [
+          ['true', t.common.on],
+          ['false', t.common.off],
+        ]
+      : [...new Set(['', ...statuses, form.typed.value])].map((status) => [status, status || words.noOverride]);
   return (
-    <FormDialog
-      open
-      onClose={onClose}
-      title={one.name}
-      description={t.switches.about(t.switches.docs[one.name])}
-      submit={t.common.save}
-      busy={action.isPending}
-      why={value === one.value && t.edit.unchanged}
-      onSubmit={() => action.mutate()}
-    >
-      <Field label={t.common.value}>
-        {(props) =>
-          flag ? (
-            <Select {...props} value={value} onChange={(event) => setValue(event.target.value)}>
-              <option value="true">{t.common.on}</option>
-              <option value="false">{t.common.off}</option>
-            </Select>
-          ) : (
-            <Input {...props} value={value} onChange={(event) => setValue(event.target.value)} />
-          )
-        }
-      </Field>
-    </FormDialog>
+    <SaveDialog form={form} onClose={onClose} title={name} description={words.about(words.docs[name])} submit={t.common.save}>
+      {isTiming ? (
+        (['min', 'max', 'factor'] as const).map((part) => <TextField key={part} form={form} name={part} label={words.timing[part]} inputMode="decimal" />)
+      ) : range ? (
+        <TextField form={form} name="value" label={t.common.value} hint={t.form.integer(...range)} inputMode="numeric" />
+      ) : (
+        <SelectField form={form} name="value" label={t.common.value} options={choices} />
+      )}
+    </SaveDialog>
   );
 }
 
@@ -72,7 +91,7 @@ function Change({ one, onClose }: { one: Scalar; onClose: () => void }) {
 export function SwitchesPage() {
   const t = useT();
   const me = useMe();
-  const [editing, setEditing] = useState<Scalar>();
+  const [edited, setEdited] = useState<NamedValue>();
   const query = useQuery<NamedValue[]>({ queryKey: ['switches'], queryFn: getSwitches });
   const writes = mayGlobal(me, 'switches', 'w');
   return (
@@ -110,21 +129,14 @@ export function SwitchesPage() {
                   width: '3.5rem',
                   align: 'end',
                   cell: (one) =>
-                    writes &&
-                    setters[one.name] && (
-                      <IconButton
-                        label={`${t.common.edit} ${one.name}`}
-                        icon={Pencil}
-                        onClick={() => setEditing({ name: one.name, value: shown(one.value) })}
-                      />
-                    ),
+                    writes && setters[one.name] && <IconButton label={`${t.common.edit} ${one.name}`} icon={Pencil} onClick={() => setEdited(one)} />,
                 },
               ]}
             />
           )}
         </Loaded>
       </Card>
-      {editing && <Change one={editing} onClose={() => setEditing(undefined)} />}
+      {edited && <Change one={edited} onClose={() => setEdited(undefined)} />}
     </>
   );
 }

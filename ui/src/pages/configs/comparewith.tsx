@@ -2,7 +2,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { ArrowLeftRight } from 'lucide-react';
 import { useState } from 'react';
 import { configKeys, getFull, queryConfigs, type ConfigName } from '../../api/config';
-import { useNamespaces } from '../../app/namespace';
+import { NamespaceName, useNamespaces } from '../../app/namespace';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { useDebounced } from '../../lib/debounce';
@@ -35,7 +35,7 @@ function Picker({ config, onChoose }: { config: ConfigName; onChoose: (other: Co
             .filter((one) => may(me, one.namespace || 'public', 'config', 'r'))
             .map((one) => (
               <option key={one.namespace} value={one.namespace || 'public'}>
-                {one.namespaceShowName}
+                <NamespaceName id={one.namespace} />
               </option>
             ))}
         </Select>

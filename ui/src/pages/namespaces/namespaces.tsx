@@ -6,7 +6,7 @@ import { createNamespace, deleteNamespace, listNamespaces, namespacesKey, update
 import { getOverview, overviewKeys } from '../../api/overview';
 import type { Namespace } from '../../api/types';
 import { useAction } from '../../app/mutate';
-import { useNamespaces } from '../../app/namespace';
+import { useNamespaceName, useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { useAddress, useTyped } from '../../app/query';
 import { mayGlobal, owns, useMe } from '../../app/server';
 import { SaveDialog } from '../../form/dialog';
@@ -44,7 +44,7 @@ function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | unde
     edit: one && editing('namespace', () => readNamespace(one.namespace), valuesOf),
     rules: ({ id, name, desc }) => ({
       id: !one && (!idPattern.test(id) ? t.namespaces.badId : id !== '' && existing?.some((other) => other.namespace === id) && t.namespaces.taken),
-      name: !name ? t.namespaces.nameMissing : atMost(name, 128),
+      name: !name ? t.namespaces.nameMissing : /[@#$%^&*]/.test(name) ? t.namespaces.nameRule : atMost(name, 128),
       desc: atMost(desc, 256),
     }),
     params: { namespaceId: 'id', namespaceName: 'name', namespaceDesc: 'desc' },
@@ -59,7 +59,7 @@ function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | unde
   return (
     <SaveDialog form={form} onClose={onClose} title={one ? one.namespaceShowName : t.namespaces.create} submit={one ? t.common.save : t.common.create}>
       <TextField form={form} name="id" label={t.namespaces.id} hint={one ? undefined : t.namespaces.idText} autoFocus={!one} readOnly={Boolean(one)} />
-      <TextField form={form} name="name" label={t.common.name} autoFocus={Boolean(one)} required />
+      <TextField form={form} name="name" label={t.common.name} hint={t.namespaces.nameRule} autoFocus={Boolean(one)} required />
       <TextField form={form} name="desc" label={t.common.description} />
       {!one && <CheckField form={form} name="inherit" label={t.namespaces.inherit} hint={t.namespaces.inheritText} />}
     </SaveDialog>
@@ -68,10 +68,11 @@ function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | unde
 
 function Remove({ one, onClose }: { one: Namespace; onClose: () => void }) {
   const t = useT();
+  const name = useNamespaceName(one.namespace);
   const { data } = useQuery({ queryKey: overviewKeys.overview(one.namespace), queryFn: () => getOverview(one.namespace) });
   const action = useAction({
     run: () => deleteNamespace(one.namespace),
-    done: t.namespaces.deleted(one.namespaceShowName),
+    done: t.namespaces.deleted(name),
     stale: [namespacesKey],
     then: onClose,
   });
@@ -81,7 +82,7 @@ function Remove({ one, onClose }: { one: Namespace; onClose: () => void }) {
     <Confirm
       open
       onClose={onClose}
-      title={t.namespaces.deleteTitle(one.namespaceShowName)}
+      title={t.namespaces.deleteTitle(name)}
       submit={t.common.delete}
       busy={action.isPending}
       type={one.namespace}
@@ -103,6 +104,7 @@ export function NamespacesPage() {
   const [ruled, setRuled] = useState<Namespace>();
   const [removing, setRemoving] = useState<Namespace>();
   const query = useNamespaces();
+  const nameOf = useNamespaceNames();
   const writes = mayGlobal(me, 'namespaces', 'w');
   const wanted = (search.q ?? '').toLowerCase();
   return (
@@ -166,7 +168,7 @@ export function NamespacesPage() {
                     align: 'end',
                     cell: (one) =>
                       owns(me, one.namespace || 'public') && (
-                        <Menu trigger={<IconButton label={t.configs.actionsOf(one.namespaceShowName)} icon={Ellipsis} />}>
+                        <Menu trigger={<IconButton label={t.configs.actionsOf(nameOf(one.namespace))} icon={Ellipsis} />}>
                           <MenuItem onSelect={() => setRuled(one)}>{t.policy.set}</MenuItem>
                           {writes && one.type !== 0 && (
                             <>

@@ -1,37 +1,42 @@
-import { useQuery } from '@tanstack/react-query';
-import { useState } from 'react';
+import { useQuery, type UseQueryResult } from '@tanstack/react-query';
+import { useEffect } from 'react';
 import { accessKeys } from '../../api/access';
-import { changeRequestKeys, liftApproval, requireApproval } from '../../api/changerequests';
-import { colors, listPolicies, policiesKey, setPolicy, type Color, type Policy } from '../../api/policy';
+import { changeRequestKeys } from '../../api/changerequests';
+import { colors, policiesKey } from '../../api/policy';
 import { receiversQuery } from '../../api/reliability';
-import { isOutside, saveTeam, teamsQuery, userNamesQuery, type Team } from '../../api/teams';
+import { isOutside, teamsQuery, type Team } from '../../api/teams';
 import type { Namespace } from '../../api/types';
 import { EnvironmentBadge } from '../../app/environment';
-import { useAction } from '../../app/mutate';
 import { useNamespaceName } from '../../app/namespace';
 import { usePolicy, useApprovalPolicy } from '../../app/policy';
+import { useUserNames } from '../../app/references';
 import { useMe } from '../../app/server';
+import { SaveDialog } from '../../form/dialog';
+import { CheckField, FieldGroup, FormField, SelectField, TextField } from '../../form/fields';
+import { editing, useForm } from '../../form/form';
 import { useT } from '../../i18n';
 import { Checkbox } from '../../ui/choice';
-import { FormDialog } from '../../ui/dialog';
-import { Field, Input, Select } from '../../ui/field';
+import { Dialog } from '../../ui/dialog';
 import { optionsOf, Picker } from '../../ui/picker';
+import { Failure } from '../../ui/states';
 import { Badge } from '../../ui/status';
-import { useNewUsers } from '../access/newusers';
-import { Refusal } from '../dns/write';
+import { NewUserFields, useNewUsersRule } from '../access/newusers';
+import { keysOf, toSet, valueAt, withPair } from '../access/pairs';
 import { Part } from '../access/teamparts';
 import { listed, useTeamTitles } from '../access/teamsentences';
 import { Participants, rightsIn, TeamAccess, type Levels } from './approval';
-import { access, canApprove, isChanged, planStaffing, saveStaffing, withPicks, type Picks } from './staffing';
+import { isTeamEntry, levelsOf, planAccess, policyRules, readPolicy, savePolicy, valuesOf, type StoredPolicy, type Values } from './policysave';
+import { access, canApprove, picksBetween } from './staffing';
 
 /** Shows a namespace's policy as badges in a table row. */
 export function PolicyBadges({ one }: { one: Namespace }) {
   const t = useT();
   const policy = usePolicy(one.namespace);
   const approvalPolicy = useApprovalPolicy(one.namespace);
+  const name = useNamespaceName(one.namespace);
   return (
     <span className="flex flex-wrap gap-1.5">
-      <EnvironmentBadge policy={{ ...policy, protected: false }} name={one.namespaceShowName} />
+      <EnvironmentBadge policy={{ ...policy, protected: false }} name={name} />
       {policy.protected && <Badge level="info">{t.policy.protected}</Badge>}
       {approvalPolicy && <Badge level="info">{t.teams.needsApproval}</Badge>}
       {policy.noteRequired && <Badge level="info">{t.policy.noteRequired}</Badge>}
@@ -51,165 +56,145 @@ function Told({ ns, teams, levels }: { ns: string; teams: Team[]; levels: Levels
   return told && <p className="text-fg-2 wrap-anywhere">{told.length ? words.approvalsTo(listed(told)) : words.approvalsUntold}</p>;
 }
 
-/** Edits a namespace's approval policy, team access and protection together. setUp starts with approval turned on. */
-export function PolicyForm({ ns, setUp, onClose }: { ns: string; setUp?: boolean; onClose: () => void }) {
+interface Props {
+  ns: string;
+  /** Starts with approval turned on. */
+  setUp?: boolean;
+  onClose: () => void;
+}
+
+/** Edits a namespace's approval policy, team access and protection together. */
+export function PolicyForm(props: Props) {
   const t = useT();
+  const { ns, onClose } = props;
+  const name = useNamespaceName(ns);
+  // The form compares its values with this data, so only a submission renews it.
+  const query = useQuery({ queryKey: ['policy form', ns], queryFn: () => readPolicy(ns), staleTime: 'static', gcTime: 0, retry: false, networkMode: 'always' });
+  if (query.data) return <PolicyFields {...props} stored={query.data} refetch={query.refetch} />;
+  if (!query.error) return null;
+  return (
+    <Dialog open onClose={onClose} title={t.policy.title(name)}>
+      <Failure error={query.error} onRetry={() => void query.refetch()} />
+    </Dialog>
+  );
+}
+
+function PolicyFields({ ns, setUp, stored, refetch, onClose }: Props & { stored: StoredPolicy; refetch: UseQueryResult<StoredPolicy>['refetch'] }) {
+  const t = useT();
+  const words = t.changeRequests;
   const name = useNamespaceName(ns);
   const titleOf = useTeamTitles();
   const { admin } = useMe();
-  const teams = useQuery(teamsQuery).data;
-  const users = useQuery({ ...userNamesQuery, enabled: admin && Boolean(teams?.length) }).data; // the endpoint is denied until an administrator exists
-  const known = useQuery({ queryKey: policiesKey, queryFn: listPolicies }).data;
-  const approvalPolicy = useApprovalPolicy(ns);
-  // State holds only the edits. The two policies load independently, and an unedited policy is not written.
-  const [edits, setEdits] = useState<Partial<Policy>>();
-  const [approvalEdits, setApprovalEdits] = useState<{ required?: boolean; approvers?: string[]; exempt?: string } | undefined>(
-    setUp ? { required: true } : undefined,
-  );
-  const [levelEdits, setLevelEdits] = useState<Levels>(new Map());
-  const [developerPicks, setDeveloperPicks] = useState<Picks>(new Map());
-  const [approverPicks, setApproverPicks] = useState<Picks>(new Map());
-  const policy = { ...usePolicy(ns), ...edits };
-  const id = policy.namespaceId;
-  const { required, approvers, exempt } = {
-    required: Boolean(approvalPolicy),
-    approvers: approvalPolicy?.approvers ?? [],
-    exempt: approvalPolicy?.exempt?.join(', ') ?? '',
-    ...approvalEdits,
-  };
-  const edit = (part: Partial<Policy>) => setEdits({ ...edits, ...part });
-  const editApproval = (part: typeof approvalEdits) => setApprovalEdits({ ...approvalEdits, ...part });
-  const isUnknown = (user: string) => users && !users.includes(user) && !isOutside(user);
-  const isTeam = (entry: string) => teams?.some((team) => (entry === team.name && !users?.includes(entry)) || entry === `team:${team.name}`);
-  // There are no teams until an administrator exists, and none can be created.
-  const canGrant = Boolean(teams?.length);
-  const needsAccess = (entry: string) =>
-    canGrant && !isTeam(entry) && !entry.startsWith('team:') && !teams?.some((team) => canApprove(team, id) && team.members.includes(entry));
-  const plan = (all: Team[]) =>
-    [
-      planStaffing(all, id, 'developers', developerPicks),
-      planStaffing(all, id, 'approvers', new Map([...approverPicks].filter(([entry, on]) => required && (!on || needsAccess(entry))))),
-    ] as const;
-  const [developers, leads] = plan(teams ?? []);
-  const staffing = [developers, leads].filter(isChanged);
-  const approverTeams = teams?.filter((team) => required && approverPicks.get(`team:${team.name}`) && !canApprove(team, id)).map((team) => team.name) ?? [];
-  const levels: Levels = new Map([...approverTeams.map((team) => [team, access.approvers.config] as const), ...levelEdits]);
-  const hasProposers = developers.members.length > 0 || teams?.some((team) => rightsIn(team, id, levels).config === 'rp');
-  const newNames = [...new Set([...developers.join, ...leads.join])].filter(isUnknown);
-  const newUsers = useNewUsers(newNames);
-  const run = async () => {
-    await newUsers.create();
-    if (approvalEdits) await (required ? requireApproval(ns, approvers.join(','), exempt) : approvalPolicy && liftApproval(ns));
-    if (edits) await setPolicy(policy);
-    for (const one of staffing.length ? plan(await teamsQuery.queryFn()).filter(isChanged) : []) await saveStaffing(one);
-    // Reload the teams, because a save also writes their access to services, which may have changed.
-    for (const team of levels.size ? await teamsQuery.queryFn() : []) {
-      const approves = approverTeams.includes(team.name) && levels.get(team.name) === 'rw';
-      if (levels.has(team.name)) await saveTeam(team.name, { rights: [{ ...rightsIn(team, id, levels), ...(approves && access.approvers) }] });
+  const teams = useQuery(teamsQuery).data ?? stored.teams; // includes the teams that the user creates in another tab
+  const users = useUserNames();
+  const newUsersRule = useNewUsersRule();
+  const saved = valuesOf(stored);
+  const plan = (values: Values) => planAccess(ns, teams, users, saved, values);
+  const form = useForm({
+    initial: saved,
+    edit: editing('namespace-policy', async () => (await refetch({ throwOnError: true })).data!, valuesOf),
+    raw: ['approvers', 'passwords'], // the picker trims the names that it adds
+    rules: (values) => ({ ...policyRules(values), passwords: newUsersRule(plan(values).newUsers, values.passwords) }),
+    save: (submission) => savePolicy(submission, users),
+    done: t.common.saved,
+    stale: [policiesKey, changeRequestKeys.all, accessKeys.all],
+    then: onClose,
+  });
+  // biome-ignore lint/correctness/useExhaustiveDependencies: this is the first edit, which the user can undo.
+  useEffect(() => void (setUp && form.set('required', true)), []);
+  const { values } = form;
+  const { required, approvers } = values;
+  const { staffing, approverTeam, newUsers, changedLevels } = plan(values);
+  const levels = levelsOf(values.levels);
+  const hasProposers = values.developers.length > 0 || teams.some((team) => rightsIn(team, ns, levels).config === 'rp');
+  // A team gets write access when it becomes an approver, and its saved access when it is deselected.
+  const setApprovers = (next: string[]) => {
+    let pairs = values.levels;
+    for (const [entry, on] of picksBetween(approvers, next)) {
+      const team = teams.find((one) => entry === `team:${one.name}` && !canApprove(one, ns) && !saved.approvers.includes(entry));
+      if (team) pairs = withPair(pairs, team.name, on ? access.approvers.config : valueAt(saved.levels, team.name));
     }
+    form.set('levels', pairs);
+    form.set('approvers', next);
   };
-  const action = useAction({ run, done: t.common.saved, stale: [policiesKey, changeRequestKeys.all, accessKeys.all], then: onClose, fail: () => true });
-  const people = teams && (users ?? teams.flatMap((team) => team.members));
-  const candidates = optionsOf(teams && [...teams.filter((team) => team.name !== leads.name).map((team) => `team:${team.name}`), ...(people ?? [])])?.map(
-    ({ value }) => ({ value, label: value.replace(/(?<=^team:).+/, titleOf) }),
-  );
-  const unknown = (names: string[]) => names.length > 0 && t.teams.strangers(listed(names));
+  const setRequired = (on: boolean) => {
+    form.set('required', on);
+    if (on) return;
+    setApprovers(saved.approvers);
+    form.set('exempt', saved.exempt);
+  };
+  const people = users ?? teams.flatMap((team) => team.members);
+  const candidates = optionsOf([...teams.filter((team) => team.name !== approverTeam).map((team) => `team:${team.name}`), ...people])?.map(({ value }) => ({
+    value,
+    label: value.replace(/(?<=^team:).+/, titleOf),
+  }));
+  const strangers = approvers.filter((one) => users && !users.includes(one) && !isOutside(one) && !isTeamEntry(one, teams, users) && !newUsers.includes(one));
   return (
-    <FormDialog
-      open
+    <SaveDialog
+      form={form}
       size="large"
-      sticky={newNames.length > 0}
+      sticky={Object.keys(form.changed).some((field) => field !== 'required')}
       onClose={onClose}
       title={t.policy.title(name)}
       submit={t.common.save}
-      why={!known || approvalPolicy === undefined ? t.common.loading : newUsers.why}
-      busy={action.isPending}
-      onSubmit={() => action.mutate()}
     >
       <div className="grid items-start gap-x-8 gap-y-5 md:grid-cols-2">
-        <Part title={t.teams.approval} hint={t.changeRequests.policyText}>
-          <Checkbox checked={required} onChange={(on) => editApproval({ required: on })} label={t.changeRequests.require} />
-          {canGrant && (required || hasProposers) && (
-            <Field
-              label={t.changeRequests.developers}
-              hint={`${t.changeRequests.developersHint} ${admin ? t.teams.memberHint : t.changeRequests.adminCreatesUsers}`}
+        <Part title={t.teams.approval} hint={words.policyText}>
+          <Checkbox checked={required} onChange={setRequired} label={words.require} />
+          {teams.length > 0 && (required || hasProposers) && (
+            <FormField
+              form={form}
+              name="developers"
+              label={words.developers}
+              hint={`${words.developersHint} ${admin ? t.teams.memberHint : words.adminCreatesUsers}`}
             >
               {(props) => (
                 <Picker
                   {...props}
                   custom
                   options={optionsOf(people)}
-                  placeholder={t.changeRequests.chooseUsers}
-                  value={developers.members}
-                  onChange={(next) => setDeveloperPicks(withPicks(developerPicks, developers.members, next))}
+                  placeholder={words.chooseUsers}
+                  value={keysOf(values.developers)}
+                  onChange={(next) => form.set('developers', toSet(next))}
                 />
               )}
-            </Field>
+            </FormField>
           )}
           {required && (
-            <Field
-              label={t.changeRequests.approvers}
-              hint={unknown(approvers.filter((one) => isUnknown(one) && !isTeam(one) && !newNames.includes(one))) || t.changeRequests.approversHint}
+            <FormField
+              form={form}
+              name="approvers"
+              label={words.approvers}
+              hint={strangers.length ? t.teams.strangers(listed(strangers)) : words.approversHint}
             >
-              {(props) => (
-                <Picker
-                  {...props}
-                  custom
-                  options={candidates}
-                  placeholder={t.changeRequests.anyWriter}
-                  value={approvers}
-                  onChange={(next) => {
-                    editApproval({ approvers: next });
-                    setApproverPicks(withPicks(approverPicks, approvers, next));
-                  }}
-                />
-              )}
-            </Field>
+              {(props) => <Picker {...props} custom options={candidates} placeholder={words.anyWriter} value={approvers} onChange={setApprovers} />}
+            </FormField>
           )}
-          {newUsers.fields}
-          {required && (
-            <>
-              <Field label={t.changeRequests.exempt} hint={t.changeRequests.exemptHint}>
-                {(props) => <Input {...props} value={exempt} onChange={(event) => editApproval({ exempt: event.target.value })} />}
-              </Field>
-              {teams && admin && <Told ns={id} teams={teams} levels={levels} />}
-            </>
-          )}
+          <NewUserFields form={form} names={newUsers} />
+          {required && <TextField form={form} name="exempt" label={words.exempt} hint={words.exemptHint} />}
+          {required && admin && <Told ns={ns} teams={teams} levels={levels} />}
         </Part>
-        {teams && <TeamAccess ns={id} teams={teams} levels={levels} onChange={(team, level) => setLevelEdits(new Map(levelEdits).set(team, level))} />}
-        {(required || hasProposers) && <Participants ns={id} approvers={required ? approvers : []} levels={levels} staffing={staffing} />}
+        <FieldGroup form={form} name="levels">
+          <TeamAccess ns={ns} teams={teams} levels={levels} onChange={(team, level) => form.set('levels', withPair(values.levels, team, level))} />
+        </FieldGroup>
+        {(required || hasProposers) && <Participants ns={ns} approvers={required ? approvers : []} levels={changedLevels} staffing={staffing} />}
         <Part title={t.teams.protection} hint={t.policy.text}>
-          <div className="flex flex-col gap-1">
-            <Checkbox checked={policy.protected} onChange={(on) => edit({ protected: on })} label={t.policy.protect} />
-            <p className="pl-6 text-xs text-fg-3">{t.policy.protectText(name)}</p>
-          </div>
-          <div className="flex flex-col gap-1">
-            <Checkbox checked={policy.noteRequired} onChange={(on) => edit({ noteRequired: on })} label={t.policy.requireNote} />
-            <p className="pl-6 text-xs text-fg-3">{t.policy.noteText}</p>
-          </div>
+          <CheckField form={form} name="protected" label={t.policy.protect} hint={t.policy.protectText(name)} />
+          <CheckField form={form} name="noteRequired" label={t.policy.requireNote} hint={t.policy.noteText} />
         </Part>
         <Part title={t.teams.look}>
-          <Field label={t.policy.color}>
-            {(props) => (
-              <Select {...props} value={policy.color} onChange={(event) => edit({ color: event.target.value as Color | '' })}>
-                <option value="">{t.policy.noColor}</option>
-                {colors.map((color) => (
-                  <option key={color} value={color}>
-                    {t.policy.colors[color]}
-                  </option>
-                ))}
-              </Select>
-            )}
-          </Field>
-          <Field label={t.policy.label} hint={t.policy.labelText}>
-            {(props) => <Input {...props} maxLength={24} value={policy.label} onChange={(event) => edit({ label: event.target.value })} />}
-          </Field>
+          <SelectField
+            form={form}
+            name="color"
+            label={t.policy.color}
+            options={[['', t.policy.noColor], ...colors.map((color) => [color, t.policy.colors[color]] as const)]}
+          />
+          <TextField form={form} name="label" label={t.policy.label} hint={t.policy.labelText} />
           <div className="flex h-5 items-center">
-            <EnvironmentBadge policy={policy} name={name} />
+            <EnvironmentBadge policy={{ ...values, namespaceId: ns }} name={name} />
           </div>
         </Part>
       </div>
-      <Refusal error={action.error} />
-    </FormDialog>
+    </SaveDialog>
   );
 }

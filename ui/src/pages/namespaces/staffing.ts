@@ -1,12 +1,13 @@
 // The policy dialog grants access to individual users through two ordinary teams per namespace.
+import { maxNameLength } from '../../api/access';
 import { deleteTeam, saveTeam, type Rights, type Team } from '../../api/teams';
 
 /** The names that the user selected (true) or deselected (false). No other name gains or loses access. */
 export type Picks = ReadonlyMap<string, boolean>;
 
-export function withPicks(picks: Picks, before: string[], after: string[]): Picks {
+export function picksBetween(before: string[], after: string[]): Picks {
   const changed = [...before, ...after].filter((name) => before.includes(name) !== after.includes(name));
-  return new Map([...picks, ...changed.map((name) => [name, after.includes(name)] as const)]);
+  return new Map(changed.map((name) => [name, after.includes(name)]));
 }
 
 /** An unsaved change to the members of a team, which need not exist yet. */
@@ -21,8 +22,6 @@ export interface Staffing {
 
 /** Approvers write services because they authorize the health path of a proposed guard. */
 export const access = { developers: { config: 'rp', naming: 'r' }, approvers: { config: 'rw', naming: 'rw' } } as const;
-
-const maxNameLength = 50;
 
 /** Plans the team NAMESPACE/ROLE. If a team of that name has other permissions, it is left alone, and the name gets a number. */
 export function planStaffing(teams: Team[], ns: string, role: keyof typeof access, picks: Picks): Staffing {
@@ -46,6 +45,14 @@ export const isChanged = ({ join, leave }: Staffing) => join.length + leave.leng
 /** Saves the team, or deletes it if its last member leaves. */
 export const saveStaffing = ({ name, rights, members, join, leave }: Staffing) =>
   members.length ? saveTeam(name, { join, leave, rights: [rights] }) : deleteTeam(name);
+
+/** Returns the change that undoes a saved change. */
+export const reversed = ({ members, join, leave, ...team }: Staffing): Staffing => ({
+  ...team,
+  members: [...members.filter((user) => !join.includes(user)), ...leave],
+  join: leave,
+  leave: join,
+});
 
 /** Reports whether a team already has the access of an approver. */
 export const canApprove = (team: Team, ns: string) =>

@@ -1,7 +1,10 @@
-import type { ReactNode } from 'react';
+import { useEffect, type ReactNode } from 'react';
 import { SetupForm } from '../../app/login';
 import { useAddress } from '../../app/query';
 import { useMe, useServer } from '../../app/server';
+import { FormField } from '../../form/fields';
+import { useForm } from '../../form/form';
+import { integerFrom } from '../../form/rules';
 import { useT } from '../../i18n';
 import { change, settings, type Density, type Language, type Theme } from '../../lib/settings';
 import { useStore } from '../../lib/store';
@@ -45,6 +48,25 @@ function Toggle({ label, text, checked, onChange }: { label: string; text: React
       </span>
       <Switch checked={checked} onChange={onChange} label={label} />
     </div>
+  );
+}
+
+const [minSize, maxSize] = [10, 24];
+
+/** Applies a size as soon as it is valid, and leaves other input as typed. */
+function FontSize({ size }: { size: number }) {
+  const t = useT();
+  const form = useForm({ initial: { size: String(size) }, rules: (values) => ({ size: integerFrom(values.size, minSize, maxSize) }) });
+  // biome-ignore lint/correctness/useExhaustiveDependencies: form is new in every render. The size also changes when the user's preferences arrive.
+  useEffect(() => form.reset({ size: String(size) }), [size]);
+  const type = (text: string) => {
+    form.set('size', text);
+    if (!integerFrom(text, minSize, maxSize)) change({ editorSize: Number(text) });
+  };
+  return (
+    <FormField form={form} name="size" label={t.settings.editorSize}>
+      {(props) => <Input {...props} type="number" min={minSize} max={maxSize} value={form.typed.size} onChange={(event) => type(event.target.value)} />}
+    </FormField>
   );
 }
 
@@ -100,18 +122,7 @@ export function SettingsPage() {
                 ]}
                 onChange={(density) => change({ density })}
               />
-              <Field label={t.settings.editorSize}>
-                {(props) => (
-                  <Input
-                    {...props}
-                    type="number"
-                    min={10}
-                    max={24}
-                    value={now.editorSize}
-                    onChange={(event) => change({ editorSize: Math.min(24, Math.max(10, Number(event.target.value) || 13)) })}
-                  />
-                )}
-              </Field>
+              <FontSize size={now.editorSize} />
             </div>
           </Card>
           <Card title={t.settings.about} actions={<CopyButton text={() => JSON.stringify(facts, null, 2)} label={t.states.copyDiagnostics} />}>
