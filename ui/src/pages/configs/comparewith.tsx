@@ -2,7 +2,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { ArrowLeftRight } from 'lucide-react';
 import { useState } from 'react';
 import { configKeys, getFull, queryConfigs, type ConfigName } from '../../api/config';
-import { NamespaceName, useNamespaces } from '../../app/namespace';
+import { useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { useDebounced } from '../../lib/debounce';
@@ -19,6 +19,7 @@ function Picker({ config, onChoose }: { config: ConfigName; onChoose: (other: Co
   const t = useT();
   const me = useMe();
   const { data: namespaces = [] } = useNamespaces();
+  const nameOf = useNamespaceNames();
   const [namespaceId, setNamespaceId] = useState('');
   const [typed, setTyped] = useState('');
   const sought = useDebounced(typed.trim());
@@ -35,7 +36,7 @@ function Picker({ config, onChoose }: { config: ConfigName; onChoose: (other: Co
             .filter((one) => may(me, one.namespace || 'public', 'config', 'r'))
             .map((one) => (
               <option key={one.namespace} value={one.namespace || 'public'}>
-                <NamespaceName id={one.namespace} />
+                {nameOf(one.namespace)}
               </option>
             ))}
         </Select>
