@@ -18,6 +18,7 @@ func disabledHandler(m middleware.Module) middleware.Handler {
 		disabledModule, enabledModule = enabledModule, disabledModule
 	}
 	return func(*middleware.Request) (any, error) {
-		return nil, service.Errorf(service.Unsupported, "Current functionMode is `%s`, %s module is disabled.", enabledModule, disabledModule)
+		return nil, service.Errorf(service.Unsupported, "Current functionMode is `%s`, %s module is disabled.", enabledModule, disabledModule).
+			Because("module_disabled")
 	}
 }

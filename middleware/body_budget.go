@@ -16,7 +16,7 @@ import (
 const unmeteredBytes = 4 << 10
 
 // errBodyBudgetExhausted rejects a body that has waited for memory until its timeout.
-var errBodyBudgetExhausted = service.Errorf(service.TooMany, "the server is receiving too many large requests; try again shortly")
+var errBodyBudgetExhausted = service.Errorf(service.TooMany, "the server is receiving too many large requests; try again shortly").Because("busy")
 
 // BodyLimits bounds the bodies of HTTP requests.
 type BodyLimits struct {

@@ -114,7 +114,7 @@ func (g *Guard) explainMissingLogin(d *denial, page *PageError) {
 		if isClient {
 			page.Msg += adviceObserve
 		}
-		page.Code = service.Forbidden // no account can log in yet
+		page.Code, page.NeedsAdmin = service.Forbidden, true // no account can log in yet
 	case isClient && mode == Local:
 		page.Msg = msgLoginRequired + adviceObserve
 	case !isClient && (d.management == Off || (d.management != Enforce && !g.opts.Auth.Settled())):

@@ -13,6 +13,9 @@ type PageError struct {
 	Code   service.Code // the reason; Internal if unknown
 	Denial auth.Denial  // the missing permission, if known; never part of a Nacos response body
 
+	// NeedsAdmin is set if the request is denied only until an administrator exists.
+	NeedsAdmin bool
+
 	reason string // see auth.FailureReason
 }
 
@@ -32,6 +35,7 @@ func (e *PageError) Error() string { return e.Msg }
 type BareError struct {
 	Status int
 	Msg    string
+	Params map[string]string // the reason and the field for the console; see service.Error
 }
 
 // Error returns Msg.

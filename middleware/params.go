@@ -229,7 +229,7 @@ func isForm(contentType string) bool {
 
 func readBody(r *http.Request, limit int64) ([]byte, error) {
 	tooLarge := func() error {
-		return service.Errorf(service.TooLarge, "the request body is larger than %d bytes", limit)
+		return service.Errorf(service.TooLarge, "the request body is larger than %d bytes", limit).Because("request_too_large", "limit", limit)
 	}
 	if r.ContentLength > limit {
 		return nil, tooLarge()

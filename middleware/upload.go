@@ -75,7 +75,8 @@ func isMultipart(contentType string) bool {
 // body, and l.MaxForm limits the total size of the non-file fields.
 func (p *Params) parseMultipart(r *http.Request, l *BodyLimits) error {
 	tooLarge := func() error {
-		return service.Errorf(service.TooLarge, "the request body is larger than %d bytes; raise pharos.limits.upload to allow larger uploads", l.MaxUpload)
+		return service.Errorf(service.TooLarge, "the request body is larger than %d bytes; raise pharos.limits.upload to allow larger uploads", l.MaxUpload).
+			Because("upload_too_large", "limit", l.MaxUpload)
 	}
 	if r.ContentLength > l.MaxUpload {
 		return tooLarge()

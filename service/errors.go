@@ -86,7 +86,8 @@ type Error struct {
 	Err  error
 
 	// Key and Params let the console explain the failure in the user's language. If Key is empty,
-	// the console explains Code instead.
+	// Code selects a generic key. Keyed, Because and At set them. They modify the Error, so call them
+	// only on a new one.
 	Key    string
 	Params map[string]string
 }
@@ -112,14 +113,42 @@ func Wrap(code Code, err error, msg string) *Error {
 	return &Error{Code: code, Msg: msg, Err: err}
 }
 
-// Keyed attaches a translation key for the console: it sets e.Key, and sets e.Params from
-// alternating names and values. It returns e.
+// Keyed attaches a translation key for the console: it sets e.Key, and adds alternating names and
+// values to e.Params. It returns e.
 func (e *Error) Keyed(key string, pairs ...string) *Error {
-	e.Key, e.Params = key, map[string]string{}
+	e.Key = key
 	for i := 0; i+1 < len(pairs); i += 2 {
-		e.Params[pairs[i]] = pairs[i+1]
+		e.setParam(pairs[i], pairs[i+1])
 	}
 	return e
+}
+
+// Because adds the reason that refines the key, and alternating names and values for the reason's
+// text. Each reason needs a text in ui/src/i18n/*/reasons.ts. It returns e.
+func (e *Error) Because(reason string, pairs ...any) *Error {
+	for i := 0; i+1 < len(pairs); i += 2 {
+		e.setParam(fmt.Sprint(pairs[i]), fmt.Sprintf("%.300s", fmt.Sprint(pairs[i+1])))
+	}
+	return e.setParam("reason", reason)
+}
+
+// At names the request parameter that caused the failure. It returns e.
+func (e *Error) At(field string) *Error { return e.setParam("field", field) }
+
+func (e *Error) setParam(name, value string) *Error {
+	if e.Params == nil {
+		e.Params = map[string]string{}
+	}
+	e.Params[name] = value
+	return e
+}
+
+// ParamsOf returns the Params of err, or nil if err does not wrap an Error.
+func ParamsOf(err error) map[string]string {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Params
+	}
+	return nil
 }
 
 // Text returns a message for err that is safe to show to a caller: the Msg of an Error, or

@@ -22,11 +22,13 @@ func Stored(err error) error {
 	case errors.Is(err, persistence.ErrUnsupported) && why != "":
 		return Wrap(Unsupported, err, why)
 	case errors.Is(err, persistence.ErrValue):
-		return Wrap(BadValue, err, "the database rejected a value that is too long, is a duplicate, or contains unsupported characters")
+		return Wrap(BadValue, err, "the database rejected a value that is too long, is a duplicate, or contains unsupported characters").
+			Because("not_storable")
 	case errors.Is(err, persistence.ErrUnsupported):
-		return Wrap(Unsupported, err, "a required database table is missing; upgrade the schema or grant the database user permission to create tables")
+		return Wrap(Unsupported, err, "a required database table is missing; upgrade the schema or grant the database user permission to create tables").
+			Because("table_missing")
 	case errors.Is(err, persistence.ErrDenied):
-		return Wrap(Unavailable, err, "the server does not have permission to write to the database")
+		return Wrap(Unavailable, err, "the server does not have permission to write to the database").Because("database_read_only")
 	case errors.Is(err, persistence.ErrUnavailable), errors.Is(err, persistence.ErrClosed), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return Wrap(Unavailable, err, persistence.Advice(err))
 	}

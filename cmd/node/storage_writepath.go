@@ -37,7 +37,7 @@ func (w *writePath) write(ctx context.Context, op persistence.Op) (persistence.R
 			"this operation does not support dry runs or change requests, so nothing was written")
 	}
 	if name, limit := persistence.TooLong(op); name != "" {
-		return persistence.Result{}, service.Errorf(service.BadParam, "too long %s, over %d", name, limit)
+		return persistence.Result{}, service.Errorf(service.BadParam, "too long %s, over %d", name, limit).Because("too_long", "limit", limit).At(name)
 	}
 	if s.recoveryCopy != nil && w.db == s.embeddedDB {
 		background := ctx.Value(backgroundKey{}) != nil

@@ -55,12 +55,14 @@ func parseAuditQuery(q *middleware.Request) (audit.Query, error) {
 	query := audit.Query{User: f.Optional("username", ""), Outcome: f.Optional("outcome", ""), Contains: f.Optional("contains", "")}
 	var err error
 	if query.Limit, err = strconv.Atoi(f.Optional("limit", strconv.Itoa(defaultAuditLimit))); err != nil || query.Limit < 1 || query.Limit > maxAuditLimit {
-		return query, service.Errorf(service.BadParam, "limit must be between 1 and %d", maxAuditLimit)
+		return query, service.Errorf(service.BadParam, "limit must be between 1 and %d", maxAuditLimit).
+			Because("out_of_range", "min", 1, "max", maxAuditLimit).At("limit")
 	}
 	for name, at := range map[string]*time.Time{"from": &query.From, "to": &query.To} {
 		if v := f.Optional(name, ""); v != "" {
 			if *at, err = time.Parse(time.RFC3339, v); err != nil {
-				return query, service.Errorf(service.BadParam, "%s must be an RFC 3339 time, such as 2026-01-02T15:04:05Z", name)
+				return query, service.Errorf(service.BadParam, "%s must be an RFC 3339 time, such as 2026-01-02T15:04:05Z", name).
+					Because("format", "example", "2026-01-02T15:04:05Z").At(name)
 			}
 		}
 	}

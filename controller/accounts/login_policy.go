@@ -20,7 +20,7 @@ func (h *sessionHandlers) setLoginPolicy(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	c := auth.LoginPolicyChange{NewAdmin: f.Text("newAdmin")}
 	if json.Unmarshal([]byte(f.Optional("applications", "[]")), &c.Applications) != nil || json.Unmarshal([]byte(f.Optional("people", "[]")), &c.People) != nil {
-		return nil, service.Errorf(service.BadParam, `applications and people must be JSON arrays of usernames, such as ["orders"]`)
+		return nil, service.Errorf(service.BadParam, `applications and people must be JSON arrays of usernames, such as ["orders"]`).Because("not_json")
 	}
 	length, classes := f.IntegerOrNil("minLength"), f.IntegerOrNil("minClasses")
 	failures, lockout := f.IntegerOrNil("maxFailures"), f.IntegerOrNil("lockoutSeconds")
@@ -99,7 +99,7 @@ func (h *sessionHandlers) replacePassword(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	if err := h.Auth.ReplacePassword(loginContext(q), user, old, password, q.Address()); err != nil {
-		return nil, loginError(err)
+		return nil, passwordChangeError(err)
 	}
 	q.User = user // for the audit log
 	return true, nil

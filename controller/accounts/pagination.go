@@ -50,7 +50,7 @@ func paginate[T, V any](q *middleware.Request, rows []T, view func(T) V) (any, e
 	n, err1 := strconv.ParseInt(no, 10, 32)
 	per, err2 := strconv.ParseInt(size, 10, 32)
 	if err1 != nil || err2 != nil || n <= 0 || per <= 0 {
-		return nil, service.Errorf(service.BadParam, "pageNo and pageSize must be greater than zero")
+		return nil, service.Errorf(service.BadParam, "pageNo and pageSize must be greater than zero").Because("too_small", "min", 1)
 	}
 	items := []V{}
 	from, to := dialect.Window(len(rows), int(n), int(per))

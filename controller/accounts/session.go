@@ -167,6 +167,15 @@ func loginError(err error) error {
 	return k
 }
 
+// passwordChangeError is like loginError, but blames the current password for a failed login.
+func passwordChangeError(err error) error {
+	err = loginError(err)
+	if k, ok := errors.AsType[*dialect.KeyedError](err); ok && k.Key == "password" {
+		_ = k.Because("current_password").At("old") // modifies k, which err wraps
+	}
+	return err
+}
+
 func (h *sessionHandlers) logout(q *middleware.Request) (any, error) {
 	h.Guard.CloseSessions(q)
 	return true, nil
@@ -182,7 +191,7 @@ func (h *sessionHandlers) setup(q *middleware.Request) (any, error) {
 	admin, err := h.setUpAdmin(q, password)
 	switch {
 	case errors.Is(err, auth.ErrAdminExists):
-		return nil, dialect.Refuse(http.StatusBadRequest, service.Conflict, "exists", "an administrator already exists")
+		return nil, dialect.Refuse(http.StatusBadRequest, service.Conflict, "exists", "an administrator already exists").Because("admin_exists")
 	case service.Is(err, service.Forbidden):
 		return nil, dialect.Refuse(http.StatusForbidden, service.Forbidden, "setup", service.Text(err))
 	case err != nil:
@@ -203,7 +212,7 @@ func (h *sessionHandlers) changePassword(q *middleware.Request) (any, error) {
 		return nil, dialect.Refuse(http.StatusUnauthorized, service.Unauthorized, "login", "not logged in")
 	}
 	if err := h.Auth.ReplacePassword(loginContext(q), q.User, old, password, q.Address()); err != nil {
-		return nil, loginError(err)
+		return nil, passwordChangeError(err)
 	}
 	_, err := h.startSession(q, q.User, q.Header("Origin"))
 	if service.Is(err, service.Forbidden) { // the password has changed, but the login policy allows this user no session

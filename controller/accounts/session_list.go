@@ -128,7 +128,7 @@ func (h *sessionHandlers) revoke(q *middleware.Request) (any, error) {
 	case (id == "" && !others) || (id != "" && others):
 		f.Fail(service.BadParam, "specify either id or others=true")
 	case user == "":
-		f.Fail(service.ParamMissing, "username is missing")
+		f.Keep(service.Errorf(service.ParamMissing, "username is missing").Because("required").At("username"))
 	}
 	if f.Err != nil {
 		return nil, f.Err
@@ -148,7 +148,7 @@ func (h *sessionHandlers) revoke(q *middleware.Request) (any, error) {
 		return endedSessions{n}, h.Auth.EndSessions(q.Context(), user, kept)
 	}
 	if !slices.ContainsFunc(all, func(l sessionLine) bool { return l.ID == id }) {
-		return nil, service.Errorf(service.NotFound, "session not found or already ended")
+		return nil, service.Errorf(service.NotFound, "session not found or already ended").Because("missing")
 	}
 	return endedSessions{1}, h.Auth.EndSession(q.Context(), user, id)
 }

@@ -35,7 +35,8 @@ func (h *teamHandlers) participants(q *middleware.Request) (any, error) {
 	policy := &changerequest.Policy{Namespace: f.Required("namespaceId"), Approvers: form.SplitList(f.Text("approvers"))}
 	var levels map[string]string
 	if text := f.Text("levels"); text != "" && json.Unmarshal([]byte(text), &levels) != nil {
-		f.Fail(service.BadParam, "levels must be a JSON object that maps team names to r, rp, rw or an empty string")
+		f.Keep(service.Errorf(service.BadParam, "levels must be a JSON object that maps team names to r, rp, rw or an empty string").
+			Because("not_json").At("levels"))
 	}
 	if f.Err != nil {
 		return nil, f.Err
@@ -53,7 +54,8 @@ func (h *teamHandlers) save(q *middleware.Request) (any, error) {
 	}
 	decode := func(name, text string, into any) {
 		if text != "" && json.Unmarshal([]byte(text), into) != nil { // the JSON error could quote a password
-			f.Fail(service.BadParam, "%s is not valid JSON or has the wrong structure; see docs/reference/http-api.md", name)
+			f.Keep(service.Errorf(service.BadParam, "%s is not valid JSON or has the wrong structure; see docs/reference/http-api.md", name).
+				Because("not_json").At(name))
 		}
 	}
 	decode("join", f.Text("join"), &c.Join)

@@ -38,10 +38,12 @@ func (h *tokenHandlers) create(q *middleware.Request) (any, error) {
 	t := auth.NamedToken{Name: f.Required("name"), Admin: f.Strict("admin")}
 	lifetime, err := time.ParseDuration(f.Optional("duration", h.Auth.DefaultTokenLifetime().String()))
 	if err != nil {
-		f.Fail(service.BadParam, "invalid duration; use a value such as 12h or 2160h")
+		f.Keep(service.Errorf(service.BadParam, "invalid duration; use a value such as 12h or 2160h").
+			Because("format", "example", "12h, 2160h").At("duration"))
 	}
 	if scope := f.Text("scope"); scope != "" && json.Unmarshal([]byte(scope), &t.Scope) != nil {
-		f.Fail(service.BadParam, `scope must be a JSON list such as [{"resource":"shop:*:config/*","action":"r"}]`)
+		f.Keep(service.Errorf(service.BadParam, `scope must be a JSON list such as [{"resource":"shop:*:config/*","action":"r"}]`).
+			Because("not_json").At("scope"))
 	}
 	if f.Err != nil {
 		return nil, f.Err

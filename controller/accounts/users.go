@@ -234,7 +234,7 @@ func (h *userHandlers) explainPermission(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	if action != "r" && action != "w" {
-		return nil, service.Errorf(service.BadParam, "action must be r or w")
+		return nil, service.Errorf(service.BadParam, "action must be r or w").Because("one_of", "values", "r, w").At("action")
 	}
 	r := auth.Resource{Fixed: q.Params.Get("resource")}
 	if r.Fixed == "" {

@@ -30,7 +30,8 @@ func (h *userHandlers) createAdminV3(q *middleware.Request) (any, error) {
 // createV3 creates a user. Like v1, it rejects the username reserved for the first administrator.
 func (h *userHandlers) createV3(q *middleware.Request) (any, error) {
 	if q.Params.Get("username") == auth.AdminName {
-		return nil, service.Errorf(service.BadParam, "the username '%s' is reserved for the first administrator; create that user with POST /v3/auth/user/admin", auth.AdminName)
+		return nil, service.Errorf(service.BadParam, "the username '%s' is reserved for the first administrator; create that user with POST /v3/auth/user/admin", auth.AdminName).
+			Because("reserved", "name", auth.AdminName).At("username")
 	}
 	return dialect.Unwrapped(h.create)(q)
 }

@@ -26,7 +26,8 @@ func (h *handlers) resubmit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := changerequest.Resubmission{ID: f.FullText("draftId"), Note: form.Signed(q).Note}
 	if contents := f.Text("contents"); contents != "" && json.Unmarshal([]byte(contents), &r.Contents) != nil {
-		f.Fail(service.BadParam, "contents must be a JSON object that maps GROUP/NAME to the edited content")
+		f.Keep(service.Errorf(service.BadParam, "contents must be a JSON object that maps GROUP/NAME to the edited content").
+			Because("not_json").At("contents"))
 	}
 	if f.Err != nil {
 		return nil, f.Err

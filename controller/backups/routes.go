@@ -169,7 +169,8 @@ func (h *handlers) restoreSelected(q *middleware.Request) (any, error) {
 	}
 	var chosen []restore.Key
 	if json.Unmarshal([]byte(q.Params.Get("items")), &chosen) != nil {
-		return nil, service.Errorf(service.BadParam, "items must be a JSON array of objects with kind, groupName, name and part")
+		return nil, service.Errorf(service.BadParam, "items must be a JSON array of objects with kind, groupName, name and part").
+			Because("not_json").At("items")
 	}
 	return h.Restores.RestoreChosen(q.Context(), r, chosen)
 }

@@ -62,7 +62,7 @@ func (a *changeSetAPI) oneCompressedAtATime(do middleware.Handler) middleware.Ha
 			defer func() { <-a.expanding }()
 			return do(q)
 		case <-ctx.Done():
-			return nil, service.Errorf(service.TooMany, "this node is busy with another large apply, so nothing was written; try again")
+			return nil, service.Errorf(service.TooMany, "this node is busy with another large apply, so nothing was written; try again").Because("busy")
 		}
 	}
 }
@@ -89,12 +89,14 @@ func (a *changeSetAPI) parseSteps(f *form.Form, tenant string) (all []config.Ste
 	// Decoding into an array limits how many steps are decoded. The extra element detects too many steps.
 	var steps [config.MaxSteps + 1]*config.Step
 	if len(content) > config.MaxChangeSetLen {
-		f.Fail(service.TooLarge, "one apply is limited to %d MiB; apply one group at a time", config.MaxChangeSetLen>>20)
+		f.Keep(service.Errorf(service.TooLarge, "one apply is limited to %d MiB; apply one group at a time", config.MaxChangeSetLen>>20).
+			Because("change_set_too_large"))
 	} else if err != nil || json.Unmarshal(content, &steps) != nil {
-		f.Fail(service.BadParam, "content must be a JSON array of changes")
+		f.Keep(service.Errorf(service.BadParam, "content must be a JSON array of changes").Because("not_json").At("content"))
 	}
 	if steps[config.MaxSteps] != nil {
-		f.Fail(service.TooLarge, "one apply is limited to %d changes; apply one group at a time", config.MaxSteps)
+		f.Keep(service.Errorf(service.TooLarge, "one apply is limited to %d changes; apply one group at a time", config.MaxSteps).
+			Because("selection_too_large", "limit", config.MaxSteps))
 	}
 	for _, s := range &steps {
 		if s == nil {
@@ -103,7 +105,8 @@ func (a *changeSetAPI) parseSteps(f *form.Form, tenant string) (all []config.Ste
 		all = append(all, *s)
 		k := config.Key{Tenant: tenant, Group: s.Group, DataID: s.DataID}
 		if !a.NoParamCheck && a.Config.UnlessStored(k, legal.ConfigKey("", k.DataID, k.Group)) != nil {
-			f.Fail(service.BadParam, "config name %.400q is too long or contains characters other than letters, digits and _-.:", s.Group+"/"+s.DataID)
+			f.Keep(service.Errorf(service.BadParam, "config name %.400q is too long or contains characters other than letters, digits and _-.:", s.Group+"/"+s.DataID).
+				Because("invalid_name", "name", s.Group+"/"+s.DataID))
 		}
 	}
 	return all

@@ -69,7 +69,7 @@ func (a *archiveAPI) exportFiltered(q *middleware.Request) (any, error) {
 		e.IDs = append(e.IDs, x.About().ID)
 	}
 	if len(e.IDs) == 0 { // an empty list would export everything
-		return nil, service.Errorf(service.NotFound, "no configs match the filter")
+		return nil, service.Errorf(service.NotFound, "no configs match the filter").Because("nothing_matches")
 	}
 	return a.downloadArchive(q, e, true)
 }
@@ -164,7 +164,8 @@ func parseCloneBody(body io.Reader) ([]config.Chosen, error) {
 	}
 	b, err := io.ReadAll(io.LimitReader(body, maxCloneBody+1))
 	if err == nil && len(b) > maxCloneBody {
-		return nil, service.Errorf(service.TooLarge, "the request body is larger than %d bytes", maxCloneBody)
+		return nil, service.Errorf(service.TooLarge, "the request body is larger than %d bytes", maxCloneBody).
+			Because("request_too_large", "limit", maxCloneBody)
 	}
 	if err == nil {
 		err = json.Unmarshal(b, &in)
@@ -173,7 +174,8 @@ func parseCloneBody(body io.Reader) ([]config.Chosen, error) {
 		return nil, service.Wrap(service.Internal, err, "JSON parse error")
 	}
 	if len(in) > maxClonedConfigs {
-		return nil, service.Errorf(service.TooLarge, "a clone is limited to %d configs", maxClonedConfigs)
+		return nil, service.Errorf(service.TooLarge, "a clone is limited to %d configs", maxClonedConfigs).
+			Because("selection_too_large", "limit", maxClonedConfigs)
 	}
 	out := make([]config.Chosen, 0, len(in))
 	for _, c := range in {
@@ -196,7 +198,7 @@ func parsePolicy(q *middleware.Request, f *form.Form) config.Policy {
 	case config.Abort, config.Skip, config.Overwrite:
 		return p
 	}
-	f.Keep(&form.ConversionError{Value: v, Kind: "com.alibaba.nacos.config.server.model.SameConfigPolicy"})
+	f.Keep(&form.ConversionError{Name: "policy", Value: v, Kind: "com.alibaba.nacos.config.server.model.SameConfigPolicy"})
 	return ""
 }
 

@@ -118,7 +118,7 @@ func parseCapacityChange(f *form.Form) config.CapacityChange {
 func (a *capacityAPI) applyChange(q *middleware.Request, subject config.CapacityOf, change config.CapacityChange) error {
 	for _, n := range []*int64{change.Quota, change.MaxSize, change.MaxAggrCount, change.MaxAggrSize} {
 		if n != nil && *n < 0 { // the database columns are unsigned
-			return service.Errorf(service.BadParam, "capacity limits must not be negative")
+			return service.Errorf(service.BadParam, "capacity limits must not be negative").Because("too_small", "min", 0)
 		}
 	}
 	return a.Config.SetCapacity(q.Context(), subject, change)

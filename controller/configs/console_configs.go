@@ -163,7 +163,7 @@ func (a *consoleReadAPI) getConfig(q *middleware.Request) (any, error) {
 	case err != nil:
 		return nil, err
 	case r == nil:
-		return nil, service.Errorf(service.NotFound, "config not found")
+		return nil, service.Errorf(service.NotFound, "config not found").Because("missing")
 	}
 	n, viewer := a.Listeners.CountsOf([]config.Key{k}), form.Secrets(q, a.Masker)
 	nodes := a.Listeners.AddOthers(q.Context(), n, k.Tenant, []config.Key{k})

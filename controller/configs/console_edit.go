@@ -49,7 +49,7 @@ func (a *consoleWriteAPI) writeResult(q *middleware.Request, k config.Key, v any
 		conflict.Now.Content = ""
 	}
 	conflict.Now.Content = form.Secrets(q, a.Masker).Show(k, conflict.Now.Content)
-	e := dialect.Refuse(http.StatusConflict, service.Conflict, "conflict", conflict.Error())
+	e := dialect.Refuse(http.StatusConflict, service.Conflict, "conflict", conflict.Error()).Because("changed")
 	e.Data = map[string]any{"current": conflict.Now}
 	return nil, e
 }
@@ -175,7 +175,8 @@ func parseConnections(f *form.Form) []string {
 		}
 	}
 	if len(out) > maxRepushConnections {
-		f.Fail(service.BadParam, "connections is limited to %d addresses", maxRepushConnections)
+		f.Keep(service.Errorf(service.BadParam, "connections is limited to %d addresses", maxRepushConnections).
+			Because("selection_too_large", "limit", maxRepushConnections).At("connections"))
 	}
 	slices.Sort(out)
 	return slices.Compact(out)

@@ -58,12 +58,12 @@ const (
 func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 	file, ok := q.Params.File("file")
 	if !ok {
-		return nil, service.Errorf(service.ParamMissing, "Required parameter 'file' is not present")
+		return nil, service.Errorf(service.ParamMissing, "Required parameter 'file' is not present").Because("required").At("file")
 	}
 	ns := form.Tenant(q)
 	checkReadable := func(k config.Key) error {
 		if !q.Sees(config.Resource(k)) {
-			return service.Errorf(service.Forbidden, "no permission to read this config")
+			return service.Errorf(service.Forbidden, "no permission to read this config").Because("no_read_permission")
 		}
 		return nil
 	}
@@ -140,7 +140,7 @@ func (a *consoleWriteAPI) importFile(q *middleware.Request) (any, error) {
 	}
 	file, ok := q.Params.File("file")
 	if !ok {
-		return nil, service.Errorf(service.ParamMissing, "Required parameter 'file' is not present")
+		return nil, service.Errorf(service.ParamMissing, "Required parameter 'file' is not present").Because("required").At("file")
 	}
 	t := a.Config.Touched()
 	out, err := a.Config.Import(q.Context(), form.Tenant(q), file, config.Importing{
@@ -149,7 +149,7 @@ func (a *consoleWriteAPI) importFile(q *middleware.Request) (any, error) {
 	q.Before, q.After = t.Before(), t.After()
 	switch {
 	case errors.Is(err, config.ErrNoNamespace):
-		return nil, service.Errorf(service.NamespaceMissing, "namespace not found")
+		return nil, service.Errorf(service.NamespaceMissing, "namespace not found").Because("namespace_missing")
 	case err != nil:
 		return nil, convertArchiveError(err)
 	}

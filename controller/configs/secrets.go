@@ -57,7 +57,8 @@ func (a *consoleWriteAPI) reveal(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	if !a.Masker.Restricts() {
-		return nil, service.Errorf(service.Unsupported, "secret masking is disabled (pharos.console.mask=false), so there is nothing to reveal")
+		return nil, service.Errorf(service.Unsupported, "secret masking is disabled (pharos.console.mask=false), so there is nothing to reveal").
+			Because("masking_disabled")
 	}
 	gray := f.Text("name")
 	c, err := a.Config.Text(q.Context(), k, gray)
@@ -65,7 +66,7 @@ func (a *consoleWriteAPI) reveal(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	if c == nil {
-		return nil, service.Errorf(service.NotFound, "config not found")
+		return nil, service.Errorf(service.NotFound, "config not found").Because("missing")
 	}
 	out := secrets{MD5: c.MD5, Values: []revealed{}}
 	if seen := f.Text("md5"); seen != "" && seen != out.MD5 {
@@ -79,7 +80,7 @@ func (a *consoleWriteAPI) reveal(q *middleware.Request) (any, error) {
 		}
 	}
 	if len(paths) == 0 {
-		return nil, service.Errorf(service.NotFound, "no matching secret found in the config")
+		return nil, service.Errorf(service.NotFound, "no matching secret found in the config").Because("missing")
 	}
 	q.Params.Set("shown", strings.Join(paths, ", ")) // recorded in the audit log
 	q.Before = out.MD5

@@ -42,7 +42,7 @@ func (a *archiveAPI) importAdmin(q *middleware.Request) (any, error) {
 func (a *archiveAPI) cloneV3(q *middleware.Request) (any, error) {
 	target, ok := q.Params.Lookup("targetNamespaceId")
 	if !ok {
-		return nil, service.Errorf(service.ParamMissing, "required parameter 'targetNamespaceId' is missing")
+		return nil, service.Errorf(service.ParamMissing, "required parameter 'targetNamespaceId' is missing").Because("required").At("targetNamespaceId")
 	}
 	q.Params.Set("tenant", target)
 	return toImportResultV3(a.clone(q))

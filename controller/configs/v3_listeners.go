@@ -26,7 +26,7 @@ func (a *listenerAPI) listByConfigV3(q *middleware.Request) (any, error) {
 // public namespace, all=true includes every namespace.
 func (a *listenerAPI) listByIPV3(q *middleware.Request) (any, error) {
 	if q.Params.Get("ip") == "" {
-		return nil, service.Errorf(service.ParamMissing, "Required parameter 'ip' type String is not present")
+		return nil, service.Errorf(service.ParamMissing, "Required parameter 'ip' type String is not present").Because("required").At("ip")
 	}
 	v, err := a.listByIPFiltered(q, func(k config.Key, tenant string, all bool) bool {
 		return k.Tenant == tenant || (tenant == "" && all)

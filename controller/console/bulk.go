@@ -132,11 +132,12 @@ func (h *bulkHandlers) planUndo(q *middleware.Request) (any, error) {
 	acts, err := p.Undo()
 	switch {
 	case errors.Is(err, bulk.ErrWaiting):
-		return nil, dialect.Refuse(http.StatusConflict, service.Conflict, "conflict", "the bulk plan cannot be undone until it has been fully applied")
+		return nil, dialect.Refuse(http.StatusConflict, service.Conflict, "conflict", "the bulk plan cannot be undone until it has been fully applied").
+			Because("bulk_unfinished")
 	case err != nil:
 		return nil, err
 	case len(acts) == 0:
-		return nil, service.Errorf(service.NotFound, "the bulk plan has no changes that can be undone")
+		return nil, service.Errorf(service.NotFound, "the bulk plan has no changes that can be undone").Because("nothing_to_undo")
 	}
 	return h.Acts.Plan(q.Context(), form.Actor(q, h.Masker), "undo", id, acts)
 }

@@ -28,28 +28,30 @@ func parseRelabel(f *form.Form) (r bulk.Relabel) {
 			return nil
 		}
 		if len(*p) > maxLabelBytes {
-			f.Fail(service.BadParam, "%s is longer than %d bytes", name, maxLabelBytes)
+			f.Keep(service.Errorf(service.BadParam, "%s is longer than %d bytes", name, maxLabelBytes).
+				Because("too_many_bytes", "limit", maxLabelBytes).At(name))
 		}
 		v := strings.TrimSpace(strings.Clone(*p)) // the plan outlives the request buffer
 		return &v
 	}
 	r.Type, r.App, r.Desc = value("setType"), value("setAppName"), value("setDesc")
 	if r.Type != nil && !config.KnownType(*r.Type) {
-		f.Fail(service.BadParam, "setType is not a known config type")
+		f.Keep(service.Errorf(service.BadParam, "setType is not a known config type").Because("not_a_choice").At("setType"))
 	}
 	if v := value("setTags"); v != nil {
 		r.Tags = splitTags(v)
 	}
 	r.Add, r.Remove = splitTags(value("addTags")), splitTags(value("removeTags"))
 	if r.App != nil && utf8.RuneCountInString(*r.App) > maxAppNameLen {
-		f.Fail(service.BadParam, "setAppName is limited to %d characters", maxAppNameLen)
+		f.Keep(service.Errorf(service.BadParam, "setAppName is limited to %d characters", maxAppNameLen).
+			Because("too_long", "limit", maxAppNameLen).At("setAppName"))
 	}
 	joined := strings.Join(slices.Concat(r.Tags, r.Add), ",")
 	if err := (&config.Publish{Desc: r.Desc, Tags: &joined}).CheckAbout(); err != nil {
 		f.Keep(err)
 	}
 	if r.Blank() {
-		f.Fail(service.BadParam, "no change specified; set setType, setAppName, setDesc, setTags, addTags or removeTags")
+		f.Keep(service.Errorf(service.BadParam, "no change specified; set setType, setAppName, setDesc, setTags, addTags or removeTags").Because("no_change"))
 	}
 	return r
 }

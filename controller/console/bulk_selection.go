@@ -46,7 +46,8 @@ func (h *bulkHandlers) buildOperations(q *middleware.Request, f *form.Form, acti
 		return nil, service.Errorf(service.BadParam, "unknown bulk action")
 	}
 	if disabled {
-		return nil, service.Errorf(service.Unsupported, "this action is unavailable because its module is disabled by nacos.functionMode")
+		return nil, service.Errorf(service.Unsupported, "this action is unavailable because its module is disabled by nacos.functionMode").
+			Because("module_disabled")
 	}
 	acts, err := build(q, f, action)
 	switch {
@@ -55,7 +56,7 @@ func (h *bulkHandlers) buildOperations(q *middleware.Request, f *form.Form, acti
 	case f.Err != nil:
 		return nil, f.Err
 	case len(acts) == 0:
-		return nil, service.Errorf(service.BadParam, "no items are selected")
+		return nil, service.Errorf(service.BadParam, "no items are selected").Because("nothing_selected")
 	case len(acts) > bulk.MaxItems:
 		return nil, tooManyItemsError()
 	}
@@ -63,7 +64,7 @@ func (h *bulkHandlers) buildOperations(q *middleware.Request, f *form.Form, acti
 }
 
 func tooManyItemsError() error {
-	return service.Errorf(service.TooLarge, "a bulk change is limited to %d items", bulk.MaxItems)
+	return service.Errorf(service.TooLarge, "a bulk change is limited to %d items", bulk.MaxItems).Because("selection_too_large", "limit", bulk.MaxItems)
 }
 
 // parseSelection decodes the selection parameter. The boolean result is false if the request
@@ -77,7 +78,7 @@ func parseSelection[T any](f *form.Form) (chosen []T, explicit bool) {
 		return nil, true
 	}
 	if err := json.Unmarshal([]byte(raw), &chosen); err != nil {
-		f.Fail(service.BadParam, "selection must be a JSON array")
+		f.Keep(service.Errorf(service.BadParam, "selection must be a JSON array").Because("not_json").At("selection"))
 	}
 	if len(chosen) > bulk.MaxItems {
 		f.Err = tooManyItemsError()
@@ -130,13 +131,15 @@ func (h *bulkHandlers) configOperations(q *middleware.Request, f *form.Form, act
 		}
 		switch {
 		case seen[to]:
-			return nil, service.Errorf(service.BadParam, "the selection contains the same config twice")
+			return nil, service.Errorf(service.BadParam, "the selection contains the same config twice").
+				Because("selected_twice", "name", to.Group+"/"+to.DataID).At("selection")
 		case action == actDeleteConfigs:
 			acts = append(acts, bulk.RemoveConfig(from, c.MD5))
 		case action == actLabelConfigs:
 			acts = append(acts, bulk.LabelConfig(from, relabel, c.MD5))
 		case from == to: // only a clone reaches this case and the next
-			return nil, service.Errorf(service.BadParam, "a clone within the same namespace requires a different group or data ID")
+			return nil, service.Errorf(service.BadParam, "a clone within the same namespace requires a different group or data ID").
+				Because("clone_onto_itself", "name", to.Group+"/"+to.DataID).At("selection")
 		default:
 			acts = append(acts, bulk.CopyConfig(from, to, overwrite))
 		}
@@ -151,7 +154,7 @@ func (h *bulkHandlers) cloneTarget(q *middleware.Request, f *form.Form) (tenant 
 	tenant = strings.Clone(config.Namespace(f.FullText("targetNamespaceId")))
 	policy := config.Policy(f.Optional("policy", string(config.Skip)))
 	if policy != config.Skip && policy != config.Overwrite {
-		f.Fail(service.BadParam, "policy must be SKIP or OVERWRITE")
+		f.Keep(service.Errorf(service.BadParam, "policy must be SKIP or OVERWRITE").Because("one_of", "values", "SKIP, OVERWRITE").At("policy"))
 	}
 	if f.Err == nil && tenant != "" {
 		_, err = h.Namespaces.Get(q.Context(), tenant)
@@ -228,7 +231,8 @@ func parseInstanceChange(f *form.Form, action string) (c bulk.InstanceChange) {
 	case actWeight:
 		w, err := strconv.ParseFloat(f.Text("value"), 64)
 		if err != nil || !(w >= 0 && w <= naming.MaxWeight) { // this form also rejects NaN
-			f.Fail(service.BadWeight, "value must be a weight between 0 and %.0f", naming.MaxWeight)
+			f.Keep(service.Errorf(service.BadWeight, "value must be a weight between 0 and %.0f", naming.MaxWeight).
+				Because("out_of_range", "min", 0, "max", naming.MaxWeight).At("value"))
 		}
 		c.Weight = &w
 	case actReset:

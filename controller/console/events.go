@@ -141,7 +141,7 @@ func (h *pageHandlers) events(q *middleware.Request) (any, error) {
 	}
 	r, seq := h.Monitor.Events.Follow(maxStreams)
 	if r == nil {
-		return nil, service.Errorf(service.TooMany, "this node has too many open event streams; try again later")
+		return nil, service.Errorf(service.TooMany, "this node has too many open event streams; try again later").Because("busy")
 	}
 	defer r.Close()
 	header := q.Gin.Writer.Header()

@@ -58,7 +58,8 @@ func parseReplacement(q *middleware.Request) (*replace.Replacement, error) {
 	f := form.Of(q)
 	r := &replace.Replacement{Query: parseKeyQuery(&f), With: f.Declared("secretReplacement", "String")}
 	if json.Unmarshal([]byte(f.FullText("selection")), &r.Chosen) != nil {
-		f.Fail(service.BadParam, "selection must be a JSON array of configs, each with the hits to replace")
+		f.Keep(service.Errorf(service.BadParam, "selection must be a JSON array of configs, each with the hits to replace").
+			Because("not_json").At("selection"))
 	}
 	return r, f.Err
 }
@@ -111,7 +112,7 @@ func parseKeySelection(q *middleware.Request) (*replace.Transfer, error) {
 	t := parseKeyCopy(q, &f)
 	t.Source.MD5, t.Target.MD5 = f.FullText("sourceMd5"), f.FullText("targetMd5")
 	if json.Unmarshal([]byte(f.FullText("keys")), &t.Paths) != nil {
-		f.Fail(service.BadParam, "keys must be a JSON array of paths")
+		f.Keep(service.Errorf(service.BadParam, "keys must be a JSON array of paths").Because("not_json").At("keys"))
 	}
 	return t, f.Err
 }

@@ -110,7 +110,8 @@ func (h *pageHandlers) healthMap(q *middleware.Request) (any, error) {
 func limitToNamespaces(viewer auth.Viewer, list string) (auth.Viewer, error) {
 	const maxNamespaces = 100
 	if strings.Count(list, ",") >= maxNamespaces {
-		return viewer, service.Errorf(service.BadParam, "namespaces is limited to %d IDs", maxNamespaces)
+		return viewer, service.Errorf(service.BadParam, "namespaces is limited to %d IDs", maxNamespaces).
+			Because("too_many_items", "limit", maxNamespaces).At("namespaces")
 	}
 	return viewer.Within(strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' })), nil
 }
@@ -177,7 +178,7 @@ func (h *pageHandlers) search(q *middleware.Request) (any, error) {
 	s := live.Query{Text: text, Kinds: service.Items(f.Text("kinds")), Namespace: f.TenantFilter(), Prefer: f.Text("prefer")}
 	limit := f.Limit(maxSearchResults)
 	if len(text) > maxQueryBytes {
-		f.Fail(service.BadParam, "q is longer than %d bytes", maxQueryBytes)
+		f.Keep(service.Errorf(service.BadParam, "q is longer than %d bytes", maxQueryBytes).Because("too_many_bytes", "limit", maxQueryBytes).At("q"))
 	}
 	if f.Err != nil {
 		return nil, f.Err

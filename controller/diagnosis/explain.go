@@ -20,7 +20,7 @@ const maxParamBytes = 1024
 func limitedParam(f *form.Form, name string) string {
 	v := f.Optional(name, "")
 	if len(v) > maxParamBytes {
-		f.Fail(service.BadParam, "%s is limited to %d bytes", name, maxParamBytes)
+		f.Keep(service.Errorf(service.BadParam, "%s is limited to %d bytes", name, maxParamBytes).Because("too_many_bytes", "limit", maxParamBytes).At(name))
 		return ""
 	}
 	return v
@@ -31,7 +31,7 @@ func limitedParam(f *form.Form, name string) string {
 func parseClient(q *middleware.Request, f *form.Form) explain.Client {
 	c := explain.Client{IP: limitedParam(f, "clientIp"), User: limitedParam(f, "clientUser")}
 	if c.IP != "" && net.ParseIP(service.CanonicalIP(c.IP)) == nil {
-		f.Fail(service.BadParam, "the client address must be an IP address without a port")
+		f.Keep(service.Errorf(service.BadParam, "the client address must be an IP address without a port").Because("not_ip").At("clientIp"))
 	}
 	if c.User != "" && c.User != q.User {
 		f.Keep(q.May(auth.Resource{Fixed: "console/permissions"}, auth.Read))
@@ -45,12 +45,13 @@ func (h *handlers) explainInstances(q *middleware.Request) (any, error) {
 	query.Language = limitedParam(&f, "language")
 	f.Keep(legal.NamespaceID(query.Key.Namespace))
 	if strings.Count(limitedParam(&f, "serviceName"), "@@") > 1 {
-		f.Fail(service.BadParam, "serviceName must have the form NAME or GROUP@@NAME")
+		f.Keep(service.Errorf(service.BadParam, "serviceName must have the form NAME or GROUP@@NAME").
+			Because("format", "example", "NAME, GROUP@@NAME").At("serviceName"))
 	}
 	if at := limitedParam(&f, "instance"); at != "" {
 		ip, port, err := net.SplitHostPort(at)
 		if err != nil {
-			f.Fail(service.BadParam, "instance must have the form IP:PORT")
+			f.Keep(service.Errorf(service.BadParam, "instance must have the form IP:PORT").Because("format", "example", "10.0.0.7:8080").At("instance"))
 		}
 		query.Instance = naming.Address(ip, f.ParsePort(port))
 	}
@@ -77,7 +78,8 @@ func parseLabels(f *form.Form) config.Labels {
 	for pair := range strings.FieldsFuncSeq(limitedParam(f, "labels"), func(r rune) bool { return r == ',' }) {
 		key, value, ok := strings.Cut(strings.TrimSpace(pair), "=")
 		if !ok {
-			f.Fail(service.BadParam, "labels must be comma-separated key=value pairs")
+			f.Keep(service.Errorf(service.BadParam, "labels must be comma-separated key=value pairs").
+				Because("format", "example", "zone=east,version=2").At("labels"))
 		}
 		sent["app_"+key] = value
 	}

@@ -109,6 +109,9 @@ func TestConsoleErrorKeys(t *testing.T) {
 	}{
 		{service.Errorf(service.Stale, "x"), "409", `"conflict"`},
 		{service.Errorf(service.BadParam, "x").Keyed("own", "a", "b"), "400", `"own","params":{"a":"b"}`},
+		{service.Errorf(service.BadParam, "x").Because("too_long", "limit", 3).At("name"), "400", `"invalid","params":{"field":"name","limit":"3","reason":"too_long"}`},
+		{service.Errorf(service.BadParam, "x").At("name").Keyed("own"), "400", `"own","params":{"field":"name"}`},
+		{&middleware.PageError{Status: http.StatusForbidden, Code: service.Forbidden, NeedsAdmin: true}, "403", `"forbidden","params":{"action":"","reason":"needs_admin"`},
 		{&middleware.PageError{Status: http.StatusForbidden, Code: service.Unauthorized}, "401", `"login"`},
 		{&form.ConversionError{Value: "x"}, "400", `"invalid"`},
 		{dialect.NotFoundV3("x"), "404", `"not_found"`},

@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"maps"
 	"net/http"
 
 	"github.com/pharos-registry/pharos/controller/form"
@@ -32,6 +33,36 @@ func Refuse(status int, code service.Code, key, msg string) *KeyedError {
 	w := WireOf(code)
 	w.Status = status
 	return &KeyedError{Wire: w, Key: key, msg: msg, cause: service.Errorf(code, "%s", msg)}
+}
+
+// Because adds a reason, like [service.Error.Because]. It returns e.
+func (e *KeyedError) Because(reason string, pairs ...any) *KeyedError {
+	e.Params = (&service.Error{Params: e.Params}).Because(reason, pairs...).Params
+	return e
+}
+
+// At names the request parameter that caused the failure. It returns e.
+func (e *KeyedError) At(field string) *KeyedError {
+	e.Params = (&service.Error{Params: e.Params}).At(field).Params
+	return e
+}
+
+// fieldAliases lists the other names under which endpoints accept the value of a field.
+//
+//nolint:gochecknoglobals // read-only
+var fieldAliases = map[string][]string{
+	"password": {"newPassword", "new"}, "namespaceId": {"customNamespaceId"}, "conditions": {"condition"},
+	"configTags": {"setTags", "addTags"}, "desc": {"setDesc"}, "weight": {"value"},
+}
+
+// requestField returns the name that field has in the request q.
+func requestField(q *middleware.Request, field string) string {
+	for _, name := range append([]string{field}, fieldAliases[field]...) {
+		if _, ok := q.Params.Lookup(name); ok {
+			return name
+		}
+	}
+	return field
 }
 
 // defaultKeys holds the keys for errors that do not set their own.
@@ -76,9 +107,10 @@ func writeKeyedError(q *middleware.Request, err error) {
 	if data == nil {
 		data = k.msg
 	}
-	params := k.Params
-	if params == nil {
-		params = map[string]string{}
+	params := map[string]string{}
+	maps.Copy(params, k.Params) // the error may be shared
+	if field := params["field"]; field != "" {
+		params["field"] = requestField(q, field)
 	}
 	writeJSON(q, k.Status, keyedResult{Result{k.Code, k.Text, data}, errorDetail{k.Key, params}})
 }
@@ -88,16 +120,19 @@ func toKeyedError(q *middleware.Request, err error) *KeyedError {
 		return own
 	}
 	if nacos, ok := as[*codedError](err); ok {
-		return &KeyedError{Wire: nacos.Wire, Key: keyForStatus(nacos.Status, nacos.Code), msg: nacos.msg}
+		return &KeyedError{Wire: nacos.Wire, Key: keyForStatus(nacos.Status, nacos.Code), Params: nacos.params, msg: nacos.msg}
 	}
 	if page, ok := as[*middleware.PageError](err); ok {
 		return pageToKeyedError(q, page)
 	}
 	if bare, ok := as[*middleware.BareError](err); ok {
-		return Refuse(bare.Status, service.BadParam, "invalid", bare.Msg)
+		k := Refuse(bare.Status, service.BadParam, "invalid", bare.Msg)
+		k.Params = bare.Params
+		return k
 	}
 	if conversion, ok := as[*form.ConversionError](err); ok {
-		return Refuse(http.StatusBadRequest, service.BadParam, "invalid", "invalid parameter value: "+conversion.Value)
+		return Refuse(http.StatusBadRequest, service.BadParam, "invalid", "invalid parameter value: "+conversion.Value).
+			Because(conversion.Reason()).At(conversion.Name)
 	}
 	w, msg := Failure(err)
 	k := &KeyedError{Wire: w, Key: "internal", msg: msg}
@@ -109,8 +144,9 @@ func toKeyedError(q *middleware.Request, err error) *KeyedError {
 			k.Key = key
 		}
 		if e.Key != "" {
-			k.Key, k.Params = e.Key, e.Params
+			k.Key = e.Key
 		}
+		k.Params = e.Params
 	}
 	return k
 }
@@ -125,6 +161,9 @@ func pageToKeyedError(q *middleware.Request, page *middleware.PageError) *KeyedE
 	}
 	if d := page.Denial; d.Resource != "" {
 		k.Params["missingResource"], k.Params["missingAction"] = d.Resource, d.Action
+	}
+	if page.NeedsAdmin {
+		return k.Because("needs_admin")
 	}
 	return k
 }

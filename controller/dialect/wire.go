@@ -132,7 +132,8 @@ func (r *restError) Verdict() (status int, msg string) { return r.body.Verdict()
 // codedError is an error whose wire form does not correspond to any service.Code.
 type codedError struct {
 	Wire
-	msg string
+	msg    string
+	params map[string]string // see service.Error
 }
 
 // Error returns the message for the caller.
@@ -142,13 +143,18 @@ func (c *codedError) Error() string { return c.msg }
 func (c *codedError) Verdict() (status int, msg string) { return c.Status, c.msg }
 
 // Coded returns an error that V3 writes with the custom wire form w.
-func Coded(w Wire, msg string) error { return &codedError{w, msg} }
+func Coded(w Wire, msg string) error { return &codedError{Wire: w, msg: msg} }
+
+// Recoded is like Coded, but uses the message and the reason of err.
+func Recoded(w Wire, err error) error {
+	return &codedError{w, service.Text(err), service.ParamsOf(err)}
+}
 
 // NotFoundV3 returns the v3 error for a missing service or cluster.
 func NotFoundV3(msg string) error {
 	w := WireOf(service.Internal)
 	w.Status = http.StatusNotFound
-	return Coded(w, msg)
+	return Recoded(w, service.Errorf(service.NotFound, "%s", msg).Because("missing"))
 }
 
 // as is shorthand for errors.AsType.

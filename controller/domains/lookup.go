@@ -80,13 +80,14 @@ func (h *handlers) lookup(q *middleware.Request) (any, error) {
 	client, err := netip.ParseAddr(f.Optional("client", form.ClientIP(q)))
 	switch _, valid := dns.IsDomainName(name); {
 	case h.Resolver == nil:
-		f.Fail(service.Unsupported, "DNS is disabled on this node; set nacos.naming.dns.enabled=true")
+		f.Keep(service.Errorf(service.Unsupported, "DNS is disabled on this node; set nacos.naming.dns.enabled=true").Because("dns_disabled"))
 	case !valid:
-		f.Fail(service.BadParam, "name is not a valid domain name")
+		f.Keep(service.Errorf(service.BadParam, "name is not a valid domain name").Because("domain_name").At("name"))
 	case dns.StringToType[kind] == dns.TypeNone:
-		f.Fail(service.BadParam, "type must be a DNS record type, such as A, AAAA, SRV or TXT")
+		f.Keep(service.Errorf(service.BadParam, "type must be a DNS record type, such as A, AAAA, SRV or TXT").
+			Because("format", "example", "A, AAAA, SRV, TXT").At("type"))
 	case err != nil:
-		f.Fail(service.BadParam, "client must be an IP address")
+		f.Keep(service.Errorf(service.BadParam, "client must be an IP address").Because("not_ip").At("client"))
 	}
 	if f.Err != nil {
 		return nil, f.Err

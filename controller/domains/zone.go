@@ -38,7 +38,8 @@ func trimDot(name string) string { return strings.TrimSuffix(name, ".") }
 func parseZoneRef(f *form.Form) zones.Ref {
 	serial, err := strconv.ParseUint(f.Optional("serial", "0"), 10, 32)
 	if err != nil {
-		f.Fail(service.BadParam, "serial must be a non-negative integer; use the serial returned when you read the zone")
+		f.Keep(service.Errorf(service.BadParam, "serial must be a non-negative integer; use the serial returned when you read the zone").
+			Because("too_small", "min", 0).At("serial"))
 	}
 	return zones.Ref{Name: f.FullText("zone"), Serial: uint32(serial)}
 }

@@ -87,7 +87,7 @@ func (m *MissingError) Error() string {
 func (f *Values) Required(name string) string {
 	v := f.q.Params.Get(name)
 	if v == "" {
-		f.Fail(service.ParamMissing, "Param '%s' is required.", name)
+		f.Keep(service.Errorf(service.ParamMissing, "Param '%s' is required.", name).Because("required").At(name))
 	}
 	return strings.TrimSpace(v)
 }
@@ -116,7 +116,7 @@ func (f *Values) Declared(name, kind string) string {
 	v, ok := f.q.Params.Joined(name)
 	if !ok && f.Err == nil {
 		m := &MissingError{name, kind}
-		f.Err = service.Wrap(service.ParamMissing, m, m.Error())
+		f.Err = service.Wrap(service.ParamMissing, m, m.Error()).Because("required").At(name)
 	}
 	return v
 }
@@ -125,7 +125,7 @@ func (f *Values) Declared(name, kind string) string {
 func (f *Values) Present(name string) string {
 	v, ok := f.q.Params.Lookup(name)
 	if !ok {
-		f.Fail(service.ParamMissing, "required parameter '%s' is missing", name)
+		f.Keep(service.Errorf(service.ParamMissing, "required parameter '%s' is missing", name).Because("required").At(name))
 	}
 	return v
 }
@@ -135,7 +135,7 @@ func (f *Values) Present(name string) string {
 func (f *Values) Field(name, kind string) string {
 	v := f.Optional(name, "")
 	if v == "" {
-		f.Fail(service.ParamMissing, "Required parameter '%s' type %s is not present", name, kind)
+		f.Keep(service.Errorf(service.ParamMissing, "Required parameter '%s' type %s is not present", name, kind).Because("required").At(name))
 	}
 	return v
 }
@@ -158,7 +158,7 @@ func (f *Values) Text(name string) string {
 func (f *Values) FullText(name string) string {
 	v := f.Text(name)
 	if strings.TrimSpace(v) == "" {
-		f.Fail(service.ParamMissing, "Required parameter '%s' type String is not present", name)
+		f.Keep(service.Errorf(service.ParamMissing, "Required parameter '%s' type String is not present", name).Because("required").At(name))
 	}
 	return v
 }

@@ -27,7 +27,8 @@ func (f *Form) DeclaredServiceKey() naming.Key {
 func (f *Form) parseServiceKey(name string) naming.Key {
 	k := naming.Key{Namespace: f.Namespace()}
 	if name == "" {
-		f.Fail(service.BadParam, "Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'")
+		f.Keep(service.Errorf(service.BadParam, "Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'").
+			Because("required").At("serviceName"))
 		return k
 	}
 	if !strings.Contains(name, "@@") {
@@ -133,10 +134,11 @@ func (f *Form) ConfigFilter() lists.ConfigFilter {
 		Types: service.Items(f.Text("type")), Tags: service.Items(f.Text("tags")), Content: []byte(f.Text("content")), After: f.Millis("changedAfter"), State: f.Text("state"),
 	}
 	if len(c.Content) > maxSearchBytes {
-		f.Fail(service.BadParam, "content is longer than %d bytes", maxSearchBytes)
+		f.Keep(service.Errorf(service.BadParam, "content is longer than %d bytes", maxSearchBytes).
+			Because("too_many_bytes", "limit", maxSearchBytes).At("content"))
 	}
 	if !slices.Contains([]string{"", lists.ConfigGray, lists.ConfigListened, lists.ConfigBehind}, c.State) {
-		f.Fail(service.BadParam, "state must be gray, listened or behind")
+		f.Keep(service.Errorf(service.BadParam, "state must be gray, listened or behind").Because("one_of", "values", "gray, listened, behind").At("state"))
 	}
 	return c
 }
@@ -149,10 +151,10 @@ func (f *Form) InstanceFilter() lists.InstanceFilter {
 		Host: f.Text("host"), All: f.AllNamespaces(),
 	}
 	if !slices.Contains([]string{"", "healthy", "unhealthy"}, c.Health) {
-		f.Fail(service.BadParam, "health must be healthy or unhealthy")
+		f.Keep(service.Errorf(service.BadParam, "health must be healthy or unhealthy").Because("one_of", "values", "healthy, unhealthy").At("health"))
 	}
 	if !slices.Contains([]string{"", "true", "false"}, c.Enabled) {
-		f.Fail(service.BadParam, "enabled must be true or false")
+		f.Keep(service.Errorf(service.BadParam, "enabled must be true or false").Because("not_boolean").At("enabled"))
 	}
 	return c
 }

@@ -18,10 +18,12 @@ const (
 func (f *Form) Page() (pageNo, size int) {
 	pageNo, size = f.Integer("pageNo", 1), f.Integer("pageSize", DefaultRows)
 	if pageNo < 1 {
-		f.Fail(service.BadParam, "Required parameter 'pageNo' should be positive integer, current is %d", pageNo)
+		f.Keep(service.Errorf(service.BadParam, "Required parameter 'pageNo' should be positive integer, current is %d", pageNo).
+			Because("too_small", "min", 1).At("pageNo"))
 	}
 	if size < 1 {
-		f.Fail(service.BadParam, "Required parameter 'pageSize' should be positive integer, current is %d", size)
+		f.Keep(service.Errorf(service.BadParam, "Required parameter 'pageSize' should be positive integer, current is %d", size).
+			Because("too_small", "min", 1).At("pageSize"))
 	}
 	return pageNo, min(size, MaxRows)
 }
@@ -30,7 +32,7 @@ func (f *Form) Page() (pageNo, size int) {
 func (f *Form) Limit(maxRows int) int {
 	n := f.Integer("limit", min(maxRows, DefaultRows))
 	if n < 1 {
-		f.Fail(service.BadParam, "limit must be greater than zero")
+		f.Keep(service.Errorf(service.BadParam, "limit must be greater than zero").Because("too_small", "min", 1).At("limit"))
 	}
 	return min(n, maxRows)
 }
@@ -50,7 +52,8 @@ const maxSearchBytes = 256
 func (f *Form) Search(name string) service.Search {
 	v := f.Text(name)
 	if len(v) > maxSearchBytes {
-		f.Fail(service.BadParam, "%s is longer than %d bytes", name, maxSearchBytes)
+		f.Keep(service.Errorf(service.BadParam, "%s is longer than %d bytes", name, maxSearchBytes).
+			Because("too_many_bytes", "limit", maxSearchBytes).At(name))
 	}
 	return service.SearchFor(v)
 }
@@ -69,7 +72,8 @@ type Order struct {
 func (f *Form) Order(columns ...string) Order {
 	o := Order{By: f.Optional("sort", columns[0]), descending: f.Text("order") == "desc"}
 	if !slices.Contains(columns, o.By) {
-		f.Fail(service.BadParam, "sort must be one of %s", strings.Join(columns, ", "))
+		f.Keep(service.Errorf(service.BadParam, "sort must be one of %s", strings.Join(columns, ", ")).
+			Because("one_of", "values", strings.Join(columns, ", ")).At("sort"))
 	}
 	return o
 }

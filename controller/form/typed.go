@@ -22,6 +22,7 @@ const (
 
 // ConversionError reports that a parameter value cannot be converted to its declared type.
 type ConversionError struct {
+	Name  string // the parameter
 	Value string
 	Kind  string // the Java type
 }
@@ -40,6 +41,19 @@ func (c *ConversionError) Verdict() (status int, msg string) {
 	return http.StatusBadRequest, "a parameter is not a valid " + c.Kind
 }
 
+// Reason returns the reason for the console; see [service.Error.Because].
+func (c *ConversionError) Reason() string {
+	switch {
+	case c.isEnum():
+		return "not_a_choice"
+	case c.Kind == javaBoolean:
+		return "not_boolean"
+	case c.Kind == javaDouble:
+		return "not_number"
+	}
+	return "not_integer"
+}
+
 func (c *ConversionError) isEnum() bool { return strings.HasSuffix(c.Kind, "SameConfigPolicy") }
 
 // Cause returns the message of the nested Java exception.
@@ -50,8 +64,10 @@ func (c *ConversionError) Cause() string {
 	return `For input string: "` + c.Value + `"`
 }
 
-// failNumber records the v1 error for a string that is not a number.
-func (f *Values) failNumber(s string) { f.Fail(service.BadParam, "For input string: \"%s\"", s) }
+// numberError returns the v1 error for a parameter whose value s is not a number.
+func numberError(name, s string) *service.Error {
+	return service.Errorf(service.BadParam, "For input string: \"%s\"", s).At(name)
+}
 
 // Int returns an optional 32-bit integer, with the v1 error for a malformed value.
 func (f *Values) Int(name string, def int) int {
@@ -61,7 +77,7 @@ func (f *Values) Int(name string, def int) int {
 	}
 	n, err := strconv.ParseInt(s, 10, 32)
 	if err != nil {
-		f.failNumber(s)
+		f.Keep(numberError(name, s).Because("not_integer"))
 	}
 	return int(n)
 }
@@ -74,7 +90,7 @@ func (f *Values) Double(name string, def float64) float64 {
 	}
 	n, err := strconv.ParseFloat(s, 64)
 	if err != nil {
-		f.failNumber(s)
+		f.Keep(numberError(name, s).Because("not_number"))
 	}
 	return n
 }
@@ -87,7 +103,7 @@ func (f *Values) Integer(name string, def int) int {
 	}
 	n, err := strconv.ParseInt(s, 10, 32)
 	if err != nil {
-		f.Keep(&ConversionError{s, javaInteger})
+		f.Keep(&ConversionError{name, s, javaInteger})
 	}
 	return int(n)
 }
@@ -100,20 +116,20 @@ func (f *Values) Decimal(name string, def float64) float64 {
 	}
 	n, err := strconv.ParseFloat(s, 64)
 	if err != nil {
-		f.Keep(&ConversionError{s, javaDouble})
+		f.Keep(&ConversionError{name, s, javaDouble})
 	}
 	return n
 }
 
 // parseJavaInt parses v as Spring converts it to the Java type kind.
-func (f *Values) parseJavaInt(v, kind string) int64 {
+func (f *Values) parseJavaInt(name, v, kind string) int64 {
 	bits := 32
 	if kind != javaInt {
 		bits = 64
 	}
 	n, err := strconv.ParseInt(strings.TrimSpace(v), 10, bits)
 	if err != nil {
-		f.Keep(&ConversionError{v, kind})
+		f.Keep(&ConversionError{name, v, kind})
 	}
 	return n
 }
@@ -124,7 +140,7 @@ func (f *Values) DeclaredInt(name, kind string) int64 {
 	if f.Err != nil {
 		return 0
 	}
-	return f.parseJavaInt(v, kind)
+	return f.parseJavaInt(name, v, kind)
 }
 
 // DefaultInt returns an integer, or def if the parameter is missing or empty. A blank value is an
@@ -134,7 +150,7 @@ func (f *Values) DefaultInt(name string, def int) int {
 	if !ok || v == "" {
 		return def
 	}
-	return int(f.parseJavaInt(v, javaInt))
+	return int(f.parseJavaInt(name, v, javaInt))
 }
 
 // IntegerOrNil returns an integer, or nil if the parameter is missing or empty.
@@ -143,7 +159,7 @@ func (f *Values) IntegerOrNil(name string) *int64 {
 	if !ok || v == "" {
 		return nil
 	}
-	n := f.parseJavaInt(v, javaInteger)
+	n := f.parseJavaInt(name, v, javaInteger)
 	return &n
 }
 
@@ -157,7 +173,7 @@ func (f *Values) PrimitiveInt(name string) int {
 	}
 	n, err := strconv.ParseInt(v, 10, 32)
 	if err != nil {
-		f.Keep(&ConversionError{v, javaInt})
+		f.Keep(&ConversionError{name, v, javaInt})
 	}
 	return int(n)
 }
@@ -167,7 +183,7 @@ func (f *Values) Long(name string) int64 {
 	v := f.FullText(name)
 	n, err := strconv.ParseInt(strings.TrimSpace(v), 10, 64)
 	if err != nil {
-		f.Keep(&ConversionError{v, javaLong})
+		f.Keep(&ConversionError{name, v, javaLong})
 	}
 	return n
 }
@@ -182,7 +198,7 @@ func (f *Values) IDs(name string) []int64 {
 		}
 		n, err := strconv.ParseInt(strings.TrimSpace(part), 10, 64)
 		if err != nil {
-			f.Err = &ConversionError{part, javaList}
+			f.Err = &ConversionError{name, part, javaList}
 		}
 		ids = append(ids, n)
 	}
@@ -224,7 +240,7 @@ func (f *Values) Flag(name string, def bool) bool {
 	case "false", "off", "no", "0":
 		return false
 	default:
-		f.Keep(&ConversionError{s, javaBoolean})
+		f.Keep(&ConversionError{name, s, javaBoolean})
 		return false
 	}
 }
@@ -250,7 +266,7 @@ func (f *Values) IsTrue(name string, def bool) bool {
 func (f *Values) Strict(name string) bool {
 	v := f.Optional(name, "false")
 	if v != "true" && v != "false" {
-		f.Fail(service.BadParam, "%s must be true or false", name)
+		f.Keep(service.Errorf(service.BadParam, "%s must be true or false", name).Because("not_boolean").At(name))
 	}
 	return v == "true"
 }
@@ -269,9 +285,10 @@ func (f *Values) ParsePort(s string) uint16 {
 	n, err := strconv.ParseInt(s, 10, 32)
 	switch {
 	case err != nil:
-		f.failNumber(s)
+		f.Keep(numberError("port", s).Because("not_integer"))
 	case n < 0 || n > 65535:
-		f.Fail(service.BadParam, "Param 'port' is illegal, the value should be between 0 and 65535.")
+		f.Keep(service.Errorf(service.BadParam, "Param 'port' is illegal, the value should be between 0 and 65535.").
+			Because("out_of_range", "min", 0, "max", 65535).At("port"))
 	}
 	return uint16(n) //nolint:gosec // in range, or Err is set
 }
@@ -311,12 +328,13 @@ const maxPatternBytes = 1024
 func (f *Values) Pattern(name string) *regexp.Regexp {
 	expr := f.Optional(name, "")
 	if len(expr) > maxPatternBytes {
-		f.Fail(service.BadParam, "the regular expression is limited to %d bytes", maxPatternBytes)
+		f.Keep(service.Errorf(service.BadParam, "the regular expression is limited to %d bytes", maxPatternBytes).
+			Because("too_many_bytes", "limit", maxPatternBytes).At(name))
 		return nil
 	}
 	re, err := regexp.Compile("(?s)" + expr)
 	if err != nil {
-		f.Keep(service.Wrap(service.BadParam, err, "invalid regular expression: "+err.Error()))
+		f.Keep(service.Wrap(service.BadParam, err, "invalid regular expression: "+err.Error()).Because("not_regexp").At(name))
 	}
 	return re
 }

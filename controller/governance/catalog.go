@@ -29,7 +29,8 @@ func parseServiceKey(f *form.Form) naming.Key {
 	k := f.ServiceKey()
 	f.Keep(legal.NamespaceID(k.Namespace))
 	if strings.Count(f.Optional("serviceName", ""), "@@") > 1 {
-		f.Fail(service.BadParam, "serviceName must have the form NAME or GROUP@@NAME")
+		f.Keep(service.Errorf(service.BadParam, "serviceName must have the form NAME or GROUP@@NAME").
+			Because("format", "example", "NAME, GROUP@@NAME").At("serviceName"))
 	}
 	return k
 }
@@ -39,7 +40,8 @@ func parseCatalogRef(q *middleware.Request, f *form.Form) catalog.Ref {
 	if text := f.Optional("revision", ""); text != "" {
 		var err error
 		if ref.Revision, err = strconv.ParseInt(text, 10, 64); err != nil || ref.Revision < 0 {
-			f.Fail(service.BadParam, "revision must be a non-negative integer; use the revision returned when you read the catalog entry")
+			f.Keep(service.Errorf(service.BadParam, "revision must be a non-negative integer; use the revision returned when you read the catalog entry").
+				Because("too_small", "min", 0).At("revision"))
 		}
 	}
 	return ref

@@ -17,7 +17,8 @@ import (
 func (h *handlers) usageReport(q *middleware.Request, f *form.Form) (*usage.Report, error) {
 	ns, days := parseNamespace(f), f.Integer("days", usage.DefaultDays)
 	if days < 1 || days > usage.MaxDays {
-		f.Fail(service.BadParam, "days must be between 1 and %d", usage.MaxDays)
+		f.Keep(service.Errorf(service.BadParam, "days must be between 1 and %d", usage.MaxDays).
+			Because("out_of_range", "min", 1, "max", usage.MaxDays).At("days"))
 	}
 	if f.Err != nil {
 		return nil, f.Err

@@ -56,7 +56,8 @@ func parseDrainPorts(f *form.Form) (ports []int) {
 	for item := range strings.SplitSeq(*list, ",") {
 		port, err := strconv.Atoi(strings.TrimSpace(item))
 		if err != nil {
-			f.Fail(service.BadParam, "port must be a number or a comma-separated list of numbers, not %.100q; omit it to select all ports", *list)
+			f.Keep(service.Errorf(service.BadParam, "port must be a number or a comma-separated list of numbers, not %.100q; omit it to select all ports", *list).
+				Because("format", "example", "8080, 9090").At("port"))
 			return nil
 		}
 		ports = append(ports, port)
@@ -110,7 +111,7 @@ func (h *drainHandlers) drain(q *middleware.Request) (any, error) {
 	result, err := h.rollouts.DrainAddress(ctx, r)
 	if service.Is(err, service.Conflict) { // not 408 or 504, which clients and proxies would retry
 		w := dialect.Wire{Status: http.StatusConflict, Code: dialect.WireOf(service.Conflict).Code, Text: "drain timed out"}
-		err = errors.Join(dialect.Coded(w, service.Text(err)), err)
+		err = errors.Join(dialect.Recoded(w, err), err)
 	}
 	return result, err
 }

@@ -53,7 +53,8 @@ func (h *recordHandlers) parseTableAndKey(f *form.Form, writing bool) (records.A
 			return t, k
 		}
 	}
-	f.Fail(service.BadParam, "kind must be one of %s", strings.Join(known, ", "))
+	f.Keep(service.Errorf(service.BadParam, "kind must be one of %s", strings.Join(known, ", ")).
+		Because("one_of", "values", strings.Join(known, ", ")).At("kind"))
 	return nil, k
 }
 
@@ -81,7 +82,8 @@ func (h *recordHandlers) put(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	value := f.FullText("content")
 	if len(value) > maxRecordBytes {
-		f.Fail(service.TooLarge, "a record is limited to %d bytes", maxRecordBytes)
+		f.Keep(service.Errorf(service.TooLarge, "a record is limited to %d bytes", maxRecordBytes).
+			Because("too_many_bytes", "limit", maxRecordBytes).At("value"))
 	}
 	return h.write(q, &f, []byte(value))
 }

@@ -117,7 +117,7 @@ func (h *handlers) getTopology(q *middleware.Request) (any, error) {
 	if focus != "" {
 		focusNode = parseNodeID(focus)
 		if !g.Has(focusNode) {
-			return nil, service.Errorf(service.NotFound, "graph node %q not found", focus)
+			return nil, service.Errorf(service.NotFound, "graph node %q not found", focus).Because("missing").At("focus")
 		}
 		view.Impact = impactOf(g, focusNode)
 		g = g.Around(focusNode, depth)

@@ -24,19 +24,43 @@ const (
 	maxIPLen          = 128
 )
 
-// Illegal returns the validation error for a parameter: a 400 error whose message is sent without
+// fields maps the names in the messages of Nacos to the parameters of the v3 API.
+//
+//nolint:gochecknoglobals // read-only
+var fields = map[string]string{
+	"namespaceId/tenant": "namespaceId", "namespaceShowName": "namespaceName", "group": "groupName", "cluster": "clusterName", "Metadata": "metadata",
+}
+
+// illegal returns the validation error for a parameter: a 400 error whose message is sent without
 // an envelope, except to the Pharos console.
-func Illegal(name, reason string) error {
-	return &middleware.BareError{Status: http.StatusBadRequest, Msg: "Param '" + name + "' is illegal, " + reason}
+func illegal(name, problem string, params map[string]string) error {
+	params["field"] = cmp.Or(fields[name], name)
+	return &middleware.BareError{Status: http.StatusBadRequest, Msg: "Param '" + name + "' is illegal, " + problem, Params: params}
 }
 
-// TooLong returns the reason to pass to Illegal if a value is longer than n characters.
-func TooLong(n int) string {
-	return fmt.Sprintf("the param length should not exceed %d.", n)
+// TooLong returns the error for a parameter that is longer than limit characters.
+func TooLong(name string, limit int) error {
+	return illegal(name, fmt.Sprintf("the param length should not exceed %d.", limit), map[string]string{"reason": "too_long", "limit": strconv.Itoa(limit)})
 }
 
-// BadChars is the reason to pass to Illegal if a value contains invalid characters.
-const BadChars = "illegal characters should not appear in the param."
+const badChars = "illegal characters should not appear in the param."
+
+// spaced separates the characters of s with spaces.
+func spaced(s string) string { return strings.Join(strings.Split(s, ""), " ") }
+
+// onlyAllowed returns the error for a parameter with characters other than ASCII letters, digits
+// and extraChars.
+func onlyAllowed(name, extraChars string) error {
+	return illegal(name, badChars, map[string]string{"reason": "characters", "allowed": spaced(extraChars)})
+}
+
+// Without returns an error if v contains one of chars. name is the parameter name for the error.
+func Without(name, v, chars string) error {
+	if !strings.ContainsAny(v, chars) {
+		return nil
+	}
+	return illegal(name, badChars, map[string]string{"reason": "forbidden_characters", "characters": spaced(chars)})
+}
 
 // NamespaceID validates a namespace ID.
 func NamespaceID(id string) error {
@@ -45,13 +69,13 @@ func NamespaceID(id string) error {
 	case strings.TrimSpace(id) == "":
 		return nil
 	case utf8.RuneCountInString(id) > maxNamespaceIDLen:
-		return Illegal(name, TooLong(maxNamespaceIDLen))
+		return TooLong(name, maxNamespaceIDLen)
 	}
 	for i := range len(id) {
 		switch c := id[i]; {
 		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', c == '_', c == '-':
 		default:
-			return Illegal(name, BadChars)
+			return onlyAllowed(name, "_-")
 		}
 	}
 	return nil
@@ -75,13 +99,13 @@ func Chars(name, v string, maxLen int, extraChars string) error {
 		return nil
 	}
 	if exceedsLength(v, maxLen) {
-		return Illegal(name, TooLong(maxLen))
+		return TooLong(name, maxLen)
 	}
 	for i := range len(v) {
 		switch c := v[i]; {
 		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', strings.IndexByte(extraChars, c) >= 0:
 		default:
-			return Illegal(name, BadChars)
+			return onlyAllowed(name, extraChars)
 		}
 	}
 	return nil
@@ -124,9 +148,9 @@ func IP(v string) error {
 	case len(v) <= maxIPLen && isVisibleASCII(v), strings.TrimSpace(v) == "":
 		return nil
 	case exceedsLength(v, maxIPLen):
-		return Illegal("ip", TooLong(maxIPLen))
+		return TooLong("ip", maxIPLen)
 	case strings.ContainsFunc(v, isForbidden):
-		return Illegal("ip", BadChars)
+		return illegal("ip", badChars, map[string]string{"reason": "not_host"})
 	}
 	return nil
 }
@@ -142,7 +166,7 @@ func ServiceName(v string) error {
 		return nil
 	}
 	if exceedsLength(v, maxServiceNameLen) {
-		return Illegal(name, TooLong(maxServiceNameLen))
+		return TooLong(name, maxServiceNameLen)
 	}
 	for i, r := range v {
 		bad := isForbidden(r) || strings.HasPrefix(v[i:], "@@")
@@ -150,7 +174,7 @@ func ServiceName(v string) error {
 			bad = r == '@' || (r < ' ' && r != '\t') || r == 0x7F || r == utf8.RuneError
 		}
 		if bad {
-			return Illegal(name, BadChars)
+			return illegal(name, badChars, map[string]string{"reason": "service_name"})
 		}
 	}
 	return nil
@@ -168,4 +192,4 @@ func Port(v string) error {
 }
 
 // ErrPort is the validation error for an invalid port.
-var ErrPort = Illegal("port", "the value should be between 0 and 65535.")
+var ErrPort = illegal("port", "the value should be between 0 and 65535.", map[string]string{"reason": "out_of_range", "min": "0", "max": "65535"})

@@ -37,7 +37,7 @@ type catalogServiceInfo struct {
 func (h *serviceHandlers) catalogView(k naming.Key) (*naming.View, error) {
 	v := h.Naming.View(k)
 	if !v.Exists {
-		return nil, service.Errorf(service.NotFound, "service %s is not found!", v.Grouped)
+		return nil, service.Errorf(service.NotFound, "service %s is not found!", v.Grouped).Because("service_missing")
 	}
 	return v, nil
 }
@@ -81,7 +81,7 @@ func (h *serviceHandlers) catalogInstances(q *middleware.Request) (any, error) {
 		}
 	}
 	if len(all) == 0 {
-		return nil, service.Errorf(service.NotFound, "cluster %s is not found!", cluster)
+		return nil, service.Errorf(service.NotFound, "cluster %s is not found!", cluster).Because("missing")
 	}
 	from, to := dialect.Window(len(all), pageNo, size)
 	return map[string]any{"list": v.List(all[from:to]), "count": len(all)}, nil

@@ -119,7 +119,7 @@ func (h *beatHandlers) validate(q *middleware.Request, info *naming.BeatInfo) er
 	// reject. The raw length is compared first, so that few heartbeats need an exact count.
 	if raw := info.Metadata(); len(raw) > h.MaxMetadata {
 		if n, err := h.Naming.MetadataLength(raw); err == nil && n > h.MaxMetadata {
-			return legal.Illegal("Metadata", legal.TooLong(h.MaxMetadata))
+			return legal.TooLong("Metadata", h.MaxMetadata)
 		}
 	}
 	return nil

@@ -171,7 +171,7 @@ func (h *instanceHandlers) forceHealth(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	healthy := f.Either("healthy", "valid", "")
 	if healthy == "" {
-		f.Fail(service.ParamMissing, "Param 'healthy' is required.")
+		f.Keep(service.Errorf(service.ParamMissing, "Param 'healthy' is required.").Because("required").At("healthy"))
 	}
 	k, ip, port := f.ServiceKey(), f.Required("ip"), f.Port()
 	cluster := f.Optional("clusterName", naming.DefaultCluster)

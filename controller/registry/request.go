@@ -56,7 +56,7 @@ func parseSpecV2(q *middleware.Request, f *form.Form) naming.Spec {
 		Metadata: q.Params.Get("metadata"), Selector: f.Optional("selector", ""),
 	}
 	if s.Threshold != s.Threshold || s.Threshold > 1e9 || s.Threshold < -1e9 { // JSON cannot encode NaN or infinity
-		f.Fail(service.BadParam, "protectThreshold is not a number")
+		f.Keep(service.Errorf(service.BadParam, "protectThreshold is not a number").Because("not_number").At("protectThreshold"))
 	}
 	s.Key = f.ServiceKeyV2()
 	return s

@@ -27,7 +27,7 @@ func (h *serviceHandlers) create(q *middleware.Request) (any, error) {
 	s := naming.Spec{Key: f.DeclaredServiceKey(), Metadata: f.Optional("metadata", ""), Selector: f.Optional("selector", "")}
 	var ok bool
 	if s.Threshold, ok = parseThreshold(f.Optional("protectThreshold", "0")); !ok {
-		f.Fail(service.BadParam, "For input string: \"%s\"", f.Optional("protectThreshold", ""))
+		f.Keep(service.Errorf(service.BadParam, "For input string: \"%s\"", f.Optional("protectThreshold", "")).Because("not_number").At("protectThreshold"))
 	}
 	if f.Err != nil {
 		return nil, f.Err
@@ -77,7 +77,8 @@ type clusterV1 struct {
 func (h *serviceHandlers) requireService(k naming.Key) (*naming.View, error) {
 	v := h.Naming.View(k)
 	if !v.Exists {
-		return nil, service.Errorf(service.ServiceMissing, "service not found, namespace: %s, serviceName: %s", k.Namespace, v.Grouped)
+		return nil, service.Errorf(service.ServiceMissing, "service not found, namespace: %s, serviceName: %s", k.Namespace, v.Grouped).
+			Because("service_missing")
 	}
 	return v, nil
 }

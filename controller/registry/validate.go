@@ -149,7 +149,7 @@ func (v *validator) checkMetadata() error {
 		}
 		return v.internalError("ErrCode:400, ErrMsg:" + reason)
 	case n > v.MaxMetadata:
-		return legal.Illegal("Metadata", legal.TooLong(v.MaxMetadata))
+		return legal.TooLong("Metadata", v.MaxMetadata)
 	}
 	return nil
 }

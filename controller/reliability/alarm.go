@@ -115,7 +115,8 @@ func (h *handlers) addSilence(q *middleware.Request) (any, error) {
 	}
 	length, err := time.ParseDuration(f.Optional("duration", ""))
 	if err != nil {
-		return nil, service.Errorf(service.BadParam, "invalid duration; use a value such as 30m or 2h")
+		return nil, service.Errorf(service.BadParam, "invalid duration; use a value such as 30m or 2h").
+			Because("format", "example", "30m, 2h").At("duration")
 	}
 	added, err := h.Alarms.AddSilence(q.Context(), x, length)
 	if err == nil {

@@ -17,7 +17,8 @@ func parseServiceKey(q *middleware.Request) (naming.Key, error) {
 	k := f.ServiceKey()
 	f.Keep(legal.NamespaceID(k.Namespace))
 	if strings.Count(f.Optional("serviceName", ""), "@@") > 1 {
-		f.Fail(service.BadParam, "serviceName must have the form NAME or GROUP@@NAME")
+		f.Keep(service.Errorf(service.BadParam, "serviceName must have the form NAME or GROUP@@NAME").
+			Because("format", "example", "NAME, GROUP@@NAME").At("serviceName"))
 	}
 	return k, f.Err
 }
@@ -56,7 +57,9 @@ func (h *handlers) setObjective(q *middleware.Request) (any, error) {
 		o.Target, o.Days, o.MinShare = f.Double("target", o.Target), f.Int("days", o.Days), f.Double("minShare", o.MinShare)
 		o.Revision = int64(f.Int("revision", int(o.Revision)))
 		if f.Err != nil {
-			return service.Errorf(service.BadParam, "target and minShare must be numbers, such as 99.9; days and revision must be integers")
+			invalid := service.Errorf(service.BadParam, "target and minShare must be numbers, such as 99.9; days and revision must be integers")
+			invalid.Params = service.ParamsOf(f.Err)
+			return invalid
 		}
 		// For compatibility, changing minShare without passing atMinShare clears AtMinShare, which
 		// selects a strict "less than" comparison.

@@ -152,11 +152,11 @@ func (h *mcpHandlers) remove(q *middleware.Request) (any, error) {
 func mcpError(err error) error {
 	switch service.CodeOf(err) {
 	case service.NotFound:
-		return dialect.Coded(dialect.Wire{Status: http.StatusNotFound, Code: 50000, Text: "MCP server not found"}, service.Text(err))
+		return dialect.Recoded(dialect.Wire{Status: http.StatusNotFound, Code: 50000, Text: "MCP server not found"}, err)
 	case service.ServiceMissing:
-		return dialect.Coded(dialect.Wire{Status: http.StatusNotFound, Code: 50001, Text: "MCP server version not found"}, service.Text(err))
+		return dialect.Recoded(dialect.Wire{Status: http.StatusNotFound, Code: 50001, Text: "MCP server version not found"}, err)
 	case service.Conflict:
-		return dialect.Coded(dialect.Wire{Status: http.StatusConflict, Code: 20005, Text: "resource conflict"}, service.Text(err))
+		return dialect.Recoded(dialect.Wire{Status: http.StatusConflict, Code: 20005, Text: "resource conflict"}, err)
 	default:
 		return err
 	}

@@ -157,9 +157,7 @@ func checkNamespaceName(v string) error {
 	case strings.TrimSpace(v) == "":
 		return nil
 	case utf8.RuneCountInString(v) > maxNameLen:
-		return legal.Illegal(name, legal.TooLong(maxNameLen))
-	case strings.ContainsAny(v, "@#$%^&*"):
-		return legal.Illegal(name, legal.BadChars)
+		return legal.TooLong(name, maxNameLen)
 	}
-	return nil
+	return legal.Without(name, v, "@#$%^&*")
 }

@@ -72,7 +72,8 @@ func namespaceExistsError(id string) error {
 	if id == service.PublicNamespace {
 		what += " is default namespace id and"
 	}
-	return dialect.Coded(dialect.Wire{Status: http.StatusBadRequest, Code: 22002, Text: "namespace already exist"}, what+" already exist.")
+	exists := service.Errorf(service.Conflict, "%s already exist.", what).Because("exists", "name", id).At("namespaceId")
+	return dialect.Recoded(dialect.Wire{Status: http.StatusBadRequest, Code: 22002, Text: "namespace already exist"}, exists)
 }
 
 func (h *namespaceHandlers) createV3(q *middleware.Request) (any, error) {

@@ -200,7 +200,7 @@ func (s *Service) ExplainLogin(ctx context.Context, user string) (LoginReport, e
 		_, o = s.snapshots.newestRecord(names)
 	}
 	if o == nil {
-		return LoginReport{}, service.Errorf(service.NotFound, "user %q has not logged in with single sign-on", user)
+		return LoginReport{}, service.Errorf(service.NotFound, "user %q has not logged in with single sign-on", user).Because("user_missing", "name", user)
 	}
 	report := LoginReport{
 		User: user, OtherNames: slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == user }),

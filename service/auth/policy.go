@@ -117,7 +117,8 @@ func (s *Service) markAll(ctx context.Context, users []string, accountType strin
 // parseMarks returns the new type of each account in c, by its policyName.
 func (s *Service) parseMarks(c LoginPolicyChange) (map[string]string, error) {
 	if len(c.Applications)+len(c.People) > maxMarks {
-		return nil, service.Errorf(service.BadParam, "a request is limited to %d accounts; mark the others first", maxMarks)
+		return nil, service.Errorf(service.BadParam, "a request is limited to %d accounts; mark the others first", maxMarks).
+			Because("selection_too_large", "limit", maxMarks)
 	}
 	marks := map[string]string{}
 	for accountType, users := range map[string][]string{policy.Application: c.Applications, policy.Person: c.People} {
@@ -126,7 +127,8 @@ func (s *Service) parseMarks(c LoginPolicyChange) (map[string]string, error) {
 			case !s.hasPassword(user):
 				return nil, errNoPasswordAccount(user)
 			case cmp.Or(marks[policyName(user)], accountType) != accountType: // already marked with the other type
-				return nil, service.Errorf(service.BadParam, "user %q cannot be both a person and an application; choose one", user)
+				return nil, service.Errorf(service.BadParam, "user %q cannot be both a person and an application; choose one", user).
+					Because("person_and_application", "name", user)
 			}
 			marks[policyName(user)] = accountType
 		}
@@ -135,7 +137,8 @@ func (s *Service) parseMarks(c LoginPolicyChange) (map[string]string, error) {
 }
 
 func errNoPasswordAccount(user string) error {
-	return service.Errorf(service.NotFound, "user %.60q not found; name a local user, or an LDAP user as %sNAME", user, ldapPrefix)
+	return service.Errorf(service.NotFound, "user %.60q not found; name a local user, or an LDAP user as %sNAME", user, ldapPrefix).
+		Because("user_missing", "name", user)
 }
 
 // queryRejectsPasswords is a peer query that the previous release sends before it turns on RejectPasswords.
@@ -152,7 +155,7 @@ func (s *Service) requireDecisions(ctx context.Context, old, next LoginRules, ma
 	used, unreachable := s.sdkAccounts(ctx)
 	if nodes := strings.Join(unreachable, ", "); nodes != "" {
 		return service.Errorf(service.Unavailable, "cannot determine which accounts SDKs use, because these nodes did not respond: %s; start, upgrade or remove them first", nodes).
-			Keyed("unavailable", "reason", "policy_nodes", "nodes", nodes)
+			Because("policy_nodes", "nodes", nodes)
 	}
 	used = slices.DeleteFunc(used, func(name string) bool { return cmp.Or(marks[name], s.policy.Type(name)) != "" })
 	if users := strings.Join(used, ", "); users != "" {
@@ -179,13 +182,14 @@ func (s *Service) requireConsoleAdmin(r LoginRules, marks map[string]string, new
 	switch adminRemains := s.hasConsoleAdmin(r, marks, ""); {
 	case newAdmin == "" && !adminRemains && s.hasConsoleAdmin(r, nil, ""): // the new marks remove the last administrator
 		return service.Errorf(service.BadParam, "applications cannot use the console, so it would have no administrator; name another local user as a new administrator").
-			Keyed("policy_last_admin")
+			Keyed("policy_last_admin").At("newAdmin")
 	case newAdmin == "":
 		return nil
 	case !s.snapshots.Load().isLocalUser(newAdmin) || !isUsableHash(s.hashOf(newAdmin)):
-		return service.Errorf(service.BadParam, "the new administrator must be a local user who can log in")
+		return service.Errorf(service.BadParam, "the new administrator must be a local user who can log in").Because("admin_not_local").At("newAdmin")
 	case adminRemains && !s.IsAdmin(newAdmin):
-		return service.Errorf(service.BadParam, "another administrator can still use the console; omit the new administrator")
+		return service.Errorf(service.BadParam, "another administrator can still use the console; omit the new administrator").
+			Because("admin_not_needed").At("newAdmin")
 	}
 	return nil
 }

@@ -75,7 +75,8 @@ func (s *Service) checkNewPassword(ctx context.Context, user, password string) e
 	}
 	same, err := s.passwords.check(ctx, user, s.hashOf(user), password)
 	if same {
-		return service.Errorf(service.BadParam, "the login policy requires a password that differs from the current one").Keyed("password_unchanged")
+		return service.Errorf(service.BadParam, "the login policy requires a password that differs from the current one").Keyed("password_unchanged").
+			At("password")
 	}
 	return err
 }

@@ -31,7 +31,8 @@ func (v Viewer) MustOwn(namespace string) error {
 	if v.Owns(namespace) {
 		return nil
 	}
-	return service.Errorf(service.Forbidden, "this operation requires an administrator or an owner of namespace %s", service.NamespaceID(namespace))
+	return service.Errorf(service.Forbidden, "this operation requires an administrator or an owner of namespace %s", service.NamespaceID(namespace)).
+		Because("owner_only", "name", service.NamespaceID(namespace))
 }
 
 // MayGrant returns an error unless the user may grant and revoke permissions on resource.
@@ -45,15 +46,18 @@ func (v Viewer) MayGrant(resource string) error {
 	case v.Admin():
 		return nil
 	case r.Fixed != "":
-		return service.Errorf(service.Forbidden, "a namespace owner can grant permissions only within a namespace; write the resource as namespace:group:kind/name")
+		return service.Errorf(service.Forbidden, "a namespace owner can grant permissions only within a namespace; write the resource as namespace:group:kind/name").
+			Because("owner_resource").At("resource")
 	case strings.ContainsFunc(resource, disallowed):
-		return service.Errorf(service.Forbidden, "a namespace owner can use only letters, digits and the characters _ - . : * / @ in a resource")
+		return service.Errorf(service.Forbidden, "a namespace owner can use only letters, digits and the characters _ - . : * / @ in a resource").
+			Because("characters", "allowed", "_ - . : * / @").At("resource")
 	case !v.Owns(r.Namespace):
 		return v.MustOwn(r.Namespace)
 	}
 	for _, rules := range v.auth.snapshots.Load().roles {
 		if slices.ContainsFunc(rules, func(p rule) bool { return v.isConfusable(p.resource, resource, ":") }) {
-			return service.Errorf(service.Forbidden, "the resource differs only in case from an existing permission on a namespace that you do not own; contact an administrator")
+			return service.Errorf(service.Forbidden, "the resource differs only in case from an existing permission on a namespace that you do not own; contact an administrator").
+				Because("differs_by_case").At("resource")
 		}
 	}
 	return nil
@@ -90,11 +94,13 @@ func (v Viewer) MayDismiss(role string) error {
 		return nil
 	}
 	if namespace, _, named := strings.Cut(role, "/"); !named || namespace == "" || !v.Owns(namespace) {
-		return service.Errorf(service.Forbidden, "a namespace owner can manage a team's members only if the team name starts with the namespace ID and a slash, such as shop/readers")
+		return service.Errorf(service.Forbidden, "a namespace owner can manage a team's members only if the team name starts with the namespace ID and a slash, such as shop/readers").
+			Because("owner_team_name")
 	}
 	for other := range v.auth.snapshots.Load().roles {
 		if other != role && v.isConfusable(other, role, "/") {
-			return service.Errorf(service.Forbidden, "team name %s is too similar to %s, so the database might treat them as the same team; choose another name", role, other)
+			return service.Errorf(service.Forbidden, "team name %s is too similar to %s, so the database might treat them as the same team; choose another name", role, other).
+				Because("too_similar", "name", other)
 		}
 	}
 	return v.auth.CheckTeam(role)
@@ -117,7 +123,8 @@ func (v Viewer) MayStaff(role string) error {
 		return err
 	}
 	if slices.ContainsFunc(v.auth.snapshots.Load().roles[role], func(p rule) bool { return !v.ownsAll(p.resource) }) {
-		return service.Errorf(service.Forbidden, "team %s has permissions outside the namespaces that you own; contact an administrator", role)
+		return service.Errorf(service.Forbidden, "team %s has permissions outside the namespaces that you own; contact an administrator", role).
+			Because("team_outside", "name", role)
 	}
 	return nil
 }

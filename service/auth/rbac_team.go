@@ -21,9 +21,11 @@ func (s *Service) RoleAllows(role string, r Resource, action Action) bool {
 func (s *Service) CheckTeam(role string) error {
 	switch {
 	case role == "" || role != strings.TrimSpace(role) || utf8.RuneCountInString(role) > maxNameLength:
-		return service.Errorf(service.BadParam, "team name must be 1 to %d characters long and must not start or end with a space", maxNameLength)
+		return service.Errorf(service.BadParam, "team name must be 1 to %d characters long and must not start or end with a space", maxNameLength).
+			Because("team_name", "limit", maxNameLength).At("name")
 	case strings.EqualFold(role, AdminRole):
-		return service.Errorf(service.BadParam, "%s is the administrator role and cannot be managed as a team", AdminRole)
+		return service.Errorf(service.BadParam, "%s is the administrator role and cannot be managed as a team", AdminRole).
+			Because("reserved", "name", AdminRole).At("name")
 	}
 	roles := s.snapshots.Load().roles
 	if _, exists := roles[role]; exists {
@@ -31,7 +33,8 @@ func (s *Service) CheckTeam(role string) error {
 	}
 	for other := range roles {
 		if strings.EqualFold(other, role) {
-			return service.Errorf(service.BadParam, "team %s already exists, and team names must differ by more than case; choose another name", other)
+			return service.Errorf(service.BadParam, "team %s already exists, and team names must differ by more than case; choose another name", other).
+				Because("exists", "name", other).At("name")
 		}
 	}
 	return nil
@@ -43,7 +46,8 @@ func (s *Service) CheckTeam(role string) error {
 func (s *Service) CheckMember(ctx context.Context, name, password string) (create bool, err error) {
 	if password == "" {
 		if !s.mayHaveRoles(name) {
-			return false, service.Errorf(service.BadParam, "user %q not found; provide a password to create the user", name)
+			return false, service.Errorf(service.BadParam, "user %q not found; provide a password to create the user", name).
+				Because("user_missing", "name", name)
 		}
 		return false, nil
 	}
@@ -51,7 +55,8 @@ func (s *Service) CheckMember(ctx context.Context, name, password string) (creat
 		return false, err
 	}
 	if name == AdminName {
-		return false, service.Errorf(service.BadParam, "username %s is reserved for the first administrator; choose another name", AdminName)
+		return false, service.Errorf(service.BadParam, "username %s is reserved for the first administrator; choose another name", AdminName).
+			Because("reserved", "name", AdminName)
 	}
 	u := s.snapshots.Load().users[name]
 	if u == nil || u.passwordHash == "" {
@@ -59,7 +64,8 @@ func (s *Service) CheckMember(ctx context.Context, name, password string) (creat
 	}
 	same, err := s.passwords.check(ctx, name, u.passwordHash, password)
 	if err == nil && !same {
-		err = service.Errorf(service.BadParam, "user %q already exists; omit the password to add the existing user, or choose another name", name)
+		err = service.Errorf(service.BadParam, "user %q already exists; omit the password to add the existing user, or choose another name", name).
+			Because("member_exists", "name", name)
 	}
 	return false, err
 }

@@ -329,13 +329,13 @@ func (s *Service) commit(ctx context.Context, op persistence.Op) error {
 func translateDBError(err error) error {
 	if errors.Is(err, persistence.ErrNarrow) {
 		return service.Errorf(service.BadParam, "resource is too long for the database column; on PostgreSQL, run ALTER TABLE permissions ALTER resource TYPE varchar(512); "+
-			"on MySQL, run ALTER TABLE permissions MODIFY resource varchar(512) COLLATE utf8mb4_bin NOT NULL")
+			"on MySQL, run ALTER TABLE permissions MODIFY resource varchar(512) COLLATE utf8mb4_bin NOT NULL").Because("not_storable").At("resource")
 	}
 	if errors.Is(err, persistence.ErrValue) {
 		if why := persistence.Explanation(err); why != "" {
 			return service.Wrap(service.BadParam, err, why)
 		}
-		return service.Errorf(service.BadParam, "username, role, resource or action is too long for the database")
+		return service.Errorf(service.BadParam, "username, role, resource or action is too long for the database").Because("not_storable")
 	}
 	return service.Stored(err)
 }

@@ -80,9 +80,11 @@ func (s *Service) commitSessionRevocation(ctx context.Context, op persistence.En
 	err := s.commit(ctx, op)
 	switch {
 	case errors.Is(err, persistence.ErrUnsupported):
-		return service.Errorf(service.Unsupported, "cannot revoke sessions: a required table is missing and the database user does not have permission to create it")
+		return service.Errorf(service.Unsupported, "cannot revoke sessions: a required table is missing and the database user does not have permission to create it").
+			Because("table_missing")
 	case errors.Is(err, persistence.ErrTooMany):
-		return service.Errorf(service.TooMany, "too many sessions have been revoked individually; revoke all of the user's sessions instead")
+		return service.Errorf(service.TooMany, "too many sessions have been revoked individually; revoke all of the user's sessions instead").
+			Because("too_many_revocations")
 	}
 	return translateDBError(err)
 }

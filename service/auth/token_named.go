@@ -88,7 +88,8 @@ func TokenName(user string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(user[len(Person(user)):], tokenSeparator), ")")
 }
 
-var errNotAllowedWithToken = service.Errorf(service.Forbidden, "this operation is not allowed with a named token; log in as a user")
+var errNotAllowedWithToken = service.Errorf(service.Forbidden, "this operation is not allowed with a named token; log in as a user").
+	Because("token_not_allowed")
 
 // CreateToken creates a named token with the Name, Admin and Scope of t. It returns the secret,
 // which is not stored.
@@ -105,7 +106,8 @@ func (s *Service) CreateToken(ctx context.Context, creator string, t NamedToken,
 	ref := records.Ref{Key: records.Key{Name: principalName(creator, t.Name)}, Author: creator}
 	_, err = s.snapshots.namedTokens.Change(ctx, ref, func(old records.Record[tokenRecord]) (*tokenRecord, error) {
 		if old.Value != nil || s.hashOf(ref.Key.Name) != "" {
-			return nil, service.Errorf(service.Conflict, "you already have a token named %s; revoke it or choose another name", t.Name)
+			return nil, service.Errorf(service.Conflict, "you already have a token named %s; revoke it or choose another name", t.Name).
+				Because("exists", "name", t.Name).At("name")
 		}
 		return &tokenRecord{t, hex.EncodeToString(hash[:])}, nil
 	})
@@ -124,7 +126,8 @@ func (s *Service) checkCreator(t *NamedToken) error {
 	case !s.canLogIn(s.snapshots.Load(), t.Maker):
 		return service.Errorf(service.Unauthorized, "you must log in to create a token")
 	case len(s.NamedTokens(&t.Maker)) >= maxTokensPerUser:
-		return service.Errorf(service.TooLarge, "each user is limited to %d tokens; revoke a token first", maxTokensPerUser)
+		return service.Errorf(service.TooLarge, "each user is limited to %d tokens; revoke a token first", maxTokensPerUser).
+			Because("too_many_tokens", "limit", maxTokensPerUser)
 	}
 	return nil
 }
@@ -132,22 +135,28 @@ func (s *Service) checkCreator(t *NamedToken) error {
 func (t *NamedToken) check(lifetime time.Duration) error {
 	switch {
 	case utf8.RuneCountInString(t.Name) > maxTokenNameLength, !tokenNamePattern.MatchString(t.Name):
-		return service.Errorf(service.BadParam, "the token name must consist of 1 to 40 letters, digits, underscores, dots or hyphens")
+		return service.Errorf(service.BadParam, "the token name must consist of 1 to 40 letters, digits, underscores, dots or hyphens").
+			Because("token_name").At("name")
 	case lifetime < time.Second || lifetime > maxNamedTokenTTL:
-		return service.Errorf(service.BadParam, "the token lifetime must be between 1 second and %.0f days", maxNamedTokenTTL.Hours()/24)
+		return service.Errorf(service.BadParam, "the token lifetime must be between 1 second and %.0f days", maxNamedTokenTTL.Hours()/24).
+			Because("token_lifetime", "days", maxNamedTokenTTL.Hours()/24).At("duration")
 	case t.Admin == (len(t.Scope) > 0):
-		return service.Errorf(service.BadParam, "a token must have either a scope or administrator permissions, but not both")
+		return service.Errorf(service.BadParam, "a token must have either a scope or administrator permissions, but not both").
+			Because("token_scope").At("scope")
 	case len(t.Scope) > maxScopePermissions:
-		return service.Errorf(service.TooLarge, "a token's scope is limited to %d permissions; use the wildcard * to combine them", maxScopePermissions)
+		return service.Errorf(service.TooLarge, "a token's scope is limited to %d permissions; use the wildcard * to combine them", maxScopePermissions).
+			Because("too_many_items", "limit", maxScopePermissions).At("scope")
 	}
 	for _, p := range t.Scope {
 		switch r := p.Resource; {
 		case p.Action != "r" && p.Action != "w" && p.Action != ReadWrite:
-			return service.Errorf(service.BadParam, "action must be r, w or rw")
+			return service.Errorf(service.BadParam, "action must be r, w or rw").Because("one_of", "values", "r, w, rw").At("scope")
 		case r == "" || len(r) > maxResourceBytes || !utf8.ValidString(r) || strings.ContainsFunc(r, unicode.IsControl):
-			return service.Errorf(service.BadParam, "resource must be a single line of 1 to %d bytes, such as shop:*:config/*", maxResourceBytes)
+			return service.Errorf(service.BadParam, "resource must be a single line of 1 to %d bytes, such as shop:*:config/*", maxResourceBytes).
+				Because("token_resource", "limit", maxResourceBytes).At("scope")
 		case strings.HasPrefix(r, consolePrefix):
-			return service.Errorf(service.BadParam, "resource %s cannot be part of a scope; it requires a token with administrator permissions", r)
+			return service.Errorf(service.BadParam, "resource %s cannot be part of a scope; it requires a token with administrator permissions", r).
+				Because("token_needs_admin", "name", r).At("scope")
 		}
 	}
 	return nil
@@ -158,11 +167,12 @@ func (t *NamedToken) check(lifetime time.Duration) error {
 func (s *Service) checkScope(t *NamedToken) error {
 	u := s.snapshots.Load().account(t.Maker)
 	if t.Admin && (u == nil || !u.admin) {
-		return service.Errorf(service.Forbidden, "only an administrator can create a token with administrator permissions")
+		return service.Errorf(service.Forbidden, "only an administrator can create a token with administrator permissions").Because("admin_only").At("admin")
 	}
 	for _, p := range t.Scope {
 		if !strings.Contains(u.actions(patternAsResource(p.Resource)), p.Action) {
-			return service.Errorf(service.Forbidden, "a token's scope cannot exceed your own permissions: you do not have permission %q on everything that matches %s", p.Action, p.Resource)
+			return service.Errorf(service.Forbidden, "a token's scope cannot exceed your own permissions: you do not have permission %q on everything that matches %s", p.Action, p.Resource).
+				Because("token_exceeds", "action", p.Action, "name", p.Resource).At("scope")
 		}
 	}
 	return nil
@@ -197,11 +207,11 @@ func (s *Service) RevokeToken(ctx context.Context, caller Viewer, creator, name 
 	case s.snapshots.namedTokens == nil:
 		return errNoRecords
 	case !caller.Admin() && !s.snapshots.Load().samePerson(*caller.User, creator) && *caller.User != key:
-		return service.Errorf(service.Forbidden, "only the token's creator or an administrator can revoke it")
+		return service.Errorf(service.Forbidden, "only the token's creator or an administrator can revoke it").Because("token_not_yours")
 	}
 	return s.snapshots.namedTokens.Update(ctx, key, func(old *tokenRecord) (none *tokenRecord, _ error) {
 		if old == nil || old.Maker != creator {
-			return old, service.Errorf(service.NotFound, "user %s has no token named %s", creator, name)
+			return old, service.Errorf(service.NotFound, "user %s has no token named %s", creator, name).Because("missing")
 		}
 		return none, nil
 	})

@@ -44,7 +44,7 @@ func (s *Service) checkLifetime(lifetime time.Duration) error {
 		return nil
 	}
 	return service.Errorf(service.BadParam, "token lifetime %s exceeds the limit of %s; request a shorter lifetime or raise pharos.auth.token.max-lifetime",
-		formatLifetime(lifetime), formatLifetime(limit))
+		formatLifetime(lifetime), formatLifetime(limit)).Because("token_too_long", "limit", formatLifetime(limit)).At("duration")
 }
 
 func formatLifetime(d time.Duration) string {

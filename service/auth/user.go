@@ -21,7 +21,7 @@ func (s *Service) CreateUser(ctx context.Context, name, password string) error {
 		return err
 	}
 	s.Fresh(ctx, 0) // the checks below use local data
-	taken := service.Errorf(service.BadParam, "user '%s' already exist!", name)
+	taken := service.Errorf(service.BadParam, "user '%s' already exist!", name).Because("exists", "name", name).At("username")
 	if u, err := s.storedUser(ctx, name); u != nil || err != nil { // fail early, so that the existing user's tokens are not revoked
 		return cmp.Or[error](err, taken)
 	}
@@ -56,19 +56,23 @@ func (s *Service) CreateUser(ctx context.Context, name, password string) error {
 func checkUser(name, password string) error {
 	switch {
 	case strings.TrimSpace(name) == "":
-		return service.Errorf(service.BadParam, "username is blank")
+		return service.Errorf(service.BadParam, "username is blank").Because("required").At("username")
 	case utf8.RuneCountInString(name) > maxNameLength:
-		return service.Errorf(service.BadParam, "username is limited to %d characters", maxNameLength)
+		return service.Errorf(service.BadParam, "username is limited to %d characters", maxNameLength).
+			Because("too_long", "limit", maxNameLength).At("username")
 	case IsNamed(password):
-		return service.Errorf(service.BadParam, "the password must not have the same format as a named token; choose another password")
+		return service.Errorf(service.BadParam, "the password must not have the same format as a named token; choose another password").
+			Because("password_like_token").At("password")
 	case name == AdminName && password == publicPassword:
 		return ErrPublicPasswordChosen
 	case password == "":
-		return service.Errorf(service.BadParam, "password is blank")
+		return service.Errorf(service.BadParam, "password is blank").Because("required").At("password")
 	case utf8.RuneCountInString(password) > maxPasswordBytes: // the message of Nacos
-		return service.Errorf(service.BadParam, "Password length must not exceed %d characters", maxPasswordBytes)
+		return service.Errorf(service.BadParam, "Password length must not exceed %d characters", maxPasswordBytes).
+			Because("too_long", "limit", maxPasswordBytes).At("password")
 	case len(password) > maxPasswordBytes:
-		return service.Errorf(service.BadParam, "Password length must not exceed %d bytes in UTF-8, and this password has %d", maxPasswordBytes, len(password))
+		return service.Errorf(service.BadParam, "Password length must not exceed %d bytes in UTF-8, and this password has %d", maxPasswordBytes, len(password)).
+			Because("too_many_bytes", "limit", maxPasswordBytes).At("password")
 	}
 	return nil
 }
@@ -104,7 +108,7 @@ func (s *Service) RemoveUser(ctx context.Context, name string) error {
 func (s *snapshot) checkRemovable(name string) error {
 	for _, n := range s.linkedNames(name) {
 		if u := s.users[n]; u != nil && u.admin {
-			return service.Errorf(service.BadParam, "cannot delete admin: %s", n).Keyed("invalid", "reason", "admin_delete")
+			return service.Errorf(service.BadParam, "cannot delete admin: %s", n).Because("admin_delete")
 		}
 	}
 	return nil
@@ -131,7 +135,7 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 	}
 	s.Fresh(ctx, 0) // the checks below use local data
 	if u := s.snapshots.Load().users[name]; u == nil || !u.stored {
-		return service.Errorf(service.BadParam, "user %s not exist!", name)
+		return service.Errorf(service.BadParam, "user %s not exist!", name).Because("user_missing", "name", name).At("username")
 	}
 	if err := s.checkNewPassword(ctx, name, password); err != nil {
 		return err
@@ -182,7 +186,8 @@ func (s *Service) Logout(ctx context.Context, name string) error {
 	}
 	err := s.advanceCutoff(ctx, name)
 	if errors.Is(err, persistence.ErrUnsupported) {
-		return service.Errorf(service.Unsupported, "cannot revoke access tokens: a required table is missing and the database user does not have permission to create it")
+		return service.Errorf(service.Unsupported, "cannot revoke access tokens: a required table is missing and the database user does not have permission to create it").
+			Because("table_missing")
 	}
 	return translateDBError(err)
 }
@@ -209,15 +214,16 @@ func (s *Service) AddRole(ctx context.Context, role, user string) error {
 	s.Fresh(ctx, 0) // the checks below use local data
 	switch {
 	case role == AdminRole:
-		return service.Errorf(service.BadParam, "role '%s' is not permitted to create!", AdminRole)
+		return service.Errorf(service.BadParam, "role '%s' is not permitted to create!", AdminRole).Because("reserved", "name", AdminRole).At("role")
 	case strings.TrimSpace(role) == "" || utf8.RuneCountInString(role) > maxNameLength:
-		return service.Errorf(service.BadParam, "role must be 1 to %d characters long", maxNameLength)
+		return service.Errorf(service.BadParam, "role must be 1 to %d characters long", maxNameLength).Because("length", "limit", maxNameLength).At("role")
 	case !s.mayHaveRoles(user), Person(user) != user && s.hashOf(user) == "": // a named token has a scope instead of roles
-		return service.Errorf(service.BadParam, "user '%s' not found!", user)
+		return service.Errorf(service.BadParam, "user '%s' not found!", user).Because("user_missing", "name", user).At("username")
 	}
 	err := s.commit(ctx, persistence.AddRole{Role: role, User: user})
 	if errors.Is(err, persistence.ErrExists) {
-		return service.Errorf(service.BadParam, "user '%s' already bound to the role '%s'!", user, role)
+		return service.Errorf(service.BadParam, "user '%s' already bound to the role '%s'!", user, role).
+			Because("role_assigned", "name", user, "role", role).At("username")
 	}
 	return translateDBError(err)
 }
@@ -245,18 +251,19 @@ func (s *Service) RemoveRole(ctx context.Context, role, user string) error {
 func (s *Service) AddPermission(ctx context.Context, role, resource, action string) error {
 	s.Fresh(ctx, 0) // the checks below use local data
 	if _, ok := s.snapshots.Load().roles[role]; !ok {
-		return service.Errorf(service.BadParam, "role %s not found!", role)
+		return service.Errorf(service.BadParam, "role %s not found!", role).Because("role_missing", "name", role).At("role")
 	}
 	if strings.TrimSpace(resource) == "" {
-		return service.Errorf(service.BadParam, "resource is blank")
+		return service.Errorf(service.BadParam, "resource is blank").Because("required").At("resource")
 	}
 	if action != "r" && action != "w" && action != "rw" {
-		return service.Errorf(service.BadParam, "action must be r, w or rw")
+		return service.Errorf(service.BadParam, "action must be r, w or rw").Because("one_of", "values", "r, w, rw").At("action")
 	}
 	err := s.commit(ctx, persistence.AddPermission{Role: role, Resource: resource, Action: action})
 	if errors.Is(err, persistence.ErrExists) {
 		if err = s.Reload(ctx); err == nil && !s.HasPermission(role, resource, action) {
-			return service.Errorf(service.BadParam, "the database treats this permission as equal to an existing one that differs in case or trailing spaces; remove that permission first")
+			return service.Errorf(service.BadParam, "the database treats this permission as equal to an existing one that differs in case or trailing spaces; remove that permission first").
+				Because("differs_by_case").At("resource")
 		}
 	}
 	return translateDBError(err)

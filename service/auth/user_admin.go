@@ -105,7 +105,8 @@ func (s *Service) CreateAdmin(ctx context.Context, password string) (FirstAdmin,
 	return s.setUpAdmin(ctx, "", password, func(admin FirstAdmin, _ bool) error {
 		if admin.Replaced {
 			return service.Errorf(service.BadParam, "user %s exists with another password, which applications may use; "+
-				"set that password to make the user an administrator, or replace it with the setup code", admin.User)
+				"set that password to make the user an administrator, or replace it with the setup code", admin.User).
+				Because("admin_password_differs", "name", admin.User).At("password")
 		}
 		return nil
 	})

@@ -22,7 +22,7 @@ func (s *Service) AppointAdmin(ctx context.Context, user string) error {
 	}
 	if a := s.snapshots.Load().account(user); a == nil || (!a.stored && a.external == nil) || !s.tables.methods.admits(a) {
 		return service.Errorf(service.BadParam, "user %.60q cannot become an administrator; name a user who is in the user list and can log in", user).
-			Keyed("invalid", "reason", "admin_unknown")
+			Because("admin_unknown").At("username")
 	}
 	return s.grantAdminRole(ctx, user)
 }
@@ -39,10 +39,10 @@ func (s *Service) removeAdmin(ctx context.Context, user string) error {
 	case err != nil:
 		err = translateDBError(err)
 	case s.isLastAdmin(user):
-		err = service.Errorf(service.BadParam, "the last administrator cannot be removed").Keyed("invalid", "reason", "admin_last")
+		err = service.Errorf(service.BadParam, "the last administrator cannot be removed").Because("admin_last")
 	case s.isLastConsoleAdmin(user):
 		err = service.Errorf(service.BadParam, "the last administrator who can use the console cannot be removed; change the login policy first").
-			Keyed("invalid", "reason", "admin_last")
+			Because("admin_last")
 	default:
 		if err := s.commit(ctx, persistence.RemoveRole{Role: AdminRole, User: user}); err != nil {
 			return translateDBError(err) // the write may still take effect, so the lease must expire first

@@ -188,13 +188,17 @@ func (s *Service) checkLookalike(name string) error {
 	return nil
 }
 
-// checkLocalName rejects a local username that would inherit the roles of a group or a single
-// sign-on user.
+// checkLocalName rejects a new local username that has surrounding spaces, or that would inherit
+// the roles of a group or a single sign-on user.
 func (s *Service) checkLocalName(name string) error {
+	if name != strings.TrimSpace(name) {
+		return service.Errorf(service.BadParam, "username must not start or end with a space").Because("padded").At("username")
+	}
 	prefix, _, hasPrefix := strings.Cut(foldName(name), "_")
 	prefix += "_"
 	if hasPrefix && ((prefix == oidcPrefix && s.provider != nil) || (prefix == groupPrefix && s.supportsGroups())) {
-		return service.Errorf(service.BadParam, "the prefix %s is reserved for external users and groups; assign a role to this name without creating a user, or choose another name", prefix)
+		return service.Errorf(service.BadParam, "the prefix %s is reserved for external users and groups; assign a role to this name without creating a user, or choose another name", prefix).
+			Because("reserved_prefix", "name", prefix).At("username")
 	}
 	return nil
 }

@@ -12,6 +12,8 @@ func TestUserManagementRejectsInvalidInput(t *testing.T) {
 	ctx, s := t.Context(), withDeveloper(t)
 	for name, err := range map[string]error{
 		"blank username":        s.CreateUser(ctx, " ", password),
+		"trailing space":        s.CreateUser(ctx, "carl ", password),
+		"leading space":         s.CreateUser(ctx, " ann", password),
 		"empty password":        s.ChangePassword(ctx, "li", ""),
 		"token-shaped password": s.ChangePassword(ctx, "li", secretPrefix+strings.Repeat("A", secretLength)),
 		"blank role":            s.AddRole(ctx, " ", "li"),

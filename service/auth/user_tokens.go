@@ -116,9 +116,11 @@ func (s *Service) transferTokens(ctx context.Context, tokens []NamedToken, x Use
 	}
 	switch {
 	case s.snapshots.Load().samePerson(x.User, x.Caller):
-		return nil, service.Errorf(service.BadParam, "you cannot take over your own tokens; have another administrator delete your account")
+		return nil, service.Errorf(service.BadParam, "you cannot take over your own tokens; have another administrator delete your account").
+			Because("tokens_own")
 	case len(s.NamedTokens(&x.Caller))+len(tokens) > maxTokensPerUser:
-		return nil, service.Errorf(service.TooLarge, "each user is limited to %d tokens; revoke some of your tokens first", maxTokensPerUser)
+		return nil, service.Errorf(service.TooLarge, "each user is limited to %d tokens; revoke some of your tokens first", maxTokensPerUser).
+			Because("too_many_tokens", "limit", maxTokensPerUser)
 	}
 	for _, t := range tokens {
 		moved, err := s.transferToken(ctx, principalName(t.Maker, t.Name), x.Caller)
@@ -134,7 +136,7 @@ func (s *Service) transferTokens(ctx context.Context, tokens []NamedToken, x Use
 // new record is written first. Repeating an interrupted transfer completes it.
 func (s *Service) transferToken(ctx context.Context, key, creator string) (TransferredToken, error) {
 	table := s.snapshots.namedTokens
-	changed := service.Errorf(service.Conflict, "another request changed %s during the transfer; try again", key)
+	changed := service.Errorf(service.Conflict, "another request changed %s during the transfer; try again", key).Because("changed")
 	old := table.Get(key)
 	if old == nil {
 		return TransferredToken{}, changed

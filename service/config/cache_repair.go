@@ -54,11 +54,12 @@ func Repair(ctx context.Context, s *Service, k Key, md5 string, ips []string) er
 	if err != nil {
 		return err
 	} else if t == nil || t.MD5 != md5 {
-		return service.Errorf(service.Stale, "modified or deleted by another request")
+		return service.Errorf(service.Stale, "modified or deleted by another request").Because("changed")
 	}
 	content := equivalentContent(k, t)
 	if content == "" {
-		return service.Errorf(service.BadParam, "only valid, unencrypted YAML, properties and JSON can be repaired; restart the clients instead")
+		return service.Errorf(service.BadParam, "only valid, unencrypted YAML, properties and JSON can be repaired; restart the clients instead").
+			Because("not_repairable")
 	} else if len(ips) == 0 {
 		return nil
 	}

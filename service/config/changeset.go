@@ -172,7 +172,7 @@ func (s *Set) add(ctx context.Context, w *Write) error {
 		return s.sink(ctx, w)
 	}
 	if w.Key.Tenant != s.Tenant {
-		return badParamf("a change set cannot span namespaces; send a separate request for each namespace")
+		return badParamf("a change set cannot span namespaces; send a separate request for each namespace").Because("one_namespace")
 	}
 	s.Writes = append(s.Writes, w)
 	s.contentBytes += len(contentOf(w.Op))

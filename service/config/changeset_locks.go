@@ -14,7 +14,7 @@ import (
 )
 
 // ErrBusy is returned for a set whose Lock is held by another set.
-var ErrBusy = service.Errorf(service.Conflict, "other changes are being applied to this namespace, so nothing was written; try again")
+var ErrBusy = service.Errorf(service.Conflict, "other changes are being applied to this namespace, so nothing was written; try again").Because("busy")
 
 // RecordLock returns the name of the lock on a service's record of the given kind.
 func RecordLock(kind, group, name string) string { return kind + " " + group + "@@" + name }

@@ -9,7 +9,8 @@ import (
 )
 
 // errSetTooLarge rejects a set that does not fit in the journal.
-var errSetTooLarge = service.Errorf(service.TooLarge, "the changes are too large for one change set, so nothing was written; apply one group at a time")
+var errSetTooLarge = service.Errorf(service.TooLarge, "the changes are too large for one change set, so nothing was written; apply one group at a time").
+	Because("change_set_too_large")
 
 // Part identifies one of the change sets into which ApplyInParts divides a set.
 type Part struct {

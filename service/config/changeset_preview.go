@@ -40,7 +40,7 @@ func (s *Service) Project(k Key, it *Item, name, md5, rule string) *Item {
 // fails where the real write would.
 func (s *Set) checkPlanned(w *Write) error {
 	if name, limit := persistence.TooLong(w.Op); name != "" {
-		return badParamf("too long %s, over %d", name, limit)
+		return badParamf("too long %s, over %d", name, limit).Because("too_long", "limit", limit).At(name)
 	}
 	op, ok := w.Op.(persistence.PublishGray)
 	if !ok || op.Max == 0 || w.Before != ExpectAbsent {

@@ -126,7 +126,7 @@ func (a *Applier) writeStep(ctx context.Context, c *ChangeSet, s *Step) error {
 // namespace exists.
 func (a *Applier) checkRequest(ctx context.Context, c *ChangeSet, authorize Permit) error {
 	if len(c.Steps) == 0 || len(c.Steps) > MaxSteps {
-		return badParamf("a change set must contain 1 to %d changes, got %d", MaxSteps, len(c.Steps))
+		return badParamf("a change set must contain 1 to %d changes, got %d", MaxSteps, len(c.Steps)).Because("select_some", "limit", MaxSteps)
 	}
 	seen := map[Key]bool{}
 	for i := range c.Steps {
@@ -135,13 +135,13 @@ func (a *Applier) checkRequest(ctx context.Context, c *ChangeSet, authorize Perm
 			return err
 		}
 		if seen[k] {
-			return badParamf("config %s/%s appears more than once in the change set", k.Group, k.DataID)
+			return badParamf("config %s/%s appears more than once in the change set", k.Group, k.DataID).Because("selected_twice", "name", k.Group+"/"+k.DataID)
 		}
 		seen[k] = true
 	}
 	err := cmp.Or(a.catchUp(ctx), a.s.checkNamespaceExists(ctx, c.Tenant))
 	if errors.Is(err, ErrNoNamespace) {
-		return service.Errorf(service.NamespaceMissing, "namespace %s does not exist; create it first", c.Tenant)
+		return service.Errorf(service.NamespaceMissing, "namespace %s does not exist; create it first", c.Tenant).Because("namespace_missing")
 	}
 	return err
 }
@@ -158,7 +158,7 @@ func (a *Applier) checkStep(ctx context.Context, c *ChangeSet, s *Step) (*Row, e
 	case current.MD5 != s.Expect && s.Expect != ExpectAny:
 		err = &OvertakenError{}
 	case !s.Remove && current.EncryptedDataKey != "":
-		err = badParamf("the config uses client-side encryption; publish it with the client that encrypted it")
+		err = badParamf("the config uses client-side encryption; publish it with the client that encrypted it").Because("client_encrypted")
 	}
 	return current, err
 }

@@ -254,7 +254,7 @@ func translateWriteError(err error) error {
 	case persistence.ErrTooMany:
 		return service.Errorf(service.GrayFull, "the config has too many rollouts")
 	case persistence.ErrUnsupported:
-		return service.Errorf(service.Unsupported, "a database table required for this change is missing")
+		return service.Errorf(service.Unsupported, "a database table required for this change is missing").Because("table_missing")
 	default:
 		return service.Stored(err)
 	}

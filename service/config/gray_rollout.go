@@ -36,7 +36,8 @@ func (s *Service) IncreaseRollout(ctx context.Context, w Increase) (*Published, 
 	case err != nil:
 		return nil, err
 	case g == nil:
-		return nil, service.Errorf(service.NotFound, "this config has no rollout; to start a rollout, publish the config with betaIps")
+		return nil, service.Errorf(service.NotFound, "this config has no rollout; to start a rollout, publish the config with betaIps").
+			Because("rollout_missing")
 	case w.MD5 != "" && w.MD5 != g.MD5, w.From != "" && w.From != BetaIPs(g):
 		return nil, s.Overtaken(ctx, w.Key, g.Name)
 	}

@@ -44,7 +44,7 @@ const (
 // target and the limit that was exceeded, which is 0 if none applies.
 func badTarget(reason, target string, limit int, format string, args ...any) error {
 	return service.Errorf(service.BadParam, format, args...).
-		Keyed("invalid", "reason", reason, "target", fmt.Sprintf("%.80s", target), "limit", strconv.Itoa(limit))
+		Because(reason, "target", fmt.Sprintf("%.80s", target), "limit", limit).At("betaIps")
 }
 
 // parseSelectors returns the selectors in an address list, or nil if there are none or the list

@@ -66,7 +66,7 @@ func (s *Service) oldestMainRow(ctx context.Context, k Key, total int64, known [
 // a baseline. It returns service.NotFound if the version does not exist.
 func (s *Service) versionRow(ctx context.Context, k Key, nid int64) (h *HistoryRow, baseline bool, err error) {
 	if h, err = s.requireVersion(ctx, k, max(nid, -nid)); err == nil && nid < 0 && ReleaseOf(h).Kind != releasePublish {
-		err = service.Errorf(service.NotFound, "config version not found")
+		err = service.Errorf(service.NotFound, "config version not found").Because("version_missing")
 	}
 	return h, nid < 0, err
 }

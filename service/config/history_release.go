@@ -320,7 +320,7 @@ func (s *Service) Release(ctx context.Context, k Key, nid int64) (ReleaseText, e
 func (s *Service) requireVersion(ctx context.Context, k Key, nid int64) (*HistoryRow, error) {
 	h, err := s.Version(ctx, k, nid)
 	if err == nil && h == nil {
-		err = service.Errorf(service.NotFound, "config version not found")
+		err = service.Errorf(service.NotFound, "config version not found").Because("version_missing")
 	}
 	return h, err
 }

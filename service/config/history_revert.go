@@ -33,7 +33,8 @@ type Made struct {
 func (s *Service) MadeBy(ctx context.Context, nid int64) (_ *Release, m Made, _ error) {
 	h, err := s.db.History(ctx, nid)
 	if h == nil {
-		return nil, m, cmp.Or[error](service.Stored(err), service.Errorf(service.NotFound, "this change is no longer in the config history"))
+		return nil, m, cmp.Or[error](service.Stored(err), service.Errorf(service.NotFound, "this change is no longer in the config history").
+			Because("version_missing"))
 	}
 	r, err := s.Release(ctx, h.ConfigKey, nid)
 	return &r.Release, Made{Group: h.Group, DataID: h.DataID, Gray: r.Gray, Before: cmp.Or(r.Previous, ExpectAbsent), After: cmp.Or(r.MD5, ExpectAbsent), NID: nid}, err
@@ -257,7 +258,8 @@ func (s *Service) revertCreation(ctx context.Context, t versionRef, md5 string, 
 	case t.gray != "":
 		return s.RemoveGray(ctx, t.key, t.gray, now.md5, author)
 	case s.hasRemainingGrays(ctx, t.key):
-		return service.Errorf(service.Stale, "a rollout of %s/%s was started after this change; roll back the rollout first", t.key.Group, t.key.DataID)
+		return service.Errorf(service.Stale, "a rollout of %s/%s was started after this change; roll back the rollout first", t.key.Group, t.key.DataID).
+			Because("rollout_started", "name", t.key.Group+"/"+t.key.DataID)
 	}
 	return s.RemoveExactly(ctx, t.key, now.md5, author)
 }
@@ -348,13 +350,14 @@ func (s *Service) publishState(ctx context.Context, t versionRef, current, next 
 	}
 	if t.gray != "" {
 		if next.rule == (GrayRule{}) {
-			return service.Errorf(service.NotFound, "the config history does not record which clients this rollout targeted; start a new rollout instead")
+			return service.Errorf(service.NotFound, "the config history does not record which clients this rollout targeted; start a new rollout instead").
+				Because("rollout_target_unknown")
 		}
 		return s.publishGray(ctx, p, t.gray, next.rule)
 	}
 	if next.hasAttributes {
 		p.Type = next.configType
-		p.Tags = new(textutil.Deref(next.tags))
+		p.Tags, p.ExactTags = new(textutil.Deref(next.tags)), true
 		p.Desc = next.desc
 		p.Use = next.use
 		p.Effect = next.effect
@@ -393,5 +396,5 @@ func (s *Service) historyRowOf(ctx context.Context, k Key, m Made) (*HistoryRow,
 }
 
 func errNotInHistory() error {
-	return service.Errorf(service.NotFound, "the previous content is no longer in the config history")
+	return service.Errorf(service.NotFound, "the previous content is no longer in the config history").Because("version_missing")
 }

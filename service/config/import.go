@@ -109,7 +109,7 @@ func (a *archive) check(ctx context.Context, tenant string, opts *Importing) err
 // Canary versions are not included.
 func Copied(r *Row, k Key, author Author) Publish {
 	return Publish{
-		Key: k, Content: r.Content, EncryptedKey: r.EncryptedDataKey, AppName: &r.AppName, Type: r.Type, ExactType: true,
+		Key: k, Content: r.Content, EncryptedKey: r.EncryptedDataKey, AppName: &r.AppName, Type: r.Type, ExactType: true, ExactTags: true,
 		Desc: r.Desc, Tags: new(textutil.Deref(r.Tags)), Use: r.Use, Effect: r.Effect, Schema: r.Schema, Whole: true, By: author,
 	}
 }

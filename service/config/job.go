@@ -3,7 +3,6 @@ package config
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"sync/atomic"
 
 	"github.com/pharos-registry/pharos/service"
@@ -71,5 +70,5 @@ func stoppedError(cause error, name string, written, total int) error {
 	reason := service.Text(cause)
 	msg := fmt.Sprintf("the %s stopped after writing %d of %d changes: %s; run it again to write the rest", name, written, total, reason)
 	return service.Wrap(service.CodeOf(cause), cause, msg).
-		Keyed("job_stopped", "reason", "job_stopped", "written", strconv.Itoa(written), "total", strconv.Itoa(total), "cause", reason)
+		Keyed("job_stopped").Because("job_stopped", "written", written, "total", total, "cause", reason)
 }

@@ -62,6 +62,7 @@ type Publish struct {
 	Schema       *string
 	NewType      string // the type of a new config if Type is nil; defaults to text
 	ExactType    bool   // Type comes from stored data, and is stored even if it is not a known type
+	ExactTags    bool   // Tags come from stored data, and are stored without trimming
 	Whole        bool   // full replacement: clear nil fields instead of retaining their values
 	EncryptedKey string // the wrapped data key if the client encrypted the content
 	CASMD5       string // if set, the required current MD5; zeros also allow creation
@@ -75,6 +76,9 @@ type Publish struct {
 // set, the version is readable on this node and any affected listeners are being notified.
 func (s *Service) Publish(ctx context.Context, p Publish) error {
 	s.countPublish(ctx)
+	if !p.ExactTags {
+		p.Tags = cleanTags(p.Tags)
+	}
 	if err := p.check(s); err != nil {
 		return err
 	}
@@ -112,12 +116,13 @@ func (s *Service) PublishGray(ctx context.Context, p Publish, name string, rule 
 // unchanged. It creates no history row and notifies no listeners. It returns service.NotFound if
 // the config does not exist.
 func (s *Service) Describe(ctx context.Context, k Key, desc, tags *string) error {
+	tags = cleanTags(tags)
 	if err := cmp.Or(s.CheckKey(k), (&Publish{Desc: desc, Tags: tags}).CheckAbout()); err != nil {
 		return err
 	}
 	_, err := s.write(ctx, persistence.UpdateMetadata{ConfigKey: k, Desc: desc, Tags: tags})
 	if errors.Is(err, persistence.ErrNotFound) {
-		return service.Errorf(service.NotFound, "config not found; publish it first")
+		return service.Errorf(service.NotFound, "config not found; publish it first").Because("missing")
 	}
 	return service.Stored(err)
 }
@@ -153,9 +158,9 @@ func (s *Service) publishMain(ctx context.Context, p Publish, insertOnly bool) e
 	})
 	switch {
 	case errors.Is(err, persistence.ErrConflict):
-		return service.Errorf(service.Stale, "Cas publish fail, server md5 may have changed.")
+		return service.Errorf(service.Stale, "Cas publish fail, server md5 may have changed.").Because("changed")
 	case errors.Is(err, persistence.ErrExists):
-		return service.Errorf(service.Conflict, "config already exist")
+		return service.Errorf(service.Conflict, "config already exist").Because("config_exists").At("dataId")
 	}
 	return service.Stored(err)
 }
@@ -172,11 +177,11 @@ func (s *Service) publishGray(ctx context.Context, p Publish, name string, rule 
 	})
 	switch {
 	case errors.Is(err, persistence.ErrConflict):
-		return service.Errorf(service.Stale, "Cas publish gray config fail, server md5 may have changed.")
+		return service.Errorf(service.Stale, "Cas publish gray config fail, server md5 may have changed.").Because("changed")
 	case errors.Is(err, persistence.ErrExists):
-		return service.Errorf(service.Conflict, "the rollout already exists")
+		return service.Errorf(service.Conflict, "the rollout already exists").Because("rollout_exists")
 	case errors.Is(err, persistence.ErrTooMany):
-		return service.Errorf(service.GrayFull, "gray config version is over max count :%d", s.o.MaxGray)
+		return service.Errorf(service.GrayFull, "gray config version is over max count :%d", s.o.MaxGray).Because("too_many_rollouts", "limit", s.o.MaxGray)
 	}
 	return service.Stored(err)
 }
@@ -248,7 +253,7 @@ func (s *Service) RemoveExactly(ctx context.Context, k Key, md5 string, author A
 func (s *Service) remove(ctx context.Context, k Key, md5 string, author Author) error {
 	_, err := s.write(ctx, persistence.RemoveConfig{ConfigKey: k, Writer: author.writer(), Count: s.usageQuotas(), CAS: md5, Grays: true})
 	if errors.Is(err, persistence.ErrConflict) || (md5 != "" && errors.Is(err, persistence.ErrNotFound)) {
-		return service.Errorf(service.Stale, "modified or deleted by another request")
+		return service.Errorf(service.Stale, "modified or deleted by another request").Because("changed")
 	}
 	if errors.Is(err, persistence.ErrNotFound) {
 		return s.removeGrays(ctx, k, author)
@@ -279,7 +284,7 @@ func (s *Service) removeGrays(ctx context.Context, k Key, author Author) error {
 func (s *Service) RemoveGray(ctx context.Context, k Key, name, md5 string, author Author) error {
 	_, err := s.write(ctx, persistence.RemoveGray{ConfigKey: k, Writer: author.writer(), Name: name, CAS: md5})
 	if errors.Is(err, persistence.ErrConflict) {
-		return service.Errorf(service.Stale, "the rollout was modified by another request")
+		return service.Errorf(service.Stale, "the rollout was modified by another request").Because("changed")
 	}
 	return ignoreNotFound(err)
 }

@@ -38,7 +38,7 @@ func (e *OvertakenError) Error() string { return "modified or deleted by another
 
 // Unwrap returns an error with the code service.Conflict.
 func (e *OvertakenError) Unwrap() error {
-	return service.Errorf(service.Conflict, "%s", e.Error())
+	return service.Errorf(service.Conflict, "%s", e.Error()).Because("changed")
 }
 
 // Overtaken returns an [OvertakenError] with the current state of the config, or the error from
@@ -186,7 +186,7 @@ func (s *Service) Promote(ctx context.Context, k Key, name, canaryMD5, expect st
 	case err != nil:
 		return nil, err
 	case g == nil:
-		return nil, service.Errorf(service.NotFound, "rollout not found")
+		return nil, service.Errorf(service.NotFound, "rollout not found").Because("rollout_missing")
 	case canaryMD5 != "" && canaryMD5 != g.MD5:
 		return nil, s.Overtaken(ctx, k, name)
 	}
@@ -219,7 +219,7 @@ func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, 
 	p := Publish{Key: k, Content: v.Content, EncryptedKey: v.EncryptedKey, By: author}
 	n := parseExtInfo(v.ExtInfo)
 	p.Type = n.Type
-	p.ExactType = true
+	p.ExactType, p.ExactTags = true, true
 	p.NewType = typeFromExtension(k.DataID)
 	if s.Copy(k, "") == nil { // the config was deleted, so restore its metadata too
 		p.AppName = &h.AppName
@@ -240,7 +240,7 @@ func (s *Service) versionOf(ctx context.Context, h *HistoryRow, baseline bool) (
 	}
 	after, err := s.ReplacedBy(ctx, h)
 	if err == nil && after == nil {
-		err = service.Errorf(service.NotFound, "the content of this config version is no longer available")
+		err = service.Errorf(service.NotFound, "the content of this config version is no longer available").Because("version_missing")
 	}
 	return after, err
 }

@@ -169,7 +169,7 @@ func (q *quotaCheck) counters(ctx context.Context, k Key, content string) ([]*Ca
 	}
 	where := "[group=" + k.Group + ", namespaceId=" + k.Tenant + "]."
 	if int64(len(content)) > own.MaxSize {
-		return nil, service.Errorf(service.OverSize, "Configuration content size limit exceeded %s", where)
+		return nil, service.Errorf(service.OverSize, "Configuration content size limit exceeded %s", where).Because("quota_size").At("content")
 	}
 	if q.s.Copy(k, "") != nil {
 		return nil, nil
@@ -179,9 +179,9 @@ func (q *quotaCheck) counters(ctx context.Context, k Key, content string) ([]*Ca
 	case err != nil || all == nil:
 		return nil, err
 	case all.Usage >= all.Quota:
-		return nil, service.Errorf(service.OverCluster, "Configuration limit exceeded %s", where)
+		return nil, service.Errorf(service.OverCluster, "Configuration limit exceeded %s", where).Because("quota_count")
 	case own.Usage >= own.Quota:
-		return nil, service.Errorf(code, "Configuration limit exceeded %s", where)
+		return nil, service.Errorf(code, "Configuration limit exceeded %s", where).Because("quota_count")
 	}
 	return []*Capacity{own, all}, nil
 }

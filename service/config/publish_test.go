@@ -285,6 +285,25 @@ func TestPublishRetainsOmittedMetadata(t *testing.T) {
 	}
 }
 
+func TestTagsAreTrimmedAndDistinct(t *testing.T) {
+	s := newService(t)
+	expect := func(want string) {
+		t.Helper()
+		r, err := s.Detail(t.Context(), app)
+		if err != nil || r == nil || r.Tags == nil || *r.Tags != want || s.Copy(app, "").About.Tags != want {
+			t.Fatalf("stored %+v, error %v; want the tags %q", r, err, want)
+		}
+	}
+	publish(t, s, config.Publish{Key: app, Content: "a: 1", Tags: new("red, blue,,red ,blue,red")})
+	expect("red,blue")
+	if err := s.Describe(t.Context(), app, nil, new(" green,green")); err != nil {
+		t.Fatal(err)
+	}
+	expect("green")
+	publish(t, s, config.Publish{Key: app, Content: "a: 2", Tags: new("red, blue"), ExactTags: true})
+	expect("red, blue")
+}
+
 func TestPublishRejectsNonUTF8(t *testing.T) {
 	s := newService(t)
 	for content, want := range map[string]string{"\xc5\xe4\xd6\xc3": "not UTF-8", "caf\xe9": "not UTF-8", "\xff\xfea\x00": "not UTF-8", "a\x00b\x00c\x00": "UTF-16"} {

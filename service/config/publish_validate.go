@@ -2,6 +2,7 @@ package config
 
 import (
 	"path"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -71,7 +72,7 @@ func isValidName(s string) bool {
 
 func isBlank(s string) bool { return strings.TrimSpace(s) == "" }
 
-func badParamf(format string, args ...any) error {
+func badParamf(format string, args ...any) *service.Error {
 	return service.Errorf(service.BadParam, format, args...)
 }
 
@@ -79,13 +80,13 @@ func badParamf(format string, args ...any) error {
 func CheckKey(k Key) error {
 	switch {
 	case !isValidName(k.Tenant):
-		return badParamf("invalid tenant")
+		return badParamf("invalid tenant").Because("invalid_name", "name", k.Tenant).At("namespaceId")
 	case len(k.Tenant) > maxTenantLength && textutil.UTF16Length(k.Tenant) > maxTenantLength:
-		return badParamf("too long tenant, over %d", maxTenantLength)
+		return badParamf("too long tenant, over %d", maxTenantLength).Because("too_long", "limit", maxTenantLength).At("namespaceId")
 	case isBlank(k.DataID) || !isValidName(strings.TrimSpace(k.DataID)):
-		return badParamf("invalid dataId : %s", k.DataID)
+		return badParamf("invalid dataId : %s", k.DataID).Because("invalid_name", "name", k.DataID).At("dataId")
 	case isBlank(k.Group) || !isValidName(k.Group):
-		return badParamf("invalid group : %s", k.Group)
+		return badParamf("invalid group : %s", k.Group).Because("invalid_name", "name", k.Group).At("groupName")
 	}
 	return nil
 }
@@ -97,9 +98,9 @@ func (s *Service) checkKeyAndContent(k Key, content string) error {
 	}
 	switch {
 	case len(k.DataID) > maxDataIDLength && utf8.RuneCountInString(k.DataID) > maxDataIDLength:
-		return badParamf("too long dataId, over %d", maxDataIDLength)
+		return badParamf("too long dataId, over %d", maxDataIDLength).Because("too_long", "limit", maxDataIDLength).At("dataId")
 	case len(k.Group) > maxGroupLength && utf8.RuneCountInString(k.Group) > maxGroupLength:
-		return badParamf("too long group, over %d", maxGroupLength)
+		return badParamf("too long group, over %d", maxGroupLength).Because("too_long", "limit", maxGroupLength).At("groupName")
 	}
 	return checkContent(content, s.o.MaxContent)
 }
@@ -110,9 +111,9 @@ func CheckTag(tag string) error {
 	case isBlank(tag):
 		return nil
 	case !isValidName(strings.TrimSpace(tag)):
-		return badParamf("invalid tag : %s", tag)
+		return badParamf("invalid tag : %s", tag).Because("invalid_name", "name", tag).At("tag")
 	case textutil.UTF16Length(tag) > maxTagLength:
-		return badParamf("too long tag, over %d", maxTagLength)
+		return badParamf("too long tag, over %d", maxTagLength).Because("too_long", "limit", maxTagLength).At("tag")
 	}
 	return nil
 }
@@ -120,12 +121,12 @@ func CheckTag(tag string) error {
 func checkContent(s string, limit int64) error {
 	switch {
 	case isBlank(s):
-		return badParamf("content is blank : %s", s)
+		return badParamf("content is blank : %s", s).Because("content_blank").At("content")
 	case int64(len(s)) > limit && int64(textutil.UTF16Length(s)) > limit:
-		return badParamf("invalid content, over %d", limit)
+		return badParamf("invalid content, over %d", limit).Because("content_too_long", "limit", limit).At("content")
 	}
 	if err := checkEncoding(s); err != nil {
-		return badParamf("the content %v", err)
+		return badParamf("the content %v", err).Because("not_utf8").At("content")
 	}
 	return nil
 }
@@ -142,9 +143,28 @@ func (p *Publish) check(s *Service) error {
 		return err
 	}
 	if m := p.By.Message; !utf8.ValidString(m) || utf8.RuneCountInString(m) > maxMessageLength {
-		return badParamf("changeMessage must be valid UTF-8 and is limited to %d characters", maxMessageLength)
+		return badParamf("changeMessage must be valid UTF-8 and is limited to %d characters", maxMessageLength).
+			Because("too_long", "limit", maxMessageLength).At("changeMessage")
 	}
 	return p.CheckAbout()
+}
+
+// cleanTags trims the tags of a comma-separated list, and drops empty and repeated tags.
+func cleanTags(list *string) *string {
+	if list == nil {
+		return nil
+	}
+	var tags []string
+	for tag := range strings.SplitSeq(*list, ",") {
+		tag = strings.TrimSpace(tag)
+		if tag != "" && !slices.Contains(tags, tag) {
+			tags = append(tags, tag)
+		}
+		if len(tags) > maxTags { // CheckAbout rejects the list
+			break
+		}
+	}
+	return new(strings.Join(tags, ","))
 }
 
 // CheckAbout validates the metadata fields of p. [Service.Publish] also calls it.
@@ -152,11 +172,11 @@ func (p *Publish) CheckAbout() error {
 	if p.Tags != nil {
 		tags := strings.Split(strings.TrimRight(*p.Tags, ","), ",")
 		if len(tags) > maxTags {
-			return badParamf("too much config_tags, over %d", maxTags)
+			return badParamf("too much config_tags, over %d", maxTags).Because("too_many_items", "limit", maxTags).At("configTags")
 		}
 		for _, t := range tags {
 			if textutil.UTF16Length(t) > maxConfigTagLength {
-				return badParamf("too long tag, over %d", maxConfigTagLength)
+				return badParamf("too long tag, over %d", maxConfigTagLength).Because("tag_too_long", "limit", maxConfigTagLength).At("configTags")
 			}
 		}
 	}
@@ -175,9 +195,9 @@ func (p *Publish) CheckAbout() error {
 		switch {
 		case f.value == nil:
 		case len(*f.value) > f.limit && textutil.UTF16Length(*f.value) > f.limit:
-			return badParamf("too long %s, over %d", f.name, f.limit)
+			return badParamf("too long %s, over %d", f.name, f.limit).Because("too_long", "limit", f.limit).At(f.name)
 		case !utf8.ValidString(*f.value):
-			return badParamf("%s %v", f.name, textutil.ErrNotUTF8)
+			return badParamf("%s %v", f.name, textutil.ErrNotUTF8).Because("not_utf8").At(f.name)
 		}
 	}
 	return nil

@@ -48,7 +48,7 @@ func (s *Service) Gray(ctx context.Context, k Key, name string) (*GrayRow, error
 
 func checkPage(pageNo, size int) error {
 	if pageNo <= 0 || size <= 0 {
-		return badParamf("pageNo and pageSize must be greater than zero")
+		return badParamf("pageNo and pageSize must be greater than zero").Because("too_small", "min", 1)
 	}
 	return nil
 }

@@ -25,7 +25,8 @@ type Consent struct {
 // always rejected.
 func (s *Service) Check(ctx context.Context, c Consent, toConfirm, withConfigChanges []string) error {
 	if !utf8.ValidString(c.Note) || utf8.RuneCountInString(c.Note) > maxNoteLength {
-		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNoteLength)
+		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNoteLength).
+			Because("too_long", "limit", maxNoteLength).At("note")
 	}
 	if service.DryRunOf(ctx) != nil { // users confirm and annotate a write only after its preview
 		return nil
@@ -37,13 +38,14 @@ func (s *Service) Check(ctx context.Context, c Consent, toConfirm, withConfigCha
 	for _, tenant := range toConfirm {
 		if id := service.NamespaceID(tenant); policies[tenant].Protected && !slices.Contains(c.Confirmed, id) {
 			// Released CLI versions match the last five words of this message.
-			return service.Errorf(service.BadParam, "the namespace is protected, so the request parameter confirm has to name it").Keyed("unconfirmed", "namespaceId", id)
+			return service.Errorf(service.BadParam, "the namespace is protected, so the request parameter confirm has to name it").Keyed("unconfirmed", "namespaceId", id).
+				At("confirm")
 		}
 	}
 	for _, tenant := range withConfigChanges {
 		if policies[tenant].Note && strings.TrimSpace(c.Note) == "" {
 			return service.Errorf(service.BadParam, "changes in this namespace require a note that explains their purpose").
-				Keyed("note_required", "namespaceId", service.NamespaceID(tenant))
+				Keyed("note_required", "namespaceId", service.NamespaceID(tenant)).At("note")
 		}
 	}
 	return nil

@@ -129,7 +129,7 @@ func (s *Service) get(ctx context.Context, id string) (Namespace, error) {
 	case err != nil:
 		return Namespace{}, storageError(err)
 	case r == nil:
-		return Namespace{}, service.Errorf(service.NamespaceMissing, "namespaceId [ %s ] not exist", id)
+		return Namespace{}, service.Errorf(service.NamespaceMissing, "namespaceId [ %s ] not exist", id).Because("namespace_missing")
 	}
 	return customNamespace(r, configs), nil
 }
@@ -165,9 +165,11 @@ func (s *Service) create(ctx context.Context, id, name string, desc *string, inh
 	case id == "":
 		id, inherit = newUUID(), true // no deleted namespace can have had this ID, so skip prepareReuse
 	case !isValidID(id):
-		return service.Errorf(service.NamespaceInvalid, "namespaceId [%s] mismatch the pattern", id)
+		return service.Errorf(service.NamespaceInvalid, "namespaceId [%s] mismatch the pattern", id).
+			Because("characters", "allowed", "_ -").At("namespaceId")
 	case len(id) > maxIDLength:
-		return service.Errorf(service.NamespaceInvalid, "too long namespaceId, over %d", maxIDLength)
+		return service.Errorf(service.NamespaceInvalid, "too long namespaceId, over %d", maxIDLength).
+			Because("too_long", "limit", maxIDLength).At("namespaceId")
 	}
 	if err := checkName(name); err != nil {
 		return err
@@ -180,7 +182,7 @@ func (s *Service) create(ctx context.Context, id, name string, desc *string, inh
 	}
 	_, err := s.write(ctx, op)
 	if errors.Is(err, persistence.ErrExists) {
-		return service.Errorf(service.NamespaceInvalid, "the namespaceId is existed, namespaceId: %s", id)
+		return service.Errorf(service.NamespaceInvalid, "the namespaceId is existed, namespaceId: %s", id).Because("exists", "name", id).At("namespaceId")
 	}
 	return storageError(err)
 }
@@ -230,7 +232,8 @@ func (s *Service) prepareRemoval(ctx context.Context, id string) error {
 		return storageError(err)
 	}
 	if services := s.countServices(n.ID); n.Configs > 0 || services > 0 {
-		return service.Errorf(service.Conflict, "namespace %s still contains %d configs and %d services; delete them first", id, n.Configs, services)
+		return service.Errorf(service.Conflict, "namespace %s still contains %d configs and %d services; delete them first", id, n.Configs, services).
+			Because("namespace_not_empty", "configs", n.Configs, "services", services)
 	}
 	if n.ID == service.PublicNamespace { // a row with this ID does not own the records of the default namespace
 		return nil
@@ -244,8 +247,13 @@ func (s *Service) prepareRemoval(ctx context.Context, id string) error {
 }
 
 func checkName(name string) error {
-	if strings.TrimSpace(name) == "" || strings.ContainsAny(name, "@#$%^&*") {
-		return service.Errorf(service.NamespaceInvalid, "namespaceName [%s] contains illegal char", name)
+	const msg = "namespaceName [%s] contains illegal char"
+	switch {
+	case strings.TrimSpace(name) == "":
+		return service.Errorf(service.NamespaceInvalid, msg, name).Because("required").At("namespaceName")
+	case strings.ContainsAny(name, "@#$%^&*"):
+		return service.Errorf(service.NamespaceInvalid, msg, name).
+			Because("forbidden_characters", "characters", "@ # $ % ^ & *").At("namespaceName")
 	}
 	return nil
 }
@@ -278,7 +286,8 @@ func storageError(err error) error {
 		if why := persistence.Explanation(err); why != "" {
 			return service.Wrap(service.NamespaceInvalid, err, why)
 		}
-		return service.Errorf(service.NamespaceInvalid, "namespaceName or namespaceDesc is too long or contains characters that the database cannot store, such as emoji")
+		return service.Errorf(service.NamespaceInvalid, "namespaceName or namespaceDesc is too long or contains characters that the database cannot store, such as emoji").
+			Because("not_storable")
 	}
 	return service.Stored(err)
 }

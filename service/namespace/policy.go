@@ -88,11 +88,13 @@ func (s *Service) SetPolicy(ctx context.Context, id string, p Policy) error {
 	p.Label = strings.TrimSpace(p.Label)
 	switch {
 	case p.Color != "" && !slices.Contains(Colors(), p.Color):
-		return service.Errorf(service.BadParam, "color must be empty or one of %s", strings.Join(Colors(), ", "))
+		return service.Errorf(service.BadParam, "color must be empty or one of %s", strings.Join(Colors(), ", ")).
+			Because("one_of", "values", strings.Join(Colors(), ", ")).At("color")
 	case utf8.RuneCountInString(p.Label) > MaxLabel:
-		return service.Errorf(service.BadParam, "label is limited to %d characters", MaxLabel)
+		return service.Errorf(service.BadParam, "label is limited to %d characters", MaxLabel).Because("too_long", "limit", MaxLabel).At("label")
 	case !utf8.ValidString(p.Label) || strings.ContainsFunc(p.Label, func(r rune) bool { return unicode.IsControl(r) || r > 0xffff }):
-		return service.Errorf(service.BadParam, "label contains an unsupported character, such as an emoji or a control character")
+		return service.Errorf(service.BadParam, "label contains an unsupported character, such as an emoji or a control character").
+			Because("not_storable").At("label")
 	}
 	op := persistence.PutPolicy{Tenant: id, Rows: maxPolicies}
 	if p != (Policy{}) {
@@ -105,9 +107,11 @@ func (s *Service) SetPolicy(ctx context.Context, id string, p Policy) error {
 	_, err := s.write(ctx, op)
 	switch {
 	case errors.Is(err, persistence.ErrTooMany):
-		return service.Errorf(service.TooLarge, "the limit on namespace policies has been reached; clear the policy of another namespace first")
+		return service.Errorf(service.TooLarge, "the limit on namespace policies has been reached; clear the policy of another namespace first").
+			Because("too_many_policies")
 	case errors.Is(err, persistence.ErrUnsupported):
-		return service.Errorf(service.Unsupported, "cannot store namespace policies: a required table is missing and the database user does not have permission to create it")
+		return service.Errorf(service.Unsupported, "cannot store namespace policies: a required table is missing and the database user does not have permission to create it").
+			Because("table_missing")
 	}
 	return storageError(err)
 }

@@ -90,7 +90,8 @@ func (t *Tombstones) CheckNotDeleted(ctx context.Context, id string) error {
 	if row, err := t.o.Rows.Tenant(ctx, id); row != nil || err != nil {
 		return storageError(err)
 	}
-	return service.Errorf(service.BadParam, "the namespace %s was deleted; create it again, or use another namespace", id)
+	return service.Errorf(service.BadParam, "the namespace %s was deleted; create it again, or use another namespace", id).
+		Because("namespace_deleted", "name", id)
 }
 
 // recordDeletion writes the tombstone of a namespace that is about to be deleted.

@@ -120,7 +120,8 @@ func (i *Instance) checkWeight() error { return CheckWeight(i.Weight) }
 // CheckWeight returns an error unless w is between 0 and MaxWeight.
 func CheckWeight(w float64) error {
 	if !(w >= 0 && w <= MaxWeight) { // also rejects NaN
-		return service.Errorf(service.BadWeight, "instance format invalid: The weights range from 0.0 to 10000.0")
+		return service.Errorf(service.BadWeight, "instance format invalid: The weights range from 0.0 to 10000.0").
+			Because("out_of_range", "min", 0, "max", MaxWeight).At("weight")
 	}
 	return nil
 }
@@ -130,11 +131,13 @@ func (i *Instance) validate() error {
 	if i.Metadata != nil {
 		interval := i.Metadata.displayedMillis(metaBeatInterval, DefaultInterval)
 		if i.Metadata.displayedMillis(metaBeatTimeout, DefaultTimeout) < interval || i.Metadata.displayedMillis(metaDeleteTimeout, DefaultDelete) < interval {
-			return service.Errorf(service.BadInstance, "Instance 'heart beat interval' must less than 'heart beat timeout' and 'ip delete timeout'.")
+			return service.Errorf(service.BadInstance, "Instance 'heart beat interval' must less than 'heart beat timeout' and 'ip delete timeout'.").
+				Because("heartbeat_order").At("metadata")
 		}
 	}
 	if i.Cluster != DefaultCluster && i.Cluster != "" && !clusterNamePattern.MatchString(i.Cluster) {
-		return service.Errorf(service.BadInstance, "Instance 'clusterName' should be characters with only 0-9a-zA-Z-. (current: %s)", i.Cluster)
+		return service.Errorf(service.BadInstance, "Instance 'clusterName' should be characters with only 0-9a-zA-Z-. (current: %s)", i.Cluster).
+			Because("characters", "allowed", "-").At("clusterName")
 	}
 	return nil
 }

@@ -59,11 +59,11 @@ const (
 func ParseGrouped(name string) (group, svc string, err error) {
 	group, svc, ok := strings.Cut(name, groupSeparator)
 	if !ok || svc == "" {
-		return "", "", service.Errorf(service.BadParam, msgNotGrouped)
+		return "", "", service.Errorf(service.BadParam, msgNotGrouped).Because("format", "example", "GROUP@@NAME").At("serviceName")
 	}
 	svc, _, _ = strings.Cut(svc, groupSeparator)
 	if group == "" {
-		return "", "", service.Errorf(service.BadParam, msgNoGroup)
+		return "", "", service.Errorf(service.BadParam, msgNoGroup).Because("format", "example", "GROUP@@NAME").At("serviceName")
 	}
 	return group, svc, nil
 }

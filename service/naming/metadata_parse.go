@@ -46,7 +46,7 @@ func parsePairs(buf []Pair, raw string) ([]Pair, error) {
 	for _, piece := range splitLikeJava(raw, ",") {
 		kv := splitLikeJava(piece, "=")
 		if len(kv) != 2 {
-			return nil, service.Errorf(service.BadMetadata, "metadata format incorrect:%s", Quote(raw))
+			return nil, service.Errorf(service.BadMetadata, "metadata format incorrect:%s", Quote(raw)).Because("format", "example", "key=value").At("metadata")
 		}
 		pairs = append(pairs, Pair{Name: kv[0], Value: kv[1]})
 	}

@@ -100,7 +100,7 @@ func (s *overrideService) Update(ctx context.Context, r *Registration, fields Sa
 	if !s.View(r.Key).Exists && !s.isEditable(r.Key, overlayKeyOf(&in)) {
 		k := r.Key
 		return service.Errorf(service.BadInstance, "service not found, namespace: %s, service: Service{namespace='%s', group='%s', name='%s', ephemeral=%t, revision=0}",
-			k.Namespace, k.Namespace, k.Group, k.Service, r.Ephemeral)
+			k.Namespace, k.Namespace, k.Group, k.Service, r.Ephemeral).Because("service_missing")
 	}
 	if fields == (Said{}) {
 		fields = Said{Weight: true, Enabled: true, Metadata: true}
@@ -128,7 +128,7 @@ type Patch struct {
 
 func (s *overrideService) Patch(ctx context.Context, p *Patch) error {
 	if p.Weight != nil && (math.IsNaN(*p.Weight) || math.IsInf(*p.Weight, 0)) { // JSON cannot represent these
-		return service.Errorf(service.BadWeight, "weight must be a finite number")
+		return service.Errorf(service.BadWeight, "weight must be a finite number").Because("not_number").At("weight")
 	}
 	c := overlayChange{weight: p.Weight, enabled: p.Enabled, hasMetadata: p.Metadata != nil}
 	if c.hasMetadata {
@@ -162,7 +162,8 @@ func (s *overrideService) updateOverlay(ctx context.Context, k Key, at overlayKe
 	}
 	v := s.View(k)
 	if in := v.find(at); in != nil && in.Drained() && c.enabled != nil && *c.enabled {
-		return service.Errorf(service.BadInstance, `cannot enable a drained instance; if its process keeps running, run "%s"`, s.UndrainCommand(k.Namespace, in))
+		return service.Errorf(service.BadInstance, `cannot enable a drained instance; if its process keeps running, run "%s"`, s.UndrainCommand(k.Namespace, in)).
+			Because("instance_drained").At("enabled")
 	}
 	c.inRollout = v.served != nil // served is nil unless the service has a rollout
 	return s.putOverlays(ctx, k, []overlayKey{at}, c.apply)

@@ -174,7 +174,8 @@ func (s *persistentService) ForceHealth(ctx context.Context, k Key, ip string, p
 	v := s.View(k)
 	set, given := v.Meta.Cluster(cluster)
 	if !given || set.Checker.Type != CheckNone {
-		return service.Errorf(service.HealthChecked, "health check is still working, service: %s, cluster: %s", v.Grouped, cluster)
+		return service.Errorf(service.HealthChecked, "health check is still working, service: %s, cluster: %s", v.Grouped, cluster).
+			Because("health_checked").At("healthy")
 	}
 	return s.setHealth(ctx, k, ip, port, healthy, user)
 }

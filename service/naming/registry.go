@@ -144,7 +144,8 @@ func wrongKindError(grouped string, ephemeral bool) error {
 	if ephemeral {
 		serviceKind, instanceKind = instanceKind, serviceKind
 	}
-	return service.Errorf(service.WrongKind, "errCode: 400, errMsg: Current service %s is %s service, can't register %s instance. ", grouped, serviceKind, instanceKind)
+	return service.Errorf(service.WrongKind, "errCode: 400, errMsg: Current service %s is %s service, can't register %s instance. ", grouped, serviceKind, instanceKind).
+		Because("wrong_kind").At("ephemeral")
 }
 
 // publish adds or replaces c's instance of k and reports whether the visible list changed. mixed

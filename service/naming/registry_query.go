@@ -118,7 +118,7 @@ type Publication struct {
 func (r *Registry) findClient(id string) (*client, error) {
 	c := r.client([]byte(id))
 	if c == nil {
-		return nil, service.Errorf(service.NotFound, "clientId [ %s ] not exist", id)
+		return nil, service.Errorf(service.NotFound, "clientId [ %s ] not exist", id).Because("client_missing")
 	}
 	return c, nil
 }

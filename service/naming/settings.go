@@ -58,7 +58,8 @@ func (s *settingsService) CreateService(ctx context.Context, r *Spec) error {
 	lock := s.locks.of(r.Key)
 	lock.Lock()
 	defer lock.Unlock()
-	exists := service.Errorf(service.ServiceExists, "specified service %s already exists!", r.Key.Grouped())
+	exists := service.Errorf(service.ServiceExists, "specified service %s already exists!", r.Key.Grouped()).
+		Because("exists", "name", r.Key.Service).At("serviceName")
 	if s.View(r.Key).Exists {
 		return exists
 	}
@@ -90,7 +91,7 @@ func (s *settingsService) UpdateService(ctx context.Context, r *Spec) error {
 }
 
 func notFoundError(v *View) error {
-	return service.Errorf(service.ServiceMissing, "service %s not found!", v.Grouped)
+	return service.Errorf(service.ServiceMissing, "service %s not found!", v.Grouped).Because("service_missing")
 }
 
 func (s *settingsService) DeleteService(ctx context.Context, k Key) error {
@@ -128,7 +129,8 @@ type ClusterSpec struct {
 
 func (s *settingsService) UpdateCluster(ctx context.Context, r *ClusterSpec) error {
 	if len(r.Checker) > maxCheckerBytes {
-		return service.Errorf(service.BadParam, "healthChecker is limited to %d bytes", maxCheckerBytes)
+		return service.Errorf(service.BadParam, "healthChecker is limited to %d bytes", maxCheckerBytes).
+			Because("too_many_bytes", "limit", maxCheckerBytes).At("healthChecker")
 	}
 	checker, err := ParseChecker(r.Checker)
 	if err != nil {
@@ -146,7 +148,7 @@ func (s *settingsService) UpdateCluster(ctx context.Context, r *ClusterSpec) err
 	defer lock.Unlock()
 	v := s.View(r.Key)
 	if !v.Exists {
-		return service.Errorf(service.BadParam, "service not found:%s", v.Grouped)
+		return service.Errorf(service.BadParam, "service not found:%s", v.Grouped).Because("service_missing")
 	}
 	next := Cluster{CheckPort: r.CheckPort, UseInstancePort: r.UseInstancePort, Checker: checker}
 	stored, _ := v.Meta.Cluster(r.Cluster)

@@ -90,7 +90,8 @@ type checkerJSON struct {
 func ParseChecker(raw string) (Checker, error) {
 	in := checkerJSON{}
 	if err := json.Unmarshal([]byte(raw), &in); err != nil {
-		return Checker{}, service.Wrap(service.BadParam, err, "healthChecker must be a JSON object with a type field")
+		return Checker{}, service.Wrap(service.BadParam, err, "healthChecker must be a JSON object with a type field").
+			Because("not_json").At("healthChecker")
 	}
 	c := Checker{Type: strings.ToUpper(in.Type), Path: textutil.Deref(in.Path), Headers: textutil.Deref(in.Headers), Expect: 200, User: textutil.Deref(in.User), Pwd: textutil.Deref(in.Pwd), Cmd: textutil.Deref(in.Cmd)}
 	if in.Expect != nil {

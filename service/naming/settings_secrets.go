@@ -43,7 +43,7 @@ func (c *Cluster) restoreSecrets(stored *Cluster) error {
 			*secret = *old[i]
 		default:
 			return service.Errorf(service.BadParam, "healthChecker contains the placeholder %s, which keeps a stored password or headers only if the "+
-				"check's type, port and path do not change; send the real value", service.Masked)
+				"check's type, port and path do not change; send the real value", service.Masked).Because("checker_secret").At("healthChecker")
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,11 +16,11 @@ import (
 // switch's own name, and "-" means that nothing is stored.
 type setter func(sw *Switches, value string) (row string, err error)
 
-func badParam(format string, args ...any) error {
-	return service.Errorf(service.BadParam, format, args...)
+func badParam(format string, args ...any) *service.Error {
+	return service.Errorf(service.BadParam, format, args...).At("value")
 }
 
-func notNumberError(s string) error { return badParam("For input string: %q", s) }
+func notNumberError(s string) error { return badParam("For input string: %q", s).Because("not_number") }
 
 // flagSetter returns the setter for a boolean switch that only "true", in any letter case, turns
 // on.
@@ -48,7 +49,7 @@ func int64Setter(f func(*Switches) *int64, minValue int64, tooSmall string) sett
 		case err != nil:
 			return "", notNumberError(v)
 		case tooSmall != "" && n < minValue:
-			return "", badParam("%s", tooSmall)
+			return "", badParam("%s", tooSmall).Because("too_small", "min", minValue)
 		}
 		*f(sw) = n
 		return "", nil
@@ -61,16 +62,16 @@ func healthParamsSetter(f func(*Switches) *HealthParams, check bool) setter {
 	return func(sw *Switches, v string) (string, error) {
 		p := f(defaultSwitches()) // omitted fields keep their defaults
 		if err := json.Unmarshal([]byte(v), &p); err != nil || p == nil {
-			return "", badParam("json param invalid.")
+			return "", badParam("json param invalid.").Because("not_json")
 		}
 		switch {
 		case !check:
 		case p.Min < 500:
-			return "", badParam("min check time for http or tcp is too small(<500)")
+			return "", badParam("min check time for http or tcp is too small(<500)").Because("check_time", "name", "min", "min", 500)
 		case p.Max < 3000:
-			return "", badParam("max check time for http or tcp is too small(<3000)")
+			return "", badParam("max check time for http or tcp is too small(<3000)").Because("check_time", "name", "max", "min", 3000)
 		case !(p.Factor >= 0 && p.Factor <= 1):
-			return "", badParam("malformed factor")
+			return "", badParam("malformed factor").Because("check_timing")
 		}
 		*f(sw) = *p
 		return "", nil
@@ -120,9 +121,9 @@ func setDistroThreshold(sw *Switches, v string) (string, error) {
 	case err != nil:
 		return "", notNumberError(v)
 	case !(n > 0):
-		return "", badParam("distroThreshold can not be zero or negative: %s", service.AppendDouble(nil, n))
+		return "", badParam("distroThreshold can not be zero or negative: %s", service.AppendDouble(nil, n)).Because("not_positive")
 	case n > 1e9: // JSON has no infinity
-		return "", badParam("distroThreshold is too large: %s", v)
+		return "", badParam("distroThreshold is too large: %s", v).Because("too_big", "max", 1_000_000_000)
 	}
 	sw.DistroThreshold = float32(n)
 	return "", nil
@@ -133,11 +134,11 @@ var versionPattern = regexp.MustCompile(`^[0-9]+\.[0-9]+\.[0-9]+$`)
 func setPushVersion(sw *Switches, v string) (string, error) {
 	kind, version, _ := strings.Cut(v, ":")
 	if !versionPattern.MatchString(version) || len(version) > 32 {
-		return "", badParam(`illegal version, must match: [0-9]+\.[0-9]+\.[0-9]+`)
+		return "", badParam(`illegal version, must match: [0-9]+\.[0-9]+\.[0-9]+`).Because("format", "example", "java:1.0.0")
 	}
 	field := map[string]*string{"java": &sw.PushJava, "python": &sw.PushPython, "c": &sw.PushC, "go": &sw.PushGo, "csharp": &sw.PushCSharp}[kind]
 	if field == nil {
-		return "", badParam("unsupported client type: %s", kind)
+		return "", badParam("unsupported client type: %s", kind).Because("format", "example", "java:1.0.0")
 	}
 	*field = version
 	return "pushVersion:" + kind, nil
@@ -165,17 +166,17 @@ func setLimitedURLs(sw *Switches, v string) (string, error) {
 	for rule := range strings.SplitSeq(v, ",") {
 		url, status, ok := strings.Cut(rule, ":")
 		if !ok {
-			return "", badParam("invalid input for limited urls")
+			return "", badParam("invalid input for limited urls").Because("format", "example", "/nacos/v1/ns/instance:503")
 		}
 		if url == "" {
-			return "", badParam("url can not be empty, url: ")
+			return "", badParam("url can not be empty, url: ").Because("format", "example", "/nacos/v1/ns/instance:503")
 		}
 		n, err := strconv.ParseInt(status, 10, 32)
 		switch {
 		case err != nil:
 			return "", notNumberError(status)
 		case n < 100 || n > 999: // net/http accepts only this range
-			return "", badParam("illegal normal status code: %d", n)
+			return "", badParam("illegal normal status code: %d", n).Because("status_code")
 		}
 		limited[url] = int(n)
 	}
@@ -191,6 +192,24 @@ func setStatus(sw *Switches, v string) (string, error) {
 	return "", nil
 }
 
+// checkUsable returns an error if the switch entry has a value that Nacos accepts but that cannot
+// work. The setters do not check this, because they also apply the values that are already stored.
+func (s *Switches) checkUsable(entry string) error {
+	numbers := map[string]int64{"clientBeatInterval": s.BeatInterval, "healthCheckTimes": int64(s.CheckTimes), "distroServerExpiredMillis": s.DistroExpired}
+	if n, ok := numbers[entry]; ok && n < 1 {
+		return badParam("%s must be at least 1", entry).Because("too_small", "min", 1)
+	}
+	timings := map[string]HealthParams{"httpHealthParams": s.HTTPHealth, "tcpHealthParams": s.TCPHealth, "mysqlHealthParams": s.MySQLHealth}
+	if p, ok := timings[entry]; ok && (p.Min < 1 || p.Min > p.Max || p.Factor < 0 || p.Factor > 1) {
+		return badParam("%s must have a min from 1 to max, and a factor from 0 to 1", entry).Because("check_timing")
+	}
+	if entry == "overriddenServerStatus" && *s.OverriddenStatus != "" && !slices.Contains(statuses, *s.OverriddenStatus) {
+		known := strings.Join(statuses, ", ")
+		return badParam("%s must be one of %s, or null to clear it", entry, known).Because("one_of", "values", known+", null")
+	}
+	return nil
+}
+
 // maxSwitchValueBytes limits the size of a switch value, in bytes.
 const maxSwitchValueBytes = 64 << 10
 
@@ -200,7 +219,7 @@ func (s *settingsService) SetSwitch(ctx context.Context, entry, value string, de
 		return nil
 	}
 	if len(value) > maxSwitchValueBytes {
-		return badParam("value of %s is limited to %d bytes", entry, maxSwitchValueBytes)
+		return badParam("value of %s is limited to %d bytes", entry, maxSwitchValueBytes).Because("too_many_bytes", "limit", maxSwitchValueBytes)
 	}
 	trial := *s.switches.load()
 	row, err := set(&trial, value)
@@ -209,6 +228,9 @@ func (s *settingsService) SetSwitch(ctx context.Context, entry, value string, de
 		return err
 	case row == "":
 		row = entry
+	}
+	if err := trial.checkUsable(entry); err != nil {
+		return err
 	}
 	if debug {
 		s.updateSwitch(set, strings.Clone(value))

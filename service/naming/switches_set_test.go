@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -26,6 +27,12 @@ func TestInvalidSwitchChangesNothing(t *testing.T) {
 		{"short maximum interval", "httpHealthParams", `{"max":2999}`, "max check time for http or tcp is too small(<3000)"},
 		{"factor above 1", "tcpHealthParams", `{"factor":1.1}`, "malformed factor"},
 		{"unknown client type", "pushVersion", "rust:1.0.0", "unsupported client type: rust"},
+		{"negative heartbeat interval", "clientBeatInterval", "-5", "clientBeatInterval must be at least 1"},
+		{"zero check times", "healthCheckTimes", "0", "healthCheckTimes must be at least 1"},
+		{"zero expiry", "distroServerExpiredMillis", "0", "distroServerExpiredMillis must be at least 1"},
+		{"minimum above maximum", "tcpHealthParams", `{"min":6000}`, "tcpHealthParams must have a min from 1 to max, and a factor from 0 to 1"},
+		{"zero MySQL interval", "mysqlHealthParams", `{"min":0}`, "mysqlHealthParams must have a min from 1 to max, and a factor from 0 to 1"},
+		{"unknown status", "overriddenServerStatus", "banana", "overriddenServerStatus must be one of UP, DOWN, STARTING, PAUSED, WRITE_ONLY, READ_ONLY, or null to clear it"},
 		{"oversized value", "masters", strings.Repeat("x", 64<<10+1), "value of masters is limited to 65536 bytes"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -36,6 +43,18 @@ func TestInvalidSwitchChangesNothing(t *testing.T) {
 }
 
 // An empty value must not replace the stored rules, or they would be lost at the next startup.
+// Earlier releases stored values that are now rejected.
+func TestStoredUnusableSwitchLoadsAndCanBeCorrected(t *testing.T) {
+	db := openDB(t)
+	_, err := db.Apply(t.Context(), persistence.SetSwitch{Entry: "healthCheckTimes", Value: "0"})
+	mustSucceed(t, err)
+	s := startWith(t, naming.Options{DB: db})
+	assertEqual(t, s.Switches().CheckTimes, 0)
+	mustSucceed(t, s.SetSwitch(t.Context(), "clientBeatInterval", "7000", false))
+	mustSucceed(t, s.SetSwitch(t.Context(), "healthCheckTimes", "2", false))
+	assertEqual(t, s.Switches().CheckTimes, 2)
+}
+
 func TestEmptyLimitedURLsKeepsRules(t *testing.T) {
 	db := openDB(t)
 	s := startWith(t, naming.Options{DB: db})

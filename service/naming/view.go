@@ -226,12 +226,12 @@ func (v *View) Clusters() []string {
 // lookup is like find, but returns service.NotFound for a missing instance.
 func (v *View) lookup(at overlayKey) (*Instance, error) {
 	if len(v.Instances) == 0 {
-		return nil, service.Errorf(service.NotFound, "no ips found for cluster %s in service %s", at.cluster, v.Grouped)
+		return nil, service.Errorf(service.NotFound, "no ips found for cluster %s in service %s", at.cluster, v.Grouped).Because("missing")
 	}
 	if in := v.find(at); in != nil {
 		return in, nil
 	}
-	return nil, service.Errorf(service.NotFound, "no matched ip found!")
+	return nil, service.Errorf(service.NotFound, "no matched ip found!").Because("missing")
 }
 
 func (v *View) find(k overlayKey) *Instance {

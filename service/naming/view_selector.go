@@ -34,14 +34,15 @@ func ParseSelector(raw string) (Selector, error) {
 	case strings.TrimSpace(raw) == "":
 		return Selector{}, nil
 	case len(raw) > maxSelectorBytes:
-		return Selector{}, service.Errorf(service.BadSelector, "selector is limited to %d bytes", maxSelectorBytes)
+		return Selector{}, service.Errorf(service.BadSelector, "selector is limited to %d bytes", maxSelectorBytes).
+			Because("too_many_bytes", "limit", maxSelectorBytes).At("selector")
 	}
 	if s, err := url.QueryUnescape(raw); err == nil {
 		raw = s
 	}
 	var in selectorJSON
 	if err := json.Unmarshal([]byte(raw), &in); err != nil {
-		return Selector{}, service.Wrap(service.BadSelector, err, "not match any type of selector!")
+		return Selector{}, service.Wrap(service.BadSelector, err, "not match any type of selector!").Because("selector").At("selector")
 	}
 	return in.selector()
 }
@@ -57,7 +58,7 @@ func (in selectorJSON) selector() (Selector, error) {
 		}
 		return Selector{Label: true, Expression: strings.Clone(in.Expression), Names: names}, nil
 	default:
-		return Selector{}, service.Errorf(service.BadSelector, "not match any type of selector!")
+		return Selector{}, service.Errorf(service.BadSelector, "not match any type of selector!").Because("selector").At("selector")
 	}
 }
 

@@ -127,7 +127,7 @@ test("changing a password ends the user's other sessions", { skip }, async () =>
   await dialog.getByLabel('New password').fill(`${password}-new`);
   await dialog.getByLabel('Confirm password').fill(`${password}-new`);
   await dialog.getByRole('button', { name: 'Save' }).click();
-  await page.getByText('Incorrect username or password.').waitFor();
+  await page.getByText('The current password is incorrect.').waitFor();
   await dialog.getByLabel('Current password').fill(password);
   await dialog.getByRole('button', { name: 'Save' }).click();
   await page.getByText('Password changed.').waitFor();

@@ -129,11 +129,12 @@ func (h *handlers) changeInstances(q *middleware.Request) (any, error) {
 	var chosen []bulk.Instance
 	if f.Err == nil {
 		if err := json.Unmarshal([]byte(raw), &chosen); err != nil {
-			f.Fail(service.BadParam, "instances must be a JSON array of instances")
+			f.Keep(service.Errorf(service.BadParam, "instances must be a JSON array of instances").Because("not_json").At("instances"))
 		}
 	}
 	if len(chosen) > maxBatchInstances {
-		f.Fail(service.TooLarge, "a batch is limited to %d instances", maxBatchInstances)
+		f.Keep(service.Errorf(service.TooLarge, "a batch is limited to %d instances", maxBatchInstances).
+			Because("selection_too_large", "limit", maxBatchInstances).At("instances"))
 	}
 	if f.Err != nil {
 		return nil, f.Err
@@ -167,7 +168,8 @@ func parseInstanceChange(f *form.Form) (c bulk.InstanceChange) {
 	case "weight":
 		w, err := strconv.ParseFloat(value, 64)
 		if err != nil || w < 0 || w > naming.MaxWeight {
-			f.Fail(service.BadWeight, "value must be a weight between 0 and %.0f", naming.MaxWeight)
+			f.Keep(service.Errorf(service.BadWeight, "value must be a weight between 0 and %.0f", naming.MaxWeight).
+				Because("out_of_range", "min", 0, "max", naming.MaxWeight).At("value"))
 		}
 		c.Weight = &w
 	case "metadata":

@@ -96,7 +96,8 @@ func (k *Kind) storedKey(key Key) string {
 func (k *Kind) checkKey(key Key) error {
 	all := key.Namespace + key.Group + key.Name
 	if utf8.RuneCountInString(all) > maxKeyLength || strings.Contains(all, "\n") || !utf8.ValidString(all) {
-		return service.Errorf(service.BadParam, "the name must be a single line of at most %d characters", maxKeyLength)
+		return service.Errorf(service.BadParam, "the name must be a single line of at most %d characters", maxKeyLength).
+			Because("single_line", "limit", maxKeyLength).At("name")
 	}
 	return nil
 }

@@ -171,7 +171,8 @@ func (u untypedTable[T]) Write(ctx context.Context, ref Ref, value []byte) (int6
 	if len(value) > 0 {
 		next = new(T)
 		if err := json.Unmarshal(value, next); err != nil {
-			return 0, service.Wrap(service.BadParam, err, "value is not valid JSON for this kind of record; read an existing record to see the expected format")
+			return 0, service.Wrap(service.BadParam, err, "value is not valid JSON for this kind of record; read an existing record to see the expected format").
+				Because("not_json").At("value")
 		}
 	}
 	ref.Key = u.tableKey(ref.Key)

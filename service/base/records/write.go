@@ -37,7 +37,8 @@ func (t *Table[T]) Latest(ctx context.Context, ref Ref) (Record[T], error) {
 func (t *Table[T]) readExpected(ref Ref) (r Record[T], err error) {
 	r = t.Read(ref.Key)
 	if ref.Revision != nil && *ref.Revision != r.Revision {
-		err = service.Errorf(service.Conflict, "the record has been modified since you read it and is now at revision %d; reload it and try again", r.Revision)
+		err = service.Errorf(service.Conflict, "the record has been modified since you read it and is now at revision %d; reload it and try again", r.Revision).
+			Because("changed")
 	}
 	return r, err
 }
@@ -97,9 +98,10 @@ func (t *Table[T]) Put(ctx context.Context, k Key, revision int64, author string
 	r, err := t.store.Write(ctx, t.kind.Put(k, revision, author, string(body)))
 	switch {
 	case errors.Is(err, persistence.ErrTooMany):
-		err = service.Errorf(service.TooLarge, "the server is limited to %d %s; delete one first", t.kind.Total, t.kind.Plural)
+		err = service.Errorf(service.TooLarge, "the server is limited to %d %s; delete one first", t.kind.Total, t.kind.Plural).
+			Because("server_full", "limit", t.kind.Total)
 	case errors.Is(err, persistence.ErrConflict):
-		err = service.Wrap(service.Conflict, err, "the record was modified by another request, so nothing was written; try again")
+		err = service.Wrap(service.Conflict, err, "the record was modified by another request, so nothing was written; try again").Because("changed")
 	}
 	return r.ID, service.Stored(err)
 }
@@ -132,14 +134,15 @@ func (t *Table[T]) Room(namespace string) error {
 }
 
 func (t *Table[T]) limitError() error {
-	return service.Errorf(service.TooLarge, "each namespace is limited to %d %s; delete one first", t.kind.Limit, t.kind.Plural)
+	return service.Errorf(service.TooLarge, "each namespace is limited to %d %s; delete one first", t.kind.Limit, t.kind.Plural).
+		Because("namespace_full", "limit", t.kind.Limit)
 }
 
 // Delete removes a record. It fails with NotFound if the record does not exist.
 func (t *Table[T]) Delete(ctx context.Context, ref Ref) error {
 	_, err := t.Change(ctx, ref, func(old Record[T]) (_ *T, err error) {
 		if old.Value == nil {
-			err = service.Errorf(service.NotFound, "no matching %s found", t.kind.Name)
+			err = service.Errorf(service.NotFound, "no matching %s found", t.kind.Name).Because("missing")
 		}
 		return nil, err
 	})

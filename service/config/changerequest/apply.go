@@ -135,7 +135,8 @@ func (s *Service) buildChangeSet(ctx context.Context, d *Request) (*config.Set, 
 }
 
 func outdatedError(t Target) error {
-	return service.Errorf(service.Conflict, "%s has changed since the change request was submitted, so nothing was written; resubmit the change request", t.String())
+	return service.Errorf(service.Conflict, "%s has changed since the change request was submitted, so nothing was written; resubmit the change request", t.String()).
+		Because("request_outdated", "name", t.String())
 }
 
 // requestExtra is stored with a change set. It identifies the change request, and lists the changes

@@ -109,7 +109,7 @@ func (c *Change) write(ctx context.Context, configs *config.Service, k config.Ke
 	p := config.Publish{
 		Key: k, Content: c.After.Content, EncryptedKey: a.DataKey, By: author, CASMD5: c.Before.MD5, Present: c.Before.exists(), Absent: !c.Before.exists(),
 		Type: ifChanged(old.Type, a.Type), AppName: ifChanged(old.App, a.App), Tags: ifChanged(old.Tags, a.Tags), Desc: ifChanged(old.Desc, a.Desc),
-		Use: ifChanged(old.Use, a.Use), Effect: ifChanged(old.Effect, a.Effect), Schema: ifChanged(old.Schema, a.Schema), ExactType: true,
+		Use: ifChanged(old.Use, a.Use), Effect: ifChanged(old.Effect, a.Effect), Schema: ifChanged(old.Schema, a.Schema), ExactType: true, ExactTags: true,
 	}
 	if c.Gray == "" {
 		return configs.Publish(ctx, p)
@@ -251,7 +251,8 @@ func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
 
 func (r *changeRecorder) add(tenant string, c *Change) error {
 	if len(r.changes) > 0 && tenant != r.tenant {
-		return service.Errorf(service.BadParam, "a change request cannot span namespaces; submit a separate change request for each namespace")
+		return service.Errorf(service.BadParam, "a change request cannot span namespaces; submit a separate change request for each namespace").
+			Because("one_namespace")
 	}
 	r.size += len(c.Before.Content) + len(c.After.Content)
 	if r.size > maxBytes || len(r.changes) == MaxChanges {
@@ -263,7 +264,8 @@ func (r *changeRecorder) add(tenant string, c *Change) error {
 }
 
 func tooLargeError() error {
-	return service.Errorf(service.TooLarge, "a change request is limited to %d configs and %d MiB of old and new content combined; split it into several change requests", MaxChanges, maxBytes>>20)
+	return service.Errorf(service.TooLarge, "a change request is limited to %d configs and %d MiB of old and new content combined; split it into several change requests", MaxChanges, maxBytes>>20).
+		Because("change_too_large", "limit", MaxChanges, "mib", maxBytes>>20)
 }
 
 // newRequest returns a change request for the recorded changes. A config sorts before its rollouts,

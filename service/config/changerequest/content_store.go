@@ -78,7 +78,8 @@ func (c contentStore) read(ctx context.Context, id string) (body requestBody, er
 		into = &body
 	}
 	if err = errors.Join(err, json.Unmarshal(b, into)); err != nil {
-		return body, service.Wrap(service.NotFound, err, "the change request's content has expired or its encryption key is missing; submit the change request again")
+		return body, service.Wrap(service.NotFound, err, "the change request's content has expired or its encryption key is missing; submit the change request again").
+			Because("request_content_lost")
 	}
 	return body, nil
 }

@@ -36,11 +36,13 @@ type Policy struct {
 func (p *Policy) validate() error {
 	long := func(s string) bool { return len(s) > maxEntryBytes }
 	if max(len(p.Approvers), len(p.Exempt)) > maxEntries || slices.ContainsFunc(slices.Concat(p.Approvers, p.Exempt), long) {
-		return service.Errorf(service.BadParam, "approvers and exempt are each limited to %d entries of at most %d bytes", maxEntries, maxEntryBytes)
+		return service.Errorf(service.BadParam, "approvers and exempt are each limited to %d entries of at most %d bytes", maxEntries, maxEntryBytes).
+			Because("list_too_large", "limit", maxEntries, "bytes", maxEntryBytes)
 	}
 	for _, pattern := range p.Exempt {
 		if pattern != exemptDubbo && pattern != exemptMCP && strings.Count(pattern, "/") != 1 {
-			return service.Errorf(service.BadParam, "invalid exempt entry %q; use GROUP/NAME (with * as a wildcard) or the keyword dubbo or mcp", pattern)
+			return service.Errorf(service.BadParam, "invalid exempt entry %q; use GROUP/NAME (with * as a wildcard) or the keyword dubbo or mcp", pattern).
+				Because("exemption", "name", pattern).At("exempt")
 		}
 	}
 	return nil

@@ -15,7 +15,8 @@ import (
 func (s *Service) PreviewImport(ctx context.Context, actor Actor, tenant string, file config.Source, validate func(content string) error) (*service.Preview, error) {
 	checkWritable := func(k config.Key) error {
 		if !actor.Viewer.Allows(config.Resource(k), auth.Propose) {
-			return service.Errorf(service.Forbidden, "no permission to write %s/%s", k.Group, k.DataID)
+			return service.Errorf(service.Forbidden, "no permission to write %s/%s", k.Group, k.DataID).
+				Because("no_write_permission", "name", k.Group+"/"+k.DataID)
 		}
 		return nil
 	}

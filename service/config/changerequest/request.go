@@ -116,7 +116,8 @@ func (a Actor) maskChange(k config.Key, c *Change) {
 
 func checkNote(note string) error {
 	if !utf8.ValidString(note) || utf8.RuneCountInString(note) > maxNoteLength {
-		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNoteLength)
+		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNoteLength).
+			Because("too_long", "limit", maxNoteLength).At("note")
 	}
 	return nil
 }

@@ -45,11 +45,14 @@ type Resubmission struct {
 func (a Actor) checkResubmit(d *Request, body requestBody) error {
 	switch {
 	case !d.State.Closed() || d.State == Applied:
-		return service.Errorf(service.Conflict, "only a rejected, outdated, withdrawn or failed change request can be resubmitted (state: %s)", d.State)
+		return service.Errorf(service.Conflict, "only a rejected, outdated, withdrawn or failed change request can be resubmitted (state: %s)", d.State).
+			Because("not_resubmittable")
 	case slices.ContainsFunc(body.Extras, func(x config.Extra) bool { return !x.Bookkeeping && (!x.Repeatable || a.name() != d.Author) }):
-		return service.Errorf(service.BadParam, "this change request cannot be resubmitted because it changes more than configs; repeat the original operation instead")
+		return service.Errorf(service.BadParam, "this change request cannot be resubmitted because it changes more than configs; repeat the original operation instead").
+			Because("resubmit_not_configs")
 	case !a.hasPermission(d, auth.Propose):
-		return service.Errorf(service.Forbidden, "resubmitting a change request requires write permission on all of its configs, or permission to propose changes to them")
+		return service.Errorf(service.Forbidden, "resubmitting a change request requires write permission on all of its configs, or permission to propose changes to them").
+			Because("resubmit_permission")
 	}
 	return a.requireLogin()
 }
@@ -220,7 +223,8 @@ func (c *mergedChange) resolve(contents map[string]string) error {
 	case mask.Holds(edited):
 		return service.Errorf(service.BadParam, "the content of %s contains the placeholder %s instead of secret values; replace each placeholder with the real value", name, mask.Token).Keyed("masked")
 	case merge.Encrypted(c.DataID, c.Before.content(), c.proposed.content()):
-		return service.Errorf(service.BadParam, "%s is encrypted by its client and cannot be edited here; submit a new change request instead", name)
+		return service.Errorf(service.BadParam, "%s is encrypted by its client and cannot be edited here; submit a new change request instead", name).
+			Because("resubmit_encrypted", "name", name)
 	}
 	if !c.After.exists() { // the edit replaces a deletion
 		c.After.Attributes = c.Before.Attributes

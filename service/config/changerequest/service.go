@@ -138,11 +138,12 @@ func (s *Service) makeRoom(ctx context.Context, actor Actor, namespace string) e
 	}
 	switch {
 	case openCount >= maxOpenRequests:
-		return service.Errorf(service.TooLarge, "you have reached the limit of %d open change requests; withdraw one or wait until one is approved or rejected", openCount)
+		return service.Errorf(service.TooLarge, "you have reached the limit of %d open change requests; withdraw one or wait until one is approved or rejected", openCount).
+			Because("too_many_own_requests", "limit", openCount)
 	case namespaceFullErr == nil && s.requests.Len() < maxTotalRequests:
 		return nil
 	case oldest == nil:
-		return service.Errorf(service.TooLarge, "too many open change requests; approve, reject or withdraw some first")
+		return service.Errorf(service.TooLarge, "too many open change requests; approve, reject or withdraw some first").Because("too_many_requests")
 	}
 	return s.remove(ctx, oldest.ID)
 }
@@ -180,7 +181,8 @@ func (s *Service) transition(ctx context.Context, d *Request, edit func(*Request
 }
 
 func notFoundError() error {
-	return service.Errorf(service.NotFound, "change request not found, or you do not have permission to read all of its configs")
+	return service.Errorf(service.NotFound, "change request not found, or you do not have permission to read all of its configs").
+		Because("missing_or_hidden")
 }
 
 func notOpenError(d *Request) error {
@@ -283,7 +285,7 @@ func (s *Service) Decide(ctx context.Context, actor Actor, id string, to State, 
 	}
 	switch denial := actor.checkDecision(d, s.o.Gate.policyOf(d.Namespace)); {
 	case to == Withdrawn && (!actor.isUser(d.Author) || (auth.Person(actor.name()) != actor.name() && actor.name() != d.Author)): // a token may withdraw only the requests that it submitted itself
-		return nil, service.Errorf(service.Forbidden, "only the author can withdraw a change request; reject it instead")
+		return nil, service.Errorf(service.Forbidden, "only the author can withdraw a change request; reject it instead").Because("author_only")
 	case to != Withdrawn && denial != nil:
 		return nil, denial
 	case d.State != Open:

@@ -206,7 +206,8 @@ func (r *Resolver) writeBackProgress(s selection, until time.Time) (Resolved, er
 	rest := selection{intersect(s.configs, m.Configs), intersect(s.tables, m.Tables)}
 	switch {
 	case time.Now().After(until):
-		return Resolved{}, service.Errorf(service.Conflict, "the hold expired during the write-back; restore any remaining configs under Changes in the console")
+		return Resolved{}, service.Errorf(service.Conflict, "the hold expired during the write-back; restore any remaining configs under Changes in the console").
+			Because("hold_expired")
 	case rest.size() == s.size():
 		return Resolved{}, service.Errorf(service.Unavailable, "the database stored none of the held data in time; check the database and try again")
 	}

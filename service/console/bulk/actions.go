@@ -99,7 +99,7 @@ func newWarning(key string, pairs ...string) Warning {
 
 // errStale returns the error for a target that has changed since the plan was created.
 func errStale() error {
-	return service.Errorf(service.Stale, "modified or deleted by another request")
+	return service.Errorf(service.Stale, "modified or deleted by another request").Because("changed")
 }
 
 // errNotAllowed returns the error for an action that is denied during planning. Unlike Actor.May,
@@ -138,7 +138,8 @@ func (a *Acts) Plan(ctx context.Context, actor *Actor, action, undoneID string, 
 func (a *Acts) Get(user, id string) (*Plan[Act], error) {
 	p, err := a.plans.Get(user, id)
 	if err != nil {
-		return nil, service.Wrap(service.NotFound, err, "bulk operation plan not found: it has expired, or the node that created it has restarted; create the plan again")
+		return nil, service.Wrap(service.NotFound, err, "bulk operation plan not found: it has expired, or the node that created it has restarted; create the plan again").
+			Because("plan_lost")
 	}
 	return p, nil
 }

@@ -166,7 +166,7 @@ func (r *restoreConfig) loadContent(ctx context.Context, s *Acts) (content, key 
 			return full.Content, full.EncryptedDataKey, nil
 		}
 	}
-	return "", "", service.Errorf(service.NotFound, "the previous content is no longer in the config history")
+	return "", "", service.Errorf(service.NotFound, "the previous content is no longer in the config history").Because("version_missing")
 }
 
 func (r *restoreConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, error) {

@@ -36,7 +36,7 @@ type Undoing struct {
 // config changes form one change set, so they can be submitted as a change request.
 func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error) {
 	if len(u.IDs) == 0 || len(u.IDs) > MaxUndo {
-		return nil, service.Errorf(service.BadParam, "specify 1 to %d events to undo", MaxUndo)
+		return nil, service.Errorf(service.BadParam, "specify 1 to %d events to undo", MaxUndo).Because("select_some", "limit", MaxUndo)
 	}
 	ctx = historyContext(ctx, u.Viewer)
 	s.fetchFromPeers(ctx)
@@ -52,7 +52,8 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 	// a single change to intentions, because they generate configs.
 	onlyIntentions := len(configs) == 0 && len(others) == 1 && others[0].Subject.Kind == kindIntentions
 	if config.IsDryRun(ctx) && preview == nil && len(others) > 0 && !onlyIntentions {
-		return nil, service.Errorf(service.BadParam, "only config changes require approval; undo the change to %s separately", others[0].Subject)
+		return nil, service.Errorf(service.BadParam, "only config changes require approval; undo the change to %s separately", others[0].Subject).
+			Because("undo_separately", "name", others[0].Subject)
 	}
 	if err := s.checkUndo(ctx, u, others); err != nil {
 		return nil, err
@@ -106,7 +107,8 @@ func (s *Service) selectEvents(ctx context.Context, u *Undoing) (configs, others
 		}
 	}
 	if len(found) < len(ids) || slices.ContainsFunc(found, func(e *Event) bool { return !s.canView(u.Viewer, e) }) {
-		return nil, nil, service.Errorf(service.NotFound, "event not found in the change history, or you do not have permission to view it")
+		return nil, nil, service.Errorf(service.NotFound, "event not found in the change history, or you do not have permission to view it").
+			Because("missing_or_hidden")
 	}
 	slices.SortFunc(found, newestFirst)
 	for _, e := range found {
@@ -132,7 +134,7 @@ func (s *Service) checkUndo(ctx context.Context, u *Undoing, events []*Event) er
 	expected := map[Subject]*Event{} // for each subject, the next later event, which is undone first
 	for _, e := range events {
 		if kind := e.Subject.Kind; u.Viewer.User == nil && (kind == kindRole || kind == kindPermission) { // the role and permission endpoints may require authentication
-			return service.Errorf(service.Forbidden, "only a logged-in administrator can undo changes to roles or permissions")
+			return service.Errorf(service.Forbidden, "only a logged-in administrator can undo changes to roles or permissions").Because("admin_only")
 		}
 		if err := u.May(s.resource(&e.Subject)); err != nil {
 			return err
@@ -193,7 +195,8 @@ func (s *Service) revert(ctx context.Context, u *Undoing, e *Event) error {
 	case x.Kind == kindIntentions:
 		permit := func(k config.Key) error {
 			if !u.Viewer.Sees(config.Resource(k)) { // a rejected write would reveal part of the rule's content
-				return service.Errorf(service.Forbidden, "you do not have permission to read config %s, which contains rules generated from these intentions", k.DataID)
+				return service.Errorf(service.Forbidden, "you do not have permission to read config %s, which contains rules generated from these intentions", k.DataID).
+					Because("no_read_permission")
 			}
 			return u.May(config.Resource(k))
 		}

@@ -53,7 +53,7 @@ func (c *Comparing) Check() error {
 		}
 	}
 	if c.Left == c.Right {
-		return service.Errorf(service.BadParam, "left and right must be different namespaces")
+		return service.Errorf(service.BadParam, "left and right must be different namespaces").Because("same_namespace").At("right")
 	}
 	return nil
 }
@@ -135,7 +135,8 @@ func (c Configs) pairConfigs(viewer auth.Viewer, query *Comparing) ([]*Pair, err
 	for side, tenant := range []string{query.Left, query.Right} {
 		found := c.Config.Configs(&tenant)
 		if len(found) > maxComparedConfigs {
-			return nil, service.Errorf(service.TooLarge, "cannot compare a namespace that has more than %d configs", maxComparedConfigs)
+			return nil, service.Errorf(service.TooLarge, "cannot compare a namespace that has more than %d configs", maxComparedConfigs).
+				Because("compare_too_large", "limit", maxComparedConfigs)
 		}
 		for i := range found {
 			k := found[i].Key

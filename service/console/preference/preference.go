@@ -70,13 +70,14 @@ func (s *Service) Put(ctx context.Context, user, name, value string) error {
 	case !validName.MatchString(name):
 		return service.Errorf(service.BadParam, "key must consist of 1 to 64 lowercase letters, digits, dots, hyphens or underscores")
 	case len(value) > MaxValue:
-		return service.Errorf(service.TooLarge, "value is limited to %d bytes", MaxValue)
+		return service.Errorf(service.TooLarge, "value is limited to %d bytes", MaxValue).Because("too_many_bytes", "limit", MaxValue).At("value")
 	case value != "" && !json.Valid([]byte(value)):
-		return service.Errorf(service.BadParam, "value is not valid JSON")
+		return service.Errorf(service.BadParam, "value is not valid JSON").Because("not_json").At("value")
 	}
 	value = escapeNonASCII(value)
 	if len(value) > maxStoredBytes {
-		return service.Errorf(service.TooLarge, "value exceeds %d bytes after its non-ASCII characters are escaped", maxStoredBytes)
+		return service.Errorf(service.TooLarge, "value exceeds %d bytes after its non-ASCII characters are escaped", maxStoredBytes).
+			Because("too_many_bytes", "limit", maxStoredBytes).At("value")
 	}
 	op := persistence.PutPreference{User: user, Name: name, Value: value, Bounds: persistence.PreferenceBounds{Names: maxPerUser, Bytes: maxBytesPerUser, Rows: maxRows}}
 	_, err := s.write(ctx, op)
@@ -111,9 +112,10 @@ func escapeNonASCII(text string) string {
 func storageError(err error) error {
 	switch {
 	case errors.Is(err, persistence.ErrTooMany):
-		return service.Errorf(service.TooLarge, "the limit on stored preferences has been reached")
+		return service.Errorf(service.TooLarge, "the limit on stored preferences has been reached").Because("too_many_preferences")
 	case errors.Is(err, persistence.ErrUnsupported):
-		return service.Errorf(service.Unsupported, "cannot store preferences: a required table is missing and the database user does not have permission to create it")
+		return service.Errorf(service.Unsupported, "cannot store preferences: a required table is missing and the database user does not have permission to create it").
+			Because("table_missing")
 	case errors.Is(err, persistence.ErrValue):
 		return service.Errorf(service.BadParam, "preferences cannot be stored for this user")
 	}

@@ -165,7 +165,8 @@ func (s *Service) planKeyCopy(ctx context.Context, actor *bulk.Actor, t *Transfe
 		return "", "", lockedError(lockedChanged, t.Target)
 	}
 	if limit := min(maxKeys, maxParsedBytes/max(len(x.source), len(x.target), 1)); len(t.Paths) == 0 || len(t.Paths) > limit {
-		return "", "", service.Errorf(service.BadParam, "select 1 to %d keys, or copy the whole config", limit)
+		return "", "", service.Errorf(service.BadParam, "select 1 to %d keys, or copy the whole config", limit).
+			Because("select_some", "limit", limit).At("keys")
 	}
 	switch after, err = keypaths.Copy(x.format, x.source, x.target, t.Paths); {
 	case errors.Is(err, keypaths.ErrUnsafe):

@@ -65,12 +65,12 @@ type Found struct {
 
 func checkQuery(q keypaths.Query) error {
 	if strings.TrimSpace(q.Key+q.Value) == "" {
-		return service.Errorf(service.ParamMissing, "specify a value or a key to search for")
+		return service.Errorf(service.ParamMissing, "specify a value or a key to search for").Because("search_empty")
 	}
 	if !slices.Contains([]string{keypaths.MatchValue, keypaths.MatchSubstring, keypaths.MatchWord}, q.Match) {
-		return service.Errorf(service.BadParam, "match must be word or substring")
+		return service.Errorf(service.BadParam, "match must be word or substring").Because("one_of", "values", "word, substring").At("match")
 	}
-	return cmp.Or(checkValue("the key", q.Key), checkValue("the value", q.Value))
+	return cmp.Or(checkValue("key", "the key", q.Key), checkValue("secretValue", "the value", q.Value))
 }
 
 type search struct {

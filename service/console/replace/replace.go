@@ -67,11 +67,12 @@ type Plan struct {
 // normalizeAndCheck validates r. It also sorts the chosen versions and their hits, and copies
 // Occurrences to Hits if the query has a Match.
 func (r *Replacement) normalizeAndCheck(configs *config.Service) error {
-	if err := cmp.Or(checkQuery(r.Query), checkValue("the new value", r.With)); err != nil {
+	if err := cmp.Or(checkQuery(r.Query), checkValue("secretReplacement", "the new value", r.With)); err != nil {
 		return err
 	}
 	if mask.Holds(r.With) {
-		return service.Errorf(service.BadParam, "the new value contains %s, the placeholder for a masked secret; enter the actual value", mask.Token)
+		return service.Errorf(service.BadParam, "the new value contains %s, the placeholder for a masked secret; enter the actual value", mask.Token).
+			Because("placeholder").At("secretReplacement")
 	}
 	hits := 0
 	for i := range r.Chosen {
@@ -92,7 +93,8 @@ func (r *Replacement) normalizeAndCheck(configs *config.Service) error {
 	slices.SortFunc(r.Chosen, func(a, b Chosen) int { return a.compare(b.Copy) })
 	hasDuplicates := len(slices.CompactFunc(slices.Clone(r.Chosen), func(a, b Chosen) bool { return a.compare(b.Copy) == 0 })) < len(r.Chosen)
 	if hits == 0 || hits > maxHits || hasDuplicates {
-		return service.Errorf(service.BadParam, "select 1 to %d matches, and list each config version only once", maxHits)
+		return service.Errorf(service.BadParam, "select 1 to %d matches, and list each config version only once", maxHits).
+			Because("select_some", "limit", maxHits).At("selection")
 	}
 	return nil
 }
@@ -130,7 +132,8 @@ func (s *Service) planReplacement(ctx context.Context, actor *bulk.Actor, r *Rep
 		}
 		totalBytes += max(len(c.before), len(c.after))
 		if totalBytes > maxTotalBytes {
-			return nil, service.Errorf(service.TooLarge, "a replacement is limited to %d MiB of content; select fewer configs", maxTotalBytes>>20)
+			return nil, service.Errorf(service.TooLarge, "a replacement is limited to %d MiB of content; select fewer configs", maxTotalBytes>>20).
+				Because("replacement_too_large", "mib", maxTotalBytes>>20).At("selection")
 		}
 		if !p.Secret && len(c.edits) > 0 {
 			secrets := s.masker.Spans(c.before)
@@ -263,7 +266,8 @@ func (s *Service) addOutdatedRollouts(ctx context.Context, p *Plan, mainChange *
 func (s *Service) Replace(ctx context.Context, actor *bulk.Actor, tenant string, r *Replacement) (*config.Applied, error) {
 	for _, c := range r.Chosen {
 		if c.key().Tenant != tenant {
-			return nil, service.Errorf(service.BadParam, "a change set cannot span namespaces; send a separate request for each namespace")
+			return nil, service.Errorf(service.BadParam, "a change set cannot span namespaces; send a separate request for each namespace").
+				Because("one_namespace")
 		}
 		if err := actor.May(config.Resource(c.key()), auth.Write); err != nil {
 			return nil, err
@@ -274,7 +278,8 @@ func (s *Service) Replace(ctx context.Context, actor *bulk.Actor, tenant string,
 		return nil, err
 	}
 	if p.Secret && r.In(actor.By.Note) {
-		return nil, service.Errorf(service.BadParam, "the note contains the old or new secret; remove the secret, because notes are stored in the history")
+		return nil, service.Errorf(service.BadParam, "the note contains the old or new secret; remove the secret, because notes are stored in the history").
+			Because("note_has_secret").At("note")
 	}
 	if run := service.DryRunOf(ctx); run != nil && p.Secret {
 		run.Conceal(r.Query.Value, r.With)

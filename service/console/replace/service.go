@@ -43,7 +43,8 @@ func lockedError(locked string, c Copy) error {
 	case lockedPermission, lockedSecrets:
 		code = service.Forbidden
 	}
-	return service.Errorf(code, "%s: %s; nothing was written", strings.TrimSpace(c.Group+"/"+c.DataID+" "+c.Gray), text)
+	name := strings.TrimSpace(c.Group + "/" + c.DataID + " " + c.Gray)
+	return service.Errorf(code, "%s: %s; nothing was written", name, text).Because("config_locked", "name", name, "cause", locked)
 }
 
 // Service finds, replaces and copies values.
@@ -105,9 +106,10 @@ const (
 	maxMatchLength  = 400
 )
 
-func checkValue(label, value string) error {
+func checkValue(field, label, value string) error {
 	if len(value) > maxValueBytes || !utf8.ValidString(value) || strings.ContainsFunc(value, unicode.IsControl) {
-		return service.Errorf(service.BadParam, "%s must be a single line of at most %d bytes, without tabs or other control characters", label, maxValueBytes)
+		return service.Errorf(service.BadParam, "%s must be a single line of at most %d bytes, without tabs or other control characters", label, maxValueBytes).
+			Because("single_line", "limit", maxValueBytes).At(field)
 	}
 	return nil
 }

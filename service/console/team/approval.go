@@ -46,7 +46,7 @@ func (s *Service) Participants(ctx context.Context, viewer auth.Viewer, p *chang
 // assumeLevels returns the permissions on configs that teams would have at the given levels.
 func (s *Service) assumeLevels(namespace string, levels map[string]string) (map[string][]auth.Grant, error) {
 	if len(levels) > maxItems {
-		return nil, service.Errorf(service.BadParam, "levels is limited to %d teams", maxItems)
+		return nil, service.Errorf(service.BadParam, "levels is limited to %d teams", maxItems).Because("too_many_items", "limit", maxItems).At("levels")
 	}
 	assumed := map[string][]auth.Grant{}
 	for name, level := range levels {

@@ -79,7 +79,7 @@ func (s *Service) Save(ctx context.Context, viewer auth.Viewer, c *Change) error
 // team permissions in the owned namespaces, and may choose the members of the owner's own teams.
 func (c *Change) authorize(viewer auth.Viewer) error {
 	if !viewer.Admin() && (len(c.Passwords)+len(c.NewNamespaces)+len(c.Tell)+len(c.Untell) > 0 || c.Target.URL != "") {
-		return service.Errorf(service.Forbidden, "only an administrator can create users or namespaces, or assign alarm receivers")
+		return service.Errorf(service.Forbidden, "only an administrator can create users or namespaces, or assign alarm receivers").Because("admin_only")
 	}
 	for _, r := range c.Rights {
 		if err := viewer.MayGrant(r.Namespace + ":*:*"); err != nil {
@@ -101,11 +101,13 @@ func (c *Change) validate() error {
 	}
 	switch {
 	case max(len(c.Join), len(c.Leave), len(c.Passwords), len(c.Rights), len(c.NewNamespaces), len(c.Tell), len(c.Untell)) > maxItems:
-		return service.Errorf(service.BadParam, "each list is limited to %d items; send the remaining items in another request", maxItems)
+		return service.Errorf(service.BadParam, "each list is limited to %d items; send the remaining items in another request", maxItems).
+			Because("too_many_items", "limit", maxItems)
 	case isInvalid(c.Name) || slices.ContainsFunc(c.Join, isInvalid):
-		return service.Errorf(service.BadParam, "team names and usernames must be valid UTF-8 without line breaks or other control characters")
+		return service.Errorf(service.BadParam, "team names and usernames must be valid UTF-8 without line breaks or other control characters").
+			Because("control_characters")
 	case hasDuplicates(slices.Concat(c.Join, c.Leave)) || hasDuplicates(slices.Concat(c.Tell, c.Untell)):
-		return service.Errorf(service.BadParam, "each user and each receiver can be listed only once")
+		return service.Errorf(service.BadParam, "each user and each receiver can be listed only once").Because("listed_twice")
 	}
 	for name := range c.Passwords {
 		if !slices.Contains(c.Join, name) {
@@ -127,7 +129,7 @@ func (c *Change) validatePermissions() error {
 		ids[i] = r.Namespace
 	}
 	if hasDuplicates(ids) {
-		return service.Errorf(service.BadParam, "each namespace can be listed only once")
+		return service.Errorf(service.BadParam, "each namespace can be listed only once").Because("listed_twice").At("rights")
 	}
 	return nil
 }
@@ -147,12 +149,14 @@ func (s *Service) planNamespaces(ctx context.Context, c *Change) (p writePlan, _
 		case err != nil:
 			return nil, err
 		case strings.ContainsFunc(id, isInvalidIDRune) && (!exists || id != strings.TrimSpace(id)):
-			return nil, service.Errorf(service.BadParam, "invalid namespace ID %q; use only letters, digits, underscores and hyphens", id)
+			return nil, service.Errorf(service.BadParam, "invalid namespace ID %q; use only letters, digits, underscores and hyphens", id).
+				Because("invalid_namespace_id", "name", id).At("newNamespaces")
 		case exists: // nothing to create
 		case slices.Contains(c.NewNamespaces, id):
 			p = append(p, func() error { return s.Namespaces.Create(ctx, id, id, nil) })
 		default:
-			return nil, service.Errorf(service.BadParam, "namespace %s not found; create it first or list it in newNamespaces", id)
+			return nil, service.Errorf(service.BadParam, "namespace %s not found; create it first or list it in newNamespaces", id).
+				Because("namespace_unknown", "name", id).At("rights")
 		}
 	}
 	return p, nil
@@ -171,7 +175,8 @@ func (s *Service) planMembers(ctx context.Context, c *Change) (leave, join write
 		}
 	}
 	if len(c.Join) == 0 && len(leave) == len(current) {
-		return nil, nil, service.Errorf(service.BadParam, "a team must have at least one member; add a member or delete the team")
+		return nil, nil, service.Errorf(service.BadParam, "a team must have at least one member; add a member or delete the team").
+			Because("team_empty").At("join")
 	}
 	for _, user := range c.Join {
 		create, err := s.Auth.CheckMember(ctx, user, c.Passwords[user])

@@ -19,7 +19,8 @@ func (p Permit) checkEntry(e *Entry) error {
 		return nil
 	}
 	if err := p(e.Service); err != nil {
-		return service.Errorf(service.Forbidden, "an alias record requires read permission on service %s", e.Value)
+		return service.Errorf(service.Forbidden, "an alias record requires read permission on service %s", e.Value).
+			Because("alias_permission", "name", e.Value).At("value")
 	}
 	return nil
 }
@@ -38,7 +39,7 @@ func requireZone(edit func(old *Zone) (*Zone, error)) editFunc {
 func (s *Service) Create(ctx context.Context, name string, settings Settings) error {
 	return s.modify(ctx, Ref{Name: name}, func(name string, old *Zone) (*Zone, error) {
 		if old != nil {
-			return nil, service.Errorf(service.Conflict, "zone %s already exists", name).Keyed("exists")
+			return nil, service.Errorf(service.Conflict, "zone %s already exists", name).Keyed("exists").Because("exists", "name", name).At("zone")
 		}
 		return newZone(name, settings, nil)
 	})
@@ -83,7 +84,7 @@ func (s *Service) PutRecord(ctx context.Context, ref Ref, id string, edit func(*
 		entries[at] = e
 		z, err := newZone(old.Name, old.Settings, entries)
 		if errors.Is(err, errDuplicate) {
-			err = service.Errorf(service.Conflict, "%s", err).Keyed("exists")
+			err = service.Errorf(service.Conflict, "%s", err).Keyed("exists").Because("record_exists").At("value")
 		}
 		return z, err
 	}))
@@ -104,7 +105,8 @@ func (s *Service) RemoveRecord(ctx context.Context, ref Ref, id string) error {
 func (z *Zone) indexOfRecord(id string) (int, error) {
 	at := slices.IndexFunc(z.Entries, func(e *Entry) bool { return e.ID == id })
 	if at < 0 {
-		return 0, service.Errorf(service.NotFound, "zone %s has no record with ID %.40q; reload the zone to get the current record IDs", z.Name, id)
+		return 0, service.Errorf(service.NotFound, "zone %s has no record with ID %.40q; reload the zone to get the current record IDs", z.Name, id).
+			Because("missing")
 	}
 	return at, nil
 }
@@ -162,7 +164,7 @@ func (s *Service) Import(ctx context.Context, in Import) (r Report, err error) {
 		if r.Removed > 0 && len(r.Skipped) > 0 {
 			const reason = "existing records cannot be removed while lines are skipped, because a skipped line may define one of those records; delete the skipped lines from the file, or import without removing records"
 			if !in.DryRun {
-				return nil, service.Errorf(service.BadParam, reason)
+				return nil, service.Errorf(service.BadParam, reason).Because("import_skips_lines")
 			}
 			r.Warnings = append(r.Warnings, "The import would be rejected: "+reason+".")
 		}

@@ -56,7 +56,7 @@ func (z *Zone) Has(before, after *Excerpt) bool {
 func (s *Service) Revert(ctx context.Context, name string, before, after *Excerpt) error {
 	return s.modify(ctx, Ref{Name: name}, func(name string, old *Zone) (*Zone, error) {
 		if !old.Has(before, after) {
-			return nil, service.Errorf(service.Conflict, "cannot undo this change because zone %s was modified afterward", name)
+			return nil, service.Errorf(service.Conflict, "cannot undo this change because zone %s was modified afterward", name).Because("changed")
 		}
 		if before == nil {
 			return nil, nil

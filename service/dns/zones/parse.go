@@ -72,7 +72,8 @@ type fileParser struct {
 // at the start of the file can change its settings.
 func parseZoneFile(base *Zone, in Import, report *Report) (*Zone, error) {
 	if len(in.File) > MaxBytes {
-		return nil, service.Errorf(service.TooLarge, "a zone file is limited to %d bytes", MaxBytes)
+		return nil, service.Errorf(service.TooLarge, "a zone file is limited to %d bytes", MaxBytes).
+			Because("too_many_bytes", "limit", MaxBytes).At("content")
 	}
 	in.FileName, in.Replace = fmt.Sprintf("%.200s", strings.Join(strings.Fields(in.FileName), " ")), in.Replace || report.Created
 	text, err := textfile.Text(in.FileName, in.File)

@@ -3,7 +3,6 @@ package zones
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -64,7 +64,8 @@ const maxNameLength = 254
 func Canonical(name string) (string, error) {
 	s := dns.Fqdn(strings.ToLower(strings.TrimSpace(name)))
 	if len(s) > maxNameLength || !domainPattern.MatchString(s) {
-		return "", fmt.Errorf("invalid domain name %.80q: a name is limited to 253 characters, and each label to 63 ASCII letters, digits, hyphens or underscores", name)
+		return "", service.Errorf(service.BadParam, "invalid domain name %.80q: a name is limited to 253 characters, and each label to 63 ASCII letters, digits, hyphens or underscores", name).
+			Because("domain_name").At("zone")
 	}
 	return s, nil
 }
@@ -131,10 +132,11 @@ func (e *Entry) parseName(zone string) error {
 		name += "." + zone
 	}
 	if plain := strings.TrimPrefix(name, "*."); len(name) > maxNameLength || !domainPattern.MatchString(plain) {
-		return fmt.Errorf("invalid record name %.80q; use a name such as www, *.dev or @, with each label limited to 63 ASCII letters, digits, hyphens or underscores", e.Name)
+		return service.Errorf(service.BadParam, "invalid record name %.80q; use a name such as www, *.dev or @, with each label limited to 63 ASCII letters, digits, hyphens or underscores", e.Name).
+			Because("record_name").At("name")
 	}
 	if !Below(name, zone) {
-		return fmt.Errorf("%s is outside zone %s", name, zone)
+		return service.Errorf(service.BadParam, "%s is outside zone %s", name, zone).Because("outside_zone", "name", zone).At("name")
 	}
 	e.Owner, e.Name = name, strings.TrimSuffix(name, "."+zone)
 	if name == zone {
@@ -148,13 +150,17 @@ func (e *Entry) parseName(zone string) error {
 func (e *Entry) parseValue(zone string) error {
 	switch {
 	case !slices.Contains(Types(), e.Type):
-		return fmt.Errorf("record type %.20q is not supported; use one of %s", e.Type, strings.Join(Types(), ", "))
+		return service.Errorf(service.BadParam, "record type %.20q is not supported; use one of %s", e.Type, strings.Join(Types(), ", ")).
+			Because("one_of", "values", strings.Join(Types(), ", ")).At("type")
 	case e.Value == "" || len(e.Value) > MaxValue || !utf8.ValidString(e.Value) || strings.ContainsFunc(e.Value, unicode.IsControl):
-		return fmt.Errorf("value must be a single line of UTF-8 text, 1 to %d bytes long", MaxValue)
+		return service.Errorf(service.BadParam, "value must be a single line of UTF-8 text, 1 to %d bytes long", MaxValue).
+			Because("record_line", "limit", MaxValue).At("value")
 	case e.Type == "NS" && e.Owner != zone:
-		return errors.New("delegations are not supported; NS records are allowed only at the zone apex (@)")
+		return service.Errorf(service.BadParam, "delegations are not supported; NS records are allowed only at the zone apex (@)").
+			Because("delegation").At("name")
 	case e.Type == "CNAME" && e.Owner == zone:
-		return errors.New("the zone apex (@) cannot have a CNAME record; use A or AAAA records, or an alias of type SERVICE")
+		return service.Errorf(service.BadParam, "the zone apex (@) cannot have a CNAME record; use A or AAAA records, or an alias of type SERVICE").
+			Because("apex_cname").At("name")
 	case e.Type == TypeService:
 		return e.parseAlias()
 	case e.Type == "TXT" && !strings.HasPrefix(e.Value, `"`):
@@ -163,11 +169,12 @@ func (e *Entry) parseValue(zone string) error {
 	// Names in a value are always absolute, because users often omit the final dot.
 	rr, err := dns.NewRR("x. 0 IN " + e.Type + " " + e.Value)
 	if err != nil || rr == nil || !roundTrips(rr) {
-		return fmt.Errorf("invalid value %.80q for record type %s (example: %s)", e.Value, e.Type, exampleValue(e.Type))
+		return service.Errorf(service.BadParam, "invalid value %.80q for record type %s (example: %s)", e.Value, e.Type, exampleValue(e.Type)).
+			Because("format", "example", exampleValue(e.Type)).At("value")
 	}
 	e.RR, e.Kind, e.Value = rr, rr.Header().Rrtype, valueOf(rr)
 	if len(e.Value) > MaxValue {
-		return fmt.Errorf("value exceeds %d bytes after escaping", MaxValue)
+		return service.Errorf(service.BadParam, "value exceeds %d bytes after escaping", MaxValue).Because("too_many_bytes", "limit", MaxValue).At("value")
 	}
 	return nil
 }
@@ -222,7 +229,8 @@ func (e *Entry) parseAlias() error {
 	e.Service = naming.Key{Namespace: namespace, Group: group, Service: svc}
 	whole := namespace + "##" + e.Service.Grouped()
 	if namespace == "" || group == "" || svc == "" || len(whole) > MaxValue {
-		return fmt.Errorf("invalid service name %.80q; use a value such as orders, GROUP@@orders or namespace##GROUP@@orders", e.Value)
+		return service.Errorf(service.BadParam, "invalid service name %.80q; use a value such as orders, GROUP@@orders or namespace##GROUP@@orders", e.Value).
+			Because("format", "example", "orders, GROUP@@orders, namespace##GROUP@@orders").At("value")
 	}
 	e.Value = whole
 	return nil
@@ -233,11 +241,13 @@ func (e *Entry) validateOptions() (err error) {
 	case e.TTL != nil && checkTTL(*e.TTL) != nil:
 		return checkTTL(*e.TTL)
 	case naming.CheckWeight(e.Weight) != nil:
-		return fmt.Errorf("weight must be between 0 and %g", naming.MaxWeight)
+		return service.Errorf(service.BadParam, "weight must be between 0 and %g", naming.MaxWeight).
+			Because("out_of_range", "min", 0, "max", naming.MaxWeight).At("weight")
 	case e.Check != "" && e.Kind != dns.TypeA && e.Kind != dns.TypeAAAA:
-		return errors.New("only A and AAAA records can have a health check")
+		return service.Errorf(service.BadParam, "only A and AAAA records can have a health check").Because("check_unsupported").At("check")
 	case e.Check != "" && port == 0:
-		return fmt.Errorf("invalid health check %.80q; use a value such as tcp:5432 or http:8080/health", e.Check)
+		return service.Errorf(service.BadParam, "invalid health check %.80q; use a value such as tcp:5432 or http:8080/health", e.Check).
+			Because("format", "example", "tcp:5432, http:8080/health").At("check")
 	}
 	e.Networks, e.view, err = parseNetworks(e.Networks)
 	return err
@@ -260,7 +270,7 @@ func (e *Entry) checkTarget() (port uint16, path string) {
 
 func checkTTL(ttl int) error {
 	if ttl < 0 || ttl > MaxTTL {
-		return fmt.Errorf("TTL must be between 0 and %d seconds", MaxTTL)
+		return service.Errorf(service.BadParam, "TTL must be between 0 and %d seconds", MaxTTL).Because("out_of_range", "min", 0, "max", MaxTTL).At("ttl")
 	}
 	return nil
 }
@@ -268,7 +278,8 @@ func checkTTL(ttl int) error {
 // parseNetworks returns a network list in canonical form, and its parsed form.
 func parseNetworks(list []string) ([]string, egress.Networks, error) {
 	if len(list) > MaxNetworks {
-		return nil, egress.Networks{}, fmt.Errorf("networks is limited to %d entries", MaxNetworks)
+		return nil, egress.Networks{}, service.Errorf(service.BadParam, "networks is limited to %d entries", MaxNetworks).
+			Because("too_many_items", "limit", MaxNetworks).At("networks")
 	}
 	var out []string
 	for _, s := range list {
@@ -277,6 +288,9 @@ func parseNetworks(list []string) ([]string, egress.Networks, error) {
 	}
 	slices.Sort(out)
 	parsed, err := egress.Parse(out)
+	if err != nil {
+		err = service.Errorf(service.BadParam, "%s", err).Because("not_network").At("networks")
+	}
 	return slices.Compact(out), parsed, err
 }
 

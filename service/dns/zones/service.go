@@ -107,7 +107,7 @@ func encode(z *Zone) (string, error) {
 	}
 	b, err := json.Marshal(doc)
 	if len(b) > MaxBytes {
-		return "", service.Errorf(service.TooLarge, "a zone is limited to %d bytes; split it into smaller zones", MaxBytes)
+		return "", service.Errorf(service.TooLarge, "a zone is limited to %d bytes; split it into smaller zones", MaxBytes).Because("zone_too_large")
 	}
 	return string(b), err
 }
@@ -151,7 +151,7 @@ func (s *Service) Get(name string) (*Zone, error) {
 }
 
 func zoneNotFound(zone string) error {
-	return service.Errorf(service.NotFound, "zone %s not found; create it first", zone)
+	return service.Errorf(service.NotFound, "zone %s not found; create it first", zone).Because("missing")
 }
 
 // asBadParam converts a validation error to a BadParam error. It returns nil and service errors
@@ -193,12 +193,12 @@ func (s *Service) modify(ctx context.Context, ref Ref, edit editFunc) error {
 	for range maxAttempts {
 		switch err := s.tryModify(ctx, ref, edit); {
 		case errors.Is(err, persistence.ErrTooMany):
-			return service.Errorf(service.TooLarge, "a server is limited to %d zones", MaxZones)
+			return service.Errorf(service.TooLarge, "a server is limited to %d zones", MaxZones).Because("server_full", "limit", MaxZones)
 		case !errors.Is(err, persistence.ErrConflict):
 			return service.Stored(err)
 		}
 	}
-	return service.Errorf(service.Conflict, "zone %s is being modified concurrently, so this change was not saved; try again", name)
+	return service.Errorf(service.Conflict, "zone %s is being modified concurrently, so this change was not saved; try again", name).Because("busy")
 }
 
 func (s *Service) tryModify(ctx context.Context, ref Ref, edit editFunc) error {
@@ -213,10 +213,11 @@ func (s *Service) tryModify(ctx context.Context, ref Ref, edit editFunc) error {
 		op.Expect = old.Serial
 	}
 	if ref.Serial != 0 && ref.Serial != op.Expect {
-		return service.Errorf(service.Conflict, "zone %s was modified after it was read; reload it and try again", ref.Name)
+		return service.Errorf(service.Conflict, "zone %s was modified after it was read; reload it and try again", ref.Name).Because("changed")
 	}
 	if old == nil && Below(ref.Name, s.o.Reserved) {
-		return service.Errorf(service.BadParam, "names under %s are reserved for services; choose another zone name", s.o.Reserved)
+		return service.Errorf(service.BadParam, "names under %s are reserved for services; choose another zone name", s.o.Reserved).
+			Because("reserved_zone", "name", s.o.Reserved).At("zone")
 	}
 	z, err := edit(ref.Name, old)
 	if err == nil && z != nil {

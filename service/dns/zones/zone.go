@@ -4,11 +4,11 @@ package zones
 
 import (
 	"errors"
-	"fmt"
 	"net/netip"
 	"slices"
 	"unicode/utf8"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/egress"
 )
 
@@ -62,7 +62,8 @@ func newZone(name string, s Settings, entries []*Entry) (z *Zone, err error) {
 		return nil, err
 	}
 	if utf8.RuneCountInString(s.Comment) > maxCommentLength || !utf8.ValidString(s.Comment) {
-		return nil, fmt.Errorf("comment must be valid UTF-8 and is limited to %d characters", maxCommentLength)
+		return nil, service.Errorf(service.BadParam, "comment must be valid UTF-8 and is limited to %d characters", maxCommentLength).
+			Because("too_long", "limit", maxCommentLength).At("comment")
 	}
 	if z.Networks, z.allowed, err = parseNetworks(s.Networks); err != nil {
 		return nil, err
@@ -85,11 +86,13 @@ func (z *Zone) add(e *Entry) error {
 			return errDuplicate
 		}
 		if e.conflictsWith(o) || o.conflictsWith(e) {
-			return fmt.Errorf("%s cannot have both %s and %s records for the same client networks", e.Owner, o.Type, e.Type)
+			return service.Errorf(service.BadParam, "%s cannot have both %s and %s records for the same client networks", e.Owner, o.Type, e.Type).
+				Because("record_conflict", "name", e.Owner, "existing", o.Type, "type", e.Type).At("type")
 		}
 	}
 	if len(z.Entries) >= MaxRecords || len(others) >= MaxPerName {
-		return fmt.Errorf("a zone is limited to %d records in total and %d records per name", MaxRecords, MaxPerName)
+		return service.Errorf(service.BadParam, "a zone is limited to %d records in total and %d records per name", MaxRecords, MaxPerName).
+			Because("too_many_records", "limit", MaxRecords, "perName", MaxPerName)
 	}
 	z.Entries, z.names[e.Owner] = append(z.Entries, e), append(others, e)
 	for name := Parent(e.Owner); len(name) > len(z.Name); name = Parent(name) {

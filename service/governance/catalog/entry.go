@@ -90,7 +90,7 @@ func (c Entry) withChange(k naming.Key, change Change) (Entry, error) {
 	}
 	if !c.Ending() {
 		if strings.TrimSpace(change["sunset"]+change["successor"]) != "" {
-			return c, badParamf("sunset and successor can only be set when lifecycle is deprecated or retired")
+			return c, badParamf("sunset and successor can only be set when lifecycle is deprecated or retired").Because("not_ending").At("lifecycle")
 		}
 		c.Sunset, c.Successor = "", ""
 	}
@@ -101,7 +101,7 @@ func (c Entry) withChange(k naming.Key, change Change) (Entry, error) {
 		c.Successor = k.Group + "@@" + c.Successor
 	}
 	if _, _, err := naming.ParseGrouped(c.Successor); err != nil || c.Successor == k.Grouped() || strings.Count(c.Successor, "@@") > 1 {
-		return c, badParamf("successor must be a different service, in the form name or group@@name")
+		return c, badParamf("successor must be a different service, in the form name or group@@name").Because("successor").At("successor")
 	}
 	return c, nil
 }
@@ -110,11 +110,11 @@ func (c *Entry) setField(field, text string) (err error) {
 	text = strings.TrimSpace(text)
 	switch field {
 	case "description":
-		c.Description, err = text, checkText(field, text, maxDescriptionLength, "\r\n\t")
+		c.Description, err = text, checkText(field, field, text, maxDescriptionLength, "\r\n\t")
 	case "owner":
-		c.Owner, err = text, checkText(field, text, maxNameLength, "")
+		c.Owner, err = text, checkText(field, field, text, maxNameLength, "")
 	case "team":
-		c.Team, err = text, checkText(field, text, maxNameLength, "")
+		c.Team, err = text, checkText(field, field, text, maxNameLength, "")
 	case "contacts":
 		c.Contacts, err = parseList(field, text)
 	case "links":
@@ -128,31 +128,31 @@ func (c *Entry) setField(field, text string) (err error) {
 	case "sunset":
 		c.Sunset = text
 		if _, bad := time.Parse(time.DateOnly, text); bad != nil && text != "" {
-			err = badParamf("sunset must be a date such as 2030-12-31")
+			err = badParamf("sunset must be a date such as 2030-12-31").Because("format", "example", "2030-12-31").At("sunset")
 		}
 	case "successor":
-		c.Successor, err = text, checkText(field, text, maxSuccessorLength, "")
+		c.Successor, err = text, checkText(field, field, text, maxSuccessorLength, "")
 	}
 	return err
 }
 
-func badParamf(format string, args ...any) error {
+func badParamf(format string, args ...any) *service.Error {
 	return service.Errorf(service.BadParam, format, args...)
 }
 
-func checkText(label, text string, limit int, allowedControls string) error {
+func checkText(field, label, text string, limit int, allowedControls string) error {
 	switch {
 	case utf8.RuneCountInString(text) > limit:
-		return badParamf("%s is limited to %d characters", label, limit)
+		return badParamf("%s is limited to %d characters", label, limit).Because("too_long", "limit", limit).At(field)
 	case !utf8.ValidString(text), strings.ContainsFunc(text, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune(allowedControls, r) }):
-		return badParamf("%s must be UTF-8 without control characters", label)
+		return badParamf("%s must be UTF-8 without control characters", label).Because("control_characters").At(field)
 	}
 	return nil
 }
 
 func checkChoice(field, text string, choices ...string) error {
 	if text != "" && !slices.Contains(choices, text) {
-		return badParamf("%s must be one of %s", field, strings.Join(choices, ", "))
+		return badParamf("%s must be one of %s", field, strings.Join(choices, ", ")).Because("one_of", "values", strings.Join(choices, ", ")).At(field)
 	}
 	return nil
 }
@@ -163,12 +163,12 @@ func parseList(field, text string) (items []string, _ error) {
 		if item == "" || slices.Contains(items, item) {
 			continue
 		}
-		if err := checkText("each item in "+field, item, maxNameLength, ""); err != nil {
+		if err := checkText(field, "each item in "+field, item, maxNameLength, ""); err != nil {
 			return nil, err
 		}
 		items = append(items, item)
 		if len(items) > maxItems {
-			return nil, badParamf("a catalog entry is limited to %d %s", maxItems, field)
+			return nil, badParamf("a catalog entry is limited to %d %s", maxItems, field).Because("too_many_items", "limit", maxItems).At(field)
 		}
 	}
 	return items, nil
@@ -183,14 +183,15 @@ func parseLinks(text string) (links []Link, _ error) {
 		}
 		l := Link{strings.Join(words[:len(words)-1], " "), words[len(words)-1]}
 		if u, err := url.Parse(l.URL); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
-			return nil, badParamf("link %d must end with a URL that begins with http:// or https://", len(links)+1)
+			return nil, badParamf("link %d must end with a URL that begins with http:// or https://", len(links)+1).
+				Because("link", "line", len(links)+1).At("links")
 		}
-		if err := cmp.Or(checkText("link title", l.Title, maxNameLength, ""), checkText("link URL", l.URL, maxURLLength, "")); err != nil {
+		if err := cmp.Or(checkText("links", "link title", l.Title, maxNameLength, ""), checkText("links", "link URL", l.URL, maxURLLength, "")); err != nil {
 			return nil, err
 		}
 		links = append(links, l)
 		if len(links) > maxItems {
-			return nil, badParamf("a catalog entry is limited to %d links", maxItems)
+			return nil, badParamf("a catalog entry is limited to %d links", maxItems).Because("too_many_items", "limit", maxItems).At("links")
 		}
 	}
 	return links, nil

@@ -124,7 +124,8 @@ func (s *Service) Save(ctx context.Context, ref Ref, change Change) (int64, erro
 			return old.Value, err
 		}
 		if body, err := json.Marshal(next); err != nil || len(body) > maxBytes {
-			return nil, service.Errorf(service.TooLarge, "a catalog entry is limited to %d bytes; shorten its description or links", maxBytes)
+			return nil, service.Errorf(service.TooLarge, "a catalog entry is limited to %d bytes; shorten its description or links", maxBytes).
+				Because("entry_too_large", "limit", maxBytes)
 		}
 		return &next, nil
 	})

@@ -75,11 +75,12 @@ func parseSources(texts []string) (s Sources, err error) {
 		case kind == "address":
 			networks = append(networks, name)
 		default:
-			return s, service.Errorf(service.BadParam, "invalid caller %q; use a value such as app:web, user:ann or address:10.0.0.0/8, without wildcards", text)
+			return s, service.Errorf(service.BadParam, "invalid caller %q; use a value such as app:web, user:ann or address:10.0.0.0/8, without wildcards", text).
+				Because("invalid_caller", "name", text)
 		}
 	}
 	if s.networks, err = egress.Parse(networks); err != nil {
-		return s, service.Errorf(service.BadParam, "%v; use an address such as 10.0.0.7 or a network such as 10.0.0.0/8", err)
+		return s, service.Errorf(service.BadParam, "%v; use an address such as 10.0.0.7 or a network such as 10.0.0.0/8", err).Because("not_network")
 	}
 	s.entries = texts
 	return s, nil
@@ -148,31 +149,32 @@ func (c Change) parseListField(field string, limit int, into *[]string) error {
 	if len(all) > limit || slices.ContainsFunc(all, func(s string) bool {
 		return len(s) > maxNameBytes || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl)
 	}) {
-		return service.Errorf(service.BadParam, "%s is limited to %d entries, and each entry must be a single line of at most %d bytes", field, limit, maxNameBytes)
+		return service.Errorf(service.BadParam, "%s is limited to %d entries, and each entry must be a single line of at most %d bytes", field, limit, maxNameBytes).
+			Because("list_too_large", "limit", limit, "bytes", maxNameBytes).At(field)
 	}
 	*into = all
 	return nil
 }
 
 func (p *Policy) validate() error {
-	var problem string
 	switch {
 	case p.Mode != Observe && p.Mode != Enforce:
-		problem = "mode must be observe or enforce"
+		return service.Errorf(service.BadParam, "mode must be observe or enforce").Because("one_of", "values", "observe, enforce").At("mode")
 	case p.Default != Allow && p.Default != Deny:
-		problem = "default must be allow or deny"
+		return service.Errorf(service.BadParam, "default must be allow or deny").Because("one_of", "values", "allow, deny").At("default")
 	case (p.SentinelApp != "" || len(p.SentinelResources) > 0) && (!isValidName(p.SentinelApp) || len(p.SentinelResources) == 0):
-		problem = "sentinelApp and sentinelResources must be set together, and sentinelApp must be a valid application name"
+		return service.Errorf(service.BadParam, "sentinelApp and sentinelResources must be set together, and sentinelApp must be a valid application name").
+			Because("sentinel_incomplete").At("sentinelApp")
 	case slices.ContainsFunc(p.Dubbo, func(s string) bool {
 		return !isValidName(s) || (strings.Contains(s, ":") && strings.Count(s, ":") != 2)
 	}):
-		problem = "each dubbo entry must be an application name or interface:version:group (with both colons)"
+		return service.Errorf(service.BadParam, "each dubbo entry must be an application name or interface:version:group (with both colons)").
+			Because("format", "example", "orders, interface:version:group").At("dubbo")
 	case p.Default == Deny && len(p.clientAccess().Callers) == 0 && len(p.generatedRules("")) > 0:
-		problem = "allow must include at least one application (app:NAME): Sentinel and Dubbo identify callers only by application, and treat an empty allow list as allowing all callers"
-	default:
-		return nil
+		return service.Errorf(service.BadParam, "allow must include at least one application (app:NAME): Sentinel and Dubbo identify callers only by application, and treat an empty allow list as allowing all callers").
+			Because("allow_needs_app").At("allow")
 	}
-	return service.Errorf(service.BadParam, "%s", problem)
+	return nil
 }
 
 // clientAccess returns the part of a policy that Sentinel and Dubbo clients can enforce, which

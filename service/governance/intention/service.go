@@ -114,7 +114,7 @@ func (s *Service) Save(ctx context.Context, ref Ref, c Change) (int64, error) {
 func (s *Service) Remove(ctx context.Context, ref Ref) error {
 	_, err := s.replacePolicy(ctx, ref, func(old *Policy) (_ *Policy, err error) {
 		if old == nil {
-			err = service.Errorf(service.NotFound, "service %s has no intentions", ref.Key.Grouped())
+			err = service.Errorf(service.NotFound, "service %s has no intentions", ref.Key.Grouped()).Because("missing")
 		}
 		return nil, err
 	})
@@ -230,7 +230,8 @@ func (s *Service) checkUnchanged(ctx context.Context, data []byte, _ *config.App
 	}
 	now, err := s.gate.policies.Latest(ctx, records.Ref{Key: p.Key})
 	if err == nil && now.Revision != p.Revision && !p.matches(now.Value) {
-		err = service.Errorf(service.Conflict, "the intentions of %s were modified concurrently, so this change was not saved; reload them and try again", naming.KeyOf(p.Key).Grouped())
+		err = service.Errorf(service.Conflict, "the intentions of %s were modified concurrently, so this change was not saved; reload them and try again", naming.KeyOf(p.Key).Grouped()).
+			Because("changed")
 	}
 	return err
 }
@@ -274,7 +275,8 @@ func (s *Service) prepareRuleCommits(ctx context.Context, ref Ref, old, next *Po
 	oldRules, newRules := old.generatedRules(tenantOf(ref.Key)), next.generatedRules(tenantOf(ref.Key))
 	if s.rules == nil {
 		if len(newRules) > 0 {
-			err = service.Errorf(service.BadParam, "config management is disabled on this server, so sentinelApp, sentinelResources and dubbo must be empty")
+			err = service.Errorf(service.BadParam, "config management is disabled on this server, so sentinelApp, sentinelResources and dubbo must be empty").
+				Because("module_disabled")
 		}
 		return nil, err
 	}

@@ -114,9 +114,10 @@ func (x *guardChange) validate() error {
 	case x.Auto.Seconds == 0:
 		return nil
 	case x.Auto.Seconds < 0 || x.Auto.Seconds > maxSeconds:
-		return service.Errorf(service.BadParam, "seconds must be between 0 and %d", maxSeconds)
+		return service.Errorf(service.BadParam, "seconds must be between 0 and %d", maxSeconds).
+			Because("out_of_range", "min", 0, "max", maxSeconds).At("seconds")
 	case x.Settings.Action == "":
-		return service.Errorf(service.BadParam, "an automatic rollout requires a guard; set the guard to back or hold")
+		return service.Errorf(service.BadParam, "an automatic rollout requires a guard; set the guard to back or hold").Because("guard_required").At("guard")
 	}
 	return nil
 }
@@ -164,7 +165,8 @@ type Publisher func(context.Context) (*config.Published, error)
 func (c *Configs) Publish(ctx context.Context, k config.Key, target string, r GuardRequest, author auth.Viewer, publish Publisher) (*config.Published, error) {
 	if c == nil || strings.TrimSpace(target) == "" {
 		if r.applyTo(guardSettings{}) != (guardSettings{}) {
-			return nil, service.Errorf(service.BadParam, "a guard requires a rollout; select its clients with betaIps")
+			return nil, service.Errorf(service.BadParam, "a guard requires a rollout; select its clients with betaIps").
+				Because("guard_needs_rollout").At("guard")
 		}
 		return publish(ctx)
 	}
@@ -287,7 +289,8 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 		return nil, nil, nil
 	}
 	if c.o.Configs.Copy(x.Config, "") == nil {
-		return nil, nil, service.Errorf(service.BadParam, "a guard needs a version to return to; publish the config first")
+		return nil, nil, service.Errorf(service.BadParam, "a guard needs a version to return to; publish the config first").
+			Because("guard_needs_version").At("guard")
 	}
 	o, active := c.current(ctx, x.Config, persistence.BetaName), c.activeGuard(x.Config)
 	newPath := active == nil || active.endpoint() != x.Settings.endpoint()
@@ -344,7 +347,7 @@ func (c *Configs) arm(ctx context.Context, x *guardChange) error {
 		return err
 	}
 	if g != nil && !c.mayProbe(x, g.Members) {
-		return service.Errorf(service.Forbidden, "cannot set the health path: %s", pathPermission)
+		return service.Errorf(service.Forbidden, "cannot set the health path: %s", pathPermission).Because("health_path_permission").At("healthPath")
 	}
 	return c.store(ctx, x.Config, g)
 }

@@ -55,10 +55,10 @@ func (c *Configs) ResolveTarget(ctx context.Context, k config.Key, target string
 		return noCanaryTarget, nil
 	case slices.ContainsFunc(o.clients, func(x *client) bool { return x.listeners > 0 }):
 		return "", service.Errorf(service.BadParam, "cannot pick a canary, because the clients share the address %s; if that is a proxy, make it set X-Forwarded-For", o.clients[0].IP).
-			Keyed("invalid", "reason", "target_shared_address", "target", o.clients[0].IP)
+			Because("target_shared_address", "target", o.clients[0].IP)
 	}
 	return "", service.Errorf(service.BadParam, "cannot pick a canary, because no client listens to this config; start a client first, or publish without a rollout").
-		Keyed("invalid", "reason", "target_no_canary")
+		Because("target_no_canary")
 }
 
 // clientTerms returns the terms of a target list that can select a client.

@@ -109,7 +109,7 @@ func (c *Configs) planRepair(ctx context.Context, k config.Key, ips []string, ma
 	}
 	row, err := c.o.Configs.Detail(ctx, k) // the cache may lack a restore on another node
 	if err != nil || row == nil {
-		return q, cmp.Or[error](err, service.Errorf(service.NotFound, "config not found"))
+		return q, cmp.Or[error](err, service.Errorf(service.NotFound, "config not found").Because("missing"))
 	}
 	q = repairRequest{Config: k, MD5: config.Digest(row.Content)}
 	if err := c.repairHere(ctx, q); err != nil { // q has no addresses yet, so this only checks that a repair is possible
@@ -164,7 +164,8 @@ func (c *Configs) Halt(ctx context.Context, k config.Key) error {
 			g.Auto.Paused = because(reasonOperator)
 			return &g, nil
 		}
-		return nil, service.Errorf(service.NotFound, "this config has no automatic rollout, and no rollback that waits for its canaries")
+		return nil, service.Errorf(service.NotFound, "this config has no automatic rollout, and no rollback that waits for its canaries").
+			Because("rollout_missing")
 	})
 	return err
 }

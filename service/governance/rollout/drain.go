@@ -72,11 +72,14 @@ type DrainResult struct {
 func (t *DrainTarget) validate() error {
 	switch {
 	case t.IP == "" || len(t.IP) > maxHostBytes || strings.ContainsFunc(t.IP, func(r rune) bool { return r <= ' ' || r > '~' }):
-		return service.Errorf(service.BadParam, "ip must be the IP address or host name that the instances registered, of at most %d characters", maxHostBytes)
+		return service.Errorf(service.BadParam, "ip must be the IP address or host name that the instances registered, of at most %d characters", maxHostBytes).
+			Because("not_host").At("ip")
 	case len(t.Ports) > maxDrainPorts:
-		return service.Errorf(service.BadParam, "a drain is limited to %d ports; omit port to select all ports", maxDrainPorts)
+		return service.Errorf(service.BadParam, "a drain is limited to %d ports; omit port to select all ports", maxDrainPorts).
+			Because("too_many_items", "limit", maxDrainPorts).At("port")
 	case t.Port < 0 || t.Port > 65535 || slices.ContainsFunc(t.Ports, func(p int) bool { return p < 1 || p > 65535 }):
-		return service.Errorf(service.BadParam, "port must be between 1 and 65535; omit it to select all ports")
+		return service.Errorf(service.BadParam, "port must be between 1 and 65535; omit it to select all ports").
+			Because("out_of_range", "min", 1, "max", 65535).At("port")
 	}
 	return nil
 }
@@ -84,9 +87,11 @@ func (t *DrainTarget) validate() error {
 func (r *DrainRequest) validate() error {
 	switch {
 	case r.Timeout < 1 || r.Timeout > maxDrainSeconds:
-		return service.Errorf(service.BadParam, "timeout must be between 1 and %d seconds", maxDrainSeconds)
+		return service.Errorf(service.BadParam, "timeout must be between 1 and %d seconds", maxDrainSeconds).
+			Because("out_of_range", "min", 1, "max", maxDrainSeconds).At("timeout")
 	case r.Grace < 0 || r.Grace >= r.Timeout:
-		return service.Errorf(service.BadParam, "grace (%d seconds) must be at least 0 and less than the timeout (%d seconds), which includes it", r.Grace, r.Timeout)
+		return service.Errorf(service.BadParam, "grace (%d seconds) must be at least 0 and less than the timeout (%d seconds), which includes it", r.Grace, r.Timeout).
+			Because("out_of_range", "min", 0, "max", r.Timeout-1).At("grace")
 	}
 	return r.DrainTarget.validate()
 }
@@ -125,11 +130,12 @@ func (s *Service) scanServices(t *DrainTarget) (keys, others []naming.Key) {
 }
 
 func tooManyServicesError() error {
-	return service.Errorf(service.TooLarge, "a drain is limited to %d services; select one namespace or port", maxDrainServices)
+	return service.Errorf(service.TooLarge, "a drain is limited to %d services; select one namespace or port", maxDrainServices).
+		Because("selection_too_large", "limit", maxDrainServices)
 }
 
 func tooManyDrainsError() error {
-	return service.Errorf(service.TooMany, "a node is limited to %d concurrent drains; try again", maxDrains)
+	return service.Errorf(service.TooMany, "a node is limited to %d concurrent drains; try again", maxDrains).Because("busy")
 }
 
 // findServices returns the services in which the target has drainable instances, and a warning if
@@ -151,7 +157,8 @@ func (s *Service) findServices(t *DrainTarget) (keys []naming.Key, skipped *serv
 	case skipped != nil:
 		err = service.Errorf(service.BadParam, "%s", skipped.Message)
 	default:
-		err = service.Errorf(service.NotFound, "no instance at %s in a service that you may write; check the address, the namespace and the permissions", t.IP)
+		err = service.Errorf(service.NotFound, "no instance at %s in a service that you may write; check the address, the namespace and the permissions", t.IP).
+			Because("no_instance_matches", "name", t.IP).At("ip")
 	}
 	return keys, skipped, err
 }

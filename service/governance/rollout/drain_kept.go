@@ -161,7 +161,7 @@ func (s *Service) KeepDrain(ctx context.Context, r DrainRequest, permit Permit) 
 // at the target.
 func (s *Service) planKept(r *DrainRequest, keys []naming.Key, permit Permit) (drains []KeptDrain, _ error) {
 	if _, _, err := net.SplitHostPort(r.IP); err == nil {
-		return nil, service.Errorf(service.BadParam, "ip must not contain a port; use the parameter port")
+		return nil, service.Errorf(service.BadParam, "ip must not contain a port; use the parameter port").Because("not_host").At("ip")
 	}
 	namespaces := []string{r.Namespace}
 	if r.Namespace == "" {
@@ -271,7 +271,8 @@ func (s *Service) EndKeptDrain(ctx context.Context, t DrainTarget, permit Permit
 		return !t.MayWrite(naming.Key{Namespace: d.Namespace}) && !slices.ContainsFunc(keys, func(k naming.Key) bool { return k.Namespace == d.Namespace })
 	})
 	if len(drains) == 0 {
-		return DrainResult{}, service.Errorf(service.NotFound, `no kept drain at %s that you may end; run "pharos instance drains" to list them`, t.IP)
+		return DrainResult{}, service.Errorf(service.NotFound, `no kept drain at %s that you may end; run "pharos instance drains" to list them`, t.IP).
+			Because("missing_or_hidden")
 	}
 	for _, d := range drains {
 		if err := permit(d.Namespace); err != nil {

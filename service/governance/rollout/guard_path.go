@@ -90,14 +90,16 @@ func (g guardSettings) validate() error {
 	_, err := url.ParseRequestURI(g.HealthPath)
 	switch {
 	case !slices.Contains([]string{"", stopPause, stopRollBack}, g.Action):
-		return service.Errorf(service.BadParam, "guard must be none, hold or back")
+		return service.Errorf(service.BadParam, "guard must be none, hold or back").Because("one_of", "values", "none, hold, back").At("guard")
 	case g.HealthPort < 0 || g.HealthPort > math.MaxUint16:
-		return service.Errorf(service.BadParam, "the health port must be between 1 and %d", math.MaxUint16)
+		return service.Errorf(service.BadParam, "the health port must be between 1 and %d", math.MaxUint16).
+			Because("out_of_range", "min", 1, "max", math.MaxUint16).At("healthPort")
 	case g.HealthPath == "" && g.HealthPort == 0: // the health path is optional
 	case err != nil || g.HealthPath[0] != '/' || len(g.HealthPath) > maxHealthPathBytes || strings.ContainsAny(g.HealthPath, " #"):
-		return service.Errorf(service.BadParam, "the health path must be a URL path of at most %d bytes, such as /actuator/health", maxHealthPathBytes)
+		return service.Errorf(service.BadParam, "the health path must be a URL path of at most %d bytes, such as /actuator/health", maxHealthPathBytes).
+			Because("format", "example", "/actuator/health").At("healthPath")
 	case g.Action == "":
-		return service.Errorf(service.BadParam, "a health path requires a guard; set the guard to back or hold")
+		return service.Errorf(service.BadParam, "a health path requires a guard; set the guard to back or hold").Because("guard_required").At("guard")
 	}
 	return nil
 }

@@ -43,13 +43,15 @@ func Defaults(kind string) Request {
 func (r *Request) validate() error {
 	switch {
 	case !slices.Contains([]string{Ramp, Drain, Swap, Zone}, r.Kind):
-		return service.Errorf(service.BadParam, "kind must be ramp, drain, swap or zone")
+		return service.Errorf(service.BadParam, "kind must be ramp, drain, swap or zone").Because("one_of", "values", "ramp, drain, swap, zone").At("kind")
 	case min(r.Seconds, r.Timeout, r.Grace) < 0 || max(r.Seconds, r.Timeout, r.Grace) > maxSeconds:
-		return service.Errorf(service.BadParam, "seconds, timeout and grace must be between 0 and %d", maxSeconds)
+		return service.Errorf(service.BadParam, "seconds, timeout and grace must be between 0 and %d", maxSeconds).Because("durations", "max", maxSeconds)
 	case len(r.Instances) > maxSelectorBytes || len(service.Items(r.Instances)) == 0:
-		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as 10.0.0.7:80, cluster=east or version=2", maxSelectorBytes)
+		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as 10.0.0.7:80, cluster=east or version=2", maxSelectorBytes).
+			Because("format", "example", "10.0.0.7:80, cluster=east, version=2").At("instances")
 	case r.Weight != 0 && (r.Weight < minWeight || naming.CheckWeight(r.Weight) != nil):
-		return service.Errorf(service.BadParam, "weight must be between %v and %v", minWeight, naming.MaxWeight)
+		return service.Errorf(service.BadParam, "weight must be between %v and %v", minWeight, naming.MaxWeight).
+			Because("out_of_range", "min", minWeight, "max", naming.MaxWeight).At("weight")
 	}
 	return nil
 }
@@ -80,7 +82,8 @@ func (r *Request) selectInstances(v *naming.View) (map[naming.At]bool, error) {
 			found = found || match
 		}
 		if !found {
-			return nil, service.Errorf(service.BadParam, "no instance of %s matches %q; select instances by ip:port, cluster=NAME or a metadata KEY=VALUE", v.Grouped, term)
+			return nil, service.Errorf(service.BadParam, "no instance of %s matches %q; select instances by ip:port, cluster=NAME or a metadata KEY=VALUE", v.Grouped, term).
+				Because("no_instance_matches", "name", term).At("instances")
 		}
 	}
 	return selected, nil

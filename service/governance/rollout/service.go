@@ -118,7 +118,8 @@ func (s *Service) Get(ctx context.Context, k naming.Key, id int64) (p Plan, err 
 func findPlan(plans []Plan, id int64) (i int, err error) {
 	i = slices.IndexFunc(plans, func(p Plan) bool { return p.ID == id })
 	if i < 0 {
-		err = service.Errorf(service.NotFound, "rollout plan %d not found for this service; GET /v3/admin/governance/plan/list returns the retained plans", id)
+		err = service.Errorf(service.NotFound, "rollout plan %d not found for this service; GET /v3/admin/governance/plan/list returns the retained plans", id).
+			Because("missing")
 	}
 	return i, err
 }
@@ -199,7 +200,8 @@ func trimPlans(plans []Plan) ([]Plan, error) {
 	}
 	for i := len(plans) - 1; len(plans) > maxPlans || targets > maxTargets; i-- {
 		if i < 0 {
-			return nil, service.Errorf(service.TooLarge, "a service is limited to %d running rollout plans and %d instances across those plans; select fewer instances, or wait for a plan to finish", maxPlans, maxTargets)
+			return nil, service.Errorf(service.TooLarge, "a service is limited to %d running rollout plans and %d instances across those plans; select fewer instances, or wait for a plan to finish", maxPlans, maxTargets).
+				Because("too_many_plans", "limit", maxPlans, "instances", maxTargets)
 		}
 		if !plans[i].isRunning() {
 			targets -= len(plans[i].Targets)

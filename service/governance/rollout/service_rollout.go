@@ -79,11 +79,13 @@ func validShare(share float64) bool { return share == 0 || (share >= minShare &&
 func (x *ServiceRollout) validate() error {
 	switch r := x.Rise; {
 	case len(termsOf(x.Instances, x.Enables)) == 0 || max(len(x.Instances), len(x.Others), len(x.Out), len(x.Enables), len(x.Baseline)) > maxSelectorBytes:
-		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelectorBytes)
+		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelectorBytes).
+			Because("format", "example", "version=2, cluster=east, 10.0.0.7:80").At("instances")
 	case !validShare(x.Share), r != nil && !validShare(r.Target):
-		return service.Errorf(service.BadParam, "share must be 0 or a percentage between %v and 100", minShare)
+		return service.Errorf(service.BadParam, "share must be 0 or a percentage between %v and 100", minShare).Because("share", "min", minShare).At("share")
 	case r != nil && (r.Target <= x.Share || r.Step < minShare || r.Every < 1 || r.Every > maxSeconds):
-		return service.Errorf(service.BadParam, "a gradual increase requires a target above the current percentage, steps of at least %v percent, and 1 to %d seconds between steps", minShare, maxSeconds)
+		return service.Errorf(service.BadParam, "a gradual increase requires a target above the current percentage, steps of at least %v percent, and 1 to %d seconds between steps", minShare, maxSeconds).
+			Because("gradual_increase", "min", minShare, "max", maxSeconds)
 	}
 	return x.guard().validate()
 }
@@ -149,9 +151,11 @@ func (r *ServiceRequest) applyTo(old *ServiceRollout, v *naming.View, incomplete
 	}
 	switch {
 	case r.Seconds < 0 || r.Seconds > maxSeconds:
-		return nil, service.Errorf(service.BadParam, "seconds must be between 0 and %d", maxSeconds)
+		return nil, service.Errorf(service.BadParam, "seconds must be between 0 and %d", maxSeconds).
+			Because("out_of_range", "min", 0, "max", maxSeconds).At("seconds")
 	case r.Share == nil && next.Instances != old.Instances:
-		return nil, service.Errorf(service.BadParam, "share is required; set it to the percentage of traffic that the selected instances should receive")
+		return nil, service.Errorf(service.BadParam, "share is required; set it to the percentage of traffic that the selected instances should receive").
+			Because("required").At("share")
 	case r.Share == nil:
 		next.Rise, next.Stopped = old.Rise, old.Stopped
 	case r.Seconds > 0 && *r.Share > next.Share:
@@ -175,7 +179,8 @@ func (r *ServiceRequest) applyTo(old *ServiceRollout, v *naming.View, incomplete
 func (r *ServiceRequest) setSelectors(x *ServiceRollout, v *naming.View, laterSelector string) error {
 	instances, others := *cmp.Or(r.Instances, &x.Instances), *cmp.Or(r.Others, &x.Others)
 	if max(len(instances), len(others)) > maxSelectorBytes || len(termsOf(instances)) == 0 {
-		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelectorBytes)
+		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelectorBytes).
+			Because("format", "example", "version=2, cluster=east, 10.0.0.7:80").At("instances")
 	}
 	instances, others = joinSelectors(instances), joinSelectors(others)
 	if !r.Force { // each term that the request adds must match an instance
@@ -346,5 +351,5 @@ func (s *Service) checkEnd(k naming.Key, x *ServiceRollout) error {
 }
 
 func noRolloutError() error {
-	return service.Errorf(service.NotFound, "service has no rollout; start a rollout by setting instances and share")
+	return service.Errorf(service.NotFound, "service has no rollout; start a rollout by setting instances and share").Because("rollout_missing")
 }

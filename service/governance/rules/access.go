@@ -43,7 +43,8 @@ func (s *Service) PrepareAccess(ctx context.Context, k config.Key, old, next Acc
 		return nil, err
 	}
 	if r.Unreadable != "" {
-		return nil, service.Errorf(service.BadParam, "config %s cannot be parsed as rules; fix or delete it first", k.DataID)
+		return nil, service.Errorf(service.BadParam, "config %s cannot be parsed as rules; fix or delete it first", k.DataID).
+			Because("rules_invalid", "name", k.DataID)
 	}
 	var before, after []any
 	c := Change{Ref: Ref{Key: k}, Value: r.Value, Expect: r.MD5}
@@ -53,7 +54,7 @@ func (s *Service) PrepareAccess(ctx context.Context, k config.Key, old, next Acc
 		after, err = updateAuthorityRules(before, k, old, next)
 		c.Value = after
 	case memberString(rule, "enabled") == "false" && len(next.Callers) > 0:
-		err = service.Errorf(service.BadParam, "rule %s is disabled; enable or delete it first", k.DataID)
+		err = service.Errorf(service.BadParam, "rule %s is disabled; enable or delete it first", k.DataID).Because("rules_disabled", "name", k.DataID)
 	default:
 		before = items(rule["conditions"])
 		after = updateBlockConditions(rule, r.kind.target(k.DataID), old, next)
@@ -83,7 +84,8 @@ func (s *Service) prepareCommit(ctx context.Context, c Change, optional bool) (C
 	case optional:
 		return nil, ctx.Err()
 	default: // the cause may quote a secret
-		return nil, service.Wrap(service.BadParam, err, c.Key.DataID+" contains invalid rules; fix it on the console's Rules page first")
+		return nil, service.Wrap(service.BadParam, err, c.Key.DataID+" contains invalid rules; fix it on the console's Rules page first").
+			Because("rules_invalid", "name", c.Key.DataID)
 	}
 	return func(ctx context.Context, author config.Author) error {
 		_, err := s.Publish(ctx, c, author)
@@ -118,7 +120,8 @@ func updateAuthorityRules(authorityRules []any, k config.Key, oldAccess, newAcce
 		case oldAccess.covers(resource):
 			authorityRules[i] = rule
 		default:
-			return nil, service.Errorf(service.BadParam, "%s already has a different rule for resource %s; delete that rule first", k.DataID, resource)
+			return nil, service.Errorf(service.BadParam, "%s already has a different rule for resource %s; delete that rule first", k.DataID, resource).
+				Because("rule_differs", "name", k.DataID, "resource", resource)
 		}
 	}
 	return authorityRules, nil

@@ -17,7 +17,8 @@ const jsonNumber = "!number"
 func ParseValue(content string) (any, error) {
 	v, err := (&Kind{Format: formatJSON}).read(content)
 	if err != nil {
-		return nil, service.Errorf(service.BadParam, "content must be JSON, even for rules that are stored as YAML: %v", err)
+		return nil, service.Errorf(service.BadParam, "content must be JSON, even for rules that are stored as YAML: %v", err).
+			Because("not_json").At("content")
 	}
 	return v, nil
 }

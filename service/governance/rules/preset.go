@@ -167,7 +167,8 @@ func keepZone(rules, in any) (any, error) {
 func mockResult(rules, in any) (any, error) {
 	rule, mode := members(rules), "fail"
 	if memberString(rule, "scope") != "service" {
-		return nil, service.Errorf(service.BadParam, "the mock preset applies to a single service, so dataId must have the form interface:version:group.configurators")
+		return nil, service.Errorf(service.BadParam, "the mock preset applies to a single service, so dataId must have the form interface:version:group.configurators").
+			Because("format", "example", "interface:version:group.configurators").At("dataId")
 	}
 	if memberString(in, "always") == "true" {
 		mode = "force"

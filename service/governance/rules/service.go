@@ -100,12 +100,14 @@ func (s *Service) kindOf(ref Ref, content string) (*Kind, error) {
 		case k.ID != ref.Kind:
 			known = append(known, k.ID)
 		case k.Product == "Dubbo" && !strings.HasSuffix(id, k.Suffixes[0]): // only Dubbo requires a fixed data ID suffix
-			return nil, service.Errorf(service.BadParam, "dataId must end in %s for Dubbo to read this kind of rule", k.Suffixes[0])
+			return nil, service.Errorf(service.BadParam, "dataId must end in %s for Dubbo to read this kind of rule", k.Suffixes[0]).
+				Because("suffix", "suffix", k.Suffixes[0]).At("dataId")
 		default:
 			return k, nil
 		}
 	}
-	return nil, service.Errorf(service.BadParam, "kind must be one of %s", strings.Join(known, ", "))
+	return nil, service.Errorf(service.BadParam, "kind must be one of %s", strings.Join(known, ", ")).
+		Because("one_of", "values", strings.Join(known, ", ")).At("kind")
 }
 
 // Change is a new value for a rule, or a preset to apply to it.
@@ -139,7 +141,7 @@ func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
 	case r.Unreadable != "":
 		return nil, notEditableError(errors.New(r.Unreadable))
 	case c.Value == nil:
-		return nil, service.Errorf(service.BadParam, "content must be a JSON array or object")
+		return nil, service.Errorf(service.BadParam, "content must be a JSON array or object").Because("not_json").At("content")
 	}
 	d := &Draft{*r, r.Content}
 	d.Content, d.Value = "", c.Value
@@ -280,7 +282,8 @@ func (s *Service) Remove(ctx context.Context, ref Ref, expect string, author con
 		return err
 	}
 	if r.kind.Path != "" {
-		return service.Errorf(service.BadParam, "cannot delete gateway routes by deleting their config, which may hold other application settings; publish an empty route list instead")
+		return service.Errorf(service.BadParam, "cannot delete gateway routes by deleting their config, which may hold other application settings; publish an empty route list instead").
+			Because("routes_not_deletable")
 	}
 	return s.configs.RemoveExpecting(ctx, ref.Key, expect, author)
 }

@@ -49,19 +49,22 @@ func (s *Service) matchesFilters(r *Receiver, a *Alarm) bool {
 
 func checkStrings(field string, all ...string) error {
 	if len(all) > maxFilterItems {
-		return service.Errorf(service.BadParam, "%s is limited to %d items", field, maxFilterItems)
+		return service.Errorf(service.BadParam, "%s is limited to %d items", field, maxFilterItems).
+			Because("too_many_items", "limit", maxFilterItems).At(field)
 	}
 	if slices.ContainsFunc(all, func(s string) bool {
 		return len(s) > maxStringLength || !utf8.ValidString(s) || strings.ContainsAny(s, "\x00\r\n")
 	}) {
-		return service.Errorf(service.BadParam, "%s must be a single line of valid UTF-8, at most %d bytes long", field, maxStringLength)
+		return service.Errorf(service.BadParam, "%s must be a single line of valid UTF-8, at most %d bytes long", field, maxStringLength).
+			Because("single_line", "limit", maxStringLength).At(field)
 	}
 	return nil
 }
 
 func checkConditions(all ...string) error {
 	if slices.ContainsFunc(all, func(c string) bool { return !slices.Contains(Conditions(), c) }) {
-		return service.Errorf(service.BadParam, "unknown condition; valid conditions are %s", strings.Join(Conditions(), ", "))
+		return service.Errorf(service.BadParam, "unknown condition; valid conditions are %s", strings.Join(Conditions(), ", ")).
+			Because("one_of", "values", strings.Join(Conditions(), ", ")).At("conditions")
 	}
 	return checkStrings("conditions", all...)
 }
@@ -69,7 +72,7 @@ func checkConditions(all ...string) error {
 // CheckLanguage returns an error if alarms are not translated into language.
 func CheckLanguage(language string) error {
 	if language != "en" && language != "zh" {
-		return service.Errorf(service.BadParam, "language must be en or zh")
+		return service.Errorf(service.BadParam, "language must be en or zh").Because("one_of", "values", "en, zh").At("language")
 	}
 	return nil
 }
@@ -83,12 +86,13 @@ func checkTimeZone(name *string) error {
 			return nil
 		}
 	}
-	return service.Errorf(service.BadParam, "unknown time zone %q; use an IANA name, such as Asia/Shanghai or UTC", oneLine(*name))
+	return service.Errorf(service.BadParam, "unknown time zone %q; use an IANA name, such as Asia/Shanghai or UTC", oneLine(*name)).
+		Because("format", "example", "Asia/Shanghai, UTC").At("timeZone")
 }
 
 func (r *Receiver) checkFilters() error {
 	if r.Name == "" {
-		return service.Errorf(service.BadParam, "receiver name is required")
+		return service.Errorf(service.BadParam, "receiver name is required").Because("required").At("name")
 	}
 	return cmp.Or(
 		checkStrings("name", r.Name), CheckLanguage(r.Language), checkConditions(r.Conditions...), checkStrings("namespaces", r.Namespaces...), checkStrings("teams", r.Teams...),
@@ -150,7 +154,8 @@ func (o OmittedFields) keep(next, old *Receiver) error {
 	keepIf(o.To, &next.To, old.To)
 	keepIf(o.Secret && next.URL == old.URL, &next.Secret, old.Secret)
 	if o.Secret && old.Secret != "" && next.URL != "" && next.URL != old.URL {
-		return service.Errorf(service.BadParam, "changing the URL would discard the stored secret; set the secret again, or set an empty secret").Keyed("secret_discarded")
+		return service.Errorf(service.BadParam, "changing the URL would discard the stored secret; set the secret again, or set an empty secret").Keyed("secret_discarded").
+			At("secret")
 	}
 	return nil
 }
@@ -196,7 +201,7 @@ func (s *Service) Receivers() []ReceiverView {
 func (s *Service) Test(ctx context.Context, name string) (Delivery, error) {
 	r := s.receivers.Get(name)
 	if r == nil {
-		return Delivery{}, service.Errorf(service.NotFound, "receiver not found")
+		return Delivery{}, service.Errorf(service.NotFound, "receiver not found").Because("missing")
 	}
 	c := s.composerFor(ctx, r)
 	m := c.alarmMessage(nil)

@@ -63,7 +63,8 @@ func (s *Silence) Covers(x service.Subject) bool {
 // namespace, or an administrator if it covers all namespaces.
 func (s *Silence) Allows(viewer auth.Viewer) error {
 	if s.Namespace == "" && !viewer.Admin() {
-		return service.Errorf(service.Forbidden, "only an administrator can silence alarms in all namespaces; specify a namespace that you own")
+		return service.Errorf(service.Forbidden, "only an administrator can silence alarms in all namespaces; specify a namespace that you own").
+			Because("silence_admin_only").At("namespaceId")
 	}
 	return viewer.MustOwn(s.Namespace)
 }
@@ -80,9 +81,11 @@ func (s *Service) AddSilence(ctx context.Context, x Silence, length time.Duratio
 	err := checkStrings("each of namespaceId, groupName, name and comment", x.Namespace, x.Group, x.Name, x.Comment)
 	switch {
 	case length < time.Minute || length > maxSilenceDuration:
-		err = service.Errorf(service.BadParam, "duration must be between 1m and %.0fh, such as 30m or 2h", maxSilenceDuration.Hours())
+		err = service.Errorf(service.BadParam, "duration must be between 1m and %.0fh, such as 30m or 2h", maxSilenceDuration.Hours()).
+			Because("silence_duration", "hours", maxSilenceDuration.Hours()).At("duration")
 	case x.Condition+x.Namespace+x.Group+x.Name == "":
-		err = service.Errorf(service.BadParam, "a silence requires a condition, namespace, group or name; use the name * to silence all alarms")
+		err = service.Errorf(service.BadParam, "a silence requires a condition, namespace, group or name; use the name * to silence all alarms").
+			Because("silence_empty")
 	case x.Condition != "":
 		err = cmp.Or(err, checkConditions(x.Condition))
 	}
@@ -110,7 +113,7 @@ func (s *Service) RemoveSilence(ctx context.Context, id string) error {
 func (s *Service) EndSilence(ctx context.Context, viewer auth.Viewer, id string) error {
 	return s.silences.Update(ctx, id, func(x *Silence) (none *Silence, _ error) {
 		if x == nil || x.Allows(viewer) != nil {
-			return x, service.Errorf(service.NotFound, "silence not found")
+			return x, service.Errorf(service.NotFound, "silence not found").Because("missing")
 		}
 		return none, nil
 	})

@@ -52,7 +52,8 @@ func (u *SubscriptionUpdate) startPosition(ctx context.Context, source ChangeSou
 		return position, nil
 	}
 	if i := slices.IndexFunc(*u.Changes, func(kind string) bool { return !slices.Contains(ChangeKinds(), kind) }); i >= 0 {
-		return nil, service.Errorf(service.BadParam, "unknown kind of change %q; valid kinds are %s", oneLine((*u.Changes)[i]), strings.Join(ChangeKinds(), ", "))
+		return nil, service.Errorf(service.BadParam, "unknown kind of change %q; valid kinds are %s", oneLine((*u.Changes)[i]), strings.Join(ChangeKinds(), ", ")).
+			Because("one_of", "values", strings.Join(ChangeKinds(), ", ")).At("changes")
 	}
 	if source == nil {
 		return nil, service.Errorf(service.Unavailable, "cannot subscribe to changes because this server has no change history")
@@ -76,11 +77,13 @@ func (u *SubscriptionUpdate) apply(updated, stored *Receiver, start json.RawMess
 	}
 	switch subscribed := len(updated.Changes) > 0; {
 	case !subscribed && updated.NoAlarms:
-		return service.Errorf(service.BadParam, "the receiver would get neither alarms nor changes; enable alarms, or subscribe to a kind of change")
+		return service.Errorf(service.BadParam, "the receiver would get neither alarms nor changes; enable alarms, or subscribe to a kind of change").
+			Because("receiver_idle")
 	case !subscribed:
 		updated.Changes, updated.ChangesStart = nil, nil
 	case !u.By.Admin(): // any edit, such as a new URL or filter, could reveal changes to the caller
-		return service.Errorf(service.Forbidden, "only an administrator can save a receiver that subscribes to changes, because its notifications reveal the change history")
+		return service.Errorf(service.Forbidden, "only an administrator can save a receiver that subscribes to changes, because its notifications reveal the change history").
+			Because("receiver_admin_only").At("changes")
 	case len(stored.Changes) == 0:
 		updated.ChangesStart = start
 	}

@@ -25,9 +25,11 @@ func (s *Service) CheckNewReceiver(r *Receiver) error {
 	}
 	switch old := s.receivers.Get(r.Name); {
 	case old == nil && len(s.receivers.All()) >= maxReceivers:
-		return service.Errorf(service.BadParam, "the limit of %d receivers is reached; delete a receiver first", maxReceivers)
+		return service.Errorf(service.BadParam, "the limit of %d receivers is reached; delete a receiver first", maxReceivers).
+			Because("server_full", "limit", maxReceivers)
 	case old != nil && (old.URL != r.URL || len(old.Conditions)+len(old.Namespaces) > 0 || !slices.Equal(old.Teams, r.Teams)):
-		return service.Errorf(service.BadParam, "receiver %s already exists with different settings; select the existing receiver, or edit it under Alarms › Receivers", r.Name)
+		return service.Errorf(service.BadParam, "receiver %s already exists with different settings; select the existing receiver, or edit it under Alarms › Receivers", r.Name).
+			Because("receiver_differs", "name", r.Name).At("tell")
 	}
 	return r.Check()
 }
@@ -61,11 +63,13 @@ func (s *Service) PlanTeam(ctx context.Context, receiver, team string, subscribe
 func withTeam(old *Receiver, name, team string, subscribe bool) (next *Receiver, _ error) {
 	switch {
 	case old == nil && subscribe:
-		return nil, service.Errorf(service.BadParam, "receiver %s not found; add it under Alarms › Receivers first", name)
+		return nil, service.Errorf(service.BadParam, "receiver %s not found; add it under Alarms › Receivers first", name).
+			Because("receiver_missing", "name", name).At("tell")
 	case old == nil, !subscribe && len(old.Teams) == 0:
 		return old, nil
 	case len(old.Teams) == 0:
-		return nil, service.Errorf(service.BadParam, "receiver %s has no team filter, so assigning it to a team would stop its other notifications; edit it under Alarms › Receivers", name)
+		return nil, service.Errorf(service.BadParam, "receiver %s has no team filter, so assigning it to a team would stop its other notifications; edit it under Alarms › Receivers", name).
+			Because("receiver_unfiltered", "name", name).At("tell")
 	}
 	teams := slices.DeleteFunc(slices.Clone(old.Teams), func(other string) bool { return other == team })
 	if subscribe {

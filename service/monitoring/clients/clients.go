@@ -245,7 +245,8 @@ func (s *Service) One(ctx context.Context, name, app string, viewer auth.Viewer)
 		at = slices.IndexFunc(f.Clients, func(c *Client) bool { return c.App == app })
 	}
 	if at < 0 && (app != "" || len(f.Clients) == 0) {
-		return nil, nil, service.Errorf(service.NotFound, "client not found; it may have stopped or changed its address, so look for it under Clients in the console")
+		return nil, nil, service.Errorf(service.NotFound, "client not found; it may have stopped or changed its address, so look for it under Clients in the console").
+			Because("client_missing")
 	}
 	c := f.Clients[max(at, 0)] // without a match, the first client, which is in the worst state
 	s.normalizeDetail(c, viewer)

@@ -44,11 +44,13 @@ var (
 func checkMailOptions(t *Target, u *url.URL) error {
 	switch policy, name := u.Query().Get("tls"), u.Query().Get("helo"); {
 	case policy != "" && policy != tlsOff && policy != tlsRequired:
-		return service.Errorf(service.BadParam, "the URL parameter tls must be %s or %s", tlsRequired, tlsOff)
+		return service.Errorf(service.BadParam, "the URL parameter tls must be %s or %s", tlsRequired, tlsOff).Because("mail_tls").At("secretUrl")
 	case policy == tlsOff && (t.Secret != "" || u.Scheme == "smtps"):
-		return service.Errorf(service.BadParam, "tls=off cannot be combined with smtps:// or a password; remove tls=off from the URL")
+		return service.Errorf(service.BadParam, "tls=off cannot be combined with smtps:// or a password; remove tls=off from the URL").
+			Because("mail_tls").At("secretUrl")
 	case name != "" && !hostNamePattern.MatchString(name):
-		return service.Errorf(service.BadParam, "the URL parameter helo must be a host name, such as pharos.example.com")
+		return service.Errorf(service.BadParam, "the URL parameter helo must be a host name, such as pharos.example.com").
+			Because("mail_helo").At("secretUrl")
 	}
 	return nil
 }

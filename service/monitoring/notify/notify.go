@@ -78,13 +78,17 @@ func (t *Target) Check() error {
 	}
 	switch u, err := url.Parse(t.URL); {
 	case !slices.Contains(types, t.Type):
-		return service.Errorf(service.BadParam, "type must be one of %s", strings.Join(types, ", "))
+		return service.Errorf(service.BadParam, "type must be one of %s", strings.Join(types, ", ")).
+			Because("one_of", "values", strings.Join(types, ", ")).At("type")
 	case err != nil || len(t.URL) > maxURLLength || u.Hostname() == "" || (u.Scheme != scheme && u.Scheme != scheme+"s"):
-		return service.Errorf(service.BadParam, "the URL must start with %s:// or %[1]ss://, include a host, and be at most %d bytes long", scheme, maxURLLength)
+		return service.Errorf(service.BadParam, "the URL must start with %s:// or %[1]ss://, include a host, and be at most %d bytes long", scheme, maxURLLength).
+			Because("not_url", "scheme", scheme, "limit", maxURLLength).At("secretUrl")
 	case len(t.Secret) > maxFieldLength || len(t.User) > maxFieldLength:
-		return service.Errorf(service.BadParam, "secret and user are each limited to %d bytes", maxFieldLength)
+		return service.Errorf(service.BadParam, "secret and user are each limited to %d bytes", maxFieldLength).
+			Because("too_many_bytes", "limit", maxFieldLength).At("secret")
 	case t.Secret != "" && (t.Type == WeCom || t.Type == Slack):
-		return service.Errorf(service.BadParam, "%s receivers do not support a secret, because the URL contains the credential; omit the secret", t.Type)
+		return service.Errorf(service.BadParam, "%s receivers do not support a secret, because the URL contains the credential; omit the secret", t.Type).
+			Because("secret_unsupported").At("secret")
 	case t.Type == Mail:
 		return cmp.Or(t.checkMail(), checkMailOptions(t, u))
 	case t.User+t.From != "" || len(t.To) > 0:
@@ -95,11 +99,13 @@ func (t *Target) Check() error {
 
 func (t *Target) checkMail() error {
 	if len(t.To) == 0 || len(t.To) > maxRecipients {
-		return service.Errorf(service.BadParam, "the field \"to\" must list 1 to %d email addresses, separated by commas", maxRecipients)
+		return service.Errorf(service.BadParam, "the field \"to\" must list 1 to %d email addresses, separated by commas", maxRecipients).
+			Because("recipients", "limit", maxRecipients).At("to")
 	}
 	for _, text := range append([]string{t.From}, t.To...) {
 		if a, err := mail.ParseAddress(text); err != nil || a.Address != text || len(text) > maxFieldLength {
-			return service.Errorf(service.BadParam, "the fields \"from\" and \"to\" must be email addresses without a display name, such as ops@example.com")
+			return service.Errorf(service.BadParam, "the fields \"from\" and \"to\" must be email addresses without a display name, such as ops@example.com").
+				Because("not_email")
 		}
 	}
 	return nil

@@ -81,7 +81,7 @@ func (s *Service) SetObjective(ctx context.Context, k naming.Key, edit func(*Obj
 			return nil, err
 		}
 		if o.Revision != old.Revision {
-			return nil, service.Errorf(service.Conflict, "the objective was changed by another request; reload it and try again")
+			return nil, service.Errorf(service.Conflict, "the objective was changed by another request; reload it and try again").Because("changed")
 		}
 		o.Saved, o.Revision = true, 0
 		return &o, nil
@@ -98,11 +98,12 @@ func (o *Objective) check() error {
 	within := func(x, low, high float64) bool { return x >= low && x <= high } // false for NaN
 	switch {
 	case !within(o.Target, 50, 99.999):
-		return service.Errorf(service.BadParam, "target must be a percentage from 50 to 99.999")
+		return service.Errorf(service.BadParam, "target must be a percentage from 50 to 99.999").
+			Because("out_of_range", "min", 50, "max", 99.999).At("target")
 	case o.Days < 1 || o.Days > MaxDays:
-		return service.Errorf(service.BadParam, "days must be between 1 and %d", MaxDays)
+		return service.Errorf(service.BadParam, "days must be between 1 and %d", MaxDays).Because("out_of_range", "min", 1, "max", MaxDays).At("days")
 	case !within(o.MinShare, 0, 100):
-		return service.Errorf(service.BadParam, "minShare must be a percentage from 0 to 100")
+		return service.Errorf(service.BadParam, "minShare must be a percentage from 0 to 100").Because("out_of_range", "min", 0, "max", 100).At("minShare")
 	}
 	return nil
 }

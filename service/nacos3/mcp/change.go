@@ -35,7 +35,7 @@ type configState struct {
 	Before, After string
 }
 
-var errChanged = service.Errorf(service.Stale, "the MCP server was modified by another request")
+var errChanged = service.Errorf(service.Stale, "the MCP server was modified by another request").Because("changed")
 
 // write plans a change and applies it. It plans again if another change is applied first.
 func (r *Registry) write(ctx context.Context, q *Request, operation string, plan func(context.Context, *change) error) error {

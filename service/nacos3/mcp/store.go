@@ -141,7 +141,7 @@ func (x index) describe(server object) {
 }
 
 func (x index) versionMissing(version string) error {
-	return service.Errorf(service.ServiceMissing, "mcp server `%s` for version `%.128s` not found", x.text("id"), version)
+	return service.Errorf(service.ServiceMissing, "mcp server `%s` for version `%.128s` not found", x.text("id"), version).Because("missing")
 }
 
 // indexByID returns a server's index, whose object is nil if the server does not exist.
@@ -202,7 +202,7 @@ func (s store) index(ctx context.Context, q *Request) (x index, err error) {
 		x, err = s.indexByName(ctx, q.Name, q.Version)
 	}
 	if err == nil && x.object == nil {
-		err = service.Errorf(service.NotFound, "MCP server `%.128s` not found in namespaceId: `%s`", cmp.Or(q.ID, q.Name), q.namespace())
+		err = service.Errorf(service.NotFound, "MCP server `%.128s` not found in namespaceId: `%s`", cmp.Or(q.ID, q.Name), q.namespace()).Because("missing")
 	}
 	return x, err
 }

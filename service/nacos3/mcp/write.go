@@ -38,7 +38,8 @@ func (r *Registry) Create(ctx context.Context, q *Request) (string, error) {
 		return "", err
 	}
 	return r.save(ctx, q, p, markAlways, func(index) error {
-		return service.Errorf(service.Conflict, "mcp server `%s` has existed, please update it rather than create.", q.Name)
+		return service.Errorf(service.Conflict, "mcp server `%s` has existed, please update it rather than create.", q.Name).
+			Because("exists", "name", q.Name)
 	})
 }
 
@@ -160,7 +161,8 @@ func (c *change) create(ctx context.Context, q *Request, p *spec, id string) err
 	case !validID.MatchString(id):
 		return invalidf("parameter `serverSpecification.id` is not match uuid pattern,  must obey uuid pattern")
 	case total >= maxServers:
-		return service.Errorf(service.TooLarge, "a namespace is limited to %d MCP servers; delete unused servers", maxServers)
+		return service.Errorf(service.TooLarge, "a namespace is limited to %d MCP servers; delete unused servers", maxServers).
+			Because("namespace_full", "limit", maxServers)
 	}
 	if other, err := c.indexByID(ctx, id); err != nil {
 		return err

@@ -118,7 +118,7 @@ func Open(ctx context.Context, file, temp string, keys *seal.Keyring) (_ *Archiv
 		}
 	}
 	if err != nil {
-		return nil, errors.Join(service.Errorf(service.BadParam, "cannot open the backup: %v", err), os.RemoveAll(a.dir))
+		return nil, errors.Join(service.Errorf(service.BadParam, "cannot open the backup: %v", err).Because("backup_unreadable", "cause", err), os.RemoveAll(a.dir))
 	}
 	return a, nil
 }

@@ -126,7 +126,8 @@ func (s *Service) Create(ctx context.Context) (File, error) {
 		return File{}, err
 	}
 	if len(slices.DeleteFunc(all, func(f File) bool { return f.Scheduled })) >= maxManualBackups {
-		return File{}, service.Errorf(service.TooLarge, "the limit of %d manual backups has been reached; delete a manual backup first", maxManualBackups).Keyed("backup")
+		return File{}, service.Errorf(service.TooLarge, "the limit of %d manual backups has been reached; delete a manual backup first", maxManualBackups).Keyed("backup").
+			Because("too_many_backups", "limit", maxManualBackups)
 	}
 	f, err := s.create(ctx, manualLayout, "")
 	return f, exposeError("backup failed", err)
@@ -212,7 +213,8 @@ func (s *Service) Verify(ctx context.Context, name string) (m Manifest, err erro
 func (a *Archive) CheckKeys(ctx context.Context) error {
 	n, err := a.Image.Unreadable(ctx)
 	if n > 0 {
-		return service.Errorf(service.BadParam, "cannot decrypt %d of the backup's entries; add the missing encryption key to pharos.config.encryption.old-keys", n)
+		return service.Errorf(service.BadParam, "cannot decrypt %d of the backup's entries; add the missing encryption key to pharos.config.encryption.old-keys", n).
+			Because("encryption_key_missing")
 	}
 	return err
 }

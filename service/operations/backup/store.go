@@ -49,13 +49,14 @@ func isSafeName(s string) bool {
 
 func checkName(name string) error {
 	if !isSafeName(name) || !strings.HasSuffix(name, ".zip") {
-		return service.Errorf(service.BadParam, "backup name must end with .zip and is limited to 200 letters, digits, dots, underscores and hyphens")
+		return service.Errorf(service.BadParam, "backup name must end with .zip and is limited to 200 letters, digits, dots, underscores and hyphens").
+			Because("backup_name").At("name")
 	}
 	return nil
 }
 
 func notFoundError(store Store, name string) error {
-	return service.Errorf(service.NotFound, "backup %s not found in %s", name, store)
+	return service.Errorf(service.NotFound, "backup %s not found in %s", name, store).Because("backup_missing", "name", name)
 }
 
 // download copies a backup to w and returns its SHA-256.

@@ -142,7 +142,8 @@ func (s *Service) Start(ctx context.Context, node string, force bool) (Status, e
 	}
 	if available, voters := s.availableVoters(ctx, st.Node); !force && len(available) <= voters/2 {
 		return st, service.Errorf(service.Conflict,
-			"cannot drain %s: only %d of %d voting nodes would remain available, which is not a quorum; restore or add nodes first, or use --force", st.Node, len(available), voters)
+			"cannot drain %s: only %d of %d voting nodes would remain available, which is not a quorum; restore or add nodes first, or use --force", st.Node, len(available), voters).
+			Because("drain_quorum", "name", st.Node, "available", len(available), "voters", voters)
 	}
 	return s.callNode(ctx, node, new(true))
 }
@@ -158,7 +159,8 @@ func (s *Service) callNode(ctx context.Context, node string, draining *bool) (St
 		m, _ = s.o.Members.View().Find(node)
 	}
 	if m.Addr == "" {
-		return Status{}, service.Errorf(service.NotFound, "%.100q is not a cluster member; use an address from the member list, such as %s", node, s.o.Self)
+		return Status{}, service.Errorf(service.NotFound, "%.100q is not a cluster member; use an address from the member list, such as %s", node, s.o.Self).
+			Because("not_member", "name", node).At("node")
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()

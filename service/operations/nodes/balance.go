@@ -235,7 +235,8 @@ func (s *Service) Move(ctx context.Context, id, target string) (Moved, error) {
 	if from == "" {
 		if s.o.Naming != nil {
 			if _, err := s.o.Naming.Client(id); err == nil {
-				return Moved{}, service.Errorf(service.BadParam, "cannot move this client because it uses HTTP and has no persistent connection")
+				return Moved{}, service.Errorf(service.BadParam, "cannot move this client because it uses HTTP and has no persistent connection").
+					Because("client_uses_http")
 			}
 		}
 		return Moved{}, ErrNoClient()
@@ -251,14 +252,14 @@ func (s *Service) Move(ctx context.Context, id, target string) (Moved, error) {
 }
 
 // ErrNoClient returns the error for an unknown client.
-func ErrNoClient() error { return service.Errorf(service.NotFound, "client not found") }
+func ErrNoClient() error { return service.Errorf(service.NotFound, "client not found").Because("client_missing") }
 
 // chooseTarget returns the node that a client should move to from the node at source. It returns
 // the requested node or, if none is requested, the other node with the fewest connections.
 func chooseTarget(nodes []NodeLoad, source, requested string) (string, error) {
 	nodes = slices.DeleteFunc(nodes, func(n NodeLoad) bool { return n.Address == source })
 	if len(nodes) == 0 {
-		return "", service.Errorf(service.BadParam, "cannot move the client because no other node is reachable")
+		return "", service.Errorf(service.BadParam, "cannot move the client because no other node is reachable").Because("no_other_node")
 	}
 	if requested == "" {
 		return slices.MinFunc(nodes, func(x, y NodeLoad) int {
@@ -266,7 +267,8 @@ func chooseTarget(nodes []NodeLoad, source, requested string) (string, error) {
 		}).Address, nil
 	}
 	if !slices.ContainsFunc(nodes, func(n NodeLoad) bool { return n.Address == requested }) {
-		return "", service.Errorf(service.BadParam, "cannot move the client to %q; choose a reachable node other than its current node", requested)
+		return "", service.Errorf(service.BadParam, "cannot move the client to %q; choose a reachable node other than its current node", requested).
+			Because("move_target", "name", requested)
 	}
 	return requested, nil
 }

@@ -28,7 +28,8 @@ type step struct {
 }
 
 func planTooLargeError() error {
-	return service.Errorf(service.TooLarge, "the changes are too large for one restore, so nothing was written; restore one group at a time").Keyed("backup")
+	return service.Errorf(service.TooLarge, "the changes are too large for one restore, so nothing was written; restore one group at a time").Keyed("backup").
+		Because("change_set_too_large")
 }
 
 // planSteps returns the writes that undo the differences, and a message for each difference that

@@ -49,7 +49,8 @@ func (s *Service) Restore(ctx context.Context, r *Request) (Restored, error) {
 // the chosen entries. With such a list, changes to other items cause no conflict.
 func (s *Service) RestoreChosen(ctx context.Context, r *Request, chosen []Key) (Restored, error) {
 	if len(chosen) == 0 || len(chosen) > maxChosenItems {
-		return Restored{}, service.Errorf(service.BadParam, "select 1 to %d items, or restore the whole namespace", maxChosenItems)
+		return Restored{}, service.Errorf(service.BadParam, "select 1 to %d items, or restore the whole namespace", maxChosenItems).
+			Because("select_some", "limit", maxChosenItems).At("items")
 	}
 	return s.restore(ctx, r, chosen)
 }
@@ -121,13 +122,13 @@ func (s *Service) buildPlan(ctx context.Context, r *Request, chosen []Key) (p *r
 func (c *comparison) checkChosen(expectedDigests string, chosen []Key) error {
 	if len(chosen) == 0 {
 		return service.Errorf(service.Conflict, "the namespace has changed since the restore was previewed, so nothing was written; preview the restore again").
-			Keyed("conflict", "reason", "restore_namespace_changed")
+			Because("restore_namespace_changed")
 	}
 	seen := strings.SplitN(expectedDigests, ",", maxChosenItems+1)
 	for _, k := range chosen {
 		if !slices.Contains(seen, c.digestOf(k)) {
 			return service.Errorf(service.Conflict, "the preview of %s is out of date, so nothing was written; preview the restore again", k).
-				Keyed("conflict", "reason", "restore_item_changed", "name", k.Name)
+				Because("restore_item_changed", "name", k.Name)
 		}
 	}
 	return nil

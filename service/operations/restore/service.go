@@ -109,7 +109,7 @@ func (s *Service) withComparison(ctx context.Context, q *Query, fn func(*compari
 			return err
 		}
 		if q.Tenant != "" && len(c.pastState) == 0 { // with Request.Prune, the wrong backup would empty the namespace
-			return service.Errorf(service.NotFound, "nothing is known of the namespace %s at that time", q.Tenant)
+			return service.Errorf(service.NotFound, "nothing is known of the namespace %s at that time", q.Tenant).Because("nothing_at_time")
 		}
 		c.removeUnselected(q)
 		return fn(c)
@@ -135,7 +135,7 @@ func (q *Query) checkStart(ctx context.Context, past *persistence.DB) error {
 	}
 	if tooEarly {
 		return service.Errorf(service.Forbidden, "namespace %s was created at %s, and only an administrator can read the deleted namespace that had this ID; choose a later time or backup",
-			q.Tenant, time.UnixMilli(q.Start.Time).UTC().Format(time.RFC3339))
+			q.Tenant, time.UnixMilli(q.Start.Time).UTC().Format(time.RFC3339)).Because("namespace_recreated", "name", q.Tenant)
 	}
 	return nil
 }
@@ -146,11 +146,13 @@ func (s *Service) checkQuery(ctx context.Context, q *Query) error {
 		return service.Errorf(service.BadParam, "specify either a backup or a time, but not both")
 	case q.Backup != "":
 	case !s.o.Configs:
-		return service.Errorf(service.BadParam, "point-in-time restore requires config history, but configs are disabled on this server; specify a backup instead")
+		return service.Errorf(service.BadParam, "point-in-time restore requires config history, but configs are disabled on this server; specify a backup instead").
+			Because("module_disabled")
 	case time.Until(q.At) > time.Minute:
-		return service.Errorf(service.BadParam, "the requested time is in the future")
+		return service.Errorf(service.BadParam, "the requested time is in the future").Because("time_in_future").At("at")
 	case q.At.Before(time.Now().AddDate(0, 0, -s.o.RetentionDays)):
-		return service.Errorf(service.BadParam, "history is retained for only %d days; specify a backup to restore an earlier state", s.o.RetentionDays)
+		return service.Errorf(service.BadParam, "history is retained for only %d days; specify a backup to restore an earlier state", s.o.RetentionDays).
+			Because("history_expired", "days", s.o.RetentionDays).At("at")
 	}
 	return s.o.Current(ctx)
 }
@@ -295,7 +297,8 @@ func (s *Service) Item(ctx context.Context, q *Query, kind, part string, maskCon
 	err = s.withComparison(ctx, q, func(c *comparison) (err error) {
 		k := Key{kind, q.Group, q.Name, part}
 		if c.pastState[k].unknown {
-			return service.Errorf(service.NotFound, "the history of %s does not go back to the requested time; specify a backup instead", q.Name)
+			return service.Errorf(service.NotFound, "the history of %s does not go back to the requested time; specify a backup instead", q.Name).
+				Because("history_too_short", "name", q.Name).At("at")
 		}
 		if v.Past, err = version(c.pastState[k], c.pastDB); err == nil {
 			v.Present, err = version(c.presentState[k], s.o.Rows)

@@ -257,7 +257,7 @@ func itemBefore(ctx context.Context, db *persistence.DB, h *persistence.History)
 
 // content reads the content of a config's main or canary version. It returns "" for other items.
 func (it item) content(ctx context.Context, db *persistence.DB) (string, error) {
-	errModified := service.Errorf(service.Conflict, "a config was modified while it was being read; try again")
+	errModified := service.Errorf(service.Conflict, "a config was modified while it was being read; try again").Because("busy")
 	if it.nid != 0 {
 		h, err := db.History(ctx, it.nid)
 		if h == nil {
@@ -286,5 +286,6 @@ func decryptError(name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return service.Wrap(service.BadParam, err, name+" cannot be decrypted; add its encryption key to pharos.config.encryption.old-keys")
+	return service.Wrap(service.BadParam, err, name+" cannot be decrypted; add its encryption key to pharos.config.encryption.old-keys").
+		Because("encryption_key_missing")
 }

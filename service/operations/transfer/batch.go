@@ -170,6 +170,7 @@ func (s *Server) planConfig(ctx context.Context, c *Change, author config.Author
 	p := c.asPublish(author)
 	p.Type, p.AppName, p.Desc, p.Tags = field("type"), field("appName"), field("desc"), field("config_tags")
 	p.Use, p.Effect, p.Schema = field("use"), field("effect"), field("schema")
+	p.ExactTags = true // the copy must compare equal to its source
 	if err := cmp.Or(s.Config.CheckNamed(p.Key, p.Content), p.CheckAbout(), s.Gate(p.Key), prepareHistory(c.History)); err != nil {
 		return err
 	}

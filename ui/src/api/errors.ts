@@ -48,7 +48,8 @@ export class ApiError extends Error {
     const refused = status >= 400 || (typeof body.code === 'number' && body.code !== 0 && body.code !== 200);
     if (!refused) return undefined;
     const said = typeof body.data === 'string' && body.data ? body.data : body.message || (typeof answer === 'string' ? answer : '');
-    return new ApiError(method, path, status, body.code ?? status, plain(said), body.error?.key ?? '', body.error?.params ?? {}, body.data);
+    const message = body.error?.key ? said : plain(said);
+    return new ApiError(method, path, status, body.code ?? status, message, body.error?.key ?? '', body.error?.params ?? {}, body.data);
   }
 
   /** The request parameter that caused the error, if the server names one. */
@@ -56,31 +57,32 @@ export class ApiError extends Error {
     return typeof this.params.field === 'string' ? this.params.field : undefined;
   }
 
+  /** The cause that refines the key, if the server names one. */
+  get reason(): string | undefined {
+    return typeof this.params.reason === 'string' ? this.params.reason : undefined;
+  }
+
   /** Whether the session has expired or is missing. */
   get expired(): boolean {
-    return (
-      this.key === 'login' ||
-      (this.status === 401 && this.key !== 'password') ||
-      (this.status === 403 && /token\s*(invalid|expired)|unknown\s*user|session expired|requires a login even when/i.test(this.message))
-    );
+    return this.key === 'login';
   }
 
   get forbidden(): boolean {
-    return this.status === 403 && !this.expired;
+    return this.key === 'forbidden';
   }
 
   /** Whether the request was denied because remote access is disabled until an administrator exists. Roles do not affect this. */
   get needsAdmin(): boolean {
-    return this.status === 403 && this.message.includes('until an administrator exists');
+    return this.reason === 'needs_admin';
   }
 
   get missing(): boolean {
-    return this.status === 404 || this.code === 20004;
+    return this.key === 'not_found';
   }
 
   /** Whether the write conflicted with a concurrent change. */
   get conflict(): boolean {
-    return this.status === 409 || this.code === 20005 || /cas publish fail/i.test(this.message);
+    return this.reason === 'changed';
   }
 }
 

@@ -1,6 +1,6 @@
 import { useLayoutEffect, useState } from 'react';
 import { useT } from '../i18n';
-import { errorText } from '../i18n/errors';
+import { errorText, fieldErrorText } from '../i18n/errors';
 import { Button } from '../ui/button';
 import { Strip } from '../ui/states';
 import { Overtaken, type Form } from './form';
@@ -36,7 +36,7 @@ export function useFieldErrors<V>(form: Form<V>, name: Name<V>) {
     return () => void shown.delete(name);
   }, [shown, name]);
   return {
-    error: form.problemOf(name) ?? (form.errorField === name && errorText(form.error)),
+    error: form.problemOf(name) ?? (form.errorField === name && fieldErrorText(form.error)),
     conflicts: form.conflicts.filter((one) => one.field === name).map((one) => <ConflictNote key={one.key ?? ''} form={form} conflict={one} />),
   };
 }

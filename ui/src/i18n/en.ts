@@ -14,6 +14,7 @@ import { loginPolicy } from './en/loginpolicy';
 import { mcp } from './en/mcp';
 import { naming } from './en/naming';
 import { preview } from './en/preview';
+import { reasons } from './en/reasons';
 import { reliability } from './en/reliability';
 import { rollouts } from './en/rollouts';
 import { rules } from './en/rules';
@@ -38,6 +39,7 @@ export const en = {
   ...flow,
   ...form,
   ...lint,
+  ...reasons,
   ...reliability,
   ...rules,
   ...traffic,

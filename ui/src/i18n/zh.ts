@@ -15,6 +15,7 @@ import { loginPolicy } from './zh/loginpolicy';
 import { mcp } from './zh/mcp';
 import { naming } from './zh/naming';
 import { preview } from './zh/preview';
+import { reasons } from './zh/reasons';
 import { reliability } from './zh/reliability';
 import { rollouts } from './zh/rollouts';
 import { rules } from './zh/rules';
@@ -39,6 +40,7 @@ export const zh: Dictionary = {
   ...flow,
   ...form,
   ...lint,
+  ...reasons,
   ...reliability,
   ...rules,
   ...traffic,

@@ -50,7 +50,7 @@ func (i *Instance) Validate(maxMetadata int) error {
 		return legal.ErrPort
 	}
 	if i.Metadata.exceeds(maxMetadata) {
-		return legal.Illegal("Metadata", legal.TooLong(maxMetadata))
+		return legal.TooLong("Metadata", maxMetadata)
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ package policy
 
 import (
 	"math/bits"
-	"strconv"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -33,21 +32,23 @@ func Validate(r Rules) error {
 	const minute, day = 60, 24 * 60 * 60
 	for _, f := range []struct {
 		value, low, high int
-		text             string
+		name, text       string
 	}{
-		{r.MinLength, 1, 72, "the minimum password length must be from 1 to 72"},
-		{r.MinClasses, 1, 4, "the number of character classes must be from 1 to 4"},
-		{r.ExpirySeconds, minute, 3650 * day, "password expiry must be from 1 minute to 3650 days"},
-		{r.MaxFailures, 1, 100, "the number of failed logins must be from 1 to 100"},
-		{r.LockoutSeconds, minute, day, "the lockout duration must be from 1 minute to 24 hours"},
-		{r.IdleSeconds, minute, day, "the idle timeout must be from 1 minute to 24 hours"},
+		{r.MinLength, 1, 72, "minLength", "the minimum password length must be from 1 to 72"},
+		{r.MinClasses, 1, 4, "minClasses", "the number of character classes must be from 1 to 4"},
+		{r.ExpirySeconds, minute, 3650 * day, "expirySeconds", "password expiry must be from 1 minute to 3650 days"},
+		{r.MaxFailures, 1, 100, "maxFailures", "the number of failed logins must be from 1 to 100"},
+		{r.LockoutSeconds, minute, day, "lockoutSeconds", "the lockout duration must be from 1 minute to 24 hours"},
+		{r.IdleSeconds, minute, day, "idleSeconds", "the idle timeout must be from 1 minute to 24 hours"},
 	} {
 		if f.value != 0 && (f.value < f.low || f.value > f.high) {
-			return service.Errorf(service.BadParam, "%s, or 0 to turn the rule off", f.text)
+			return service.Errorf(service.BadParam, "%s, or 0 to turn the rule off", f.text).
+				Because("rule_out_of_range", "min", f.low, "max", f.high).At(f.name)
 		}
 	}
 	if r.MaxFailures > 0 && r.LockoutSeconds == 0 {
-		return service.Errorf(service.BadParam, "a limit on failed logins requires a lockout duration; set both, or set the limit to 0")
+		return service.Errorf(service.BadParam, "a limit on failed logins requires a lockout duration; set both, or set the limit to 0").
+			Because("lockout_required").At("lockoutSeconds")
 	}
 	return nil
 }
@@ -58,13 +59,13 @@ func (s *Store) CheckPassword(password string) error {
 	case r.MinLength > 0 && r.MinClasses > 1 && (utf8.RuneCountInString(password) < r.MinLength || countClasses(password) < r.MinClasses):
 		return service.Errorf(service.BadParam, "the login policy requires a password of at least %d characters, with at least %d of these: "+
 			"lowercase letters, uppercase letters, digits, other characters", r.MinLength, r.MinClasses).
-			Keyed("invalid", "reason", "password_rules", "limit", strconv.Itoa(r.MinLength), "classes", strconv.Itoa(r.MinClasses))
+			Because("password_rules", "limit", r.MinLength, "classes", r.MinClasses).At("password")
 	case utf8.RuneCountInString(password) < r.MinLength:
 		return service.Errorf(service.BadParam, "the login policy requires a password of at least %d characters", r.MinLength).
-			Keyed("invalid", "reason", "password_length", "limit", strconv.Itoa(r.MinLength))
+			Because("password_length", "limit", r.MinLength).At("password")
 	case countClasses(password) < r.MinClasses:
 		return service.Errorf(service.BadParam, "the login policy requires a password with at least %d of these: lowercase letters, uppercase letters, digits, other characters", r.MinClasses).
-			Keyed("invalid", "reason", "password_classes", "limit", strconv.Itoa(r.MinClasses))
+			Because("password_classes", "limit", r.MinClasses).At("password")
 	}
 	return nil
 }

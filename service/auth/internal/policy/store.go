@@ -130,7 +130,7 @@ func (s *Store) SetRules(ctx context.Context, old, next Rules) error {
 	return update(ctx, s.rules, rulesKey, func(r *storedRules) error {
 		switch {
 		case r.Rules != old:
-			return service.Errorf(service.Conflict, "another request has changed the login policy; try again")
+			return service.Errorf(service.Conflict, "another request has changed the login policy; try again").Because("changed")
 		case next.ExpirySeconds == 0:
 			r.ExpirySince = 0
 		case old.ExpirySeconds == 0:

@@ -45,14 +45,6 @@ export const traffic = {
     undoTitle: (id: number) => `Undo operation #${id}`,
     undoText: 'The instances immediately return to their previous weight and state. Instances that were changed outside this operation are skipped.',
     noneText: 'Drains, ramp-ups and blue-green switches appear here. They run on the server and can be undone.',
-    refusals: {
-      plan_empty: 'There are no enabled instances to drain.',
-      split_needed: 'The serving instances are enabled only by this rollout. Register them as enabled first.',
-      split_stands: 'A rollout controls this service’s traffic. Promote the rollout instead, or end it first.',
-      plan_running: 'Another operation is changing one of these instances. Wait for that operation to finish, or undo it.',
-      plan_superseded: 'A later operation changed these instances. Undo that operation first.',
-      plan_unsafe: 'No healthy instances would be left to receive traffic.',
-    },
   },
   intentions: {
     title: 'Intention',

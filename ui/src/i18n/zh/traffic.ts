@@ -36,14 +36,6 @@ export const traffic: Pick<Dictionary, 'plans' | 'intentions'> = {
     undoTitle: (id) => `撤销操作 #${id}`,
     undoText: '相关实例将立即恢复原来的权重和状态；此后被他人修改过的实例除外。',
     noneText: '摘流、预热和蓝绿切换会显示在这里。它们在服务端执行，可以撤销。',
-    refusals: {
-      plan_empty: '无需操作：没有需要摘流的已上线实例。',
-      split_needed: '可用实例全靠灰度发布才处于启用状态。请先将它们以启用状态注册。',
-      split_stands: '该服务的流量由灰度发布决定。请改用“全量发布”，或先结束灰度。',
-      plan_running: '另一个操作正在调整其中的实例。请等它完成或将其撤销。',
-      plan_superseded: '之后的操作修改过这些实例，请先撤销该操作。',
-      plan_unsafe: '没有剩余实例，或剩余实例不健康。',
-    },
   },
   intentions: {
     title: '调用授权',
