@@ -335,6 +335,26 @@ test('a namespace is created with an unused ID, renamed, and deleted by typing i
   await done(page);
 });
 
+test('a rejected namespace name or deletion shows the reason', { skip }, async () => {
+  await on.to.post('v1/console/namespaces', { customNamespaceId: 'full', namespaceName: 'Full' });
+  await on.to.publish('kept.txt', 'here', { tenant: 'full' });
+  const page = await enter('/namespaces', { allow: [...allow, /^40[09] (POST|DELETE) .*core\/namespace/] });
+  const dialog = page.getByRole('dialog');
+  await page.getByRole('button', { name: 'New namespace' }).click();
+  const name = dialog.getByRole('textbox', { name: 'Name' });
+  await name.fill('R&D');
+  await name.press('Enter');
+  await dialog.getByText('Do not use these characters: @ # $ % ^ & *', { exact: true }).waitFor();
+  assert.equal(await name.getAttribute('aria-invalid'), 'true');
+  await page.reload();
+  await page.getByRole('row', { name: /\bfull\b/ }).getByRole('button').click();
+  await page.getByRole('menuitem', { name: 'Delete' }).click();
+  await dialog.getByLabel('Type full to confirm').fill('full');
+  await dialog.getByRole('button', { name: 'Delete' }).click();
+  await page.getByText('This namespace is not empty (configs: 1, services: 0).').first().waitFor();
+  await done(page);
+});
+
 test('the audit log lists actions and denied requests, and can be exported', { skip }, async () => {
   await fetch(`${on.server.local}v3/console/ext/session`, { method: 'POST', headers: { 'X-Console': '1' }, body: new URLSearchParams({ username: 'mallory', password: 'guessed' }) });
   await on.to.publish('audited.txt', 'one', { tenant: 'prod' });
