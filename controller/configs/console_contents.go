@@ -21,7 +21,8 @@ const (
 func (a *consoleReadAPI) getContents(q *middleware.Request) (any, error) {
 	var names [][2]string
 	if json.Unmarshal([]byte(q.Params.Get("names")), &names) != nil || len(names) == 0 || len(names) > maxContents {
-		return nil, service.Errorf(service.BadParam, "names must be a JSON array of 1 to %d pairs of group and data ID", maxContents)
+		return nil, service.Errorf(service.BadParam, "names must be a JSON array of 1 to %d pairs of group and data ID", maxContents).
+			Because("select_some", "limit", maxContents).At("names")
 	}
 	keys, permit := make([]config.Key, len(names)), form.PermitRequested(q, auth.Read)
 	for i, name := range names {

@@ -20,7 +20,7 @@ func (a *consoleReadAPI) listListeners(q *middleware.Request) (any, error) {
 	f.Search("ip")
 	f.Search("q") // called only to check the length
 	if !slices.Contains([]string{"", listeners.Current, listeners.Gray, listeners.Behind, listeners.Missing, listeners.Trouble}, filter.State) {
-		f.Fail(service.BadParam, "state must be current, gray, behind, missing or trouble")
+		f.Keep(service.Errorf(service.BadParam, "state must be current, gray, behind, missing or trouble").Because("not_a_choice").At("state"))
 	}
 	if f.Err != nil {
 		return nil, f.Err
@@ -151,7 +151,7 @@ func (a *consoleReadAPI) previewGray(q *middleware.Request) (any, error) {
 	case "tag":
 		tag = f.FullText("tag")
 	default:
-		f.Fail(service.BadParam, "kind must be ip or tag")
+		f.Keep(service.Errorf(service.BadParam, "kind must be ip or tag").Because("not_a_choice").At("kind"))
 	}
 	if f.Err != nil {
 		return nil, f.Err

@@ -187,7 +187,7 @@ func notFoundIfNil(handler middleware.Handler, msg string) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		v, err := handler(q)
 		if v == nil && err == nil {
-			return nil, service.Errorf(service.NotFound, "%s", msg)
+			return nil, service.Errorf(service.NotFound, "%s", msg).Because("missing")
 		}
 		return v, err
 	}

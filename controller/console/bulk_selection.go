@@ -43,7 +43,7 @@ func (h *bulkHandlers) buildOperations(q *middleware.Request, f *form.Form, acti
 	case actDeleteService:
 		build = h.serviceOperations
 	default:
-		return nil, service.Errorf(service.BadParam, "unknown bulk action")
+		return nil, service.Errorf(service.BadParam, "unknown bulk action").Because("not_a_choice").At("action")
 	}
 	if disabled {
 		return nil, service.Errorf(service.Unsupported, "this action is unavailable because its module is disabled by nacos.functionMode").
@@ -214,7 +214,7 @@ func (h *bulkHandlers) instanceOperations(q *middleware.Request, f *form.Form, a
 			return nil, namesTooLongError()
 		}
 		if seen[c] {
-			return nil, service.Errorf(service.BadParam, "the selection contains the same instance twice")
+			return nil, service.Errorf(service.BadParam, "the selection contains the same instance twice").Because("listed_twice").At("selection")
 		}
 		seen[c] = true
 		acts = append(acts, bulk.SetInstance(naming.Key{Namespace: ns, Group: c.Group, Service: c.Service}, c, change))
@@ -281,7 +281,7 @@ func (h *bulkHandlers) serviceOperations(q *middleware.Request, f *form.Form, _ 
 			return nil, namesTooLongError()
 		}
 		if seen[c] {
-			return nil, service.Errorf(service.BadParam, "the selection contains the same service twice")
+			return nil, service.Errorf(service.BadParam, "the selection contains the same service twice").Because("listed_twice").At("selection")
 		}
 		seen[c] = true
 		acts = append(acts, bulk.DeleteService(naming.Key{Namespace: ns, Group: c.Group, Service: c.Service}))

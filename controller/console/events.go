@@ -32,11 +32,12 @@ const (
 func parseTopics(f *form.Form) []string {
 	topics := service.Items(f.Text("topics"))
 	if len(topics) > maxTopics {
-		f.Fail(service.BadParam, "topics is limited to %d entries", maxTopics)
+		f.Keep(service.Errorf(service.BadParam, "topics is limited to %d entries", maxTopics).Because("too_many_items", "limit", maxTopics).At("topics"))
 	}
 	for _, t := range topics {
 		if len(t) > maxTopicBytes {
-			f.Fail(service.BadParam, "a topic is longer than %d bytes", maxTopicBytes)
+			f.Keep(service.Errorf(service.BadParam, "a topic is longer than %d bytes", maxTopicBytes).
+				Because("too_many_bytes", "limit", maxTopicBytes).At("topics"))
 		}
 	}
 	return topics

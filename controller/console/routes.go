@@ -139,7 +139,7 @@ func (h *pageHandlers) metrics(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	span, ok := chartRanges()[f.Optional("range", "15m")]
 	if !ok {
-		f.Fail(service.BadParam, "range must be 15m, 1h, 6h or 24h")
+		f.Keep(service.Errorf(service.BadParam, "range must be 15m, 1h, 6h or 24h").Because("not_a_choice").At("range"))
 	}
 	names := service.Items(f.Text("series"))
 	if f.Err != nil {

@@ -54,7 +54,7 @@ func (h *pageHandlers) samples(q *middleware.Request) (any, error) {
 		name, samples = f.Text("serviceName"), serviceSamples()
 	}
 	if name == "" {
-		return nil, service.Errorf(service.ParamMissing, "Required parameter 'dataId' or 'serviceName' is not present")
+		return nil, service.Errorf(service.ParamMissing, "Required parameter 'dataId' or 'serviceName' is not present").Because("required").At("dataId")
 	}
 	scheme, host, port := sampleAddress(q.HTTP(), f.Text("origin"))
 	if q.OnConsolePort() { // SDKs use the API port

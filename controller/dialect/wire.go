@@ -142,10 +142,8 @@ func (c *codedError) Error() string { return c.msg }
 // Verdict implements middleware.Verdict.
 func (c *codedError) Verdict() (status int, msg string) { return c.Status, c.msg }
 
-// Coded returns an error that V3 writes with the custom wire form w.
-func Coded(w Wire, msg string) error { return &codedError{Wire: w, msg: msg} }
-
-// Recoded is like Coded, but uses the message and the reason of err.
+// Recoded returns an error with the message and the reason of err, which V3 writes with the custom
+// wire form w.
 func Recoded(w Wire, err error) error {
 	return &codedError{w, service.Text(err), service.ParamsOf(err)}
 }

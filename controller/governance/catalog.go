@@ -157,7 +157,7 @@ func (h *handlers) listCatalog(q *middleware.Request) (any, error) {
 func parseFormat(f *form.Form, otherFormat string) string {
 	format := f.Optional("format", "json")
 	if format != "json" && format != otherFormat {
-		f.Fail(service.BadParam, "format must be json or %s", otherFormat)
+		f.Keep(service.Errorf(service.BadParam, "format must be json or %s", otherFormat).Because("not_a_choice").At("format"))
 	}
 	return format
 }

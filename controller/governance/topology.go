@@ -84,7 +84,7 @@ func (h *handlers) getTopology(q *middleware.Request) (any, error) {
 	filter := topologyFilter{Namespace: parseNamespace(&f)}
 	groupBy, focus, depth := f.Optional("groupBy", byApplication), f.Text("focus"), f.Integer("depth", 1)
 	if groupBy != byApplication && groupBy != byClient && groupBy != byGroup {
-		f.Fail(service.BadParam, "groupBy must be application, client or group")
+		f.Keep(service.Errorf(service.BadParam, "groupBy must be application, client or group").Because("not_a_choice").At("groupBy"))
 	}
 	if len(focus) > maxFocusBytes || depth < 1 || depth > maxFocusDepth {
 		f.Fail(service.BadParam, "focus must be the ID of a graph node, and depth must be between 1 and %d", maxFocusDepth)

@@ -29,7 +29,7 @@ func (h *serviceHandlers) updateV3(q *middleware.Request) (any, error) {
 	if service.Is(err, service.ServiceMissing) {
 		missing := dialect.WireOf(service.ServiceMissing)
 		missing.Status = http.StatusNotFound
-		return nil, dialect.Coded(missing, "service "+quotedService(s.Key, true)+" is not exist.")
+		return nil, dialect.Recoded(missing, service.Errorf(service.NotFound, "service %s is not exist.", quotedService(s.Key, true)).Because("service_missing"))
 	}
 	return okV2(err)
 }

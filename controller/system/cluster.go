@@ -88,7 +88,7 @@ func (h *memberHandlers) updateV2(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	if len(all) == 0 {
-		return nil, service.Errorf(service.ParamMissing, "required parameter 'nodes' is missing")
+		return nil, service.Errorf(service.ParamMissing, "required parameter 'nodes' is missing").Because("required").At("nodes")
 	}
 	return true, nil
 }

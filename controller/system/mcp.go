@@ -81,7 +81,7 @@ func (h *mcpHandlers) list(q *middleware.Request) (any, error) {
 	r := mcpRequest(q, &f, "*")
 	search := strings.ToLower(f.Optional("search", "accurate"))
 	if search != "accurate" && search != "blur" {
-		f.Fail(service.BadParam, "Request parameter `search` should be `accurate` or `blur`.")
+		f.Keep(service.Errorf(service.BadParam, "Request parameter `search` should be `accurate` or `blur`.").Because("not_a_choice").At("search"))
 	}
 	pageNo, size := f.Page()
 	if f.Err != nil {

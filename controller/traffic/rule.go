@@ -87,7 +87,8 @@ func (h *handlers) publish(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	if c.Expect == "" && c.Preset == "" {
-		return nil, service.Errorf(service.ParamMissing, "expect is required because content replaces all rules in the config; set expect to the MD5 that you read, to \"absent\" or to \"any\"")
+		return nil, service.Errorf(service.ParamMissing, "expect is required because content replaces all rules in the config; set expect to the MD5 that you read, to \"absent\" or to \"any\"").
+			Because("required").At("expect")
 	}
 	// A rejection can reveal config content, so publishing also requires read permission.
 	if err = cmp.Or(q.May(config.Resource(c.Key), auth.Read), h.checkConfirmation(q, c.Key)); err != nil {

@@ -179,7 +179,7 @@ func parseInstanceChange(f *form.Form) (c bulk.InstanceChange) {
 	case "deregister":
 		c.Deregister = true
 	default:
-		f.Fail(service.BadParam, "action must be enable, disable, weight, metadata, reset or deregister")
+		f.Keep(service.Errorf(service.BadParam, "action must be enable, disable, weight, metadata, reset or deregister").Because("not_a_choice").At("action"))
 	}
 	return c
 }

@@ -49,7 +49,7 @@ type Comparing struct {
 func (c *Comparing) Check() error {
 	for _, s := range c.States {
 		if _, ok := stateSortOrder[s]; !ok {
-			return service.Errorf(service.BadParam, "state must be one or more of different, left, right, same")
+			return service.Errorf(service.BadParam, "state must be one or more of different, left, right, same").Because("not_a_choice").At("state")
 		}
 	}
 	if c.Left == c.Right {

@@ -216,7 +216,8 @@ func matchNone(*naming.Brief) bool { return false }
 // CheckServiceState returns an error if state is not a valid ServiceFilter.State.
 func CheckServiceState(state string) error {
 	if serviceStates[state] == nil {
-		return service.Errorf(service.BadParam, "state must be up, shrunk, flapping, degraded, down, gone, unknown, healthy, unhealthy, offline, empty or protected")
+		return service.Errorf(service.BadParam, "state must be up, shrunk, flapping, degraded, down, gone, unknown, healthy, unhealthy, offline, empty or protected").
+			Because("not_a_choice").At("state")
 	}
 	return nil
 }

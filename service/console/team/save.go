@@ -121,7 +121,7 @@ func (c *Change) validatePermissions() error {
 	levels, ids := []string{accessNone, accessRead, accessReadWrite}, make([]string, len(c.Rights))
 	for i, r := range c.Rights {
 		if (!slices.Contains(levels, r.Config) && r.Config != accessPropose) || !slices.Contains(levels, r.Naming) {
-			return service.Errorf(service.BadParam, "config and naming must be r, rw or empty; config can also be rp")
+			return service.Errorf(service.BadParam, "config and naming must be r, rw or empty; config can also be rp").Because("not_a_choice").At("rights")
 		}
 		if !isLiteralID(r.Namespace) || len(r.Namespace) > maxIDLength {
 			return service.Errorf(service.BadParam, "namespaceId must be a single namespace ID; to use a wildcard pattern, grant a permission directly instead")
@@ -250,7 +250,8 @@ func (s *Service) planReceivers(ctx context.Context, c *Change) (p writePlan, _ 
 	}
 	r := alarm.Receiver{Name: c.Name, Target: c.Target, Language: c.Language, Teams: []string{c.Name}}
 	if slices.Contains(c.Untell, r.Name) {
-		return nil, service.Errorf(service.BadParam, "receiver %s cannot be added and removed in the same request", r.Name)
+		return nil, service.Errorf(service.BadParam, "receiver %s cannot be added and removed in the same request", r.Name).
+			Because("listed_twice").At("tell")
 	}
 	return append(p, func() error { return s.Alarms.SaveReceiver(ctx, r) }), s.Alarms.CheckNewReceiver(&r)
 }

@@ -112,7 +112,7 @@ func (p *fileParser) parseAll(all iter.Seq[statement]) error {
 		}
 	}
 	reject := func(list *messageList, summary string) error {
-		return service.Errorf(service.BadParam, "%s", strings.Join(append(list.list(), "nothing was written: "+summary), "\n"))
+		return service.Errorf(service.BadParam, "%s", strings.Join(append(list.list(), "nothing was written: "+summary), "\n")).At("content")
 	}
 	switch {
 	case p.errorCount > 0:

@@ -179,7 +179,8 @@ func (s *Service) resolvePreset(c *Change) (p *Preset, err error) {
 	i := slices.IndexFunc(all, func(p *Preset) bool { return p.ID == c.Preset })
 	if i < 0 {
 		if c.Preset != "" {
-			err = service.Errorf(service.BadParam, "there is no such preset; the endpoint rule/kinds lists the available presets")
+			err = service.Errorf(service.BadParam, "there is no such preset; the endpoint rule/kinds lists the available presets").
+				Because("not_a_choice").At("preset")
 		}
 		return nil, err
 	}

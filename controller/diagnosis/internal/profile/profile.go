@@ -24,7 +24,8 @@ const (
 // mutexSampleRate is the number of lock contentions per sample. Sampling is off between recordings.
 const mutexSampleRate = 5
 
-var errBusy = service.Errorf(service.TooMany, "a CPU profile, mutex profile or trace is already being recorded; try again when it finishes")
+var errBusy = service.Errorf(service.TooMany, "a CPU profile, mutex profile or trace is already being recorded; try again when it finishes").
+	Because("busy")
 
 // Recorder records profiles. The zero value is ready to use.
 type Recorder struct {
@@ -53,14 +54,15 @@ func (r *Recorder) Write(ctx context.Context, w io.Writer, kind string, seconds 
 	case "goroutine":
 		return pprof.Lookup(kind).WriteTo(w, 0)
 	default:
-		return service.Errorf(service.BadParam, "kind must be cpu, heap, goroutine, mutex or trace")
+		return service.Errorf(service.BadParam, "kind must be cpu, heap, goroutine, mutex or trace").Because("not_a_choice").At("kind")
 	}
 }
 
 // record runs a recording for the given number of seconds, or until ctx is canceled.
 func (r *Recorder) record(ctx context.Context, seconds, maxSeconds int, start func() error, stop func()) error {
 	if seconds < 1 || seconds > maxSeconds {
-		return service.Errorf(service.BadParam, "seconds must be between 1 and %d", maxSeconds)
+		return service.Errorf(service.BadParam, "seconds must be between 1 and %d", maxSeconds).
+			Because("out_of_range", "min", 1, "max", maxSeconds).At("seconds")
 	}
 	if !r.recording.TryLock() {
 		return errBusy
