@@ -32,11 +32,12 @@ const (
 func parseTopics(f *form.Form) []string {
 	topics := service.Items(f.Text("topics"))
 	if len(topics) > maxTopics {
-		f.Fail(service.BadParam, "topics is limited to %d entries", maxTopics)
+		f.Keep(service.Errorf(service.BadParam, "topics is limited to %d entries", maxTopics).Because("too_many_items", "limit", maxTopics).At("topics"))
 	}
 	for _, t := range topics {
 		if len(t) > maxTopicBytes {
-			f.Fail(service.BadParam, "a topic is longer than %d bytes", maxTopicBytes)
+			f.Keep(service.Errorf(service.BadParam, "a topic is longer than %d bytes", maxTopicBytes).
+				Because("too_many_bytes", "limit", maxTopicBytes).At("topics"))
 		}
 	}
 	return topics
@@ -141,7 +142,7 @@ func (h *pageHandlers) events(q *middleware.Request) (any, error) {
 	}
 	r, seq := h.Monitor.Events.Follow(maxStreams)
 	if r == nil {
-		return nil, service.Errorf(service.TooMany, "this node has too many open event streams; try again later")
+		return nil, service.Errorf(service.TooMany, "this node has too many open event streams; try again later").Because("busy")
 	}
 	defer r.Close()
 	header := q.Gin.Writer.Header()

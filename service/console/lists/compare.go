@@ -49,11 +49,11 @@ type Comparing struct {
 func (c *Comparing) Check() error {
 	for _, s := range c.States {
 		if _, ok := stateSortOrder[s]; !ok {
-			return service.Errorf(service.BadParam, "state must be one or more of different, left, right, same")
+			return service.Errorf(service.BadParam, "state must be one or more of different, left, right, same").Because("not_a_choice").At("state")
 		}
 	}
 	if c.Left == c.Right {
-		return service.Errorf(service.BadParam, "left and right must be different namespaces")
+		return service.Errorf(service.BadParam, "left and right must be different namespaces").Because("same_namespace").At("right")
 	}
 	return nil
 }
@@ -137,7 +137,8 @@ func (c Configs) pairConfigs(viewer auth.Viewer, query *Comparing) ([]*Pair, err
 	for side, tenant := range []string{query.Left, query.Right} {
 		found := c.Config.Configs(&tenant)
 		if len(found) > maxComparedConfigs {
-			return nil, service.Errorf(service.TooLarge, "cannot compare a namespace that has more than %d configs", maxComparedConfigs)
+			return nil, service.Errorf(service.TooLarge, "cannot compare a namespace that has more than %d configs", maxComparedConfigs).
+				Because("compare_too_large", "limit", maxComparedConfigs)
 		}
 		for i := range found {
 			k := found[i].Key
