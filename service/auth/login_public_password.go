@@ -23,7 +23,7 @@ var (
 		"use other credentials, or have an administrator change that password; if there is no administrator, run pharos login --create-admin").Keyed("public_password")
 	// ErrPublicPasswordChosen rejects the public password as a new password.
 	ErrPublicPasswordChosen = service.Errorf(service.BadParam, "this password is the public default of Nacos; choose another password").Keyed("password_is_public").
-		At("password")
+				At("password")
 )
 
 // publicHashCheck recognizes the hashes of the public password under any salt. A comparison is slow,

@@ -111,7 +111,7 @@ func (r Ref) tableRef() records.Ref {
 // the fields derived from metadata, and a later save that changes nothing creates no revision. The
 // service need not exist.
 func (s *Service) Save(ctx context.Context, ref Ref, change Change) (int64, error) {
-	if err := checkText("service name (including namespace and group)", ref.Key.Namespace+ref.Key.Grouped(), maxNameLength+maxSuccessorLength, ""); err != nil {
+	if err := checkText("serviceName", "service name (including namespace and group)", ref.Key.Namespace+ref.Key.Grouped(), maxNameLength+maxSuccessorLength, ""); err != nil {
 		return 0, err
 	}
 	return s.entries.Change(ctx, ref.tableRef(), func(old records.Record[Entry]) (*Entry, error) {

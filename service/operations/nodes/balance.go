@@ -252,7 +252,9 @@ func (s *Service) Move(ctx context.Context, id, target string) (Moved, error) {
 }
 
 // ErrNoClient returns the error for an unknown client.
-func ErrNoClient() error { return service.Errorf(service.NotFound, "client not found").Because("client_missing") }
+func ErrNoClient() error {
+	return service.Errorf(service.NotFound, "client not found").Because("client_missing")
+}
 
 // chooseTarget returns the node that a client should move to from the node at source. It returns
 // the requested node or, if none is requested, the other node with the fewest connections.
