@@ -201,15 +201,15 @@ test('a search ignores a pasted space and mentions letter case, and a space in t
   await done(page);
 });
 
-test('a replacement in too many configs names the limit', { skip }, async () => {
+test('a replacement is not limited like a change request', { skip }, async () => {
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'many', namespaceName: 'many' });
   for (let i = 0; i < 230; i++) await on.to.publish(`app${i}.yaml`, 'broker: old\n', { tenant: 'many', type: 'yaml' });
-  const page = await on.open({ allow: [...allow, /^413 POST /] });
+  const page = await on.open({ allow });
   await page.goto(at('/keys?q=broker'));
   await logIn(page);
   await page.getByRole('checkbox', { name: /^Select all \(230\)/ }).first().click();
   await page.getByLabel('New value for the selected keys').fill('new');
   await page.keyboard.press('Enter');
-  await page.getByText('One change is limited to 200 configs').waitFor();
+  await page.getByRole('dialog').getByText('230 changes').first().waitFor();
   await done(page);
 });

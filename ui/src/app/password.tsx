@@ -1,5 +1,3 @@
-import { useState } from 'react';
-import { ApiError } from '../api/errors';
 import { changePassword } from '../api/session';
 import { SaveDialog } from '../form/dialog';
 import { TextField } from '../form/fields';
@@ -52,25 +50,19 @@ export function PasswordDialog({ open, onClose }: { open: boolean; onClose: () =
 function PasswordForm({ onClose }: { onClose: () => void }) {
   const t = useT();
   const { newPasswordRules } = usePasswordRules();
-  const [isWrong, setWrong] = useState(false);
   const form = useForm({
     initial: { old: '', password: '', again: '' },
     raw: ['old', 'password', 'again'],
-    rules: (values) => ({ old: !values.old ? t.login.currentMissing : isWrong && t.login.currentWrong, ...newPasswordRules(values) }),
+    rules: (values) => ({ old: !values.old && t.login.currentMissing, ...newPasswordRules(values) }),
     params: { new: 'password' },
     // A password change replaces the session that opened the live update stream.
     save: ({ values }) => changePassword(values.old, values.password).then(reconnect),
     done: t.login.passwordChanged,
     then: onClose,
-    fail: (error) => {
-      const wrong = error instanceof ApiError && error.key === 'password';
-      setWrong(wrong);
-      return wrong;
-    },
   });
   return (
     <SaveDialog form={form} onClose={onClose} title={t.nav.password} description={t.login.passwordText} submit={t.common.save}>
-      <TextField form={form} name="old" type="password" autoFocus autoComplete="current-password" label={t.login.current} onInput={() => setWrong(false)} />
+      <TextField form={form} name="old" type="password" autoFocus autoComplete="current-password" label={t.login.current} />
       <NewPasswordFields form={form} />
     </SaveDialog>
   );

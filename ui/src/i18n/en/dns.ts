@@ -12,7 +12,6 @@ export const dns = {
     copy: (text: string) => `Copy ${text}`,
     missing: (field: string) => `“${field}” is required.`,
     refused: (cause: string) => `The server rejected the request: ${cause}`,
-    outdated: 'Another user changed this zone, so nothing was saved.',
     recordGone: 'This record was replaced or deleted.',
     badDomain: 'Enter a domain name such as corp.example. Each label is limited to 63 ASCII letters, digits, hyphens or underscores.',
     badName: 'Enter a name such as www, *.dev or @. Each label is limited to 63 ASCII letters, digits, hyphens or underscores.',

@@ -181,7 +181,7 @@ export const reasons = {
     clone_onto_itself: (p) => `${p.name} would be cloned onto itself. Choose another namespace, group or data ID.`,
     one_namespace: () => 'Select configs from a single namespace.',
     change_too_large: (p) =>
-      `One change is limited to ${p.limit} configs and ${p.mib} MiB of content. Select fewer configs, and repeat the operation for the rest.`,
+      `A change request is limited to ${p.limit} configs and ${p.mib} MiB of content. Select fewer configs, and repeat the operation for the rest.`,
     change_set_too_large: () => 'The changes are too large to write at once, so nothing was written. Select one group at a time.',
     plan_lost: () => 'This preview has expired, or its node has restarted. Start the operation again.',
     bulk_unfinished: () => 'This operation cannot be undone until it has finished.',

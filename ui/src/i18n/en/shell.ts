@@ -124,7 +124,6 @@ export const shell = {
     again: 'Confirm password',
     current: 'Current password',
     currentMissing: 'Enter your current password',
-    currentWrong: 'The current password is incorrect.',
     tooLong: (bytes: number) => `The password is limited to ${bytes} bytes`,
     rules: (least: number) => `At least ${least} characters.`,
     tooShort: (least: number) => `The password must be at least ${least} characters`,

@@ -11,7 +11,6 @@ export const dns: Pick<Dictionary, 'dns'> = {
     copy: (text) => `复制 ${text}`,
     missing: (field) => `请先填写“${field}”。`,
     refused: (cause) => `服务器拒绝了请求：${cause}`,
-    outdated: '区域在此期间已被他人修改，本次未写入任何内容。',
     recordGone: '该记录已被替换或删除。',
     badDomain: '请输入域名，如 corp.example。每段最多 63 个字符，只能包含英文字母、数字、连字符和下划线。',
     badName: '请输入名称，如 www、*.dev 或 @。每段最多 63 个字符，只能包含英文字母、数字、连字符和下划线。',

@@ -167,7 +167,7 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     selected_twice: (p) => `${p.name} 出现了两次，请为每个配置使用不同的名称。`,
     clone_onto_itself: (p) => `${p.name} 的克隆目标是它自身。请更换命名空间、分组或 Data ID。`,
     one_namespace: () => '请只选择同一个命名空间中的配置。',
-    change_too_large: (p) => `一次变更最多包含 ${p.limit} 个配置、${p.mib} MiB 内容。请减少所选配置，分批操作。`,
+    change_too_large: (p) => `一个变更请求最多包含 ${p.limit} 个配置、${p.mib} MiB 内容。请减少所选配置，分批操作。`,
     change_set_too_large: () => '变更过大，无法一次写入，因此未写入任何内容。请逐个分组操作。',
     plan_lost: () => '预览已过期，或其所在节点已重启。请重新发起操作。',
     bulk_unfinished: () => '此操作完成后才能撤销。',

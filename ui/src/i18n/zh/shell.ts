@@ -126,7 +126,6 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'thresholds' 
     again: '再次输入',
     current: '当前密码',
     currentMissing: '请输入当前密码',
-    currentWrong: '当前密码不正确。',
     tooLong: (bytes) => `密码不能超过 ${bytes} 字节`,
     rules: (least) => `至少 ${least} 个字符。`,
     tooShort: (least) => `密码至少需要 ${least} 个字符`,

@@ -47,7 +47,7 @@ function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | unde
       name: !name ? t.namespaces.nameMissing : /[@#$%^&*]/.test(name) ? t.namespaces.nameRule : atMost(name, 128),
       desc: atMost(desc, 256),
     }),
-    params: { namespaceId: 'id', namespaceName: 'name', namespaceDesc: 'desc' },
+    params: { namespaceId: 'id', customNamespaceId: 'id', namespaceName: 'name', namespaceDesc: 'desc' },
     save: async ({ values: { id, name, desc, inherit } }) => {
       await (one ? updateNamespace(id, name, desc) : createNamespace(id, name, desc, inherit));
       return name;
