@@ -1,1 +1,0 @@
-import{Io as e,Ps as t,fo as n}from"./app.js";import{t as r}from"./vendor-react.js";var i=r(),a=e=>e instanceof t&&e.key===`plan_unsafe`,o=e=>void e?.scrollIntoView({block:`nearest`});function s({error:t}){return t?(0,i.jsx)(`div`,{role:`alert`,ref:o,children:(0,i.jsx)(n,{tone:`bad`,children:e(t)})}):null}export{a as n,s as t};
