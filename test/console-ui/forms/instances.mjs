@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 
-const instance = { serviceName: 'edited', ip: '127.0.0.9', port: 80, ephemeral: false };
+const instance = { serviceName: 'overridden', ip: '127.0.0.9', port: 80, ephemeral: false };
 
 export const rows = {
   instance: {
     prepare: (to) => to.post('v1/ns/instance', { ...instance, metadata: 'role=primary,gray=true' }),
     open: async (page, at) => {
-      await page.goto(at('/ns/public/services/DEFAULT_GROUP/edited?tab=instances'));
+      await page.goto(at('/ns/public/services/DEFAULT_GROUP/overridden?tab=instances'));
       await page.getByRole('button', { name: 'Edit 127.0.0.9:80' }).click();
     },
     edit: (form) => form.getByRole('button', { name: 'Remove gray' }).click(),
