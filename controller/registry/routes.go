@@ -211,6 +211,7 @@ func v3Routes(d Deps) []middleware.Route {
 		{Method: put, Path: service + "/cluster", Access: bareWrite, Do: svc.updateClusterV3},
 
 		{Method: get, Path: instance + "/list", Access: bareRead, Validate: d.validateWith(false, (*validator).checkList), Do: in.listV3},
+		{Method: post, Path: instance, Access: bareWrite, Tag: in.distroTagV2, Do: in.registerV2},
 		{Method: put, Path: instance, Access: bareWrite, Action: "instance", Do: in.updateV3},
 		{Method: del, Path: instance, Access: bareWrite, Tag: in.distroTagV2, Action: "instance", Do: in.deregisterV2},
 	}))

@@ -58,7 +58,7 @@ export interface PersistentInstance {
 }
 
 export const registerPersistent = (s: ServiceName, instance: PersistentInstance, weight: number, metadata: Record<string, string>) =>
-  post<string>('v3/admin/ns/instance', { ...named(s), ...instance, weight, metadata: JSON.stringify(metadata), ephemeral: false });
+  post<string>(`${root}/instance`, { ...named(s), ...instance, weight, metadata: JSON.stringify(metadata), ephemeral: false });
 
 export const deregisterPersistent = (s: ServiceName, instance: PersistentInstance) =>
   del<string>(`${root}/instance`, { ...named(s), ...instance, ephemeral: false });
