@@ -49,3 +49,20 @@ test('an empty persistent service names itself in its sample, and gets an instan
   await dialog.getByText('already has an instance at this address').waitFor();
   await done(page);
 });
+
+test('the service form and the list say that the first instance decides the type', { skip }, async () => {
+  await on.to.register('undecided-not', '127.0.0.1', 1, { ephemeral: false });
+  const page = await on.open({ allow: [/^401 GET .*ext\/me$/] });
+  const dialog = page.getByRole('dialog');
+  await page.goto(at('/ns/public/services'));
+  await logIn(page);
+  await page.getByRole('button', { name: 'New service' }).first().click();
+  await dialog.getByText('The first instance makes this service ephemeral or persistent.').waitFor();
+  await dialog.getByRole('textbox').first().fill('undecided-yet');
+  await dialog.getByRole('button', { name: 'Create' }).click();
+  await dialog.waitFor({ state: 'detached' });
+  await page.goto(at('/ns/public/services?q=undecided'));
+  await page.getByRole('row', { name: /undecided-not.*persistent/ }).waitFor();
+  assert.doesNotMatch(await page.getByRole('row', { name: /undecided-yet/ }).textContent(), /persistent/);
+  await done(page);
+});

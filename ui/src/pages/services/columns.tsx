@@ -73,7 +73,7 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, hasOwner
         <Protected row={row} />
         {isOffline(row) && <Badge level="bad">{t.services.offline}</Badge>}
         {row.disabled > 0 && <Badge level="info">{t.services.disabled(row.disabled)}</Badge>}
-        {view === 'state' && row.registered && row.kind === 'persistent' && <Badge>{t.services.kinds.persistent}</Badge>}
+        {view === 'state' && row.instances > 0 && row.kind === 'persistent' && <Badge>{t.services.kinds.persistent}</Badge>}
       </span>
     ),
   };

@@ -83,6 +83,7 @@ export function ServiceForm({ ns, service, onClose, onDone }: Props) {
             form={form}
             name="ephemeral"
             label={t.services.kind}
+            hint={t.services.kindUndecided}
             options={[
               ['false', t.services.kinds.persistent],
               ['true', t.services.kinds.ephemeral],
