@@ -413,6 +413,26 @@ test('a list is denied, not empty, for a user who has just lost access', { skip 
   await done(page);
 });
 
+test('rollouts, deleted configs and callers are denied, not empty, for a user who has just lost access', { skip }, async () => {
+  const permission = { role: 'movers', resource: 'quiet:*:*', action: 'r' };
+  await on.to.post('v1/console/namespaces', { customNamespaceId: 'quiet', namespaceName: 'Quiet' });
+  await on.to.register('idle', '127.0.0.1', 1, { namespaceId: 'quiet', ephemeral: false });
+  await on.to.post('v1/auth/users', { username: 'mover', password });
+  await on.to.post('v1/auth/roles', { username: 'mover', role: 'movers' });
+  for (const path of ['/ns/quiet/rollouts', '/changes?show=deleted&ns=quiet', '/ns/quiet/services/DEFAULT_GROUP/idle?tab=callers']) {
+    await on.to.post('v1/auth/permissions', permission);
+    const page = await on.open({ allow: [...allow, /^403 /], settings: { live: false } });
+    await page.goto(at('/settings'));
+    await logIn(page, 'mover');
+    await page.getByLabel('Code font size').waitFor();
+    await on.to.delete('v1/auth/permissions', permission);
+    await page.goto(at(path));
+    await page.getByRole('main').getByText('Access denied', { exact: true }).first().waitFor();
+    await done(page);
+  }
+  await on.to.delete('v1/auth/users', { username: 'mover' });
+});
+
 test('the name of a new user is trimmed, and the password is not', { skip }, async () => {
   await on.to.post('v1/auth/users', { username: 'ann', password });
   const page = await enter('/access/users');
@@ -445,6 +465,13 @@ test('the namespace form states the rule for names, and namespaces with one name
     assert.deepEqual(await dialog.getByLabel('Namespace').selectOption({ label: 'Twin (twin-b)' }), ['twin-b']);
     await press('Cancel');
   }
+  await page.goto(at('/compare'));
+  assert.deepEqual(await page.getByRole('main').locator('select').first().selectOption({ label: 'Twin (twin-b)' }), ['twin-b']);
+  await page.goto(at('/ns/public/configs?q=order.yaml'));
+  await page.getByRole('link', { name: 'order.yaml', exact: true }).waitFor();
+  await page.getByRole('checkbox', { name: 'Select all rows' }).click();
+  await page.getByRole('toolbar').getByRole('button', { name: 'Clone' }).click();
+  assert.deepEqual(await dialog.getByLabel('Target namespace').selectOption({ label: 'Twin (twin-b)' }), ['twin-b']);
   await page.goto(at('/teams'));
   await press('New team');
   await dialog.getByLabel('Add a namespace').fill('Twin');

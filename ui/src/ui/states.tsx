@@ -72,11 +72,12 @@ export function Denied({ kind }: { kind?: Kind }) {
 
 /**
  * Wraps the empty state of a namespace's list. The server omits what the user may not read, so the user's permissions
- * are loaded again before the list is called empty.
+ * are loaded again before the list is called empty. of defaults to the namespace in the path.
  */
-export function UnlessDenied({ kind, everywhere = false, children }: { kind: Kind; everywhere?: boolean; children: ReactNode }) {
+export function UnlessDenied({ kind, of, everywhere = false, children }: { kind: Kind; of?: string; everywhere?: boolean; children: ReactNode }) {
   const me = useMe();
-  const { ns = '' } = useParams({ strict: false }) as { ns?: string };
+  const params = useParams({ strict: false }) as { ns?: string };
+  const ns = of ?? params.ns ?? '';
   const [checked, setChecked] = useState<string>();
   useEffect(() => {
     let current = true;

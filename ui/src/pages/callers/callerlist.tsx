@@ -11,7 +11,7 @@ import { SearchInput } from '../../ui/field';
 import { Listing } from '../../ui/listing';
 import { Card } from '../../ui/page';
 import { Pager } from '../../ui/pager';
-import { Blank, Loaded, Strip } from '../../ui/states';
+import { Blank, Loaded, Strip, UnlessDenied } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
@@ -135,7 +135,11 @@ function CallerList() {
             { key: 'clients', title: t.usage.clients, width: '6.5rem', wide: true, align: 'end', cell: (row) => (row.known ? number(row.known) : '–') },
             { key: 'seen', title: t.usage.lastSeen, width: '7.5rem', wide: true, align: 'end', cell: (row) => <Time at={row.lastSeen || undefined} /> },
           ]}
-          empty={<Blank icon={Users} title={t.callers.none} text={t.callers.noneText} />}
+          empty={
+            <UnlessDenied kind="naming">
+              <Blank icon={Users} title={t.callers.none} text={t.callers.noneText} />
+            </UnlessDenied>
+          }
         />
       </Card>
       {query.data && <Covered by={query.data}>{query.data.incomplete && <Strip>{t.intentions.lossy}</Strip>}</Covered>}

@@ -13,7 +13,7 @@ import { Button } from '../../ui/button';
 import { CodeView } from '../../ui/code/lazy';
 import { SearchInput } from '../../ui/field';
 import { Card } from '../../ui/page';
-import { Blank, Loaded, NoMatch, RowSkeleton, Strip } from '../../ui/states';
+import { Blank, Loaded, NoMatch, RowSkeleton, Strip, UnlessDenied } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { ShowOlder } from './older';
@@ -104,7 +104,13 @@ export function DeletedConfigs() {
             const rows = data.pages.flatMap((page) => page.items ?? []);
             if (!rows.length && query.hasNextPage) return <ShowOlder query={query} />;
             if (!rows.length)
-              return search.q ? <NoMatch onClear={() => change({ q: undefined })} /> : <Blank icon={Trash2} title={t.recycle.none} text={t.recycle.noneText} />;
+              return search.q ? (
+                <NoMatch onClear={() => change({ q: undefined })} />
+              ) : (
+                <UnlessDenied kind="config" of={of} everywhere={!of}>
+                  <Blank icon={Trash2} title={t.recycle.none} text={t.recycle.noneText} />
+                </UnlessDenied>
+              );
             return (
               <>
                 <Table

@@ -1,5 +1,5 @@
 import type { ConfigRow, Policy } from '../../api/config';
-import { useNamespaces } from '../../app/namespace';
+import { useNamespaceNames, useNamespaces } from '../../app/namespace';
 import { may, useMe } from '../../app/server';
 import { SaveDialog } from '../../form/dialog';
 import { SelectField } from '../../form/fields';
@@ -79,6 +79,7 @@ export function CloneDialog({ ns, chosen, onClose }: Props) {
   const t = useT();
   const me = useMe();
   const { data: namespaces = [] } = useNamespaces();
+  const nameOf = useNamespaceNames();
   const { form, planned, onBack } = usePlanStep(
     { target: '', policy: 'SKIP' as Policy, selection: rows.map(({ groupName, dataId }) => ({ groupName, dataId, asGroup: groupName, asDataId: dataId })) },
     ({ target, selection }) => {
@@ -122,7 +123,7 @@ export function CloneDialog({ ns, chosen, onClose }: Props) {
           name="target"
           label={t.transfer.target}
           autoFocus
-          options={[['', t.transfer.choose], ...writable.map((one) => [one.namespace, one.namespaceShowName] as const)]}
+          options={[['', t.transfer.choose], ...writable.map((one) => [one.namespace, nameOf(one.namespace)] as const)]}
         />
         <PolicySelect form={form} policies={allPolicies.slice(1)} />
       </div>

@@ -4,7 +4,7 @@ import { useState } from 'react';
 import { compareNamespaces, type ComparePage as Compared, type Pair, type PairState, type Side, type StatedPair } from '../../api/compare';
 import { getFull } from '../../api/config';
 import { paging } from '../../api/types';
-import { useNamespace, useNamespaceName, useNamespaces } from '../../app/namespace';
+import { useNamespace, useNamespaceName, useNamespaceOptions } from '../../app/namespace';
 import { useAddress, usePaging } from '../../app/query';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
@@ -34,17 +34,17 @@ const onlyGrayDiffers = (pair: StatedPair) => pair.state === 'different' && pair
 function Choose({ label, value, onChange }: { label: string; value: string; onChange: (ns: string) => void }) {
   const t = useT();
   const me = useMe();
-  const { data = [] } = useNamespaces();
+  const options = useNamespaceOptions() ?? [];
   return (
     <Field label={label}>
       {(props) => (
         <Select {...props} value={value} onChange={(event) => onChange(event.target.value)}>
           <option value="">{t.transfer.choose}</option>
-          {data
-            .filter((one) => may(me, one.namespace || 'public', 'config', 'r'))
+          {options
+            .filter((one) => may(me, one.value, 'config', 'r'))
             .map((one) => (
-              <option key={one.namespace} value={one.namespace || 'public'}>
-                {one.namespaceShowName}
+              <option key={one.value} value={one.value}>
+                {one.label}
               </option>
             ))}
         </Select>

@@ -1,15 +1,17 @@
 import { Link } from '@tanstack/react-router';
 import { Split } from 'lucide-react';
 import { usePath } from '../../app/query';
+import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { buttonLink } from '../../ui/link';
 import { Card, PageHead } from '../../ui/page';
-import { Blank, Failure } from '../../ui/states';
+import { Blank, Failure, UnlessDenied } from '../../ui/states';
 import { ConfigRollouts } from '../configs/rollouts';
 import { keyOf, rests, Rollout, ServiceRollouts, useServiceRollouts } from './running';
 
 export function RolloutsPage() {
   const t = useT();
+  const me = useMe();
   const { ns } = usePath();
   const query = useServiceRollouts(ns);
   const resting = query.data?.pageItems.filter(rests) ?? [];
@@ -28,14 +30,16 @@ export function RolloutsPage() {
           ) : (
             !query.isLoading && (
               <div className="hidden peer-empty:block">
-                <Blank icon={Split} title={t.serviceRollouts.none} text={t.serviceRollouts.noneText}>
-                  <Link to="/ns/$ns/services" params={{ ns }} className={buttonLink()}>
-                    {t.serviceRollouts.toServices}
-                  </Link>
-                  <Link to="/ns/$ns/configs" params={{ ns }} className={buttonLink()}>
-                    {t.serviceRollouts.toConfigs}
-                  </Link>
-                </Blank>
+                <UnlessDenied kind={may(me, ns, 'naming', 'r') ? 'naming' : 'config'}>
+                  <Blank icon={Split} title={t.serviceRollouts.none} text={t.serviceRollouts.noneText}>
+                    <Link to="/ns/$ns/services" params={{ ns }} className={buttonLink()}>
+                      {t.serviceRollouts.toServices}
+                    </Link>
+                    <Link to="/ns/$ns/configs" params={{ ns }} className={buttonLink()}>
+                      {t.serviceRollouts.toConfigs}
+                    </Link>
+                  </Blank>
+                </UnlessDenied>
               </div>
             )
           )}
