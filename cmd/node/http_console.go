@@ -44,7 +44,7 @@ func (n *Node) consoleAbout() console.About {
 		Version: n.env.version, Nacos: admin.Compatible, Mode: n.env.mode(), Function: s.Server.Function, AuthSystem: s.Auth.SystemType,
 		HasConfig: s.Server.HasConfig(), HasNaming: s.Server.HasNaming(),
 		Port: n.cluster.ops.Port(), ContextPath: s.Server.ContextPath, MaxContent: s.Config.MaxContent, MaxImport: s.Limits.Upload,
-		DNS: servesDNS(&s), MaskKeys: s.Console.MaskKeys,
+		DNS: servesDNS(&s), MaskKeys: s.Console.MaskKeys, ParamCheck: s.Naming.ParamCheck,
 	}
 	if dev := n.env.dev; dev != nil {
 		a.Dev, a.SampleData = true, dev.SampleData

@@ -50,7 +50,7 @@ func (h *pageHandlers) capabilities(q *middleware.Request) (any, error) {
 		Features: map[string]bool{
 			"events": true, "metrics": true, "audit": true, "gray": true, "contentSearch": true,
 			"ldap": about.AuthSystem == "ldap", "cluster": about.Mode == "cluster", "dev": about.Dev, "sampleData": about.SampleData,
-			"dns": about.DNS,
+			"dns": about.DNS, "paramCheck": about.ParamCheck,
 		},
 		Auth:   authState{Enforced: h.Guard.EnforcesClients(), Login: h.Guard.RequiresConsoleLogin(q), Setup: !h.Auth.HasAdmin(), System: about.AuthSystem},
 		Limits: map[string]int64{"maxContent": about.MaxContent, "maxImport": about.MaxImport, "maxPage": form.MaxRows, "maxTokenLifetime": h.Auth.MaxTokenLifetime().Milliseconds()},

@@ -36,6 +36,7 @@ type About struct {
 	Dev        bool   // this is a development server, which is open by design
 	SampleData bool   // the server runs the sample fleet
 	DNS        bool   // the server responds to DNS queries
+	ParamCheck bool   // the server validates the characters and lengths of names
 
 	MaskKeys []string // the words that mark a key in a config as secret
 

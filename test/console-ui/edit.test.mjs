@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openPage, settled, visit } from './browser.mjs';
 import { api } from './seed.mjs';
+import { startServer } from './server.mjs';
 import { done, stage, write } from './stage.mjs';
 import { median, timed } from './wait.mjs';
 
@@ -283,5 +284,26 @@ test('a description that another user has changed is shown with both values', { 
   await press(page.getByRole('dialog'), /^Publish/);
   await page.getByText('Config published.').waitFor();
   assert.equal(JSON.parse(await on.to.get('v3/console/ext/config', { groupName: 'DEFAULT_GROUP', dataId: 'described.yaml' })).data.desc, 'mine');
+  await done(page);
+});
+
+test('a server without the parameter check gets Chinese names from the console', { skip }, async (t) => {
+  const server = await startServer({ 'nacos.core.param.check.enabled': 'false' });
+  t.after(() => server.stop());
+  const page = await on.open();
+  const dialog = page.getByRole('dialog');
+  await visit(page, `${server.outside}#/ns/public/configs/new`);
+  await write(page, 'a: 1\n');
+  await page.getByLabel('Data ID').fill('a/b.yaml');
+  await page.getByRole('alert').getByText('Use only letters, digits, and _ - . :').waitFor();
+  await page.getByLabel('Data ID').fill('中文配置.yaml');
+  await press(page, 'Review and publish');
+  await press(dialog, /^Publish/);
+  await page.getByText('Config published.').waitFor();
+  await visit(page, `${server.outside}#/ns/public/services`);
+  await page.getByRole('button', { name: 'New service' }).first().click();
+  await dialog.getByRole('textbox').first().fill('订单服务');
+  await press(dialog, 'Create');
+  await page.getByRole('heading', { name: '订单服务' }).waitFor();
   await done(page);
 });

@@ -91,11 +91,13 @@ test('a numeric switch states its range, and the server status is a choice', { s
   const page = await on.open();
   const dialog = page.getByRole('dialog');
   await page.goto(at('/cluster/switches'));
-  for (const [name, value, rule] of [['clientBeatInterval', '-5', 'from 1000 to'], ['checkTimes', '0', 'from 1 to']]) {
+  for (const [name, value, valid] of [['clientBeatInterval', '-5', '500'], ['checkTimes', '0', '101']]) {
     await page.getByRole('button', { name: `Edit ${name}` }).click();
     await dialog.getByLabel('Value').fill(value);
-    await dialog.getByRole('alert').getByText(rule).waitFor();
+    await dialog.getByRole('alert').getByText('of at least 1.').waitFor();
     assert.ok(await dialog.getByRole('button', { name: 'Save' }).isDisabled());
+    await dialog.getByLabel('Value').fill(valid);
+    await dialog.getByRole('button', { name: 'Save', disabled: false }).waitFor();
     await dialog.getByRole('button', { name: 'Cancel' }).click();
   }
   for (const [choice, shown] of [['UP', 'UP'], ['No override', '–']]) {

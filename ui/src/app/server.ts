@@ -12,6 +12,9 @@ export const useServer = () => useStore(server)!;
 export const useMe = () => useStore(caller)!;
 export const serverVersion = () => server.get()?.version ?? '';
 
+/** Reports whether the server restricts names, which nacos.core.param.check.enabled controls. */
+export const checksNames = () => server.get()?.features.paramCheck !== false;
+
 export type Kind = 'config' | 'naming';
 
 /** Reports whether the user can change the namespace's configs only through change requests. */

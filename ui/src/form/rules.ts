@@ -15,6 +15,8 @@ export const numberFrom = (value: string, min: number, max: number) => !isWithin
 export const integerFrom = (value: string, min: number, max: number) =>
   !(isWithin(value, min, max) && Number.isInteger(Number(value))) && texts().form.integer(min, max);
 
+export const integerAtLeast = (value: string, min: number) => integerFrom(value, min, Infinity) && texts().form.integerAtLeast(min);
+
 /** Requires a key for each value, and rejects repeated keys. */
 export function distinctKeys(pairs: Pair[]): string | false {
   if (pairs.some((pair) => !pair.key && pair.value)) return texts().form.keyMissing;

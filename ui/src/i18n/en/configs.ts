@@ -233,6 +233,7 @@ export const configs = {
     dataIdMissing: 'Enter a data ID',
     groupMissing: 'Enter a group',
     nameRule: 'Use only the letters A–Z and a–z, digits, and _ - . :',
+    unicodeNameRule: 'Use only letters, digits, and _ - . :',
     tagsRule: (count: number, length: number) => `Enter at most ${count} tags, each with up to ${length} characters.`,
     empty: 'The content is empty',
     tooLarge: (limit: string) => `The content is limited to ${limit}`,

@@ -247,6 +247,7 @@ export const configs: Pick<Dictionary, Part> = {
     dataIdMissing: '请输入 Data ID',
     groupMissing: '请输入分组',
     nameRule: '只能使用英文字母、数字以及 _ - . :',
+    unicodeNameRule: '只能使用文字、数字以及 _ - . :',
     tagsRule: (count, length) => `最多 ${count} 个标签，每个不超过 ${length} 个字符。`,
     empty: '内容为空',
     tooLarge: (limit) => `服务器最多接受 ${limit}`,

@@ -6,7 +6,7 @@ import { mayGlobal, useMe } from '../../app/server';
 import { SaveDialog } from '../../form/dialog';
 import { SelectField, TextField } from '../../form/fields';
 import { editing, useForm } from '../../form/form';
-import { integerFrom, numberFrom } from '../../form/rules';
+import { integerAtLeast, numberFrom } from '../../form/rules';
 import { useT } from '../../i18n';
 import { IconButton } from '../../ui/button';
 import { Card, PageHead } from '../../ui/page';
@@ -32,10 +32,8 @@ const setters: Record<string, string> = {
 const scalar = (value: unknown) => typeof value === 'boolean' || typeof value === 'number' || typeof value === 'string';
 const shown = (value: unknown) => (scalar(value) ? String(value) : value === null ? '' : JSON.stringify(value));
 
-const day = 86_400_000; // milliseconds
-
-// The range of each integer switch.
-const ranges: Record<string, [min: number, max: number]> = { defaultPushCacheMillis: [10_000, day], clientBeatInterval: [1000, day], checkTimes: [1, 100] };
+// The smallest value that the server accepts for each integer switch.
+const minimums: Record<string, number> = { defaultPushCacheMillis: 10_000, clientBeatInterval: 1, checkTimes: 1 };
 
 const statuses = ['UP', 'DOWN', 'STARTING', 'PAUSED', 'READ_ONLY', 'WRITE_ONLY'];
 
@@ -48,20 +46,21 @@ function valuesOf(stored: unknown) {
 function Change({ one: { name, value: stored }, onClose }: { one: NamedValue; onClose: () => void }) {
   const t = useT();
   const words = t.switches;
-  const range = ranges[name];
+  const minimum = minimums[name];
   const isTiming = name.endsWith('HealthParams');
+  const [lowestMin, lowestMax] = name === 'mysqlHealthParams' ? [1, 1] : [500, 3000];
   const form = useForm({
     initial: valuesOf(stored),
     edit: editing('switch', async () => (await getSwitches()).find((one) => one.name === name)?.value, valuesOf),
     rules: ({ value, min, max, factor }) => ({
-      value: range && integerFrom(value, ...range),
-      min: isTiming && integerFrom(min, 500, day),
-      max: isTiming && (integerFrom(max, 3000, day) || (Number(max) < Number(min) && words.belowMinimum)),
+      value: minimum !== undefined && integerAtLeast(value, minimum),
+      min: isTiming && integerAtLeast(min, lowestMin),
+      max: isTiming && (integerAtLeast(max, lowestMax) || (Number(max) < Number(min) && words.belowMinimum)),
       factor: isTiming && numberFrom(factor, 0, 1),
     }),
     save: ({ values: { value, min, max, factor } }) => {
       const timing = JSON.stringify({ min: Number(min), max: Number(max), factor: Number(factor) });
-      return putSwitch(setters[name]!, isTiming ? timing : range ? String(Number(value)) : value || 'null'); // null removes the status override
+      return putSwitch(setters[name]!, isTiming ? timing : minimum ? String(Number(value)) : value || 'null'); // null removes the status override
     },
     done: t.common.saved,
     stale: [['switches']],
@@ -78,8 +77,8 @@ function Change({ one: { name, value: stored }, onClose }: { one: NamedValue; on
     <SaveDialog form={form} onClose={onClose} title={name} description={words.about(words.docs[name])} submit={t.common.save}>
       {isTiming ? (
         (['min', 'max', 'factor'] as const).map((part) => <TextField key={part} form={form} name={part} label={words.timing[part]} inputMode="decimal" />)
-      ) : range ? (
-        <TextField form={form} name="value" label={t.common.value} hint={t.form.integer(...range)} inputMode="numeric" />
+      ) : minimum ? (
+        <TextField form={form} name="value" label={t.common.value} hint={t.form.integerAtLeast(minimum)} inputMode="numeric" />
       ) : (
         <SelectField form={form} name="value" label={t.common.value} options={choices} />
       )}

@@ -32,7 +32,7 @@ import { matchedLine } from './match';
 import { resume, useDrafts } from './draft';
 import { Problems } from './problems';
 import { usePublisher } from './publisher';
-import { dataIdRule, groupRule, tagsRule, textRule } from './rules';
+import { dataIdRule, groupRule, nameHint, tagsRule, textRule } from './rules';
 import { Review } from './editreview';
 import { ResumeStrip } from './resume';
 import { baseOf, type Base, type Fields, type Written } from './edittypes';
@@ -216,7 +216,7 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
       </div>
       <div className="mb-3 grid grid-cols-2 gap-3 lg:grid-cols-6">
         {fresh && (
-          <FormField form={form} name="dataId" label={t.configs.dataId} hint={t.edit.nameRule} className="max-sm:col-span-2 lg:col-span-4">
+          <FormField form={form} name="dataId" label={t.configs.dataId} hint={nameHint()} className="max-sm:col-span-2 lg:col-span-4">
             {(props) => (
               <Input {...props} autoFocus required value={form.typed.dataId} onChange={(event) => named(event.target.value)} placeholder="application.yaml" />
             )}

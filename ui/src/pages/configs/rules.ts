@@ -1,11 +1,16 @@
 // The server's rules for the names and the metadata of a config. Each returns a message, or false if the value is valid.
+import { checksNames } from '../../app/server';
 import { atMost } from '../../form/rules';
 import { itemsOf } from '../../form/values';
 import { texts } from '../../i18n';
 
 const [maxTags, maxTagLength] = [5, 64];
 
-const badCharacters = (name: string) => !/^[\w.:-]*$/.test(name) && texts().edit.nameRule;
+const badUnicodeName = (name: string) => !/^[\p{L}\p{Nd}_.:-]*$/u.test(name) && texts().edit.unicodeNameRule;
+
+const badCharacters = (name: string) => (checksNames() ? !/^[\w.:-]*$/.test(name) && texts().edit.nameRule : badUnicodeName(name));
+
+export const nameHint = () => (checksNames() ? texts().edit.nameRule : texts().edit.unicodeNameRule);
 
 export const dataIdRule = (dataId: string) => (dataId ? badCharacters(dataId) || atMost(dataId, 255) : texts().edit.dataIdMissing);
 
@@ -21,4 +26,4 @@ export function tagsRule(text: string): string | false {
 
 /** The rule for the tag that selects the clients of a rollout. */
 export const rolloutTagRule = (tag: string) =>
-  tag ? (!/^[\p{L}\p{Nd}_.:-]+$/u.test(tag) && texts().edit.nameRule) || atMost(tag, 16) : texts().gray.ruleMissing;
+  tag ? badUnicodeName(tag) || atMost(tag, 16) : texts().gray.ruleMissing;

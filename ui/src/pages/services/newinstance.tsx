@@ -41,7 +41,7 @@ export function NewInstanceForm({ service, onClose }: { service: ServiceDetail; 
     raw: ['pwd'],
     rules: (values) => ({
       ip: hostRule(values.ip),
-      port: integerFrom(values.port, 1, 65_535),
+      port: integerFrom(values.port, 0, 65_535),
       clusterName: clusterRule(values.clusterName),
       weight: numberFrom(values.weight, 0, 10_000),
       metadata: distinctKeys(values.metadata),
