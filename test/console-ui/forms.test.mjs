@@ -102,16 +102,74 @@ test('a field that two users have changed shows both values', { skip: on.skip },
   await done(page);
 });
 
+test('a save that was canceled offline is never sent, and a renamed metadata key replaces the old key', { skip: on.skip }, async () => {
+  const instance = { serviceName: 'renamed', ip: '127.0.0.7', port: 80, ephemeral: false };
+  await on.to.post('v1/ns/instance', { ...instance, metadata: 'gray=true' });
+  const page = await openLoggedIn();
+  const form = page.getByRole('dialog');
+  const press = (name) => page.getByRole('button', { name, exact: true }).click();
+  await page.goto(on.at('/ns/public/services/DEFAULT_GROUP/renamed?tab=instances'));
+  await press('Edit 127.0.0.7:80');
+  await form.getByLabel('Weight').fill('7');
+  await page.context().setOffline(true);
+  await press('Save');
+  await page.getByText('Cannot reach the server.').first().waitFor();
+  await press('Cancel');
+  await form.waitFor({ state: 'detached' });
+  await page.context().setOffline(false);
+  await page.locator('header').getByText('Offline', { exact: true }).waitFor({ state: 'detached' });
+
+  await press('Edit 127.0.0.7:80');
+  await form.getByLabel('Key 1').fill('canary');
+  await press('Save');
+  await form.waitFor({ state: 'detached' });
+  const { weight, metadata } = JSON.parse(await on.to.get('v1/ns/instance', instance));
+  assert.deepEqual({ weight, metadata }, { weight: 1, metadata: { canary: 'true' } });
+  await done(page);
+});
+
+const waitUntilStored = (page, text, want = true) => page.waitForFunction(([text, want]) => JSON.stringify(localStorage).includes(text) === want, [text, want]);
+
+test('an edit that is undone leaves no unpublished edits', { skip: on.skip }, async () => {
+  await on.to.publish('undone.txt', 'same');
+  const page = await openLoggedIn();
+  await page.goto(on.at('/ns/public/configs/DEFAULT_GROUP/undone.txt/edit'));
+  await write(page, 'same!');
+  await waitUntilStored(page, 'same!');
+  await page.keyboard.press('Backspace');
+  await waitUntilStored(page, 'draft.', false);
+  await done(page);
+});
+
+test('after an expired login, unpublished edits are offered only to their user', { skip: on.skip }, async () => {
+  await on.to.post('v1/auth/users', { username: 'next', password });
+  await on.to.post('v1/auth/roles', { username: 'next', role: 'writers' });
+  await on.to.post('v1/auth/permissions', { role: 'writers', resource: 'public:*:*', action: 'rw' });
+  const page = await on.open({ allow: [/^40[13] /] });
+  page.on('dialog', (prompt) => prompt.accept()); // the warning about unsaved text
+  await page.goto(on.at('/ns/public/configs/new'));
+  await logIn(page);
+  await write(page, 'password=half-typed');
+  await waitUntilStored(page, 'half-typed');
+  for (const [user, offers] of [['next', 0], ['nacos', 1]]) {
+    await page.context().clearCookies();
+    await page.reload();
+    await logIn(page, user);
+    await page.getByLabel('Data ID').waitFor();
+    assert.equal(await page.getByRole('button', { name: 'Resume editing' }).count(), offers, user);
+  }
+  await done(page);
+});
+
 test('the unpublished edits of new configs keep their names, and end with the logout', { skip: on.skip }, async () => {
   const page = await on.open({ allow: [/^40[13] /] });
-  const isStored = (text, want = true) => page.waitForFunction(([text, want]) => JSON.stringify(localStorage).includes(text) === want, [text, want]);
   page.on('dialog', (prompt) => prompt.accept()); // the warning about unsaved text
   await page.goto(on.at('/ns/public/configs/new'));
   await logIn(page);
   for (const name of ['first', 'second']) {
     await page.getByLabel('Data ID').fill(`${name}.txt`);
     await write(page, `password=${name}-secret`);
-    await isStored(`${name}-secret`);
+    await waitUntilStored(page, `${name}-secret`);
     await page.reload();
   }
   await page.getByRole('button', { name: 'Resume editing' }).nth(1).waitFor();
@@ -121,6 +179,6 @@ test('the unpublished edits of new configs keep their names, and end with the lo
   await page.locator('header button:has(.lucide-user-round)').click();
   await page.getByRole('menuitem', { name: 'Log out' }).click();
   await page.getByRole('button', { name: 'Log in' }).waitFor();
-  await isStored('-secret', false);
+  await waitUntilStored(page, '-secret', false);
   await done(page);
 });
