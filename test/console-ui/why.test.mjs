@@ -114,3 +114,17 @@ test('a plain HTTP caller that asks for the wrong group is listed, with a link t
   await page.getByRole('row', { name: /10\.9\.1\.1:80/ }).waitFor();
   await done(page);
 });
+
+test('a subscriber of the wrong group gets a link to the right group', { skip }, async (t) => {
+  const socket = dgram.createSocket('udp4');
+  await new Promise((bound) => socket.bind(0, '127.0.0.1', bound));
+  t.after(() => socket.close());
+  await on.to.register('payroll', '10.9.1.4', 80, { groupName: 'STAFF', metadata: 'preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000' });
+  await on.to.get('v1/ns/instance/list', { serviceName: 'payroll', app: 'paymaster', clientIP: '127.0.0.1', udpPort: socket.address().port });
+  const page = await on.open();
+  await page.goto(at('/ns/public/clients'));
+  const dialog = await ask(page, /^paymaster.*No instances/, 'A service of this name has instances elsewhere.');
+  await dialog.getByRole('link', { name: /STAFF › payroll/ }).click();
+  await page.getByRole('row', { name: /10\.9\.1\.4:80/ }).waitFor();
+  await done(page);
+});

@@ -25,5 +25,4 @@ export function tagsRule(text: string): string | false {
 }
 
 /** The rule for the tag that selects the clients of a rollout. */
-export const rolloutTagRule = (tag: string) =>
-  tag ? badUnicodeName(tag) || atMost(tag, 16) : texts().gray.ruleMissing;
+export const rolloutTagRule = (tag: string) => (tag ? badUnicodeName(tag) || atMost(tag, 16) : texts().gray.ruleMissing);
