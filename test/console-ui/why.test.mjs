@@ -120,7 +120,11 @@ test('a subscriber of the wrong group gets a link to the right group', { skip },
   await new Promise((bound) => socket.bind(0, '127.0.0.1', bound));
   t.after(() => socket.close());
   await on.to.register('payroll', '10.9.1.4', 80, { groupName: 'STAFF', metadata: 'preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000' });
-  await on.to.get('v1/ns/instance/list', { serviceName: 'payroll', app: 'paymaster', clientIP: '127.0.0.1', udpPort: socket.address().port });
+  const query = new URLSearchParams({ serviceName: 'payroll', app: 'paymaster', clientIP: '127.0.0.1', udpPort: socket.address().port });
+  const subscribe = () => fetch(`${on.server.local}v1/ns/instance/list?${query}`, { headers: { 'User-Agent': 'Nacos-Java-Client:v1.4.1' } });
+  await subscribe();
+  const renewal = setInterval(subscribe, 5000);
+  t.after(() => clearInterval(renewal));
   const page = await on.open();
   await page.goto(at('/ns/public/clients'));
   const dialog = await ask(page, /^paymaster.*No instances/, 'A service of this name has instances elsewhere.');
