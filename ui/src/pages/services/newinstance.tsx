@@ -1,3 +1,4 @@
+import { useState } from 'react';
 import {
   deregisterPersistent,
   getService,
@@ -35,7 +36,9 @@ export function NewInstanceForm({ service, onClose }: { service: ServiceDetail; 
   const t = useT();
   const at = { ns: service.namespaceId, group: service.groupName, service: service.serviceName };
   const defaultCheck = checkValuesOf();
-  const isNew = (cluster: string) => !Object.hasOwn(service.clusterMap ?? {}, cluster);
+  // Live updates are ignored, because they also list the cluster that a failed save created temporarily.
+  const [clusters] = useState(() => Object.keys(service.clusterMap ?? {}));
+  const isNew = (cluster: string) => !clusters.includes(cluster);
   const form = useForm({
     initial: { ip: '', port: '', clusterName: 'DEFAULT', weight: '1', metadata: toPairs({}), ...defaultCheck },
     raw: ['pwd'],
