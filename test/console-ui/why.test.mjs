@@ -1,6 +1,7 @@
 // Tests that the Clients page explains each reason why a client did not receive a new value.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
+import dgram from 'node:dgram';
 import { after, test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
 import { programs } from './sdk.mjs';
