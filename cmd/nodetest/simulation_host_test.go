@@ -88,8 +88,10 @@ func (s *simulation) stall(node int, d time.Duration) {
 	s.resumes[node] = time.Now().Add(d)
 	s.mu.Unlock()
 	s.holdTraffic(node)
-	time.Sleep(d)
+	// A paused process loses no packets after it resumes, so the network heals first.
+	time.Sleep(d - time.Nanosecond)
 	s.healNetwork()
+	time.Sleep(time.Nanosecond)
 }
 
 func (s *simulation) awaitResume(node int) {
