@@ -102,6 +102,22 @@ test('a field that two users have changed shows both values', { skip: on.skip },
   await done(page);
 });
 
+test('the editor keeps its input if the code of the review cannot be loaded', { skip: on.skip }, async () => {
+  await on.to.publish('offline.txt', 'old');
+  const page = await openLoggedIn();
+  await page.goto(on.at('/ns/public/configs/DEFAULT_GROUP/offline.txt/edit'));
+  await write(page, 'typed');
+  await page.route(/\/diff[^/]*\.js$/, async (route) => {
+    await page.context().setOffline(true);
+    await route.abort('internetdisconnected');
+  });
+  await page.getByRole('button', { name: 'Review and publish' }).click();
+  await page.getByText('This view could not be loaded.').first().waitFor();
+  await page.keyboard.press('Escape');
+  await page.locator('.cm-content').getByText('typed').waitFor();
+  await page.context().close();
+});
+
 test('the unpublished edits of new configs keep their names, and end with the logout', { skip: on.skip }, async () => {
   const page = await on.open({ allow: [/^40[13] /] });
   const isStored = (text, want = true) => page.waitForFunction(([text, want]) => JSON.stringify(localStorage).includes(text) === want, [text, want]);

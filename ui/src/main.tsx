@@ -7,11 +7,11 @@ import { ignoreCompositionKeys } from './lib/composition';
 import { applyTheme } from './lib/settings';
 
 // After a server upgrade, an old page may request code that no longer exists. Reload only once, because a second
-// failure has another cause.
+// failure has another cause. Offline, a reload would replace the page and its forms with the browser's error page.
 const again = 'nc.reloaded';
 addEventListener('vite:preloadError', (event) => {
   const last = Number(sessionStorage.getItem(again));
-  if (Date.now() - last < 30_000) return;
+  if (!navigator.onLine || Date.now() - last < 30_000) return;
   event.preventDefault();
   sessionStorage.setItem(again, String(Date.now()));
   location.reload();

@@ -93,6 +93,7 @@ export const common = {
     },
     newConsole: 'A new version of the console is available.',
     reload: 'Reload',
+    notLoaded: 'This view could not be loaded. Reload the page when you are online.',
     partial: (silent: string) => `No response from ${silent}, so these counts may be incomplete.`,
     sampleData: 'Sample data. These services are simulated, and all changes are discarded when the server stops.',
     noAuth: 'Anyone can view and change configs and services in the console without authentication.',

@@ -92,6 +92,7 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
       all: '没有 Leader：需要集群达成一致的写入会被拒绝，读取不受影响。',
       some: '没有 Leader：持久服务和实例的写入会被拒绝，其余不受影响。',
     },
+    notLoaded: '此视图未能加载，请在恢复联网后刷新页面。',
     newConsole: '服务器上已有新版控制台。',
     reload: '重新加载',
     partial: (silent) => `${silent} 没有响应，以下数量可能不完整。`,

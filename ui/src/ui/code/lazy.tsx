@@ -1,10 +1,18 @@
-import { lazy, Suspense, type ComponentProps } from 'react';
-import { Skeleton } from '../states';
+import { lazy, Suspense, type ComponentProps, type ComponentType } from 'react';
+import { useT } from '../../i18n';
+import { Skeleton, Strip } from '../states';
+
+function NotLoaded() {
+  return <Strip tone="bad">{useT().states.notLoaded}</Strip>;
+}
+
+// If the code cannot be fetched, only this component is replaced, and the form around it keeps its input.
+const deferred = <P,>(load: () => Promise<{ default: ComponentType<P> }>) => lazy<ComponentType<P>>(() => load().catch(() => ({ default: NotLoaded })));
 
 // The code editor is half of the console's bundle size, so it is loaded only on pages that need it.
-const LazyEditor = lazy(() => import('./editor'));
-const LazyDiff = lazy(() => import('./diff'));
-const LazyLineCounts = lazy(() => import('./linecounts'));
+const LazyEditor = deferred(() => import('./editor'));
+const LazyDiff = deferred(() => import('./diff'));
+const LazyLineCounts = deferred(() => import('./linecounts'));
 
 export const CodeEditor = (props: ComponentProps<typeof LazyEditor>) => (
   <Suspense fallback={<Skeleton rows={8} />}>
