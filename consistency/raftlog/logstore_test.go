@@ -59,7 +59,8 @@ func TestLoadingDamagedEntryFails(t *testing.T) {
 
 func TestFailedAppendIsReportedUntilNextSuccess(t *testing.T) {
 	s := openTestStore(t, t.TempDir())
-	n := &Node{logs: s.logs}
+	n := &Node{logs: s.logs, started: make(chan struct{})}
+	close(n.started)
 	if err := os.Remove(s.bolt.blobs.dir); err != nil {
 		t.Fatal(err)
 	}

@@ -289,8 +289,12 @@ func (n *Node) stopReason() error {
 // AppendError returns the error from the last attempt to store log entries, or nil. A node with
 // such an error still has a leader, but receives no new writes.
 func (n *Node) AppendError() error {
-	if err := n.logs.appendErr.Load(); err != nil {
-		return *err
+	select {
+	case <-n.started:
+		if err := n.logs.appendErr.Load(); err != nil {
+			return *err
+		}
+	default:
 	}
 	return nil
 }
