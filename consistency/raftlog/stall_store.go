@@ -1,6 +1,11 @@
 package raftlog
 
-import "github.com/hashicorp/raft"
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
 
 // timedStore reports the writes of the Raft library to the disk monitor.
 type timedStore struct {
@@ -9,10 +14,12 @@ type timedStore struct {
 
 	n    *Node
 	term chan uint64 // holds the last stored term, except during a write
+
+	truncated *atomic.Bool // the end of the log was deleted, and the next append replaces it
 }
 
 func (n *Node) newTimedStore(logs raft.LogStore, stable raft.StableStore) timedStore {
-	s := timedStore{logs, stable, n, make(chan uint64, 1)}
+	s := timedStore{logs, stable, n, make(chan uint64, 1), new(atomic.Bool)}
 	s.term <- 0
 	s.cacheFirstIndex()
 	return s
@@ -28,20 +35,38 @@ func (s timedStore) cacheFirstIndex() {
 // StoreLog implements raft.LogStore.
 func (s timedStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs implements raft.LogStore.
+// StoreLogs implements raft.LogStore. After a truncation, it retries until it succeeds or the node stops.
+// If it failed, the library would still count the deleted entries, and would reject all further appends.
 func (s timedStore) StoreLogs(logs []*raft.Log) error {
 	defer s.n.opt.Disk.Begin("log append")()
 	if s.n.firstIndex.Load() == 0 {
 		defer s.cacheFirstIndex()
 	}
-	return s.LogStore.StoreLogs(logs)
+	for mustSucceed := s.truncated.Swap(false); ; {
+		err := s.LogStore.StoreLogs(logs)
+		if err == nil || !mustSucceed {
+			return err
+		}
+		select {
+		case <-s.n.stopped:
+			return err
+		case <-time.After(storeRetryInterval):
+		}
+	}
 }
 
 // DeleteRange implements raft.LogStore.
 func (s timedStore) DeleteRange(first, last uint64) error {
 	defer s.n.opt.Disk.Begin("log truncation")()
 	defer s.cacheFirstIndex()
-	return s.LogStore.DeleteRange(first, last)
+	end, err := s.LastIndex()
+	if err == nil {
+		err = s.LogStore.DeleteRange(first, last)
+	}
+	if err == nil && last >= end {
+		s.truncated.Store(true)
+	}
+	return err
 }
 
 const voteWrite = "vote or term write"

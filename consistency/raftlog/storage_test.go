@@ -1,6 +1,7 @@
 package raftlog_test
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -75,6 +76,54 @@ func TestTemporaryDiskFailure(t *testing.T) {
 			if err := n.Failure(); err != nil {
 				t.Errorf("%s: %v", n.id, err)
 			}
+		}
+	})
+}
+
+// A former leader must delete its uncommitted entries before it can append those of its successor.
+func TestAppendFailsAfterTruncation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestCluster(t, 3, nil)
+		l.startAndSettle()
+		old := l.leader()
+		l.net.Isolate(host(old.i), host(0), host(1), host(2))
+		if _, err := old.propose(time.Second, op{Key: "lost", Value: "1"}); err == nil {
+			t.Fatal("an isolated leader committed a command")
+		}
+		old.stop()
+		successor := l.leader(old)
+		successor.set("large", strings.Repeat("x", 512<<10))
+		successor.stop() // The next leader sends all missing entries in one message.
+		successor.start()
+		l.leader(old)
+		old.start()
+		faketime.Pass(time.Second)
+		blobs := filepath.Join(old.dir, "large")
+		if err := os.Remove(blobs); err != nil {
+			t.Fatal(err)
+		}
+		l.net.HealAll()
+		faketime.Pass(30 * time.Second)
+		if old.AppendError() == nil {
+			t.Fatal("the append did not fail")
+		}
+		if err := os.Mkdir(blobs, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if s := l.waitConverged(30 * time.Second); s.Count != 1 {
+			t.Errorf("%d commands, not 1", s.Count)
+		}
+	})
+}
+
+// Peers can ask for a node's state before its log is open.
+func TestStateBeforeStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newTestCluster(t, 1, nil)
+		n := offlineNode(t, l, l.nodes[0])
+		_, stall := n.Stall()
+		if err := errors.Join(n.AppendError(), n.Failure(), stall); err != nil || n.HasLeader() || n.Leads() || n.Stats().Last != 0 {
+			t.Errorf("error %v, state %+v", err, n.Stats())
 		}
 	})
 }
