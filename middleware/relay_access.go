@@ -23,7 +23,7 @@ func (rl *Relay) ConfirmAccess() Middleware {
 			}
 			if rl.backlog.IsBehind() && rl.isDeniedElsewhere(q) {
 				q.relayed = true
-				return nil, service.Errorf(service.Forbidden, "the credentials or permissions of this request have been revoked")
+				return nil, service.Errorf(service.Forbidden, "the credentials or permissions of this request have been revoked").Because("access_revoked")
 			}
 			return next(q)
 		}

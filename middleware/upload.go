@@ -125,7 +125,7 @@ func (p *Params) addPart(part *multipart.Part, remaining int64, dir string) (int
 	remaining -= int64(len(name))
 	data, err := io.ReadAll(io.LimitReader(part, remaining+1))
 	if err == nil && int64(len(data)) > remaining {
-		err = service.Errorf(service.TooLarge, "the form fields of the request exceed the size limit; see pharos.limits.body")
+		err = service.Errorf(service.TooLarge, "the form fields of the request exceed the size limit; see pharos.limits.body").Because("form_too_large")
 	}
 	p.pairs = append(p.pairs, param{name, string(data)})
 	return int64(len(name) + len(data)), err

@@ -14,13 +14,13 @@ func Stored(err error) error {
 		return err
 	}
 	if size, ok := errors.AsType[persistence.SizeError](err); ok {
-		return Wrap(TooLarge, err, "the content is too large: "+size.Error())
+		return Wrap(TooLarge, err, "the content is too large: "+size.Error()).Because("database_rejected", "cause", size.Error())
 	}
 	switch why := persistence.Explanation(err); {
 	case errors.Is(err, persistence.ErrValue) && why != "":
-		return Wrap(BadValue, err, why)
+		return Wrap(BadValue, err, why).Because("database_rejected", "cause", why)
 	case errors.Is(err, persistence.ErrUnsupported) && why != "":
-		return Wrap(Unsupported, err, why)
+		return Wrap(Unsupported, err, why).Because("database_rejected", "cause", why)
 	case errors.Is(err, persistence.ErrValue):
 		return Wrap(BadValue, err, "the database rejected a value that is too long, is a duplicate, or contains unsupported characters").
 			Because("not_storable")

@@ -144,7 +144,7 @@ func propose(ctx context.Context, raft *raftlog.Node, minVersion int, plainEntry
 func toWriteError(p *clusterPart, err error) error {
 	switch {
 	case errors.Is(err, raftlog.ErrTooLarge):
-		return service.Wrap(service.TooLarge, err, "the write is too large")
+		return service.Wrap(service.TooLarge, err, "the write is too large").Because("write_too_large")
 	case errors.Is(err, raftlog.ErrOldMember):
 		return service.Wrap(service.Unavailable, err, "a node in the cluster runs an older version that does not support this write; nothing was written; upgrade that node first")
 	case errors.Is(err, raftlog.ErrUnknown):

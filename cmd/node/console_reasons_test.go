@@ -57,6 +57,9 @@ func TestRefusalsNameTheirReason(t *testing.T) {
 		{post, "/v3/console/ns/service", form("serviceName", "a b"), "invalid service_name serviceName"},
 		{put, ext + "/switches", form("name", "clientBeatInterval", "value", "-5"), "invalid too_small value"},
 		{post, "/v3/admin/dns/zone", form("zone", "a b"), "invalid domain_name zone"},
+		{post, "/v3/admin/dns/zone/import", form("zone", "a.test", "content", "www A nowhere"), "invalid zone_file_invalid content"},
+		{post, "/v3/admin/dns/zone/import", form("zone", "a.test", "content", "sub NS ns.example."), "invalid zone_file_unsupported content"},
+		{post, "/v3/admin/dns/zone/import", form("zone", "a.test", "content", "; a comment"), "invalid zone_file_empty content"},
 	} {
 		w := g.callAs("admin", step.method, step.path, step.form)
 		var body struct {

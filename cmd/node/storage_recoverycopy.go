@@ -199,7 +199,7 @@ func (c *recoveryCopier) copyChanges(ctx context.Context) {
 // if none was saved, and whether it ended the hold on a clone. c is nil with embedded storage.
 func (c *recoveryCopier) TakeOver(ctx context.Context) (kept string, holdEnded bool, _ error) {
 	if c == nil {
-		return "", false, service.Errorf(service.BadParam, "this server uses no external database, so it has no recovery copy")
+		return "", false, service.Errorf(service.BadParam, "this server uses no external database, so it has no recovery copy").Because("no_recovery_copy")
 	}
 	if err := c.cluster.awaitCurrent(ctx); err != nil {
 		return "", false, err
@@ -229,7 +229,8 @@ func (c *recoveryCopier) replaceCopy(ctx context.Context) (kept string, _ error)
 	})
 	switch {
 	case errors.Is(err, persistence.ErrForeignCopy):
-		return "", service.Wrap(service.Conflict, err, "another server holds the recovery copy and is running; stop that server first")
+		return "", service.Wrap(service.Conflict, err, "another server holds the recovery copy and is running; stop that server first").
+			Because("recovery_copy_in_use")
 	case err != nil:
 		c.env.log.Warn("failed to take over the recovery copy", "error", err)
 		return "", service.Wrap(service.Unavailable, err, "failed to take over the recovery copy; check the database, the encryption keys and the server log")

@@ -34,7 +34,7 @@ func (w *writePath) write(ctx context.Context, op persistence.Op) (persistence.R
 	s := w.store
 	if config.IsDryRun(ctx) { // a service that does not support dry runs must fail instead of writing
 		return persistence.Result{}, service.Wrap(service.Unsupported, service.ErrDryRun,
-			"this operation does not support dry runs or change requests, so nothing was written")
+			"this operation does not support dry runs or change requests, so nothing was written").Because("no_dry_run")
 	}
 	if name, limit := persistence.TooLong(op); name != "" {
 		return persistence.Result{}, service.Errorf(service.BadParam, "too long %s, over %d", name, limit).Because("too_long", "limit", limit).At(name)

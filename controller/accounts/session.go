@@ -164,7 +164,7 @@ func loginError(err error) error {
 	}
 	k := dialect.Refuse(http.StatusTooManyRequests, service.TooMany, "throttled", "too many failed logins; try again later")
 	k.Params = map[string]string{"retryAfter": strconv.Itoa(loginRetrySeconds)}
-	return k
+	return k.Because("login_throttled")
 }
 
 // passwordChangeError is like loginError, but blames the current password for a failed login.

@@ -248,7 +248,8 @@ func parseInstanceChange(f *form.Form, action string) (c bulk.InstanceChange) {
 const maxNamingKeyBytes = 2048
 
 func namesTooLongError() error {
-	return service.Errorf(service.BadParam, "a service, group, cluster or address in the selection is too long")
+	return service.Errorf(service.BadParam, "a service, group, cluster or address in the selection is too long").
+		Because("selection_name_too_long").At("selection")
 }
 
 // selectedService identifies a service in a bulk selection.

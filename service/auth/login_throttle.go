@@ -131,7 +131,7 @@ func (t *loginThrottle) reserve(p throttleKey, password policy.Digest, now time.
 	}
 	at = at.Add(delay)
 	if !mayWait || t.waitingCount == maxDelayedLogins || at.Sub(now) > maxQueueDelay {
-		return nil, 0, service.Errorf(service.TooMany, "too many failed logins; try again later")
+		return nil, 0, service.Errorf(service.TooMany, "too many failed logins; try again later").Because("login_throttled")
 	}
 	a.next = at
 	a.pending[password]++

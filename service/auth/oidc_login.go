@@ -22,7 +22,8 @@ const (
 // maxTicketBytes limits a login ticket. Some providers use long device codes.
 const maxTicketBytes = 8 << 10
 
-var errNoProvider = service.Errorf(service.NotFound, "single sign-on is not configured on this server; log in with a password")
+var errNoProvider = service.Errorf(service.NotFound, "single sign-on is not configured on this server; log in with a password").
+	Because("sso_not_configured")
 
 // browserTicket is the state of a browser login in progress.
 type browserTicket struct {

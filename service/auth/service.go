@@ -333,7 +333,7 @@ func translateDBError(err error) error {
 	}
 	if errors.Is(err, persistence.ErrValue) {
 		if why := persistence.Explanation(err); why != "" {
-			return service.Wrap(service.BadParam, err, why)
+			return service.Wrap(service.BadParam, err, why).Because("database_rejected", "cause", why)
 		}
 		return service.Errorf(service.BadParam, "username, role, resource or action is too long for the database").Because("not_storable")
 	}

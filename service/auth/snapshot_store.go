@@ -48,7 +48,8 @@ func (s *snapshotStore) invalidate() {
 	s.announceChange()
 }
 
-var errNoRecords = service.Errorf(service.Unsupported, "named tokens and external users are not supported because this server has no record storage")
+var errNoRecords = service.Errorf(service.Unsupported, "named tokens and external users are not supported because this server has no record storage").
+	Because("no_record_storage")
 
 func (s *snapshotStore) openTables(ctx context.Context, store records.Store) (err error) {
 	if store.DB == nil {

@@ -124,7 +124,7 @@ func (s *Service) checkCreator(t *NamedToken) error {
 	case Person(t.Maker) != t.Maker: // otherwise a token could extend its own lifetime
 		return errNotAllowedWithToken
 	case !s.canLogIn(s.snapshots.Load(), t.Maker):
-		return service.Errorf(service.Unauthorized, "you must log in to create a token")
+		return service.Errorf(service.Unauthorized, "you must log in to create a token").Because("token_needs_login")
 	case len(s.NamedTokens(&t.Maker)) >= maxTokensPerUser:
 		return service.Errorf(service.TooLarge, "each user is limited to %d tokens; revoke a token first", maxTokensPerUser).
 			Because("too_many_tokens", "limit", maxTokensPerUser)

@@ -182,7 +182,7 @@ func (s *Service) IsDisabled(name string) bool {
 // is missing and the database user cannot create it.
 func (s *Service) Logout(ctx context.Context, name string) error {
 	if u := s.snapshots.Load().account(name); u != nil && u.creator != nil {
-		return service.Errorf(service.BadParam, "a named token cannot log out; revoke the token instead")
+		return service.Errorf(service.BadParam, "a named token cannot log out; revoke the token instead").Because("token_not_allowed")
 	}
 	err := s.advanceCutoff(ctx, name)
 	if errors.Is(err, persistence.ErrUnsupported) {

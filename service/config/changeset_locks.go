@@ -84,7 +84,8 @@ func (a *Applier) blockedBy(d *persistence.Document) error {
 	if cause == nil {
 		return ErrBusy
 	}
-	return service.Wrap(service.Conflict, errors.Join(ErrBusy, cause), "an incomplete change set blocks this namespace: "+service.Text(cause))
+	return service.Wrap(service.Conflict, errors.Join(ErrBusy, cause), "an incomplete change set blocks this namespace: "+service.Text(cause)).
+		Because("change_set_incomplete", "cause", service.Text(cause))
 }
 
 // blockingError returns the error that prevents the set in d from completing, or nil if this node

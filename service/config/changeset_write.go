@@ -252,7 +252,7 @@ func translateWriteError(err error) error {
 	case persistence.ErrConflict, persistence.ErrExists, persistence.ErrNotFound:
 		return &OvertakenError{}
 	case persistence.ErrTooMany:
-		return service.Errorf(service.GrayFull, "the config has too many rollouts")
+		return service.Errorf(service.GrayFull, "the config has too many rollouts").Because("rollouts_full")
 	case persistence.ErrUnsupported:
 		return service.Errorf(service.Unsupported, "a database table required for this change is missing").Because("table_missing")
 	default:

@@ -64,7 +64,7 @@ func (s *Service) Search(ctx context.Context, q Search, pageNo, size int) (RowPa
 	}
 	if s.isCacheComplete() {
 		if q.Detail != "" && s.db.Sealed() {
-			return RowPage{}, service.Wrap(service.Unsupported, persistence.ErrSealed, persistence.ErrSealed.Error())
+			return RowPage{}, service.Wrap(service.Unsupported, persistence.ErrSealed, persistence.ErrSealed.Error()).Because("content_search_encrypted")
 		}
 		return s.searchCache(ctx, q, pageNo, min(size, maxPageSize))
 	}
@@ -74,7 +74,7 @@ func (s *Service) Search(ctx context.Context, q Search, pageNo, size int) (RowPa
 		p, err = s.db.SearchConfigs(ctx, q, pageNo, min(size, maxPageSize))
 	}
 	if errors.Is(err, persistence.ErrSealed) {
-		return p, service.Wrap(service.Unsupported, err, err.Error())
+		return p, service.Wrap(service.Unsupported, err, err.Error()).Because("content_search_encrypted")
 	}
 	return p, service.Stored(err)
 }

@@ -169,7 +169,8 @@ func (s *Service) searchCache(ctx context.Context, q Search, pageNo, size int) (
 		pageBytes += x.Item.Formal.Size
 	}
 	if pageBytes > maxPageBytes {
-		return RowPage{}, service.Errorf(service.TooLarge, "the configs on this page total %d MB, which exceeds the limit of %d MB; use a smaller pageSize", pageBytes>>20, maxPageBytes>>20)
+		return RowPage{}, service.Errorf(service.TooLarge, "the configs on this page total %d MB, which exceeds the limit of %d MB; use a smaller pageSize", pageBytes>>20, maxPageBytes>>20).
+			Because("page_too_large", "mib", maxPageBytes>>20).At("pageSize")
 	}
 	texts := make(map[int64]string, len(shown))
 	err = s.EachText(ctx, shown, func(x Found, content []byte) { texts[x.About().ID] = string(content) })

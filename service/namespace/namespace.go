@@ -284,7 +284,7 @@ func newUUID() string {
 func storageError(err error) error {
 	if errors.Is(err, persistence.ErrValue) {
 		if why := persistence.Explanation(err); why != "" {
-			return service.Wrap(service.NamespaceInvalid, err, why)
+			return service.Wrap(service.NamespaceInvalid, err, why).Because("database_rejected", "cause", why)
 		}
 		return service.Errorf(service.NamespaceInvalid, "namespaceName or namespaceDesc is too long or contains characters that the database cannot store, such as emoji").
 			Because("not_storable")

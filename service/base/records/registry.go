@@ -96,7 +96,7 @@ func (r *Registry) RemoveNamespace(ctx context.Context, id string) error {
 	for _, t := range r.Tables() {
 		for k := range t.Keys {
 			if reason := t.Kind().Keeps; k.Namespace == id && reason != "" {
-				return service.Errorf(service.Forbidden, "changes in namespace %s %s", id, reason)
+				return service.Errorf(service.Forbidden, "changes in namespace %s %s", id, reason).Because("namespace_requires_approval", "name", id)
 			}
 		}
 	}

@@ -165,7 +165,8 @@ func (s *Service) Resubmit(ctx context.Context, actor Actor, r Resubmission) (*R
 	}
 	for name := range r.Contents {
 		if !slices.ContainsFunc(d.Targets, func(t Target) bool { return t.String() == name }) {
-			return nil, service.Errorf(service.BadParam, "contents names %.200q, which is not in the change request; use GROUP/NAME, followed by a space and the rollout name for a rollout", name)
+			return nil, service.Errorf(service.BadParam, "contents names %.200q, which is not in the change request; use GROUP/NAME, followed by a space and the rollout name for a rollout", name).
+				Because("not_in_request", "name", name).At("contents")
 		}
 	}
 	for i := range changes {

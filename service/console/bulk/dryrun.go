@@ -13,7 +13,7 @@ import (
 // A preview omits the actions that are denied, as applying the plan does, unless all are denied.
 func (a *Acts) DryRun(ctx context.Context, actor *Actor, acts []Act) error {
 	if len(configsOf(acts)) != len(acts) {
-		return service.Errorf(service.BadParam, "a change request or dry run of a bulk plan can contain only config changes")
+		return service.Errorf(service.BadParam, "a change request or dry run of a bulk plan can contain only config changes").Because("only_config_changes")
 	}
 	denied := 0
 	ctx = a.readAhead(ctx, acts)

@@ -165,7 +165,8 @@ func (s *Service) isUnchanged(ctx context.Context, e, laterEvent *Event) (bool, 
 	case t != nil:
 		return bytes.Equal(encode(t.Read(x.serviceKey().Record()).Value), e.After), nil
 	case s.kinds[x.Kind].read == nil:
-		return false, service.Errorf(service.Unsupported, "this version of Pharos cannot undo changes of kind %s; upgrade the server", x.Kind)
+		return false, service.Errorf(service.Unsupported, "this version of Pharos cannot undo changes of kind %s; upgrade the server", x.Kind).
+			Because("undo_needs_upgrade")
 	}
 	now, err := s.kinds[x.Kind].read(ctx, x)
 	return bytes.Equal(now, e.After), err

@@ -66,7 +66,7 @@ func (s *Service) Of(ctx context.Context, user string) (map[string]json.RawMessa
 func (s *Service) Put(ctx context.Context, user, name, value string) error {
 	switch {
 	case user == "" || utf8.RuneCountInString(user) > maxUserNameLength:
-		return service.Errorf(service.BadParam, "preferences cannot be stored for this user")
+		return service.Errorf(service.BadParam, "preferences cannot be stored for this user").Because("no_preferences")
 	case !validName.MatchString(name):
 		return service.Errorf(service.BadParam, "key must consist of 1 to 64 lowercase letters, digits, dots, hyphens or underscores")
 	case len(value) > MaxValue:
@@ -117,7 +117,7 @@ func storageError(err error) error {
 		return service.Errorf(service.Unsupported, "cannot store preferences: a required table is missing and the database user does not have permission to create it").
 			Because("table_missing")
 	case errors.Is(err, persistence.ErrValue):
-		return service.Errorf(service.BadParam, "preferences cannot be stored for this user")
+		return service.Errorf(service.BadParam, "preferences cannot be stored for this user").Because("no_preferences")
 	}
 	return service.Stored(err)
 }

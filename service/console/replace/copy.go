@@ -170,7 +170,8 @@ func (s *Service) planKeyCopy(ctx context.Context, actor *bulk.Actor, t *Transfe
 	}
 	switch after, err = keypaths.Copy(x.format, x.source, x.target, t.Paths); {
 	case errors.Is(err, keypaths.ErrUnsafe):
-		return "", "", service.Errorf(service.BadParam, "%.300s; if the key is a list item, also select the preceding items, or edit the config directly", err.Error())
+		return "", "", service.Errorf(service.BadParam, "%.300s; if the key is a list item, also select the preceding items, or edit the config directly", err.Error()).
+			Because("keys_not_copyable").At("keys")
 	case err != nil:
 		return "", "", lockedError(lockedFormat, t.Target)
 	case !s.isValid(t.Target.key(), x.typ, after):

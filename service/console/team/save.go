@@ -41,7 +41,8 @@ func (p writePlan) run() error {
 	for i, step := range p {
 		if err := step(); err != nil {
 			if e, ok := errors.AsType[*service.Error](err); ok && i > 0 {
-				return service.Errorf(service.CodeOf(err), "%s; the change was only partially saved, so repeat the request to complete it", e.Msg)
+				return service.Errorf(service.CodeOf(err), "%s; the change was only partially saved, so repeat the request to complete it", e.Msg).
+					Because("partially_saved", "cause", e.Msg)
 			}
 			return err
 		}
@@ -111,7 +112,8 @@ func (c *Change) validate() error {
 	}
 	for name := range c.Passwords {
 		if !slices.Contains(c.Join, name) {
-			return service.Errorf(service.BadParam, "a password was provided for user %q, who is not being added to the team", name)
+			return service.Errorf(service.BadParam, "a password was provided for user %q, who is not being added to the team", name).
+				Because("password_without_member", "name", name)
 		}
 	}
 	return c.validatePermissions()
@@ -124,7 +126,8 @@ func (c *Change) validatePermissions() error {
 			return service.Errorf(service.BadParam, "config and naming must be r, rw or empty; config can also be rp").Because("not_a_choice").At("rights")
 		}
 		if !isLiteralID(r.Namespace) || len(r.Namespace) > maxIDLength {
-			return service.Errorf(service.BadParam, "namespaceId must be a single namespace ID; to use a wildcard pattern, grant a permission directly instead")
+			return service.Errorf(service.BadParam, "namespaceId must be a single namespace ID; to use a wildcard pattern, grant a permission directly instead").
+				Because("team_namespace_pattern").At("rights")
 		}
 		ids[i] = r.Namespace
 	}

@@ -2,10 +2,13 @@ package zones
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/miekg/dns"
@@ -18,20 +21,29 @@ import (
 // whereas a syntax error leaves the file's meaning unknown.
 type unsupportedError struct{ error }
 
+func (e unsupportedError) Unwrap() error { return e.error }
+
 // fatalError marks an error that stops the parsing of a zone file.
 type fatalError struct{ error }
 
+func (e fatalError) Unwrap() error { return e.error }
+
 // maxMessages limits the messages that a messageList stores.
 const maxMessages = 1000
+
+// maxDetails limits the messages that the console shows for a rejected file.
+const maxDetails = 50
 
 // messageList collects errors or warnings about the lines of a zone file.
 type messageList struct {
 	lines []string
 	total int
 	last  textfile.Fault
+
+	details []map[string]string // the line, message, and reason with its values, for the console to translate
 }
 
-func (m *messageList) add(f textfile.Fault) {
+func (m *messageList) add(f textfile.Fault, params map[string]string) {
 	if f == m.last { // the records of one $GENERATE repeat the same message
 		return
 	}
@@ -39,6 +51,18 @@ func (m *messageList) add(f textfile.Fault) {
 	if m.total <= maxMessages {
 		m.lines = append(m.lines, f.Error())
 	}
+	if m.total <= maxDetails {
+		detail := map[string]string{"line": strconv.Itoa(f.Line), "message": f.Cause}
+		maps.Copy(detail, params)
+		m.details = append(m.details, detail)
+	}
+}
+
+// rejection returns the error that rejects a file because of the messages in m.
+func (m *messageList) rejection(summary string) *service.Error {
+	details, _ := json.Marshal(m.details) //nolint:errchkjson // maps of strings cannot fail
+	return service.Errorf(service.BadParam, "%s", strings.Join(append(m.list(), "nothing was written: "+summary), "\n")).
+		Keyed("invalid", "lines", string(details), "more", strconv.Itoa(m.total-len(m.details))).At("content")
 }
 
 func (m *messageList) list() []string {
@@ -78,7 +102,7 @@ func parseZoneFile(base *Zone, in Import, report *Report) (*Zone, error) {
 	in.FileName, in.Replace = fmt.Sprintf("%.200s", strings.Join(strings.Fields(in.FileName), " ")), in.Replace || report.Created
 	text, err := textfile.Text(in.FileName, in.File)
 	if err != nil {
-		return nil, err
+		return nil, service.Errorf(service.BadParam, "%s", err).Because("not_utf8").At("content")
 	}
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimSuffix(text, "\x1a")) // Ctrl-Z marks the end of a DOS file
 	parser := &fileParser{in: in, origin: base.Name, explicitDoubled: explicitDoubledNames(text, base.Name), entriesByID: map[string]*Entry{}, sets: map[string]*rrset{}}
@@ -111,18 +135,16 @@ func (p *fileParser) parseAll(all iter.Seq[statement]) error {
 			break
 		}
 	}
-	reject := func(list *messageList, summary string) error {
-		return service.Errorf(service.BadParam, "%s", strings.Join(append(list.list(), "nothing was written: "+summary), "\n")).At("content")
-	}
 	switch {
 	case p.errorCount > 0:
-		return reject(&p.rejected, "fix the errors in the zone file; only unsupported records can be skipped")
+		return p.rejected.rejection("fix the errors in the zone file; only unsupported records can be skipped").Because("zone_file_invalid")
 	case p.rejected.total > 0:
-		return reject(&p.rejected, "remove the unsupported records from the zone file, or skip them with skipUnsupported=true")
+		return p.rejected.rejection("remove the unsupported records from the zone file, or skip them with skipUnsupported=true").Because("zone_file_unsupported")
 	case p.skipped.total > 0 && len(p.z.Entries) == 0:
-		return reject(&p.skipped, "all records in the zone file would be skipped")
+		return p.skipped.rejection("all records in the zone file would be skipped").Because("zone_file_all_skipped")
 	case p.recordCount == 0:
-		return textfile.Fault{File: p.in.FileName, Cause: "the zone file has no records"}
+		return service.Errorf(service.BadParam, "%s", textfile.Fault{File: p.in.FileName, Cause: "the zone file has no records"}).
+			Because("zone_file_empty").At("content")
 	}
 	return nil
 }
@@ -137,16 +159,16 @@ func (p *fileParser) recordError(err error) {
 	case err == nil:
 	case !unsupported:
 		p.errorCount++
-		p.rejected.add(p.fault(err.Error()))
+		p.rejected.add(p.fault(err.Error()), service.ParamsOf(err))
 	case p.in.SkipUnsupported:
-		p.skipped.add(p.fault(err.Error()))
+		p.skipped.add(p.fault(err.Error()), service.ParamsOf(err))
 	default:
-		p.rejected.add(p.fault(err.Error()))
+		p.rejected.add(p.fault(err.Error()), service.ParamsOf(err))
 	}
 }
 
 func (p *fileParser) warnf(format string, args ...any) {
-	p.warnings.add(p.fault(fmt.Sprintf(format, args...)))
+	p.warnings.add(p.fault(fmt.Sprintf(format, args...)), nil)
 }
 
 func (p *fileParser) parseStatement() error {
@@ -160,14 +182,15 @@ func (p *fileParser) parseStatement() error {
 		}
 		return p.parseDirective(strings.ToUpper(words[0]), words[1:])
 	case strings.HasPrefix(words[0], "#") || strings.HasPrefix(words[0], "//"):
-		return errors.New("comments must start with a semicolon (;)")
+		return service.Errorf(service.BadParam, "comments must start with a semicolon (;)").Because("zone_comment")
 	case !p.stmt.indented:
 		if owner := p.ownerOf(words[0]); owner != p.owner {
 			p.owner, p.ownerRun = owner, p.ownerRun+1
 		}
 		words = words[1:]
 	case p.owner == "":
-		return errors.New("the first record has no name; remove the leading whitespace, or start the line with @")
+		return service.Errorf(service.BadParam, "the first record has no name; remove the leading whitespace, or start the line with @").
+			Because("record_without_name")
 	}
 	if p.stmt.err != nil {
 		return p.stmt.err
@@ -208,7 +231,8 @@ func (p *fileParser) parseDirective(name string, args []string) error {
 	case name == "$GENERATE":
 		return p.generate(args)
 	case name == "$INCLUDE":
-		return unsupportedError{errors.New("$INCLUDE is not supported; replace it with the records from the included file")}
+		return unsupportedError{service.Errorf(service.BadParam, "$INCLUDE is not supported; replace it with the records from the included file").
+			Because("zone_include")}
 	case name != "$TTL" && name != "$ORIGIN":
 		return fmt.Errorf("unknown directive %.40q; expected $ORIGIN, $TTL or $GENERATE", name)
 	case len(args) != 1:
@@ -270,15 +294,17 @@ func (r *rawRecord) normalizeAndCheck(class string) error {
 	}
 	switch {
 	case r.kind != "" && number == 0 && dns.StringToType[r.kind] == 0 && !slices.Contains(foreignTypes, r.kind):
-		return fmt.Errorf("unknown record type %.40q; expected NAME [TTL] [IN] TYPE VALUE, with NAME at the start of the line", r.kind)
+		return service.Errorf(service.BadParam, "unknown record type %.40q; expected NAME [TTL] [IN] TYPE VALUE, with NAME at the start of the line", r.kind).
+			Because("unknown_record_type", "type", r.kind)
 	case len(r.value) == 0:
-		return errors.New("record has no value; add the value, or check whether the file is truncated")
+		return service.Errorf(service.BadParam, "record has no value; add the value, or check whether the file is truncated").Because("record_without_value")
 	case class == "AWS":
 		return unsupportedError{fmt.Errorf("ALIAS records from Route 53 are not supported (%.120s); use a CNAME, A or AAAA record instead", strings.Join(r.value, " "))}
 	case class != "" && class != "IN" && class != "CLASS1":
 		return unsupportedError{errors.New("only class IN is supported")}
 	case r.kind != "SOA" && !slices.Contains(Types(), r.kind):
-		return unsupportedError{fmt.Errorf("record type %q is not supported", r.kind)}
+		return unsupportedError{service.Errorf(service.BadParam, "record type %q is not supported", r.kind).
+			Because("unsupported_record_type", "type", r.kind)}
 	}
 	return nil
 }

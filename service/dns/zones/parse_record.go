@@ -25,7 +25,8 @@ func (p *fileParser) addRecord(raw rawRecord) error {
 	value := strings.Join(raw.value, " ")
 	rr, ok := dns.NewZoneParser(strings.NewReader(". 0 IN "+raw.kind+" "+value+"\n"), p.origin, "").Next()
 	if !ok || value == "" || (raw.kind == "SOA" && len(raw.value) != soaFields) {
-		return fmt.Errorf("invalid value %.80q for record type %s (example: %s)", value, raw.kind, exampleValue(raw.kind))
+		return service.Errorf(service.BadParam, "invalid value %.80q for record type %s (example: %s)", value, raw.kind, exampleValue(raw.kind)).
+			Because("record_value", "value", value, "type", raw.kind, "example", exampleValue(raw.kind))
 	}
 	if soa, ok := rr.(*dns.SOA); ok {
 		return p.handleSOA(raw, soa)
@@ -183,7 +184,8 @@ func (p *fileParser) handleSOA(raw rawRecord, soa *dns.SOA) error {
 	case isDoubled(name, p.z.Name):
 		return fatalError{fmt.Errorf("%.80s repeats the zone name; end $ORIGIN with a dot", name)}
 	default:
-		return fatalError{fmt.Errorf("the file is for zone %.80s, but is being imported into zone %s", name, p.z.Name)}
+		return fatalError{service.Errorf(service.BadParam, "the file is for zone %.80s, but is being imported into zone %s", name, p.z.Name).
+			Because("other_zone", "name", name, "zone", p.z.Name)}
 	}
 	if raw.ttl == nil { // before RFC 2308 the last field was the default TTL, and Windows still uses it that way
 		raw.ttl = new(int(min(soa.Minttl, math.MaxInt32)))

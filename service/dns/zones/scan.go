@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/pharos-registry/pharos/service"
 )
 
 // statement is a record or directive in a zone file. This package splits files itself, because the
@@ -39,7 +41,8 @@ func splitStatements(text string) iter.Seq[statement] {
 			}
 		}
 		if s.openParens > 0 {
-			s.err = cmp.Or(s.err, errors.New("missing closing parenthesis; add it, or check whether the file is truncated"))
+			s.err = cmp.Or[error](s.err, service.Errorf(service.BadParam, "missing closing parenthesis; add it, or check whether the file is truncated").
+				Because("unclosed", "character", "("))
 			yield(s)
 		}
 	}
@@ -64,7 +67,8 @@ func (s *statement) scan(line string) {
 		case '"':
 			n = 2 + indexUnescaped(line[1:], `"`)
 			if n > len(line) {
-				s.openParens, s.err = max(0, s.openParens-strings.Count(line, ")")), errors.New("missing closing quotation mark on this line")
+				s.openParens, s.err = max(0, s.openParens-strings.Count(line, ")")), service.Errorf(service.BadParam, "missing closing quotation mark on this line").
+					Because("unclosed", "character", `"`)
 				return
 			}
 			s.words = append(s.words, line[:n])
@@ -104,7 +108,7 @@ func parseTTL(word string) (total int, err error) {
 			unit, rest = units[rest[0]], rest[1:]
 		}
 		if err != nil || unit == 0 {
-			return 0, fmt.Errorf("invalid TTL %.40q; use a value such as 300 or 1h", word)
+			return 0, service.Errorf(service.BadParam, "invalid TTL %.40q; use a value such as 300 or 1h", word).Because("zone_ttl", "value", word)
 		}
 		sum += float64(n) * unit
 	}

@@ -144,7 +144,7 @@ func (s *Service) replacePolicy(ctx context.Context, ref Ref, edit func(*Policy)
 	}
 	out, err := set.Apply(ctx)
 	if err == nil && len(out.Skipped) > 0 {
-		err = service.Errorf(service.Conflict, "%s; try again", strings.Join(out.Skipped, "; "))
+		err = service.Errorf(service.Conflict, "%s; try again", strings.Join(out.Skipped, "; ")).Because("changed")
 	}
 	return s.gate.policies.Read(ref.Key.Record()).Revision, err
 }

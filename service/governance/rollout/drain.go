@@ -155,7 +155,7 @@ func (s *Service) findServices(t *DrainTarget) (keys []naming.Key, skipped *serv
 		err = tooManyServicesError()
 	case len(keys) > 0: // there is something to drain
 	case skipped != nil:
-		err = service.Errorf(service.BadParam, "%s", skipped.Message)
+		err = service.Errorf(service.BadParam, "%s", skipped.Message).Because("drain_persistent", "name", skipped.Params["services"])
 	default:
 		err = service.Errorf(service.NotFound, "no instance at %s in a service that you may write; check the address, the namespace and the permissions", t.IP).
 			Because("no_instance_matches", "name", t.IP).At("ip")

@@ -279,7 +279,8 @@ func (s *Service) EndKeptDrain(ctx context.Context, t DrainTarget, permit Permit
 			return DrainResult{}, err
 		}
 		if !t.covers(d.host()) {
-			return DrainResult{}, service.Errorf(service.BadParam, `the kept drain of %s covers all ports; to end it, run "%s"`, d.Address, d.host().UndrainCommand(d.Namespace))
+			return DrainResult{}, service.Errorf(service.BadParam, `the kept drain of %s covers all ports; to end it, run "%s"`, d.Address, d.host().UndrainCommand(d.Namespace)).
+				Because("drain_all_ports", "name", d.Address)
 		}
 	}
 	if err := s.removeKept(ctx, drains, t.User); err != nil {

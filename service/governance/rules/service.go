@@ -190,13 +190,15 @@ func (s *Service) resolvePreset(c *Change) (p *Preset, err error) {
 	}
 	c.Kind = cmp.Or(c.Kind, p.Kind)
 	if c.Kind != p.Kind {
-		return nil, service.Errorf(service.BadParam, "preset %s applies only to rules of kind %s", p.ID, p.Kind)
+		return nil, service.Errorf(service.BadParam, "preset %s applies only to rules of kind %s", p.ID, p.Kind).
+			Because("preset_kind", "kind", p.Kind).At("dataId")
 	}
 	return p, nil
 }
 
 func notEditableError(cause error) error {
-	return service.Errorf(service.BadParam, "cannot edit this config as rules: %v; edit it as a plain config instead", cause)
+	return service.Errorf(service.BadParam, "cannot edit this config as rules: %v; edit it as a plain config instead", cause).
+		Because("rules_not_editable", "cause", cause)
 }
 
 // Publish validates and applies a change. It always uses compare-and-set, so that it cannot
@@ -211,7 +213,8 @@ func (s *Service) Publish(ctx context.Context, c Change, author config.Author) (
 		for _, p := range d.Problems {
 			messages = append(messages, cmp.Or(p.Path, "content")+" "+p.Message)
 		}
-		return nil, service.Errorf(service.BadParam, "%s", strings.Join(messages, "; "))
+		return nil, service.Errorf(service.BadParam, "%s", strings.Join(messages, "; ")).
+			Because("rule_problems", "cause", strings.Join(messages, "; ")).At("content")
 	}
 	if d.unmaskedContent != d.Before {
 		if d.Content, err = d.kind.write(d.unmaskedContent, d.Value); err != nil {

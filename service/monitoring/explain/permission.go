@@ -41,7 +41,8 @@ func (s *Service) resolveToken(e *builder, c *Client, viewer auth.Viewer) error 
 	case s.o.Auth.Exists(c.User):
 		e.add(outcomeNote, "token_name", e.sprintf("permission"), "checks the user %s; for the token of that name, specify %q", c.User, tokens[0])
 	case len(tokens) > 1:
-		return service.Errorf(service.BadParam, `several users have a token named %s; specify one of "%s"`, c.User, strings.Join(tokens, `", "`))
+		return service.Errorf(service.BadParam, `several users have a token named %s; specify one of "%s"`, c.User, strings.Join(tokens, `", "`)).
+			Because("token_ambiguous", "values", strings.Join(tokens, ", ")).At("user")
 	default:
 		c.User = tokens[0]
 	}

@@ -76,7 +76,8 @@ func (r *Registry) deriveMoves(ctx context.Context, set *config.Set) (data []byt
 		added = append(added, after.movesFrom(before, id)...)
 		removed = append(removed, before.movesFrom(after, id)...)
 		if len(added)+len(removed) > maxMoves {
-			return nil, service.Errorf(service.TooLarge, "an operation is limited to %d DIRECT endpoints of MCP servers; select fewer configs", maxMoves)
+			return nil, service.Errorf(service.TooLarge, "an operation is limited to %d DIRECT endpoints of MCP servers; select fewer configs", maxMoves).
+				Because("mcp_too_many_endpoints", "limit", maxMoves)
 		}
 	}
 	if len(added)+len(removed) == 0 {

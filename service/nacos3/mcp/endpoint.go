@@ -134,7 +134,8 @@ func (r *Registry) addEndpoints(q *Request, server object) error {
 		}
 	}
 	if len(backend)+len(frontend) > maxResponseBytes/len(encode(server["remoteServerConfig"])) { // each endpoint repeats a part of it
-		return service.Errorf(service.TooLarge, "the endpoints of this MCP server could exceed %d MiB; shorten its remoteServerConfig", maxResponseBytes>>20)
+		return service.Errorf(service.TooLarge, "the endpoints of this MCP server could exceed %d MiB; shorten its remoteServerConfig", maxResponseBytes>>20).
+			Because("mcp_too_large", "mib", maxResponseBytes>>20)
 	}
 	server["backendEndpoints"], server["frontendEndpoints"] = backend, frontend
 	return nil

@@ -63,7 +63,8 @@ func (s store) detail(ctx context.Context, q *Request) (object, error) {
 		if err != nil {
 			return nil, err
 		} else if doc == nil {
-			return nil, service.Errorf(service.ServiceMissing, "the config %s/%s is missing; restore it from its history, or update the MCP server", k.Group, k.DataID)
+			return nil, service.Errorf(service.ServiceMissing, "the config %s/%s is missing; restore it from its history, or update the MCP server", k.Group, k.DataID).
+				Because("mcp_config_missing", "name", k.Group+"/"+k.DataID)
 		}
 		q.maskSecrets(k, doc, "securitySchemes")
 		for tool := range doc.child("toolsMeta") {
@@ -123,7 +124,8 @@ func (r *Registry) List(ctx context.Context, q *Request, visible func(auth.Resou
 		}
 		pageBytes += len(encode(x.object))
 		if pageBytes > maxResponseBytes {
-			return nil, 0, service.Errorf(service.TooLarge, "a page is limited to %d MiB; use a smaller pageSize", maxResponseBytes>>20)
+			return nil, 0, service.Errorf(service.TooLarge, "a page is limited to %d MiB; use a smaller pageSize", maxResponseBytes>>20).
+				Because("page_too_large", "mib", maxResponseBytes>>20).At("pageSize")
 		}
 		q.maskSecrets(s.indexKey(x.text("id")), x.object, "repository")
 		indexShape().addNulls(x.object)

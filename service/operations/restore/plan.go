@@ -89,7 +89,7 @@ func (c *comparison) planStep(ctx context.Context, k Key, author persistence.Wri
 	if then.row == nil {
 		op = removeOp(now.row, author)
 	} else if op, err = restoreOp(then.row, now.row, content, author); err != nil {
-		return step{}, service.Wrap(service.BadParam, err, k.String()+" is corrupted")
+		return step{}, service.Wrap(service.BadParam, err, k.String()+" is corrupted").Because("backup_item_corrupted", "name", k.String())
 	}
 	b, err := persistence.Marshal(op)
 	return step{k, now.digest, then.digest, b}, err

@@ -68,7 +68,8 @@ func filterChosen(entries []Entry, chosen []Key) ([]Entry, error) {
 		return !wanted && e.Kind != kindNamespace && e.Kind != kindPolicy
 	})
 	if i := slices.IndexFunc(chosen, func(k Key) bool { return !known[k] }); i >= 0 {
-		return nil, service.Errorf(service.BadParam, "%s is not in the restore preview, so nothing was written; select only items that the preview lists", chosen[i])
+		return nil, service.Errorf(service.BadParam, "%s is not in the restore preview, so nothing was written; select only items that the preview lists", chosen[i]).
+			Because("restore_item_changed", "name", chosen[i])
 	}
 	return entries, nil
 }

@@ -96,7 +96,8 @@ func checkClock(ctx context.Context, scope persistence.Scope) error {
 		return err
 	}
 	return service.Errorf(service.BadParam, "the history of config %s contains a change with the future timestamp %s, caused by a different time zone or an incorrect clock; correct the time zone, wait until that time, or restore from a backup",
-		ahead[0].DataID, ahead[0].Modified.UTC().Format(time.RFC3339))
+		ahead[0].DataID, ahead[0].Modified.UTC().Format(time.RFC3339)).
+		Because("history_in_future", "name", ahead[0].DataID, "time", ahead[0].Modified.UTC().Format(time.RFC3339))
 }
 
 // isFirstChange reports whether h, the earliest surviving history row after the target time, is

@@ -54,7 +54,8 @@ test.each([
 test('the server sends each value that the text of a reason uses', () => {
   const lacking = [];
   for (const [call, reason] of go.matchAll(/\bBecause\("(\w+)".*/g)) {
-    const params = new Proxy({}, { get: (_, name) => void (call.includes(`"${name}", `) || lacking.push(`${name} in ${call}`)) });
+    const sent = reason.startsWith('zone_file_') ? read('service/dns/zones/parse.go') : call; // see messageList.rejection
+    const params = new Proxy({}, { get: (_, name) => void (sent.includes(`"${name}", `) || lacking.push(`${name} in ${call}`)) });
     for (const t of [en, zh]) (t.fieldReasons[reason] ?? t.errorReasons[reason])(params);
   }
   expect(lacking).toEqual([]);
@@ -66,6 +67,18 @@ test('a shared reason names its field, except at that field', () => {
   const error = refusal(400, 'too long', 'invalid', { reason: 'too_long', limit: '3', field: 'dataId' });
   expect(fieldErrorText(error)).toBe('Enter at most 3 characters.');
   expect(errorText(error)).toBe('Data ID: Enter at most 3 characters.');
+});
+
+test('a rejected zone file lists its lines, translated if they have a reason', () => {
+  const lines = JSON.stringify([
+    { line: '2', message: 'untranslated', reason: 'zone_comment' },
+    { line: '3', message: 'rare cause' },
+  ]);
+  expect(zh.errorReasons.zone_file_invalid({ lines, more: '4' }).split('\n').slice(0, 3)).toEqual([
+    '第 2 行：注释必须以分号（;）开头。',
+    '第 3 行：rare cause',
+    '另有 4 行未显示。',
+  ]);
 });
 
 test('a generic key shows the whole message, and no cause of its own', () => {

@@ -101,7 +101,7 @@ func valueOf[T any](p *T) (v T) {
 // removing the record. edit may be called more than once.
 func update[T comparable](ctx context.Context, t tables.Table[T], key string, edit func(*T) error) error {
 	if t == nil {
-		return service.Errorf(service.Unsupported, "a login policy is not supported because this server has no record storage")
+		return service.Errorf(service.Unsupported, "a login policy is not supported because this server has no record storage").Because("no_record_storage")
 	}
 	return t.Update(ctx, key, func(old *T) (stored *T, _ error) {
 		var zero T

@@ -4,6 +4,15 @@ import { byKey } from './keys';
 
 type Reasons = Record<string, (params: Record<string, unknown>) => string>;
 
+// Lists the rejected lines of a zone file. A line without a reason keeps the server's message.
+function zoneFileLines(p: Record<string, unknown>): string {
+  const lines = (JSON.parse(String(p.lines ?? '[]')) as Record<string, string>[]).map((one) => {
+    const text = reasons.errorReasons[one.reason ?? '']?.(one) ?? one.message;
+    return `${Number(one.line) ? `Line ${one.line}: ` : ''}${text}\n`;
+  });
+  return lines.join('') + (Number(p.more) ? `Lines not shown: ${p.more}\n` : '');
+}
+
 export const reasons = {
   /** Keys that cover many causes. The server's message follows each text, so a text must not name a cause. */
   genericKeys: {
@@ -171,6 +180,15 @@ export const reasons = {
     server_full: (p) => `The server is limited to ${p.limit} of these items. Delete one first.`,
     namespace_full: (p) => `A namespace is limited to ${p.limit} of these items. Delete one first.`,
     too_many_preferences: () => 'The limit on stored preferences has been reached. Delete a saved view first.',
+    database_rejected: (p) => `The database cannot store this change. Cause: ${p.cause}`,
+    write_too_large: () => 'The change is too large to store. Shorten the content, or change fewer items at once.',
+    form_too_large: () => 'The request exceeds the limit set by pharos.limits.body.',
+    page_too_large: (p) => `A page is limited to ${p.mib} MiB of content. Choose a smaller page size.`,
+    no_record_storage: () => 'This server has no record storage, which tokens, external users and the login policy require.',
+    no_preferences: () => 'Preferences cannot be stored for this user.',
+    no_dry_run: () => 'This operation cannot be previewed or submitted as a change request, so nothing was written.',
+    partially_saved: (p) => `The change was only partially saved. Save it again to complete it. Cause: ${p.cause}`,
+    access_revoked: () => 'Your session or permission was revoked while the request was in progress.',
     // Selections and bulk changes
     nothing_selected: () => 'Select at least one item.',
     nothing_matches: () => 'No configs match the filter.',
@@ -195,6 +213,10 @@ export const reasons = {
     compare_too_large: (p) => `A namespace with more than ${p.limit} configs cannot be compared.`,
     config_locked: (p) => `${p.name}: ${(byKey.byKey.problems as Record<string, string>)[String(p.cause)]}`,
     job_stopped: (p) => `The operation stopped after writing ${p.written} of ${p.total} changes. Run it again to write the rest. Cause: ${p.cause}`,
+    selection_name_too_long: () => 'A selected service, group, cluster or address has a name that is too long.',
+    only_config_changes: () => 'Only config changes can be previewed or submitted as a change request.',
+    undo_needs_upgrade: () => 'This version of Pharos cannot undo this kind of change. Upgrade the server.',
+    keys_not_copyable: () => 'These keys cannot be copied safely. For a list item, also select the preceding items, or edit the config directly.',
     // Configs
     invalid_name: (p) => `“${p.name}” is not a valid name. Use only letters, digits and these characters: _ - . :`,
     config_exists: () => 'A config with this data ID already exists in the group.',
@@ -211,6 +233,11 @@ export const reasons = {
     not_repairable: () => 'Only valid, unencrypted YAML, properties and JSON can be repaired. Restart the clients instead.',
     hold_expired: () => 'The hold expired during the write-back. Restore the remaining configs under Changes.',
     ...archiveReasons,
+    content_search_encrypted: () => 'Configs are encrypted at rest, so their content cannot be searched.',
+    change_set_incomplete: (p) => `An incomplete change set blocks this namespace, so nothing was written. Cause: ${p.cause}`,
+    mcp_config_missing: (p) => `The config ${p.name} of this MCP server is missing. Restore it from its history, or update the MCP server.`,
+    mcp_too_large: (p) => `The endpoints of this MCP server could exceed ${p.mib} MiB. Shorten its remoteServerConfig.`,
+    mcp_too_many_endpoints: (p) => `An operation is limited to ${p.limit} DIRECT endpoints of MCP servers. Select fewer configs.`,
     // Rollouts
     rollout_missing: () => 'The rollout has ended or does not exist.',
     rollout_exists: () => 'This config already has this rollout.',
@@ -247,6 +274,9 @@ export const reasons = {
     target_no_listeners: () => 'Cannot select a number of clients because no client listens to this config. Start a client first, or use a percentage.',
     target_too_few_listeners: (p) =>
       `Too few clients listen to this config. Enter a number no greater than ${p.limit}.${Number(p.limit) === 1 ? ' Behind a proxy, clients count as one unless the proxy sets the X-Forwarded-For header.' : ''}`,
+    rollouts_full: () => 'The config has too many rollouts. End one first.',
+    drain_persistent: (p) => `The instances in ${p.name} are persistent or replicated. Use a kept drain, or drain them from their service.`,
+    drain_all_ports: (p) => `The drain of ${p.name} covers all ports. To end it, enter the address without a port.`,
     // Change requests
     exemption: (p) => `“${p.name}” is not a valid exemption. Enter GROUP/NAME, with * as a wildcard, or the keyword dubbo or mcp.`,
     request_outdated: (p) => `${p.name} has changed since the change request was submitted, so nothing was written. Resubmit the request.`,
@@ -258,6 +288,7 @@ export const reasons = {
     too_many_own_requests: (p) => `You have reached the limit of ${p.limit} open change requests. Withdraw one, or wait for a review.`,
     too_many_requests: () => 'Too many change requests are open. Approve, reject or withdraw some first.',
     author_only: () => 'Only the author can withdraw a change request. Reject it instead.',
+    not_in_request: (p) => `${p.name} is not in this change request.`,
     // Namespaces
     namespace_missing: () => 'The namespace does not exist or has been deleted.',
     namespace_unknown: (p) => `The namespace ${p.name} does not exist. Create it first.`,
@@ -265,6 +296,7 @@ export const reasons = {
     namespace_not_empty: (p) => `This namespace is not empty (configs: ${p.configs}, services: ${p.services}). Delete its configs and services first.`,
     invalid_namespace_id: (p) => `“${p.name}” is not a valid namespace ID. Use only ASCII letters, digits, underscores and hyphens.`,
     too_many_policies: () => 'The limit on namespace policies has been reached. Clear the policy of another namespace first.',
+    namespace_requires_approval: (p) => `Changes in the namespace ${p.name} require approval. Turn approval off before you delete it.`,
     // Services and instances
     service_missing: () => 'The service does not exist or has been deleted.',
     service_name: () => 'A service name cannot start with @, or contain @@, spaces or Chinese characters.',
@@ -289,6 +321,9 @@ export const reasons = {
     rules_disabled: (p) => `The rule ${p.name} is disabled. Enable or delete it first.`,
     rule_differs: (p) => `${p.name} already has a different rule for the resource ${p.resource}. Delete that rule first.`,
     routes_not_deletable: () => 'The config of these routes may hold other settings. Publish an empty route list instead of deleting it.',
+    preset_kind: (p) => `This action applies only to rules of the kind ${p.kind}, and the data ID names another kind.`,
+    rules_not_editable: (p) => `This config cannot be edited as rules. Edit it as a plain config instead. Cause: ${p.cause}`,
+    rule_problems: (p) => `Clients would ignore or misread this rule, so it was not published. Cause: ${p.cause}`,
     // DNS
     dns_disabled: () => 'DNS is disabled on this node. Set nacos.naming.dns.enabled=true.',
     domain_name: () => 'Enter a domain name of at most 253 characters. Each label can have up to 63 ASCII letters, digits, hyphens or underscores.',
@@ -304,6 +339,20 @@ export const reasons = {
     too_many_records: (p) => `A zone is limited to ${p.limit} records, and to ${p.perName} records per name.`,
     zone_too_large: () => 'The zone is too large. Split it into smaller zones.',
     import_skips_lines: () => 'Records cannot be removed while lines are skipped. Delete those lines from the file, or import without removing records.',
+    zone_file_invalid: (p) => `${zoneFileLines(p)}Nothing was written. Fix the errors in the zone file.`,
+    zone_file_unsupported: (p) => `${zoneFileLines(p)}Nothing was written. Remove these records, or select “Skip unsupported records”.`,
+    zone_file_all_skipped: (p) => `${zoneFileLines(p)}Nothing was written, because all records in the zone file would be skipped.`,
+    zone_file_empty: () => 'The zone file has no records.',
+    other_zone: (p) => `The file is for the zone ${p.name} and cannot be imported into ${p.zone}`,
+    unknown_record_type: (p) => `“${p.type}” is not a record type. Write NAME [TTL] [IN] TYPE VALUE, with NAME at the start of the line.`,
+    unsupported_record_type: (p) => `The record type ${p.type} is not supported.`,
+    record_value: (p) => `“${p.value}” is not a valid value for the record type ${p.type}. Example: ${p.example}`,
+    record_without_value: () => 'The record has no value. Add the value, or check whether the file is truncated.',
+    record_without_name: () => 'The first record has no name. Remove the leading whitespace, or start the line with @.',
+    zone_ttl: (p) => `“${p.value}” is not a valid TTL. Use a value such as 300 or 1h.`,
+    zone_comment: () => 'Comments must start with a semicolon (;).',
+    zone_include: () => '$INCLUDE is not supported. Replace it with the records from the included file.',
+    unclosed: (p) => `The character ${p.character} is not closed.`,
     // Alarms
     silence_admin_only: () => 'Only an administrator can silence alarms in all namespaces. Choose a namespace that you own.',
     silence_duration: (p) => `Enter a duration from 1 minute to ${p.hours} hours, such as 30m or 2h.`,
@@ -361,6 +410,12 @@ export const reasons = {
     admin_last: () => 'The last administrator who can use the console cannot be removed. Appoint another first.',
     admin_delete: () => 'An administrator cannot be deleted. Remove the role ROLE_ADMIN first.',
     policy_nodes: (p) => `Cannot determine which accounts SDKs use. Start, upgrade or remove these nodes first: ${p.nodes}.`,
+    login_throttled: () => 'Too many failed logins. Try again later.',
+    sso_not_configured: () => 'Single sign-on is not configured on this server. Log in with a password.',
+    token_needs_login: () => 'Log in to create a token.',
+    token_ambiguous: (p) => `Several users have a token with this name. Enter one of these names: ${p.values}.`,
+    password_without_member: (p) => `A password was entered for ${p.name}, who is not being added to the team.`,
+    team_namespace_pattern: () => 'Choose a single namespace. To use a wildcard, grant a permission directly instead.',
     // Backups
     backup_missing: (p) => `The backup ${p.name} does not exist or has been deleted.`,
     backup_name: () => 'A backup name ends with .zip, and has at most 200 ASCII letters, digits, dots, underscores or hyphens.',
@@ -374,6 +429,11 @@ export const reasons = {
     history_too_short: (p) => `The history of ${p.name} does not go back to this time. Restore from a backup instead.`,
     restore_item_changed: (p) => `${p.name} changed after the preview was loaded, so nothing was restored. Review the updated preview and try again.`,
     restore_namespace_changed: () => 'The namespace changed after the preview was loaded, so nothing was restored. Review the updated preview and try again.',
+    history_in_future: (p) =>
+      `The history of ${p.name} has a change with the future timestamp ${p.time}. Correct the time zone or the clock, or restore from a backup.`,
+    backup_item_corrupted: (p) => `The earlier version of ${p.name} is corrupted. Choose another source, or leave this item out.`,
+    no_recovery_copy: () => 'This server uses no external database, so it has no recovery copy.',
+    recovery_copy_in_use: () => 'Another running server holds the recovery copy. Stop that server first.',
     // Cluster and clients
     drain_quorum: (p) => `Draining ${p.name} would leave only ${p.available} of ${p.voters} voting nodes, which is not a quorum. Restore or add nodes first.`,
     not_member: (p) => `${p.name} is not a cluster member.`,

@@ -100,6 +100,7 @@ export const rules = {
       oneCaller: 'Enter only one name. Add a separate rule for each caller.',
       regex: 'Cannot be combined with cluster mode, warm-up or queueing.',
       multiple: 'Must be a multiple of',
+      unused: 'Has the wrong type, so clients cannot load the rule. The rule does not use this field, so remove it.',
       noLimit: 'Set at least one limit.',
       interval: 'Clients ignore interval and intervalUnit. Set this field to',
       scope: 'Does not match the data ID. The data ID for a service must be interface:version:group, including both colons.',

@@ -2,6 +2,15 @@ import type { Dictionary } from '../dictionary';
 import { archiveReasons } from './archive';
 import { byKey } from './keys';
 
+// Lists the rejected lines of a zone file. A line without a reason keeps the server's message.
+function zoneFileLines(p: Record<string, unknown>): string {
+  const lines = (JSON.parse(String(p.lines ?? '[]')) as Record<string, string>[]).map((one) => {
+    const text = reasons.errorReasons[one.reason ?? '']?.(one) ?? one.message;
+    return `${Number(one.line) ? `第 ${one.line} 行：` : ''}${text}\n`;
+  });
+  return lines.join('') + (Number(p.more) ? `另有 ${p.more} 行未显示。\n` : '');
+}
+
 export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames' | 'fieldReasons' | 'errorReasons'> = {
   genericKeys: {
     missing: '缺少必填的值。',
@@ -158,6 +167,15 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     server_full: (p) => `此类对象已达到服务器的上限 ${p.limit} 个，请先删除一个。`,
     namespace_full: (p) => `此类对象已达到命名空间的上限 ${p.limit} 个，请先删除一个。`,
     too_many_preferences: () => '保存的偏好设置已达到上限，请先删除一个已保存的视图。',
+    database_rejected: (p) => `数据库无法保存此变更。原因：${p.cause}`,
+    write_too_large: () => '变更过大，无法保存。请缩短内容，或减少一次修改的条目。',
+    form_too_large: () => '请求超过了 pharos.limits.body 设置的上限。',
+    page_too_large: (p) => `每页内容不能超过 ${p.mib} MiB，请减少每页条数。`,
+    no_record_storage: () => '此服务器没有记录存储，因此不支持令牌、外部用户和登录策略。',
+    no_preferences: () => '无法为该用户保存偏好设置。',
+    no_dry_run: () => '此操作不支持预览或提交变更申请，因此未写入任何内容。',
+    partially_saved: (p) => `变更只保存了一部分，请再次保存以完成。原因：${p.cause}`,
+    access_revoked: () => '请求处理期间，您的会话或权限已被撤销。',
     // Selections and bulk changes
     nothing_selected: () => '请至少选择一项。',
     nothing_matches: () => '没有符合筛选条件的配置。',
@@ -181,6 +199,10 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     compare_too_large: (p) => `无法对比配置数超过 ${p.limit} 个的命名空间。`,
     config_locked: (p) => `${p.name}：${(byKey.byKey.problems as Record<string, string>)[String(p.cause)]}`,
     job_stopped: (p) => `操作已中止，${p.total} 项变更中已写入 ${p.written} 项。请重新执行以写入其余变更。原因：${p.cause}`,
+    selection_name_too_long: () => '所选的服务、分组、集群或地址中有名称过长。',
+    only_config_changes: () => '只有配置变更可以预览或提交变更申请。',
+    undo_needs_upgrade: () => '此版本的 Pharos 无法撤销这类变更，请升级服务器。',
+    keys_not_copyable: () => '无法安全地复制这些键。如果是列表项，请同时选择它前面的各项，或直接编辑配置。',
     // Configs
     invalid_name: (p) => `“${p.name}”不是有效的名称。只能使用字母、数字和以下字符：_ - . :`,
     config_exists: () => '该分组中已存在此 Data ID 的配置。',
@@ -197,6 +219,11 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     not_repairable: () => '只能修复有效且未加密的 YAML、properties 和 JSON 配置。请改为重启客户端。',
     hold_expired: () => '回写期间保留期已结束。请在“变更”中恢复其余配置。',
     ...archiveReasons,
+    content_search_encrypted: () => '配置已加密存储，无法按内容搜索。',
+    change_set_incomplete: (p) => `一个未完成的变更集阻塞了此命名空间，因此未写入任何内容。原因：${p.cause}`,
+    mcp_config_missing: (p) => `此 MCP 服务的配置 ${p.name} 已丢失。请从历史版本恢复，或更新该 MCP 服务。`,
+    mcp_too_large: (p) => `此 MCP 服务的端点可能超过 ${p.mib} MiB，请缩短其 remoteServerConfig。`,
+    mcp_too_many_endpoints: (p) => `一次操作最多涉及 ${p.limit} 个 MCP 服务的 DIRECT 端点，请少选一些配置。`,
     // Rollouts
     rollout_missing: () => '灰度发布已结束或不存在。',
     rollout_exists: () => '此配置已有该灰度发布。',
@@ -231,6 +258,9 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     target_no_listeners: () => '没有客户端监听此配置，无法按数量选取。请先启动客户端，或改为按比例灰度。',
     target_too_few_listeners: (p) =>
       `监听此配置的客户端不足。客户端数量不能超过 ${p.limit}。${Number(p.limit) === 1 ? '如果代理未设置 X-Forwarded-For 请求头，经过它的客户端只算作一个。' : ''}`,
+    rollouts_full: () => '该配置的灰度发布过多，请先结束一个。',
+    drain_persistent: (p) => `${p.name} 中的实例是持久化实例或复制而来的实例。请保持排空状态，或在所属服务中排空它们。`,
+    drain_all_ports: (p) => `${p.name} 的排空涵盖所有端口。如需结束，请输入不带端口的地址。`,
     // Change requests
     exemption: (p) => `“${p.name}”不是有效的豁免项。请填写“分组/名称”（可用 * 通配），或关键字 dubbo、mcp。`,
     request_outdated: (p) => `${p.name} 在变更申请提交后已被修改，因此未写入任何内容。请重新提交。`,
@@ -242,6 +272,7 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     too_many_own_requests: (p) => `您待审批的变更申请已达到上限 ${p.limit} 个。请撤回一个，或等待审批。`,
     too_many_requests: () => '待审批的变更申请过多，请先批准、驳回或撤回一部分。',
     author_only: () => '只有提交人可以撤回变更申请，请改为驳回。',
+    not_in_request: (p) => `${p.name} 不在此变更申请中。`,
     // Namespaces
     namespace_missing: () => '命名空间不存在或已被删除。',
     namespace_unknown: (p) => `命名空间 ${p.name} 不存在，请先创建。`,
@@ -249,6 +280,7 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     namespace_not_empty: (p) => `此命名空间中还有 ${p.configs} 个配置和 ${p.services} 个服务，请先将其删除。`,
     invalid_namespace_id: (p) => `“${p.name}”不是有效的命名空间 ID。只能使用英文字母、数字、下划线和连字符。`,
     too_many_policies: () => '命名空间策略的数量已达到上限，请先清除其他命名空间的策略。',
+    namespace_requires_approval: (p) => `命名空间 ${p.name} 中的变更需要审批。请先关闭审批，再删除该命名空间。`,
     // Services and instances
     service_missing: () => '服务不存在或已被删除。',
     service_name: () => '服务名不能以 @ 开头，也不能包含 @@、空格或汉字。',
@@ -273,6 +305,9 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     rules_disabled: (p) => `规则 ${p.name} 已停用，请先启用或删除。`,
     rule_differs: (p) => `${p.name} 中已有针对资源 ${p.resource} 的其他规则，请先删除该规则。`,
     routes_not_deletable: () => '这些路由所在的配置可能还包含其他设置。请发布空的路由列表，而不是删除配置。',
+    preset_kind: (p) => `此操作只适用于 ${p.kind} 类型的规则，而该 Data ID 属于其他类型。`,
+    rules_not_editable: (p) => `无法以规则形式编辑此配置，请改为按普通配置编辑。原因：${p.cause}`,
+    rule_problems: (p) => `客户端会忽略或误读此规则，因此未发布。原因：${p.cause}`,
     // DNS
     dns_disabled: () => '此节点未启用 DNS，请设置 nacos.naming.dns.enabled=true。',
     domain_name: () => '请输入不超过 253 个字符的域名，每段最多包含 63 个英文字母、数字、连字符或下划线。',
@@ -288,6 +323,20 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     too_many_records: (p) => `每个区域最多 ${p.limit} 条记录，每个名称最多 ${p.perName} 条。`,
     zone_too_large: () => '区域过大，请拆分为较小的区域。',
     import_skips_lines: () => '有行被跳过时不能删除现有记录。请从文件中删去这些行，或在导入时保留现有记录。',
+    zone_file_invalid: (p) => `${zoneFileLines(p)}未写入任何内容。请修正区域文件中的错误。`,
+    zone_file_unsupported: (p) => `${zoneFileLines(p)}未写入任何内容。请删除这些记录，或勾选“跳过不支持的记录”。`,
+    zone_file_all_skipped: (p) => `${zoneFileLines(p)}区域文件中的所有记录都会被跳过，因此未写入任何内容。`,
+    zone_file_empty: () => '区域文件中没有记录。',
+    other_zone: (p) => `该文件属于区域 ${p.name}，不能导入区域 ${p.zone}`,
+    unknown_record_type: (p) => `“${p.type}”不是记录类型。请按“名称 [TTL] [IN] 类型 值”的格式书写，名称须位于行首。`,
+    unsupported_record_type: (p) => `不支持 ${p.type} 类型的记录。`,
+    record_value: (p) => `“${p.value}”不是有效的 ${p.type} 记录值。示例：${p.example}`,
+    record_without_value: () => '记录缺少值。请补上，或检查文件是否被截断。',
+    record_without_name: () => '第一条记录没有名称。请删除行首的空白，或以 @ 开头。',
+    zone_ttl: (p) => `“${p.value}”不是有效的 TTL，请使用 300 或 1h 这样的值。`,
+    zone_comment: () => '注释必须以分号（;）开头。',
+    zone_include: () => '不支持 $INCLUDE，请将其替换为所引用文件中的记录。',
+    unclosed: (p) => `字符 ${p.character} 没有闭合。`,
     // Alarms
     silence_admin_only: () => '只有管理员可以静默所有命名空间的告警，请选择您负责的命名空间。',
     silence_duration: (p) => `请输入 1 分钟到 ${p.hours} 小时之间的时长，例如 30m 或 2h。`,
@@ -342,6 +391,12 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     admin_last: () => '不能移除最后一位可以使用控制台的管理员，请先任命另一位。',
     admin_delete: () => '不能删除管理员，请先移除其 ROLE_ADMIN 角色。',
     policy_nodes: (p) => `无法确定 SDK 在使用哪些账号。请先启动、升级或移除这些节点：${p.nodes}。`,
+    login_throttled: () => '登录失败次数过多，请稍后重试。',
+    sso_not_configured: () => '此服务器未配置单点登录，请使用密码登录。',
+    token_needs_login: () => '请先登录，再创建令牌。',
+    token_ambiguous: (p) => `多个用户拥有同名令牌，请输入以下名称之一：${p.values}。`,
+    password_without_member: (p) => `为 ${p.name} 填写了密码，但该用户不在要添加的成员中。`,
+    team_namespace_pattern: () => '请选择单个命名空间。如需使用通配符，请直接授予权限。',
     // Backups
     backup_missing: (p) => `备份 ${p.name} 不存在或已被删除。`,
     backup_name: () => '备份名称须以 .zip 结尾，最多包含 200 个英文字母、数字、点、下划线或连字符。',
@@ -355,6 +410,10 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     history_too_short: (p) => `${p.name} 的历史记录未覆盖该时间，请改为从备份恢复。`,
     restore_item_changed: (p) => `${p.name} 在预览加载后发生了变化，因此未恢复任何内容。请检查更新后的预览并重试。`,
     restore_namespace_changed: () => '命名空间在预览加载后发生了变化，因此未恢复任何内容。请检查更新后的预览并重试。',
+    history_in_future: (p) => `${p.name} 的历史记录中有一条变更的时间 ${p.time} 在未来。请校正时区或时钟，或从备份恢复。`,
+    backup_item_corrupted: (p) => `${p.name} 的早期版本已损坏。请选择其他来源，或不恢复此项。`,
+    no_recovery_copy: () => '此服务器未使用外部数据库，因此没有恢复副本。',
+    recovery_copy_in_use: () => '另一台正在运行的服务器持有恢复副本，请先停止该服务器。',
     // Cluster and clients
     drain_quorum: (p) => `排空 ${p.name} 后，${p.voters} 个投票节点中只剩 ${p.available} 个可用，不足多数。请先恢复或添加节点。`,
     not_member: (p) => `${p.name} 不是集群成员。`,

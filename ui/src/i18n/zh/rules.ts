@@ -101,6 +101,7 @@ export const rules: Pick<Dictionary, 'rules'> = {
       oneCaller: '只能填一个名称，请为每个调用方各建一条规则。',
       regex: '不能与集群模式、预热或排队同时使用。',
       multiple: '必须是此数的整数倍：',
+      unused: '类型错误，客户端无法加载此规则。此规则不使用该字段，请将其删除。',
       noLimit: '请至少设置一个阈值。',
       interval: '客户端不读取 interval 和 intervalUnit，请将此项设为',
       scope: '与 Data ID 不符。服务级规则的名称是“接口:版本:分组”，两个冒号都不能省略。',

@@ -22,7 +22,7 @@ import { UnlistedNodes } from './unlisted';
 
 const levels = { same: 'unknown', changed: 'warn', deleted: 'bad', added: 'ok', unknown: 'unknown' } as const;
 
-const isMissing = (error: unknown) => error instanceof ApiError && error.missing;
+const reasonOf = (error: unknown) => (error instanceof ApiError ? error.reason : undefined);
 
 // The change history kinds that each restore source covers.
 const inHistory = 'config,change set,draft';
@@ -205,14 +205,10 @@ export function RestorePage() {
         )}
       </div>
       <Card flush>
-        {isMissing(content.error) ? (
+        {[content.error, query.error].map(reasonOf).includes('backup_missing') ? (
           <Blank icon={SearchX} title={words.noBackup} text={words.noBackupText(backup)} />
-        ) : isMissing(query.error) ? (
-          content.isLoading ? (
-            <RowSkeleton />
-          ) : (
-            <Blank icon={Rewind} title={words.nothing} />
-          )
+        ) : reasonOf(query.error) === 'nothing_at_time' ? (
+          <Blank icon={Rewind} title={words.nothing} />
         ) : (
           <Loaded query={query} shape={<RowSkeleton />}>
             {({ entries }) => <Entries key={JSON.stringify(past)} past={past} since={backup ? millis(made) || undefined : at} entries={entries} />}
