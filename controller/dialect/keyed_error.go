@@ -52,7 +52,7 @@ func (e *KeyedError) At(field string) *KeyedError {
 //nolint:gochecknoglobals // read-only
 var fieldAliases = map[string][]string{
 	"password": {"newPassword", "new"}, "namespaceId": {"customNamespaceId"}, "conditions": {"condition"},
-	"configTags": {"setTags", "addTags"}, "desc": {"setDesc"}, "weight": {"value"},
+	"configTags": {"tags", "setTags", "addTags"}, "desc": {"setDesc"}, "weight": {"value"},
 }
 
 // requestField returns the name that field has in the request q.

@@ -114,6 +114,7 @@ export const reasons = {
     content: 'Content',
     desc: 'Description',
     configTags: 'Tags',
+    tags: 'Tags',
     appName: 'Application',
     note: 'Note',
     username: 'Username',

@@ -103,6 +103,7 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     content: '内容',
     desc: '描述',
     configTags: '标签',
+    tags: '标签',
     appName: '应用',
     note: '说明',
     username: '用户名',
