@@ -38,9 +38,9 @@ func TestRefusalsNameTheirReason(t *testing.T) {
 		{put, namespaces, form("namespaceId", "full", "namespaceName", "R&D"), "invalid forbidden_characters namespaceName"},
 		{post, publish, newConfig(), ""},
 		{http.MethodDelete, namespaces, form("namespaceId", "full"), "conflict namespace_not_empty"},
-		{post, publish, newConfig("dataId", "a/b.yaml"), "invalid characters dataId"},
+		{post, publish, newConfig("dataId", "a/b.yaml"), "invalid invalid_name dataId"},
 		{post, publish, newConfig("dataId", "中文配置.yaml"), "invalid characters dataId"},
-		{post, publish, newConfig("configTags", "1,2,3,4,5,6"), "invalid too_many_items configTags"},
+		{post, publish, newConfig("tags", "1,2,3,4,5,6"), "invalid too_many_items tags"},
 		{post, publish, newConfig("expect", "absent"), "conflict changed"},
 		{post, ext + "/bulk/plan", clone(`[{"groupName":"G","dataId":"a.yaml","asDataId":"x y.yaml"}]`), "invalid invalid_name dataId"},
 		{post, ext + "/bulk/plan", clone(`[{"groupName":"G","dataId":"a.yaml"},{"groupName":"G","dataId":"b","asDataId":"a.yaml"}]`), "invalid selected_twice selection"},
@@ -57,6 +57,9 @@ func TestRefusalsNameTheirReason(t *testing.T) {
 		{post, "/v3/console/ns/service", form("serviceName", "a b"), "invalid service_name serviceName"},
 		{put, ext + "/switches", form("name", "clientBeatInterval", "value", "-5"), "invalid too_small value"},
 		{post, "/v3/admin/dns/zone", form("zone", "a b"), "invalid domain_name zone"},
+		{post, "/v3/admin/dns/zone/import", form("zone", "a.test", "content", "www A nowhere"), "invalid zone_file_invalid content"},
+		{post, "/v3/admin/dns/zone/import", form("zone", "a.test", "content", "sub NS ns.example."), "invalid zone_file_unsupported content"},
+		{post, "/v3/admin/dns/zone/import", form("zone", "a.test", "content", "; a comment"), "invalid zone_file_empty content"},
 	} {
 		w := g.callAs("admin", step.method, step.path, step.form)
 		var body struct {
