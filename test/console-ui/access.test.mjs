@@ -342,13 +342,13 @@ test('a namespace is created with an unused ID, renamed, and deleted by typing i
 test('a rejected namespace name or deletion shows the reason', { skip }, async () => {
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'full', namespaceName: 'Full' });
   await on.to.publish('kept.txt', 'here', { tenant: 'full' });
-  const page = await enter('/namespaces', { allow: [...allow, /^40[09] (POST|DELETE) .*core\/namespace/] });
+  const page = await enter('/namespaces', { allow: [...allow, /^40[09] DELETE .*core\/namespace/] });
   const dialog = page.getByRole('dialog');
   await page.getByRole('button', { name: 'New namespace' }).click();
   const name = dialog.getByRole('textbox', { name: 'Name' });
   await name.fill('R&D');
   await name.press('Enter');
-  await dialog.getByText('Do not use these characters: @ # $ % ^ & *', { exact: true }).waitFor();
+  await dialog.getByText('The name cannot contain @ # $ % ^ & or *.', { exact: true }).waitFor();
   assert.equal(await name.getAttribute('aria-invalid'), 'true');
   await page.reload();
   await page.getByRole('row', { name: /\bfull\b/ }).getByRole('button').click();

@@ -251,7 +251,7 @@ test('one namespace selector keeps the open config, and scopes lists, Overview a
 });
 
 test('a change of tags, a cleared switch and a repeated grant are described as they happened', { skip }, async () => {
-  for (const config_tags of ['red', 'blue']) await on.to.post('v1/cs/configs', { ...config('tagged.yaml'), type: 'yaml', content: 'a: 1', config_tags });
+  for (const config_tags of ['red', 'blue']) await on.to.post('v1/cs/configs', { ...config('tagged.yaml', 'other'), type: 'yaml', content: 'a: 1', config_tags });
   for (const value of ['UP', 'null']) await on.to.put('v1/ns/operator/switches', { entry: 'overriddenServerStatus', value });
   await on.to.post('v3/auth/permission', { role: 'ops', resource: 'prod:*:*', action: 'rw' });
   const page = await enter('nacos', '/changes');
@@ -259,7 +259,7 @@ test('a change of tags, a cleared switch and a repeated grant are described as t
     await page.getByText(`nacos ${text}`).first().waitFor();
   }
   assert.equal(await page.getByText(/called POST .*permission/).count(), 0);
-  await visit(page, at('/ns/prod/configs/G/tagged.yaml?tab=history'));
+  await visit(page, at('/ns/other/configs/G/tagged.yaml?tab=history'));
   await page.getByRole('button', { name: /Content unchanged/ }).waitFor();
   await page.getByRole('definition').filter({ hasText: 'red → blue' }).waitFor();
   await done(page);

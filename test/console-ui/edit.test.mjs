@@ -254,7 +254,7 @@ for (const live of [false, true]) {
   test(`a publish whose response is lost is not blamed on another user, with live updates ${live ? 'on' : 'off'}`, { skip }, async () => {
     const dataId = `lost-${live}.yaml`;
     await on.to.publish(dataId, 'a: 1\n', { type: 'yaml' });
-    const page = await on.open({ settings: { live }, allow: [/request failed: POST .*publish/, /^409 POST .*publish$/] });
+    const page = await on.open({ settings: { live }, allow: [/request failed: POST .*publish/, /^409 POST .*publish(\/dry-run)?$/] });
     await visit(page, edit(dataId));
     await page.route('**/config/publish', (route) => route.fetch().then(() => route.abort()), { times: 1 });
     await write(page, 'a: 2\npassword: hunter2\n');

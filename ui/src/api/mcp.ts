@@ -24,7 +24,7 @@ export const mcpServerQuery = (namespaceId: string, mcpName: string, version: st
   queryKey: ['mcp', namespaceId, mcpName, version] as const,
   queryFn: () =>
     get<McpServer>('v3/console/ai/mcp', { namespaceId, mcpName, version }).catch((error: unknown) => {
-      if (error instanceof ApiError && error.missing) return null;
+      if (error instanceof ApiError && error.missing && error.reason !== 'mcp_config_missing') return null;
       throw error;
     }),
 });

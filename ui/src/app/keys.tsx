@@ -22,10 +22,11 @@ const onTop = () => [...document.querySelectorAll('[role=dialog], [role=alertdia
 // Reports whether the target is in a menu or list box, where letter keys are used for type-ahead.
 const choosing = (target: EventTarget | null) => target instanceof Element && Boolean(target.closest('[role=menu], [role=listbox]'));
 
-/** Activates the visible button, link, tab or menu trigger whose data-key equals key. */
-function press(key: string): void {
-  const found = [...(onTop() ?? document).querySelectorAll<HTMLElement>('[data-key]')].find((one) => one.dataset.key === key && one.checkVisibility());
+/** Activates the visible button, link, tab or menu trigger whose data-key equals the key. */
+function press(event: KeyboardEvent): void {
+  const found = [...(onTop() ?? document).querySelectorAll<HTMLElement>('[data-key]')].find((one) => one.dataset.key === event.key && one.checkVisibility());
   if (!found) return;
+  event.preventDefault(); // otherwise, the key is typed into the field that gets the focus
   const opens = found.getAttribute('aria-haspopup') === 'menu';
   if (opens || found.getAttribute('role') === 'tab') found.focus();
   if (opens) found.dispatchEvent(new KeyboardEvent('keydown', { key: 'Enter', bubbles: true }));
@@ -41,7 +42,7 @@ function step(down: boolean): void {
 
 function single(event: KeyboardEvent): void {
   const { key } = event;
-  if (onTop()) return press(key);
+  if (onTop()) return press(event);
   switch (key) {
     case '?':
       return shown.set('help');
@@ -54,7 +55,7 @@ function single(event: KeyboardEvent): void {
       event.preventDefault();
       return document.querySelector<HTMLInputElement>('main [data-filter]')?.focus();
     default:
-      press(key);
+      press(event);
   }
 }
 
