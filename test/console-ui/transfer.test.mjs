@@ -148,7 +148,7 @@ test('a bulk change of many instances shows its progress', { skip }, async () =>
   await page.getByRole('checkbox', { name: 'Select all rows' }).click();
   await page.getByRole('toolbar').getByRole('button', { name: 'Set weight' }).click();
   const dialog = page.getByRole('dialog', { name: /^(Set weight: 250 instances|Finished)$/ });
-  await dialog.getByRole('spinbutton', { name: 'Weight' }).fill('2');
+  await dialog.getByRole('textbox', { name: 'Weight' }).fill('2');
   await dialog.getByText('1 → 2').first().waitFor();
   await confirmed(page, dialog, 'Set weight', 250);
   await page.getByText('250 instances updated.').waitFor();
