@@ -129,18 +129,21 @@ func (e *Error) Because(reason string, pairs ...any) *Error {
 	for i := 0; i+1 < len(pairs); i += 2 {
 		e.setParam(fmt.Sprint(pairs[i]), fmt.Sprintf("%.300s", fmt.Sprint(pairs[i+1])))
 	}
-	return e.setParam("reason", reason)
+	e.setParam("reason", reason)
+	return e
 }
 
 // At names the request parameter that caused the failure. It returns e.
-func (e *Error) At(field string) *Error { return e.setParam("field", field) }
+func (e *Error) At(field string) *Error {
+	e.setParam("field", field)
+	return e
+}
 
-func (e *Error) setParam(name, value string) *Error {
+func (e *Error) setParam(name, value string) {
 	if e.Params == nil {
 		e.Params = map[string]string{}
 	}
 	e.Params[name] = value
-	return e
 }
 
 // ParamsOf returns the Params of err, or nil if err does not wrap an Error.
