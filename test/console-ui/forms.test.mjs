@@ -198,3 +198,43 @@ test('the unpublished edits of new configs keep their names, and end with the lo
   await waitUntilStored(page, '-secret', false);
   await done(page);
 });
+
+test('a logout removes the edits of the other tabs', { skip: on.skip }, async () => {
+  const page = await on.open({ allow: [/^40[13] /] });
+  await page.goto(on.at('/overview'));
+  await logIn(page);
+  await page.getByRole('navigation').first().waitFor();
+  const other = await page.context().newPage();
+  await other.goto(on.at('/ns/public/configs/new'));
+  await write(other, 'password=in-another-tab');
+  await waitUntilStored(other, 'in-another-tab');
+  await page.locator('header button:has(.lucide-user-round)').click();
+  await page.getByRole('menuitem', { name: 'Log out' }).click();
+  await other.locator('.cm-content').waitFor({ state: 'detached' });
+  await other.getByRole('button', { name: 'Log in' }).waitFor();
+  assert.equal(await other.evaluate(() => JSON.stringify(localStorage).includes('in-another-tab')), false);
+  await page.context().close();
+});
+
+test('a new metadata row gets the focus', { skip: on.skip }, async () => {
+  const page = await openLoggedIn();
+  await page.goto(on.at('/ns/public/services'));
+  await page.getByRole('button', { name: 'New service' }).first().click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Add', exact: true }).press('Enter');
+  await page.keyboard.type('zone');
+  assert.equal(await page.getByLabel('Key 1').inputValue(), 'zone');
+  await done(page);
+});
+
+test('revoking a permission counts the users of the role', { skip: on.skip }, async () => {
+  for (const [username, role] of [['ann', 'readers'], ['ben', 'readers'], ['cai', 'readers-too']]) {
+    await on.to.post('v1/auth/users', { username, password });
+    await on.to.post('v1/auth/roles', { username, role });
+  }
+  await on.to.post('v1/auth/permissions', { role: 'readers', resource: 'public:*:*', action: 'r' });
+  const page = await openLoggedIn();
+  await page.goto(on.at('/access/permissions'));
+  await page.getByRole('row', { name: /readers/ }).getByRole('button').click();
+  await page.getByText('2 users have the role.').waitFor();
+  await done(page);
+});

@@ -2,6 +2,7 @@ import { createRoot } from 'react-dom/client';
 import './app.css';
 import { followUser } from './app/prefs';
 import { Root } from './app/root';
+import { followTabs } from './app/tabs';
 import { startLanguage } from './i18n';
 import { ignoreCompositionKeys } from './lib/composition';
 import { applyTheme } from './lib/settings';
@@ -20,5 +21,6 @@ addEventListener('vite:preloadError', (event) => {
 applyTheme();
 ignoreCompositionKeys();
 followUser();
+followTabs();
 await startLanguage();
 createRoot(document.getElementById('root')!).render(<Root />);

@@ -30,6 +30,9 @@ export const deleteUser = (username: string, tokens?: TokenChoice) =>
 export const listRoles = (username: string, role: string, page: number, size: number) =>
   get<Page<RoleRow>>('v3/auth/role/list', { username: fuzzy(username), role: fuzzy(role), search: 'blur', pageNo: page, pageSize: size });
 
+export const countUsersOf = async (role: string) =>
+  (await get<Page<RoleRow>>('v3/auth/role/list', { role, search: 'accurate', pageNo: 1, pageSize: 1 })).totalCount;
+
 export const adminRole = 'ROLE_ADMIN';
 
 export const bindRole = (role: string, username: string) =>

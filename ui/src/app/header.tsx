@@ -18,6 +18,7 @@ import { PasswordDialog } from './password';
 import { caller, leaving, useMe } from './server';
 import { leaveToLogOut, ofProvider } from './sso';
 import { NamespaceSwitch } from './switcher';
+import { announceLogout } from './tabs';
 import { forgetUser } from './userstorage';
 
 export function Logo() {
@@ -77,6 +78,7 @@ async function leave() {
     return;
   }
   forgetUser();
+  announceLogout();
   if (ofProvider(caller.get()!.username)) return leaveToLogOut();
   location.hash = '';
   location.reload();

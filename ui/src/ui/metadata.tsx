@@ -1,5 +1,5 @@
 import { Plus, X } from 'lucide-react';
-import type { ReactNode } from 'react';
+import { useState, type ReactNode } from 'react';
 import type { Pair } from '../form/values';
 import { useT } from '../i18n';
 import { Button, IconButton } from './button';
@@ -16,6 +16,11 @@ interface EditorProps {
 /** Edits key-value pairs, one per row. */
 export function MetadataEditor({ pairs, onChange, label, source }: EditorProps) {
   const t = useT();
+  const [added, setAdded] = useState<number>(); // the row that gets the focus when it appears
+  const add = () => {
+    setAdded(pairs.length);
+    onChange([...pairs, { key: '', value: '' }]);
+  };
   const edit = (index: number, part: Partial<Pair>) => onChange(pairs.map((pair, i) => (i === index ? { ...pair, ...part } : pair)));
   return (
     <fieldset className="flex flex-col gap-2">
@@ -26,6 +31,7 @@ export function MetadataEditor({ pairs, onChange, label, source }: EditorProps) 
             aria-label={`${t.common.key} ${i + 1}`}
             placeholder={t.common.key}
             value={pair.key}
+            autoFocus={i === added}
             onChange={(event) => edit(i, { key: event.target.value })}
           />
           <Input
@@ -38,7 +44,7 @@ export function MetadataEditor({ pairs, onChange, label, source }: EditorProps) 
           {source && pair.key && <div className="col-span-3 -mt-1">{source(pair)}</div>}
         </div>
       ))}
-      <Button icon={Plus} className="self-start" onClick={() => onChange([...pairs, { key: '', value: '' }])}>
+      <Button icon={Plus} className="self-start" onClick={add}>
         {t.common.add}
       </Button>
     </fieldset>

@@ -149,6 +149,7 @@ export const naming = {
     scope: 'This check applies to all instances of the cluster.',
     addFirst: 'Select Add instance to create a cluster and set its health check.',
     command: 'Command',
+    grpcService: 'gRPC service name',
     none: 'No clusters yet',
     noneText: 'A cluster is created when its first instance registers.',
     ephemeral: 'These health checks apply only to persistent instances. The health of an ephemeral instance depends on its client’s connection or heartbeats.',

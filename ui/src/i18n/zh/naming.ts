@@ -147,6 +147,7 @@ export const naming: Pick<Dictionary, 'services' | 'instances' | 'clients' | 'ch
     scope: '此检查对该集群的所有实例生效。',
     addFirst: '点击“添加实例”即可创建集群并设置其健康检查。',
     command: '命令',
+    grpcService: 'gRPC 服务名',
     none: '还没有集群',
     noneText: '集群随第一个实例出现。',
     ephemeral: '临时实例由其客户端的心跳判断健康；这里的检查用于持久实例。',

@@ -1,7 +1,7 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { KeyRound, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { accessKeys, grant, listPermissions, revoke } from '../../api/access';
+import { accessKeys, countUsersOf, grant, listPermissions, revoke } from '../../api/access';
 import type { PermissionRow } from '../../api/types';
 import { useAction } from '../../app/mutate';
 import { useAddress, usePaging, useTyped } from '../../app/query';
@@ -107,6 +107,16 @@ function GrantForm({ onClose }: { onClose: () => void }) {
   );
 }
 
+function UsersOfRole({ role }: { role: string }) {
+  const t = useT();
+  const { data: count } = useQuery({ queryKey: [...accessKeys.all, 'user count', role], queryFn: () => countUsersOf(role), gcTime: 0 });
+  return (
+    <p>
+      {t.access.revokeText} {count !== undefined && t.access.usersOfRole(count)}
+    </p>
+  );
+}
+
 export function PermissionsTab() {
   const t = useT();
   const me = useMe();
@@ -176,7 +186,7 @@ export function PermissionsTab() {
           busy={take.isPending}
           onConfirm={() => take.mutate(taking)}
         >
-          <p>{t.access.revokeText}</p>
+          <UsersOfRole role={taking.role} />
         </Confirm>
       )}
     </Card>

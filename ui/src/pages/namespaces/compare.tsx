@@ -177,8 +177,6 @@ function CopyOver({ source, target, pairs, onClose, onDone }: CopyProps) {
 function KeyCount({ pair }: { pair: StatedPair }) {
   const t = useT();
   if (onlyGrayDiffers(pair)) return <span className="text-fg-3">{t.compare.onlyGray}</span>;
-  if (pair.attributes && pair.left?.md5 === pair.right?.md5)
-    return <span className="text-fg-3">{pair.attributes.map((one) => attributeName(t, one)).join(t.changes.comma)}</span>;
   if (!pair.counts) return <span className="text-fg-3">–</span>;
   if (!pair.semantic) return <span className="text-fg-3">{t.compare.asText}</span>;
   const { added: removed, removed: added, changed } = pair.counts;
@@ -196,6 +194,17 @@ function KeyCount({ pair }: { pair: StatedPair }) {
         ~{number(changed)}
       </span>
     </span>
+  );
+}
+
+function Differences({ pair }: { pair: StatedPair }) {
+  const t = useT();
+  if (!pair.attributes) return <KeyCount pair={pair} />;
+  return (
+    <>
+      {pair.left?.md5 !== pair.right?.md5 && <KeyCount pair={pair} />}
+      <div className="text-fg-3">{pair.attributes.map((one) => attributeName(t, one)).join(t.changes.comma)}</div>
+    </>
   );
 }
 
@@ -234,7 +243,7 @@ function columns(t: Dictionary, left: string, right: string, onOpen: (pair: Stat
         </span>
       ),
     },
-    { key: 'keys', title: t.compare.keyCount, width: '10rem', wide: true, cell: (pair) => <KeyCount pair={pair} /> },
+    { key: 'keys', title: t.compare.keyCount, width: '10rem', wide: true, cell: (pair) => <Differences pair={pair} /> },
     {
       key: 'open',
       title: t.history.compare,

@@ -6,7 +6,7 @@ import type { Form } from '../../form/form';
 import { integerFrom } from '../../form/rules';
 import { useT } from '../../i18n';
 
-const types = ['TCP', 'PING', 'HTTP', 'MYSQL', 'NONE'];
+const types = ['TCP', 'PING', 'HTTP', 'MYSQL', 'REDIS', 'GRPC', 'NONE'];
 
 export function checkValuesOf(cluster?: ClusterInfo) {
   const { type = 'TCP', path = '', headers = '', user = '', pwd = '', cmd = '' } = cluster?.healthChecker ?? {};
@@ -45,19 +45,22 @@ export function CheckFields({ form }: { form: Form<CheckValues> }) {
           <TextField form={form} name="headers" label={t.checks.headers} hint={t.checks.headersText} />
         </>
       )}
-      {type === 'MYSQL' && (
+      {(type === 'MYSQL' || type === 'REDIS') && (
         <>
           <TextField form={form} name="user" label={t.login.user} />
           <TextField form={form} name="pwd" label={t.login.password} type="password" autoComplete="new-password" />
-          <TextField
-            form={form}
-            name="cmd"
-            label={t.checks.command}
-            placeholder="SHOW GLOBAL VARIABLES WHERE variable_name = 'read_only'"
-            className="sm:col-span-2"
-          />
         </>
       )}
+      {type === 'MYSQL' && (
+        <TextField
+          form={form}
+          name="cmd"
+          label={t.checks.command}
+          placeholder="SHOW GLOBAL VARIABLES WHERE variable_name = 'read_only'"
+          className="sm:col-span-2"
+        />
+      )}
+      {type === 'GRPC' && <TextField form={form} name="cmd" label={t.checks.grpcService} className="sm:col-span-2" />}
     </div>
   );
 }
