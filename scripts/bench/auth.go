@@ -26,7 +26,7 @@ func (b *bench) auth(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.printf("\n%s Pairs are Pharos; r-nacos.", b.describeMethod())
+	b.printf("\n%s In each pair, the first figure is for Pharos and the second for r-nacos.", b.describeMethod())
 	b.table("operation, with a token", "CPU µs", "÷ r-nacos", "÷ empty Gin")
 	for _, group := range groups {
 		at := []serverKind{kindPharos}

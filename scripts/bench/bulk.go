@@ -55,7 +55,7 @@ func medianOf(s *series, title string) float64 {
 
 // bulk measures operations on a whole namespace.
 func (b *bench) bulk(ctx context.Context) error {
-	b.printf("\nSpring YAML files of 2 to 20 KB; medians of %d rounds with different content. CPU is that of the servers. Pairs are Pharos; the release.", b.rounds)
+	b.printf("\nSpring YAML files of 2 to 20 KB; medians of %d rounds with different content. CPU is that of the servers. In each pair, the first figure is for this build and the second for the last release.", b.rounds)
 	measure := func(storage string, kinds []serverKind, start func(context.Context, serverKind) (*deployment, error)) func(context.Context) error {
 		return func(ctx context.Context) (err error) {
 			for _, n := range slices.Compact([]int{b.size(500), b.size(5000)}) {

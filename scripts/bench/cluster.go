@@ -26,7 +26,7 @@ const (
 // cluster benchmarks three nodes on this machine. It compares durable and ephemeral writes with
 // r-nacos and the last release, and then measures replication delay and leader failover.
 func (b *bench) cluster(ctx context.Context) error {
-	b.printf("\n%s The connections are spread across the nodes. CPU time and memory are totals for all nodes. Pairs are Pharos; r-nacos.", b.describeMethod())
+	b.printf("\n%s The connections are spread across the nodes. CPU time and memory are totals for all nodes. In each pair, the first figure is for Pharos and the second for r-nacos.", b.describeMethod())
 	b.table("on three nodes", "requests/s", "CPU µs", "÷ r-nacos", "÷ release", "p99 ms", "sync floor, ms", "p99 ÷ floor", "RSS (private), MB")
 	var failed []string
 	ops := []*operation{b.dataset().httpRegister(), b.dataset().httpPublish()}

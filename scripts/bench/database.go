@@ -22,7 +22,7 @@ const postgresGoal = 0.8
 
 // databases measures publishing on external databases. Each server has its own database.
 func (b *bench) databases(ctx context.Context) error {
-	b.printf("\n%s Pairs are Pharos; the release.", b.describeMethod())
+	b.printf("\n%s In each pair, the first figure is for this build and the second for the last release.", b.describeMethod())
 	b.table("HTTP publish 1 KB on", "requests/s", "÷ MySQL (goal)", "CPU µs of the server", "÷ release", "CPU µs of the database", "p99 ms")
 	at := []serverKind{kindPharos, kindPostgres}
 	if b.release != "" {

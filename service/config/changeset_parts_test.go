@@ -14,7 +14,7 @@ import (
 
 func permitAll(config.Key) error { return nil }
 
-// missingSteps returns a request that creates those of n configs that s lacks.
+// missingSteps returns a request that creates each of n configs that does not exist yet.
 func missingSteps(s *config.Service, n int) *config.ChangeSet {
 	c := &config.ChangeSet{}
 	for i := range n {

@@ -1,3 +1,3 @@
-// Package namespace manages namespaces, which isolate the configs and services of one tenant from
-// those of others. The public namespace always exists and has no database row.
+// Package namespace manages namespaces, which keep each tenant's configs and services separate.
+// The public namespace always exists and has no database row.
 package namespace

@@ -44,7 +44,7 @@ func (m *Masker) splitObjects(text string, spans []span) (split []span) {
 	return mergeSpans(text, split)
 }
 
-// areSettings reports whether the keys of places are evidently no secrets, unlike those of a map of tokens.
+// areSettings reports whether the keys of places are ordinary setting names. In a map of tokens, the keys are secret.
 func (m *Masker) areSettings(text string, places []keypaths.Place) bool {
 	isUnusual := func(p keypaths.Place) bool {
 		raw := text[p.From:p.To]

@@ -94,7 +94,7 @@ func (s *Server) Histories(ctx context.Context, keys []Key) ([]Item, error) {
 	if err != nil {
 		return nil, service.Stored(err)
 	}
-	if len(histories) == 0 { // the first history is too long to be read at once
+	if len(histories) == 0 { // the first history does not fit in one read
 		all, err := s.Rows.History(ctx, keys[0])
 		return []Item{s.historyItem(ctx, keys[0], all, err)}, nil
 	}
