@@ -21,6 +21,32 @@ func (s *shopNode) jobRecords(text string) []audit.Record {
 	return slices.DeleteFunc(page.Items, func(r audit.Record) bool { return r.Method != "JOB" })
 }
 
+// In fake time, all records have the same time, as the records of one request do.
+func TestAuditPagesReturnEachRecordOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := newShopNode(t)
+		defer func() { f.stop() }()
+		for i := range 12 {
+			f.mustSucceed("ann", request{line: fmt.Sprintf("POST /v3/admin/core/namespace?namespaceId=paged%d&namespaceName=paged%[1]d", i)}, nil)
+		}
+		var whole, page struct {
+			Items []audit.Record
+			Next  string
+		}
+		f.mustSucceed("ann", request{line: "GET /v3/console/ext/audit?limit=500&contains=paged"}, &whole)
+		st.Equal(t, "records", len(whole.Items), 12)
+		var paged []audit.Record
+		for range 3 {
+			page.Items = nil
+			f.mustSucceed("ann", request{line: "GET /v3/console/ext/audit?limit=5&contains=paged&cursor=" + page.Next}, &page)
+			paged = append(paged, page.Items...)
+		}
+		st.Equal(t, "pages", paged, whole.Items)
+		st.Equal(t, "cursor after the last page", page.Next, "")
+	})
+}
+
 func TestAuditSearchFindsIndirectConfigWrites(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -2,10 +2,9 @@ package accounts
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
-	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/form"
@@ -98,12 +97,52 @@ type auditPage struct {
 // maxAuditPage is the maximum number of records in an auditPage.
 const maxAuditPage = 500
 
+// auditCursor is a position in the merged audit log. One request can write many records with the
+// same time, so the position includes the number of those that earlier pages have returned.
+type auditCursor struct {
+	at       time.Time
+	returned int
+}
+
+// maxSameTime limits auditCursor.returned, because each page reads those records again.
+const maxSameTime = 100_000
+
+func (c auditCursor) String() string {
+	return c.at.UTC().Format(time.RFC3339Nano) + "_" + strconv.Itoa(c.returned)
+}
+
+// parseAuditCursor returns the zero cursor for the first page.
+func parseAuditCursor(f *form.Form) auditCursor {
+	text := f.Text("cursor")
+	if text == "" {
+		return auditCursor{}
+	}
+	moment, count, _ := strings.Cut(text, "_")
+	at, timeErr := time.Parse(time.RFC3339Nano, moment)
+	returned, countErr := strconv.Atoi(count)
+	if timeErr != nil || countErr != nil || returned < 0 || returned > maxSameTime {
+		f.Fail(service.BadParam, "invalid cursor")
+	}
+	return auditCursor{at, returned}
+}
+
+// cursorAfter returns the position after the last of records, which are sorted newest first.
+func cursorAfter(records []audit.Record) auditCursor {
+	c := auditCursor{at: records[len(records)-1].Time}
+	for i := range records {
+		if records[i].Time.Equal(c.at) {
+			c.returned++
+		}
+	}
+	return c
+}
+
 // queryAudit is the name of the peer query for audit records.
 const queryAudit = "audit"
 
 // localRecords returns this node's matching audit records, redacted, for a peer's query.
 func (h *auditHandlers) localRecords(query audit.Query) []audit.Record {
-	query.Limit = min(max(query.Limit, 1), maxAuditLimit)
+	query.Limit = min(max(query.Limit, 1), maxAuditLimit+maxSameTime)
 	found, _ := h.Audit.Find(query, h.redact) // read errors are not reported to peers
 	return found
 }
@@ -115,18 +154,15 @@ func (h *auditHandlers) listFromAllNodes(q *middleware.Request) (any, error) {
 	query := audit.Query{
 		User: f.Text("user"), Outcome: f.Text("outcome"), Contains: f.Text("contains"), From: f.Moment("from"), To: f.Moment("to"), Limit: f.Limit(maxAuditPage),
 	}
-	if c := f.Text("cursor"); c != "" {
-		at, err := time.Parse(time.RFC3339Nano, c)
-		if err != nil {
-			f.Fail(service.BadParam, "invalid cursor")
-		}
-		query.To = at.Add(-time.Nanosecond)
-	}
+	cursor := parseAuditCursor(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	if q.Params.Get("format") == "csv" {
 		query.Limit = maxAuditLimit
+	}
+	if !cursor.at.IsZero() {
+		query.To, query.Limit = cursor.at, query.Limit+cursor.returned
 	}
 	found, err := h.Audit.Find(query, h.redact)
 	nodes := peers.Ask(q.Context(), h.Peers, queryAudit, query, func(more []audit.Record) {
@@ -137,22 +173,20 @@ func (h *auditHandlers) listFromAllNodes(q *middleware.Request) (any, error) {
 			}
 		}
 	})
-	slices.SortStableFunc(found, func(a, b audit.Record) int {
-		return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.Path, b.Path), cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.User, b.User), cmp.Compare(a.Address, b.Address))
-	})
-	found = found[:min(len(found), query.Limit)]
+	found = audit.Newest(found, query.Limit)
+	page := found[min(len(found), cursor.returned):]
 	switch {
 	case err != nil:
 		return nil, service.Wrap(service.Internal, err, "failed to read the audit log")
 	case q.Params.Get("format") == "csv":
-		return writeAuditCSV(q, found)
+		return writeAuditCSV(q, page)
 	}
-	p := auditPage{Items: found, Nodes: nodes}
+	p := auditPage{Items: page, Nodes: nodes}
 	if p.Items == nil {
 		p.Items = []audit.Record{}
 	}
 	if len(found) == query.Limit {
-		p.Next = found[len(found)-1].Time.Format(time.RFC3339Nano)
+		p.Next = cursorAfter(found).String()
 	}
 	return p, nil
 }

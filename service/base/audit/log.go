@@ -4,6 +4,7 @@ package audit
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -144,6 +145,20 @@ func (q Query) Matches(r *Record) bool {
 // lineBufferSize exceeds the size of any record. Longer lines are skipped when the log is read.
 const lineBufferSize = 256 << 10
 
+// Newest sorts records by time, newest first, and returns the first limit of them. Records with the
+// same time, such as those of one request, have the same order on every page and every node.
+func Newest(records []Record, limit int) []Record {
+	slices.SortStableFunc(records, compareNewestFirst)
+	return records[:min(len(records), limit)]
+}
+
+func compareNewestFirst(a, b Record) int {
+	if order := b.Time.Compare(a.Time); order != 0 {
+		return order
+	}
+	return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.User, b.User), cmp.Compare(a.Address, b.Address))
+}
+
 // Find returns the newest records that match q, newest first. It calls redact on each
 // record before matching it, so that a query cannot be used to guess a hidden value.
 func (l *Log) Find(q Query, redact func(*Record)) ([]Record, error) {
@@ -158,12 +173,12 @@ func (l *Log) Find(q Query, redact func(*Record)) ([]Record, error) {
 		}
 		found = append(found, records...)
 	}
-	slices.SortStableFunc(found, func(a, b Record) int { return b.Time.Compare(a.Time) })
-	return found[:min(len(found), q.Limit)], nil
+	return Newest(found, q.Limit), nil
 }
 
-// searchLog returns the newest matching records of a log and its rotated files, newest first. It
-// reads whole files until it has q.Limit records.
+// searchLog returns the newest matching records of a log and its rotated files, newest first. A
+// record has the time at which its request arrived, so a slow request is stored after newer ones.
+// The search therefore ends only at a file that was last written before the oldest result.
 func searchLog(path string, q Query, redact func(*Record)) ([]Record, error) {
 	files, err := logFiles(path)
 	if err != nil {
@@ -171,15 +186,15 @@ func searchLog(path string, q Query, redact func(*Record)) ([]Record, error) {
 	}
 	var found []Record
 	for _, f := range files {
+		if info, err := os.Stat(f); err == nil && len(found) == q.Limit && info.ModTime().Add(time.Second).Before(found[q.Limit-1].Time) {
+			break // the second allows for coarse file times
+		}
 		records, err := searchFile(f, q, redact)
 		if err != nil {
 			return nil, err
 		}
 		slices.Reverse(records)
-		found = append(found, records...)
-		if len(found) >= q.Limit {
-			return found[:q.Limit], nil
-		}
+		found = Newest(append(found, records...), q.Limit)
 	}
 	return found, nil
 }
@@ -197,7 +212,7 @@ func logFiles(path string) ([]string, error) {
 	return append([]string{path}, rotated...), nil
 }
 
-// searchFile returns the last q.Limit records of a file that match q, oldest first.
+// searchFile returns the newest q.Limit records of a file that match q, oldest first.
 func searchFile(path string, q Query, redact func(*Record)) ([]Record, error) {
 	f, err := os.Open(path) //nolint:gosec // the operator configures the path
 	if errors.Is(err, fs.ErrNotExist) {
@@ -221,7 +236,7 @@ func scanRecords(in io.Reader, q Query, redact func(*Record)) ([]Record, error) 
 		}
 		if valid && q.Matches(&r) {
 			if len(found) >= 2*q.Limit { // trim in batches to amortize the copying
-				found = append(found[:0], found[q.Limit:]...)
+				found = dropOldest(found, q.Limit)
 			}
 			found = append(found, r)
 		}
@@ -229,12 +244,18 @@ func scanRecords(in io.Reader, q Query, redact func(*Record)) ([]Record, error) 
 		case errors.Is(err, bufio.ErrBufferFull):
 			err = skipLine(lines)
 		case errors.Is(err, io.EOF): // an incomplete last line is ignored
-			return found[max(0, len(found)-q.Limit):], nil
+			return dropOldest(found, q.Limit), nil
 		}
 		if err != nil && !errors.Is(err, io.EOF) {
 			return nil, err
 		}
 	}
+}
+
+// dropOldest sorts records in the reverse order of Newest, and returns the last limit of them.
+func dropOldest(records []Record, limit int) []Record {
+	slices.SortStableFunc(records, func(a, b Record) int { return compareNewestFirst(b, a) })
+	return slices.Delete(records, 0, max(0, len(records)-limit))
 }
 
 // skipLine discards the rest of a line that exceeds the buffer.

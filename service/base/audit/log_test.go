@@ -64,6 +64,25 @@ func TestFind(t *testing.T) {
 	}
 }
 
+// A slow request is stored after newer ones, and must not take their place on a page.
+func TestFindSelectsByTime(t *testing.T) {
+	t.Parallel()
+	l, err := audit.Open(filepath.Join(t.TempDir(), "audit.log"), 1<<20, 1<<20)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	for _, second := range []int64{2, 3, 4, 5, 6, 1} {
+		if err := l.Append(audit.Record{Time: time.Unix(second, 0), Outcome: audit.Done}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	got, err := l.Find(audit.Query{Limit: 2}, func(*audit.Record) {})
+	if err != nil || len(got) != 2 || got[0].Time.Unix() != 6 || got[1].Time.Unix() != 5 {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
 // Denied calls, however many, do not push out what was done; and a line that is
 // no record does not hide the others.
 func TestDeniedRequestsDoNotDisplaceChanges(t *testing.T) {
