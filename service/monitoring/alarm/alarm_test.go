@@ -187,13 +187,18 @@ func TestSilenceAndRetry(t *testing.T) {
 	})
 }
 
-func TestPartiallyDeliveredMailIsNotResent(t *testing.T) {
+func TestPartiallyDeliveredMailIsNotResent(t *testing.T) { checkNotResent(t, notify.ErrPartial) }
+
+func TestUnconfirmedMailIsNotResent(t *testing.T) { checkNotResent(t, notify.ErrUnconfirmed) }
+
+func checkNotResent(t *testing.T, result error) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		l := newFixture(t)
 		l.stop()
 		l.configure = func(o *alarm.Options) {
 			o.Send = func(ctx context.Context, to *notify.Target, m notify.Message) error {
-				return errors.Join(l.send(ctx, to, m), notify.ErrPartial)
+				return errors.Join(l.send(ctx, to, m), result)
 			}
 		}
 		l.start()
@@ -201,7 +206,7 @@ func TestPartiallyDeliveredMailIsNotResent(t *testing.T) {
 		l.setFirstInstance(healthy, "orders")
 		l.setFirstInstance(deregistered, "orders")
 		l.expect(t, 5*time.Minute, "firing service_down orders")
-		st.Equal(t, "last delivery", l.alarms.Receivers()[0].Last.Error, notify.ErrPartial.Error())
+		st.Equal(t, "last delivery", l.alarms.Receivers()[0].Last.Error, result.Error())
 	})
 }
 

@@ -82,7 +82,7 @@ func (s *Service) retryMail(ctx context.Context, m *deferredMail) {
 	err := s.o.Send(ctx, &target, m.message)
 	if e, ok := errors.AsType[*notify.RecipientError](err); ok {
 		m.to, m.bounced = e.Deferred, m.bounced || e.Bounced
-	} else if err == nil || errors.Is(err, notify.ErrContent) {
+	} else if notify.Delivered(err) || errors.Is(err, notify.ErrContent) {
 		m.to = nil
 	}
 	if err == nil && !m.bounced { // an entry in Deliveries would delay the next alarm

@@ -31,7 +31,7 @@ type transmission struct {
 func (t *transmission) send(ctx context.Context, m notify.Message) (rejected bool) {
 	t.requests++
 	t.err = t.s.o.Send(ctx, &t.receiver.Target, m)
-	t.done = t.err == nil || errors.Is(t.err, notify.ErrPartial)
+	t.done = notify.Delivered(t.err)
 	t.s.deferMail(t.receiver.Name, m, t.err)
 	return errors.Is(t.err, notify.ErrContent)
 }

@@ -95,7 +95,7 @@ func (s Sender) sendMail(ctx context.Context, t *Target, u *url.URL, m Message) 
 			return smtpError(err, "the login", "check the user name and password")
 		}
 	}
-	return submitMail(c, t, m)
+	return submitMail(ctx, c, t, m)
 }
 
 // heloName returns a HELO name that is valid under RFC 5321, section 4.1.4: the fully qualified
@@ -142,7 +142,7 @@ func chooseAuth(c *smtp.Client, t *Target, u *url.URL) smtp.Auth {
 // submitMail sends the envelope and the message. It avoids the SMTP library's Send, which abandons
 // all recipients if one is rejected. If only some recipients are rejected, the returned error wraps
 // ErrPartial.
-func submitMail(c *smtp.Client, t *Target, m Message) error {
+func submitMail(ctx context.Context, c *smtp.Client, t *Target, m Message) error {
 	const hint = "check the addresses, check that the server relays email from this machine, or add ?helo=NAME to the URL"
 	if err := c.Mail("<" + t.From + ">"); err != nil {
 		return smtpError(err, "the sender "+t.From, hint)
@@ -167,7 +167,8 @@ func submitMail(c *smtp.Client, t *Target, m Message) error {
 		failure.err = safeError(summary + "; " + hint)
 		return &failure
 	}
-	if err := writeMessage(c, t, m); err != nil {
+	err := writeMessage(ctx, c, t, m)
+	if err != nil && !errors.Is(err, ErrUnconfirmed) {
 		if e, ok := errors.AsType[*textproto.Error](err); ok && isPermanent(e) {
 			return fmt.Errorf("the mail server rejected the message (SMTP %s); %w, so check the mail server's log", replyCodes(e), ErrContent)
 		}
@@ -178,12 +179,12 @@ func submitMail(c *smtp.Client, t *Target, m Message) error {
 		failure.err = fmt.Errorf("%s; %w", summary, ErrPartial)
 		return &failure
 	}
-	return nil
+	return err
 }
 
 func isPermanent(reply *textproto.Error) bool { return reply.Code/100 != 4 }
 
-func writeMessage(c *smtp.Client, t *Target, m Message) error {
+func writeMessage(ctx context.Context, c *smtp.Client, t *Target, m Message) error {
 	msg := mail.NewMsg(mail.WithNoDefaultUserAgent())
 	if err := errors.Join(msg.From(t.From), msg.To(t.To...)); err != nil {
 		return err
@@ -198,7 +199,14 @@ func writeMessage(c *smtp.Client, t *Target, m Message) error {
 	if _, err := msg.WriteTo(w); err != nil {
 		return err
 	}
-	return w.Close()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	err = w.Close() // sends the final dot, and waits for the reply
+	if _, isReply := errors.AsType[*textproto.Error](err); err != nil && !isReply && ctx.Err() != nil {
+		return ErrUnconfirmed
+	}
+	return err
 }
 
 // smtpError converts a negative SMTP reply to an error that names the rejected step and ends with

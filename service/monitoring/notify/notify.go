@@ -129,8 +129,8 @@ type Sender struct {
 }
 
 // Send makes one delivery attempt. The returned error is safe to display and log: it contains no
-// secret from the URL, and no response data except numeric codes. It wraps ErrPartial if an email
-// reached only some recipients, and ErrContent if a retry of the same message cannot succeed.
+// secret from the URL, and no response data except numeric codes. It wraps ErrContent if a retry
+// of the same message cannot succeed. Use Delivered to decide whether a retry would be a duplicate.
 func (s Sender) Send(ctx context.Context, t *Target, m Message) (err error) {
 	defer panics.AsError(&err)
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
@@ -144,7 +144,7 @@ func (s Sender) Send(ctx context.Context, t *Target, m Message) (err error) {
 		err = send(ctx, t, u, m)
 	}
 	switch {
-	case err == nil, errors.Is(err, ErrContent), errors.As(err, new(*RecipientError)):
+	case err == nil, errors.Is(err, ErrContent), errors.Is(err, ErrUnconfirmed), errors.As(err, new(*RecipientError)):
 		return err
 	case ctx.Err() != nil:
 		return safeError("timed out waiting for the receiver to respond")

@@ -75,6 +75,8 @@ func TestFailures(t *testing.T) {
 	}{
 		{notify.DingTalk, egress.Loopback, `{"errcode":310000,"errmsg":"hidden"}`, "code 310000", 200, 1},
 		{notify.Feishu, egress.Loopback, `{"code":19021}`, "code 19021", 200, 1},
+		{notify.Feishu, egress.Loopback, `{"code":9499,"msg":"hidden"}`, "code 9499; the bot's rate limit", 400, 1},
+		{notify.Feishu, egress.Loopback, `{"code":19002}`, "HTTP 400; " + notify.ErrContent.Error(), 400, 1},
 		{notify.WeCom, egress.Loopback, "hidden", "not a valid chat bot response", 200, 1},
 		{notify.Slack, egress.Loopback, "hidden", "HTTP 404", 404, 1},
 		{notify.Webhook, egress.Loopback, "", "HTTP 307", 307, 1},

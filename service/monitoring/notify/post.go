@@ -79,15 +79,22 @@ func (s Sender) post(ctx context.Context, t *Target, u *url.URL, m Message) erro
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
+	code, hasCode := readChatCode(t.Type, resp.Body)
 	switch {
+	case hasCode && isRateLimit(t.Type, code): // Feishu reports it with HTTP 400
+		return chatError(t.Type, code)
 	case resp.StatusCode == http.StatusBadRequest, resp.StatusCode == http.StatusRequestEntityTooLarge, resp.StatusCode == http.StatusUnprocessableEntity:
 		return fmt.Errorf("%w; %w", statusError("the receiver", resp), ErrContent)
 	case resp.StatusCode/100 != 2:
 		return statusError("the receiver", resp)
 	case t.Type == Webhook || t.Type == Slack:
 		return nil
+	case !hasCode:
+		return safeError("the response is not a valid chat bot response; check the receiver type and URL")
+	case code != 0:
+		return chatError(t.Type, code)
 	default:
-		return checkChatResponse(t.Type, resp.Body)
+		return nil
 	}
 }
 
@@ -103,16 +110,17 @@ func statusError(source string, resp *http.Response) error {
 	return safeError(fmt.Sprintf("%s returned HTTP %d", source, resp.StatusCode))
 }
 
-// checkChatResponse returns the error in a chat bot response. These services report failure with
-// HTTP 200 and a nonzero code.
-func checkChatResponse(kind string, body io.Reader) error {
+// readChatCode returns the code in a response of DingTalk, WeCom or Feishu. These services report
+// most failures with HTTP 200 and a nonzero code.
+func readChatCode(kind string, body io.Reader) (_ int, ok bool) {
+	if kind == Webhook || kind == Slack {
+		return 0, false
+	}
 	var reply struct{ ErrCode, Code, StatusCode *int }
 	err := json.NewDecoder(io.LimitReader(body, maxResponseSize)).Decode(&reply)
-	switch code := cmp.Or(reply.ErrCode, reply.Code, reply.StatusCode); {
-	case err != nil || code == nil:
-		return safeError("the response is not a valid chat bot response; check the receiver type and URL")
-	case *code != 0:
-		return chatError(kind, *code)
+	code := cmp.Or(reply.ErrCode, reply.Code, reply.StatusCode)
+	if err != nil || code == nil {
+		return 0, false
 	}
-	return nil
+	return *code, true
 }

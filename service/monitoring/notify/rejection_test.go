@@ -1,6 +1,7 @@
 package notify_test
 
 import (
+	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -62,6 +63,43 @@ func TestMailServerRejections(t *testing.T) {
 		}
 		st.Must(t, l.Close())
 		st.Equal(t, fmt.Sprint(c), <-received, c.want)
+	}
+}
+
+// silentConn is the connection of a mail server that never sends a certain reply. It ends the
+// sender's wait instead.
+type silentConn struct {
+	net.Conn
+
+	reply  string
+	expire context.CancelFunc
+}
+
+func (c silentConn) Write(p []byte) (int, error) {
+	if !strings.HasPrefix(string(p), c.reply) {
+		return c.Conn.Write(p)
+	}
+	c.expire()
+	return len(p), nil
+}
+
+func TestMailIsRetriedOnlyIfItTimesOutBeforeItsEnd(t *testing.T) {
+	rule, err := egress.New([]string{egress.Loopback}, nil)
+	st.Must(t, err)
+	for reply, delivered := range map[string]bool{"354 go on": false, "250 queued": true} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		st.Must(t, err)
+		ctx, expire := context.WithCancel(t.Context())
+		go func() {
+			if conn, err := l.Accept(); err == nil {
+				serveSMTP(silentConn{conn, reply, expire}, nil, "250 SIZE")
+			}
+		}()
+		to := notify.Target{Type: notify.Mail, URL: "smtp://" + l.Addr().String(), From: "a@b", To: []string{"c@d"}}
+		if err := (notify.Sender{Rule: rule}).Send(ctx, &to, message); err == nil || notify.Delivered(err) != delivered {
+			t.Errorf("without the reply %q: %v", reply, err)
+		}
+		st.Must(t, l.Close())
 	}
 }
 
