@@ -107,11 +107,14 @@ func createAdmin(ctx context.Context, c *Call, state client.Setup, name, passwor
 		return "", cmp.Or(err, Usagef("the password cannot be empty"))
 	}
 	created, err := c.Client.Users().CreateAdmin(ctx, name, password, code)
-	if errors.Is(err, client.ErrDenied) && code == "" {
+	if errors.Is(err, client.ErrSetupCode) && code == "" {
 		return "", Exitf(ExitDenied, "making the existing user %s the administrator requires --code with the one-time code from the server log", name)
 	}
-	if errors.Is(err, client.ErrDenied) {
+	if errors.Is(err, client.ErrSetupCode) {
 		return "", Exitf(ExitDenied, "incorrect one-time code; copy it from the log of the node at %s", c.Client.Server(ctx))
+	}
+	if errors.Is(err, client.ErrDenied) {
+		return "", Exitf(ExitDenied, "the request to create the administrator was denied (%v); if %s is a proxy, connect to a node directly", err, c.Client.Server(ctx))
 	}
 	if created {
 		c.Notef("Created the administrator %s.", name)

@@ -3,8 +3,11 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 )
 
 // Setup is the state of a server's initial setup: whether it still needs its first administrator.
@@ -38,6 +41,9 @@ func (u Users) Setup(ctx context.Context) (Setup, error) {
 	return out.Data.Auth, err
 }
 
+// ErrSetupCode means that the server requires the one-time code from its log, and did not get it.
+var ErrSetupCode = errors.New("missing or incorrect one-time code")
+
 // CreateAdmin creates the first administrator with the given name. The password must not be empty. Unless
 // [Setup.Here] is true, pass the setup code from the server's log. If an administrator already
 // exists, CreateAdmin changes nothing, does not check the password, and returns false.
@@ -45,6 +51,9 @@ func (u Users) CreateAdmin(ctx context.Context, name, password, code string) (cr
 	var out responseEnvelope
 	params := url.Values{"username": {name}, "password": {password}, "code": {code}}
 	b, err := u.c.send(ctx, &request{method: http.MethodPost, path: userPath + "/admin", params: params}, "")
+	if errors.Is(err, ErrDenied) && strings.Contains(err.Error(), "one-time code") { // a proxy's denial has the same status
+		return false, fmt.Errorf("%w: %w", ErrSetupCode, err)
+	}
 	if err == nil {
 		err = json.Unmarshal(b, &out)
 	}

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
@@ -39,4 +40,19 @@ Created the administrator nacos.
 logged in as "nacos" (profile "default")
 $ PHAROS_SERVER= pharos user get nacos -o json | grep -c ROLE_ADMIN
 1`)
+}
+
+func TestProxyDenialIsNotBlamedOnTheCode(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	target, err := url.Parse(s.Base())
+	must(t, err)
+	routes := http.NewServeMux()
+	routes.Handle("/", httputil.NewSingleHostReverseProxy(target))
+	routes.HandleFunc("POST /", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "closed by the proxy", http.StatusForbidden) })
+	proxy := httptest.NewServer(routes)
+	defer proxy.Close()
+	newWorkspace(t, s).runTranscript(`$ echo "$PASSWORD" | pharos login --create-admin --server ` + proxy.URL + "/nacos --code " + s.SetupCode() + `; echo $?
+pharos: the request to create the administrator was denied (closed by the proxy); …
+5`)
 }
