@@ -1,8 +1,9 @@
 package naming
 
 import (
-	"strconv"
 	"strings"
+
+	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
 // supportsUDPPush reports whether a client with this user agent accepts UDP pushes. The SDK must be
@@ -19,32 +20,8 @@ func (s *Switches) supportsUDPPush(agent string) bool {
 	for _, k := range kinds {
 		if strings.HasPrefix(agent, k.prefix) {
 			_, version, ok := strings.Cut(agent, ":v")
-			return ok && !isOlderVersion(version, k.least)
+			return ok && !textutil.IsOlderVersion(version, k.least)
 		}
 	}
 	return false
-}
-
-// isOlderVersion reports whether version a precedes b. It compares the first three numbers and
-// ignores any suffix.
-func isOlderVersion(a, b string) bool {
-	for range 3 {
-		var x, y string
-		x, a, _ = strings.Cut(a, ".")
-		y, b, _ = strings.Cut(b, ".")
-		if m, n := leadingNumber(x), leadingNumber(y); m != n {
-			return m < n
-		}
-	}
-	return false
-}
-
-// leadingNumber parses the digits at the start of s. It returns 0 if there are none.
-func leadingNumber(s string) int {
-	end := 0
-	for end < len(s) && end < 9 && s[end] >= '0' && s[end] <= '9' {
-		end++
-	}
-	n, _ := strconv.Atoi(s[:end])
-	return n
 }

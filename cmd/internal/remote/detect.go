@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service/operations/replication"
 	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
@@ -62,12 +63,12 @@ func detect(ctx context.Context, a *apiClient, side *replication.Side) error {
 	}
 	side.Product = "Nacos " + s.Version
 	side.BetaOnly = true
-	n.atLeastV25 = a.v3 || strings.HasPrefix(s.Version, "2.5")
+	n.atLeastV25 = a.v3 || !textutil.IsOlderVersion(s.Version, "2.5")
 	side.Limits = []string{"config rollouts (Nacos gray releases) other than beta releases" + useDatabaseHint, "configs in namespaces that were never created and that --namespace does not list" + useDatabaseHint}
 	if strings.HasPrefix(s.Version, "3.") {
 		side.Limits = append(side.Limits, uncountedAILimit)
 	}
-	side.NoTOML = slices.ContainsFunc([]string{"1.", "2.0.", "2.1.", "2.2."}, func(old string) bool { return strings.HasPrefix(s.Version, old) })
+	side.NoTOML = s.Version != "" && textutil.IsOlderVersion(s.Version, "2.3")
 	if side.Registry != nil {
 		side.Count = n.registry.countInstances
 		side.Limits = append(side.Limits, undeclaredNamespacesLimit)

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -21,8 +22,18 @@ import (
 type registryClient struct {
 	*apiClient
 
-	ephemeralByNamespace sync.Map // namespace → map[transfer.Key]bool: which hosts of the last v1 listing are ephemeral
+	kindsByNamespace sync.Map // namespace → hostKinds
 }
+
+// hostKinds records which hosts of the last v1 listing of a namespace are ephemeral.
+type hostKinds struct {
+	ephemeral map[transfer.Key]bool
+	expires   time.Time
+}
+
+// hostKindsTTL limits the use of hostKinds, because an address can be registered again as the other
+// kind between two listings.
+const hostKindsTTL = time.Minute
 
 // host is a service instance as the Nacos API returns it. It is healthy if Healthy or Valid is set,
 // because responses use either name.
@@ -128,16 +139,19 @@ func (r *registryClient) fetchCatalog(ctx context.Context, namespace string) (_ 
 // resolveEphemeral sets the Ephemeral field of each host in all, and drops the hosts that have
 // disappeared since the catalog was read. The v1 API reports the field only in the instance list of
 // a cluster. To save requests, that list is fetched only for hosts that are new since the last
-// call.
+// call, and for all hosts once per hostKindsTTL.
 func (r *registryClient) resolveEphemeral(ctx context.Context, namespace string, all catalog) error {
-	stored, _ := r.ephemeralByNamespace.Load(namespace)
-	previous, _ := stored.(map[transfer.Key]bool)
+	stored, _ := r.kindsByNamespace.Load(namespace)
+	previous, _ := stored.(hostKinds)
+	if time.Now().After(previous.expires) {
+		previous = hostKinds{expires: time.Now().Add(hostKindsTTL)}
+	}
 	current := map[transfer.Key]bool{}
 	for k, hosts := range all {
 		all[k] = nil
 		for _, h := range hosts {
 			hostKey := h.keyWithoutKind(k) // h.Ephemeral is not known yet
-			if ephemeral, ok := previous[hostKey]; ok {
+			if ephemeral, ok := previous.ephemeral[hostKey]; ok {
 				current[hostKey] = ephemeral
 			} else if err := r.fetchEphemeral(ctx, hostKey, current); err != nil {
 				return err
@@ -148,7 +162,7 @@ func (r *registryClient) resolveEphemeral(ctx context.Context, namespace string,
 			}
 		}
 	}
-	r.ephemeralByNamespace.Store(namespace, current)
+	r.kindsByNamespace.Store(namespace, hostKinds{current, previous.expires})
 	return nil
 }
 
