@@ -144,6 +144,9 @@ func (f *propertiesFile) unknownKeys(keys []settingDef) (unknown, stock []string
 		if p.file == f.path {
 			where = "line " + strconv.Itoa(p.line)
 		}
+		if c := textutil.FindInvisible(p.key); c != "" {
+			where += "; remove the invisible character " + c + " from the name"
+		}
 		switch name := oneLine(p.key) + " (" + where + ")"; {
 		case isSetting, isListElement, isLoaderProperty(p.key): // the key is recognized
 		case isStockProperty(p.key, p.value):

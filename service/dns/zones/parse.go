@@ -13,6 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/textfile"
 )
@@ -173,6 +174,12 @@ func (p *fileParser) warnf(format string, args ...any) {
 
 func (p *fileParser) parseStatement() error {
 	words := p.stmt.words
+	for _, word := range words {
+		if c := textutil.FindInvisible(word); c != "" && word[0] != '"' && !p.exported {
+			return service.Errorf(service.BadParam, "the line contains the invisible character %s; remove it, or replace it with a space", c).
+				Because("invisible_character", "character", c)
+		}
+	}
 	switch {
 	case len(words) == 0:
 		return p.stmt.err

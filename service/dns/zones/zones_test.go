@@ -60,6 +60,8 @@ func TestFileEncodings(t *testing.T) {
 func TestInvalidFilesAreRejected(t *testing.T) {
 	for line, want := range map[string]string{
 		"b A 10.0.0":                          `line 2: invalid value "10.0.0"`,
+		"b\u00a0A\u00a010.0.0.1":              "line 2: the line contains the invisible character U+00A0",
+		"b CNAME db\u200b":                    "line 2: the line contains the invisible character U+200B",
 		"b A":                                 "line 2: record has no value",
 		"b.other. A 10.0.0.1":                 "line 2: b.other. is outside zone",
 		"a CNAME b":                           "line 2: a.corp.example. cannot have both A and CNAME",

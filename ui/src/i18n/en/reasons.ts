@@ -348,6 +348,7 @@ export const reasons = {
     unknown_record_type: (p) => `“${p.type}” is not a record type. Write NAME [TTL] [IN] TYPE VALUE, with NAME at the start of the line.`,
     unsupported_record_type: (p) => `The record type ${p.type} is not supported.`,
     record_value: (p) => `“${p.value}” is not a valid value for the record type ${p.type}. Example: ${p.example}`,
+    invisible_character: ({ character }) => `The line contains the invisible character ${character}. Remove it, or replace it with a space.`,
     record_without_value: () => 'The record has no value. Add the value, or check whether the file is truncated.',
     record_without_name: () => 'The first record has no name. Remove the leading whitespace, or start the line with @.',
     zone_ttl: (p) => `“${p.value}” is not a valid TTL. Use a value such as 300 or 1h.`,

@@ -332,6 +332,7 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     unknown_record_type: (p) => `“${p.type}”不是记录类型。请按“名称 [TTL] [IN] 类型 值”的格式书写，名称须位于行首。`,
     unsupported_record_type: (p) => `不支持 ${p.type} 类型的记录。`,
     record_value: (p) => `“${p.value}”不是有效的 ${p.type} 记录值。示例：${p.example}`,
+    invisible_character: ({ character }) => `该行含有不可见字符 ${character}。请删除它，或替换为普通空格。`,
     record_without_value: () => '记录缺少值。请补上，或检查文件是否被截断。',
     record_without_name: () => '第一条记录没有名称。请删除行首的空白，或以 @ 开头。',
     zone_ttl: (p) => `“${p.value}”不是有效的 TTL，请使用 300 或 1h 这样的值。`,
