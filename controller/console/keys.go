@@ -138,6 +138,7 @@ const maxCheckBody = 4*3*keypaths.MaxText + 4096
 
 // rewriteCheck is the result of comparing the values of rewritten content with its sources.
 type rewriteCheck struct {
+	Valid     bool     `json:"valid"`   // the content has no syntax error
 	Checked   bool     `json:"checked"` // all texts could be parsed into keys
 	Conflicts []string `json:"conflicts"`
 }
@@ -150,5 +151,5 @@ func checkRewrite(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	keys, err := keypaths.MergeConflicts(format, base, current, other, content)
-	return rewriteCheck{err == nil, append([]string{}, keys...)}, nil
+	return rewriteCheck{len(keypaths.Check(format, "", content)) == 0, err == nil, append([]string{}, keys...)}, nil
 }

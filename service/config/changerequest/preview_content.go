@@ -36,7 +36,7 @@ func (s *Service) describeContent(actor Actor, c *configChange, e *service.Effec
 	if !c.isEncrypted() && (contentChanged || oldType != e.Type) {
 		e.Warnings = append(e.Warnings, s.syntaxWarnings(c.key, e.Type, after, quotable)...)
 		format := keypaths.Format(e.Type, c.key.DataID)
-		e.Warnings = append(e.Warnings, byteOrderMarkWarnings(format, after)...)
+		e.Warnings = append(e.Warnings, formatWarnings(format, after)...)
 		// Values are compared only if the old content has the same format, or an unknown format.
 		if e.Before != nil && contentChanged && format == cmp.Or(keypaths.Format(oldType, c.key.DataID), format) {
 			e.Values = actor.Secrets.ChangedValues(c.key, format, before, after)
@@ -87,13 +87,15 @@ func (s *Service) syntaxWarnings(k config.Key, typ, content string, quotable boo
 	}}
 }
 
-// byteOrderMarkWarnings returns a warning if properties lose their first key to a byte order mark.
-func byteOrderMarkWarnings(format, content string) (all []service.Warning) {
-	if format != "properties" {
+// formatWarnings returns a warning if Java misreads valid content: properties that lose their first
+// key to a byte order mark, or YAML with a tagged scalar. Each format has only that warning.
+func formatWarnings(format, content string) (all []service.Warning) {
+	key := map[string]string{"properties": "byte_order_mark", "yaml": "tagged_scalar"}[format]
+	if key == "" {
 		return nil
 	}
-	for _, f := range keypaths.Warnings(format, "", content) { // the format has no other warning
-		all = append(all, service.Warning{Key: "byte_order_mark", Message: f.Cause})
+	for _, f := range keypaths.Warnings(format, "", content) {
+		all = append(all, service.Warning{Key: key, Params: map[string]string{"line": strconv.Itoa(f.Line)}, Message: f.Cause})
 	}
 	return all
 }

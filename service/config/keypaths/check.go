@@ -10,7 +10,6 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 	"github.com/pelletier/go-toml/v2/unstable"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service/base/textfile"
@@ -48,6 +47,10 @@ func Check(kind, name, text string) []Fault {
 // Warnings returns non-fatal problems in content that passes Check.
 func Warnings(kind, name, text string) []Fault {
 	switch syntaxOf(kind, name) {
+	case "yaml":
+		if line := findTaggedScalar(text); line > 0 {
+			return []Fault{{line, "Spring reads an unquoted value that starts with ! as an unknown tag, and cannot load this config; quote the value"}}
+		}
 	case "json":
 		bare := textfile.BlankJSONComments(text)
 		for i := range len(text) {
@@ -100,38 +103,6 @@ func checkJSON(text string) *Fault {
 	text = textfile.BlankJSONComments(text)
 	if e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), new(json.RawMessage))); ok {
 		return &Fault{textutil.LineAt(strings.TrimRight(text, " \t\r\n"), int(e.Offset)-1), "invalid JSON: " + e.Error()}
-	}
-	return nil
-}
-
-func checkYAML(text string) *Fault {
-	roots, err := decodeYAML(text) // it does not expand aliases
-	for _, root := range roots {
-		if f := findDuplicateKey(root); f != nil {
-			return f
-		}
-	}
-	if err != nil {
-		f := textfile.YAMLFault(text, err)
-		return &Fault{f.Line, f.Cause}
-	}
-	return findMisplacedTab(text)
-}
-
-// findDuplicateKey reports the first duplicate mapping key. Spring and Go reject duplicates, and
-// other parsers disagree on which value wins.
-func findDuplicateKey(n *yaml.Node) *Fault {
-	seen := map[string]int{}
-	for i, c := range n.Content {
-		if n.Kind == yaml.MappingNode && i%2 == 0 && c.Kind == yaml.ScalarNode && c.Value != "<<" {
-			if first := seen[c.Value]; first > 0 {
-				return &Fault{c.Line, fmt.Sprintf("invalid YAML: key %q is already defined on line %d", c.Value, first)}
-			}
-			seen[c.Value] = c.Line
-		}
-		if f := findDuplicateKey(c); f != nil {
-			return f
-		}
 	}
 	return nil
 }

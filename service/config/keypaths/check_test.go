@@ -1,8 +1,11 @@
 package keypaths_test
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -47,6 +50,34 @@ func TestCheck(t *testing.T) {
 			if (x.line == 0 && got != nil) || (x.line != 0 && (got == nil || got[0].Line != x.line || !strings.Contains(got[0].Cause, x.cause))) {
 				t.Errorf("%s %q: %v, want line %d with %q", x.name, text, got, x.line, x.cause)
 			}
+		}
+	}
+}
+
+// The console's editor is tested with the same table.
+func TestYAMLCheckAgreesWithSpring(t *testing.T) {
+	var table []struct {
+		Name, Text string
+		Loads      bool
+	}
+	file, err := os.ReadFile("testdata/spring_yaml.json")
+	if err := errors.Join(err, json.Unmarshal(file, &table)); err != nil {
+		t.Fatal(err)
+	}
+	for _, row := range table {
+		if faults := keypaths.Check("yaml", "", row.Text); (faults == nil) != row.Loads {
+			t.Errorf("%s: got %v", row.Name, faults)
+		}
+	}
+}
+
+func TestTaggedScalarCausesAWarning(t *testing.T) {
+	for text, want := range map[string]int{
+		"user: shop\npassword: !Lamp17\n": 1, "a: 1\n---\nb: [!x y]\n": 1,
+		"rules:\n- !SHARDING\n  tables: {}\n": 0, "a: '!x'\nb: x!\nc: !!str 1\n": 0,
+	} {
+		if got := keypaths.Warnings("yaml", "", text); len(got) != want || strings.Contains(fmt.Sprint(got), "Lamp17") {
+			t.Errorf("%q: got %v, want %d warnings that quote no value", text, got, want)
 		}
 	}
 }

@@ -1,10 +1,106 @@
 package keypaths
 
 import (
+	"fmt"
+	"strconv"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/pharos-registry/pharos/persistence/textutil"
+	"github.com/pharos-registry/pharos/service/base/textfile"
 )
+
+// checkYAML follows SnakeYAML, Spring's parser, where it is stricter than the Go parser.
+func checkYAML(text string) *Fault {
+	roots, err := decodeYAML(text) // it does not expand aliases
+	for _, root := range roots {
+		if f := checkNode(root, map[*yaml.Node]bool{}); f != nil {
+			return f
+		}
+	}
+	if err != nil {
+		f := textfile.YAMLFault(text, err)
+		return &Fault{f.Line, f.Cause}
+	}
+	return findMisplacedTab(text)
+}
+
+// checkNode reports the first duplicate mapping key, or alias to another document. Spring and Go
+// reject duplicates, and other parsers disagree on which value wins. It adds to anchors the anchored
+// nodes that it visits.
+func checkNode(n *yaml.Node, anchors map[*yaml.Node]bool) *Fault {
+	if n.Anchor != "" {
+		anchors[n] = true
+	}
+	if n.Kind == yaml.AliasNode && !anchors[n.Alias] {
+		return &Fault{n.Line, fmt.Sprintf("invalid YAML: the anchor %q is in another document; repeat its value after the ---", n.Value)}
+	}
+	seen := map[mappingKey]*yaml.Node{}
+	for i, c := range n.Content {
+		if n.Kind == yaml.MappingNode && i%2 == 0 && c.Kind == yaml.ScalarNode && c.Value != "<<" {
+			key := resolveKey(c)
+			if first := seen[key]; first != nil {
+				return duplicateKeyFault(first, c)
+			}
+			seen[key] = c
+		}
+		if f := checkNode(c, anchors); f != nil {
+			return f
+		}
+	}
+	return nil
+}
+
+func duplicateKeyFault(first, second *yaml.Node) *Fault {
+	cause := fmt.Sprintf("invalid YAML: key %q is already defined on line %d", second.Value, first.Line)
+	if first.Value != second.Value {
+		cause += fmt.Sprintf(", because Spring reads %q as the same key; quote both keys", first.Value)
+	}
+	return &Fault{second.Line, cause}
+}
+
+// mappingKey is a key as YAML 1.1 resolves it. For example, 01 equals 1, but not "1".
+type mappingKey struct{ tag, value string }
+
+func resolveKey(n *yaml.Node) mappingKey {
+	if n.Style == 0 { // neither quoted nor tagged
+		switch n.Value {
+		case "true", "True", "TRUE", "yes", "Yes", "YES", "on", "On", "ON":
+			return mappingKey{"!!bool", "true"}
+		case "false", "False", "FALSE", "no", "No", "NO", "off", "Off", "OFF":
+			return mappingKey{"!!bool", "false"}
+		}
+	}
+	if n.Tag == "!!int" {
+		if number, err := strconv.ParseInt(strings.ReplaceAll(n.Value, "_", ""), 0, 64); err == nil {
+			return mappingKey{n.Tag, strconv.FormatInt(number, 10)}
+		}
+	}
+	return mappingKey{n.Tag, n.Value}
+}
+
+// findTaggedScalar returns the line of the first scalar with a local tag, such as !secret, or 0.
+// Other clients define such tags. Tagged mappings, as ShardingSphere uses them, are no typing error.
+func findTaggedScalar(text string) int {
+	if !strings.Contains(text, "!") {
+		return 0
+	}
+	var find func([]*yaml.Node) int
+	find = func(nodes []*yaml.Node) int {
+		for _, n := range nodes {
+			if n.Kind == yaml.ScalarNode && strings.HasPrefix(n.Tag, "!") && !strings.HasPrefix(n.Tag, "!!") {
+				return n.Line
+			}
+			if line := find(n.Content); line > 0 {
+				return line
+			}
+		}
+		return 0
+	}
+	roots, _ := decodeYAML(text) // Check reports the error
+	return find(roots)
+}
 
 // findMisplacedTab finds a tab that YAML allows but SnakeYAML, Spring's parser, rejects. SnakeYAML
 // accepts tabs only in comments, inside scalars, and at the end of an unquoted scalar.

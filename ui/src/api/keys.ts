@@ -116,4 +116,7 @@ export interface Rewrite {
 }
 
 /** Returns the keys whose values the rewrite changed unintentionally. */
-export const checkRewrite = (rewrite: Rewrite) => post<{ checked: boolean; conflicts: string[] }>(`${root}/check`, { ...rewrite });
+export const checkRewrite = (rewrite: Rewrite) => post<{ valid: boolean; checked: boolean; conflicts: string[] }>(`${root}/check`, { ...rewrite });
+
+/** Reports whether the server finds no syntax error in content. */
+export const isValid = async (type: string, content: string) => (await checkRewrite({ type, dataId: '', content, baseContent: '' })).valid;

@@ -12,12 +12,12 @@ const isInvalid = (effect: Effect) => Boolean(effect.warnings?.some((warning) =>
 
 export const hasInvalidSyntax = (preview: Preview) => preview.effects.some(isInvalid);
 
-/** Adds the errors that only the editor finds, such as a comment in JSON, to the server's syntax warnings. */
+/** Adds the errors that only the editor finds, such as two XML roots, to the server's syntax warnings. For YAML, the server decides. */
 export async function withEditorCheck(t: Dictionary, preview: Preview): Promise<Preview> {
   for (const effect of preview.effects) {
     const { kind, name, before, after, type = '' } = effect;
     if (kind !== 'config' || !after || after === before || isInvalid(effect)) continue;
-    if (name.startsWith('cipher-') || after.length > lintLimit || after.includes(maskToken)) continue;
+    if (type === 'yaml' || name.startsWith('cipher-') || after.length > lintLimit || after.includes(maskToken)) continue;
     const error = (await check(type, after)).find((problem) => problem.severity === 'error');
     if (!error) continue;
     const problem = t.lint[error.code](error.params ?? {});

@@ -19,6 +19,17 @@ export async function check(type: string, text: string): Promise<Problem[]> {
   return found.slice(0, 200).map((one) => ({ ...one, ...place(text, one.from) }));
 }
 
+/**
+ * Is like check, but turns the errors into warnings if the server accepts the content. The editor parses YAML 1.2,
+ * which rejects some forms that Spring loads. If the server does not respond, the errors stay.
+ */
+export async function checkWithServer(type: string, text: string, accepts: (type: string, text: string) => Promise<boolean>): Promise<Problem[]> {
+  const problems = await check(type, text);
+  const doubtful = type === 'yaml' && problems.some(({ severity }) => severity === 'error');
+  if (!doubtful || !(await accepts(type, text).catch(() => false))) return problems;
+  return problems.map((problem) => ({ ...problem, severity: 'warning' }));
+}
+
 function place(text: string, at: number): { line: number; column: number } {
   const before = text.slice(0, at);
   const line = before.split('\n').length;

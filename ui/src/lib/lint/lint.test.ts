@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
+import springYAML from '../../../../service/config/keypaths/testdata/spring_yaml.json';
 import { en } from '../../i18n/en';
 import { zh } from '../../i18n/zh';
-import { check } from './check';
+import { check, checkWithServer } from './check';
 import { format } from './format';
 
 // Returns the distinct problems as "line:column severity".
@@ -133,4 +134,15 @@ test.each([
   if (words) expect(zh.lint[one.code](one.params ?? {})).toBe(words);
   expect(zh.lint[one.code](one.params ?? {})).toMatch(/\p{Script=Han}/u);
   expect(en.lint[one.code](one.params ?? {})).not.toMatch(/undefined|\p{Script=Han}/u);
+});
+
+// The server is tested with the same table.
+test.each(springYAML)('the editor shows an error for $name only if Spring rejects it', async ({ text, loads }) => {
+  const problems = await checkWithServer('yaml', text, async () => loads);
+  expect(problems.some(({ severity }) => severity === 'error')).toBe(!loads);
+});
+
+test('errors stay if the server does not respond', async () => {
+  const problems = await checkWithServer('yaml', 'a: [1\n', () => Promise.reject(new Error('offline')));
+  expect(problems.map(({ severity }) => severity)).toEqual(['error']);
 });

@@ -1,4 +1,4 @@
-import { CST, Lexer, LineCounter, parseAllDocuments, visit, isCollection, type Document, type YAMLError } from 'yaml';
+import { CST, Lexer, LineCounter, parseAllDocuments, visit, isCollection, isScalar, type Document, type ParsedNode, type YAMLError } from 'yaml';
 import type { LintCode } from '../../i18n/dictionary';
 import type { Found } from './found';
 
@@ -77,14 +77,36 @@ function misplacedTabs(text: string): Found[] {
   return found;
 }
 
+// The parser looks up an anchor only when it converts a document to values.
+function unknownAnchors(document: Document): Found[] {
+  const found: Found[] = [];
+  const anchors = new Set<string>();
+  visit(document, {
+    Value: (_, { anchor }) => void (anchor && anchors.add(anchor)),
+    Alias: (_, { source, range }) => {
+      if (range && !anchors.has(source)) found.push({ from: range[0], to: range[1], severity: 'error', code: 'yaml_bad_alias', params: { text: source.slice(0, quoted) } });
+    },
+  });
+  return found;
+}
+
+// Spring reads YAML 1.1, in which on and yes are the same key.
+function keyOf(node: ParsedNode): unknown {
+  if (!isScalar(node)) return node;
+  if (node.type !== 'PLAIN') return node.value;
+  if (/^(?:yes|Yes|YES|on|On|ON)$/.test(node.source)) return true;
+  return /^(?:no|No|NO|off|Off|OFF)$/.test(node.source) ? false : node.value;
+}
+
 /** Finds syntax errors, duplicate keys and misplaced tabs in YAML. */
 export function checkYAML(text: string): Found[] {
   const found: Found[] = [];
   const lineCounter = new LineCounter();
-  const documents = parseAllDocuments(text, { uniqueKeys: true, lineCounter, prettyErrors: false, strict: true });
+  const documents = parseAllDocuments(text, { uniqueKeys: (a, b) => keyOf(a) === keyOf(b), lineCounter, prettyErrors: false, strict: true });
   for (const document of Array.isArray(documents) ? documents : []) {
     for (const error of document.errors) found.push(said(text, error, 'error'));
     for (const warning of document.warnings) found.push(said(text, warning, 'warning'));
+    if (text.includes('*') && !document.errors.length) found.push(...unknownAnchors(document));
   }
   if (found.some(({ severity }) => severity === 'error')) {
     const cause = documents.map((document) => unclosedBracket(text, document)).find(Boolean) ?? missingSpace(text);

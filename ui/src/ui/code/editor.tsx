@@ -6,12 +6,13 @@ import { highlightSelectionMatches, openSearchPanel, searchKeymap } from '@codem
 import { Compartment, EditorState, Prec, type Extension } from '@codemirror/state';
 import { drawSelection, EditorView, highlightActiveLine, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view';
 import { useEffect, useImperativeHandle, useRef, type Ref } from 'react';
+import { isValid } from '../../api/keys';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { restoreEndings, withLF } from '../../lib/endings';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
-import { check, lintLimit } from '../../lib/lint/check';
+import { checkWithServer, lintLimit } from '../../lib/lint/check';
 import type { Problem } from '../../lib/lint/found';
 import { finding, highlightLine, lineStart } from './find';
 import { highlighting, languageOf } from './languages';
@@ -52,7 +53,7 @@ function linting(type: string, words: Dictionary['lint'], report: (problems: Pro
     linter(
       async (view) => {
         const text = view.state.doc.toString();
-        const problems = text.length > lintLimit ? [] : await check(type, text);
+        const problems = text.length > lintLimit ? [] : await checkWithServer(type, text, isValid);
         report(problems);
         return problems.map(({ from, to, severity, code, params }) => ({
           from: Math.min(from, text.length),
