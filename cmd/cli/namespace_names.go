@@ -95,7 +95,8 @@ func noteListedNamespaces(ctx context.Context, c *Call) {
 	defer cancel()
 	all, _ := c.Client.Namespaces(ctx) // best effort; only used for the notes
 	for _, n := range all {
-		if n.Name != "" && n.Name != n.ID && slices.Contains(ids, n.ID) {
+		isSelfExplanatory := n.Name == "" || strings.Contains(strings.ToLower(n.Name), strings.ToLower(n.ID)) // such as prod for "Production"
+		if !isSelfExplanatory && slices.Contains(ids, n.ID) {
 			c.Notef("Namespace %s is named %q.", n.ID, n.Name)
 		}
 	}

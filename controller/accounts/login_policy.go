@@ -73,7 +73,7 @@ func (h *sessionHandlers) warnOfOpenAPIs(q *middleware.Request) {
 		q.Warn("the admin API requires no login, so the login policy does not protect it; set nacos.core.auth.admin.enabled=true")
 	}
 	if rules.RejectPasswords && !h.Guard.EnforcesClients() {
-		q.Warn("the client API requires no login, so it still serves requests with a rejected password; set nacos.core.auth.enabled=true")
+		q.Warn("the client API requires no login, so it still serves requests with a rejected password; set nacos.core.auth.enabled=true, and remove pharos.auth.mode")
 	}
 }
 

@@ -169,6 +169,10 @@ func runExample(t *testing.T, p *product, withToken bool) {
 	}
 	if p.ID == dubboExample {
 		awaitOutput("hello, world")
+		denied, err := run("pharos client list --denied")
+		if err != nil || strings.Contains(denied, "config/") {
+			t.Errorf("the page lacks a permission (%v):\n%s", err, denied)
+		}
 		return
 	}
 	awaitOutput("instances: 1")

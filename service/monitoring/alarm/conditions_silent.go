@@ -111,8 +111,8 @@ var silentConditions = []Condition{
 		Title: Words{"Client authentication off", "客户端鉴权未开启"},
 		Text:  Words{"Clients can read and write without authentication", "客户端无需鉴权即可读写"},
 		Cure: Words{
-			"Give each client that `pharos client list --denied` shows an account or a token from `pharos token create`. When the list is empty, set nacos.core.auth.enabled=true.",
-			"为 `pharos client list --denied` 列出的每个客户端分配账号，或用 `pharos token create` 创建令牌。列表为空后，再设置 nacos.core.auth.enabled=true。",
+			"Give each client that `pharos client list --denied` shows an account or a token from `pharos token create`. When the list is empty, set nacos.core.auth.enabled=true, and remove pharos.auth.mode.",
+			"为 `pharos client list --denied` 列出的每个客户端分配账号，或用 `pharos token create` 创建令牌。列表为空后，再设置 nacos.core.auth.enabled=true，并删除 pharos.auth.mode。",
 		},
 		Meaning: "Authentication is not enforced for clients.",
 	},
@@ -121,8 +121,8 @@ var silentConditions = []Condition{
 		Title: Words{"Public secret ignored", "已忽略公开的密钥"},
 		Text:  Words{"Pharos ignores {keys}, because the value is publicly known or invalid", "{keys} 的值已公开或无效，Pharos 已将其忽略"},
 		Cure: Words{
-			"Remove the ignored value, which does not affect clients. Without a token secret or a cluster secret, Pharos signs login tokens with a generated key: keep the data directory on a persistent volume, or set the token secret to the content of `secrets/token.key`. Any other token secret invalidates all login tokens, and running clients can be denied until they restart.",
-			"请删除被忽略的值，这不会影响客户端。如果既没有令牌密钥也没有集群密钥，Pharos 会用自动生成的密钥签发登录令牌：请将数据目录放在持久卷上，或将令牌密钥设为 `secrets/token.key` 的内容。改用其他令牌密钥会使所有登录令牌失效，运行中的客户端在重启前可能一直被拒绝。",
+			"Remove the value; clients are not affected. If you replace it with a new token secret, restart the clients that log in.",
+			"删除该值即可，客户端不受影响。如果改用新的令牌密钥，请重启需要登录的客户端。",
 		},
 		Meaning: "The token secret or the server identity is a published example, a placeholder or invalid.",
 	},

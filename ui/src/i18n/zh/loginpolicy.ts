@@ -6,7 +6,7 @@ export const loginPolicy: Pick<Dictionary, 'loginPolicy'> = {
     text: '策略对所有节点生效。留空表示关闭该规则。',
     saved: '登录策略已保存',
     consoleOpen: '控制台无需登录，因此不受此策略保护。请设置 nacos.core.auth.console.enabled=true。',
-    clientsOpen: '客户端 API 无需登录，密码被拒绝的请求仍会被处理。请设置 nacos.core.auth.enabled=true。',
+    clientsOpen: '客户端 API 无需登录，密码被拒绝的请求仍会被处理。请设置 nacos.core.auth.enabled=true，并删除 pharos.auth.mode。',
     off: '关闭',
     classes: '小写字母、大写字母、数字、符号',
     range: (max) => `请输入不超过 ${max} 的整数`,
