@@ -139,7 +139,10 @@ func serveSMTP(conn net.Conn, cfg *tls.Config, offers string) (received string) 
 			received, line = decode(line[11:]), ask("235 welcome")
 		case line == "DATA":
 			_ = c.PrintfLine("354 go on")
-			m, _ := mail.ReadMessage(c.DotReader())
+			m, err := mail.ReadMessage(c.DotReader())
+			if err != nil { // the sender has given up
+				return received
+			}
 			subject, _ := new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject"))
 			body, _ := io.ReadAll(quotedprintable.NewReader(m.Body))
 			received, line = received+subject+" "+string(body), ask("250 queued")

@@ -4,7 +4,8 @@ export const loginPolicy = {
     text: 'The policy applies on all nodes. Leave a field empty to turn its rule off.',
     saved: 'Login policy saved',
     consoleOpen: 'The console requires no login, so this policy does not protect it. Set nacos.core.auth.console.enabled=true.',
-    clientsOpen: 'The client API requires no login, so it still serves requests with a rejected password. Set nacos.core.auth.enabled=true, and remove pharos.auth.mode.',
+    clientsOpen:
+      'The client API requires no login, so it still serves requests with a rejected password. Set nacos.core.auth.enabled=true, and remove pharos.auth.mode.',
     off: 'Off',
     classes: 'Lowercase, uppercase, digits, symbols',
     range: (max: number) => `Enter a whole number up to ${max}`,

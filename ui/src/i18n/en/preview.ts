@@ -120,7 +120,8 @@ export const preview = {
       invalid_syntax: ({ line, problem }) => `Clients may fail to read this content. Line ${line}: ${problem}`,
       byte_order_mark: () =>
         'The content starts with a byte order mark. Java reads it as part of the first key, so applications will not find that key. Remove the mark.',
-      tagged_scalar: ({ line }) => `Line ${line}: Spring reads an unquoted value that starts with ! as an unknown tag, and cannot load this config. Quote the value.`,
+      tagged_scalar: ({ line }) =>
+        `Line ${line}: Spring reads an unquoted value that starts with ! as an unknown tag, and cannot load this config. Quote the value.`,
       rule_problem: ({ problem }) => `Clients may drop or misread these rules. Details: ${problem}`,
       undo_may_be_skipped: ({ reason }) => `This change may be skipped. Details: ${reason}`,
       stores_held_config: () => 'This config has vanished from the database. This change stores it again.',

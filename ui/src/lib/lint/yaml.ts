@@ -84,7 +84,8 @@ function unknownAnchors(document: Document): Found[] {
   visit(document, {
     Value: (_, { anchor }) => void (anchor && anchors.add(anchor)),
     Alias: (_, { source, range }) => {
-      if (range && !anchors.has(source)) found.push({ from: range[0], to: range[1], severity: 'error', code: 'yaml_bad_alias', params: { text: source.slice(0, quoted) } });
+      if (range && !anchors.has(source))
+        found.push({ from: range[0], to: range[1], severity: 'error', code: 'yaml_bad_alias', params: { text: source.slice(0, quoted) } });
     },
   });
   return found;
