@@ -171,10 +171,8 @@ func setConfig(ctx context.Context, c *Call) error {
 	if err = cmp.Or(err, checkContent(text)); err != nil {
 		return err
 	}
-	// An unknown namespace causes only a warning, unless --md5 requires the config to exist.
-	namespaceErr := checkNamespaceInUse(ctx, c, c.Namespace)
-	if namespaceErr != nil && (!errors.Is(namespaceErr, client.ErrNotFound) || md5 != "") {
-		return namespaceErr
+	if err := checkNamespaceInUse(ctx, c, c.Namespace); err != nil { // the server accepts any namespace ID, as Nacos does
+		return err
 	}
 	next := client.Config{ConfigKey: configKey(c, c.Args[0]), Content: text, Type: kind}
 	if md5 != "" {
@@ -187,9 +185,6 @@ func setConfig(ctx context.Context, c *Call) error {
 	}
 	if err := validateOnServer(ctx, c, &next); err != nil {
 		return err
-	}
-	if namespaceErr != nil && !slices.Contains(c.displayNames, c.Namespace) {
-		c.Notef("Warning: %v", namespaceErr)
 	}
 	return publishConfig(ctx, c, next, md5)
 }

@@ -71,6 +71,7 @@ func TestExportOfAllNamespaces(t *testing.T) {
 	t.Parallel()
 	manual.NewShell(t, server.Start(t, server.Options{})).Run(`$ pharos namespace create dev --name Development 2>/dev/null; pharos namespace get dev | grep name:
 name: Development
+$ curl -s -o /dev/null $PHAROS_SERVER/v1/cs/configs -d 'tenant=uncreated&group=G&dataId=a&content=0'
 $ for n in public dev uncreated; do echo $n | pharos config set G/a - -n $n; done 2>/dev/null
 $ pharos config export all -A; grep -r . all | sort
 configs exported to "all"
