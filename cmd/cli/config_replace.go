@@ -34,6 +34,8 @@ func replaceCommand() *Command {
 // recognize, so the command prints neither them nor any config content.
 type replacement struct {
 	key, oldValue, newValue string
+
+	incomplete bool // the selected configs may keep the old value in places that the command cannot change
 }
 
 func (r *replacement) query() client.KeyQuery {
@@ -85,10 +87,18 @@ func replaceValues(ctx context.Context, c *Call) error {
 		return err
 	}
 	changeRequests, err := runSteps(c, steps)
-	switch {
-	case err != nil:
-		return err
-	case len(changeRequests) == 0:
+	if err == nil {
+		err = printReplaced(c, previews, changeRequests)
+	}
+	if err == nil && r.incomplete {
+		return Exitf(ExitConflict, "the replacement is incomplete, so configs may still contain the old value; see the warnings above")
+	}
+	return err
+}
+
+// printReplaced prints the change requests of a replacement or, if there are none, its previews.
+func printReplaced(c *Call, previews []*service.Preview, changeRequests []client.ChangeRequest) error {
+	if len(changeRequests) == 0 {
 		return c.Print(oneOrAll(c, previews), func() error { return nil }) // the text was printed before the prompt
 	}
 	return c.Print(oneOrAll(c, changeRequests), func() error {
@@ -171,6 +181,8 @@ func (r *replacement) find(ctx context.Context, c *Call) ([]client.KeyMatch, err
 	}
 	if found.Masked > 0 && r.oldValue != "" {
 		c.Notef("Warning: the secrets of %s were not searched, because you do not have permission to view them.", pluralize(int64(found.Masked), "config"))
+		// The count covers the whole namespace, so it says little about configs that are named exactly.
+		r.incomplete = len(c.Args) == 0 || slices.ContainsFunc(c.Args, func(name string) bool { return strings.Contains(name, "*") })
 	}
 	if found.Unread > 0 {
 		c.Notef("Warning: skipped %s with encrypted or unreadable content.", pluralize(int64(found.Unread), "config"))
@@ -220,6 +232,7 @@ func (r *replacement) selectHits(c *Call, m *client.KeyMatch) (otherKeys []strin
 			otherKeys = append(otherKeys, r.conceal(documentPrefix.ReplaceAllString(h.Path, "")))
 		case h.Fixed:
 			c.Notef("Warning: skipped %s:%d, where the match is not a replaceable value; edit that config directly.", qualifiedName(m.ConfigKey), h.Line)
+			r.incomplete = true
 		default:
 			m.Selected = append(m.Selected, i)
 		}

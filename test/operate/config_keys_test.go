@@ -132,3 +132,23 @@ password: newLamp
 password: oldLamp
 `)
 }
+
+func TestIncompleteReplacementFails(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.console.mask": "true"}})
+	manual.NewShell(t, s).Run(`$ { echo first-Lamp-17 | pharos login --create-admin; printf 'pw: oldLamp\noldLamp: 1\n' | pharos config set a.yaml -; echo 'password: newLamp' | pharos config set b.yaml -; } >/dev/null 2>&1
+$ pharos config replace --old oldLamp --new newLamp -y >/dev/null
+Warning: skipped …a.yaml:2, where the match is not a replaceable value; edit that config directly.
+value replaced in 1 config of namespace public
+pharos: the replacement is incomplete, so configs may still contain the old value; see the warnings above
+exit status 4
+$ pharos token create ci 'public:*:config/*=rw' --valid 1d >token 2>/dev/null
+$ PHAROS_PASSWORD=$(cat token) pharos config replace --old newLamp --new lastLamp -y >/dev/null
+Warning: the secrets of 1 config were not searched…
+value replaced in 1 config of namespace public
+pharos: the replacement is incomplete…
+exit status 4
+$ for args in '*.yaml --old lastLamp --new x1' 'a.yaml --old x1 --new x2'; do (set -f; PHAROS_PASSWORD=$(cat token) pharos config replace $args -y) >/dev/null 2>&1; echo $?; done | xargs
+4 0
+`)
+}
