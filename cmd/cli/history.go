@@ -218,6 +218,10 @@ func restoreVersion(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
+	if len(c.Args) == 1 && c.isOn("yes") && hasWarning(p, "undoes_rollback") { // a retry must not publish the bad version again
+		return Exitf(ExitConflict, "nothing was written, because the last change already restored earlier content, and version %s would reverse it; "+
+			`to restore this or an older version, find it with "pharos config history %s" and add VERSION`, v.Name, sameTarget(c))
+	}
 	if content == current.Content && (p == nil || !isInteractiveReview(c)) { // a printed preview includes this note
 		c.Notef(hiddenSecretsNote)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/service"
@@ -166,6 +167,13 @@ func noteWarnings(c *Call, p *service.Preview) {
 	for i := range p.Effects {
 		noteWarningsOf(c, p.Effects[i].Subject, p.Effects[i].Warnings)
 	}
+}
+
+// hasWarning reports whether a preview, which may be nil, has a warning with the given key.
+func hasWarning(p *service.Preview, key string) bool {
+	return p != nil && slices.ContainsFunc(p.Effects, func(e service.Effect) bool {
+		return slices.ContainsFunc(e.Warnings, func(w service.Warning) bool { return w.Key == key })
+	})
 }
 
 func noteWarningsOf(c *Call, s service.Subject, warnings []service.Warning) {
