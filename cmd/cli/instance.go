@@ -17,7 +17,10 @@ func instanceCommands() []*Command {
 	cluster := func(f *flag.FlagSet) {
 		f.String("cluster", "", "cluster `name` of the instance (default: all clusters)")
 	}
-	n := resourceKind{name: "instance", args: "SERVICE IP:PORT", description: "an instance's settings", flags: cluster, open: openInstance}
+	force := func(f *flag.FlagSet) {
+		f.Bool("force", false, "apply the change even if it leaves the service without a serving instance")
+	}
+	n := resourceKind{name: "instance", args: "SERVICE IP:PORT", description: "an instance's settings", flags: cluster, writeFlags: force, open: openInstance}
 	list := &Command{Name: "instance list", Args: "SERVICE", Summary: "List the instances of a service", Flags: cluster, Run: listInstances}
 	enabled := func(on bool, outcome string) func(context.Context, *Call) error {
 		return func(ctx context.Context, c *Call) error {
@@ -29,8 +32,8 @@ func instanceCommands() []*Command {
 		{Name: "instance delete", Args: n.args, Summary: "Deregister an instance", Flags: cluster, Run: deleteInstance},
 		watchCommand("service", list, nil),
 		{Name: "instance enable", Args: n.args, Summary: "Enable an instance, so that it receives traffic", Flags: cluster, Run: enabled(true, "enabled")},
-		{Name: "instance disable", Args: n.args, Summary: "Disable an instance, so that it receives no traffic", Flags: cluster, Run: enabled(false, "disabled")},
-		{Name: "instance weight", Args: n.args + " WEIGHT", Summary: "Set the traffic weight of an instance", Flags: cluster, Run: setInstanceWeight},
+		{Name: "instance disable", Args: n.args, Summary: "Disable an instance, so that it receives no traffic", Flags: combineFlags(cluster, force), Run: enabled(false, "disabled")},
+		{Name: "instance weight", Args: n.args + " WEIGHT", Summary: "Set the traffic weight of an instance", Flags: combineFlags(cluster, force), Run: setInstanceWeight},
 		drainAddressCommand(), listKeptDrainsCommand(),
 	}
 }
@@ -73,10 +76,14 @@ func changeInstance(ctx context.Context, c *Call, change client.InstanceChange) 
 }
 
 // writeInstance prints the server's warnings about a change and applies it. A nil change deregisters
-// the instance. A failed preview does not prevent the write.
+// the instance, which is how a service is retired. Any other change that leaves no serving instance
+// requires --force. A failed preview does not prevent the write.
 func writeInstance(ctx context.Context, c *Call, in client.Instance, change *client.InstanceChange) error {
 	k := serviceKey(c)
 	p, _ := fetchPreview(c, func(client.Consent) error { return c.Client.DryRunInstance(ctx, k, in, change) })
+	if change != nil && !c.isOn("force") && hasWarning(p, "last_serving_instance") {
+		return Exitf(ExitConflict, "nothing was changed, because service %s would have no serving instance; start another instance first, or add --force", c.Args[0])
+	}
 	noteWarnings(c, p)
 	if change == nil {
 		return c.Client.RemoveInstance(ctx, k, in)

@@ -96,7 +96,7 @@ func TestCommands(t *testing.T) {
 	if out := sh.run("", "service", "list", "order"); !strings.Contains(out, "orders") {
 		t.Errorf("services: %s", out)
 	}
-	sh.run("", "instance", "disable", "orders", "127.0.0.1:80")
+	sh.run("", "instance", "disable", "orders", "127.0.0.1:80", "--force")
 	sh.run("", "instance", "weight", "orders", "127.0.0.1:80", "2.5")
 	var instances []client.Instance
 	if out := sh.run("", "instance", "list", "orders", "-o", "json"); json.Unmarshal([]byte(out), &instances) != nil || len(instances) != 1 || instances[0].Enabled || instances[0].Weight != 2.5 {
