@@ -128,8 +128,8 @@ func changedSinceError(subject fmt.Stringer) error {
 	return service.Errorf(service.Conflict, "%s was modified again after this change, so nothing was written; include the later change in the undo", subject).Keyed("changed_since", "subject", subject.String())
 }
 
-// checkUndo verifies, before anything is written, that the caller may undo each event and that no
-// subject has changed since.
+// checkUndo verifies, before anything is written, that the caller may undo each event, that no
+// subject has changed since, and that service rollouts stay safe.
 func (s *Service) checkUndo(ctx context.Context, u *Undoing, events []*Event) error {
 	expected := map[Subject]*Event{} // for each subject, the next later event, which is undone first
 	for _, e := range events {
@@ -146,6 +146,25 @@ func (s *Service) checkUndo(ctx context.Context, u *Undoing, events []*Event) er
 			return changedSinceError(e.Subject)
 		}
 		expected[e.Subject] = e
+	}
+	return s.checkRolloutUndo(events)
+}
+
+// checkRolloutUndo returns an error if undoing events, which are sorted newest first, would return a service
+// rollout to an unsafe state. Undoing a single step is allowed unless it removes the rollout: such an
+// undo reverses a rollback only if the caller has selected exactly that rollback.
+func (s *Service) checkRolloutUndo(events []*Event) error {
+	for i, e := range events {
+		same := func(other *Event) bool { return other.Subject == e.Subject }
+		if e.Subject.Kind != kindRollout || s.o.Rollouts == nil || slices.ContainsFunc(events[i+1:], same) { // the oldest event decides the result
+			continue
+		}
+		if len(e.Before) > 0 && !slices.ContainsFunc(events[:i], same) {
+			continue
+		}
+		if err := s.o.Rollouts.CheckRevert(e.Subject.serviceKey(), e.Before); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -120,18 +120,24 @@ func (s *Service) immediateEffect(c trafficChange, action string, callers Caller
 // PreviewRecord returns the effect of replacing the rollout record of a service by canary, which is
 // JSON. An empty value or null removes the record.
 func (s *Service) PreviewRecord(ctx context.Context, key naming.Key, canary json.RawMessage) (service.Effect, error) {
-	var next *ServiceRollout
-	if len(canary) > 0 {
-		if err := json.Unmarshal(canary, &next); err != nil {
-			return service.Effect{}, service.Wrap(service.BadParam, err, "value is not a valid rollout record; read an existing record to see the expected format")
-		}
-	}
-	if next != nil {
-		if err := next.validate(); err != nil {
-			return service.Effect{}, err
-		}
+	next, err := parseRecord(canary)
+	if err != nil {
+		return service.Effect{}, err
 	}
 	return s.rolloutEffect(ctx, key, s.rollouts.Read(key.Record()).Value, next, nil), nil
+}
+
+// parseRecord decodes and validates a rollout record. It returns nil for an empty value or null.
+func parseRecord(value json.RawMessage) (x *ServiceRollout, _ error) {
+	if len(value) > 0 {
+		if err := json.Unmarshal(value, &x); err != nil {
+			return nil, service.Wrap(service.BadParam, err, "value is not a valid rollout record; read an existing record to see the expected format")
+		}
+	}
+	if x == nil {
+		return x, nil
+	}
+	return x, x.validate()
 }
 
 func (s *Service) rolloutEffect(ctx context.Context, k naming.Key, old, next *ServiceRollout, author *string) service.Effect {

@@ -3,6 +3,7 @@ package rollout
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"math"
 	"reflect"
 	"slices"
@@ -331,6 +332,37 @@ func (s *Service) CheckRemoval(kind string, k records.Key) error {
 		return s.checkEnd(naming.KeyOf(k), x)
 	}
 	return nil
+}
+
+// CheckRevert returns an error if an undo or a restore must not replace a service's rollout record by the
+// earlier value, which is JSON. An empty value removes the record, and is rejected as in EndRollout.
+func (s *Service) CheckRevert(k naming.Key, earlier json.RawMessage) error {
+	current := s.rollouts.Read(k.Record()).Value
+	next, err := parseRecord(earlier)
+	switch {
+	case err != nil, current == nil:
+		return err
+	case next == nil && s.checkEnd(k, current) != nil:
+		return service.Errorf(service.Conflict, "removing the rollout of service %s could send traffic to a rolled-back version or leave no serving instance; "+
+			`end it with "pharos rollout end" instead`, k.Service).Because("rollout_revert_unsafe", "name", k.Service)
+	case next != nil && s.reversesRollback(k, current, next):
+		return service.Errorf(service.Conflict, "the earlier state of the rollout of service %s could send traffic to a rolled-back version; "+
+			`change it with "pharos rollout set" instead`, k.Service).Because("rollout_revert_unsafe", "name", k.Service)
+	}
+	return nil
+}
+
+// reversesRollback reports whether replacing current by next could send traffic to rolled-back instances. It
+// includes a canary that has no instances now, because they may restart, or return with the same restore.
+func (s *Service) reversesRollback(k naming.Key, current, next *ServiceRollout) bool {
+	wasStopped := current.Stopped != nil && current.Share == 0 && current.Rise == nil
+	if wasStopped && next.Instances == current.Instances && next.targetShare() > 0 {
+		return true
+	}
+	if selector := current.rolledBackSelector(); selector != "" && selector != next.rolledBackSelector() && s.o.Naming.Incomplete() {
+		return true
+	}
+	return s.rolloutChange(k, current, next).rolledBackWarning() != nil
 }
 
 // checkEnd returns an error if removing x would leave no serving instance, or could send traffic to

@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/naming"
 )
 
 const (
@@ -113,9 +114,27 @@ func (s *Service) buildPlan(ctx context.Context, r *Request, chosen []Key) (p *r
 			v.Entries = slices.DeleteFunc(v.Entries, func(e Entry) bool { return e.SelfPublished })
 		}
 		p.Steps, skipped, err = c.planSteps(ctx, v.Entries, r.Prune, author)
+		skipped = append(skipped, s.dropUnsafeRollouts(p, c)...)
 		return err
 	})
 	return p, skipped, err
+}
+
+// dropUnsafeRollouts removes the steps that would return a service rollout to an unsafe state, such as
+// the state before its rollback. It returns a message for each.
+func (s *Service) dropUnsafeRollouts(p *restorePlan, c *comparison) (skipped []string) {
+	p.Steps = slices.DeleteFunc(p.Steps, func(st step) bool {
+		if st.Key.Kind != kindServiceRollout || s.o.Rollouts == nil {
+			return false
+		}
+		k := naming.Key{Namespace: service.NamespaceID(p.Tenant), Group: st.Key.Group, Service: st.Key.Name}
+		err := s.o.Rollouts.CheckRevert(k, json.RawMessage(orZero[record](c.pastState[st.Key].row).Body))
+		if err != nil {
+			skipped = append(skipped, st.Key.String()+": "+service.Text(err))
+		}
+		return err != nil
+	})
+	return skipped
 }
 
 // checkChosen returns a conflict error unless at least one item is chosen and expectedDigests, a

@@ -28,7 +28,7 @@ type Options struct {
 	WriteEmbedded, WriteRows config.Writer
 	Records                  *records.Registry
 	Current                  func(context.Context) error // waits until writes from other nodes are visible
-	Rollouts                 *rollout.Service            // adds traffic percentages to previews; may be nil
+	Rollouts                 *rollout.Service            // checks and previews service rollouts; may be nil
 
 	Configs, Naming            bool // which modules are enabled
 	RetentionDays, HistoryKeep int  // history retention limits: days, and rows per config

@@ -206,6 +206,8 @@ export const reasons = {
     bulk_unfinished: () => 'This operation cannot be undone until it has finished.',
     nothing_to_undo: () => 'This operation has no changes that can be undone.',
     undo_separately: (p) => `Only config changes require approval. Undo the change to ${p.name} separately.`,
+    rollout_revert_unsafe: (p) =>
+      `This could send traffic to a rolled-back version of ${p.name}, or leave no serving instance. Change or end its rollout instead.`,
     search_empty: () => 'Enter a value or a key to search for.',
     placeholder: () => 'The value contains ___MASKED___, the placeholder for a hidden secret. Enter the actual value.',
     replacement_too_large: (p) => `A replacement is limited to ${p.mib} MiB of content. Select fewer configs.`,

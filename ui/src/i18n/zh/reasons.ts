@@ -192,6 +192,7 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     bulk_unfinished: () => '此操作完成后才能撤销。',
     nothing_to_undo: () => '此操作没有可撤销的变更。',
     undo_separately: (p) => `只有配置变更需要审批。请单独撤销对 ${p.name} 的变更。`,
+    rollout_revert_unsafe: (p) => `这可能使 ${p.name} 已回滚的版本收到流量，或导致没有可用实例。请直接调整或结束它的灰度。`,
     search_empty: () => '请输入要查找的值或键。',
     placeholder: () => '该值包含隐藏敏感信息的占位符 ___MASKED___，请填写实际的值。',
     replacement_too_large: (p) => `一次替换最多处理 ${p.mib} MiB 内容，请减少所选配置。`,
