@@ -45,7 +45,7 @@ async function createTeams(admin) {
 /** Simulates a day of operator activity, which leaves a running rollout and a pending change request. */
 async function work(admin) {
   const [dev, lead] = [await as('shop-dev'), await as('shop-lead')];
-  await admin.put('v3/admin/cs/draft/policy', shop);
+  await admin.put('v3/admin/cs/draft/policy', { ...shop, approvers: '' });
   const propose = async (...change) => dev.post('v3/admin/cs/config/propose', await edited(dev, ...change));
   await propose('gateway.yaml', '2000', '200');
   await lead.post('v3/admin/cs/draft/approve', { draftId: (await data(admin.get('v3/console/ext/pending'))).approvals[0].draftId });

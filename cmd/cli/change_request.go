@@ -33,7 +33,7 @@ func changeRequestCommands() []*Command {
 		{Name: "change-request reject", Args: "ID", Summary: "Reject another user's change request", Run: decisionHandler("reject", "rejected"), Flags: comment},
 		{Name: "change-request withdraw", Args: "ID", Summary: "Withdraw your own change request", Run: decisionHandler("withdraw", "withdrawn"), Flags: comment},
 		{Name: "change-request require", Args: "NAMESPACE", Summary: "Require approval in a namespace; omitted flags keep their current values", Run: setApprovalPolicy, Flags: func(f *flag.FlagSet) {
-			f.String("approvers", "", "comma-separated `names` of the users, groups (GROUP_name) and teams (team:name) that can approve; an empty value, the default for a new policy, allows everyone with write permission")
+			f.String("approvers", "", "comma-separated `names` of the users, groups (GROUP_name) and teams (team:name) that can approve (default for a new policy: you); an empty value allows every account with write permission, including those of applications")
 			f.String("exempt", "", "comma-separated GROUP/NAME `patterns` of configs that need no approval; the keyword dubbo exempts Dubbo metadata, and mcp exempts MCP servers; an empty value exempts none")
 		}},
 		{Name: "change-request lift", Args: "NAMESPACE", Summary: "Stop requiring approval in a namespace", Run: removeApprovalPolicy},

@@ -120,7 +120,7 @@ func (p *preparedChange) changed(f *shopNode) [2]bool {
 // approves it.
 func (s *shopNode) submit(p *preparedChange) request {
 	s.t.Helper()
-	s.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
+	s.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop&approvers=")
 	var d changerequest.Request
 	s.mustSucceed("ann", p.proposed(), &d)
 	s.run(s.governance.changeRequests.Run)

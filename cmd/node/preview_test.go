@@ -107,7 +107,7 @@ func TestApproverSeesRolloutAgainstStableVersion(t *testing.T) {
 	f := newShopNode(t)
 	f.run(f.governance.changeRequests.Run)
 	f.seedConfig("shop", "a", "stable")
-	f.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
+	f.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop&approvers=")
 	start := publishRequest("canary", "betaIps", "share:10")
 	if !f.preview("ann", start).RequiresApproval {
 		t.Error("the preview of a new rollout does not require approval")

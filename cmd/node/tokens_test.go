@@ -141,7 +141,7 @@ func TestTokenSecretIsNeverStored(t *testing.T) {
 func TestTokenCannotActAsSecondApprover(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)
-	f.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
+	f.mustDo("PUT /v3/admin/cs/draft/policy?namespaceId=shop&approvers=")
 	f.createToken("ann", "ci", "shop:*:*=rw")
 	f.createToken("ann", "other", "shop:*:*=rw")
 	f.createToken("bob", "root")

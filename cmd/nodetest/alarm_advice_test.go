@@ -103,7 +103,7 @@ var adviceTests = map[string]struct {
 	"draft_waiting": {steps: func(d *drill) {
 		d.restartWith(func(s *settings.Settings) { s.Auth.Mode = string(settings.AuthObserve) }) // management needs a login
 		d.send("POST /v1/auth/users?username=bob&password="+drillPassword, "POST /v1/auth/roles?role=team&username=bob",
-			"POST /v1/auth/permissions?role=team&resource=:*:*&action=rw", "PUT /v3/admin/cs/draft/policy?namespaceId=public")
+			"POST /v1/auth/permissions?role=team&resource=:*:*&action=rw", "PUT /v3/admin/cs/draft/policy?namespaceId=public&approvers=")
 		sendAs(d.t, d.m, login(d.t, d.m, "bob", drillPassword), "POST /v3/admin/cs/config/propose?groupName=G&dataId=a&content=new")
 		d.send("POST /v3/admin/cs/draft/approve?draftId=" + d.advises("Approve").Subject.Name)
 		expectConfig(d.t, d.m, "a", "new")

@@ -25,7 +25,7 @@ const (
 	autoRollout     = guardedKey + "&expect=any&content=2&seconds=30&betaIps=count:auto"
 	guardedIncrease = "POST /v3/console/ext/config/gray/widen"
 	autoResume      = guardedKey + "&seconds=30&betaIps=127.0.0.1,count:auto"
-	requireApproval = "PUT /v3/admin/cs/draft/policy?namespaceId=shop"
+	requireApproval = "PUT /v3/admin/cs/draft/policy?namespaceId=shop&approvers="
 	writePermission = " /v1/auth/permissions?role=bob&resource=shop:*:*&action=rw"
 )
 

@@ -161,7 +161,7 @@ func TestConfigGuardUnderApproval(t *testing.T) {
 		l := newGuardLab(t, 1)
 		crash := l.startApp(l.node, "127.0.0.1", 80)
 		reader, developer := addReader(t, l.node, l.admin, "ann"), addReader(t, l.node, l.admin, "bob")
-		l.send("POST /v1/auth/permissions?role=bob&resource=shop:*:*&action=rw", "PUT /v3/admin/cs/draft/policy?namespaceId=shop")
+		l.send("POST /v1/auth/permissions?role=bob&resource=shop:*:*&action=rw", "PUT /v3/admin/cs/draft/policy?namespaceId=shop&approvers=")
 		propose := func(params string) (approve string) {
 			var response struct {
 				Data struct{ DraftID string }

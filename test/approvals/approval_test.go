@@ -143,7 +143,7 @@ func TestApprovalCannotBeBypassed(t *testing.T) {
 	for _, write := range slices.Concat(ways(), abortRequests()) {
 		request := prepareRequest(admin, write)
 		before := configState(admin)
-		admin.expect("PUT "+policy, "^200")
+		admin.expect("PUT "+policy+"&approvers=", "^200")
 		abort := slices.Contains(abortRequests(), write)
 		if abort {
 			admin.expect(request, "^200")
@@ -167,7 +167,7 @@ func TestApprovalCannotBeBypassed(t *testing.T) {
 		}
 	}
 	prepareRequest(admin, "")
-	admin.expect("PUT "+policy, "^200")
+	admin.expect("PUT "+policy+"&approvers=", "^200")
 	send := connectGRPC(admin)
 	for _, kind := range []string{"ConfigPublishRequest", "ConfigRemoveRequest"} {
 		wait.Equal(t, kind, true, func() bool {
@@ -192,7 +192,7 @@ func compareWithChangeRequest(admin, bob caller, write, before string) {
 	admin.expect(prepareRequest(admin, write), "^200")
 	direct := configState(admin)
 	request := strings.Replace(prepareRequest(admin, write), "?", "/propose?", 1)
-	admin.expect("PUT "+policy, "^200")
+	admin.expect("PUT "+policy+"&approvers=", "^200")
 	id := admin.expect(request, changeRequestID)
 	if now := configState(admin); now != before {
 		admin.t.Errorf("%s was proposed, but left %s", write, now)
@@ -227,7 +227,7 @@ func testClusterOnADatabase(t *testing.T, db database.Server) {
 	admin, bob := createUsers(t, nodes[0])
 	admin.await("POST /v1/cs/configs?content=old&config_tags=y,x&"+v1, "^200")
 	admin.await("POST "+ext+"/config/publish?content=canary&expect=any&betaIps=share:100&"+v3+"-new", "^200")
-	admin.await("PUT "+policy, "^200")
+	admin.await("PUT "+policy+"&approvers=", "^200")
 	id := admin.await("POST /v3/admin/cs/config/propose?content=new&"+v3, changeRequestID)
 	nodes[0].Kill()
 	for _, s := range nodes[1:] {

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	requireApproval = "PUT " + changeRequests + "/policy?namespaceId=prod"
+	requireApproval = "PUT " + changeRequests + "/policy?namespaceId=prod&approvers="
 	getDoctorReport = "GET /v3/admin/core/doctor"
 	app             = "/v1/cs/configs?tenant=prod&group=G&dataId=app"
 )

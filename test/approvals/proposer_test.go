@@ -53,7 +53,7 @@ func TestProposerWritesOnlyThroughChangeRequests(t *testing.T) {
 		}
 	}
 	pat.expect(prepareRequest(admin, "POST "+ext+"/config/import/preview?namespaceId=prod ZIP"), `"may":true.*"requiresApproval":true`)
-	admin.expect("PUT "+policy+"&exempt=G/a", "^200")
+	admin.expect("PUT "+policy+"&approvers=&exempt=G/a", "^200")
 	pat.expect("POST "+ext+"/config/publish?content=new&expect=any&"+v3, "^403.*submit a change request instead")
 	send := connectGRPC(pat)
 	for _, kind := range []string{"ConfigPublishRequest", "ConfigRemoveRequest"} {

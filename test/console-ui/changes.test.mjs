@@ -57,7 +57,7 @@ test('the changes behind an incident are found and undone on one page, with appr
   await li.put('v1/ns/instance', { ...instance('127.0.0.3'), weight: 0 });
   await li.put('v3/admin/governance/intention', { ...order, mode: 'enforce', default: 'allow', deny: 'app:billing' });
   await on.to.post('v1/auth/permissions', { role: 'ops', resource: 'other:*:*', action: 'w' });
-  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'prod' });
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'prod', approvers: '' });
   await on.to.put('v3/console/ext/namespace/policy', { namespaceId: 'prod', protected: true });
   const list = page.getByRole('list', { name: 'Changes' });
   const incident = [
@@ -114,7 +114,7 @@ test('a team member undoes a change together with a later change, in Chinese on 
 test('intentions and their rules are undone in one change request', { skip }, async () => {
   await on.to.delete('v3/admin/cs/draft/policy', { namespaceId: 'prod' });
   await li.put('v3/admin/governance/intention', { ...order, mode: 'enforce', default: 'deny', allow: 'app:web', dubbo: 'order' });
-  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'prod' });
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'prod', approvers: '' });
   const page = await enter('li', '/changes');
   assert.equal(await page.getByText('condition-router').count(), 0);
   await press(page, 'Undo: li allowed only web to access order');
@@ -133,7 +133,7 @@ test('point-in-time restore submits the selected rows, and a config page undoes 
   await on.to.post('v3/console/ext/backups', {});
   for (const dataId of ['app.yaml', 'old.yaml']) await li.post('v1/cs/configs', { ...config(dataId), content: 'port: 1\n' });
   await li.put('v1/ns/instance', { ...instance('127.0.0.2'), enabled: false });
-  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'prod' });
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'prod', approvers: '' });
   const page = await enter('nacos', '/backups');
   const dialog = page.getByRole('dialog');
   await inspect(page);

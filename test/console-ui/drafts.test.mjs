@@ -41,6 +41,8 @@ test('the editor submits a change request, and another user approves it in Chine
   await dialog.getByText('Require approval for changes').click();
   await press(dialog, 'Save');
   await page.getByText('require approval by a second user').waitFor();
+  assert.deepEqual(JSON.parse(await on.to.get('v3/admin/cs/draft/policy/list')).data[0].approvers, ['nacos']);
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public', approvers: '' });
 
   await page.goto(at('/ns/public/configs/G/app.yaml/edit'));
   await write(page, 'port: 81\npassword: hunter2\n');
@@ -88,7 +90,7 @@ test('a withdrawn change request is merged onto a later change, edited and resub
   const publish = async (suffix, content) => JSON.parse(await on.to.post(`v3/console/ext/config/publish${suffix}`, { ...pool, type: 'yaml', expect: 'any', content })).data;
   await on.to.delete('v3/admin/cs/draft/policy', { namespaceId: 'public' });
   await publish('', 'size: 20\nidle: 1\nhost: a\n');
-  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public', approvers: '' });
   const { draftId } = await publish('/propose', 'size: 60\nidle: 1\nhost: a\n');
   await on.to.post('v3/admin/cs/draft/withdraw', { draftId, note: 'Use 50, not 60' });
   await on.to.delete('v3/admin/cs/draft/policy', { namespaceId: 'public' });
@@ -123,7 +125,7 @@ test('a withdrawn change request is merged onto a later change, edited and resub
 test('a double click submits one change request', { skip }, async () => {
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'twice', namespaceName: 'Twice' });
   await on.to.publish('twice.yaml', 'a: 1\n', { tenant: 'twice', type: 'yaml' });
-  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'twice' });
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'twice', approvers: '' });
   const page = await on.open({ allow });
   const sent = [];
   page.on('request', (request) => request.url().endsWith('/propose') && sent.push(request.url()));

@@ -35,7 +35,7 @@ async function furnish(server) {
   await to.publish('mail.yaml', `from: shop\npassword: ${leaked}\n`, { tenant: 'staging', type: 'yaml' });
   await to.delete('v1/cs/configs', { tenant: 'prod', group: prod.groupName, dataId: 'coupons.yaml' });
   await to.post('v3/console/ext/config/publish', { ...prod, dataId: 'db.yaml', content: configs['db.yaml'].replace('db', 'db2'), expect: 'absent', betaIps: '127.0.2.2' });
-  await to.put('v3/admin/cs/draft/policy', { namespaceId: 'prod' });
+  await to.put('v3/admin/cs/draft/policy', { namespaceId: 'prod', approvers: '' });
   return to;
 }
 

@@ -107,7 +107,7 @@ test('an outage and a pending approval appear in the badges and on Overview for 
   const [page, member, other] = [await enter('nacos'), await enter('bob'), await enter('eve')];
   await visit(page, at('/settings'));
   await on.to.register('fraud', '127.0.0.11', 80, { ...lasting, healthy: false });
-  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'prod' });
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'prod', approvers: '' });
   await on.to.post('v3/admin/cs/config/propose', { namespaceId: 'prod', groupName: 'DEFAULT_GROUP', dataId: 'order-db.yaml', content: 'host: db2\n', note: 'Move to the new database' });
   for (const one of [page, member]) for (const name of ['Changes 1 waiting for approval', 'Alarms 1 firing']) await sidebar(one).getByRole('link', { name }).waitFor();
   await sidebar(page).getByRole('link', { name: 'Overview' }).click();
@@ -182,7 +182,7 @@ test('a degraded service without an alarm and a pending approval are both report
   await Promise.all(Array.from({ length: 61 }, (_, i) => register(`shop-${i}`, 80)));
   await register('shop-0', 81);
   await to.register('shop-0', '127.0.0.11', 82, { metadata: lasting.metadata, enabled: false });
-  await to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
+  await to.put('v3/admin/cs/draft/policy', { namespaceId: 'public', approvers: '' });
   await to.post('v3/admin/cs/config/propose', { groupName: 'G', dataId: 'a.txt', content: 'a' });
   const page = await open({ viewport: { width: 1366, height: 768 } });
   await page.getByRole('status').filter({ hasText: /Needs attention\s*1 service is degraded/ }).waitFor();

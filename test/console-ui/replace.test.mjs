@@ -23,7 +23,7 @@ const on = stage({
     await to.post('v3/console/ext/config/publish', { namespaceId: 'staging', groupName: 'DEFAULT_GROUP', dataId: 'orders.yaml', content: texts['orders.yaml'].replace('@db', '@db2'), expect: 'absent', betaIps: '10.9.9.9' });
     await to.publish('shop.yaml', 'port: 81\npool:\n  size: 9\n  idle: 2\ndebug: true\n', { tenant: 'dev', type: 'yaml' });
     await to.publish('shop.yaml', '# ours\npool:\n  size: 5 # enough\nport: 80\nzone: a\n', { tenant: 'prod', type: 'yaml' });
-    await to.put('v3/admin/cs/draft/policy', { namespaceId: 'prod' });
+    await to.put('v3/admin/cs/draft/policy', { namespaceId: 'prod', approvers: '' });
     await to.post('v1/auth/users', { username: 'bob', password });
     await to.post('v1/auth/roles', { username: 'bob', role: 'ops' });
     await to.post('v1/auth/permissions', { role: 'ops', resource: 'prod:*:*', action: 'rw' });

@@ -85,7 +85,7 @@ test('a percentage rollout is started from the review, increased, submitted for 
   await inspect(page);
   await page.getByRole('link', { name: 'View rollout' }).click();
 
-  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public', approvers: '' });
   await page.reload();
   await press(page, 'Adjust');
   assert.equal(await dialog.getByLabel('Percentage of clients').inputValue(), '50');
@@ -232,7 +232,7 @@ test('an automatic rollout is paused and resumed, and its failed canary is repai
 
 test('a canary for one client is approved by its diff from the main version, and is aborted without approval', { skip }, async () => {
   await on.to.publish('orders.yaml', old, { type: 'yaml' });
-  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public', approvers: '' });
   const page = await on.open({ allow: [/^401 GET .*ext\/me$/, /^400 POST .*(gray\/preview|publish\/dry-run)$/] });
   const dialog = page.getByRole('dialog');
   const showsThreeLines = (within) => Promise.all(['+3', '−3'].map((count) => within.getByText(count, { exact: true }).waitFor()));
@@ -275,7 +275,7 @@ test('a canary for one client is approved by its diff from the main version, and
 });
 
 test('selecting specific clients replaces the default percentage, but not a percentage that the user chose', { skip }, async () => {
-  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' }).then(() => on.to.delete('v3/admin/cs/draft/policy', { namespaceId: 'public' })); // an earlier test may have left a policy
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public', approvers: '' }).then(() => on.to.delete('v3/admin/cs/draft/policy', { namespaceId: 'public' })); // an earlier test may have left a policy
   await on.to.publish('narrow.yaml', 'a: 1\n', { type: 'yaml' });
   const page = await on.open({ allow: [/^401 GET .*ext\/me$/] });
   const dialog = page.getByRole('dialog');

@@ -79,7 +79,7 @@ test('the list includes a service that is down and one with only a catalog entry
 
 test('intentions that change rules are submitted for approval, and other intentions are saved directly', { skip }, async () => {
   await on.to.put(`${governance}/intention`, { serviceName: 'orders', mode: 'enforce' });
-  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public', approvers: '' });
   const page = await enter('/ns/public/callers');
   const dialog = page.getByRole('dialog');
   await page.getByRole('link', { name: 'orders.condition-router' }).waitFor();

@@ -242,6 +242,7 @@ test('10: require approval in a namespace, and find the pending change request o
   await page.getByRole('menuitem', { name: 'Policy' }).click();
   await dialog.getByText('Require approval for changes').click();
   await finish(dialog, 'Save');
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'staging', approvers: 'nacos,bob' }); // the policy names only its creator
   await assert.rejects(on.li.publish('mail.yaml', 'from: li\n', { tenant: 'staging' }), /review|approval/);
   await find(page, 'mail.yaml');
   await page.getByRole('main').getByText('Edit', { exact: true }).click();

@@ -50,7 +50,7 @@ func grant(t *testing.T, s *server.Server, adminToken, member, namespace string)
 // propose requires approval in a namespace and submits a change request there.
 func propose(t *testing.T, s *server.Server, adminToken, author, namespace string) (id string) {
 	t.Helper()
-	request(t, s, adminToken, http.MethodPut, "/v3/admin/cs/draft/policy", "namespaceId", namespace)
+	request(t, s, adminToken, http.MethodPut, "/v3/admin/cs/draft/policy", "namespaceId", namespace, "approvers", "")
 	return stringField(t, request(t, s, author, http.MethodPost, ext+"/config/publish/propose",
 		"namespaceId", namespace, "groupName", "G", "dataId", "app", "content", "new", "expect", "absent"), "draftId")
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/internal/dubbo"
@@ -92,7 +93,8 @@ func (g *Gate) policyOf(tenant string) *Policy {
 func (g *Gate) Policies() []*Policy { return g.policies.All() }
 
 // Require sets the approval policy of a namespace. A nil list in p keeps the stored list, and an empty
-// list clears it.
+// list clears it. A new policy with nil Approvers names the actor, because an empty list also lets the
+// accounts of applications approve.
 func (g *Gate) Require(ctx context.Context, actor Actor, p Policy) error {
 	if err := cmp.Or(actor.requireLogin(), p.validate()); err != nil {
 		return err
@@ -100,8 +102,8 @@ func (g *Gate) Require(ctx context.Context, actor Actor, p Policy) error {
 	p.Approvers = actor.qualifyTeams(p.Approvers)
 	return g.policies.Update(ctx, p.Namespace, func(old *Policy) (*Policy, error) {
 		next := p
-		if old != nil && p.Approvers == nil {
-			next.Approvers = old.Approvers
+		if p.Approvers == nil {
+			next.Approvers = cmp.Or(old, &Policy{Approvers: []string{auth.Person(actor.name())}}).Approvers
 		}
 		if old != nil && p.Exempt == nil {
 			next.Exempt = old.Exempt

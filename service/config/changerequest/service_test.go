@@ -54,7 +54,7 @@ func newFixture(t *testing.T) *fixture {
 	l.ann, l.bob = l.user("rw", "prod:*:*"), l.user("rw", "prod:*:*")
 	l.restart()
 	st.Must(t, l.publish(t.Context(), "old", "a", "b"))
-	st.Must(t, gate.Require(t.Context(), l.ann, changerequest.Policy{Namespace: "prod"}))
+	st.Must(t, gate.Require(t.Context(), l.ann, changerequest.Policy{Namespace: "prod", Approvers: []string{}}))
 	return l
 }
 
@@ -162,6 +162,20 @@ func TestDecisionPermissions(t *testing.T) {
 		st.Must(t, l.decide(lead, id, changerequest.Rejected))
 		st.Refused(t, "after a rejection", l.decide(lead, id, changerequest.Approved), service.Conflict)
 		st.Equal(t, "outcome", l.outcome(id), "rejected: old 1, old 1")
+	})
+}
+
+func TestNewPolicyNamesItsCreatorAsApprover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newFixture(t)
+		lead, policy := l.user("rw", "prod:*:*"), changerequest.Policy{Namespace: "prod"}
+		st.Must(t, l.o.Gate.Require(t.Context(), lead, policy))
+		st.Equal(t, "approvers of the stored policy", len(l.o.Gate.Policies()[0].Approvers), 0)
+		st.Must(t, l.o.Gate.Lift(t.Context(), "prod"))
+		st.Must(t, l.o.Gate.Require(t.Context(), lead, policy))
+		id := l.propose("new", "a")
+		st.Refused(t, "another writer", l.decide(l.bob, id, changerequest.Approved), service.Forbidden)
+		st.Must(t, l.decide(lead, id, changerequest.Approved))
 	})
 }
 

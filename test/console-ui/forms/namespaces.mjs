@@ -21,7 +21,7 @@ export const rows = {
   'namespace-policy': {
     prepare: async (to) => {
       await to.post(path, { customNamespaceId: 'ruled', namespaceName: 'Ruled' });
-      await to.put(approval, { namespaceId: 'ruled', exempt: 'dubbo' });
+      await to.put(approval, { namespaceId: 'ruled', approvers: '', exempt: 'dubbo' });
     },
     open: async (page, at) => {
       await page.goto(at('/namespaces?q=ruled'));

@@ -84,7 +84,7 @@ function PolicyFields({ ns, setUp, stored, refetch, onClose }: Props & { stored:
   const words = t.changeRequests;
   const name = useNamespaceName(ns);
   const titleOf = useTeamTitles();
-  const { admin } = useMe();
+  const { admin, username } = useMe();
   const teams = useQuery(teamsQuery).data ?? stored.teams; // includes the teams that the user creates in another tab
   const users = useUserNames();
   const newUsersRule = useNewUsersRule();
@@ -104,6 +104,8 @@ function PolicyFields({ ns, setUp, stored, refetch, onClose }: Props & { stored:
   useEffect(() => void (setUp && form.set('required', true)), []);
   const { values } = form;
   const { required, approvers } = values;
+  const creator = saved.required ? '' : username; // the server makes this user the approver of a new policy that names none
+  const effectiveApprovers = approvers.length || !creator ? approvers : [creator];
   const { staffing, approverTeam, newUsers, changedLevels } = plan(values);
   const levels = levelsOf(values.levels);
   const hasProposers = values.developers.length > 0 || teams.some((team) => rightsIn(team, ns, levels).config === 'rp');
@@ -167,7 +169,7 @@ function PolicyFields({ ns, setUp, stored, refetch, onClose }: Props & { stored:
               label={words.approvers}
               hint={strangers.length ? t.teams.strangers(listed(strangers)) : words.approversHint}
             >
-              {(props) => <Picker {...props} custom options={candidates} placeholder={words.anyWriter} value={approvers} onChange={setApprovers} />}
+              {(props) => <Picker {...props} custom options={candidates} placeholder={creator || words.anyWriter} value={approvers} onChange={setApprovers} />}
             </FormField>
           )}
           <NewUserFields form={form} names={newUsers} />
@@ -177,7 +179,7 @@ function PolicyFields({ ns, setUp, stored, refetch, onClose }: Props & { stored:
         <FieldGroup form={form} name="levels">
           <TeamAccess ns={ns} teams={teams} levels={levels} onChange={(team, level) => form.set('levels', withPair(values.levels, team, level))} />
         </FieldGroup>
-        {(required || hasProposers) && <Participants ns={ns} approvers={required ? approvers : []} levels={changedLevels} staffing={staffing} />}
+        {(required || hasProposers) && <Participants ns={ns} approvers={required ? effectiveApprovers : []} levels={changedLevels} staffing={staffing} />}
         <Part title={t.teams.protection} hint={t.policy.text}>
           <CheckField form={form} name="protected" label={t.policy.protect} hint={t.policy.protectText(name)} />
           <CheckField form={form} name="noteRequired" label={t.policy.requireNote} hint={t.policy.noteText} />
