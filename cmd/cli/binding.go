@@ -83,7 +83,7 @@ func newBinding(row *Command, p Process) *binding {
 	word := cmp.Or(row.verb(), "pharos")
 	b := &binding{def: row, process: p, Command: &cobra.Command{
 		Use: strings.TrimSpace(word + " " + row.Args), Short: row.Summary, Args: cobra.ArbitraryArgs,
-		Aliases: aliases[row.Name],
+		Aliases: aliases[row.Name], Hidden: row.Hidden,
 	}}
 	if example := cmp.Or(row.Example, examples[row.Name]); example != "" {
 		b.Example = "  " + strings.ReplaceAll(example, "\n", "\n  ")

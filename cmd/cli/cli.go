@@ -41,6 +41,7 @@ type Command struct {
 	Run     func(context.Context, *Call) error
 
 	Local   bool   // contacts no server and has no global flags
+	Hidden  bool   // omitted from the help, the completion and the reference
 	Example string // help examples; if empty, the table in examples.go is used
 }
 

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/cmd/internal/agent"
@@ -37,4 +39,14 @@ func runAgent(ctx context.Context, c *cli.Call) error {
 		err = agent.Run(ctx, f, o)
 	}
 	return errors.Join(err, log.Close())
+}
+
+// fillSecret is the command of the Job that the Helm chart renders if it has no cluster access.
+func fillSecret(ctx context.Context, c *cli.Call) error {
+	added, err := agent.FillSecret(ctx, c.Args[0], c.Args[1], func(name string) (string, bool) { return c.Getenv(name), true })
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(c.Stdout, "generated keys: %s\n", cmp.Or(strings.Join(added, ", "), "none"))
+	return err
 }

@@ -53,6 +53,10 @@ func commands() []*cli.Command {
 			},
 			Example: "pharos agent agent.yaml --check\npharos agent agent.yaml",
 		},
+		{
+			Name: "fill-secret", Args: "NAMESPACE NAME", Summary: "Generate the missing values of the Helm chart's Secret", Local: true, Hidden: true, Run: fillSecret,
+			Example: "pharos fill-secret default pharos",
+		},
 	}
 	version := &cli.Command{Name: "version", Summary: "Print the version", Local: true, Run: printVersion, Example: "pharos version"}
 	return append(append(running, maintenanceCommands(server)...), version)

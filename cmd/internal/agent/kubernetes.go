@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"net/http"
 	"net/url"
@@ -43,6 +44,26 @@ func (k *Kubernetes) api() kubesync.API {
 	return kubesync.API{Server: k.Server, TokenFile: k.TokenFile, CAFile: k.CAFile}
 }
 
+// podAPIServer returns the URL of the API server, or "" outside a pod.
+func podAPIServer(lookupEnv func(string) (string, bool)) string {
+	host, _ := lookupEnv("KUBERNETES_SERVICE_HOST")
+	if host == "" {
+		return ""
+	}
+	port, _ := lookupEnv("KUBERNETES_SERVICE_PORT")
+	return "https://" + net.JoinHostPort(host, cmp.Or(port, "443"))
+}
+
+// FillSecret generates the missing values of the Helm chart's Secret, using the pod's service
+// account. It returns the keys that it added.
+func FillSecret(ctx context.Context, namespace, name string, lookupEnv func(string) (string, bool)) ([]string, error) {
+	api := kubesync.API{Server: podAPIServer(lookupEnv), TokenFile: serviceAccountDir + "token", CAFile: serviceAccountDir + "ca.crt"}
+	if api.Server == "" {
+		return nil, errors.New("KUBERNETES_SERVICE_HOST is not set; run this command in a Kubernetes pod")
+	}
+	return api.FillSecret(ctx, namespace, name)
+}
+
 func (p *fileParser) validateKubernetes(n *yaml.Node, k *Kubernetes) {
 	k.Group, k.Cluster = cmp.Or(k.Group, naming.DefaultGroup), cmp.Or(k.Cluster, naming.DefaultCluster)
 	p.checkGroup(fieldNode(n, "group"), k.Group)
@@ -61,10 +82,7 @@ func (p *fileParser) validateKubernetes(n *yaml.Node, k *Kubernetes) {
 		}
 	}
 	k.Namespaces = slices.Compact(slices.Sorted(slices.Values(k.Namespaces)))
-	if host, _ := p.lookupEnv("KUBERNETES_SERVICE_HOST"); host != "" && k.Server == "" {
-		port, _ := p.lookupEnv("KUBERNETES_SERVICE_PORT")
-		k.Server = "https://" + net.JoinHostPort(host, cmp.Or(port, "443"))
-	}
+	k.Server = cmp.Or(k.Server, podAPIServer(p.lookupEnv))
 	if !isHTTPURL(k.Server) || !strings.HasPrefix(k.Server, "https://") {
 		p.reportMissing(fieldNode(n, "server"), "server must be the API server's URL, such as https://10.0.0.1:6443; it is optional only in a pod")
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -47,19 +48,25 @@ func (a API) Credentials(ctx context.Context) (token string, roots *x509.CertPoo
 	return strings.TrimSpace(token), roots, nil
 }
 
-// get passes the body of a successful response to read. ctx must have a deadline. Requests are
-// rare, so each one rereads the credentials, which Kubernetes rotates, and opens its own connection,
-// because an earlier connection may be dead. Redirects are not followed.
+// get passes the body of a successful response to read. ctx must have a deadline.
 func (a API) get(ctx context.Context, path string, query url.Values, accept string, read func(io.Reader) error) error {
+	return a.send(ctx, http.MethodGet, path+"?"+query.Encode(), http.Header{"Accept": {accept}}, http.NoBody, read)
+}
+
+// send is like get, for any method. Requests are rare, so each one rereads the credentials, which
+// Kubernetes rotates, and opens its own connection, because an earlier connection may be dead.
+// Redirects are not followed.
+func (a API) send(ctx context.Context, method, target string, header http.Header, body io.Reader, read func(io.Reader) error) error {
 	token, roots, err := a.Credentials(ctx)
 	if err != nil {
 		return err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(a.Server, "/")+path+"?"+query.Encode(), http.NoBody)
+	req, err := http.NewRequestWithContext(ctx, method, strings.TrimRight(a.Server, "/")+target, body)
 	if err != nil {
 		return err
 	}
-	req.Header = http.Header{"Authorization": {"Bearer " + token}, "Accept": {accept}, "User-Agent": {"pharos-agent"}}
+	req.Header = http.Header{"Authorization": {"Bearer " + token}, "User-Agent": {"pharos-agent"}}
+	maps.Copy(req.Header, header)
 	t := &http.Transport{
 		DialContext: a.Dial, DisableKeepAlives: true, TLSHandshakeTimeout: connectTimeout,
 		TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
