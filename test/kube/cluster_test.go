@@ -81,9 +81,10 @@ func TestUpgrade(t *testing.T) {
 	sh.awaitCluster("pharos", 3)
 	const versions = `for i in 0 1 2; do kubectl exec pharos-$i -- pharos version; done | sort -u`
 	sh.run(versions + " | grep old-")
-	load := startTraffic(sh)
+	load, values := startTraffic(sh), sh.run(secretValues)
 	sh.run(sh.manual("Upgrade", 1)[0])
 	load.verify(sh.awaitCluster("pharos", 3))
 	sh.checkOutput(versions, sh.run(server.Static(t)+" version"))
 	sh.checkLogin(load.ip, password)
+	sh.checkOutput(secretValues, values)
 }

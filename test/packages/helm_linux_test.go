@@ -36,9 +36,6 @@ func testValueEffects(t *testing.T, r release) {
 	sh, without := hostShell(t).forRelease(r), map[string]string{}
 	for name, e := range effects {
 		flags := "--set '" + e.requires + "'"
-		if e.filter == "" { // generated secrets differ in each rendering
-			flags = "--set existingSecret=own"
-		}
 		if without[flags] == "" {
 			without[flags] = sh.renderObjects(flags)
 		}
@@ -59,14 +56,22 @@ func testValueEffects(t *testing.T, r release) {
 }
 
 // renderObjects renders the chart and returns the objects as JSON, keyed by kind. It omits the
-// headless service.
+// headless service, and the objects of the Job that fills the Secret.
 func (s shell) renderObjects(flags string) string {
 	s.t.Helper()
+	return s.keyByKind(s.run("helm template pharos *.tgz "+flags+chooseAuth), func(doc string) bool {
+		return !strings.Contains(doc, "clusterIP: None") && !strings.Contains(doc, "name: pharos-secret")
+	})
+}
+
+// keyByKind converts the selected documents of a manifest to a JSON object, keyed by kind.
+func (s shell) keyByKind(manifest string, selected func(doc string) bool) string {
+	s.t.Helper()
 	all := map[string]any{}
-	for doc := range strings.SplitSeq(s.run("helm template pharos *.tgz "+flags+chooseAuth), "\n---\n") {
+	for doc := range strings.SplitSeq(manifest, "\n---\n") {
 		var object map[string]any
 		must(s.t, yaml.Unmarshal([]byte(doc), &object))
-		if !strings.Contains(doc, "clusterIP: None") {
+		if selected(doc) {
 			all[object["kind"].(string)] = object
 		}
 	}

@@ -15,8 +15,8 @@ podManagementPolicy: Parallel
 # DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local
 
-# Name of an existing Secret with the keys admin-password and cluster-secret. If empty, the chart generates both.
-# Set this if you render the chart without cluster access, as Argo CD does. Otherwise, every render generates new secrets.
+# Name of an existing Secret with the keys admin-password and cluster-secret. If empty, both are generated once.
+# If you render the chart without cluster access, as Argo CD does, a Job generates them in the cluster.
 existingSecret: ""
 
 # Pharos settings as environment variables. One of these two is required:

@@ -33,6 +33,12 @@ app.kubernetes.io/name: pharos-sync
 app.kubernetes.io/instance: {{ quote .Release.Name }}
 {{- end }}
 
+{{/* The same applies to the pod of the Job that fills the Secret. */}}
+{{- define "pharos.secretSelector" -}}
+app.kubernetes.io/name: pharos-secret
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{- end }}
+
 {{- define "pharos.metadata" -}}
 {{ include "pharos.metadataWith" (list . dict) }}
 {{- end }}
