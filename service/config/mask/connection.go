@@ -62,13 +62,17 @@ func (c *connectionScanner) scanLine(from, to int) {
 	// A password ends at an "@", or has a secret name in a parameter. A URL can also have a secret word to exclude.
 	t := c.text[from:to]
 	mayHaveNames := strings.Contains(t, "=") || strings.Contains(t, "/")
-	if !strings.Contains(t, "@") && (!mayHaveNames || !c.masker.hasSecretWord(t)) {
+	hasBotURL := mayHaveBotURL(t)
+	if !hasBotURL && !strings.Contains(t, "@") && (!mayHaveNames || !c.masker.hasSecretWord(t)) {
 		return
 	}
 	c.line, c.offset = strings.TrimRight(t, " \t\r\n"), from
 	c.values = delimitedValues(c.line)
 	if strings.Contains(c.line, "/") {
 		c.scanURLs()
+	}
+	if hasBotURL {
+		c.scanBotURLs()
 	}
 	if strings.Contains(c.line, "@") {
 		c.scanOracle()
@@ -159,6 +163,14 @@ func (c *connectionScanner) scanURLs() {
 			c.hide(from, from+len(token[1]))
 		}
 		c.excludeFromScan(from, from+len(urlHost.FindString(url)))
+	}
+}
+
+// scanBotURLs hides the part of a chat bot's URL that lets anyone post messages.
+func (c *connectionScanner) scanBotURLs() {
+	for _, at := range rules.BotURLs.FindAllStringSubmatchIndex(c.line, -1) {
+		c.excludeFromScan(at[0], at[2])
+		c.hide(at[2], at[3])
 	}
 }
 

@@ -28,6 +28,13 @@ func TestFill(t *testing.T) {
 		{title: "a rotation that added quotes", name: "a.yml", current: "password: 'p: x'\n", file: "password: §\n", want: "password: 'p: x'\n"},
 		{title: "a rotation that removed quotes", name: "a.yml", current: "password: x\n", file: "password: \"§\"\n", want: "password: x\n"},
 		{title: "another host in a URL", name: "a.yml", current: "url: mysql://u:p@ss@a/db\n", file: "url: mysql://u:§@b/db\n", want: "url: mysql://u:p@ss@b/db\n"},
+		{title: "short and Chinese names", name: "a.properties", current: "sk=x\n密码=y\nappKey=z\n", file: "appKey=§\n密码=§\nsk=§\n", want: "appKey=z\n密码=y\nsk=x\n"},
+		{
+			title: "reordered bot URLs", name: "a.yml",
+			current: "a: https://h/webhook/send?key=x\nb: https://h/bot/v2/hook/y\nc: https://hooks.slack.com/services/T/B/z\n",
+			file:    "c: https://hooks.slack.com/services/§\nb: https://h/bot/v2/hook/§\na: https://h/webhook/send?key=§&debug=1\n",
+			want:    "c: https://hooks.slack.com/services/T/B/z\nb: https://h/bot/v2/hook/y\na: https://h/webhook/send?key=x&debug=1\n",
+		},
 		{title: "a rotation that quoted a URL", name: "a.yml", current: "url: \"mysql://u:a\\\\b@a/db\"\n", file: "url: mysql://u:§@a/db\n", want: "url: \"mysql://u:a\\\\b@a/db\"\n"},
 		{title: "a requoted and edited URL", name: "a.yml", current: "url: mysql://u:a\\b@a/db\n", file: "url: \"mysql://u:§@b/db\"\n", wantError: "other quotes"},
 		{title: "a comment after the mask", name: "a.yml", current: "password: x # old\n", file: "password: § # new\n", want: "password: x # new\n"},

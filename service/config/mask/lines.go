@@ -113,7 +113,7 @@ func (l *lineScanner) scanNameEntry(i int, t string) {
 	}
 }
 
-// suffixValue returns the first secret name in line i that ends in "pass" or "key", and the offset
+// suffixValue returns the first secret name in line i that is a suffixName, and the offset
 // of its value in t, the text of that line. The offset is -1 if there is no such name.
 func (l *lineScanner) suffixValue(i int, t string) (name string, from int) {
 	if at := suffixDirective.FindStringSubmatchIndex(directivePart(t)); at != nil {

@@ -37,19 +37,36 @@ func Reject(content string) error {
 // Limits on the keywords: their number, and the letters and digits in each.
 const (
 	MaxKeys   = 64 // the maximum number of keywords
-	MinLetter = 3  // the minimum number of letters and digits in a keyword
+	MinLetter = 3  // the minimum number of letters and digits in a keyword, unless it is Chinese
 	MaxLetter = 64 // the maximum number of letters and digits in a keyword
 )
 
 // DefaultKeys returns the default keywords. A value is secret if its key name contains one.
 func DefaultKeys() []string { return slices.Clone(rules.Keywords) }
 
+// WithDefaultKeys returns the default keywords, followed by the other words of keys.
+func WithDefaultKeys(keys []string) []string {
+	return append(DefaultKeys(), slices.DeleteFunc(slices.Clone(keys), isDefaultKey)...)
+}
+
+func isDefaultKey(word string) bool {
+	return slices.ContainsFunc(rules.Keywords, func(known string) bool { return strings.EqualFold(known, word) })
+}
+
+// minLetters returns the minimum length of a keyword. Most Chinese words have two characters.
+func minLetters(keyword string) int {
+	if strings.ContainsFunc(keyword, func(r rune) bool { return unicode.Is(unicode.Han, r) }) {
+		return 2
+	}
+	return MinLetter
+}
+
 // ErrKeys is returned for a keyword list that is empty, too long or has an invalid keyword.
-var ErrKeys = errors.New("expected 1 to 64 keywords, each consisting of 3 to 64 letters and digits")
+var ErrKeys = errors.New("expected 1 to 64 keywords, each consisting of 3 to 64 letters and digits, or of 2 Chinese characters")
 
 // Masker hides the values of keys whose names contain one of its keywords. Matching ignores case,
 // and "-", "_", "." and spaces between letters. Regardless of the keywords, it also hides private
-// keys, passwords in connection strings, and well-known names that end in "pass" or "key".
+// keys, secrets in connection strings and bot URLs, and well-known names that end in "pass", "key" or "sk".
 type Masker struct {
 	keyword     *wordSet       // any keyword
 	key         *regexp.Regexp // a secret name and its separator
@@ -92,11 +109,11 @@ func New(keys []string) (*Masker, error) {
 				return nil, ErrKeys
 			}
 		}
-		if len(letters) < MinLetter || len(letters) > MaxLetter {
+		if len(letters) < minLetters(k) || len(letters) > MaxLetter {
 			return nil, ErrKeys
 		}
 		words = append(words, strings.Join(letters, `[-_. ]?`))
-		if !slices.ContainsFunc(rules.Keywords, func(known string) bool { return strings.EqualFold(known, strings.Join(letters, "")) }) {
+		if !isDefaultKey(strings.Join(letters, "")) {
 			added = append(added, words[len(words)-1])
 		}
 	}
@@ -219,7 +236,7 @@ func (m *Masker) findInContent(content *keypaths.Content) []span {
 // mayHaveSecrets returns false if text certainly has no secrets. Most texts need only this cheap
 // check.
 func (m *Masker) mayHaveSecrets(text string) bool {
-	return m.hasSecretWord(text) || strings.ContainsAny(text, `@\`) || strings.Contains(text, pemHeader) || hasHTTPScheme(text)
+	return m.hasSecretWord(text) || strings.ContainsAny(text, `@\`) || strings.Contains(text, pemHeader) || hasHTTPScheme(text) || mayHaveBotURL(text)
 }
 
 // mergeSpans sorts spans, trims white space from their ends, drops empty spans and merges

@@ -174,7 +174,7 @@ func TestNeighborsStayVisible(t *testing.T) {
 func TestKeywords(t *testing.T) {
 	t.Parallel()
 	for name, keys := range map[string][]string{
-		"none": nil, "short": {"pw"}, "long": {strings.Repeat("x", 65)}, "a pattern": {"pass.*"}, "many": slices.Repeat([]string{"word"}, MaxKeys+1), "spaces": {"   "},
+		"none": nil, "short": {"pw"}, "one character": {"密"}, "long": {strings.Repeat("x", 65)}, "a pattern": {"pass.*"}, "many": slices.Repeat([]string{"word"}, MaxKeys+1), "spaces": {"   "},
 	} {
 		if _, err := New(keys); err == nil {
 			t.Errorf("%s: is taken", name)

@@ -7,24 +7,22 @@ import (
 	"unicode"
 )
 
-// "pass" and "key" are too common to match anywhere in a name, as the keywords do (passive,
-// routing-key). The rules in this file match them only at the end of a name, and apply regardless
-// of the keywords.
+// "pass", "key" and "sk" (secret key) are too common to match anywhere in a name, as the keywords do
+// (passive, routing-key, task). The rules in this file match them only as the suffix of a name, and
+// apply regardless of the keywords.
 
-// suffixName is a pattern for a name that ends in "pass" or "key", with an optional index.
-const suffixName = `[\pL\pN_.\[\]-]*(?i:pass|key)[\d_.\[\]-]*`
+// suffixName is a pattern for a name that ends in "pass", "key" or the word "sk", with an optional index.
+const suffixName = `[\pL\pN_.\[\]-]*(?:(?i:pass|key)|(?:\b|[\d_])(?i:sk)|[a-z]S[Kk])[\d_.\[\]-]*`
 
 var (
-	suffixWord = newWordSet("", "pass", "key") //nolint:gochecknoglobals // read-only table
-	// suffixEntry matches a name that ends in "pass" or "key", and its separator.
+	suffixWord = newWordSet("", "pass", "key", "sk") //nolint:gochecknoglobals // read-only table
+	// suffixEntry matches a suffixName and its separator.
 	suffixEntry = regexp.MustCompile(`(` + suffixName + `)[\\"'\x60]*[ \t]*[:=]=?>?`)
-	// suffixDirective matches a name that ends in "pass" or "key" at the start of a line, followed
-	// by white space.
+	// suffixDirective matches a suffixName at the start of a line, followed by white space.
 	suffixDirective = regexp.MustCompile(`^[ \t#]*(` + suffixName + `)[ \t]+[^\s:=]`)
-	// suffixReference matches an entry whose value is a name that ends in "pass" or "key", as in
-	// "name: DB_PASS".
+	// suffixReference matches an entry whose value is a suffixName, as in "name: DB_PASS".
 	suffixReference = regexp.MustCompile(`(?:^|[\s{,<"'-])(?i:name|key|id|property)["']?[ \t]*[:=][ \t]*["']?(` + suffixName + `)(?:["'\s,}]|$)`)
-	// suffixTag matches a tag whose name, key or id attribute ends in "pass" or "key".
+	// suffixTag matches a tag whose name, key or id attribute is a suffixName.
 	suffixTag = regexp.MustCompile(`<([\pL_][\pL\pN_.:-]*)(\s(?:[^<>]*?\s)?(?i:name|key|id)\s*=\s*["'](` + suffixName + `)["'][^<>]*)>`)
 	// forwarding matches the directives of nginx and Apache that end in "pass".
 	forwarding = regexp.MustCompile(`^(?:(?:proxy|fastcgi|uwsgi|scgi|grpc|memcached)_pass|ProxyPass)$`)
@@ -36,11 +34,14 @@ func (m *Masker) isSecret(parentPath, name string) bool {
 	return m.keyword.MatchString(name) || m.hasSecretSuffix(parentPath, name)
 }
 
-// hasSecretSuffix reports whether name ends in "pass" or "key" and denotes a secret.
+// hasSecretSuffix reports whether name ends in "pass", "key" or "sk" and denotes a secret.
 func (m *Masker) hasSecretSuffix(parent, name string) bool {
 	name = strings.TrimRight(name, "0123456789_.[]-")
 	if stem, ok := cutSuffixFold(name, "pass"); ok {
 		return !rules.NotPasswords.MatchString(lastWord(stem))
+	}
+	if _, ok := cutSuffixFold(name, "sk"); ok {
+		return lastWord(name) == "sk"
 	}
 	if _, ok := cutSuffixFold(name, "key"); !ok {
 		return false

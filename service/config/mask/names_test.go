@@ -52,11 +52,24 @@ func TestKeyNames(t *testing.T) {
 		`{"timeout":"redis://:«123456»@cache"}`,
 		"token-ttl: «30 # password: old»\n",
 		"token-ttl: «30 # why\n  hunter2»\n",
+		"sk=«hunter2»\nak=visible\n",
+		"run --sk «hunter2» --task visible\n",
+		`<property id="task" name="db.pass" value="«hunter2»"/>`,
+		"# 数据库密码\nhost: db # 不含密码\n# 令牌有效期（默认30分钟）\nport: 1\n",
+		`\u5bc6\u7801=«hunter2»`,
 		"requirepass «hunter2»\nport 6379\n",
 		"location / {\n  proxy_pass http://backend;\n}\n",
 		"<property name='db.password'\n  value='«hunter2»'/>\n<property name='host' value='db'/>",
 	} {
 		checkMarked(t, m, input)
+	}
+}
+
+func TestOrdinaryTextNeedsOnlyThePrefilter(t *testing.T) {
+	t.Parallel()
+	const text = "task: 1\nDISK_SIZE: 2\nskip: true\nmaxSku: 3\nwebhook: http://host/hooks\n名称: 订单服务\n"
+	if newTestMasker(t).mayHaveSecrets(text) {
+		t.Errorf("%q passes the prefilter", text)
 	}
 }
 

@@ -10,12 +10,34 @@ import (
 
 // mayHaveSuffixName is the prefilter for the patterns that contain suffixName.
 func mayHaveSuffixName(t string) bool {
-	for _, end := suffixWord.index(t, 0); end >= 0; _, end = suffixWord.index(t, end) {
+	for end := suffixWordEnd(t, 0); end >= 0; end = suffixWordEnd(t, end) {
 		if end == len(t) || !isASCIILetter(t[end]) {
 			return true
 		}
 	}
 	return false
+}
+
+// suffixWordEnd returns the end of the first suffixWord in t at or after an offset, or -1. It skips an "sk"
+// that is part of a longer word, so that "task" and "disk" do not defeat the prefilters.
+func suffixWordEnd(t string, at int) int {
+	for {
+		from, end := suffixWord.index(t, at)
+		if end-from != len("sk") {
+			return end
+		}
+		startsWord := from == 0 || !isASCIILetter(t[from-1]) || (t[from] == 'S' && t[from-1] >= 'a')
+		if startsWord && (end == len(t) || !isASCIILetter(t[end])) {
+			return end
+		}
+		at = from + 1 // the "k" can start "key", as in aeskey
+	}
+}
+
+// mayHaveBotURL is the prefilter for rules.BotURLs.
+func mayHaveBotURL(t string) bool {
+	return strings.Contains(t, "hook") &&
+		(strings.Contains(t, "hook/") || strings.Contains(t, `hook\/`) || strings.Contains(t, "hooks.slack.com"))
 }
 
 // mayHaveNameEntry is the prefilter for Masker.nameEntry and suffixReference.
@@ -68,9 +90,9 @@ func (m *Masker) mayHaveSecretFlag(text string) bool {
 	return false
 }
 
-// hasSecretWord reports whether t contains a keyword, "pass" or "key".
+// hasSecretWord reports whether t contains a keyword, "pass", "key" or the word "sk".
 func (m *Masker) hasSecretWord(t string) bool {
-	return m.keyword.MatchString(t) || suffixWord.MatchString(t)
+	return m.keyword.MatchString(t) || suffixWordEnd(t, 0) >= 0
 }
 
 func isASCIILetter(c byte) bool { return 'a' <= c|0x20 && c|0x20 <= 'z' }

@@ -25,6 +25,7 @@ type nameRules struct {
 	PublicKinds  *regexp.Regexp // words that directly precede "key" in a name that is never secret
 	OptionNames  *regexp.Regexp // the last words of an option's name
 	OptionValues *regexp.Regexp // the value of an option
+	BotURLs      *regexp.Regexp // the URL of a WeCom, Feishu or Slack bot, with its secret as group 1; see mayHaveBotURL
 }
 
 var rules = func() (r nameRules) { //nolint:gochecknoglobals // read-only table

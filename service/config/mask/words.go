@@ -31,22 +31,25 @@ func newWordSet(separators string, words ...string) *wordSet {
 			}
 		}
 		s.words = append(s.words, letters)
-		markCases(&s.first, letters[0], i)
-		markCases(&s.second, letters[1], i)
+		markCases(&s.first, letters[0], 0, i)
+		markCases(&s.second, letters[0], 1, i)
+		markCases(&s.second, letters[1], 0, i)
 	}
-	for c := range s.second {
-		if c >= utf8.RuneSelf || strings.ContainsRune(separators, rune(c)) {
-			s.second[c] = math.MaxUint64
-		}
+	for _, c := range separators {
+		s.second[c] = math.MaxUint64
 	}
 	return s
 }
 
-// markCases sets a bit for the first byte of each case of a letter.
-func markCases(table *[256]uint64, letter rune, bit int) {
-	table[string(letter)[0]] |= 1 << bit
-	for other := unicode.SimpleFold(letter); other != letter; other = unicode.SimpleFold(other) {
-		table[string(other)[0]] |= 1 << bit
+// markCases sets a bit for the byte at an offset in each case of a letter that has such a byte.
+func markCases(table *[256]uint64, letter rune, offset, bit int) {
+	for other := unicode.SimpleFold(letter); ; other = unicode.SimpleFold(other) {
+		if encoded := string(other); offset < len(encoded) {
+			table[encoded[offset]] |= 1 << bit
+		}
+		if other == letter {
+			return
+		}
 	}
 }
 

@@ -11,7 +11,7 @@ const wordsOf = (name: string): string[] =>
     .match(/\p{L}+/gu) ?? [];
 
 function isSecretName(path: string): boolean {
-  if (keyword.test(path)) return true;
+  if (keyword.test(path) || wordsOf(path).at(-1) === 'sk') return true;
   const [, stem, suffix] = /^(.*)(pass|key)[\d_.[\]-]*$/i.exec(path) ?? [];
   if (!suffix) return false;
   const isPass = suffix.toLowerCase() === 'pass';
@@ -27,10 +27,11 @@ function isOption(path: string, text: string): boolean {
 }
 
 // Matches "key: value" and "key=value" in line-based formats, and a key whose value is nested. inTag matches <key>value</key>.
-const inLine = /^(?<indent>[ \t]*(?:-[ \t]+)?)["']?(?<key>[\w.[\]-]+)["']?[ \t]*[:=][ \t]*(?:(?<value>[^\s{[|>&#][^\n]*?),?[ \t]*$)?/dgm;
-const inTag = /<(?<key>[\w.-]+)>(?<value>[^<\n]+)<\/\k<key>>/dg;
+const inLine = /^(?<indent>[ \t]*(?:-[ \t]+)?)["']?(?<key>[\p{L}\w.[\]-]+)["']?[ \t]*[:=][ \t]*(?:(?<value>[^\s{[|>&#][^\n]*?),?[ \t]*$)?/dgmu;
+const inTag = /<(?<key>[\p{L}\w.-]+)>(?<value>[^<\n]+)<\/\k<key>>/dgu;
+const botURL = new RegExp(rules.botURLs, 'dg');
 
-/** Returns the ranges of the values whose keys are secret. */
+/** Returns the ranges of the values whose keys are secret, and of the secrets in bot URLs. */
 export function secretsIn(text: string): { from: number; to: number }[] {
   const found: { from: number; to: number }[] = [];
   const check = (path: string, match: RegExpExecArray) => {
@@ -46,5 +47,9 @@ export function secretsIn(text: string): { from: number; to: number }[] {
     else parents.push({ column: indent.length, path });
   }
   for (const match of text.matchAll(inTag)) check(match.groups!.key, match);
+  for (const match of text.matchAll(botURL)) {
+    const [from, to] = match.indices![1];
+    if (!found.some((other) => other.from < to && from < other.to)) found.push({ from, to });
+  }
   return found.sort((a, b) => a.from - b.from);
 }
