@@ -58,6 +58,20 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
+func TestMaskKeysAddToDefaults(t *testing.T) {
+	const setting = "pharos.console.mask.keys="
+	defaults := settings.Default().Console.MaskKeys
+	got := mustLoad(t, setting+"salt,Token,盐值", nil, nil).Settings.Console.MaskKeys
+	if diff := cmp.Diff(append(defaults, "salt", "盐值"), got); diff != "" {
+		t.Errorf("mask keys (-want +got):\n%s", diff)
+	}
+	most := setting + strings.Repeat("salt,", 48)
+	mustLoad(t, most, nil, nil)
+	if _, err := load(t, most+"pin", nil, nil); err == nil {
+		t.Error("49 additional words were accepted")
+	}
+}
+
 func TestSourcePrecedence(t *testing.T) {
 	const file = "server.port=1111\n"
 	image := "NACOS_APPLICATION_PORT=2222"
@@ -132,7 +146,7 @@ func TestInvalidValueErrors(t *testing.T) {
 		},
 		{
 			name: "words of secrets", args: []string{"--set", "pharos.console.mask.keys=password,pass.*"},
-			want: `flag --set: invalid value for pharos.console.mask.keys: "password,pass.*"; expected a list of at most 64 words, each with 3 to 64 letters or digits`,
+			want: `flag --set: invalid value for pharos.console.mask.keys: "password,pass.*"; expected a list of at most 48 additional words, each with 3 to 64 letters or digits, or 2 Chinese characters`,
 		},
 		{
 			name: "networks", args: []string{"--set", "pharos.outbound.allow=private, 10.0.0.0/40"},

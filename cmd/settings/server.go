@@ -86,7 +86,7 @@ func (c *Console) keys() []settingDef {
 		{name: "nacos.console.ui.enabled", doc: "Serve the web console.", value: boolean(&c.UI)},
 		{name: "pharos.console.dir", flag: "console-dir", usage: "directory of a web front end to serve instead of the built-in console", doc: "Directory of a web front end to serve instead of the built-in console.", value: text(&c.Dir)},
 		{name: "pharos.console.mask", doc: "Mask secret values in config content in the console and its API, except for users with the `reveal` permission. Client APIs always return unmasked content.", value: boolean(&c.Mask)},
-		{name: "pharos.console.mask.keys", doc: "Words that mark a key in a config as secret, in diffs, masked files and the console. A key is secret if its name contains one of these words, ignoring case, `-`, `_` and `.`.", value: secretWords(&c.MaskKeys)},
+		{name: "pharos.console.mask.keys", doc: "Words that mark a key in a config as secret, in diffs, masked files and the console. Your words are added to the default words, which always apply. A key is secret if its name contains one of these words, ignoring case, `-`, `_` and `.`.", value: secretWords(&c.MaskKeys)},
 	}
 }
 

@@ -128,14 +128,15 @@ func logLevel(ptr *slog.Level) value {
 	}
 }
 
-// secretWords binds the list of words that mark a config key as secret.
+// secretWords binds the list of words that mark a config key as secret. It always includes the default words.
 func secretWords(ptr *[]string) value {
 	words := list(ptr).(field[[]string]) //nolint:forcetypeassert // list always returns this type
 	split := words.parse
-	words.allowed, words.allowEmpty = "a list of at most 64 words, each with 3 to 64 letters or digits", false
+	words.allowed, words.allowEmpty = "a list of at most 48 additional words, each with 3 to 64 letters or digits, or 2 Chinese characters", false
 	words.parse = func(s string) ([]string, error) {
 		all, err := split(s)
 		if err == nil {
+			all = mask.WithDefaultKeys(all)
 			_, err = mask.New(all)
 		}
 		if err != nil {

@@ -13,7 +13,7 @@ func TestPipelineWithoutSecrets(t *testing.T) {
 	for _, name := range []string{"masks", "conflicts", "masked-mirror"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := server.Start(t, server.Options{DefaultAuth: true, Settings: map[string]string{"pharos.console.mask.keys": "password,token,salt"}})
+			s := server.Start(t, server.Options{DefaultAuth: true, Settings: map[string]string{"pharos.console.mask.keys": "salt"}})
 			workspaceOf(t, manual.AfterQuickStart(t, s)).runTranscript(readRepoFile(t, "test/approvals/testdata/"+name+".txt"))
 		})
 	}
