@@ -59,26 +59,20 @@ const (
 // keepRule returns the keepReason of the config GROUP/NAME.
 type keepRule func(name string) keepReason
 
-// keepUnmanaged returns a rule that preserves ignored configs and self-published configs, which
-// applications publish by themselves. A self-published config is not preserved if want has a
-// self-published config in the same group, because the tree then manages these configs. Other files
-// in the group do not count, because Dubbo's routing rules share a group with its metadata.
-func keepUnmanaged(source *treeSource, want fileTree) keepRule {
-	classify := func(name string) (group string, selfPublished bool) {
-		group, dataID, _ := strings.Cut(name, "/")
-		return group, config.SelfPublisher(config.Key{Group: group, DataID: dataID}) != ""
-	}
-	managed := map[string]bool{}
-	for name := range want {
-		if group, selfPublished := classify(name); selfPublished {
-			managed[group] = true
-		}
-	}
+// isSelfPublished reports whether applications publish the config GROUP/NAME by themselves.
+func isSelfPublished(name string) bool {
+	group, dataID, _ := strings.Cut(name, "/")
+	return config.SelfPublisher(config.Key{Group: group, DataID: dataID}) != ""
+}
+
+// keepUnmanaged returns a rule that preserves ignored configs and self-published configs. Running
+// applications would not publish those again.
+func keepUnmanaged(source *treeSource) keepRule {
 	return func(name string) keepReason {
-		switch group, selfPublished := classify(name); {
+		switch {
 		case source.isIgnored(name):
 			return keptIgnored
-		case selfPublished && !managed[group]:
+		case isSelfPublished(name):
 			return keptSelfPublished
 		}
 		return notKept
@@ -213,7 +207,7 @@ func planTree(ctx context.Context, c *Call, dir string) (*applyPlan, error) {
 		return nil, errors.Join(source.faults.Err(), err)
 	}
 	warnOfHold(ctx, c)
-	return checkedPlan(ctx, c, source, want, keepUnmanaged(source, want))
+	return checkedPlan(ctx, c, source, want, keepUnmanaged(source))
 }
 
 // warnOfHold warns if the namespace has held configs, which the server still serves although they have

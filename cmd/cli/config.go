@@ -336,7 +336,8 @@ func exportConfigs(ctx context.Context, c *Call) error {
 	return c.reportSuccess(atomicfile.Write(to, zip), "configs exported to %q", to)
 }
 
-// exportTree reads the configs of the namespace, and masks their secrets with --masked.
+// exportTree reads the configs of the namespace, and masks their secrets with --masked. A masked tree is
+// meant to be applied, so it omits self-published configs, whose files would conflict with the next deployment.
 func exportTree(ctx context.Context, c *Call) (fileTree, error) {
 	t, err := readNamespace(ctx, c, c.Namespace)
 	if err != nil || !c.isOn("masked") {
@@ -346,10 +347,17 @@ func exportTree(ctx context.Context, c *Call) (fileTree, error) {
 	if err != nil {
 		return nil, err
 	}
+	masked := fileTree{}
 	for name, content := range t {
-		t[name] = m.Hide(content).Shown
+		if !isSelfPublished(name) {
+			masked[name] = m.Hide(content).Shown
+		}
 	}
-	return t, nil
+	if skipped := len(t) - len(masked); skipped > 0 {
+		c.Notef("Skipped %s in namespace %s that applications publish by themselves (MCP servers or Dubbo metadata).",
+			pluralize(int64(skipped), "config"), cmp.Or(c.Namespace, publicNamespace))
+	}
+	return masked, nil
 }
 
 // exportAllNamespaces creates dir, with a subdirectory for each namespace that the user may read.
