@@ -147,7 +147,7 @@ func (p *fileParser) reportMissing(n *yaml.Node, cause string) {
 }
 
 // warnf records a problem that does not prevent startup. It skips a value whose variable failed to
-// expand, because that value already has a warning.
+// expand, because that value already has an error.
 func (p *fileParser) warnf(n *yaml.Node, format string, args ...any) {
 	if !p.unexpanded[n] {
 		p.warnings = append(p.warnings, textfile.Fault{File: p.path, Line: max(n.Line, 1), Cause: fmt.Sprintf(format, args...)})

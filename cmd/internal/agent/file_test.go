@@ -50,6 +50,12 @@ var invalidFiles = map[string]string{
 	"dns: &a {txt: *a}":                    "refers to itself",
 	"configs: [{reload: nginx -s reload}]": "must be a list",
 
+	"services: [{name: ${NONE}, port: 1}]":                  "line 2: environment variable NONE is unset or empty",
+	"configs: [{dataId: a, path: '${EMPTY}/a'}]":            "line 2: environment variable EMPTY is unset or empty",
+	"services: [{name: a, port: 1, metadata: {k: 'a${b'}}]": "line 2: invalid variable reference",
+	"services: [{name: a, port: 1, ip: 0.0.0.0}]":           "line 2: callers cannot connect",
+	"ip: '[::]'\nservices: [{name: a, port: 1}]":            "line 2: callers cannot connect",
+
 	"kubernetes:":                              "kubernetes requires a name",
 	"kubernetes: {name: a}":                    "kubernetes requires namespaces",
 	"kubernetes: {namespaces: [a/b]}":          "invalid Kubernetes namespace",
@@ -145,9 +151,6 @@ func TestWarnings(t *testing.T) {
 		{"- {name: a, port: 1, cluster: 杭州}", "invalid cluster name"},
 		{"- {name: a b, port: 1}", "invalid service name"},
 		{"- {name: c, port: 1, ip: '10.0.0.3:80'}", "not a valid IP address or host name"},
-		{"- {name: d, port: 1, ip: '${PHAROS_NO_SUCH}'}", "PHAROS_NO_SUCH is unset or empty"},
-		{"- {name: e, port: 1, ip: 0.0.0.0}", "callers cannot connect"},
-		{"- {name: f, port: 1, metadata: {password: 'pa${ss'}}", "invalid variable reference"},
 		{"- {name: g, port: 1, check: {command: [./none]}}", "not found; install it"},
 		{"configs:"},
 		{"- {dataId: a, path: a, reload: [systemctl reload nginx]}", "must be a separate list item"},
@@ -173,14 +176,13 @@ func TestWarnings(t *testing.T) {
 		assertContains(t, l[0], found[i+1], l[1])
 		st.Equal(t, "faults of "+l[0], len(found[i+1]), min(len(l[1]), 1))
 	}
-	st.Equal(t, "left out", fmt.Sprint(f.Services[1].invalidIP, f.Services[2].invalidIP, f.Services[3].invalidIP), "false true true")
-	st.Equal(t, "kept", f.Services[5].Metadata["password"], "pa${ss")
+	st.Equal(t, "left out", fmt.Sprint(f.Services[1].invalidIP, f.Services[2].invalidIP), "false true")
 	left, err := os.ReadDir(dir)
 	st.Must(t, err)
 	st.Equal(t, "files", len(left), 1)
 
 	_, err = Read(t.Context(), save(t, dir, "agent.yaml", text.String()+"nonsense: 1\npasswordFile: none"), "")
-	for _, want := range []string{"agent.yaml:2: URL for", "agent.yaml:25: unknown key", "agent.yaml:26: passwordFile"} {
+	for _, want := range []string{"agent.yaml:2: URL for", "agent.yaml:22: unknown key", "agent.yaml:23: passwordFile"} {
 		assertContains(t, "beside a refusal", err, want)
 	}
 }

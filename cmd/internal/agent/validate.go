@@ -110,8 +110,8 @@ func (p *fileParser) checkHost(n *yaml.Node, host string) {
 }
 
 func (p *fileParser) checkIP(n *yaml.Node, text string) {
-	if ip, _ := netip.ParseAddr(text); ip.IsUnspecified() {
-		p.warnf(n, "callers cannot connect to %s; set ip to an address of this host, or omit it", text)
+	if ip, _ := netip.ParseAddr(strings.Trim(text, "[]")); ip.IsUnspecified() {
+		p.errorf(n, "callers cannot connect to %s; set ip to an address of this host, or omit it", text)
 	}
 	p.checkHost(n, text)
 }

@@ -80,9 +80,9 @@ func (p *fileParser) substitute(n *yaml.Node, key string) {
 	if key == "command" || key == "verify" || key == "reload" {
 		return
 	}
-	before := len(p.warnings)
+	before := len(p.errs)
 	n.Value = variablePattern.ReplaceAllStringFunc(n.Value, func(written string) string { return p.expandVariable(n, written) })
-	p.unexpanded[n] = len(p.warnings) > before // expandVariable adds a warning for each failure
+	p.unexpanded[n] = len(p.errs) > before // expandVariable adds an error for each failure
 	n.Tag, n.Style = "!!str", yaml.DoubleQuotedStyle
 	switch key {
 	case "port", "weight", "failures", "ttl", "answers":
@@ -99,7 +99,7 @@ func (p *fileParser) expandVariable(n *yaml.Node, written string) string {
 	case "$${":
 		return "${"
 	case "${":
-		p.warnf(n, "invalid variable reference; use ${NAME} or ${NAME:-default}, or write $${ for a literal ${")
+		p.errorf(n, "invalid variable reference; use ${NAME} or ${NAME:-default}, or write $${ for a literal ${")
 		return written
 	}
 	name, fallback, hasFallback := strings.Cut(written[len("${"):len(written)-1], ":-")
@@ -108,7 +108,7 @@ func (p *fileParser) expandVariable(n *yaml.Node, written string) string {
 	case hasFallback && value == "":
 		return fallback
 	case value == "": // an empty value would silently select a default, such as the public namespace
-		p.warnf(n, "environment variable %[1]s is unset or empty; set it, add a default with ${%[1]s:-default}, or write $${%[1]s} for the literal text", name)
+		p.errorf(n, "environment variable %[1]s is unset or empty; set it, add a default with ${%[1]s:-default}, or write $${%[1]s} for the literal text", name)
 		return written
 	}
 	return value
