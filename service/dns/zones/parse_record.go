@@ -47,7 +47,9 @@ func (p *fileParser) addRecord(raw rawRecord) error {
 		return err
 	}
 	if len(options) == 0 && !p.exported { // the record was not written for Pharos
-		p.warnProviderFeatures(e)
+		if err := p.checkProviderFeatures(e); err != nil {
+			return err
+		}
 		p.reuseSpelling(e)
 		p.unifyTTL(e, raw.generated)
 	}
@@ -152,13 +154,13 @@ func (p *fileParser) unifyTTL(e *Entry, generated bool) {
 
 var routingComment = regexp.MustCompile(`\bAWS routing=.*`)
 
-// warnProviderFeatures warns about Route 53 and Cloudflare features that the import does not
-// reproduce.
-func (p *fileParser) warnProviderFeatures(e *Entry) {
+// checkProviderFeatures rejects a Route 53 routing policy, whose standby records would receive
+// traffic. It warns about the Cloudflare features that the import does not reproduce.
+func (p *fileParser) checkProviderFeatures(e *Entry) error {
 	comment := strings.Join(p.stmt.comments, " ")
 	if policy := routingComment.FindString(comment); policy != "" {
-		p.warnf("Route 53 routing policy is ignored (%.120s), so all %s records of %s receive equal traffic, including standby records; "+
-			"to set a weight, add a comment such as \"; pharos: weight=0\"", policy, e.Type, e.Name)
+		return unsupportedError{fmt.Errorf("routing policies from Route 53 are not supported (%.120s); "+
+			"in a zone file, add a comment such as \"; pharos: weight=0\", or create the record separately with its weight or networks", policy)}
 	}
 	if strings.Contains(comment, "cf-proxied:true") {
 		p.warnf("%s is proxied by Cloudflare, but Pharos returns the origin value, so clients bypass the proxy", e.Name)
@@ -167,6 +169,7 @@ func (p *fileParser) warnProviderFeatures(e *Entry) {
 		p.needsCloudflareWarning = false
 		p.warnf("TTL 1 on this and later lines is imported as 1 second; in Cloudflare it means automatic (300 seconds)")
 	}
+	return nil
 }
 
 // handleSOA checks that an SOA record belongs to the zone. If it is the first record of a file that

@@ -40,8 +40,8 @@ func TestProviderExports(t *testing.T) {
 		records           []string
 	}{
 		"cloudflare.zone": {"15", "11 11", []string{"@ 86400 IN NS a.ns.cloudflare.com.", "db 1 IN A 192.0.2.2", "www 1 IN A 192.0.2.1"}},
-		"cli53.zone":      {"6 7", "3 4 5", []string{"*.dev 300 IN CNAME db.corp.example.", "db 60 IN A 192.0.2.1", "db 60 IN A 192.0.2.2"}},
-		"route53.json":    {"10", "5", []string{"*.dev 300 IN CNAME db.corp.example.", "db 60 IN A 192.0.2.1", "db 60 IN A 192.0.2.2", `note 60 IN TXT "a@b; c"`}},
+		"cli53.zone":      {"4 5 6 7", "3", []string{"*.dev 300 IN CNAME db.corp.example."}},
+		"route53.json":    {"5 10", "", []string{"*.dev 300 IN CNAME db.corp.example.", `note 60 IN TXT "a@b; c"`}},
 		"windows.zone": {"12 14", "", []string{
 			"@ 600 IN A 192.0.2.1", "@ 3600 IN NS dc1.corp.example.", "_ldap._tcp 600 IN SRV 0 100 389 dc1.corp.example.",
 			"_ldap._tcp 600 IN SRV 0 100 389 dc2.corp.example.", "dc1 3600 IN A 192.0.2.1", `note 3600 IN TXT "one" "two"`,
@@ -61,6 +61,12 @@ func TestProviderExports(t *testing.T) {
 			st.Equal(t, name, r.After, want.records)
 		}
 	}
+}
+
+func TestWeightReplacesRoutingPolicy(t *testing.T) {
+	r, err := dryRun(t, open(t), `db 60 A 192.0.2.2 ; AWS routing="FAILOVER" failover="SECONDARY" ; pharos: weight=0`, false)
+	st.Must(t, err)
+	st.Equal(t, "records", r.After, []string{"db 60 IN A 192.0.2.2 ; pharos: weight=0"})
 }
 
 func TestErrorsAreListedAndNotSkipped(t *testing.T) {

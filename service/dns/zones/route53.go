@@ -129,8 +129,8 @@ func octalToDecimal(text string) string {
 	})
 }
 
-// statements converts the set to zone file statements on the given line. An alias gets the class AWS, which the
-// zone file parser reports as unsupported. A routing policy becomes a comment, which causes a warning.
+// statements converts the set to zone file statements on the given line. An alias gets the class AWS, and a
+// routing policy becomes a comment. The zone file parser reports both as unsupported.
 func (set *recordSet) statements(line int) (all []statement) {
 	name := strings.Replace(set.Name, `\052`, "*", 1)
 	if target := set.AliasTarget.DNSName; target != "" {
