@@ -109,6 +109,19 @@ func TestPublicPasswordCannotBeSet(t *testing.T) {
 	}
 }
 
+func TestNoAdministratorGetsThePublicPassword(t *testing.T) {
+	ctx, s := t.Context(), withDeveloper(t)
+	requireNoError(t, s.ChangePassword(ctx, "li", "nacos"))
+	if err := s.AppointAdmin(ctx, "li"); !service.Is(err, service.BadParam) || s.IsAdmin("li") {
+		t.Errorf("AppointAdmin() error = %v, want BadParam", err)
+	}
+	requireNoError(t, s.ChangePassword(ctx, "li", password))
+	requireNoError(t, s.AppointAdmin(ctx, "li"))
+	if err := s.ChangePassword(ctx, "li", "nacos"); !errors.Is(err, ErrPublicPasswordChosen) {
+		t.Errorf("ChangePassword() error = %v, want ErrPublicPasswordChosen", err)
+	}
+}
+
 func TestAnonymousTokenNeverIdentifiesAUser(t *testing.T) {
 	s := withPublicAdmin(t)
 	token := s.AnonymousLogin().Token

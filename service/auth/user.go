@@ -134,8 +134,11 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 		return err
 	}
 	s.Fresh(ctx, 0) // the checks below use local data
-	if u := s.snapshots.Load().users[name]; u == nil || !u.stored {
+	switch u := s.snapshots.Load().users[name]; {
+	case u == nil || !u.stored:
 		return service.Errorf(service.BadParam, "user %s not exist!", name).Because("user_missing", "name", name).At("username")
+	case password == publicPassword && u.holdsAdminRole():
+		return ErrPublicPasswordChosen
 	}
 	if err := s.checkNewPassword(ctx, name, password); err != nil {
 		return err

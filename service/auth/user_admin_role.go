@@ -24,7 +24,24 @@ func (s *Service) AppointAdmin(ctx context.Context, user string) error {
 		return service.Errorf(service.BadParam, "user %.60q cannot become an administrator; name a user who is in the user list and can log in", user).
 			Because("admin_unknown").At("username")
 	}
+	if err := s.rejectPublicPassword(ctx, user); err != nil {
+		return err
+	}
 	return s.grantAdminRole(ctx, user)
+}
+
+// rejectPublicPassword returns an error if the public password logs in as user, who is about to
+// become an administrator.
+func (s *Service) rejectPublicPassword(ctx context.Context, user string) error {
+	if s.IsAdmin(user) || s.isLDAPPlaceholder(user, publicPassword) {
+		return nil
+	}
+	isPublic, err := s.passwords.check(ctx, user, s.hashOf(user), publicPassword)
+	if isPublic {
+		return service.Errorf(service.BadParam, "user %s cannot become an administrator with the public default password of Nacos; change the password first", user).
+			Because("admin_public_password").At("username")
+	}
+	return err
 }
 
 // removeAdmin removes AdminRole from a user, unless no other administrator would remain.
