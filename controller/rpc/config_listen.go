@@ -124,7 +124,7 @@ func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (
 			if !client.deferReport(x) {
 				changed = append(changed, x)
 			}
-			if existed { // a new listener does not count as outdated
+			if existed || len(x.MD5) > 0 { // a new listener without content is starting, and not outdated
 				lags.Told(client.client, k, truncateLabel(string(x.MD5)))
 			}
 		case lags.Any():

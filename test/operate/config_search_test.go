@@ -44,6 +44,26 @@ CLIENT … VERSION  STATE
 `)
 }
 
+func TestNewListenerWithStaleContentIsOutdated(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	shell := manual.NewShell(t, s)
+	shell.Run(`$ printf two | pharos config set G/a - 2>/dev/null`)
+	c, _ := grpcclient.Connect(t, "127.0.0.1:"+strconv.Itoa(s.Port+1000), grpcclient.Options{IP: "127.0.0.1"}, grpcclient.Setup{Module: "config"})
+	_, err := c.Call(t.Context(), "ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"group":"G","dataId":"a","md5":"f97c5d29941bfb1b2fdab0874906ab82"}]}`, nil)
+	st.Must(t, err)
+	shell.Run(`$ pharos config listeners G/a
+CLIENT … VERSION … STATE
+127.0.0.1 … not in the history  outdated
+`)
+	_, err = c.Call(t.Context(), "ConfigQueryRequest", `{"group":"G","dataId":"a"}`, nil)
+	st.Must(t, err)
+	shell.Run(`$ pharos config listeners G/a
+CLIENT … VERSION  STATE
+127.0.0.1 … current  current
+`)
+}
+
 func TestOutdatedListenerNamesItsVersion(t *testing.T) {
 	t.Parallel()
 	s := server.Start(t, server.Options{})
