@@ -224,9 +224,9 @@ export const docs: Record<string, string> = {
   'nacos.core.auth.enabled':
     '是否要求客户端认证：true 拒绝未授权的请求；false 全部放行，但涉及凭据的接口除外；未设置时放行未授权的客户端请求，但会记录并统计。pharos.auth.mode 优先于此项',
   'nacos.core.auth.admin.enabled':
-    '管理 API 是否要求认证。未设置时：nacos.core.auth.enabled 或 nacos.core.auth.console.enabled 为 true 则要求；否则只要未关闭鉴权，存在管理员后即要求',
+    '管理 API 是否要求认证。未设置时：nacos.core.auth.enabled 或 nacos.core.auth.console.enabled 为 true 则要求；否则存在管理员后即要求，除非鉴权模式为 off（未设置 pharos.auth.mode 时，nacos.core.auth.enabled=false 即为 off）',
   'nacos.core.auth.console.enabled':
-    '控制台 API 是否要求认证。未设置时：nacos.core.auth.enabled 或 nacos.core.auth.admin.enabled 为 true 则要求；否则只要未关闭鉴权，存在管理员后即要求',
+    '控制台 API 是否要求认证。未设置时：nacos.core.auth.enabled 或 nacos.core.auth.admin.enabled 为 true 则要求；否则存在管理员后即要求，除非鉴权模式为 off（未设置 pharos.auth.mode 时，nacos.core.auth.enabled=false 即为 off）',
   'nacos.core.auth.caching.enabled': '不生效。Pharos 始终从内存读取用户和角色，并保持其为最新',
   'nacos.core.auth.server.identity.key': '服务端身份请求头的名称。携带此请求头且值等于 nacos.core.auth.server.identity.value 的请求不经过鉴权',
   'nacos.core.auth.server.identity.value': '服务端身份请求头的值，须保密；已公开的值会被忽略。未设置 pharos.cluster.secret 时，节点之间也用它相互认证',
