@@ -111,7 +111,7 @@ func (in *inputs) load(customWins bool) (*Loaded, error) {
 	l.applyNacosDefaults(r)
 	l.ignorePublicSecrets()
 	errs := l.relevantErrors(r.keys, invalid)
-	errs = append(errs, l.finalize(errs)...)
+	errs = slices.Concat(errs, l.findMisspelled(r), l.finalize(errs))
 	l.checkNacosEnvironment(r)
 	return l, errors.Join(errs...)
 }

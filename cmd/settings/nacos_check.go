@@ -148,6 +148,9 @@ func (c *nacosChecker) listUnusedDatabases() {
 	}
 }
 
+// useEmbedded ends the fix of each warning about a database that Pharos would not use.
+const useEmbedded = ", or set EMBEDDED_STORAGE=embedded (embeddedStorage) to use embedded storage"
+
 // checkDatabase keeps a server from starting on empty embedded storage if its settings may point to
 // a database. The exception is a standalone Nacos without a platform, which ignores db.url too. If the
 // settings select the storage explicitly, checkDatabase only lists the unused URLs.
@@ -157,8 +160,8 @@ func (c *nacosChecker) checkDatabase() {
 		c.listUnusedDatabases()
 		return
 	}
-	const useEmbedded = ", or set EMBEDDED_STORAGE=embedded (embeddedStorage) to use embedded storage"
 	url := r.rawValue("db.url.0")
+	c.checkSkippedDatabase(url.value != "")
 	nacosMayUseURL := strings.HasPrefix(url.value, "jdbc:") &&
 		(c.isNacosCluster(url.source) || r.isNacos33() || strings.HasPrefix(url.source, "environment PGSQL_"))
 	switch {
@@ -177,6 +180,23 @@ func (c *nacosChecker) checkDatabase() {
 		name := oneLine(r.missingProfiles[0])
 		c.addWarning(e.source+" activates the profile "+name+", which has no settings file, so Pharos would use embedded storage",
 			"put application-"+name+".properties next to the main file, or remove the profile"+useEmbedded)
+	}
+}
+
+// checkSkippedDatabase reports a file that only Spring reads if it has a database URL. A platform
+// counts only if the settings have a URL, because unrelated Spring projects use that key too.
+func (c *nacosChecker) checkSkippedDatabase(hasURL bool) {
+	r := c.reader
+	for _, path := range r.skippedPaths {
+		docs, _ := r.files.readDocuments(path, filepath.Ext(path)) // an unreadable path remains in Loaded.Skipped
+		for _, p := range slices.Concat(docs...) {
+			k, _ := findKey(p.key, r.keys)
+			if p.value != "" && (k.name == "db.url.0" || (k.name == platformKey && hasURL)) {
+				c.addWarning(p.source()+" specifies a database, but Pharos does not read that file and would use embedded storage",
+					"move its settings to the main settings file, or list the file in spring.config.import"+useEmbedded)
+				break
+			}
+		}
 	}
 }
 

@@ -22,6 +22,7 @@ type sourceReader struct {
 	unread  []Sign          // settings files that Nacos would read and Pharos cannot
 	skipped []Sign          // see [Loaded.Skipped]
 
+	skippedPaths    []string // the files and directories that skipped names
 	missingProfiles []string // active profiles that select no file or document
 }
 

@@ -12,6 +12,7 @@ const maxSkippedPaths = 20
 
 // findSkipped returns warnings for the Spring features that the settings use and the loader lacks.
 // They do not stop a first startup, because every startup of a container without a volume is one.
+// For the exception, see [nacosChecker.checkSkippedDatabase].
 func (s *springLoader) findSkipped() []Sign {
 	s.noteDefaultLocations()
 	s.noteHiddenIncludes()
@@ -22,6 +23,7 @@ func (s *springLoader) findSkipped() []Sign {
 		})
 	}
 	if paths := s.skippedPaths(); len(paths) > 0 {
+		s.reader.skippedPaths = paths
 		s.skipped = append(s.skipped, Sign{
 			"Nacos may read the settings in " + oneLine(strings.Join(paths, ", ")) + ", which Pharos does not read",
 			"move those settings to the main settings file, or list each file in spring.config.import",

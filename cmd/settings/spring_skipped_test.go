@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Settings that only Spring reads cause a warning, and never stop the startup.
+// Settings that only Spring reads cause a warning, and do not stop the startup.
 func TestSkippedSettingsAreNamed(t *testing.T) {
 	const imports, other = "spring.config.import=optional:", "config/application.properties"
 	for _, tt := range []struct {
@@ -37,6 +37,30 @@ func TestSkippedSettingsAreNamed(t *testing.T) {
 			l := setup{tt.env, tt.files}.mustLoad(t)
 			if got := filepath.ToSlash(join(l.Skipped)); (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) || len(l.Former) > 0 {
 				t.Errorf("warnings %q, want %q; fatal: %v", got, tt.want, l.Former)
+			}
+		})
+	}
+}
+
+func TestSkippedDatabaseStopsTheFirstStartup(t *testing.T) {
+	const other = "config/application.properties"
+	for _, tt := range []struct {
+		env   string
+		files files
+		want  string
+	}{
+		{files: files{other: databaseKeys}, want: other + ":2"},
+		{files: files{"application.yml": "db:\n  url:\n  - jdbc:mysql://db/nacos"}, want: "application.yml"},
+		{files: files{mainFile: databaseURL, other: "spring.datasource.platform=mysql"}, want: other + ":1"},
+
+		{files: files{other: "spring.sql.init.platform=h2\nspring.datasource.url=jdbc:h2:mem:shop"}},
+		{files: files{mainFile: databaseKeys, other: databaseKeys}},
+		{env: "EMBEDDED_STORAGE=embedded", files: files{other: databaseKeys}},
+	} {
+		t.Run(fmt.Sprint(tt.env, tt.files), func(t *testing.T) {
+			l := setup{tt.env, tt.files}.mustLoad(t)
+			if got := filepath.ToSlash(join(l.Former)); (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) {
+				t.Errorf("fatal warnings %q, want %q", got, tt.want)
 			}
 		})
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -30,7 +31,6 @@ type Row struct {
 const (
 	maxSuggestions = 5   // suggestions per missing config
 	maxLookups     = 100 // missing configs looked up per response
-	minTypoLength  = 4   // minimum name length in bytes for typo matching
 )
 
 // configName is a config key with its precomputed stem: the data ID in lowercase, without a known
@@ -54,40 +54,12 @@ func stemOf(dataID string) string {
 	}
 }
 
-// differsByTypo reports whether a and b differ by one wrong, missing or extra byte, or by one
-// transposition. It reports false if both are shorter than minTypoLength.
-func differsByTypo(a, b string) bool {
-	if len(a) < len(b) {
-		a, b = b, a
-	}
-	if len(a) < minTypoLength || len(a)-len(b) > 1 {
-		return false
-	}
-	i := commonPrefixLen(a, b)
-	switch {
-	case len(a) > len(b):
-		return a[i+1:] == b[i:]
-	case i == len(a):
-		return false
-	default:
-		return a[i+1:] == b[i+1:] || (a[i] == b[i+1] && a[i+1] == b[i] && a[i+2:] == b[i+2:])
-	}
-}
-
-// commonPrefixLen returns the length of the common prefix of a and b in bytes.
-func commonPrefixLen(a, b string) (n int) {
-	for n < len(a) && n < len(b) && a[n] == b[n] {
-		n++
-	}
-	return n
-}
-
 // differences lists the ways in which two names differ. It returns nil if they are equal or not
 // similar.
 func differences(a, b *configName) (out []string) {
 	nameDifference := ""
 	switch {
-	case a.stem != b.stem && !differsByTypo(a.stem, b.stem) && !differsByTypo(a.DataID, b.DataID):
+	case a.stem != b.stem && !textutil.DiffersByTypo(a.stem, b.stem) && !textutil.DiffersByTypo(a.DataID, b.DataID):
 		return nil
 	case a.DataID == b.DataID: // only the namespace or group can differ
 	case strings.EqualFold(a.DataID, b.DataID):
@@ -143,7 +115,7 @@ func findSimilar(all []configName, requested configName, viewer auth.Viewer) (ne
 		}
 	}
 	// A client that requests "production" more likely means "prod" than "dev".
-	similarity := func(n Near) int { return commonPrefixLen(n.Namespace, service.NamespaceID(requested.Tenant)) }
+	similarity := func(n Near) int { return textutil.CommonPrefixLen(n.Namespace, service.NamespaceID(requested.Tenant)) }
 	slices.SortFunc(near, func(a, b Near) int {
 		return cmp.Or(len(a.Differs)-len(b.Differs), similarity(b)-similarity(a), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Group, b.Group), cmp.Compare(a.DataID, b.DataID))
 	})
