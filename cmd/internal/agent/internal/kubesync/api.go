@@ -92,8 +92,6 @@ type object struct {
 	Metadata struct {
 		Namespace, Name, ResourceVersion string
 
-		CreationTimestamp string // in UTC with whole seconds, so the strings sort by time
-
 		Labels      labels
 		Annotations struct {
 			Service string `json:"pharos.service"`

@@ -31,7 +31,6 @@ type spec struct {
 // target is the wanted state of one service in the registry. It is immutable once planned.
 type target struct {
 	selected  bool                    // a selected Service has this name
-	owner     string                  // the Kubernetes namespace of the Service that has this name without an annotation
 	instances map[netip.AddrPort]spec // includes the endpoints that may become ready
 	portless  map[netip.Addr]bool     // ready endpoints that lack the selected port
 	unlisted  []string                // Kubernetes namespaces whose state is still unknown
@@ -44,8 +43,7 @@ func (t *target) retains(at netip.AddrPort, namespace string) bool {
 }
 
 func (t *target) equal(o *target) bool {
-	return t.selected == o.selected && t.owner == o.owner &&
-		maps.Equal(t.instances, o.instances) && maps.Equal(t.portless, o.portless) && slices.Equal(t.unlisted, o.unlisted)
+	return t.selected == o.selected && maps.Equal(t.instances, o.instances) && maps.Equal(t.portless, o.portless) && slices.Equal(t.unlisted, o.unlisted)
 }
 
 // problem is a mistake in a Service that its owner should fix.
@@ -62,7 +60,6 @@ type plan struct {
 
 func newPlan(origin string, sources []source) *plan {
 	p := &plan{origin: origin, targets: map[string]target{}, problems: map[problem]bool{}}
-	var selected []selectedService
 	for _, src := range sources {
 		services, allSlices, pods := src.services.snapshot(), src.slices.snapshot(), src.pods.snapshot()
 		if services == nil || allSlices == nil || pods == nil {
@@ -80,25 +77,11 @@ func newPlan(origin string, sources []source) *plan {
 			owner := slice.Metadata.Namespace + "/" + slice.Metadata.Labels.decode()["kubernetes.io/service-name"]
 			slicesOf[owner] = append(slicesOf[owner], slice)
 		}
-		for key, service := range services {
-			selected = append(selected, selectedService{service, slicesOf[key], pods})
+		for _, key := range slices.Sorted(maps.Keys(services)) {
+			p.addService(services[key], slicesOf[key], pods)
 		}
 	}
-	// The oldest Service comes first, so that a new Service cannot take over its name.
-	slices.SortFunc(selected, func(a, b selectedService) int {
-		return cmp.Or(cmp.Compare(a.service.Metadata.CreationTimestamp, b.service.Metadata.CreationTimestamp), cmp.Compare(a.service.key(), b.service.key()))
-	})
-	for _, s := range selected {
-		p.addService(s.service, s.endpointSlices, s.pods)
-	}
 	return p
-}
-
-// selectedService is a Service to sync, with the objects that describe its endpoints.
-type selectedService struct {
-	service        *object
-	endpointSlices []*object
-	pods           map[string]*object
 }
 
 func (p *plan) target(name string) *target {
@@ -108,29 +91,18 @@ func (p *plan) target(name string) *target {
 }
 
 func (p *plan) addService(service *object, endpointSlices []*object, pods map[string]*object) {
-	annotated := strings.TrimSpace(service.Metadata.Annotations.Service)
-	if annotated != "" && legal.ServiceName(annotated) != nil {
+	name := cmp.Or(strings.TrimSpace(service.Metadata.Annotations.Service), service.Metadata.Name)
+	if legal.ServiceName(name) != nil {
 		p.problems[problem{service.key(), "the annotation pharos.service is ignored; use up to 512 characters, without spaces, @@ or Chinese characters"}] = true
-		annotated = ""
+		name = service.Metadata.Name
 	}
-	name := cmp.Or(annotated, service.Metadata.Name)
-	t := p.targets[name]
-	if !t.selected {
-		t = target{selected: true, instances: map[netip.AddrPort]spec{}, portless: map[netip.Addr]bool{}}
+	if !p.targets[name].selected {
+		p.targets[name] = target{selected: true, instances: map[netip.AddrPort]spec{}, portless: map[netip.Addr]bool{}}
 	}
-	if annotated == "" {
-		t.owner = cmp.Or(t.owner, service.Metadata.Namespace)
-		if t.owner != service.Metadata.Namespace {
-			p.problems[problem{service.key(), "the Service is skipped, because an older Service in the namespace " + t.owner +
-				" has the same name; set the annotation pharos.service to another name, or to the same name to merge them"}] = true
-			return
-		}
-	}
-	p.targets[name] = t
 	for _, slice := range endpointSlices {
 		// A dual-stack Service lists each pod twice, so use only its primary family.
 		if families := service.Spec.IPFamilies; len(families) == 0 || families[0] == slice.AddressType {
-			p.addSlice(t, service, slice, pods)
+			p.addSlice(p.targets[name], service, slice, pods)
 		}
 	}
 }

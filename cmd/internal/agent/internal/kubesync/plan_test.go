@@ -1,10 +1,8 @@
 package kubesync
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -19,7 +17,7 @@ func cached(t *testing.T, objects ...string) *watcher {
 		if err := json.Unmarshal([]byte(text), o); err != nil {
 			t.Fatal(err)
 		}
-		o.Metadata.Namespace = cmp.Or(o.Metadata.Namespace, "shop")
+		o.Metadata.Namespace = "shop"
 		w.objects[o.key()] = o
 	}
 	return w
@@ -77,50 +75,5 @@ func TestMetadata(t *testing.T) {
 		`"preserved.heart.beat.timeout":"3600000","preserved.ip.delete.timeout":"3600000","team":"a","version":"v2"}`
 	if got := p.target("web").instances[netip.MustParseAddrPort("192.0.2.1:8080")].metadata; got != want || len(p.problems) != 1 {
 		t.Errorf("got %s and the problems %v, want %s and one problem", got, p.problems, want)
-	}
-}
-
-// webIn returns a namespace with a Service web that has one endpoint.
-func webIn(t *testing.T, namespace, created, annotation, ip string) source {
-	t.Helper()
-	return source{
-		namespace: namespace, pods: cached(t),
-		services: cached(t, fmt.Sprintf(`{"metadata": {"namespace": %q, "name": "web", "creationTimestamp": "%s-01-01T00:00:00Z",
-			"annotations": {"pharos.service": %q}}, "spec": {"ports": [{"protocol": "TCP"}]}}`, namespace, created, annotation)),
-		slices: cached(t, fmt.Sprintf(`{"metadata": {"namespace": %q, "labels": {"kubernetes.io/service-name": "web"}},
-			"ports": [{"port": 80}], "endpoints": [{"addresses": [%q]}]}`, namespace, ip)),
-	}
-}
-
-func addresses(instances map[netip.AddrPort]spec) string {
-	return fmt.Sprint(slices.SortedFunc(maps.Keys(instances), netip.AddrPort.Compare))
-}
-
-func TestOnlyAnAnnotationMergesNamespaces(t *testing.T) {
-	const both = "[192.0.2.1:80 192.0.2.2:80]"
-	for _, tt := range []struct {
-		prod, dev, want string
-		problems        int
-	}{
-		{"", "", "[192.0.2.1:80]", 1},
-		{"", "not valid", "[192.0.2.1:80]", 2},
-		{"", "web-dev", "[192.0.2.1:80]", 0},
-		{"", "web", both, 0},
-		{"web", "web", both, 0},
-	} {
-		p := newPlan("kubernetes/east", []source{webIn(t, "dev", "2025", tt.dev, "192.0.2.2"), webIn(t, "prod", "2024", tt.prod, "192.0.2.1")})
-		if got := addresses(p.target("web").instances); got != tt.want || len(p.problems) != tt.problems {
-			t.Errorf("%+v: got %s and the problems %v", tt, got, p.problems)
-		}
-	}
-}
-
-func TestUnlistedNamespaceKeepsItsServiceName(t *testing.T) {
-	prod := netip.MustParseAddrPort("192.0.2.1:80")
-	p := newPlan("kubernetes/east", []source{webIn(t, "dev", "2025", "", "192.0.2.2"), newSource(API{}, "prod", nil)})
-	w := newWorker(nil, nil, "web", p.target("web"))
-	w.written[prod] = registration{spec: spec{namespace: "prod", ready: true}}
-	if got := addresses(w.wantedInstances(p.target("web"), map[netip.AddrPort]instance{prod: {}}, nil)); got != "[192.0.2.1:80]" {
-		t.Errorf("got %s, want only the instance of prod", got)
 	}
 }

@@ -165,11 +165,8 @@ func (w *worker) isCurrent(wanted map[netip.AddrPort]spec) bool {
 // It omits the foreign addresses, which another client has registered, and removes them from w.written.
 func (w *worker) wantedInstances(t *target, own map[netip.AddrPort]instance, foreign map[netip.AddrPort]bool) map[netip.AddrPort]spec {
 	wanted := map[netip.AddrPort]spec{}
-	namespaces := map[string]bool{} // of the existing instances
 	for at, in := range own {
-		namespace := cmp.Or(w.written[at].namespace, in.namespace())
-		namespaces[namespace] = true
-		if !t.retains(at, namespace) {
+		if !t.retains(at, cmp.Or(w.written[at].namespace, in.namespace())) {
 			continue
 		}
 		if _, ok := w.written[at]; !ok {
@@ -179,10 +176,8 @@ func (w *worker) wantedInstances(t *target, own map[netip.AddrPort]instance, for
 		}
 		wanted[at] = w.written[at].spec
 	}
-	// After a restart, the name may belong to an older Service in a namespace that is not listed yet.
-	isOwnerInDoubt := !namespaces[t.owner] && slices.ContainsFunc(t.unlisted, func(namespace string) bool { return namespaces[namespace] })
 	for at, s := range t.instances {
-		if (!isOwnerInDoubt || s.namespace != t.owner) && w.admits(at, s, own) {
+		if w.admits(at, s, own) {
 			wanted[at] = s
 		}
 	}
