@@ -48,7 +48,7 @@ export function secretsIn(text: string): { from: number; to: number }[] {
   }
   for (const match of text.matchAll(inTag)) check(match.groups!.key, match);
   for (const match of text.matchAll(botURL)) {
-    const [from, to] = match.indices![1];
+    const [from, to] = match.indices![1]!;
     if (!found.some((other) => other.from < to && from < other.to)) found.push({ from, to });
   }
   return found.sort((a, b) => a.from - b.from);

@@ -410,7 +410,7 @@ export const reasons = {
       `The password needs at least ${p.limit} characters and at least ${p.classes} of these: lowercase letters, uppercase letters, digits, symbols.`,
     password_length: (p) => `The password must be at least ${p.limit} characters.`,
     password_classes: (p) => `The password needs at least ${p.limit} of these: lowercase letters, uppercase letters, digits, symbols.`,
-    admin_public_password: 'This user has the public default password of Nacos. Change the password first.',
+    admin_public_password: () => 'This user has the public default password of Nacos. Change the password first.',
     admin_unknown: () => 'An administrator must be in the user list and able to log in.',
     admin_last: () => 'The last administrator who can use the console cannot be removed. Appoint another first.',
     admin_delete: () => 'An administrator cannot be deleted. Remove the role ROLE_ADMIN first.',

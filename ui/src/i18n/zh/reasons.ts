@@ -390,7 +390,7 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     password_rules: (p) => `密码至少需要 ${p.limit} 个字符，且须包含小写字母、大写字母、数字、符号中的至少 ${p.classes} 类。`,
     password_length: (p) => `密码至少需要 ${p.limit} 个字符。`,
     password_classes: (p) => `密码须包含小写字母、大写字母、数字、符号中的至少 ${p.limit} 类。`,
-    admin_public_password: '该用户仍在使用 Nacos 公开的默认密码，请先修改密码。',
+    admin_public_password: () => '该用户仍在使用 Nacos 公开的默认密码，请先修改密码。',
     admin_unknown: () => '管理员必须是用户列表中可以登录的用户。',
     admin_last: () => '不能移除最后一位可以使用控制台的管理员，请先任命另一位。',
     admin_delete: () => '不能删除管理员，请先移除其 ROLE_ADMIN 角色。',
