@@ -124,7 +124,7 @@ func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (
 			if !client.deferReport(x) {
 				changed = append(changed, x)
 			}
-			if existed || len(x.MD5) > 0 { // a new listener without content is starting, and not outdated
+			if !isStarting(existed, x.MD5) {
 				lags.Told(client.client, k, truncateLabel(string(x.MD5)))
 			}
 		case lags.Any():
@@ -133,6 +133,9 @@ func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (
 	}
 	return listenResponse(changed), nil
 }
+
+// isStarting reports whether a listener is new and has no content yet. It does not count as outdated.
+func isStarting(existed bool, md5 message.Text) bool { return !existed && md5 == "" }
 
 // recordFetch marks a connection's listener as up to date after the connection has fetched v, which
 // is nil for a missing config. The Python SDK does not report its new MD5 until minutes later.

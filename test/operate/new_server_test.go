@@ -49,7 +49,9 @@ func TestProxyDenialIsNotBlamedOnTheCode(t *testing.T) {
 	must(t, err)
 	routes := http.NewServeMux()
 	routes.Handle("/", httputil.NewSingleHostReverseProxy(target))
-	routes.HandleFunc("POST /", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "closed by the proxy", http.StatusForbidden) })
+	routes.HandleFunc("POST /", func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, "closed by the proxy", http.StatusForbidden)
+	})
 	proxy := httptest.NewServer(routes)
 	defer proxy.Close()
 	newWorkspace(t, s).runTranscript(`$ echo "$PASSWORD" | pharos login --create-admin --server ` + proxy.URL + "/nacos --code " + s.SetupCode() + `; echo $?
