@@ -197,8 +197,9 @@ func validateOnServer(ctx context.Context, c *Call, x *client.Config) error {
 func warnAboutContent(c *Call, changes ...client.Change) {
 	for _, x := range changes {
 		for _, w := range keypaths.Warnings(x.Type, x.DataID, x.Content) {
-			c.Notef("Warning: %s/%s:%d: %s.", x.Group, x.DataID, w.Line, w.Cause)
-			takeNewWarnings(c, service.Subject{Group: x.Group, Name: x.DataID}, []service.Warning{{Message: w.Cause}}) // a preview need not repeat it
+			if takeNewWarnings(c, service.Subject{Group: x.Group, Name: x.DataID}, []service.Warning{{Message: w.Cause}}) != nil { // a preview has it too
+				c.Notef("Warning: %s/%s:%d: %s.", x.Group, x.DataID, w.Line, w.Cause)
+			}
 		}
 	}
 }

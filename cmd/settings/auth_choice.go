@@ -30,7 +30,7 @@ func (l *Loaded) AuthChoiceError() error {
 	}
 	enforce, observe := l.describeAuthChoices()
 	return fmt.Errorf("no setting says whether clients must log in, and %s needs nacos.core.auth.enabled or pharos.auth.mode; "+
-		"to require a login, %s; to keep applications without credentials working, %s", kind, enforce, observe)
+		"to keep applications without credentials working, %s; to deny them and require a login, %s; make the same choice on every node", kind, observe, enforce)
 }
 
 // describeAuthChoices returns the instructions that add enforceSetting and observeSetting.

@@ -41,6 +41,9 @@ func TestCheck(t *testing.T) {
 		{"", "a.yaml", "a: 1\nb: |\t\n  x\n", 2, "tab"},
 		{"", "a.yaml", "a: x\n  \ty\n", 2, "tab"},
 		{"", "a.yaml", "a: 1\nb: [x,\ty]\n", 2, "tab"},
+		{"", "a.yaml", "a: 1\npassword: !abc\n", 2, "quote the value"},
+		{"", "a.yaml", "a: 1\npassword: !!abc\n", 2, "quote the value"},
+		{"", "a.yaml", "a: !Ref b\nrules:\n- !SINGLE\n", 0, ""},
 		{"html", "a.json", "{", 0, ""},
 		{"", "notes", "{ [ <", 0, ""},
 	} {
@@ -73,7 +76,7 @@ func TestYAMLCheckAgreesWithSpring(t *testing.T) {
 
 func TestTaggedScalarCausesAWarning(t *testing.T) {
 	for text, want := range map[string]int{
-		"user: shop\npassword: !Lamp17\n": 1, "a: 1\n---\nb: [!x y]\n": 1,
+		"user: shop\npassword: !Lamp17 x\n": 1, "a: 1\n---\nb: [!x y]\n": 1,
 		"rules:\n- !SHARDING\n  tables: {}\n": 0, "a: '!x'\nb: x!\nc: !!str 1\n": 0,
 	} {
 		if got := keypaths.Warnings("yaml", "", text); len(got) != want || strings.Contains(fmt.Sprint(got), "Lamp17") {

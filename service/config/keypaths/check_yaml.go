@@ -2,6 +2,7 @@ package keypaths
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -26,9 +27,9 @@ func checkYAML(text string) *Fault {
 	return findMisplacedTab(text)
 }
 
-// checkNode reports the first duplicate mapping key, or alias to another document. Spring and Go
-// reject duplicates, and other parsers disagree on which value wins. It adds to anchors the anchored
-// nodes that it visits.
+// checkNode reports the first duplicate mapping key, alias to another document, or value that is only
+// a tag. Spring and Go reject duplicates, and other parsers disagree on which value wins. It adds to
+// anchors the anchored nodes that it visits.
 func checkNode(n *yaml.Node, anchors map[*yaml.Node]bool) *Fault {
 	if n.Anchor != "" {
 		anchors[n] = true
@@ -44,6 +45,9 @@ func checkNode(n *yaml.Node, anchors map[*yaml.Node]bool) *Fault {
 				return duplicateKeyFault(first, c)
 			}
 			seen[key] = c
+			if value := n.Content[i+1]; hasUnknownTag(value) && value.Value == "" {
+				return &Fault{value.Line, "invalid YAML: an unquoted value that starts with ! is a tag without a value; quote the value"}
+			}
 		}
 		if f := checkNode(c, anchors); f != nil {
 			return f
@@ -80,7 +84,13 @@ func resolveKey(n *yaml.Node) mappingKey {
 	return mappingKey{n.Tag, n.Value}
 }
 
-// findTaggedScalar returns the line of the first scalar with a local tag, such as !secret, or 0.
+// hasUnknownTag reports whether n is a scalar with a tag that YAML does not define, such as !secret.
+func hasUnknownTag(n *yaml.Node) bool {
+	return n.Kind == yaml.ScalarNode && n.Style&yaml.TaggedStyle != 0 &&
+		!slices.Contains([]string{"!!str", "!!int", "!!float", "!!bool", "!!null", "!!binary", "!!timestamp", "!!merge"}, n.Tag)
+}
+
+// findTaggedScalar returns the line of the first scalar with an unknown tag, or 0.
 // Other clients define such tags. Tagged mappings, as ShardingSphere uses them, are no typing error.
 func findTaggedScalar(text string) int {
 	if !strings.Contains(text, "!") {
@@ -89,7 +99,7 @@ func findTaggedScalar(text string) int {
 	var find func([]*yaml.Node) int
 	find = func(nodes []*yaml.Node) int {
 		for _, n := range nodes {
-			if n.Kind == yaml.ScalarNode && strings.HasPrefix(n.Tag, "!") && !strings.HasPrefix(n.Tag, "!!") {
+			if hasUnknownTag(n) {
 				return n.Line
 			}
 			if line := find(n.Content); line > 0 {

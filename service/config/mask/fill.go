@@ -24,6 +24,7 @@ const (
 	causeMissing   = "matches no secret of the config on the server" + setItFirst
 	causeAmbiguous = "matches several secrets of the config on the server; give each item a distinct name there, or set a new secret on the server first"
 	causeSyntax    = "has other quotes or another indentation than the secret on the server; write this value as a masked export does"
+	causeDrops     = "also hides the keys that follow it in this {…} on the server, and they would be lost; add new keys before it, and leave the rest of the line unchanged"
 	causeExposed   = "would move a secret to a place where it is not masked" + setItFirst
 )
 
@@ -52,8 +53,8 @@ type filler struct {
 	file, shown     maskedText // shown is the current content with its secrets masked
 	secrets         []span     // of the current content
 
-	fileScalars    []keypaths.Place            // set by findScalar
-	currentScalars map[string][]keypaths.Place // by ID; set by findScalar
+	fileScalars, currentScalars []keypaths.Place            // set by findScalar
+	currentByID                 map[string][]keypaths.Place // set by findScalar
 }
 
 // replacement replaces a range of the file with a range of the current content.
@@ -210,7 +211,7 @@ func (f *filler) resolve(s *slot) (_ replacement, cause string) {
 	case source == nil && cause == causeAmbiguous:
 		return replacement{}, cause
 	case source == nil || source.around != s.around:
-		return f.findScalar(s)
+		return f.findScalar(s, source)
 	case f.fits(s, source):
 		return replacement{s.from, s.to, [2]int{f.currentOffset(source.from), f.currentOffset(source.to)}}, ""
 	case s.place.Value != "" && s.place.Value == source.place.Value && s.place.Flow == source.place.Flow && !f.isMultiline(source):
@@ -276,25 +277,39 @@ func openQuote(prefix string) string {
 }
 
 // findScalar resolves a mask that is a key's whole value, but that a masked export would not write
-// there. Examples are a mask that is followed by a comment, and one key of a secret object.
-func (f *filler) findScalar(s *slot) (_ replacement, cause string) {
-	if f.currentScalars == nil {
-		var all []keypaths.Place
-		f.fileScalars, all, _ = keypaths.Places(f.format, f.file.text, f.current) // without keys, nothing matches
-		f.currentScalars = map[string][]keypaths.Place{}
-		for _, p := range all {
-			f.currentScalars[p.ID] = append(f.currentScalars[p.ID], p)
+// there. Examples are a mask that is followed by a comment, and one key of a secret object. source is the
+// mask that an export has at that key, or nil.
+func (f *filler) findScalar(s, source *slot) (_ replacement, cause string) {
+	if f.currentByID == nil {
+		f.fileScalars, f.currentScalars, _ = keypaths.Places(f.format, f.file.text, f.current) // without keys, nothing matches
+		f.currentByID = map[string][]keypaths.Place{}
+		for _, p := range f.currentScalars {
+			f.currentByID[p.ID] = append(f.currentByID[p.ID], p)
 		}
 	}
 	own := placeAt(f.fileScalars, s.at)
-	switch theirs := f.currentScalars[own.ID]; {
+	switch theirs := f.currentByID[own.ID]; {
 	case own.Value != Token || len(theirs) == 0 || theirs[0].From == theirs[0].To:
 		return replacement{}, causeMissing
 	case len(theirs) > 1:
 		return replacement{}, causeAmbiguous
 	case own.Flow != theirs[0].Flow || strings.Contains(f.current[theirs[0].From:theirs[0].To], "\n"):
 		return replacement{}, causeSyntax
+	case source != nil && f.dropsHiddenKey(source.secret, theirs[0]):
+		return replacement{}, causeDrops
 	default:
 		return replacement{own.From, own.To, [2]int{theirs[0].From, theirs[0].To}}, ""
 	}
+}
+
+// dropsHiddenKey reports whether the file lacks a key that a secret hides after the scalar first. In a
+// YAML flow mapping, a secret extends to the end of the line.
+func (f *filler) dropsHiddenKey(secret span, first keypaths.Place) bool {
+	i := sort.Search(len(f.currentScalars), func(i int) bool { return f.currentScalars[i].From >= first.To })
+	for ; i < len(f.currentScalars) && f.currentScalars[i].From < secret.to; i++ {
+		if !slices.ContainsFunc(f.fileScalars, func(p keypaths.Place) bool { return p.ID == f.currentScalars[i].ID }) {
+			return true
+		}
+	}
+	return false
 }

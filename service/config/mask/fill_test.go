@@ -58,6 +58,9 @@ func TestFill(t *testing.T) {
 		{title: "a syntax error", name: "a.json", current: `{"url": "mysql://u:x@a"}`, file: "{\n  \"url\": \"mysql://u:§@a\",\n}", wantError: "invalid JSON"},
 		{title: "a block that is masked as a whole", name: "a.yml", current: "token:\n  secret: x\n", file: "token:\n  §\na: 1\n", want: "token:\n  secret: x\na: 1\n"},
 		{title: "a new key", name: "a.yml", current: "password: x\n", file: "password: §\ntoken: §\n", wantError: `"token" matches no secret`},
+		{title: "a key before a mask in a flow mapping", name: "a.yml", current: "db: {password: x, port: 1}\n", file: "db: {ssl: true, password: §}\n", want: "db: {ssl: true, password: x, port: 1}\n"},
+		{title: "a key after a mask in a flow mapping", name: "a.yml", current: "db: {password: x, port: 1}\n", file: "db: {password: §, ssl: true}\n", wantError: "would be lost"},
+		{title: "all keys of a flow mapping", name: "a.yml", current: "db: {password: x, port: 1}\n", file: "db: {password: §, port: 2}\n", want: "db: {password: x, port: 2}\n"},
 		{title: "a new config", name: "a.yml", file: "password: §\n", wantError: "set a new secret on the server first"},
 		{title: "text added to a mask", name: "a.properties", current: "password=x\n", file: "password=§(new)\n", wantError: "matches no secret"},
 		{title: "a secret moved into view", name: "a.yml", current: "url: mysql://u:x@a\n", file: "url: see § here\n", wantError: "not masked"},
@@ -79,6 +82,7 @@ func TestByKeyKeepsSettingsEditable(t *testing.T) {
 		"sa-token:\n  # in seconds\n  timeout: 30\n  is-log: true\n  header: 'A'\n  jwt-secret-key: x\n  # password: y\nport: 80\n": "sa-token:\n  # in seconds\n  timeout: 30\n  is-log: true\n  header: '§'\n  jwt-secret-key: §\n  # password: §\nport: 80\n",
 
 		"credentials:\n  user: u\n  password: x\n  hosts:\n  - a\n": "credentials:\n  user: §\n  password: §\n  hosts:\n  - §\n",
+		"sa-token:\n  token-name: A\n  is-concurrent: true\n":       "sa-token:\n  token-name: §\n  is-concurrent: true\n",
 		"tokens:\n  opensesame: admin\n":                            "tokens:\n  §\n", // these keys may be secrets
 		"tokens:\n  timeout: 5\n  x7Gk29q1: admin\n":                "tokens:\n  §\n",
 	} {

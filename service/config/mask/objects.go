@@ -51,7 +51,8 @@ func (m *Masker) areSettings(text string, places []keypaths.Place) bool {
 		return p.Flow || strings.Contains(raw, "\n") || strings.HasPrefix(raw, "*") || !isWordName(lastName(p.Key))
 	}
 	isKnown := func(p keypaths.Place) bool {
-		return m.isOption(p.Key, p.Value) || m.keyword.FindString(lastName(p.Key)) == lastName(p.Key)
+		isSwitch := strings.HasPrefix(lastName(p.Key), "is-") && (p.Value == "true" || p.Value == "false")
+		return isSwitch || m.isOption(p.Key, p.Value) || m.keyword.FindString(lastName(p.Key)) == lastName(p.Key)
 	}
 	return !slices.ContainsFunc(places, isUnusual) && slices.ContainsFunc(places, isKnown)
 }
