@@ -26,7 +26,7 @@ const paths = ['/overview', '/ns/public/configs', order, `${order}?tab=history`,
 
 // Text that is never translated: product, format and protocol names, units, and test data.
 const data = [
-  'Pharos', 'Nacos', 'Apache-2.0', 'MD5', 'SDK', 'CSV', 'DOT', 'JSON', 'HTTP', 'TCP', 'PING', 'MYSQL', 'MB', 'ms', 'public', 'Default Namespace', 'English', '(development version)',
+  'Pharos', 'Nacos', 'Apache-2.0', 'MD5', 'SDK', 'CSV', 'DOT', 'JSON', 'HTTP', 'TCP', 'PING', 'MYSQL', 'REDIS', 'GRPC', 'MB', 'ms', 'public', 'Default Namespace', 'English', '(development version)',
   'Raft', 'Distro', 'curl', 'Java', 'Spring Cloud Alibaba', 'Go', 'Python', 'Node.js', 'C#', 'Sentinel', 'Dubbo',
   'text', 'json', 'xml', 'yaml', 'html', 'properties', 'toml', 'application.yaml', '/actuator/health',
   'DEFAULT_GROUP', 'DEFAULT', 'GATEWAY', 'WAREHOUSE', 'CANARY', 'A_GROUP_WITH_QUITE_A_LONG_NAME_TOO', 'Production', 'Staging', 'What customers see',
