@@ -118,10 +118,11 @@ test('a plain HTTP caller that asks for the wrong group is listed, with a link t
 
 test('a subscriber of the wrong group gets a link to the right group', { skip }, async (t) => {
   const socket = dgram.createSocket('udp4');
-  await new Promise((bound) => socket.bind(0, '127.0.0.1', bound));
+  const clientIP = '127.0.0.9'; // a client is named after a service at its address, and the first test has one at 127.0.0.1
+  await new Promise((bound) => socket.bind(0, clientIP, bound));
   t.after(() => socket.close());
   await on.to.register('payroll', '10.9.1.4', 80, { groupName: 'STAFF', metadata: 'preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000' });
-  const query = new URLSearchParams({ serviceName: 'payroll', app: 'paymaster', clientIP: '127.0.0.1', udpPort: socket.address().port });
+  const query = new URLSearchParams({ serviceName: 'payroll', app: 'paymaster', clientIP, udpPort: socket.address().port });
   const subscribe = () => fetch(`${on.server.local}v1/ns/instance/list?${query}`, { headers: { 'User-Agent': 'Nacos-Java-Client:v1.4.1' } });
   await subscribe();
   const renewal = setInterval(subscribe, 5000);
