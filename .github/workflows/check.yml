@@ -36,15 +36,20 @@ jobs:
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE" # the runner's user owns the checkout
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
           cache: npm
           cache-dependency-path: ui/package-lock.json
+      - uses: actions/setup-python@v6 # reads .python-version
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - name: Install Java and Maven
+        run: |
+          micromamba create -q -y -p /opt/java --override-channels -c conda-forge openjdk=25 maven
+          echo /opt/java/bin >>"$GITHUB_PATH"
       - run: make workflows
         if: matrix.steps == 'check'
       - name: Install MySQL, MariaDB, PostgreSQL and the other tools, and run the steps
@@ -63,7 +68,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - run: go test -short -json -timeout 30m ./... | go run ./test/support/summary
 
   image:

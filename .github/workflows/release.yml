@@ -27,7 +27,7 @@ jobs:
             { echo "The tag $GITHUB_REF_NAME does not match the constant release in cmd/pharos/version.go."; exit 1; }
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true # scripts/package builds with the newest patch
       - run: make test
 
@@ -43,7 +43,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
           check-latest: true
           cache: false # a release uses nothing that another run has built
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends ca-certificates jq rpm zip

@@ -1,7 +1,7 @@
 # Builds the release image from source. Run this command in the repository root; it requires BuildKit:
 #   docker build -f scripts/packaging/Dockerfile -t pharos .
 # Add --build-arg VERSION=1.2.3-rc.1 to set the version of the binary and the image's version label.
-FROM --platform=$BUILDPLATFORM golang:1.26-bookworm AS build
+FROM --platform=$BUILDPLATFORM golang:1.27-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates jq
 WORKDIR /src
 COPY . .

@@ -1,6 +1,6 @@
 module github.com/pharos-registry/pharos/test/sso/dex
 
-go 1.26.0
+go 1.27.0
 
 // Dex v2.45.1. Its module path has no /v2 suffix, so releases are pinned by commit.
 require github.com/dexidp/dex v0.0.0-20260303133905-11d2eeb52b42

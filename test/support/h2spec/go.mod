@@ -1,7 +1,7 @@
 // This module pins h2spec, the HTTP/2 conformance tool, and its dependencies. "make h2spec" builds it.
 module github.com/pharos-registry/pharos/test/support/h2spec
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/summerwind/h2spec/cmd/h2spec
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"testing"
 )
 
@@ -103,12 +104,15 @@ func installCommand(program string) string {
 	if program == "coredns" || program == "h2spec" {
 		return "make " + program
 	}
+	if slices.Contains([]string{"java", "mvn", "node", "npm", "python3"}, program) { // Debian's versions are too old
+		return "install the version listed in docs/CONTRIBUTING.md"
+	}
 	debian, differs := map[string]string{
 		"bwrap": "bubblewrap", "dig": "bind9-dnsutils", "dnsmasq": "dnsmasq-base", "getent": "libc-bin", "ip": "iproute2",
-		"java": "default-jdk-headless", "mariadb-install-db": "mariadb-server", "mariadbd": "mariadb-server", "mvn": "maven",
+		"mariadb-install-db": "mariadb-server", "mariadbd": "mariadb-server",
 		"named-compilezone": "bind9-utils", "nginx": "nginx-light libnginx-mod-stream",
 		"mariadb": "mariadb-client", "mariadb-dump": "mariadb-client", "pg_dump": "postgresql-client", "psql": "postgresql-client",
-		"nft": "nftables", "node": "nodejs", "promtool": "prometheus", "slapadd": "slapd", "unshare": "util-linux",
+		"nft": "nftables", "promtool": "prometheus", "slapadd": "slapd", "unshare": "util-linux",
 	}[program]
 	if !differs {
 		debian = program

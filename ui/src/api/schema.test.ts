@@ -1,7 +1,7 @@
 // Checks every API call in src against the response schemas from which the server builds its OpenAPI document.
 // It ignores null and whether a field is optional, because the schemas allow null for every Go slice, map and pointer.
-import * as ast from 'typescript/unstable/ast';
-import { API, type Type, TypeFlags } from 'typescript/unstable/sync';
+import * as ast from 'typescript/ast';
+import { API, SymbolFlags, type Type, TypeFlags } from 'typescript/sync';
 import { afterAll, expect, test } from 'vitest';
 import handlers from '../../../controller/openapi/handlers.json';
 
@@ -31,7 +31,7 @@ const { routes, schemas } = handlers as unknown as { routes: Record<string, Rout
 const src = decodeURIComponent(new URL('..', import.meta.url).pathname);
 const api = new API({ cwd: src });
 afterAll(() => api.close());
-const { checker, program, rootFiles } = api.updateSnapshot({ openProjects: [`${src}../tsconfig.json`] }).getProjects()[0]!;
+const { checker, program } = api.createSnapshot({ openProjects: [`${src}../tsconfig.json`] }).getProjects()[0]!;
 
 const membersOf = (type: Type): readonly Type[] => (type.isUnionType() ? type.getTypes() : [type]);
 
@@ -73,7 +73,8 @@ function traceEndpoints(node: ast.Node, seen = new Set<number>()): string[] {
     const symbol = checker.getSymbolAtLocation(child);
     if (!symbol || seen.has(symbol.id) || !/\bWrite\b/.test(checker.typeToString(checker.getTypeAtLocation(child)!))) return [];
     seen.add(symbol.id);
-    const declaration = (symbol.valueDeclaration ?? checker.getAliasedSymbol(symbol).valueDeclaration)?.resolve();
+    const target = symbol.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
+    const declaration = target.valueDeclaration?.resolve();
     return declaration ? traceEndpoints(declaration, seen) : [];
   });
 }
@@ -184,7 +185,10 @@ function position(node: ast.Node): string {
   return `${source.fileName.slice(src.length)}:${source.text.slice(0, node.getStart()).split('\n').length}`;
 }
 
-const calls = rootFiles.filter((file) => !/\.test\.ts$|\/api\/http\.ts$/.test(file)).flatMap(callsIn);
+const calls = program
+  .getRootFileNames()
+  .filter((file) => !/\.test\.ts$|\/api\/http\.ts$/.test(file))
+  .flatMap(callsIn);
 const results = calls.map((call) => ({ ...call, ...check(call) }));
 
 test('every call uses an existing endpoint and declares only fields that the server sends', () => {

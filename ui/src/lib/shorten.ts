@@ -29,7 +29,7 @@ function abbreviate(words: string[], required: Set<number>, fits: (text: string)
 /** Maps each name to a different label. A label keeps the words that distinguish it, even if it then does not fit. */
 export function shortenNames(names: string[], fits: (text: string) => boolean): Map<string, string> {
   const items = [...new Set(names)].map((name) => ({ name, words: name.match(word) ?? [], required: new Set<number>(), label: name }));
-  for (let pending = items; pending.length; ) {
+  for (let pending = items; pending.length;) {
     for (const one of pending) one.label = abbreviate(one.words, one.required, fits);
     const byLabel = new Map<string, typeof items>(items.map((one) => [one.label, []]));
     for (const one of items) byLabel.get(one.label)!.push(one);

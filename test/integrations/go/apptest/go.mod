@@ -1,4 +1,4 @@
 // The script "build" supplies the dependencies.
 module example/orders
 
-go 1.26.0
+go 1.27.0

@@ -1,6 +1,6 @@
 module github.com/pharos-registry/pharos/test/integrations/go/sdk
 
-go 1.26
+go 1.27.0
 
 require (
 	github.com/nacos-group/nacos-sdk-go v1.1.6
