@@ -54,7 +54,7 @@ func (q *Request) polls() bool {
 
 func (c *Call) newAttempt(mode Mode) *clients.Attempt {
 	return &clients.Attempt{
-		Sender:   clients.Sender{Host: hostOf(c.Remote), Connection: c.Remote},
+		Host: hostOf(c.Remote), Connection: c.Remote,
 		Resource: c.Access.narrow(c.Resource), Action: authAction(c.Access.Action), Observed: mode == Observe,
 	}
 }

@@ -216,7 +216,7 @@ func (rl *Relay) responsivePeers() (nodes []string) {
 			nodes = append(nodes, peers[i].Addr)
 		}
 	}
-	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] }) //nolint:gosec // only spreads the load
+	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	return nodes
 }
 

@@ -12,7 +12,7 @@ import (
 func TestFencedLogEntry(t *testing.T) {
 	db, log := openLog(t)
 	journal := func(replaces int64, body string) persistence.Op {
-		return persistence.PutDocument{Rows: 10, Document: persistence.Document{Kind: "set", Key: "k", Revision: replaces, Body: body}}
+		return persistence.PutDocument{Rows: 10, Kind: "set", Key: "k", Revision: replaces, Body: body}
 	}
 	batch := logEntries(t, 1, journal(0, "open"), publish("a", "in time"), journal(1, ""), publish("a", "after the end"), journal(0, "the next set"), publish("a", "during the next set"))
 	ctx := persistence.WithFence(t.Context(), &persistence.Fence{Kind: "set", Key: "k", Revision: 1})

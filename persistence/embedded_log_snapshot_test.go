@@ -14,7 +14,7 @@ func TestSnapshotIsPointInTime(t *testing.T) {
 	const rows = 24 // 1 MB each, which exceeds SQLite's page cache
 	from, to := persistence.NewLog(open(t)), open(t)
 	apply := func(index uint64, name int, body string, expect uint32) {
-		op := persistence.PutZone{Zone: persistence.Zone{Name: strconv.Itoa(name), Serial: 1, Body: body}, Expect: expect, Rows: rows}
+		op := persistence.PutZone{Name: strconv.Itoa(name), Serial: 1, Body: body, Expect: expect, Rows: rows}
 		if a := from.Apply(index, must(persistence.Marshal(op))(t)); a.Err != nil {
 			t.Fatal(a.Err)
 		}

@@ -50,7 +50,7 @@ type writeResponse struct {
 
 func newSQLiteDB(path string, db *DB, syncCommits bool) *sqliteDB {
 	return &sqliteDB{
-		sqliteConns: sqliteConns{readers: make(chan struct{}, maxReadConns)},
+		readers: make(chan struct{}, maxReadConns),
 
 		db: db, path: path, syncCommits: syncCommits, layout: sqliteLayout(), damage: make(chan error, 1),
 		queue: make(chan writeRequest, maxGroupCommitOps), tasks: make(chan func()), stop: make(chan struct{}), done: make(chan struct{}),

@@ -60,7 +60,7 @@ func checkBatches(t *testing.T, s database.Server, nacosVersion string, encrypte
 			canary := publishTag(persistence.ConfigKey{Group: "B0", DataID: "batch-0"}, "blue", "canary")
 			mustApply(t, batched, canary)
 			mustApply(t, separate, canary)
-			batch.Ops[0] = persistence.RemoveConfig{ConfigKey: canary.ConfigKey, Writer: persistence.Writer{Time: batch.Time}, Count: quotas, Grays: true}
+			batch.Ops[0] = persistence.RemoveConfig{ConfigKey: canary.ConfigKey, Time: batch.Time, Count: quotas, Grays: true}
 		}
 		compareBatch(t, batch, batched, separate, s.DB("batched"))
 	}

@@ -162,7 +162,7 @@ func TestNamesAreExact(t *testing.T) {
 				collisions := []persistence.Op{
 					publishTag(app, other, "x"),
 					persistence.CreateTenant{ID: other, Name: "x", Time: now},
-					persistence.UpdateCapacity{EnsureCapacity: persistence.EnsureCapacity{Of: persistence.CapacityOf{Tenant: true, Name: other}, Time: now}, Quota: new(int64(1))},
+					persistence.UpdateCapacity{Of: persistence.CapacityOf{Tenant: true, Name: other}, Time: now, Quota: new(int64(1))},
 				}
 				misses := []persistence.Op{persistence.RemoveGray{ConfigKey: app, Writer: writer("ann"), Name: persistence.TagPrefix + other}}
 				for _, k := range keys {

@@ -279,7 +279,7 @@ func (e *externalDB) migrateLegacyGrays(ctx context.Context, s *dataSource, lay 
 				return err
 			}
 			_, err = PublishGray{
-				ConfigKey: g.ConfigKey, Writer: Writer{SrcUser: new("nacos_auto_migrate"), SrcIP: textutil.Deref(g.SrcIP), Time: g.Modified}, Name: g.Name, Rule: rule,
+				ConfigKey: g.ConfigKey, SrcUser: new("nacos_auto_migrate"), SrcIP: textutil.Deref(g.SrcIP), Time: g.Modified, Name: g.Name, Rule: rule,
 				Content: g.Content, MD5: g.MD5, EncryptedDataKey: g.EncryptedDataKey, AppName: g.AppName,
 			}.upsertSkippingLegacy(tx, have)
 			return err

@@ -146,7 +146,7 @@ func (m moveGray) run(tx *txn) (Result, error) {
 		return Result{}, err
 	}
 	return PublishGray{
-		ConfigKey: g.ConfigKey, Writer: Writer{SrcUser: g.SrcUser, SrcIP: textutil.Deref(g.SrcIP), Time: g.Modified}, Name: g.Name, Rule: rule,
+		ConfigKey: g.ConfigKey, SrcUser: g.SrcUser, SrcIP: textutil.Deref(g.SrcIP), Time: g.Modified, Name: g.Name, Rule: rule,
 		Content: g.Content, MD5: g.MD5, EncryptedDataKey: g.EncryptedDataKey, AppName: g.AppName,
 	}.upsert(tx, nil)
 }

@@ -20,8 +20,8 @@ func TestMoveAndRestoreCopySameRows(t *testing.T) {
 	tagged.Tags, tagged.Desc = new("x,y"), new("d")
 	quota := func(of persistence.CapacityOf) persistence.Op {
 		return persistence.UpdateCapacity{
-			EnsureCapacity: persistence.EnsureCapacity{Of: of, Time: now},
-			Quota:          new(int64(1)), MaxSize: new(int64(2)), MaxAggrCount: new(int64(3)), MaxAggrSize: new(int64(4)),
+			Of: of, Time: now,
+			Quota: new(int64(1)), MaxSize: new(int64(2)), MaxAggrCount: new(int64(3)), MaxAggrSize: new(int64(4)),
 		}
 	}
 	from := newReplica(t, tagged, publish("b", "one"), publish("b", "two"),
@@ -80,7 +80,7 @@ func TestMoveIntoNacos20(t *testing.T) {
 	from := newReplica(t, append(both, arrived, persistence.CreateUser{Name: "both", Password: "p"}, persistence.CreateUser{Name: "new", Password: "p", First: "first"},
 		persistence.AddPart{ConfigKey: key("there"), Datum: "1"}, persistence.AddPart{ConfigKey: key("new"), Datum: "1"})...)
 	want := persistence.Moved{
-		Contents: persistence.Contents{Configs: 1, Users: 1}, Roles: 1, History: 1,
+		Configs: 1, Users: 1, Roles: 1, History: 1,
 		Kept: persistence.Contents{Configs: 1, Tenants: 1, Users: 1},
 	}
 	if d := cmp.Diff(want, must(persistence.Move(ctx, from, to, now))(t)); d != "" {

@@ -38,7 +38,7 @@ func TestMove(t *testing.T) {
 	mustApply(t, to, publish("there", "of its own"))
 	m := must(persistence.Move(t.Context(), from, to, now))(t)
 	want := persistence.Moved{
-		Contents: persistence.Contents{Configs: 2, Grays: 1, Tenants: 1, Users: 1}, Roles: 1, Permissions: 1, History: 7,
+		Configs: 2, Grays: 1, Tenants: 1, Users: 1, Roles: 1, Permissions: 1, History: 7,
 		Kept: persistence.Contents{Configs: 1},
 	}
 	if d := cmp.Diff(want, m); d != "" {

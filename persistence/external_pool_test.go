@@ -45,8 +45,8 @@ func testFullPool(t *testing.T, s database.Server) {
 
 	t.Run("embedded-only ops are rejected", func(t *testing.T) {
 		for _, op := range []persistence.Op{
-			persistence.PutZone{Zone: persistence.Zone{Name: "corp.example.", Serial: 1, Body: "{}"}, Rows: 1},
-			persistence.PutDocument{Document: persistence.Document{Kind: "k", Key: "a", Body: "b"}, Rows: 1},
+			persistence.PutZone{Name: "corp.example.", Serial: 1, Body: "{}", Rows: 1},
+			persistence.PutDocument{Kind: "k", Key: "a", Body: "b", Rows: 1},
 			persistence.AcquireLock{Rows: 1},
 			persistence.PurgeLocks{},
 		} {

@@ -22,7 +22,7 @@ func (t *tracker) followHistory(ctx context.Context, tail *HistoryTail) error {
 	}
 	rows := make([]reconcile.Entry, len(tail.Rows))
 	for i, r := range tail.Rows {
-		rows[i] = reconcile.Entry{Key: reconcile.Key(r.ConfigKey), Mark: reconcile.Mark{NID: r.NID, At: r.Modified.UnixMilli()}}
+		rows[i] = reconcile.Entry{Key: reconcile.Key(r.ConfigKey), NID: r.NID, At: r.Modified.UnixMilli()}
 	}
 	if err := t.FollowHistory(ctx, to, rows, tail.Rewound); err != nil {
 		return err
@@ -139,7 +139,7 @@ func (q historyReader) Rows(ctx context.Context, keys []reconcile.Key, p reconci
 		rows = slices.DeleteFunc(rows, isLostChange)
 		for i := range rows {
 			h := &rows[i]
-			row := reconcile.Row{Mark: reconcile.Mark{NID: h.NID, At: h.Modified.UnixMilli()}, Op: strings.TrimSpace(h.Op), MD5: h.MD5, Direct: h.IsDirect()}
+			row := reconcile.Row{NID: h.NID, At: h.Modified.UnixMilli(), Op: strings.TrimSpace(h.Op), MD5: h.MD5, Direct: h.IsDirect()}
 			if h.PublishType == "gray" {
 				row.Canary = cmp.Or(textutil.Deref(h.GrayName), BetaName)
 			}

@@ -216,7 +216,7 @@ func (c *ConfigInfo) asPublish() PublishConfig {
 		at = time.Now()
 	}
 	return PublishConfig{
-		ConfigKey: c.ConfigKey, Writer: Writer{SrcUser: c.SrcUser, SrcIP: textutil.Deref(c.SrcIP), Time: at}, MD5: c.MD5, EncryptedDataKey: c.EncryptedDataKey,
+		ConfigKey: c.ConfigKey, SrcUser: c.SrcUser, SrcIP: textutil.Deref(c.SrcIP), Time: at, MD5: c.MD5, EncryptedDataKey: c.EncryptedDataKey,
 		AppName: &c.AppName, Tags: c.Tags, Type: c.Type, Desc: c.Desc, Use: c.Use, Effect: c.Effect, Schema: c.Schema,
 	}
 }
@@ -227,7 +227,7 @@ func (t *txn) reinstateGray(g *Gray) error {
 	isUsable := ruleErr == nil && g.Err == nil
 	if err == nil && old == nil && isUsable {
 		_, err = PublishGray{
-			ConfigKey: g.ConfigKey, Writer: Writer{SrcUser: g.SrcUser, SrcIP: textutil.Deref(g.SrcIP), Time: g.Modified},
+			ConfigKey: g.ConfigKey, SrcUser: g.SrcUser, SrcIP: textutil.Deref(g.SrcIP), Time: g.Modified,
 			Name: g.Name, Rule: rule, Content: g.Content, MD5: g.MD5, EncryptedDataKey: g.EncryptedDataKey, AppName: g.AppName,
 		}.upsert(t, nil)
 	}

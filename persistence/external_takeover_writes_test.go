@@ -15,7 +15,7 @@ func checkWrites(t *testing.T, db *persistence.DB, raw *sql.DB, version string) 
 	k := persistence.ConfigKey{Group: "DEFAULT_GROUP", DataID: "pharos.new"}
 	at := time.UnixMilli(1795264000999).UTC()
 	op := persistence.PublishConfig{
-		ConfigKey: k, Writer: persistence.Writer{SrcUser: new("ann"), SrcIP: "10.9.9.9", Time: at},
+		ConfigKey: k, SrcUser: new("ann"), SrcIP: "10.9.9.9", Time: at,
 		Content: "a: 1", MD5: digest("a: 1"), Type: new("yaml"), Desc: new("d"), Tags: new("t1,t2"), AppName: new("app"), EncryptedDataKey: "sealed key",
 	}
 	mustApply(t, db, op)

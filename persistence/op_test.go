@@ -24,7 +24,7 @@ func sampleOps() []persistence.Op {
 	w := writer("ann")
 	q := &persistence.Quotas{Cluster: 1, Group: 2, Tenant: 3, Percent: 4}
 	of := persistence.EnsureCapacity{Of: persistence.CapacityOf{Tenant: true, Name: "dev"}, Quotas: *q, Time: now}
-	claim := persistence.LockClaim{LockKey: persistence.LockKey{Kind: "REENTRANT", Name: "job"}, Owner: "ann", Now: now, Origin: "o", Serial: 7}
+	claim := persistence.LockClaim{Kind: "REENTRANT", Name: "job", Owner: "ann", Now: now, Origin: "o", Serial: 7}
 	return []persistence.Op{
 		persistence.PublishConfig{
 			ConfigKey: k, Writer: w, Content: "a: <1>\n", MD5: digest("a: <1>\n"), EncryptedDataKey: "key", AppName: new("app"), Tags: new("x,y"), Type: new("yaml"),
@@ -44,7 +44,7 @@ func sampleOps() []persistence.Op {
 		persistence.RemoveGray{ConfigKey: k, Writer: w, Name: "tag_x"},
 		persistence.RemoveGray{ConfigKey: k, Writer: w, Name: "tag_y", CAS: digest("c")},
 		persistence.PurgeHistory{Before: now, Keep: 5, Limit: 1000},
-		persistence.ImportHistory{ConfigKey: persistence.ConfigKey{Group: "G", DataID: "moved"}, Rows: []persistence.History{{Content: "c", MD5: digest("c"), Op: "I", Modified: now}}},
+		persistence.ImportHistory{Group: "G", DataID: "moved", Rows: []persistence.History{{Content: "c", MD5: digest("c"), Op: "I", Modified: now}}},
 		of,
 		persistence.UpdateCapacity{EnsureCapacity: of, Quota: new(int64(1)), MaxSize: new(int64(2)), MaxAggrCount: new(int64(3)), MaxAggrSize: new(int64(4))},
 		persistence.CorrectUsage{Time: now},
@@ -67,15 +67,15 @@ func sampleOps() []persistence.Op {
 		persistence.EndSession{User: "u", ID: "s", Before: now, Kept: "k", Since: now, Expires: now.Add(time.Hour), Now: now, Max: 10},
 		persistence.PutPreference{User: "u", Name: "views", Value: "[]", Bounds: persistence.PreferenceBounds{Names: 1, Bytes: 2, Rows: 3}},
 		persistence.PutPolicy{Tenant: "dev", Policy: `{"protected":true}`, Rows: 9},
-		persistence.PutZone{Zone: persistence.Zone{Name: "corp.example.", Serial: 7, Body: "{}"}, Rows: 9},
+		persistence.PutZone{Name: "corp.example.", Serial: 7, Body: "{}", Rows: 9},
 		persistence.AcquireLock{LockClaim: claim, Expires: now.Add(time.Minute), Reentrant: true, Rows: 9},
 		persistence.RenewLock{LockClaim: claim, Expires: now.Add(time.Hour)},
 		persistence.ReleaseLock{LockClaim: claim},
 		persistence.ShortenLock{LockKey: claim.LockKey, From: now.Add(time.Hour), To: now},
 		persistence.PurgeLocks{Now: now},
-		persistence.PutDocument{Document: persistence.Document{Kind: "card", Key: "k", Modified: 7, Author: "u", Body: "{}"}, History: 2, Rows: 9},
+		persistence.PutDocument{Kind: "card", Key: "k", Modified: 7, Author: "u", Body: "{}", History: 2, Rows: 9},
 		persistence.FollowCopy{
-			Puts:   []persistence.PutDocument{{Document: persistence.Document{Kind: "store", Key: "copy", Body: "{}"}, Rows: 9}},
+			Puts:   []persistence.PutDocument{{Kind: "store", Key: "copy", Body: "{}", Rows: 9}},
 			Remove: []string{"pharos_documents\tkind\t\"gone\""}, Now: now,
 		},
 	}

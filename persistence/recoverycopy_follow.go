@@ -183,7 +183,7 @@ func (c *RecoveryCopy) commit(ctx context.Context, current, next claim, op follo
 	if err != nil {
 		return err
 	}
-	put := PutDocument{Rows: maxRows, Document: Document{Kind: kindStore, Key: claimName, Revision: current.revision, Modified: time.Now().UnixMilli(), Body: string(body)}}
+	put := PutDocument{Rows: maxRows, Kind: kindStore, Key: claimName, Revision: current.revision, Modified: time.Now().UnixMilli(), Body: string(body)}
 	if len(op.Puts)+len(op.Add)+len(op.Remove) == 0 { // 0.6.0 nodes can apply this, and nothing reloads
 		_, err = c.write(ctx, put)
 	} else {

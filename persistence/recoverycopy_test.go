@@ -28,7 +28,7 @@ func TestRestoreFromRecoveryCopy(t *testing.T) {
 	}
 	acquire := func(db *persistence.DB, name string, at time.Time) int64 {
 		t.Helper()
-		claim := persistence.LockClaim{LockKey: persistence.LockKey{Kind: "k", Name: name}, Owner: "o", Now: at}
+		claim := persistence.LockClaim{Kind: "k", Name: name, Owner: "o", Now: at}
 		return must(db.Apply(ctx, persistence.AcquireLock{LockClaim: claim, Expires: at.Add(time.Hour), Rows: 9}))(t).ID
 	}
 	from := open(t)
@@ -43,7 +43,7 @@ func TestRestoreFromRecoveryCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	body := strings.Repeat("\t\"\x00\xff😀\n", 100_000)
-	mustApply(t, from, persistence.PutDocument{Document: persistence.Document{Kind: "k", Key: "007", Body: body}, Rows: 1})
+	mustApply(t, from, persistence.PutDocument{Kind: "k", Key: "007", Body: body, Rows: 1})
 	keep(c)
 	missed := acquire(from, "missed", time.Now().Add(time.Minute))
 
@@ -69,7 +69,7 @@ func TestLeaderlessClusterKeepsRecoveryCopy(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
 	to, member := openExternal(t, optionsFor(s, s.Create("nacos"), "")), open(t)
 	c := persistence.NewRecoveryCopy(member, to, member.Apply, nil)
-	mustApply(t, member, persistence.PutDocument{Document: persistence.Document{Kind: "k", Key: "a", Body: "b"}, Rows: 1})
+	mustApply(t, member, persistence.PutDocument{Kind: "k", Key: "a", Body: "b", Rows: 1})
 	if err := c.Keep(ctx); err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func TestFollowerBecomesIndependent(t *testing.T) {
 	clock := int64(0)
 	put := func(kind, key string, revision int64, body string) persistence.PutDocument {
 		clock++
-		return persistence.PutDocument{Rows: 9, Document: persistence.Document{Kind: kind, Key: key, Revision: revision, Body: body, Modified: clock}}
+		return persistence.PutDocument{Rows: 9, Kind: kind, Key: key, Revision: revision, Body: body, Modified: clock}
 	}
 	list := func() string {
 		var all strings.Builder

@@ -52,7 +52,7 @@ func testInitCapacity(t *testing.T, db *persistence.DB) {
 	h := publish("c", "c")
 	h.Group = "H"
 	mustApply(t, db, h)
-	set := persistence.UpdateCapacity{EnsureCapacity: persistence.EnsureCapacity{Of: persistence.CapacityOf{Name: "H"}, Quotas: q, Time: now}, Quota: new(int64(7))}
+	set := persistence.UpdateCapacity{Of: persistence.CapacityOf{Name: "H"}, Quotas: q, Time: now, Quota: new(int64(7))}
 	mustApply(t, db, set)
 	for range 2 { // the second run finds all rows present
 		mustApply(t, db, persistence.InitCapacity{Quotas: q, Time: now})

@@ -11,7 +11,7 @@ func TestDocuments(t *testing.T) {
 	t.Parallel()
 	db, ctx := open(t), t.Context()
 	put := func(kind, key string, revision int64, body string) persistence.PutDocument {
-		return persistence.PutDocument{Document: persistence.Document{Kind: kind, Key: key, Revision: revision, Body: body}, History: 2, Rows: 2}
+		return persistence.PutDocument{Kind: kind, Key: key, Revision: revision, Body: body, History: 2, Rows: 2}
 	}
 	history := func(want ...int64) {
 		t.Helper()

@@ -27,7 +27,7 @@ func TestHistoryBeyondOneWindow(t *testing.T) {
 		quiet := persistence.ConfigKey{Tenant: "prod", Group: "G", DataID: "quiet"}
 		write("prod", start.Add(-time.Hour))
 		write("prod", start.Add(time.Second))
-		mustApply(t, db, persistence.RemoveConfig{ConfigKey: quiet, Writer: persistence.Writer{Time: start.Add(2 * time.Second)}})
+		mustApply(t, db, persistence.RemoveConfig{ConfigKey: quiet, Time: start.Add(2 * time.Second)})
 		database.DropOwnHistoryIndexes(t, s, "nacos")
 		if advice := must(db.MissingHistoryIndexes(ctx))(t); advice != "" {
 			t.Errorf("advice for a small history: %s", advice)

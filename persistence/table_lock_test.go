@@ -13,7 +13,7 @@ func TestLockRetriesAndLimits(t *testing.T) {
 	t.Parallel()
 	db, _ := openLog(t)
 	claim := func(name, owner string, serial int64, minute int) persistence.LockClaim {
-		return persistence.LockClaim{LockKey: persistence.LockKey{Kind: "k", Name: name}, Owner: owner, Origin: owner, Serial: serial, Now: now.Add(time.Duration(minute) * time.Minute)}
+		return persistence.LockClaim{Kind: "k", Name: name, Owner: owner, Origin: owner, Serial: serial, Now: now.Add(time.Duration(minute) * time.Minute)}
 	}
 	acquire := func(c persistence.LockClaim) persistence.Op {
 		return persistence.AcquireLock{LockClaim: c, Expires: c.Now.Add(2 * time.Minute), Reentrant: true, Rows: 1}

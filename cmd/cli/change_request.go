@@ -160,8 +160,8 @@ func changeRequestPreview(d *client.ChangeRequest) *service.Preview {
 func submittedEffects(d *client.ChangeRequest) []service.Effect {
 	return mapSlice(d.Changes, func(x client.RequestedChange) service.Effect {
 		e := service.Effect{
-			Subject: service.Subject{Kind: configKind, Namespace: d.Namespace, Group: x.Group, Name: x.DataID},
-			Action:  "update", Part: x.Gray, Before: &x.Before.Content, After: &x.After.Content, SecretsDiffer: x.SecretsDiffer,
+			Kind: configKind, Namespace: d.Namespace, Group: x.Group, Name: x.DataID,
+			Action: "update", Part: x.Gray, Before: &x.Before.Content, After: &x.After.Content, SecretsDiffer: x.SecretsDiffer,
 		}
 		if x.Before.Content == "" {
 			e.Action = "create"

@@ -39,7 +39,7 @@ func TestDaysInDurations(t *testing.T) {
 func TestProgressCounter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
-		c := &Call{Process: Process{Stderr: &out}}
+		c := &Call{Stderr: &out}
 		for range withProgress(c, "Few", make([]int, 3)) {
 			time.Sleep(time.Minute)
 		}

@@ -172,7 +172,7 @@ func TestEveryCommandHasValidExamples(t *testing.T) {
 func TestProgressLine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var screen strings.Builder
-		c := &Call{Process: Process{Stdout: io.Discard, Stderr: &screen}}
+		c := &Call{Stdout: io.Discard, Stderr: &screen}
 		_, done := startProgressLine(t.Context(), c)
 		line := c.Stderr.(progressWriter).line
 		after := func(d time.Duration, want string) {

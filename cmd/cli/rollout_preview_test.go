@@ -12,7 +12,7 @@ func TestRolloutStepNotesItsValuesAndReach(t *testing.T) {
 	c := &Call{}
 	c.Stderr = &stderr
 	p := &service.Preview{Effects: []service.Effect{{
-		Subject: service.Subject{Kind: configKind, Name: "app.yaml"}, Action: "rollout-start", Part: defaultRollout,
+		Kind: configKind, Name: "app.yaml", Action: "rollout-start", Part: defaultRollout,
 		After: new("pool: 30\npassword: revealed"),
 		Values: &service.ValueChanges{Total: 2, Keys: []service.ValueChange{
 			{Key: "pool", Action: "update", Before: "20", After: "30"}, {Key: "password", Action: "add", Secret: true},

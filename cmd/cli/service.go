@@ -65,7 +65,7 @@ func findServiceRows(ctx context.Context, c *Call) ([]serviceRow, error) {
 		i, found := index[[2]string{h.Group, h.Name}]
 		if !found {
 			i = len(rows)
-			rows = append(rows, serviceRow{Service: client.Service{Name: h.Name, Group: h.Group}})
+			rows = append(rows, serviceRow{Name: h.Name, Group: h.Group})
 		}
 		if status := map[string]string{"ok": "up", "warn": "degraded", "bad": "down", "idle": "empty"}[h.Level]; status != "" {
 			rows[i].Serving, rows[i].Expected = &h.Serving, &h.Expected

@@ -67,11 +67,11 @@ func listTokens(ctx context.Context, c *Call) error {
 func createToken(ctx context.Context, c *Call) error {
 	scope := []auth.Permission{}
 	for _, arg := range c.Args[1:] {
-		i := strings.LastIndexByte(arg, '=')
-		if i < 0 {
+		resource, action, ok := strings.CutLast(arg, "=")
+		if !ok {
 			return Usagef("invalid permission %q; use RESOURCE=r, RESOURCE=w or RESOURCE=rw, such as 'shop:*:config/*=r'", arg)
 		}
-		scope = append(scope, auth.Permission{Resource: arg[:i], Action: arg[i+1:]})
+		scope = append(scope, auth.Permission{Resource: resource, Action: action})
 	}
 	text, err := json.Marshal(scope)
 	if err != nil {

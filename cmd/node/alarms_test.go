@@ -29,9 +29,10 @@ func TestStalledWorkRaisesAlarms(t *testing.T) {
 		f.submit(f.prepare("apply"))
 		const persistent = "POST /v1/ns/instance" + payQuery + "&ephemeral=false&port=80&ip="
 		f.mustDo(persistent+"127.0.0.7", persistent+"127.0.0.8&enabled=false&healthy=false", "POST /v3/admin/governance/plan"+payQuery+"&kind=ramp&instances=127.0.0.8:80&seconds=5")
-		_, err := f.store.embeddedDB.Apply(t.Context(), persistence.PutDocument{Rows: 1, Document: persistence.Document{
+		_, err := f.store.embeddedDB.Apply(t.Context(), persistence.PutDocument{
+			Rows: 1,
 			Kind: "change set", Key: "other\nlock", Modified: time.Now().UnixMilli(), Body: seal.Prefix + "with a key that this node lacks",
-		}})
+		})
 		st.Must(t, err)
 		f.run(f.config.journal.Run, f.governance.rollouts.Run, f.operations.backups.Run, f.alarms.service.Run)
 		time.Sleep(6 * time.Minute)

@@ -140,7 +140,7 @@ func (o *overlap) nodeOf(d *deployment) *Node { return d.pods[o.r.IntN(len(d.pod
 // put creates a document, or deletes it if body is empty.
 func (o *overlap) put(d *deployment, kind, key, body string) {
 	n := o.nodeOf(d)
-	op := persistence.PutDocument{Rows: 100, Document: persistence.Document{Kind: kind, Key: key, Body: body, Modified: time.Now().UnixMilli()}}
+	op := persistence.PutDocument{Rows: 100, Kind: kind, Key: key, Body: body, Modified: time.Now().UnixMilli()}
 	if body == "" {
 		op.Revision = 1
 	}

@@ -32,7 +32,7 @@ func testSuccession(t *testing.T) {
 	db := startSharedDatabase(t)
 	writeInBackground := func(o *overlap, _ *deployment) {
 		n := o.nodeOf(o.holder)
-		op := persistence.PutDocument{Rows: 100, Document: persistence.Document{Kind: "job", Key: "position", Body: "{}"}}
+		op := persistence.PutDocument{Rows: 100, Kind: "job", Key: "position", Body: "{}"}
 		_, err := n.store.writer(n.store.embeddedDB)(inBackground(o.t.Context()), op)
 		st.Must(o.t, err)
 	}

@@ -158,7 +158,7 @@ func (l *writeLedger) writeConfig(ctx context.Context, n *Node) error {
 	}
 	key, before := l.newKey(), l.clusterCount()
 	if _, err := n.store.writer(n.store.mainDB)(ctx, persistence.PublishConfig{
-		ConfigKey: persistence.ConfigKey{Group: "G", DataID: key}, Content: key, MD5: fmt.Sprintf("%x", md5.Sum([]byte(key))),
+		Group: "G", DataID: key, Content: key, MD5: fmt.Sprintf("%x", md5.Sum([]byte(key))),
 	}); err != nil {
 		return err
 	}
@@ -176,7 +176,7 @@ func (l *writeLedger) writeConfig(ctx context.Context, n *Node) error {
 func (l *writeLedger) writeRecord(ctx context.Context, n *Node) error {
 	key := l.newKey()
 	if _, err := n.store.writer(n.store.embeddedDB)(ctx, persistence.PutDocument{
-		Document: persistence.Document{Kind: ledgerKind, Key: key, Body: "{}"}, Rows: 1 << 20,
+		Kind: ledgerKind, Key: key, Body: "{}", Rows: 1 << 20,
 	}); err != nil {
 		return err
 	}

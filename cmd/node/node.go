@@ -192,10 +192,8 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 		naming: n.naming.service, hub: n.naming.hub, intentionGate: n.naming.intentions,
 		timings: &n.naming.timings, namingBarrier: n.naming.readBarrier(),
 		config: n.config.service, approvalGate: n.config.approvalGate, auth: n.auth.service, queries: n.queries,
-		guardSources: guardSources{
-			serviceAlarms: func() []rollout.Alarm { return n.alarms.serviceAlarms() },
-			connected:     func() map[string]bool { return n.rpc.clientAddresses() },
-		},
+		serviceAlarms: func() []rollout.Alarm { return n.alarms.serviceAlarms() },
+		connected:     func() map[string]bool { return n.rpc.clientAddresses() },
 	}); err != nil {
 		return err
 	}

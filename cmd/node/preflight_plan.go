@@ -299,7 +299,7 @@ func (p *preflight) describeLosses(ctx context.Context) (lines []string) {
 	if db == nil {
 		return lines
 	}
-	probe := persistence.PublishConfig{ConfigKey: persistence.ConfigKey{Group: "pharos", DataID: "preflight"}, Writer: persistence.Writer{Time: time.Now()}}
+	probe := persistence.PublishConfig{Group: "pharos", DataID: "preflight", Time: time.Now()}
 	if _, err := db.Apply(ctx, probe); errors.Is(err, persistence.ErrDenied) { // a rehearsal only validates the write
 		lines = append(lines, "publishing configs, because the database user cannot write; grant it INSERT, UPDATE and DELETE")
 	}

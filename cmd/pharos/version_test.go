@@ -42,7 +42,7 @@ func TestBuildVersion(t *testing.T) {
 // Scripts read the version as the second word of the output.
 func TestVersionOutput(t *testing.T) {
 	var out strings.Builder
-	if err := printVersion(t.Context(), &cli.Call{Process: cli.Process{Stdout: &out}}); err != nil {
+	if err := printVersion(t.Context(), &cli.Call{Stdout: &out}); err != nil {
 		t.Fatal(err)
 	}
 	if !regexp.MustCompile(`^pharos ` + regexp.QuoteMeta(release) + `(\+\S+)? \(go.*\n$`).MatchString(out.String()) {

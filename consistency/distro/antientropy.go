@@ -250,7 +250,7 @@ func (s *Syncer) handleOffers(ctx context.Context, l *link, offers []recordHeade
 			// node's previous run. Shortly after a restart, its client may still be reconnecting.
 			if s.since(s.startedAt) >= s.opt.Lost {
 				now := time.Now()
-				s.tombstones.add(Record{ID: m.id, Version: Version{Rev: m.Rev, Heard: now, Seen: now}}, now)
+				s.tombstones.add(Record{ID: m.id, Rev: m.Rev, Heard: now, Seen: now}, now)
 				l.enqueue(m.id)
 			}
 		default:

@@ -129,7 +129,7 @@ func TestReplicaOfUnknownConnectionIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newTestCluster(t, 2)
 		home, n := l.nodes[0], l.nodes[1]
-		n.store.Merge(addr(0), []distro.Record{{ID: "stale", Home: addr(0), Version: distro.Version{Rev: 1, Heard: time.Now()}, Data: []byte{1}}})
+		n.store.Merge(addr(0), []distro.Record{{ID: "stale", Home: addr(0), Rev: 1, Heard: time.Now(), Data: []byte{1}}})
 		faketime.Pass(distro.DefaultLost - distro.DefaultVerify)
 		if home.list() != "" || n.list() != "stale" {
 			t.Errorf("during the grace period, the home lists %q and the replica %q", home.list(), n.list())

@@ -92,7 +92,7 @@ func compareWithScan(t *testing.T, r *rand.Rand, ids []string) {
 			if id := ids[r.IntN(len(ids))]; r.IntN(3) == 0 {
 				s.drop(id)
 			} else {
-				s.put(Entry{ID: id, Tag: id, Home: []string{"", "", "", "a", "e"}[r.IntN(5)], Version: Version{Rev: r.Uint64()}})
+				s.put(Entry{ID: id, Tag: id, Home: []string{"", "", "", "a", "e"}[r.IntN(5)], Rev: r.Uint64()})
 			}
 		}
 		if r.IntN(8) == 0 {

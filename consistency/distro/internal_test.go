@@ -92,7 +92,7 @@ func TestTombstones(t *testing.T) {
 	now := time.Now()
 	v := Version{Rev: 100 << quietBits}
 	tb.add(Record{ID: "a", Version: v}, now)
-	tb.add(Record{ID: "a", Version: Version{Rev: 50 << quietBits}}, now) // An older tombstone is ignored.
+	tb.add(Record{ID: "a", Rev: 50 << quietBits}, now) // An older tombstone is ignored.
 	if at, ok := tb.superseding("a", v); !ok || at.Version != v {
 		t.Error(at, ok)
 	}
@@ -117,9 +117,9 @@ func TestTombstones(t *testing.T) {
 func TestWire(t *testing.T) {
 	w := newWriter(0)
 	in := []Record{
-		{ID: "a", Home: "h:1", Version: Version{Rev: 1 << 60}, Data: []byte{}},
-		{ID: "", Version: Version{Rev: 0}, Gone: true, Subject: "80 h"},
-		{ID: "ü", Version: Version{Rev: 7}, Data: bytes.Repeat([]byte("x"), 1000)},
+		{ID: "a", Home: "h:1", Rev: 1 << 60, Data: []byte{}},
+		{ID: "", Rev: 0, Gone: true, Subject: "80 h"},
+		{ID: "ü", Rev: 7, Data: bytes.Repeat([]byte("x"), 1000)},
 	}
 	for _, r := range in {
 		w.record(r)
@@ -130,7 +130,7 @@ func TestWire(t *testing.T) {
 	}
 	heard := time.Now().Add(-time.Minute)
 	w = newWriter(0)
-	w.record(Record{Version: Version{Heard: heard}, Gone: true})
+	w.record(Record{Heard: heard, Gone: true})
 	out, err = readRecords(w.b)
 	if err != nil || out[0].Heard.Sub(heard).Abs() > time.Second {
 		t.Error(out, err)
@@ -168,7 +168,7 @@ func TestChecksums(t *testing.T) {
 
 func FuzzWire(f *testing.F) {
 	w := newWriter(0)
-	w.record(Record{ID: "a", Version: Version{Rev: 3}, Data: []byte("d")})
+	w.record(Record{ID: "a", Rev: 3, Data: []byte("d")})
 	w.record(Record{ID: "b", Gone: true})
 	f.Add(w.b)
 	v := repairPlan{needed: []string{"a"}, tombstones: []Record{{ID: "g", Gone: true}}, offers: []recordHeader{{id: "o"}}}

@@ -52,7 +52,7 @@ func SharedSecret(secret string) (Credentials, error) {
 	}
 	c := Credentials{server: baseTLSConfig(), client: baseTLSConfig()}
 	c.server.Certificates = []tls.Certificate{cert}
-	c.client.InsecureSkipVerify = true // The handshake verifies the secret instead.
+	c.client.InsecureSkipVerify = true //nolint:gosec // the handshake verifies the secret instead
 	return c, c.deriveKeys(secret)
 }
 
@@ -65,7 +65,7 @@ func MutualTLS(cert tls.Certificate, ca *x509.CertPool) (Credentials, error) {
 	c := Credentials{server: baseTLSConfig(), client: baseTLSConfig()}
 	c.server.Certificates, c.client.Certificates = []tls.Certificate{cert}, []tls.Certificate{cert}
 	c.server.ClientAuth, c.server.ClientCAs = tls.RequireAndVerifyClientCert, ca
-	c.client.InsecureSkipVerify = true // VerifyConnection checks everything but the host name.
+	c.client.InsecureSkipVerify = true //nolint:gosec // VerifyConnection checks everything but the host name
 	c.client.VerifyConnection = func(s tls.ConnectionState) error {
 		o := x509.VerifyOptions{
 			Roots:         ca,
@@ -94,7 +94,7 @@ func TrustedKeys(key ed25519.PrivateKey, trusts func(context.Context, ed25519.Pu
 	c := Credentials{server: baseTLSConfig(), client: baseTLSConfig(), trusts: trusts}
 	c.server.Certificates, c.client.Certificates = []tls.Certificate{cert}, []tls.Certificate{cert}
 	c.server.ClientAuth = tls.RequireAnyClientCert
-	c.client.InsecureSkipVerify = true     // The handshake verifies the key instead.
+	c.client.InsecureSkipVerify = true     //nolint:gosec // the handshake verifies the key instead
 	return c, c.deriveKeys("trusted keys") // The HMAC keys are public; the certificate's key authenticates the node.
 }
 

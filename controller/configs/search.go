@@ -169,7 +169,7 @@ func (a *configAPI) listNamespace(param string) middleware.Handler {
 		for i := range rows {
 			r := &rows[i]
 			items = append(items, namespaceItem{
-				configItem:   configItem{ID: "0", DataID: r.DataID, Group: r.Group, Tenant: r.Tenant, AppName: r.AppName, Type: r.Type},
+				ID: "0", DataID: r.DataID, Group: r.Group, Tenant: r.Tenant, AppName: r.AppName, Type: r.Type,
 				LastModified: r.Modified.UnixMilli(),
 			})
 		}

@@ -35,11 +35,11 @@ func (a *configAPI) getGrayByName(q *middleware.Request, f *form.Form, name stri
 	if err != nil || g == nil {
 		return nil, err
 	}
-	out := configGray{Name: g.Name, Rule: g.Rule}
-	out.configBasic = configBasic{
+	out := configGray{
+		Name: g.Name, Rule: g.Rule,
 		ID: itoa(g.ID), Namespace: service.NamespaceID(k.Tenant), Group: k.Group, DataID: k.DataID, MD5: &g.MD5, AppName: g.AppName, Modified: g.Modified.UnixMilli(),
+		Content: form.Secrets(q, a.Masker).Show(k, g.Content),
 	}
-	out.Content = form.Secrets(q, a.Masker).Show(k, g.Content)
 	if c := a.Config.Cache().Get(k); c != nil && c.Formal != nil { // a canary version inherits the config's type
 		out.Type = &c.Formal.Type
 	}

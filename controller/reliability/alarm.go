@@ -11,7 +11,6 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
-	"github.com/pharos-registry/pharos/service/monitoring/notify"
 )
 
 func (h *handlers) listAlarms(q *middleware.Request) (any, error) {
@@ -83,7 +82,7 @@ func (h *handlers) saveReceiver(q *middleware.Request) (any, error) {
 	}
 	err := h.Alarms.UpdateReceiver(q.Context(), alarm.Receiver{
 		Name: text("name"), Language: cmp.Or(text("language"), "en"), Conditions: list("conditions"), Namespaces: list("namespaces"), Teams: list("teams"),
-		Target: notify.Target{Type: text("type"), URL: text("secretUrl"), Secret: q.Params.Get("secret"), User: text("user"), From: text("from"), To: list("to")},
+		Type: text("type"), URL: text("secretUrl"), Secret: q.Params.Get("secret"), User: text("user"), From: text("from"), To: list("to"),
 	}, subscription)
 	if err == nil {
 		q.Warn(h.Doctor.ReferenceWarning(q.Context(), "receiver", text("name"), q.Viewer()))

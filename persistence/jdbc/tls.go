@@ -105,7 +105,7 @@ func (p *sslProperties) setVersions(c *tls.Config) error {
 	case !two:
 		c.MinVersion = tls.VersionTLS13
 	case !three:
-		c.MaxVersion = tls.VersionTLS12
+		c.MaxVersion = tls.VersionTLS12 //nolint:gosec // the database URL excludes TLS 1.3
 	}
 	return nil
 }

@@ -91,7 +91,7 @@ func (c *jdkClient) do(ctx context.Context, r jdkRequest) (jdkResponse, error) {
 		return jdkResponse{}, fmt.Errorf("connect: %w", err)
 	}
 	c.traffic.dials.Add(1)
-	w := &jdkConn{httpConn: httpConn{conn: conn, in: bufio.NewReaderSize(conn, 8<<10)}}
+	w := &jdkConn{conn: conn, in: bufio.NewReaderSize(conn, 8<<10)}
 	stop := context.AfterFunc(ctx, w.close)
 	w.discard = func() {
 		stop()

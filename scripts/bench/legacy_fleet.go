@@ -58,8 +58,8 @@ func (f *legacyFleet) apps() int { return appOf(f.size-1) + 1 }
 func (f *legacyFleet) newProcess(i, app int) *legacyProcess {
 	ip := net.IPv4(127, byte(1+f.kind), byte(i/250), byte(i%250+1))
 	return &legacyProcess{
-		jdkClient: jdkClient{ip: ip, traffic: &f.traffic, idle: make(map[string][]*jdkConn)},
-		fleet:     f, app: app, configHost: f.hosts[i%len(f.hosts)],
+		ip: ip, traffic: &f.traffic, idle: make(map[string][]*jdkConn),
+		fleet: f, app: app, configHost: f.hosts[i%len(f.hosts)],
 	}
 }
 

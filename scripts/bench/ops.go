@@ -173,7 +173,7 @@ type comparison struct {
 }
 
 func (b *bench) newComparison(op *operation) *comparison {
-	return &comparison{bench: b, op: op, length: time.Duration(b.seconds) * time.Second, resultRow: resultRow{title: op.title}}
+	return &comparison{bench: b, op: op, length: time.Duration(b.seconds) * time.Second, title: op.title}
 }
 
 // prepare builds the requests and warms up the deployments.

@@ -130,9 +130,10 @@ func (a *Applier) catchUp(ctx context.Context) error {
 // putDocument writes a journal document and returns its new revision. replaces is the expected current
 // revision, or 0 for a new set. An empty body removes the set from the journal.
 func (a *Applier) putDocument(ctx context.Context, kind, key string, replaces int64, body string) (int64, error) {
-	res, err := a.j.Write(ctx, persistence.PutDocument{Rows: maxJournalRows, Document: persistence.Document{
+	res, err := a.j.Write(ctx, persistence.PutDocument{
+		Rows: maxJournalRows,
 		Kind: kind, Key: key, Revision: replaces, Modified: time.Now().UnixMilli(), Body: body,
-	}})
+	})
 	return res.ID, err
 }
 

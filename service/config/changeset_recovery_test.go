@@ -36,9 +36,10 @@ func TestUnreadableJournalEntry(t *testing.T) {
 			"unknown-extra":  {`{"Extras":[{"Kind":"future"}]}`, "upgrade the server"},
 		}
 		for tenant, c := range cases {
-			_, err := j.db.Apply(ctx, persistence.PutDocument{Rows: 100, Document: persistence.Document{
+			_, err := j.db.Apply(ctx, persistence.PutDocument{
+				Rows: 100,
 				Kind: "change set", Key: tenant + "\n" + config.WholeNamespace, Modified: time.Now().UnixMilli(), Body: c.body,
-			}})
+			})
 			st.Must(t, err)
 		}
 		st.RunFor(t, 2*time.Second, j.leader.Run)

@@ -114,12 +114,14 @@ func TestPromotionOnMySQL(t *testing.T) {
 func TestPromotionWithoutHistory(t *testing.T) {
 	for _, later := range []bool{false, true} {
 		db, began := openEmbeddedDB(t), time.Now().Add(-time.Hour)
-		formal := persistence.PublishConfig{ConfigKey: app, Content: "a", MD5: md5A, Writer: persistence.Writer{Time: began.Add(-time.Minute)}}
+		formal := persistence.PublishConfig{ConfigKey: app, Content: "a", MD5: md5A, Time: began.Add(-time.Minute)}
 		if later {
 			formal.Time = began.Add(time.Minute)
 		}
-		gray := persistence.PublishGray{ConfigKey: app, Name: "beta", Rule: persistence.BetaRule("10.1.0.1"), Content: "b", MD5: md5B}
-		gray.Time = began
+		gray := persistence.PublishGray{
+			ConfigKey: app, Name: "beta", Rule: persistence.BetaRule("10.1.0.1"), Content: "b", MD5: md5B,
+			Time: began,
+		}
 		for _, op := range []persistence.Op{formal, gray, persistence.PurgeHistory{Before: time.Now(), Limit: 10}} {
 			_, err := db.Apply(t.Context(), op)
 			st.Must(t, err)

@@ -58,8 +58,8 @@ func (s *Service) fillDefaultLimits(c *Capacity, of CapacityOf) {
 // SetCapacity changes the capacity of a group or namespace.
 func (s *Service) SetCapacity(ctx context.Context, of CapacityOf, c CapacityChange) error {
 	_, err := s.write(ctx, persistence.UpdateCapacity{
-		EnsureCapacity: persistence.EnsureCapacity{Of: of, Quotas: s.o.Quotas, Time: time.Now()},
-		Quota:          c.Quota, MaxSize: c.MaxSize, MaxAggrCount: c.MaxAggrCount, MaxAggrSize: c.MaxAggrSize,
+		Of: of, Quotas: s.o.Quotas, Time: time.Now(),
+		Quota: c.Quota, MaxSize: c.MaxSize, MaxAggrCount: c.MaxAggrCount, MaxAggrSize: c.MaxAggrSize,
 	})
 	return service.Stored(err)
 }

@@ -331,12 +331,12 @@ func TestGrayCopiesAreRemovedWithConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, k := range []config.Key{old, later} { // remove only the formal copy, as earlier releases did
-		if _, err := db.Apply(t.Context(), persistence.RemoveConfig{ConfigKey: k, Writer: persistence.Writer{Time: time.Now().Add(time.Second)}}); err != nil {
+		if _, err := db.Apply(t.Context(), persistence.RemoveConfig{ConfigKey: k, Time: time.Now().Add(time.Second)}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if _, err := db.Apply(t.Context(), persistence.PublishGray{
-		ConfigKey: later, Writer: persistence.Writer{Time: time.Now().Add(time.Minute)}, Name: persistence.BetaName, Rule: persistence.BetaRule("10.0.0.1"), Content: "new",
+		ConfigKey: later, Time: time.Now().Add(time.Minute), Name: persistence.BetaName, Rule: persistence.BetaRule("10.0.0.1"), Content: "new",
 	}); err != nil {
 		t.Fatal(err)
 	}

@@ -82,11 +82,11 @@ func TestCacheSearchMatchesDatabase(t *testing.T) {
 		k := key()
 		switch r.IntN(10) {
 		case 0:
-			if _, err := db.Apply(context.Background(), persistence.RemoveConfig{ConfigKey: k, Writer: persistence.Writer{Time: time.Now()}}); err != nil && !errors.Is(err, persistence.ErrNotFound) {
+			if _, err := db.Apply(context.Background(), persistence.RemoveConfig{ConfigKey: k, Time: time.Now()}); err != nil && !errors.Is(err, persistence.ErrNotFound) {
 				t.Fatal(err)
 			}
 		case 1:
-			_, err := db.Apply(context.Background(), persistence.PublishGray{ConfigKey: k, Name: "tag_blue", Rule: persistence.TagRule("blue"), Content: "gray", Writer: persistence.Writer{Time: time.Now()}})
+			_, err := db.Apply(context.Background(), persistence.PublishGray{ConfigKey: k, Name: "tag_blue", Rule: persistence.TagRule("blue"), Content: "gray", Time: time.Now()})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -99,7 +99,7 @@ func TestCacheSearchMatchesDatabase(t *testing.T) {
 			// Write directly, because an inherited database may contain keys that the service would
 			// reject.
 			content := pickOne(r, "n: 1", "N: 1\nport: 80%", "a_b *", "内容") + strconv.Itoa(r.IntN(3))
-			p := persistence.PublishConfig{ConfigKey: k, Content: content, MD5: fmt.Sprintf("%032x", len(content)), Writer: persistence.Writer{SrcUser: pickOne(r, nil, new("li")), Time: time.Now()}}
+			p := persistence.PublishConfig{ConfigKey: k, Content: content, MD5: fmt.Sprintf("%032x", len(content)), SrcUser: pickOne(r, nil, new("li")), Time: time.Now()}
 			if r.IntN(2) == 0 {
 				p.Tags, p.AppName, p.Desc = new(pickOne(r, tags...)), new(pickOne(r, "", "order", "Order", "order ")), new(pickOne(r, "", "what it is"))
 			}

@@ -125,9 +125,9 @@ func TestCreateServiceConflict(t *testing.T) {
 func TestStartupWithCorruptRows(t *testing.T) {
 	db, key := openDB(t), rowKeyOf("p")
 	for _, op := range []persistence.Op{
-		persistence.PutService{Service: persistence.Service{ServiceKey: key, Threshold: 0.25, Selector: "{"}},
+		persistence.PutService{ServiceKey: key, Threshold: 0.25, Selector: "{"},
 		persistence.PutCluster{Cluster: persistence.Cluster{ServiceKey: key, Cluster: "c1", CheckPort: 81, Checker: "{"}, New: persistence.Service{ServiceKey: key}},
-		persistence.PutInstance{Instance: persistence.Instance{ServiceKey: key, IP: "10.0.0.1", Port: 80, Cluster: "c1", Weight: 1, Healthy: true, Enabled: true, Metadata: "{"}},
+		persistence.PutInstance{ServiceKey: key, IP: "10.0.0.1", Port: 80, Cluster: "c1", Weight: 1, Healthy: true, Enabled: true, Metadata: "{"},
 		persistence.PutOverlays{ServiceKey: key, Overlays: []persistence.Overlay{{IP: "10.0.0.1", Port: 80, Cluster: "c1", Weight: new(7.0), Metadata: "{"}}},
 		persistence.SetSwitch{Entry: "clientBeatInterval", Value: "soon"},
 	} {

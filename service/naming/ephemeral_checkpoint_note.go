@@ -84,7 +84,7 @@ func (x noteRecord) appendTo(b []byte) []byte {
 
 // record returns instance i of a live note as the Distro record with the given ID.
 func (n *note) record(i int, id string) distro.Record {
-	return distro.Record{ID: id, Home: n.home, Data: n.recs[i].data, Version: distro.Version{Rev: n.recs[i].rev}}
+	return distro.Record{ID: id, Home: n.home, Data: n.recs[i].data, Rev: n.recs[i].rev}
 }
 
 // read decodes b into n, which then shares memory with b.
@@ -120,7 +120,7 @@ func recordsFromNote(id string, b []byte, self string) (out []distro.Record) {
 	}
 	if n.tombstone {
 		now := time.Now()
-		return []distro.Record{{ID: id, Gone: true, Version: distro.Version{Rev: n.rev, Heard: now, Seen: now}}}
+		return []distro.Record{{ID: id, Gone: true, Rev: n.rev, Heard: now, Seen: now}}
 	}
 	if n.home == "" && newClient(client).connected {
 		n.home = self

@@ -223,7 +223,7 @@ func (r *Registry) indexRecord(reg *registration) string {
 
 // indexRecordAs is like indexRecord, for a caller that already has the record ID.
 func (r *Registry) indexRecordAs(reg *registration, id string) {
-	r.replicas.index.Put(&reg.listing, reg, distro.Entry{Version: distro.Version{Rev: reg.rev}, ID: id, Tag: reg.client.ownerTag(), Home: r.homeNode(reg.client)})
+	r.replicas.index.Put(&reg.listing, reg, distro.Entry{Rev: reg.rev, ID: id, Tag: reg.client.ownerTag(), Home: r.homeNode(reg.client)})
 }
 
 // unindexRecord removes reg from the Distro index. client.mu must be held.

@@ -39,7 +39,7 @@ func FuzzRecord(f *testing.F) {
 		if diff := cmp.Diff(rec.Data, again.Data); !ok || diff != "" {
 			t.Errorf("%q: %t %s", id, ok, diff)
 		}
-		n.s.Merge(addr(0), []distro.Record{{ID: id, Gone: true, Version: distro.Version{Rev: n.syncer.Clock().Next(rec.Rev), Heard: time.Now()}}})
+		n.s.Merge(addr(0), []distro.Record{{ID: id, Gone: true, Rev: n.syncer.Clock().Next(rec.Rev), Heard: time.Now()}})
 		if _, ok := n.s.Encode(id); ok {
 			t.Errorf("%q stayed", id)
 		}

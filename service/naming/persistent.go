@@ -89,10 +89,10 @@ func (s *persistentService) register(ctx context.Context, k Key, in Instance, us
 			return nil
 		}
 	}
-	err := s.writer.write(ctx, persistence.PutInstance{Instance: persistence.Instance{
+	err := s.writer.write(ctx, persistence.PutInstance{
 		ServiceKey: rowKey(k), IP: in.IP, Port: in.Port, Cluster: in.Cluster, Weight: in.Weight,
 		Healthy: in.Healthy, Enabled: in.Enabled, Metadata: in.Metadata.jsonText(), ID: in.idText(),
-	}})
+	})
 	if err != nil {
 		return err
 	}

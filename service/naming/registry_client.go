@@ -97,9 +97,9 @@ func newClient(id string) *client {
 		return c
 	}
 	c.ephemeral = kind == "true"
-	if i := strings.LastIndexByte(addr, ':'); i >= 0 {
-		c.ip = addr[:i]
-		n, _ := strconv.ParseUint(addr[i+1:], 10, 16)
+	if ip, port, ok := strings.CutLast(addr, ":"); ok {
+		c.ip = ip
+		n, _ := strconv.ParseUint(port, 10, 16)
 		c.port = uint16(n)
 	}
 	return c

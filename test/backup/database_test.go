@@ -141,7 +141,7 @@ func checkNacosDatabaseImage(t *testing.T, m database.Server, version string) {
 	set := emptyDatabase(m, name)
 	m.Load(name, filepath.Join(server.Root(), "persistence/testdata/mysql/nacos-"+version+".sql"))
 	from := openExternal(t, set)
-	_, err := from.Apply(ctx, persistence.PublishConfig{ConfigKey: st.Config("", "cipher-a"), Content: "x", EncryptedDataKey: "wrapped", Writer: persistence.Writer{Time: time.Now()}})
+	_, err := from.Apply(ctx, persistence.PublishConfig{ConfigKey: st.Config("", "cipher-a"), Content: "x", EncryptedDataKey: "wrapped", Time: time.Now()})
 	st.Must(t, err)
 	embedded, err := persistence.Open(dir + "/embedded")
 	st.Must(t, err)

@@ -63,7 +63,7 @@ type sickSite struct {
 
 func startSickSite(t *testing.T, kind database.Kind) *sickSite {
 	t.Helper()
-	s := &sickSite{nginxSite: nginxSite{t: t}}
+	s := &sickSite{t: t}
 	disk := t.TempDir()
 	if !mountSmallDisk(t, disk) {
 		need.Missing(t, "root's right to mount a file system")

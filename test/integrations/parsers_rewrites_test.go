@@ -16,7 +16,7 @@ func testRewrites(t *testing.T) {
 	var texts []pharosResult
 	for _, r := range results {
 		for _, text := range r.Texts() {
-			texts = append(texts, pharosResult{sample: sample{Kind: r.Format + " documents", Text: text}})
+			texts = append(texts, pharosResult{Kind: r.Format + " documents", Text: text})
 		}
 	}
 	parsed := map[string][]map[string]string{}

@@ -53,7 +53,7 @@ func publish(t *testing.T, s *server.Server, content string) {
 		t.Fatal(err)
 	}
 	wait.Eventually(t, func() error {
-		err := c.PublishConfig(t.Context(), client.Config{ConfigKey: client.ConfigKey{Group: "G", DataID: "a"}, Content: content}, "")
+		err := c.PublishConfig(t.Context(), client.Config{Group: "G", DataID: "a", Content: content}, "")
 		e, ok := errors.AsType[*client.Error](err)
 		if err != nil && (!ok || e.Status != http.StatusServiceUnavailable || !strings.Contains(e.Msg, "nothing was written")) {
 			t.Fatalf("publish: %v", err)

@@ -22,7 +22,7 @@ func TestProfileFailsOver(t *testing.T) {
 		c, err := client.New(client.Options{Server: s.URL(""), User: "nacos", Password: password})
 		must(t, err)
 		wait.Eventually(t, func() error {
-			return c.PublishConfig(t.Context(), client.Config{ConfigKey: client.ConfigKey{Group: "G", DataID: "probe"}, Content: "1"}, "")
+			return c.PublishConfig(t.Context(), client.Config{Group: "G", DataID: "probe", Content: "1"}, "")
 		})
 	}
 	for _, s := range nodes {

@@ -28,7 +28,7 @@ func TestReadOnlyStorageEngine(t *testing.T) {
 				t.Fatal(err)
 			}
 			publish := func() error {
-				return c.PublishConfig(t.Context(), sdk.Config{ConfigKey: sdk.ConfigKey{Group: "G", DataID: "a"}, Content: "b"}, "")
+				return c.PublishConfig(t.Context(), sdk.Config{Group: "G", DataID: "a", Content: "b"}, "")
 			}
 			isRejected := func() error {
 				err := publish()

@@ -83,11 +83,11 @@ func isOwnHost(host, instance string) bool {
 func processState(statFile string) (name string, halted bool) {
 	b, _ := os.ReadFile(statFile) //nolint:gosec // under /proc; an exited process yields no name
 	_, rest, _ := strings.Cut(string(b), "(")
-	end := strings.LastIndex(rest, ") ")
-	if end < 0 {
+	command, fields, ok := strings.CutLast(rest, ") ")
+	if !ok {
 		return "", false
 	}
-	return rest[:end], strings.IndexAny(rest[end+2:], "ZXT") == 0
+	return command, strings.IndexAny(fields, "ZXT") == 0
 }
 
 func checkProcess(name string) error {

@@ -73,7 +73,7 @@ func ResetPassword(ctx context.Context, set *settings.Settings, log *slog.Logger
 		return ResetResult{}, err
 	}
 	// The rest of the reset needs a running node; see pendingreset.Reset.Applied.
-	rest := pendingreset.Reset{PasswordReset: auth.PasswordReset{User: reset.User, Hash: reset.Hash}, Applied: true}
+	rest := pendingreset.Reset{User: reset.User, Hash: reset.Hash, Applied: true}
 	return newResetResult(reset, false), errors.Join(pendingreset.Audit(auditLog, reset.User, nil), pendingreset.Store(set.Data.Dir, rest))
 }
 

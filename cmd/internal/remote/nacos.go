@@ -78,7 +78,7 @@ func (n *nacosClient) List(ctx context.Context, namespaces []string, kinds []tra
 			var declared map[string]transfer.Record
 			declared, err = n.listNamespaces(ctx)
 			for id, r := range declared {
-				more = append(more, transfer.Entry{Key: transfer.Key{Kind: kind, Namespace: id}, Stamp: r.Digest()})
+				more = append(more, transfer.Entry{Kind: kind, Namespace: id, Stamp: r.Digest()})
 			}
 		case kind.IsAccount():
 			var rows []account

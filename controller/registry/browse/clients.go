@@ -70,7 +70,7 @@ func (h *handlers) namingClient(who auth.Viewer, id, ns string) (clientDetail, b
 	if err != nil {
 		return clientDetail{}, false
 	}
-	d := clientDetail{clientLine: clientLine{ID: c.ID, IP: c.IP, Port: c.Port, Seen: c.Updated, Kind: lists.Persistent, Node: h.Peers.Self()}, Published: []placeOf{}, Subscribed: []placeOf{}}
+	d := clientDetail{ID: c.ID, IP: c.IP, Port: c.Port, Seen: c.Updated, Kind: lists.Persistent, Node: h.Peers.Self(), Published: []placeOf{}, Subscribed: []placeOf{}}
 	switch {
 	case c.Connected:
 		d.Kind = kindConnection

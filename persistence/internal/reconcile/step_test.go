@@ -80,7 +80,7 @@ func newest(count int) (all []Config) {
 
 // recorded returns the unread history after a peer has recorded a change that was made with SQL.
 func recorded(op, md5 string) []Row {
-	return []Row{{Mark: Mark{NID: configs + 1, At: start.UnixMilli()}, Op: op, MD5: md5, Direct: true}}
+	return []Row{{NID: configs + 1, At: start.UnixMilli(), Op: op, MD5: md5, Direct: true}}
 }
 
 func TestRecordWithAReusedIDIsNotRepeated(t *testing.T) {
@@ -114,7 +114,7 @@ func TestOnlyAHistoryThatWasReadCanBePurged(t *testing.T) {
 func TestVerdicts(t *testing.T) {
 	t.Parallel()
 	row := func(op, md5 string) []Row {
-		return []Row{{Mark: Mark{NID: 21, At: start.UnixMilli()}, Op: op, MD5: md5}}
+		return []Row{{NID: 21, At: start.UnixMilli(), Op: op, MD5: md5}}
 	}
 	edited, published := version(1, "new"), version(1, "new")
 	own := row("U", "old")

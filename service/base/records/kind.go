@@ -105,7 +105,8 @@ func (k *Kind) checkKey(key Key) error {
 // Put returns the op that replaces the given revision of a record. Revision 0 creates the record,
 // and an empty body removes it.
 func (k *Kind) Put(key Key, revision int64, author, body string) persistence.PutDocument {
-	return persistence.PutDocument{History: k.History, Rows: k.Total, Document: persistence.Document{
+	return persistence.PutDocument{
+		History: k.History, Rows: k.Total,
 		Kind: k.Name, Key: k.storedKey(key), Revision: revision, Modified: time.Now().UnixMilli(), Author: author, Body: body,
-	}}
+	}
 }

@@ -49,9 +49,10 @@ func (c contentStore) encode(id string, body requestBody) (string, error) {
 }
 
 func (c contentStore) put(ctx context.Context, id string, oldRevision int64, text string) error {
-	_, err := c.store.Write(ctx, persistence.PutDocument{Rows: 2 * maxTotalRequests, Document: persistence.Document{
+	_, err := c.store.Write(ctx, persistence.PutDocument{
+		Rows: 2 * maxTotalRequests,
 		Kind: contentKind, Key: id, Revision: oldRevision, Modified: time.Now().UnixMilli(), Body: text,
-	}})
+	})
 	return service.Stored(err)
 }
 

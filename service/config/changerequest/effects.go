@@ -168,8 +168,8 @@ func (c *configChange) effect(action, rollout string, m move) service.Effect {
 		return &v.Content
 	}
 	e := service.Effect{
-		Subject: service.Subject{Kind: "config", Namespace: service.NamespaceID(c.key.Tenant), Group: c.key.Group, Name: c.key.DataID},
-		Action:  action, Part: rollout, Before: content(c.before[m.from]), After: content(c.after(m.to)),
+		Kind: "config", Namespace: service.NamespaceID(c.key.Tenant), Group: c.key.Group, Name: c.key.DataID,
+		Action: action, Part: rollout, Before: content(c.before[m.from]), After: content(c.after(m.to)),
 		Type: cmp.Or(c.after("").Attributes.Type, c.before[""].Attributes.Type),
 	}
 	if c.clients != nil {

@@ -92,7 +92,7 @@ func (s *Service) rebase(ctx context.Context, actor Actor, id string) (*Request,
 		if main := s.o.Configs.Copy(k, ""); main != nil {
 			format = cmp.Or(format, main.Type)
 		}
-		out[i] = mergedChange{Change: Change{Target: c.Target, Before: current}, current: current, proposed: c.After, format: format}
+		out[i] = mergedChange{Target: c.Target, Before: current, current: current, proposed: c.After, format: format}
 		out[i].After, out[i].conflict = mergeVersion(c, &current, format)
 		base, err := c.newBase(ctx, s.o.Configs, k)
 		if err != nil {

@@ -132,7 +132,7 @@ func rolloutsOf(k config.Key, it *config.Item, holders []Holding) []Rollout {
 	for _, g := range it.Grays() {
 		r := Rollout{
 			Namespace: service.NamespaceID(k.Tenant), Group: k.Group, DataID: k.DataID, Name: g.Name,
-			Addresses: g.IPs, Tag: g.Tag, Rule: g.Rule, MD5: g.MD5, Modified: g.Modified, Reach: Reach{Total: len(holders)},
+			Addresses: g.IPs, Tag: g.Tag, Rule: g.Rule, MD5: g.MD5, Modified: g.Modified, Total: len(holders),
 		}
 		for i := range holders {
 			if holders[i].Gets == g.Name {

@@ -60,8 +60,8 @@ func (s *Service) writeInstance(ctx context.Context, x *Subject, v *instanceStat
 	if now == nil {
 		r.Weight, r.Enabled, r.Metadata = v.Weight, v.Enabled, metadata
 		row := persistence.Instance{
-			ServiceKey: persistence.ServiceKey{Namespace: r.Key.Namespace, Group: r.Key.Group, Name: r.Key.Service},
-			IP:         r.IP, Port: r.Port, Cluster: r.Cluster, Weight: r.Weight, Healthy: true, Enabled: r.Enabled, Metadata: metadata,
+			Namespace: r.Key.Namespace, Group: r.Key.Group, Name: r.Key.Service,
+			IP: r.IP, Port: r.Port, Cluster: r.Cluster, Weight: r.Weight, Healthy: true, Enabled: r.Enabled, Metadata: metadata,
 		}
 		if instanceplan.Record(ctx, persistence.PutInstance{Instance: row}) { // Register has no dry run
 			return nil
@@ -123,9 +123,9 @@ func (s *Service) writeService(ctx context.Context, x *Subject, v *serviceSettin
 	if v == nil {
 		return s.o.Naming.DeleteService(ctx, x.serviceKey())
 	}
-	_, err := s.o.Write(ctx, persistence.PutService{Service: persistence.Service{
+	_, err := s.o.Write(ctx, persistence.PutService{
 		ServiceKey: x.rowKey(), Ephemeral: v.Ephemeral, Threshold: v.Threshold, Metadata: v.Metadata, Selector: v.Selector,
-	}})
+	})
 	return err
 }
 

@@ -41,7 +41,7 @@ func TestPagesMatchTheSortedList(t *testing.T) {
 					placed, views := n.Placed(sees), n.Shown(sees)
 					page, total := lists.InstancePage(n, viewer, &lists.InstanceFilter{All: all, Namespace: "a"}, rows)
 					st.Equal(t, what, fmt.Sprint(st.Join(page, place), total), fmt.Sprint(st.Join(pageOf(placed, rows, lists.CompareInstances(rows.By)), place), len(placed)))
-					q := &lists.ServiceQuery{ServiceFilter: lists.ServiceFilter{All: all, Namespace: "a"}}
+					q := &lists.ServiceQuery{All: all, Namespace: "a"}
 					services, sum := lists.Availability{}.ServicePage(t.Context(), n, viewer, q, rows)
 					st.Equal(t, what, fmt.Sprint(st.Join(services, key), sum.Services), fmt.Sprint(st.Join(pageOf(views, rows, lists.CompareServices(n, rows.By)), key), len(views)))
 				}

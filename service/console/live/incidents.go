@@ -40,7 +40,7 @@ func (m *Monitor) addCauses(ctx context.Context, incidents []Incident, language 
 	worst := make([]alarm.Finding, len(incidents))
 	for i := range incidents {
 		p := &incidents[i].Problems[0]
-		worst[i] = alarm.Finding{Cause: alarm.Cause{Condition: p.Kind, Subject: p.subject}, Since: p.Since}
+		worst[i] = alarm.Finding{Condition: p.Kind, Subject: p.subject, Since: p.Since}
 	}
 	for i, cause := range m.o.Alarms.PossibleCauses(ctx, worst, language, viewer) {
 		incidents[i].PossibleCause = cause

@@ -90,7 +90,7 @@ func (s *Service) Find(ctx context.Context, actor *bulk.Actor, tenant *string, q
 	if err := checkQuery(q); err != nil {
 		return nil, err
 	}
-	f := &search{Service: s, Found: Found{Items: []*Match{}, Match: q.Match}, actor: actor, query: q, deadline: time.Now().Add(searchTimeout)}
+	f := &search{Service: s, Items: []*Match{}, Match: q.Match, actor: actor, query: q, deadline: time.Now().Add(searchTimeout)}
 	if err := f.run(ctx, tenant); err != nil {
 		return nil, err
 	}

@@ -293,7 +293,7 @@ func TestClientLabels(t *testing.T) {
 func TestZones(t *testing.T) {
 	run(t, func(l *fixture) {
 		l.add("s", "10.0.0.1")
-		_, err := l.o.Zones.Import(l.t.Context(), zones.Import{Ref: zones.Ref{Name: "z"}, May: func(naming.Key) error { return nil }, File: []byte(`
+		_, err := l.o.Zones.Import(l.t.Context(), zones.Import{Name: "z", May: func(naming.Key) error { return nil }, File: []byte(`
 www      A     192.0.2.1
 www      AAAA  2001:db8::1
 www      TXT   "all"

@@ -65,7 +65,7 @@ func (s *Service) Remove(ctx context.Context, ref Ref) error {
 func (s *Service) PutRecord(ctx context.Context, ref Ref, id string, edit func(*Record), permit Permit) (e *Entry, err error) {
 	err = s.modify(ctx, ref, requireZone(func(old *Zone) (*Zone, error) {
 		// Append a blank record for edit to fill in. at is the index of the record to edit.
-		entries := append(slices.Clone(old.Entries), &Entry{Record: Record{Weight: 1}})
+		entries := append(slices.Clone(old.Entries), &Entry{Weight: 1})
 		at := len(old.Entries)
 		if id != "" { // edit an existing record instead
 			entries = entries[:at]
@@ -151,7 +151,7 @@ func (s *Service) Import(ctx context.Context, in Import) (r Report, err error) {
 		base := old
 		r = Report{} // this function runs again after a conflict
 		if old == nil {
-			base = &Zone{Name: name, Settings: Settings{TTL: DefaultTTL}}
+			base = &Zone{Name: name, TTL: DefaultTTL}
 			r.Created, r.Near = true, s.similarZone(name)
 		}
 		file, err := parseZoneFile(base, in, &r)

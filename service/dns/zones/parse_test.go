@@ -105,7 +105,7 @@ func TestDryRunComparesRecords(t *testing.T) {
 	st.Must(t, err)
 	r, err := dryRun(t, s, "$TTL 1m\nC.corp.example. IN TXT \"x\"\nb CNAME A.Corp.Example.\na AAAA 2001:DB8:0::1\nd 5 A 10.0.0.1", false)
 	st.Must(t, err)
-	st.Equal(t, "report", r, Report{Imported: Imported{Changed: 1, Unchanged: 3}, Before: []string{"d 60 IN A 10.0.0.1"}, After: []string{"d 5 IN A 10.0.0.1"}})
+	st.Equal(t, "report", r, Report{Changed: 1, Unchanged: 3, Before: []string{"d 60 IN A 10.0.0.1"}, After: []string{"d 5 IN A 10.0.0.1"}})
 }
 
 // Pharos allows different TTLs for the records of one name, and they survive an export and import.
@@ -121,7 +121,7 @@ func TestImportSuggestsSimilarZone(t *testing.T) {
 	s := open(t)
 	st.Must(t, s.Create(t.Context(), corp.Name, Settings{}))
 	for name, want := range map[string]string{"corp.exmaple": "true corp.example", "corp": "true corp.example", "shop.test": "true ", "corp.example": "false "} {
-		r, err := s.Import(t.Context(), Import{Ref: Ref{Name: name}, File: []byte("a A 10.0.0.1"), DryRun: true, May: allowAll})
+		r, err := s.Import(t.Context(), Import{Name: name, File: []byte("a A 10.0.0.1"), DryRun: true, May: allowAll})
 		st.Must(t, err)
 		st.Equal(t, name, fmt.Sprintf("%t %s", r.Created, r.Near), want)
 	}

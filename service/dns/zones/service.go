@@ -207,7 +207,7 @@ func (s *Service) tryModify(ctx context.Context, ref Ref, edit editFunc) error {
 			return err
 		}
 	}
-	op := persistence.PutZone{Zone: persistence.Zone{Name: ref.Name}, Rows: MaxZones}
+	op := persistence.PutZone{Name: ref.Name, Rows: MaxZones}
 	old := (*s.zones.Load())[ref.Name]
 	if old != nil {
 		op.Expect = old.Serial

@@ -41,7 +41,7 @@ func open(t *testing.T) *Service {
 }
 
 func parseText(text string) (*Zone, error) {
-	return parseZoneFile(&Zone{Name: corp.Name, Settings: Settings{TTL: DefaultTTL}}, Import{File: []byte(text), Replace: true, May: allowAll}, &Report{})
+	return parseZoneFile(&Zone{Name: corp.Name, TTL: DefaultTTL}, Import{File: []byte(text), Replace: true, May: allowAll}, &Report{})
 }
 
 func TestFileEncodings(t *testing.T) {

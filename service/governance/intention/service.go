@@ -161,8 +161,8 @@ func previewPolicy(run *service.DryRun, k naming.Key, old, next *Policy) {
 		return new(string(b))
 	}
 	e := service.Effect{
-		Subject: service.Subject{Kind: extraKind, Namespace: k.Namespace, Group: k.Group, Name: k.Service},
-		Action:  "update", Before: format(old), After: format(next), Type: "json",
+		Kind: extraKind, Namespace: k.Namespace, Group: k.Group, Name: k.Service,
+		Action: "update", Before: format(old), After: format(next), Type: "json",
 	}
 	switch {
 	case old == nil && next == nil, old != nil && next != nil && *e.Before == *e.After:

@@ -51,7 +51,7 @@ func newAutoRollout(seconds int, target string) autoRollout {
 	}
 	// One stage with only the first canaries precedes the steps.
 	stageSeconds := max(float64(seconds)/(steps+1), evidenceTime/1000)
-	a := autoRollout{Rise: Rise{Target: fullShare, Step: fullShare / steps, Every: stageSeconds}, Seconds: seconds, Clients: target}
+	a := autoRollout{Target: fullShare, Step: fullShare / steps, Every: stageSeconds, Seconds: seconds, Clients: target}
 	for _, term := range targetTerms(target) {
 		if text, ok := strings.CutPrefix(term, shareTerm); ok {
 			share, _ := strconv.ParseFloat(text, 64) // the publish rejects an invalid percentage

@@ -66,7 +66,7 @@ func (s *Service) queryDelivery(ctx context.Context, k naming.Key, plans []Plan)
 
 func (s *Service) localDelivery(q deliveryRequest) (d nodeDelivery) {
 	if s.plans.Read(q.Key.Record()).Revision < q.Revision { // this node may not have applied the final weights, which precede q.Revision in the Raft log
-		return nodeDelivery{Delivery: Delivery{SilentNodes: 1}}
+		return nodeDelivery{SilentNodes: 1}
 	}
 	hasAcked := s.o.Hub.Receipts(push.Topic(q.Key), q.Revision)
 	s.o.Naming.Followers(q.Key, func(f naming.Follower) {

@@ -99,7 +99,7 @@ func (s *Service) baseEffect(c trafficChange, action string, callers Callers) se
 		subscribers += g.Count
 	}
 	return service.Effect{
-		Subject:  service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service},
+		Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service,
 		Action:   action,
 		Clients:  &service.AffectedClients{Affected: subscribers, Total: subscribers, Incomplete: s.isIncomplete(callers)},
 		Warnings: append(c.before.LossWarnings(c.after), c.warnings()...),

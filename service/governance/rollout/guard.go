@@ -89,13 +89,13 @@ func (s *Service) observeRollout(ctx context.Context, v *naming.View, x *Service
 // to be the instance that left last, among the instances that are not in known.
 func absentCanary(k naming.Key, x *ServiceRollout, exits map[place][]exit, known map[place]int) member {
 	// Until an exit is found, last is a placeholder with port 0 and the selector as its address.
-	last := exit{place: place{Service: k, IP: x.Instances}, At: time.Now().UnixMilli()}
+	last := exit{Service: k, IP: x.Instances, At: time.Now().UnixMilli()}
 	for at, all := range exits {
 		if _, ok := known[at]; !ok && (last.Port == 0 || all[len(all)-1].At > last.At) {
 			last = all[len(all)-1]
 		}
 	}
-	return member{place: last.place, Canary: true, departure: departure{Left: last.At}}
+	return member{place: last.place, Canary: true, Left: last.At}
 }
 
 // rolloutWatch holds what the leader has observed of a service rollout since a user last changed it.

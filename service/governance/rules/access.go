@@ -47,7 +47,7 @@ func (s *Service) PrepareAccess(ctx context.Context, k config.Key, old, next Acc
 			Because("rules_invalid", "name", k.DataID)
 	}
 	var before, after []any
-	c := Change{Ref: Ref{Key: k}, Value: r.Value, Expect: r.MD5}
+	c := Change{Key: k, Value: r.Value, Expect: r.MD5}
 	switch rule := members(r.Value); {
 	case rule == nil: // Sentinel's rules are a list, whereas a Dubbo rule is an object
 		before = items(r.Value)

@@ -59,7 +59,7 @@ func newFleet(t *testing.T, c *st.Cluster) *fleet {
 func (f *fleet) expect(from, to usage.Party, via string, queries int64) {
 	now, ends := time.Now().UnixMilli(), [2]usage.Party{from, to}
 	if f.expected[ends] == nil {
-		f.expected[ends] = &usage.Edge{From: from, To: to, Seen: usage.Seen{First: now, Inferred: true}}
+		f.expected[ends] = &usage.Edge{From: from, To: to, First: now, Inferred: true}
 	}
 	e := f.expected[ends]
 	e.Last, e.Queries, e.Inferred = now, e.Queries+queries, e.Inferred && via != usage.ViaSubscription && from.Kind == usage.KindService

@@ -87,7 +87,7 @@ func Found(condition string, subject service.Subject, pairs ...string) Finding {
 	for pair := range slices.Chunk(pairs, 2) {
 		params.Set(pair[0], oneLine(pair[1]))
 	}
-	return Finding{Cause: Cause{condition, subject}, Facts: Facts{Params: params.Encode()}}
+	return Finding{Cause: Cause{condition, subject}, Params: params.Encode()}
 }
 
 // Alarm is a finding that has lasted long enough to fire.

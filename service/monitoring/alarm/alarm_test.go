@@ -246,7 +246,7 @@ func TestStoredSecretStaysWithItsURL(t *testing.T) {
 		for _, c := range []struct{ url, secret, want string }{
 			{"http://localhost:1/token", "s", "http://localhost:1 true"}, {"", "", "http://localhost:1 true"}, {"http://localhost:2", "", "http://localhost:2 false"},
 		} {
-			st.Must(t, l.alarms.SaveReceiver(t.Context(), alarm.Receiver{Name: "ops", Language: "en", Target: notify.Target{Type: notify.Webhook, URL: c.url, Secret: c.secret}}))
+			st.Must(t, l.alarms.SaveReceiver(t.Context(), alarm.Receiver{Name: "ops", Language: "en", Type: notify.Webhook, URL: c.url, Secret: c.secret}))
 			r := l.alarms.Receivers()[0]
 			st.Equal(t, "shown", fmt.Sprint(r.URL, r.Secret, r.Origin, " ", r.HasSecret), c.want)
 		}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pharos-registry/pharos/service"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -25,7 +24,7 @@ func TestChangeMessageAdvisesARestart(t *testing.T) {
 func TestChangeMessageIsBoundedAndKeepsUserTextOnOneLine(t *testing.T) {
 	c := Change{
 		Action: "publish", Namespace: "prod", Count: 1, User: "ann\r\nBcc: x", Approver: "bob", Note: "one\ntwo", Link: "/changes?open=config-1",
-		Subjects: []ChangeSubject{{Subject: service.Subject{Kind: "config", Group: "G", Name: "app"}}},
+		Subjects: []ChangeSubject{{Kind: "config", Group: "G", Name: "app"}},
 	}
 	to := composer{zone: time.UTC, node: "node", console: "http://console/", limit: 1900}
 	m := to.changeMessage([]Change{c})

@@ -155,7 +155,7 @@ func TestConcurrentAccessDuringEvaluation(t *testing.T) {
 				return s.RemoveSilence(ctx, x.ID)
 			})
 			repeat(7*round, func(ctx context.Context) error {
-				r := alarm.Receiver{Name: name, Language: "zh", Teams: []string{"none"}, Target: notify.Target{Type: notify.Slack, URL: "http://localhost"}}
+				r := alarm.Receiver{Name: name, Language: "zh", Teams: []string{"none"}, Type: notify.Slack, URL: "http://localhost"}
 				if err := s.SaveReceiver(ctx, r); err != nil {
 					return err
 				}

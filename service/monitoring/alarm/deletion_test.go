@@ -18,7 +18,7 @@ import (
 // deleteService applies a deletion, as if it had arrived from another node.
 func (l *fixture) deleteService(name string) {
 	k := key(name)
-	_, err := l.db.Apply(l.t.Context(), persistence.RemoveService{ServiceKey: persistence.ServiceKey{Namespace: k.Namespace, Group: k.Group, Name: k.Service}, ByHand: true})
+	_, err := l.db.Apply(l.t.Context(), persistence.RemoveService{Namespace: k.Namespace, Group: k.Group, Name: k.Service, ByHand: true})
 	st.Must(l.t, err)
 }
 

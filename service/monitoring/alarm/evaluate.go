@@ -44,7 +44,7 @@ func (s *Service) evaluate(obs *observation) {
 		if age(f.Since) < conditionOf(c.Condition).For {
 			continue
 		}
-		s.ledger.edit(&entry{Alarm: Alarm{ID: rand.Text(), State: Firing, Finding: f, Fired: now}}, func(e *entry) {
+		s.ledger.edit(&entry{ID: rand.Text(), State: Firing, Finding: f, Fired: now}, func(e *entry) {
 			if c.Subject.Kind == subjectService {
 				e.Owner, e.Team = s.o.Owner(c.serviceKey())
 			}

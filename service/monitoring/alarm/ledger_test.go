@@ -13,10 +13,10 @@ func TestLedgerIsBounded(t *testing.T) {
 	now := time.Now().UnixMilli()
 	for i := range int64(each) {
 		id := strconv.FormatInt(i, 10)
-		l.merge(&entry{Alarm: Alarm{ID: "told" + id, State: Resolved, Ended: now - i}, Version: 1},
-			&entry{Alarm: Alarm{ID: "untold" + id, State: Resolved, Ended: now - i}, Version: 1, Told: map[string]int64{"away": 0}})
+		l.merge(&entry{ID: "told" + id, State: Resolved, Ended: now - i, Version: 1},
+			&entry{ID: "untold" + id, State: Resolved, Ended: now - i, Version: 1, Told: map[string]int64{"away": 0}})
 	}
-	l.merge(&entry{Alarm: Alarm{ID: "fires", State: Firing}, Version: 1})
+	l.merge(&entry{ID: "fires", State: Firing, Version: 1})
 	l.trim()
 	if want := 1 + maxEndedAlarms + maxUndelivered; len(l.all) != want || l.all["fires"] == nil || l.all["untold0"] == nil || l.all["told0"] == nil {
 		t.Errorf("%d alarms are kept, want %d: the one that fires, and those that ended last", len(l.all), want)
@@ -27,7 +27,7 @@ func TestLedgerIsBounded(t *testing.T) {
 func TestLedgersExchangeAlarmsOfEqualVersion(t *testing.T) {
 	with := func(id string) *ledger {
 		l := &ledger{all: map[string]*entry{}, active: map[string]*entry{}, unsaved: map[string]*entry{}}
-		l.merge(&entry{Alarm: Alarm{ID: id, State: Firing}, Version: 1000})
+		l.merge(&entry{ID: id, State: Firing, Version: 1000})
 		return l
 	}
 	if got := with("A1").differingEntries(with("A2").digest); len(got) != 1 {

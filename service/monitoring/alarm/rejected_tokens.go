@@ -23,7 +23,7 @@ func (s *Service) WatchRejectedTokens(clients func() []string) {
 			return nil
 		}
 		// The subject is shared with AccessDenied, so that Overview shows one incident.
-		return []Finding{{Cause: Cause{tokenRejected, service.Subject{Kind: AccessDenied}}, Facts: Facts{Params: clientParams(names)}}}
+		return []Finding{{Cause: Cause{tokenRejected, service.Subject{Kind: AccessDenied}}, Params: clientParams(names)}}
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/monitoring/notify"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
@@ -16,7 +15,7 @@ import (
 func TestRejectedContentBlocksNothingElse(t *testing.T) {
 	var changes []Change
 	for _, name := range []string{"a.yml", "b.yml", "c.yml", "d.yml"} {
-		changes = append(changes, Change{Count: 1, Note: "why", Link: "/changes", Subjects: []ChangeSubject{{Subject: service.Subject{Kind: "config", Name: name}}}})
+		changes = append(changes, Change{Count: 1, Note: "why", Link: "/changes", Subjects: []ChangeSubject{{Kind: "config", Name: name}}})
 	}
 	for _, c := range []struct {
 		forbidden, want string

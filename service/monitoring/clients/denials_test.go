@@ -13,7 +13,7 @@ func TestDenialsAreBounded(t *testing.T) {
 	d := NewDenials()
 	record := func(host string, n int) {
 		for i := range n {
-			d.Record(&Attempt{Sender: Sender{Host: host}, Resource: auth.Resource{Name: strconv.Itoa(i), Group: strings.Repeat("g", 2*maxDenialStringLength)}}, "", NoCredentials)
+			d.Record(&Attempt{Host: host, Resource: auth.Resource{Name: strconv.Itoa(i), Group: strings.Repeat("g", 2*maxDenialStringLength)}}, "", NoCredentials)
 		}
 	}
 	record("10.0.0.1", 2*maxDenialsPerHost)
@@ -42,7 +42,7 @@ func TestWouldBeDenialsAreNeverDroppedSilently(t *testing.T) {
 	if _, dropped := d.coverage(); !dropped || len(d.recent(true)) != maxObserved {
 		t.Errorf("beyond the limit: dropped is %v with %d clients", dropped, len(d.recent(true)))
 	}
-	d.Record(&Attempt{Sender: Sender{Host: "10.0.0.1"}}, "", NoCredentials)
+	d.Record(&Attempt{Host: "10.0.0.1"}, "", NoCredentials)
 	if len(d.recent(false)) != 1 {
 		t.Error("would-be denials displaced a real denial")
 	}
@@ -50,7 +50,7 @@ func TestWouldBeDenialsAreNeverDroppedSilently(t *testing.T) {
 
 func TestRepeatedDenialAllocatesNothing(t *testing.T) {
 	d := NewDenials()
-	a := Attempt{Sender: Sender{Host: "10.0.0.1"}, Resource: auth.Resource{Kind: auth.Config, Name: "app"}, Observed: true}
+	a := Attempt{Host: "10.0.0.1", Resource: auth.Resource{Kind: auth.Config, Name: "app"}, Observed: true}
 	if n := testing.AllocsPerRun(100, func() { d.Record(&a, "", NoCredentials) }); n != 0 {
 		t.Errorf("got %v allocations", n)
 	}

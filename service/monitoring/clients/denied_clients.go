@@ -213,7 +213,7 @@ func (c *collector) addDenials(namespaceIDs map[string]string) {
 
 // DenialsAt returns the denials and would-be denials of the clients at an IP address, on all nodes.
 func (s *Service) DenialsAt(ctx context.Context, ip string, viewer auth.Viewer) (all []Denial) {
-	for _, c := range s.collectClients(ctx, clientsRequest{Only: ip, Filter: Filter{Denied: true}}, 0, viewer).Clients {
+	for _, c := range s.collectClients(ctx, clientsRequest{Only: ip, Denied: true}, 0, viewer).Clients {
 		all = append(all, c.Denials...)
 	}
 	return all

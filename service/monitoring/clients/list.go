@@ -50,7 +50,7 @@ type clientsResponse struct {
 
 func (s *Service) respondToPeer(q clientsRequest) clientsResponse {
 	text, viewer := service.SearchFor(q.Text), s.o.Auth.Viewer(q.User)
-	all, more := s.localClients(&q, naming.Roll{Scope: naming.Scope{Who: viewer}, First: peers.MaxRows, Text: text})
+	all, more := s.localClients(&q, naming.Roll{Who: viewer, First: peers.MaxRows, Text: text})
 	mismatchRank := func(c *Client) int { // clients that the filter does not select are truncated first
 		if c.matches(text) && q.meetsCondition(c) {
 			return 0
@@ -88,7 +88,7 @@ type Found struct {
 // clients only register fault-free instances, it loads the first n and counts the rest.
 func (s *Service) collectClients(ctx context.Context, q clientsRequest, n int, viewer auth.Viewer) (f Found) {
 	q.User, q.NamespaceIDs = viewer.User, s.namespaceIDs(ctx, viewer)
-	roll := naming.Roll{Scope: naming.Scope{Namespace: q.Namespace, Who: viewer}, First: n, Text: service.SearchFor(q.Text)}
+	roll := naming.Roll{Namespace: q.Namespace, Who: viewer, First: n, Text: service.SearchFor(q.Text)}
 	var remote []*Client
 	var dropped bool
 	observed := s.observedClients(&q, viewer)

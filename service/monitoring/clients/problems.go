@@ -64,7 +64,7 @@ func (s *Service) DeniedClients(namespace string, viewer auth.Viewer) (all []Den
 	if !s.o.Denials.Any() {
 		return nil
 	}
-	c := s.newCollector(&clientsRequest{Filter: Filter{Namespace: namespace}}, viewer)
+	c := s.newCollector(&clientsRequest{Namespace: namespace}, viewer)
 	c.addDenials(nil)
 	for _, p := range c.parts {
 		if p.Within && p.Denial.isOngoing() {

@@ -133,7 +133,7 @@ func TestStoppedRolloutIsExplained(t *testing.T) {
 	} {
 		f := alarm.Found(alarm.RolloutStopped, service.Subject{Kind: "config", Name: "a"}, "stop", c.stop, "reason", c.reason, "instances", c.instances, "percent", "25")
 		var found Findings
-		found.addAlarms([]alarm.View{{Alarm: alarm.Alarm{Finding: f}}})
+		found.addAlarms([]alarm.View{{Finding: f}})
 		found.Translate(c.language)
 		st.Equal(t, c.reason, describeFindings(found), c.want)
 	}

@@ -123,9 +123,7 @@ func (s Sender) startTLS(c *smtp.Client, t *Target, u *url.URL) error {
 		return nil
 	}
 	cfg := s.tlsConfig(u)
-	// When plain text is acceptable, encryption with an unverified certificate is no worse (RFC
-	// 7435).
-	cfg.InsecureSkipVerify = !required
+	cfg.InsecureSkipVerify = !required //nolint:gosec // no worse than the plain text that is acceptable otherwise (RFC 7435)
 	return c.StartTLS(cfg)
 }
 

@@ -54,7 +54,7 @@ func (f *fixture) write(ctx context.Context, op persistence.Op) (persistence.Res
 }
 
 func request(kind, name, owner string) lock.Request {
-	return lock.Request{Key: lock.Key{Kind: kind, Name: name}, Owner: owner, Client: owner, Lease: -1}
+	return lock.Request{Kind: kind, Name: name, Owner: owner, Client: owner, Lease: -1}
 }
 
 func (f *fixture) must(out lock.Outcome, err error) lock.Outcome {
@@ -171,7 +171,7 @@ func TestFencingTokens(t *testing.T) {
 		servicetest.Equal(t, "on reentry", l.must(l.Acquire(ctx, r)).Token, first)
 		faketime.Pass(2 * time.Minute)
 		early := time.Now().Add(-time.Hour)
-		res, err := l.db.Apply(ctx, persistence.AcquireLock{LockClaim: persistence.LockClaim{LockKey: r.Key, Now: early}, Expires: early, Rows: 1})
+		res, err := l.db.Apply(ctx, persistence.AcquireLock{LockKey: r.Key, Now: early, Expires: early, Rows: 1})
 		servicetest.Must(t, err)
 		servicetest.Equal(t, "after a purge, by a clock that is behind", res.ID, first+1)
 		servicetest.Equal(t, "greater in an empty database", l.must(newFixture(t).Acquire(ctx, r)).Token > res.ID, true)

@@ -23,7 +23,7 @@ type client struct {
 }
 
 func connect(w *fakeRegistry, h *push.Hub, id string, size int, services ...string) *client {
-	c := &client{recorder: recorder{start: time.Now()}, w: w, h: h}
+	c := &client{start: time.Now(), w: w, h: h}
 	c.link = h.Connect(id, c, 5*time.Second, func(m *push.Content) (int, func() error) {
 		c.mu.Lock()
 		defer c.mu.Unlock()

@@ -43,7 +43,7 @@ func (s *fakeServer) History(context.Context, transfer.Key) ([]transfer.Version,
 func (s *fakeServer) List(context.Context, []string, []transfer.Kind) (all []transfer.Entry, _ error) {
 	for name, v := range s.configs {
 		if !s.emptyList {
-			all = append(all, transfer.Entry{Key: transfer.Key{Kind: transfer.Config, Group: "G", Name: name}, Stamp: v})
+			all = append(all, transfer.Entry{Kind: transfer.Config, Group: "G", Name: name, Stamp: v})
 		}
 	}
 	return all, nil

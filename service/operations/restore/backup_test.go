@@ -76,7 +76,7 @@ func TestRestoreFromABackup(t *testing.T) {
 		st.Equal(t, "clients get the instance", n.Naming.View(orders).Instances[0].Enabled, true)
 		st.Equal(t, "another namespace", view(t, m, restore.Query{Backup: f.Name}), "elsewhere:changed")
 
-		_, err = m.Restore(ctx, &restore.Request{Query: restore.Query{Tenant: "other", Backup: f.Name}, Prune: true})
+		_, err = m.Restore(ctx, &restore.Request{Tenant: "other", Backup: f.Name, Prune: true})
 		st.Refused(t, "a namespace that the backup lacks", err, service.NotFound)
 	})
 }
@@ -168,7 +168,7 @@ func TestConcurrentRestoreByTwoNodes(t *testing.T) {
 		st.Must(t, err)
 		_, err = c.DB.Apply(ctx, persistence.RemoveTenant{ID: "shop"})
 		st.Must(t, err)
-		out, err := m.Restore(ctx, &restore.Request{Query: restore.Query{Tenant: "shop", Backup: f.Name}})
+		out, err := m.Restore(ctx, &restore.Request{Tenant: "shop", Backup: f.Name})
 		st.Must(t, err)
 		st.Equal(t, "restored", out, restore.Restored{Done: 1, Skipped: []string{}})
 	})

@@ -25,7 +25,7 @@ func (s *Service) previewStep(ctx context.Context, tenant string, st *step) erro
 	if err != nil {
 		return err
 	}
-	e := service.Effect{Subject: service.Subject{Kind: k.Kind, Namespace: namespace, Group: k.Group, Name: k.Name}, Part: k.Part, Action: "update"}
+	e := service.Effect{Kind: k.Kind, Namespace: namespace, Group: k.Group, Name: k.Name, Part: k.Part, Action: "update"}
 	switch put, isRecord := op.(persistence.PutDocument); {
 	case isRecord && k.Kind == kindServiceRollout && s.o.Rollouts != nil:
 		e, err = s.o.Rollouts.PreviewRecord(ctx, naming.Key{Namespace: namespace, Group: k.Group, Service: k.Name}, json.RawMessage(put.Body))

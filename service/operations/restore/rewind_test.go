@@ -34,7 +34,7 @@ func TestMigrationIsNotACreation(t *testing.T) {
 		}
 		st.Equal(t, "before its creation", viewAt(t, m, began), "bare:unknown, cut:unknown, whole:added")
 		st.Equal(t, "within the moved history", viewAt(t, m, began.Add(15*time.Minute)), "bare:unknown, cut:unknown, whole:changed")
-		out, err := m.Restore(t.Context(), &restore.Request{Query: restore.Query{At: began.Add(30 * time.Minute)}, Prune: true})
+		out, err := m.Restore(t.Context(), &restore.Request{At: began.Add(30 * time.Minute), Prune: true})
 		st.Must(t, err)
 		st.Equal(t, "restored and skipped", [2]int{out.Done, len(out.Skipped)}, [2]int{0, 3})
 
@@ -92,7 +92,7 @@ func TestPrunedHistoryStaysUnknown(t *testing.T) {
 				at := time.Now().Add(-3 * day)
 				for i, after := range []time.Duration{-c.age, day, 2 * day, 3 * day} {
 					r := transfer.Record{"content": strconv.Itoa(i)}
-					_, err := lab.DB.Apply(ctx, persistence.PublishConfig{ConfigKey: k, Writer: persistence.Writer{Time: at.Add(after)}, Content: r["content"], MD5: r.MD5()})
+					_, err := lab.DB.Apply(ctx, persistence.PublishConfig{ConfigKey: k, Time: at.Add(after), Content: r["content"], MD5: r.MD5()})
 					st.Must(t, err)
 				}
 				if c.recorded {
@@ -121,7 +121,7 @@ func TestWrongClockAffectsOnlyItsOwnChanges(t *testing.T) {
 				content := strconv.Itoa(minute)
 				_, err := c.DB.Apply(t.Context(), persistence.PublishConfig{
 					ConfigKey: st.Config("", name), Content: content, MD5: config.Digest(content),
-					Writer: persistence.Writer{Time: began.Add(time.Duration(minute) * time.Minute)},
+					Time: began.Add(time.Duration(minute) * time.Minute),
 				})
 				st.Must(t, err)
 			}

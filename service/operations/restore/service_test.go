@@ -79,7 +79,7 @@ func TestViewAtEveryPointInHistory(t *testing.T) {
 		}
 		st.Equal(t, "since then", viewAt(t, m, began), "a:added")
 		n.Publish(k, "5") // older history rows may now have been trimmed
-		out, err := m.Restore(ctx, &restore.Request{Query: restore.Query{At: began}, Prune: true})
+		out, err := m.Restore(ctx, &restore.Request{At: began, Prune: true})
 		st.Must(t, err)
 		st.Equal(t, "restored", out, restore.Restored{Skipped: []string{"config G/a: the history does not go back to the requested time"}})
 	})
@@ -113,7 +113,7 @@ func TestLeaderCompletesARestore(t *testing.T) {
 			}
 			return time.Now()
 		}
-		r := &restore.Request{Query: restore.Query{At: publish("a b c", "good")}, Prune: true}
+		r := &restore.Request{At: publish("a b c", "good"), Prune: true}
 		publish("a b c d", "bad")
 		var wg sync.WaitGroup
 		wg.Go(func() {
