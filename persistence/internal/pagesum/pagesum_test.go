@@ -107,3 +107,27 @@ func TestReadFindsDamage(t *testing.T) {
 		}
 	}
 }
+
+func TestLostCommitIsDamage(t *testing.T) {
+	for name, statement := range map[string]string{
+		"small":                 "INSERT INTO t VALUES (1)",
+		"larger than the cache": "BEGIN; INSERT INTO t SELECT randomblob(3000) FROM generate_series(1, 20); UPDATE t SET x = randomblob(3000); COMMIT",
+	} {
+		t.Run(name, func(t *testing.T) {
+			path := filepath.Join(t.TempDir(), "db")
+			c, closeAll := connect(t, path, func() {}, func(err error) { t.Error(err) })
+			defer closeAll()
+			must(t, c.Exec("PRAGMA synchronous = full; CREATE TABLE t (x)"))
+			before, err := os.Stat(path + walSuffix)
+			must(t, errors.Join(err, c.Exec(statement)))
+			crashed := t.TempDir()
+			must(t, os.CopyFS(crashed, os.DirFS(filepath.Dir(path))))
+			copied := filepath.Join(crashed, "db")
+			must(t, Verify(copied))
+			must(t, os.Truncate(copied+walSuffix, before.Size()))
+			if err := Verify(copied); !errors.Is(err, ErrDamaged) {
+				t.Errorf("a log without its last commit: got %v, want ErrDamaged", err)
+			}
+		})
+	}
+}

@@ -120,8 +120,7 @@ func (f databaseFile) Sync(flags vfs.SyncFlag) error {
 type logFile struct {
 	vfs.File
 
-	g      *Guard
-	commit position // the commit that the current frame completes, if any
+	g *Guard
 }
 
 // ReadAt implements vfs.File.
@@ -148,7 +147,8 @@ func (f *logFile) wasResetElsewhere(off int64, salt uint64) bool {
 }
 
 // WriteAt implements vfs.File. It recognizes the log's header, a frame's header and a frame's page by their
-// lengths. It records the checksum of each page, and the position of the last commit that is completely written.
+// lengths. It records the checksum of each page, and the position of the last commit. The parts of a frame
+// can come in either order, because SQLite syncs the log only after it has written both.
 func (f *logFile) WriteAt(p []byte, off int64) (int, error) {
 	if f.g.deleted != nil {
 		return 0, f.g.fail(f.g.deleted)
@@ -162,25 +162,14 @@ func (f *logFile) WriteAt(p []byte, off int64) (int, error) {
 	switch {
 	case err != nil: // SQLite will overwrite this transaction
 		f.g.committed = f.g.synced
-		f.commit = position{}
-	case len(p) == frameHeaderSize:
-		f.commit = position{}
-		if committedPages(p) > 0 { // the last frame of a transaction
-			f.commit = position{frameSalt(p), off + frameSize}
-		}
-		// A large transaction rewrites its frame headers at the end, and only then do they contain the salt. If
-		// this header belongs to the commit that is already recorded, update that commit's salt.
-		if f.commit.end > 0 && f.commit.end == f.g.committed.end {
-			f.g.committed = f.commit
-		}
+	case len(p) == frameHeaderSize && committedPages(p) > 0: // the last frame of a transaction
+		// A large transaction writes this header twice, and only the second one contains the salt.
+		f.g.committed = position{frameSalt(p), off + frameSize}
 	case len(p) == pageSize:
 		sum := checksum(p)
 		f.g.mu.Lock()
 		f.g.frames.set(off/frameSize, sum)
 		f.g.mu.Unlock()
-		if f.commit.end == off+pageSize { // this page completes the commit
-			f.g.committed = f.commit
-		}
 	}
 	return n, err
 }
