@@ -62,7 +62,7 @@ func (p *program) nonNullSchema(t types.Type) schema {
 	switch name := nameOf(t); {
 	case p.declared.Types[name] != nil && p.named[name] == nil:
 		return reference(name)
-	case name == "json.RawMessage" && p.rendered != nil:
+	case name == "jsontext.Value" && p.rendered != nil: // json.RawMessage
 		return maps.Clone(p.rendered)
 	case hasMethod(t, "MarshalJSON"):
 		return schema{}
