@@ -126,6 +126,8 @@ func (b *binding) bindFlags() {
 		b.Flags().AddFlag(bound)
 	})
 	b.Flags().BoolP("help", "h", false, "show help for this command")
+	help := b.Flags().Lookup("help")
+	help.Value = struct{ pflag.Value }{help.Value} // without IsBoolFlag, the help omits "[=true|false]", as for the other flags
 }
 
 // flagValue sets a flag through its flag.FlagSet, so that the set records the flag as given.

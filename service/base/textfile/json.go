@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
@@ -43,8 +44,9 @@ func JSON(name, text string) ([]byte, error) {
 	case at >= len(b):
 	case b[at] == '\n' || b[at] == '\r':
 		at, cause = len(bytes.TrimRight(b[:at], spaces)), "unexpected line break inside a value; check for an unclosed quote"
-	case b[at] > '~': // the library would report only one byte of the character
-		cause = "unexpected character " + strconv.QuoteRune([]rune(truncate(text[at:]) + " ")[0]) + "; use ASCII quotes, commas and spaces"
+	case b[at] > '~':
+		last, _ := utf8.DecodeLastRune(b[:at+1])
+		cause = "unexpected character " + strconv.QuoteRune(last) + "; use ASCII quotes, commas and spaces"
 	case b[at] == '#':
 		cause = "comments must start with //, not #"
 	case strings.Contains(cause, "after object key:value pair"), strings.Contains(cause, "after array element"):

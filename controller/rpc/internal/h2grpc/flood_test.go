@@ -27,7 +27,7 @@ func liveMemory() int {
 // gzipBomb returns a message of a few kilobytes that expands to more than the message size limit.
 func gzipBomb() []byte {
 	var b bytes.Buffer
-	w := gzip.NewWriter(&b)
+	w, _ := gzip.NewWriterLevel(&b, gzip.BestCompression) // fits into one frame
 	_, _ = w.Write(make([]byte, 4*maxMessage))
 	_ = w.Close()
 	message := framed(b.Bytes())
