@@ -14,6 +14,7 @@ SUITES = {"naming": naming.run, "config": config.run, "auth": auth.run}
 
 
 def main():
+    multiprocessing.set_start_method("fork")  # the SDK cannot start its pollers in any other way
     # The SDK logs to its own file and to stderr.
     logging.getLogger().setLevel(logging.WARNING)
     if sys.argv[1:2] == ["provider"]:
