@@ -199,9 +199,11 @@ race: UNINSTRUMENTED = golang.org/x/crypto/blowfish $(addprefix crypto/internal/
 # hashicorp/raft v1.7.3 reads a peer's ID without its lock while the peer's address changes (updateLastAppended).
 # The ID stays the same, so this race is harmless. Without intrinsics, the detector still sees Raft's atomic operations.
 race: RAFT_FLAGS = '-gcflags=github.com/hashicorp/raft=-race=false -d=ssa/intrinsics/off'
+# Code that is not instrumented would otherwise allocate without telling the detector, which then reports races on reused memory.
+race: EXPERIMENTS = nosizespecializedmalloc
 race: PACKAGES ?= $(addsuffix /...,./cmd ./consistency ./controller ./middleware ./persistence ./service ./ui)
 race: modules h2spec ## run the tests of the server's packages, or of PACKAGES, with the race detector
-	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(call tests,-race $(UNINSTRUMENTED:%='-gcflags=%/...=-race=false -dwarf=false') $(RAFT_FLAGS) -cpu 1 -parallel 4 $(PACKAGES))
+	@CGO_ENABLED=1 GOEXPERIMENT=$(EXPERIMENTS) GORACE=atexit_sleep_ms=0 $(call tests,-race $(UNINSTRUMENTED:%='-gcflags=%/...=-race=false -dwarf=false') $(RAFT_FLAGS) -cpu 1 -parallel 4 $(PACKAGES))
 
 # These packages share state between requests, connections or nodes. "make race" also covers the remaining
 # services and cmd/nodetest. The slowest packages start first, and CI runs their tests only with the race detector.

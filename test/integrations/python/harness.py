@@ -1,5 +1,6 @@
 """Implements the driver side of the harness's line protocol."""
 
+import multiprocessing
 import os
 import sys
 import threading
@@ -13,6 +14,9 @@ GROUP, PEER = "DEFAULT_GROUP", NAME + "-peer"
 LIMIT = 100  # seconds; shorter than the harness timeout, so that the driver can report the last value
 
 _last = {}
+
+# The SDK's HTTP client starts a process, which would otherwise run the driver again.
+multiprocessing.set_start_method("fork")
 
 
 def say(*words):
