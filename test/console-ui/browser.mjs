@@ -91,3 +91,9 @@ export async function visit(page, address) {
   await page.getByRole('heading', { level: 1 }).first().waitFor();
   await settled(page);
 }
+
+/** Moves the focus to a control with the Tab key. A tooltip opens only if the focus came from the keyboard. */
+export async function tabTo(control) {
+  await control.press('Shift+Tab');
+  await control.page().keyboard.press('Tab');
+}

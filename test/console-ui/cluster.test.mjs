@@ -1,7 +1,7 @@
 // Tests the console while other nodes are down, and moving clients between nodes. The clients are real SDKs.
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, test } from 'node:test';
-import { accessibilityInThemes, launch, missing, openPage, settled } from './browser.mjs';
+import { accessibilityInThemes, launch, missing, openPage, settled, tabTo } from './browser.mjs';
 import { startClient } from './sdk.mjs';
 import { startCluster } from './server.mjs';
 import { write } from './stage.mjs';
@@ -171,7 +171,7 @@ test('a new leader is elected after the leader is killed; without a quorum, writ
   await editor.unroute(whoLeads);
   await editor.getByText(leaderless).waitFor();
   await publish.and(editor.locator('[aria-disabled=true]')).waitFor();
-  await publish.focus();
+  await tabTo(publish);
   await editor.getByRole('tooltip', { name: leaderless }).waitFor();
   await bring(second);
   await page.getByText(/2 of 3 voters are up/).waitFor();

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
+import { tabTo } from './browser.mjs';
 import { api, seed } from './seed.mjs';
 import { done, logIn, password, stage, write } from './stage.mjs';
 
@@ -100,7 +101,7 @@ test('a user who cannot see secrets is shown the required permission, and can re
   await page.locator('.cm-content').getByText(mask).waitFor();
   const button = page.getByRole('button', { name: 'Reveal', exact: true });
   assert.equal(await button.getAttribute('aria-disabled'), 'true');
-  await button.focus();
+  await tabTo(button);
   await page.getByRole('tooltip').getByText('public:DEFAULT_GROUP:reveal/vault.yaml').waitFor();
   const token = await login(on.server, 'reader');
   const refused = await ext('POST', 'config/reveal', token, named('vault.yaml'));
