@@ -22,7 +22,7 @@ func testFiles(t *testing.T, r release) {
 	sh.checkOutput(`dpkg-deb -f $LINUX.deb Version; `+query+`--qf '%{EVR}'`, "1.0.0~rc.10-1\n1.0.0~rc.10-1")
 	sh.checkOutput(query+"--configfiles", sh.run(`cat "$T/deb/DEBIAN/conffiles"`))
 	// The commented-out examples in the packaged settings file must use existing keys.
-	sh.run(`"$T/$LINUX/pharos" config >"$T/keys"
+	sh.run(`"$T/$LINUX/pharos" settings >"$T/keys"
 		keys=$(grep -oP '^#\K[^ =]+' "$T/deb/etc/pharos/application.properties")
 		for key in $keys; do grep -F "$key" "$T/keys"; done`)
 	// The manual pages that the settings file and the unit refer to are in the package.
