@@ -38,7 +38,7 @@ type PublishedRow struct {
 	MD5       string `json:"md5,omitempty"`
 	HistoryID int64  `json:"nid,omitempty"` // without an MD5, the write has not changed the content
 
-	// ReplacedMD5 is the MD5 of the previous content, which the history row holds. Releases up to 0.7.0 omit it.
+	// ReplacedMD5 is the MD5 of the previous content, which the history row holds.
 	ReplacedMD5 string `json:"replaced,omitempty"`
 }
 

@@ -21,8 +21,7 @@ const (
 	maxTrustedAge = 24 * time.Hour
 )
 
-// cacheOrigin is what the local copy remembers about the external database across restarts. Release
-// 0.5.0 ignores the Checkpoint.
+// cacheOrigin is what the local copy remembers about the external database across restarts.
 type cacheOrigin struct {
 	reconcile.Checkpoint
 

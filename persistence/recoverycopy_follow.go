@@ -184,7 +184,7 @@ func (c *RecoveryCopy) commit(ctx context.Context, current, next claim, op follo
 		return err
 	}
 	put := PutDocument{Rows: maxRows, Kind: kindStore, Key: claimName, Revision: current.revision, Modified: time.Now().UnixMilli(), Body: string(body)}
-	if len(op.Puts)+len(op.Add)+len(op.Remove) == 0 { // 0.6.0 nodes can apply this, and nothing reloads
+	if len(op.Puts)+len(op.Add)+len(op.Remove) == 0 { // a plain document write causes no reload
 		_, err = c.write(ctx, put)
 	} else {
 		op.Puts = append(op.Puts, put)

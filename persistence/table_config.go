@@ -40,7 +40,6 @@ type Writer struct {
 	Time    time.Time // time of the request
 	Note    string    `json:",omitempty"` // reason for the change; stored only if the history table has ext_info
 	// Message is a change note from an application, stored under the key that Nacos 3.3 reads.
-	// Nodes of earlier releases ignore it.
 	Message string `json:",omitempty"`
 }
 

@@ -165,14 +165,7 @@ func (h *auditHandlers) listFromAllNodes(q *middleware.Request) (any, error) {
 		query.To, query.Limit = cursor.at, query.Limit+cursor.returned
 	}
 	found, err := h.Audit.Find(query, h.redact)
-	nodes := peers.Ask(q.Context(), h.Peers, queryAudit, query, func(more []audit.Record) {
-		for _, r := range more { // nodes running an earlier release do not redact
-			h.redact(&r)
-			if query.Matches(&r) {
-				found = append(found, r)
-			}
-		}
-	})
+	nodes := peers.Ask(q.Context(), h.Peers, queryAudit, query, func(more []audit.Record) { found = append(found, more...) })
 	found = audit.Newest(found, query.Limit)
 	page := found[min(len(found), cursor.returned):]
 	switch {

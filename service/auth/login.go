@@ -44,11 +44,10 @@ func (s *Service) Login(ctx context.Context, user, password, address string) (Se
 // issueToken creates an access token for an authenticated user.
 func (s *Service) issueToken(name string) (Session, error) {
 	d := s.snapshots.Load()
-	cutoff := d.cutoffOf(name)
 	if _, err := s.o.Signer.currentKey(); err != nil {
 		return Session{}, err
 	}
-	token, err := s.o.Signer.sign(name, issueTime(cutoff), generationAfter(cutoff))
+	token, err := s.o.Signer.sign(name, time.Now(), generationAfter(d.cutoffOf(name)))
 	if err != nil {
 		return Session{}, service.Wrap(service.Internal, err, "failed to create an access token")
 	}

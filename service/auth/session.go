@@ -177,8 +177,8 @@ func (s *Service) OpenSession(user, origin string) (text string, c ConsoleSessio
 		return "", ConsoleSession{}, err
 	}
 	d := s.snapshots.Load()
-	at := issueTime(d.sessionCutoffOf(user))
-	c = s.extendSession(ConsoleSession{ID: rand.Text(), User: user, Issued: at.Truncate(time.Second), OriginTag: s.OriginTag(origin)}, at)
+	at := time.Now().Truncate(time.Second)
+	c = s.extendSession(ConsoleSession{ID: rand.Text(), User: user, Issued: at, OriginTag: s.OriginTag(origin)}, at)
 	c.TokenGeneration = generationAfter(d.cutoffOf(user))
 	c.SessionGeneration = generationAfter(d.sessionCutoffOf(user))
 	text, err = s.o.Signer.encodeSession(c)

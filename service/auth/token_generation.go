@@ -13,15 +13,11 @@ import (
 // carries its generation, which is the cutoff at the login plus one, and is revoked once the cutoff
 // reaches that generation. No clocks are compared.
 //
-// The cutoff must also be a valid time, because the tokens of Nacos, of identity providers and of Pharos
-// 0.4.0 and earlier have no generation. The issue time of such a token is compared with the cutoff.
+// The cutoff must also be a valid time, because the tokens of Nacos and of identity providers have no
+// generation. The issue time of such a token is compared with the cutoff.
 
-const (
-	// maxPostdateSeconds limits how far issueTime runs ahead of the clock.
-	maxPostdateSeconds = 60
-	// cutoffSyncTimeout limits the delay of a login while the quorum or the database is unavailable.
-	cutoffSyncTimeout = 500 * time.Millisecond
-)
+// cutoffSyncTimeout limits the delay of a login while the quorum or the database is unavailable.
+const cutoffSyncTimeout = 500 * time.Millisecond
 
 // generationAfter returns the first generation that cutoff does not revoke. It is never 0.
 func generationAfter(cutoff int64) int64 { return max(cutoff, 0) + 1 }
@@ -29,16 +25,6 @@ func generationAfter(cutoff int64) int64 { return max(cutoff, 0) + 1 }
 // nextCutoff returns a cutoff that revokes everything that was issued while current was in effect.
 func nextCutoff(current int64) time.Time {
 	return time.Unix(max(time.Now().Unix(), generationAfter(current)), 0)
-}
-
-// issueTime returns the issue time of a new token or session. Nodes of 0.4.0 and earlier ignore the
-// generation, and reject a token that was issued at or before the cutoff. If the cutoff is not yet past,
-// the token is therefore postdated. Postdating also delays the expiry, so maxPostdateSeconds limits it.
-func issueTime(cutoff int64) time.Time {
-	if at := nextCutoff(cutoff); at.Unix()-time.Now().Unix() <= maxPostdateSeconds+1 {
-		return at
-	}
-	return time.Now()
 }
 
 // syncCutoffs loads the cutoffs that other nodes have just stored. With an outdated cutoff, a login

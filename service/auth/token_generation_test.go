@@ -22,7 +22,7 @@ func TestRevocationIgnoresClocks(t *testing.T) {
 	check("create", s.CreateUser(ctx, "u", "password"), true)
 
 	fast, _ := s.o.Signer.sign("u", time.Now().Add(time.Hour), generationAfter(s.snapshots.Load().cutoffOf("u")))
-	legacy, _ := s.o.Signer.Sign("u", issueTime(s.snapshots.Load().cutoffOf("u")))
+	legacy, _ := s.o.Signer.Sign("u", nextCutoff(s.snapshots.Load().cutoffOf("u")))
 	check("token from a fast node", token(fast), true)
 	check("token without a generation", token(legacy), true)
 	check("logout", s.Logout(ctx, "u"), true)

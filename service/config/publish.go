@@ -24,8 +24,7 @@ type Author struct {
 }
 
 // The history stores an approval as a message together with a note. An ordinary request can store
-// only a message or a note, so it cannot forge an approval. Nodes of earlier releases write the
-// same row.
+// only a message or a note, so it cannot forge an approval.
 const (
 	approvalIDPrefix  = "draft "
 	approverSeparator = ", approved by "

@@ -56,9 +56,7 @@ func detect(ctx context.Context, a *apiClient, side *replication.Side) error {
 		a.isPharos = true
 		side.Identity = p.identity
 		side.Limits = []string{"DNS zones, policies and other Pharos-only data (use a backup to copy them, or --records for catalog entries, intentions and objectives)"}
-		if _, recordsErr := p.fetchListing(ctx, "records", &p.cachedRecords); !isNoEndpoint(recordsErr) { // older releases have no such records to migrate
-			side.Kinds = append(side.Kinds, transfer.Governing)
-		}
+		side.Kinds = append(side.Kinds, transfer.Governing)
 		return err
 	}
 	side.Product = "Nacos " + s.Version

@@ -172,8 +172,8 @@ func mergeClients(responses []clientRows) (all peers.Rows[clientLine]) {
 		row.Subscribes = max(row.Subscribes, x.Subscribes, len(subscribed[x.ID]))
 		row.App, row.Agent = cmp.Or(row.App, x.App), cmp.Or(row.Agent, x.Agent)
 	}
-	// repeats also covers clients beyond the returned rows, but older releases report no pollers. The
-	// number of duplicate rows that were dropped above is a lower bound that includes those releases.
+	// repeats also covers clients beyond the returned rows. The number of duplicate rows that were
+	// dropped above is a lower bound.
 	duplicates := max(repeats, len(all.Rows)-len(rows))
 	return peers.Rows[clientLine]{Total: all.Total - duplicates, Rows: rows}
 }

@@ -233,7 +233,7 @@ func (s *holdSimulation) stopOrStart() {
 	}
 }
 
-// startAndJoin starts a node as package shared does: it reads the database, and then asks every peer.
+// startAndJoin starts a node as package dbsync does: it reads the database, and then asks every peer.
 func (s *holdSimulation) startAndJoin(number int, d *disk) {
 	s.logf("node %d starts", number)
 	s.start(number, d)

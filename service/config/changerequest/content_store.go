@@ -27,8 +27,7 @@ type contentStore struct {
 func encryptionContext(id string) []byte { return []byte(contentKind + " " + id) }
 
 // requestBody is the content of a change request. Without extras it is stored as a plain list of
-// changes, which the older Pharos release 66254ba can read. With extras it is stored as an object,
-// so that this older release fails to read it rather than apply only its config changes.
+// changes, and otherwise as an object.
 type requestBody struct {
 	Changes []Change
 	Extras  []config.Extra

@@ -86,8 +86,7 @@ func (k *keyMatcher) match(s string) (matches, respelled bool) {
 }
 
 // find returns up to limit hits in text order, except that keys that match only when hyphens and
-// underscores are ignored come last. The other hits therefore have the same indexes as in version
-// 0.3.0. t is nil if the text cannot be parsed into keys.
+// underscores are ignored come last. t is nil if the text cannot be parsed into keys.
 func (q Query) find(t *tree, text string, limit int) []Hit {
 	if t == nil && q.Key != "" {
 		return q.findInLines(text, limit)

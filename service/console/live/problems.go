@@ -82,8 +82,8 @@ func (m *Monitor) firingAlarms(in naming.Scope, language string) []alarm.View {
 	})
 }
 
-// problemsWithin removes the problems of other namespaces, which older nodes still report. Problems
-// of the server itself remain. An empty list selects all namespaces.
+// problemsWithin removes the problems of other namespaces. Problems of the server itself remain.
+// An empty list selects all namespaces.
 func problemsWithin(all []Problem, namespaceIDs []string) []Problem {
 	return slices.DeleteFunc(all, func(p Problem) bool {
 		return len(namespaceIDs) > 0 && p.subject.Namespace != "" && !slices.Contains(namespaceIDs, p.subject.Namespace)

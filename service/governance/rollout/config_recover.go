@@ -50,7 +50,7 @@ func (g *configGuard) markWithdrawn() {
 	g.Withdrawn = true
 	g.Ended = time.Now().UnixMilli()
 	g.Members = slices.Clone(g.Members)
-	g.Stopped = cmp.Or(g.Stopped, &configStop{}) // release 0.6.0 requires it
+	g.Stopped = cmp.Or(g.Stopped, &configStop{})
 	// Forget the crashes and the evidence, so that the replacement of a canary counts as a recovery.
 	for i := range g.Members {
 		m := &g.Members[i]

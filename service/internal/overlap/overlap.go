@@ -1,7 +1,6 @@
 // Package overlap finds the items that several nodes have counted. A Nacos 1.x client behind a load
 // balancer is known to every node that it has polled. Each node therefore reports the IDs of such
-// items next to its count, and the node that adds the counts subtracts the repeats. A node of an
-// earlier release reports no IDs, so its count is only added.
+// items next to its count, and the node that adds the counts subtracts the repeats.
 package overlap
 
 import (

@@ -22,8 +22,7 @@ func nodeCause(condition, address string) Cause {
 }
 
 // mergeDatabaseFindings replaces the findings in which several nodes report one fault of the external
-// database with a finding about the database. The active node merges them, so nodes of earlier releases
-// can take part.
+// database with a finding about the database. The active node merges them.
 //
 // While the nodes notice an outage or a recovery one after the other, a DatabaseDown finding briefly
 // belongs to a single node. That is too short for the node's alarm to fire, or for the database's

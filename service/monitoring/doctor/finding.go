@@ -56,7 +56,7 @@ func (list *Findings) Add(check, node string, pairs ...string) {
 }
 
 // Sorted returns the distinct findings, most urgent first, without the checks listed in skip.
-// It also marks the optional notes, because older nodes do not.
+// It also marks the optional notes.
 func (list *Findings) Sorted(skip []string) Findings {
 	out := slices.DeleteFunc(append(Findings{}, *list...), func(f Finding) bool { return slices.Contains(skip, f.Check) })
 	for i := range out {

@@ -1,6 +1,6 @@
 // Package transfer defines the records that servers exchange in a migration or replication, and
-// reads and writes this server's records. Package link decides what to copy, and in which
-// direction.
+// reads and writes this server's records. Package replication decides what to copy, and in
+// which direction.
 package transfer
 
 import (
