@@ -64,7 +64,7 @@ func logicalLines(s string) func(yield func(int, string) bool) {
 		lines := splitLines(s)
 		for i := 0; i < len(lines); i++ {
 			first := i
-			switch head := strings.TrimLeft(lines[i], " \t\f"); {
+			switch head := strings.TrimSpace(lines[i]); {
 			case head == "", head[0] == '#', head[0] == '!':
 				continue
 			}

@@ -23,6 +23,7 @@ func TestSettingsAsPeopleTypeThem(t *testing.T) {
 		{"no-break space after a colon", setup{files: files{yml: "nacos.core.auth:\n  enabled:\u00a0true"}}, logins, ""},
 		{"no-break spaces as indentation", setup{files: files{yml: "nacos.core.auth:\n\u00a0\u00a0enabled: true"}}, logins, ""},
 		{"no-break spaces in properties", setup{files: files{mainFile: "nacos.core.auth.enabled\u00a0=\u00a0true"}}, logins, ""},
+		{"no-break space before a comment", setup{files: files{mainFile: "\u00a0#" + loginOn}}, "embedded", ""},
 		{"zero-width space in a name", setup{files: files{mainFile: "\u200b" + loginOn}}, "embedded", "invisible character U+200B"},
 		{"no-break space in a password", setup{mysqlEnv, files{yml: "db.user: u\ndb.password: a:\u00a0b"}}, db + " u a:\u00a0b", ""},
 		{"CR in cluster.conf", setup{files: files{"conf/cluster.conf": "# nodes\ra\rb\r"}}, "embedded, cluster", ""},

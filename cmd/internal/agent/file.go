@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service/base/egress"
 	"github.com/pharos-registry/pharos/service/base/textfile"
 	"github.com/pharos-registry/pharos/service/dns/forward"
@@ -160,6 +161,7 @@ func (p *fileParser) parse(ctx context.Context, text string) error {
 	if err != nil {
 		return err
 	}
+	p.rejectInvisible(top)
 	p.unexpanded = map[*yaml.Node]bool{}
 	p.root = p.expand(top, "")
 	if err := textfile.Decode(p.path, p.root, p.file); err != nil {
@@ -171,6 +173,19 @@ func (p *fileParser) parse(ctx context.Context, text string) error {
 	}
 	p.validate()
 	return nil
+}
+
+// rejectInvisible reports the unquoted keys and values that start or end with an invisible character.
+// YAML trims only ASCII spaces, so a pasted no-break space would become part of a name or a path.
+func (p *fileParser) rejectInvisible(n *yaml.Node) {
+	if text := []rune(n.Value); n.Style == 0 && len(text) > 0 {
+		if c := textutil.FindInvisible(string(text[0]) + string(text[len(text)-1])); c != "" {
+			p.errorf(n, "a key or value starts or ends with the invisible character %s; remove it, or add quotes to keep it", c)
+		}
+	}
+	for _, child := range n.Content {
+		p.rejectInvisible(child)
+	}
 }
 
 func (p *fileParser) result() (*File, error) {

@@ -207,6 +207,9 @@ func TestFileEncodings(t *testing.T) {
 
 		strings.ReplaceAll(clean, "杭州", "\xba\xbc\xd6\xdd"): "agent.yaml:5: ",
 		strings.ReplaceAll(clean, "  - ", "\t- "):           "agent.yaml:3: ",
+
+		strings.ReplaceAll(clean, "web", "web\u00a0"):   "agent.yaml:3: a key or value starts or ends with the invisible character U+00A0",
+		strings.ReplaceAll(clean, "city", "\u200bcity"): "agent.yaml:5: a key or value starts or ends with the invisible character U+200B",
 	} {
 		if got, err := Read(t.Context(), save(t, dir, "agent.yaml", text), ""); fault != "" {
 			assertContains(t, text, err, fault)

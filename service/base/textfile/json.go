@@ -77,6 +77,7 @@ func BlankJSONComments(text string) string {
 
 // blankCommentsAndCommas overwrites comments and trailing commas with spaces. It leaves validation,
 // including the depth limit, to encoding/json. It returns the offset of an unclosed comment, or -1.
+// The hujson library does not fit: it has no depth limit, and rejects a final comment without a line break.
 func blankCommentsAndCommas(b []byte) int {
 	comma, last := -1, byte('[') // offset of a comma after a value, and the last significant byte
 	for i := 0; i < len(b); i++ {
