@@ -10,8 +10,9 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 )
 
-// returnMargin is the part of a forwarded request's timeout that is reserved for the response.
-const returnMargin = 250 * time.Millisecond
+// minPeerWait is how long even a slow write can wait for the other nodes. It suffices for a responsive
+// node, and fits between the end of [middleware.Request.HoldLeft] and the shortest SDK timeout.
+const minPeerWait = 250 * time.Millisecond
 
 // WriteBarrier waits until the other nodes have applied this node's writes.
 type WriteBarrier interface {
@@ -36,7 +37,7 @@ func (a *API) awaitPeers() middleware.Middleware {
 			}
 			mark := barrier.Mark()
 			out, err := next(q)
-			barrier.Wait(q.Context(), mark, timeLeft(q))
+			barrier.Wait(q.Context(), mark, peerWaitLimit(q))
 			return out, err
 		}
 	}
@@ -56,14 +57,15 @@ func mayWrite(r *middleware.Route) bool {
 	}
 }
 
-// timeLeft returns how long the response to q can be delayed before its sender may give up.
-func timeLeft(q *middleware.Request) time.Duration {
+// peerWaitLimit returns how long the response to q can wait for an unresponsive node. It leaves time for
+// the response to reach its sender, but always allows some wait, because the next read would be stale.
+func peerWaitLimit(q *middleware.Request) time.Duration {
 	left := time.Duration(math.MaxInt64)
 	if q.Route.Access.Class == middleware.Client {
-		left = q.HoldLeft()
+		left = max(q.HoldLeft(), minPeerWait)
 	}
 	if deadline, ok := q.Context().Deadline(); ok {
-		left = min(left, time.Until(deadline)-returnMargin)
+		left = min(left, time.Until(deadline)/2)
 	}
 	return left
 }

@@ -2,7 +2,9 @@ package nodetest_test
 
 import (
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strconv"
 	"strings"
@@ -97,6 +99,37 @@ func TestNextReadOnAnyNodeSeesTheWrite(t *testing.T) {
 					}
 				}
 			}
+		}
+	})
+}
+
+// slowBody delays the first read of a request body.
+type slowBody struct {
+	io.Reader
+
+	delay time.Duration
+}
+
+func (b *slowBody) Read(p []byte) (int, error) {
+	time.Sleep(b.delay)
+	b.delay = 0
+	return b.Reader.Read(p)
+}
+
+func TestSlowWriteStillWaitsForTheOtherNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, leader, _, slow := startWithRoles(t)
+		delayMessagesTo(l, slow, 50*time.Millisecond)
+		for _, delay := range []time.Duration{2490 * time.Millisecond, 2700 * time.Millisecond, 9 * time.Second} {
+			body := &slowBody{strings.NewReader(configForm("a", delay.String()).Encode()), delay}
+			r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/nacos/v1/cs/configs", body)
+			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+			w := httptest.NewRecorder()
+			leader.Handler().ServeHTTP(w, r)
+			if w.Code != http.StatusOK {
+				t.Fatalf("a publish that takes %v: %d %s", delay, w.Code, w.Body)
+			}
+			expectConfig(t, slow, "a", delay.String())
 		}
 	})
 }
