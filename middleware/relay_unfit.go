@@ -32,7 +32,7 @@ type Fitness int
 // The levels of fitness, from worst to best.
 const (
 	Unready  Fitness = iota // the node rejects requests
-	Overdue                 // it has long been unable to apply a change, or to reach the leader
+	Overdue                 // it has long been unable to apply a change, or cannot reach a quorum
 	Behind                  // it is about to apply a change
 	Impaired                // it has all changes that it knows of, but its disk or its database fails
 	Healthy

@@ -261,7 +261,9 @@ func failingReceivers(alarms *alarm.Service) []alarm.ReceiverView {
 	return slices.DeleteFunc(alarms.Receivers(), func(r alarm.ReceiverView) bool { return r.Last.Error == "" })
 }
 
-func hasQuorum(v *cluster.View) bool { return 2*(len(v.Peers())+1) > len(v.Members) }
+func hasQuorum(v *cluster.View) bool {
+	return seesQuorum(v, cluster.Starting, cluster.Up, cluster.Suspicious)
+}
 
 // serviceAlarms returns the alarms about unhealthy services, for rollout guards. It omits notes and
 // alarms about rollouts themselves.

@@ -4,9 +4,11 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"github.com/pharos-registry/pharos/consistency/backlog"
+	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -56,8 +58,32 @@ func awaitLog(ctx context.Context, p *clusterPart, index uint64, accounts *auth.
 	return err
 }
 
-// catchUpAfterPause fetches the changes that the peers made while they did not wait for this node.
-func catchUpAfterPause(ctx context.Context, p *clusterPart, instances *distro.Syncer, accounts *auth.Service) error {
+// watchAbsences makes this node behind after a pause or a partition, in which the peers did not announce
+// their writes to it.
+func watchAbsences(p *clusterPart, instances *distro.Syncer, accounts *auth.Service) {
+	catchUp := func(ctx context.Context) error { return catchUpAfterAbsence(ctx, p, instances, accounts) }
+	p.backlog.WatchPauses(&p.env.leases, catchUp)
+	partition := p.backlog.Add(catchUp)
+	p.members.OnChange(func(before, after *cluster.View) {
+		if p.starting.Load() == nil && !seesQuorum(before, cluster.Up) && seesQuorum(after, cluster.Up) {
+			partition.Record()
+		}
+	})
+}
+
+// seesQuorum reports whether this node and the peers in the given states are a quorum of the members.
+func seesQuorum(v *cluster.View, states ...cluster.State) bool {
+	count := 0
+	for i := range v.Members {
+		if m := &v.Members[i]; m.Addr == v.Self || slices.Contains(states, m.State) {
+			count++
+		}
+	}
+	return 2*count > len(v.Members)
+}
+
+// catchUpAfterAbsence fetches the changes that the peers made while they did not wait for this node.
+func catchUpAfterAbsence(ctx context.Context, p *clusterPart, instances *distro.Syncer, accounts *auth.Service) error {
 	if p.starting.Load() != nil { // the startup ends with the same steps
 		return nil
 	}

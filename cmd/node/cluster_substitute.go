@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/middleware"
 )
@@ -21,7 +22,7 @@ func (r relayReadiness) Fitness() middleware.Fitness {
 	switch p := r.cluster; {
 	case p.check(noDiscovery|noConfigs|notReady) != nil:
 		return middleware.Unready
-	case p.backlog.IsOverdue() || p.evacuating.Load():
+	case p.backlog.IsOverdue() || p.evacuating.Load() || !seesQuorum(p.members.View(), cluster.Starting, cluster.Up):
 		return middleware.Overdue
 	case p.backlog.IsBehind():
 		return middleware.Behind

@@ -65,9 +65,7 @@ func (n *Node) openAPI() (err error) {
 	}
 	if n.cluster.peer != nil {
 		n.cluster.peer.HandleHTTP(n.api)
-		n.cluster.backlog.WatchPauses(&n.env.leases, func(ctx context.Context) error {
-			return catchUpAfterPause(ctx, n.cluster, n.naming.syncer, n.auth.service)
-		})
+		watchAbsences(n.cluster, n.naming.syncer, n.auth.service)
 		relayed := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			n.api.ServeHTTP(w, r)
 			n.config.service.Lags().Closed(r.RemoteAddr) // only the first node knows when the connection closes

@@ -87,6 +87,29 @@ func TestPausedNodeServesNewData(t *testing.T) {
 	}
 }
 
+// A node that was partitioned can take seconds to catch up. Meanwhile, it must not serve its old data to
+// its own clients, or to the clients of a node with a stalled disk.
+func TestNodeIsBehindAfterAPartition(t *testing.T) {
+	withDisks(t, "no further write", func(s *simulation, leader int) {
+		returning, stalled := (leader+1)%3, (leader+2)%3
+		s.publishVersion(leader, 1)
+		isolate(s.lab, s.lab.Nodes[returning])
+		time.Sleep(10 * time.Second)
+		s.publishVersion(leader, 2)
+		defer s.disks[stalled].slow("", forever)()
+		time.Sleep(20 * time.Second)
+		defer s.disks[returning].slow("", 4*time.Second)()
+		s.lab.Net.HealAll()
+		for elapsed := time.Duration(0); elapsed < 15*time.Second; elapsed += 50 * time.Millisecond {
+			expectConfig(s.t, s.lab.Nodes[stalled], "app", "2", "accessToken", s.admin)
+			if elapsed > 2*time.Second { // the next ping has shown that the partition is over
+				expectConfig(s.t, s.lab.Nodes[returning], "app", "2", "accessToken", s.admin)
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+	})
+}
+
 func TestLoneNodeThatIsBehindKeepsServing(t *testing.T) {
 	withDisks(t, "partitioned after the write", func(s *simulation, leader int) {
 		bad := (leader + 1) % 3
