@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/pharos-registry/pharos/cmd/internal/pendingreset"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/sleep"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
@@ -46,6 +49,19 @@ func (p *authPart) bootstrapAdmin(ctx context.Context) error {
 	}
 	p.setupCode = p.service.IssueSetupCode()
 	return nil
+}
+
+// bootstrapClusterAdmin repeats bootstrapAdmin while the cluster cannot confirm the write, for example
+// because the leader has just changed.
+func (p *authPart) bootstrapClusterAdmin(ctx context.Context) error {
+	for {
+		err := p.bootstrapAdmin(ctx)
+		if !service.Is(err, service.Unavailable) || p.env.settings.Storage.External() || ctx.Err() != nil {
+			return err
+		}
+		p.env.log.Warn("failed to create the administrator; will retry", "error", err)
+		sleep.For(ctx, time.Second)
+	}
 }
 
 var errPublicAdmin = errors.New("authentication is enforced, but the database's only administrator, nacos, has the public default password, which grants no access; " +

@@ -181,7 +181,7 @@ func (n *Node) becomeReady(ctx context.Context) error {
 		n.env.log.Warn("failed to load users and permissions", "error", err)
 	}
 	n.auth.applyPendingReset(ctx)
-	if err := n.auth.bootstrapAdmin(ctx); err != nil && ctx.Err() == nil {
+	if err := n.auth.bootstrapClusterAdmin(ctx); err != nil && ctx.Err() == nil {
 		return err
 	}
 	if n.cluster.stopping.Load() {

@@ -110,6 +110,13 @@ func simulate(t *testing.T, seed uint64) {
 
 func newSimulation(t *testing.T, size int, steps []step, latency time.Duration) *simulation {
 	t.Helper()
+	s := newStoppedSimulation(t, size, steps, latency)
+	s.startAll()
+	return s
+}
+
+func newStoppedSimulation(t *testing.T, size int, steps []step, latency time.Duration) *simulation {
+	t.Helper()
 	s := &simulation{
 		t: t, latency: latency, up: make([]*nodetest.Member, size),
 		instances: map[string]*expectation{}, deaths: map[string]death{}, deathsSeen: map[ending]bool{},
@@ -127,11 +134,18 @@ func newSimulation(t *testing.T, size int, steps []step, latency time.Duration) 
 				s.Auth.AdminPassword = "the-first-one"
 			}
 		})
+	}
+	return s
+}
+
+// startAll starts the nodes, and logs the administrator in.
+func (s *simulation) startAll() {
+	s.t.Helper()
+	for i := range s.lab.Nodes {
 		s.start(i)
 	}
 	s.lab.Ready()
-	s.admin = login(t, s.lab.Nodes[0], "nacos", "the-first-one")
-	return s
+	s.admin = login(s.t, s.lab.Nodes[0], "nacos", "the-first-one")
 }
 
 // runStep injects a fault while an operator makes changes, heals it, and checks the changes.

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pharos-registry/pharos/cmd/settings"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
@@ -50,6 +51,43 @@ func withDisks(t *testing.T, name string, test func(s *simulation, leader int)) 
 			time.Sleep(healTime)
 			s.expectWritable(0, 1, 2)
 		})
+	})
+}
+
+// A follower stores the first entries after its snapshot, but the leader has stopped waiting for the response.
+func TestFirstStartOnSlowDisks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStoppedSimulation(t, 3, nil, 0)
+		for i := range s.disks {
+			time.AfterFunc(40*time.Second, s.disks[i].slow("append", 6*time.Second))
+		}
+		s.startAll()
+		time.Sleep(time.Minute)
+		s.expectWritable(0, 1, 2)
+	})
+}
+
+func TestStartSurvivesAnUnconfirmedCreationOfTheAdministrator(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStoppedSimulation(t, 3, nil, 0)
+		first, password := s.lab.Nodes[0], ""
+		first.Tune(func(set *settings.Settings) { set.Auth.Enabled, set.Auth.AdminPassword = settings.Yes, password })
+		for i := range s.lab.Nodes {
+			s.start(i)
+		}
+		s.lab.Ready()
+		first.Stop()
+		time.Sleep(5 * time.Second)
+		s.start(0) // stores the entries of any new leader
+		s.lab.Ready()
+		first.Stop()
+		for i := range s.disks {
+			time.AfterFunc(20*time.Second, s.disks[i].slow("append", forever))
+		}
+		password = "the-first-one"
+		s.start(0)
+		first.Ready()
+		login(t, first, "nacos", password)
 	})
 }
 

@@ -3,6 +3,7 @@ package raftlog
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"sync"
@@ -31,7 +32,7 @@ func (n *Node) newTransport() transport {
 		Timeout:               transportTimeout,
 	})
 	t.TimeoutScale = snapshotTimeoutScale
-	return transport{n: n, NetworkTransport: t}
+	return transport{n: n, NetworkTransport: t, installed: new(sync.Map)}
 }
 
 // closeTransport closes the transport and waits for its connection handlers. The library does not
@@ -192,7 +193,8 @@ func (a advertisedAddr) String() string { return string(a) }
 type transport struct {
 	*raft.NetworkTransport
 
-	n *Node
+	n         *Node
+	installed *sync.Map // the index of the last snapshot that each follower has installed, by server ID
 }
 
 var _ raft.WithPreVote = transport{}
@@ -231,7 +233,34 @@ func (t transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, ar
 		*resp = raft.AppendEntriesResponse{}
 		err = t.NetworkTransport.AppendEntries(id, target, args, resp)
 	}
+	if err == nil && t.isRejectedAfterSnapshot(id, args, resp) {
+		unchecked := *args
+		unchecked.PrevLogEntry, unchecked.PrevLogTerm = 0, 0
+		*resp = raft.AppendEntriesResponse{}
+		err = t.NetworkTransport.AppendEntries(id, target, &unchecked, resp)
+	}
 	return err
+}
+
+// InstallSnapshot implements raft.Transport.
+func (t transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	err := t.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
+	if err == nil && resp.Success {
+		t.installed.Store(id, args.LastLogIndex)
+	}
+	return err
+}
+
+// isRejectedAfterSnapshot reports whether a follower rejected the entries that follow the snapshot which it
+// has just installed. It does so if it already has later entries, for example because its response to them was
+// lost: it then looks for the previous entry only in its log. The library would send the snapshot again,
+// forever. The snapshot proves that the previous entry matches, so that check can be omitted.
+func (t transport) isRejectedAfterSnapshot(id raft.ServerID, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) bool {
+	if resp.Success || resp.Term > args.Term || len(args.Entries) == 0 || resp.LastLog <= args.PrevLogEntry {
+		return false
+	}
+	index, _ := t.installed.Load(id)
+	return index == args.PrevLogEntry
 }
 
 // storeRetryInterval is the delay before entries are resent to a follower that could not store
