@@ -192,9 +192,16 @@ func (s *Service) CheckContent(check Checker) { s.checkers = append(s.checkers, 
 // contentErrors returns the errors that would prevent a client from parsing content, each formatted
 // as FILE:LINE: CAUSE.
 func (s *Service) contentErrors(k Key, typ, content string) (texts []string) {
-	found := s.valid.check(typ, k.DataID, content)
+	key := textutil.NewMemoKey(k.Tenant, k.Group, k.DataID, typ, content)
+	if _, isValid := s.valid.Get(key); isValid {
+		return nil
+	}
+	found := keypaths.Check(typ, k.DataID, content)
 	for _, check := range s.checkers {
 		found = check(k, content, found)
+	}
+	if len(found) == 0 {
+		s.valid.Put(key, struct{}{}, 0)
 	}
 	for _, f := range found[:min(len(found), maxContentErrors)] {
 		texts = append(texts, fmt.Sprintf("%s/%s:%d: %s", k.Group, k.DataID, max(f.Line, 1), f.Cause))

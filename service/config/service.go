@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
@@ -83,7 +84,7 @@ type Service struct {
 	finishers map[string]Finisher
 	onApplied func(context.Context, *Set)
 	checkers  []Checker
-	valid     validTexts
+	valid     textutil.Memo[struct{}] // the contents that have recently passed the checks
 
 	bulkWrites *semaphore.Weighted // limits the connections that change sets use
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"sync/atomic"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -27,7 +28,8 @@ func NewContent(kind, name, text string) *Content {
 // Text returns the content as a string.
 func (c *Content) Text() string { return c.text }
 
-// YAML reads the content as YAML, whatever its format, and returns the root of each document.
+// YAML reads the content as YAML, whatever its format, and returns the root of each document. The nodes
+// may be shared, so the caller must not modify them.
 func (c *Content) YAML() ([]*yaml.Node, error) {
 	if !c.hasYAML {
 		c.roots, c.yamlErr = decodeYAML(c.text)
@@ -47,9 +49,45 @@ func (c *Content) Find(q Query, limit int) []Hit {
 	return q.find(c.tree, c.text, limit)
 }
 
-// decodeYAML returns the root node of each document in text. With an error, it returns the documents before
+// parsedYAML is the result of parseYAML for a text.
+type parsedYAML struct {
+	text  string
+	roots []*yaml.Node
+	err   error
+}
+
+// maxSharedYAML limits the texts in recentYAML, because the nodes are much larger than their text.
+const maxSharedYAML = 64 << 10
+
+// recentYAML holds the latest results. The checks, masks and comparisons of one change run one after another,
+// and each needs the nodes of the same few texts.
+//
+//nolint:gochecknoglobals // caches a pure function
+var recentYAML struct {
+	results [4]atomic.Pointer[parsedYAML]
+	count   atomic.Uint64
+}
+
+// decodeYAML is parseYAML with shared results, which the caller must not modify.
+func decodeYAML(text string) ([]*yaml.Node, error) {
+	if len(text) > maxSharedYAML {
+		return parseYAML(text)
+	}
+	results := recentYAML.results[:]
+	for i := range results {
+		if p := results[i].Load(); p != nil && p.text == text {
+			return p.roots, p.err
+		}
+	}
+	p := &parsedYAML{text: strings.Clone(text)} // text may be a part of a large request
+	p.roots, p.err = parseYAML(text)
+	results[recentYAML.count.Add(1)%uint64(len(results))].Store(p)
+	return p.roots, p.err
+}
+
+// parseYAML returns the root node of each document in text. With an error, it returns the documents before
 // the error.
-func decodeYAML(text string) (roots []*yaml.Node, _ error) {
+func parseYAML(text string) (roots []*yaml.Node, _ error) {
 	in := yaml.NewDecoder(strings.NewReader(text))
 	for {
 		var doc yaml.Node

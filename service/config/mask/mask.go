@@ -8,9 +8,11 @@ import (
 	"errors"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config/keypaths"
 )
@@ -79,6 +81,8 @@ type Masker struct {
 
 	addedKeyword *regexp.Regexp // any keyword that is not a default; nil if there is none
 
+	recent *textutil.Memo[[]span] // the secrets of recent texts; shared with the copies of the Masker
+
 	onRequest, splitsObjects bool
 }
 
@@ -134,6 +138,7 @@ func New(keys []string) (*Masker, error) {
 		namingTag:   regexp.MustCompile(`<([\pL_][\pL\pN_.:-]*)(\s[^<>]*["'][^"'<>]*` + word + `[^"'<>]*["'][^<>]*)>`),
 
 		addedKeyword: addedKeyword,
+		recent:       new(textutil.Memo[[]span]),
 	}, nil
 }
 
@@ -216,7 +221,24 @@ func (m *Masker) findSecrets(text string) []span {
 	return m.findInContent(keypaths.NewContent("", "", text))
 }
 
+// findInContent is findSecrets for content that may already be parsed.
 func (m *Masker) findInContent(content *keypaths.Content) []span {
+	const spanBytes = 48
+	key := textutil.NewMemoKey(strconv.FormatBool(m.splitsObjects), content.Text())
+	spans, ok := m.recent.Get(key)
+	if !ok {
+		spans = m.scan(content)
+		size := cap(spans) * spanBytes
+		for i := range spans {
+			spans[i].path = strings.Clone(spans[i].path) // it may be a part of the text
+			size += len(spans[i].path)
+		}
+		m.recent.Put(key, spans, size)
+	}
+	return slices.Clone(spans)
+}
+
+func (m *Masker) scan(content *keypaths.Content) []span {
 	text := content.Text()
 	spans, ok := m.findInJSON(text)
 	if !ok {

@@ -3,6 +3,8 @@ package rules
 import (
 	"slices"
 	"strings"
+
+	"github.com/pharos-registry/pharos/service/config/keypaths"
 )
 
 const (
@@ -52,11 +54,9 @@ func (c *Catalog) kindByContent(content string) *Kind {
 	if len(content) > MaxBytes || !strings.Contains(content, "routes") {
 		return nil
 	}
+	parsed := keypaths.NewContent("yaml", "", content)
 	for _, k := range c.Kinds {
-		if k.Path == "" {
-			continue
-		}
-		if p, _ := findProperty(content, k.Path); p.missing == "" { // any error is reported when the rule is read
+		if k.Path != "" && definesProperty(parsed, k.Path) {
 			return k
 		}
 	}

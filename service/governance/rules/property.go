@@ -1,12 +1,15 @@
 package rules
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/service/config/keypaths"
 )
 
 // property is the result of following a Spring property path, in full or in part, through an
@@ -35,13 +38,30 @@ func (p property) descend() []property {
 // returns the nearest ancestor in the first document, because later documents usually belong to
 // profiles.
 func findProperty(content, path string) (property, error) {
-	best := property{value: scalarNode(nil), missing: path}
 	docs, err := parseYAML(content)
+	roots := make([]*yaml.Node, len(docs))
 	for i, doc := range docs {
-		if doc.Content[0].Kind != yaml.MappingNode {
+		roots[i] = doc.Content[0]
+	}
+	p, findErr := findPropertyIn(roots, path)
+	return p, cmp.Or(findErr, err)
+}
+
+// definesProperty reports whether content is YAML that has the property at path.
+func definesProperty(content *keypaths.Content, path string) bool {
+	roots, _ := content.YAML() // any error is reported when the rule is read
+	roots = slices.DeleteFunc(slices.Clone(roots), func(n *yaml.Node) bool { return n.Tag == "!!null" })
+	p, _ := findPropertyIn(roots, path)
+	return p.missing == ""
+}
+
+func findPropertyIn(roots []*yaml.Node, path string) (property, error) {
+	best := property{value: scalarNode(nil), missing: path}
+	for i, root := range roots {
+		if root.Kind != yaml.MappingNode {
 			return best, errors.New("the config is not an application YAML file (its top level must be a mapping)")
 		}
-		for _, p := range (property{value: doc.Content[0], missing: path}).descend() {
+		for _, p := range (property{value: root, missing: path}).descend() {
 			if p.missing == "" && best.missing == "" {
 				return best, fmt.Errorf("the config defines %s more than once", path)
 			}
@@ -50,7 +70,7 @@ func findProperty(content, path string) (property, error) {
 			}
 		}
 	}
-	return best, err
+	return best, nil
 }
 
 // setProperty returns content with the property at path set to v. It rewrites or inserts only the
