@@ -6,6 +6,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -204,7 +205,7 @@ func describeChangeRequest(c *Call, d *client.ChangeRequest) string {
 	for _, description := range d.Also {
 		fmt.Fprintf(&b, "%s\n", Printable(description))
 	}
-	return escapeControls(b.String()) + formatEffects(c, p.Effects)
+	return escapeControls(b.String()) + formatEffects(c, p.Effects, math.MaxInt) // an approver must see every change
 }
 
 func approveChangeRequest(ctx context.Context, c *Call) error {

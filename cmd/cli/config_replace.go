@@ -173,15 +173,15 @@ func (r *replacement) find(ctx context.Context, c *Call) ([]client.KeyMatch, err
 		namespace = cmp.Or(c.Namespace, publicNamespace)
 		scope = "namespace " + namespace
 	}
-	found, err := c.Client.FindKeys(ctx, namespace, r.query())
+	found, err := c.Client.FindKeys(ctx, namespace, searchPaths(c), r.query())
 	if err != nil {
 		return nil, err
 	} else if found.Truncated {
-		return nil, errors.New("the search reached its limit, so nothing was written; search one namespace at a time, or use a longer key or old value")
+		return nil, errors.New("the search reached its limit, so nothing was written; name fewer configs, search one namespace at a time, or use a longer key or old value")
 	}
 	if found.Masked > 0 && r.oldValue != "" {
 		c.Notef("Warning: the secrets of %s were not searched, because you do not have permission to view them.", pluralize(int64(found.Masked), "config"))
-		// The count covers the whole namespace, so it says little about configs that are named exactly.
+		// Configs that are named exactly must each have a match, which is checked below.
 		r.incomplete = len(c.Args) == 0 || slices.ContainsFunc(c.Args, func(name string) bool { return strings.Contains(name, "*") })
 	}
 	if found.Unread > 0 {
@@ -208,6 +208,21 @@ func (r *replacement) find(ctx context.Context, c *Call) ([]client.KeyMatch, err
 		}
 	}
 	return matches, nil
+}
+
+// searchPaths returns GROUP/NAME patterns that cover the selected configs, so that the matches in other
+// configs do not count toward the limit of a search.
+func searchPaths(c *Call) []string {
+	names := c.Args
+	if len(names) == 0 {
+		names = []string{"*"}
+	}
+	return mapSlice(names, func(name string) string {
+		if strings.Contains(name, "/") {
+			return name
+		}
+		return cmp.Or(c.Group, "*") + "/" + name
+	})
 }
 
 // matchesConfig reports whether a pattern of the form NAME or GROUP/NAME matches a config.

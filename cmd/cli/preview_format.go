@@ -28,22 +28,38 @@ func formatPreview(c *Call, p *service.Preview) string {
 	if len(p.Effects) == 0 {
 		text += "No changes.\n"
 	}
-	return escapeControls(text) + formatEffects(c, p.Effects)
+	return escapeControls(text) + formatEffects(c, p.Effects, maxPlanLines)
 }
 
-func formatEffects(c *Call, effects []service.Effect) string {
+// formatEffects returns effects as text. After maxLines lines, it shows only their warnings and their number.
+func formatEffects(c *Call, effects []service.Effect, maxLines int) string {
 	var b strings.Builder
+	lines, omitted := 0, 0
 	for i := range effects {
 		e := &effects[i]
-		for _, line := range effectSummary(e) {
-			fmt.Fprintln(&b, Printable(line))
+		if lines < maxLines {
+			text := formatEffect(e)
+			b.WriteString(text)
+			lines += strings.Count(text, "\n")
+		} else {
+			omitted++
 		}
-		b.WriteString(unifiedDiff(Printable(subjectName(e.Subject)), *cmp.Or(e.Before, new(string)), *cmp.Or(e.After, new(string))))
 		for _, line := range takeNewWarnings(c, e.Subject, e.Warnings) {
 			fmt.Fprintln(&b, Printable(line))
 		}
 	}
+	if omitted > 0 {
+		fmt.Fprintf(&b, "The plan is too long to show the other %d of %d changes (--dry-run -o json lists all).\n", omitted, len(effects))
+	}
 	return escapeControls(b.String())
+}
+
+func formatEffect(e *service.Effect) string {
+	var b strings.Builder
+	for _, line := range effectSummary(e) {
+		fmt.Fprintln(&b, Printable(line))
+	}
+	return b.String() + unifiedDiff(Printable(subjectName(e.Subject)), *cmp.Or(e.Before, new(string)), *cmp.Or(e.After, new(string)))
 }
 
 func subjectName(s service.Subject) string {

@@ -69,17 +69,15 @@ func withProgress[T any](c *Call, verb string, all []T) iter.Seq2[int, T] {
 }
 
 // withJobProgress returns a context in which a long job on the server prints its progress to standard error
-// whenever that changes. verb describes the writes, such as "Imported".
+// every second. verb describes the writes, such as "Imported".
 func (c *Call) withJobProgress(ctx context.Context, verb string) context.Context {
-	var last client.Progress
 	return client.WithProgress(ctx, func(p client.Progress) {
 		switch {
-		case p == last || p.Of < minProgressItems:
+		case p.Of < minProgressItems:
 		case p.Done > 0:
 			c.Notef("%s %d of %d ...", verb, p.Done, p.Of)
 		case p.Checked > 0:
 			c.Notef("Checked %d of %d ...", p.Checked, p.Of)
 		}
-		last = p
 	})
 }

@@ -115,10 +115,13 @@ func (e *Error) Param(name string) string {
 
 // Error returns the server's message, or the HTTP status if there is no message.
 func (e *Error) Error() string {
-	if e.Msg == "" {
-		return "server responded with HTTP status " + strconv.Itoa(e.Status)
+	switch {
+	case e.Msg != "":
+		return e.Msg
+	case e.Status == http.StatusRequestEntityTooLarge: // the server's own rejection has a message
+		return "a proxy rejected the request as too large (HTTP status 413); raise its limit, such as client_max_body_size in nginx"
 	}
-	return e.Msg
+	return "server responded with HTTP status " + strconv.Itoa(e.Status)
 }
 
 // Unwrap returns the sentinel error that matches the status or code, or nil.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"strings"
 )
 
 // KeyQuery searches configs by key, by value, or for a value under a key.
@@ -44,9 +45,12 @@ type FoundKeys struct {
 	Unread    int  // number of versions that are encrypted or unreadable
 }
 
-// FindKeys searches the configs of a namespace. An empty namespace searches all namespaces.
-func (c *Client) FindKeys(ctx context.Context, namespace string, q KeyQuery) (FoundKeys, error) {
-	return call[FoundKeys](ctx, c, request{method: http.MethodPost, path: extPath + "/keys/find", params: q.params(namespace), idempotent: true})
+// FindKeys searches the configs of a namespace. An empty namespace searches all namespaces. If there
+// are paths, which are patterns of the form GROUP/NAME, it skips the configs that match none.
+func (c *Client) FindKeys(ctx context.Context, namespace string, paths []string, q KeyQuery) (FoundKeys, error) {
+	params := q.params(namespace)
+	params.Set("paths", strings.Join(paths, "\n"))
+	return call[FoundKeys](ctx, c, request{method: http.MethodPost, path: extPath + "/keys/find", params: params, idempotent: true})
 }
 
 // ReplaceValues replaces the selected hits of q in one namespace. It returns

@@ -12,6 +12,22 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 )
 
+func TestRejectionByAProxyNamesItsLimit(t *testing.T) {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/html")
+		w.WriteHeader(http.StatusRequestEntityTooLarge)
+		_, _ = io.WriteString(w, "<html>\r\n<head><title>413 Request Entity Too Large</title></head>\r\n</html>\r\n")
+	}))
+	defer proxy.Close()
+	api, err := client.New(client.Options{Server: proxy.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err = api.Apply(t.Context(), "", nil, client.Consent{}); err == nil || !strings.Contains(err.Error(), "client_max_body_size") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestProgressStream(t *testing.T) {
 	const lines = `{"done":0,"of":9,"checked":4}` + "\n" + `{"done":3,"of":9}` + "\n"
 	for _, c := range []struct {

@@ -17,6 +17,9 @@ import (
 	"github.com/pharos-registry/pharos/service/namespace"
 )
 
+// maxSearchPaths limits the patterns that a search compares with each config.
+const maxSearchPaths = 1000
+
 // keyHandlers serves find, replace, compare and copy for individual keys within configs.
 type keyHandlers struct {
 	keys       *replace.Service
@@ -47,11 +50,18 @@ func parseKeyQuery(f *form.Form) keypaths.Query {
 
 func (h *keyHandlers) find(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	query, tenant := parseKeyQuery(&f), f.TenantFilter()
+	query, scope := parseKeyQuery(&f), replace.Scope{Tenant: f.TenantFilter()}
+	for path := range strings.Lines(f.FullText("paths")) {
+		scope.Paths = append(scope.Paths, service.NewPattern(strings.TrimSpace(path)))
+	}
+	if len(scope.Paths) > maxSearchPaths {
+		f.Keep(service.Errorf(service.BadParam, "paths is limited to %d patterns; use * to select more configs", maxSearchPaths).
+			Because("select_some", "limit", maxSearchPaths).At("paths"))
+	}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return h.keys.Find(q.Context(), form.Actor(q, h.masker), tenant, query)
+	return h.keys.Find(q.Context(), form.Actor(q, h.masker), scope, query)
 }
 
 func parseReplacement(q *middleware.Request) (*replace.Replacement, error) {

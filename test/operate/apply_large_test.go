@@ -18,7 +18,7 @@ func TestLargeApplyAndReplace(t *testing.T) {
 	d := newWorkspace(t, server.Start(t, server.Options{}))
 	comments := strings.Repeat("# "+strings.Repeat("x", 900)+"\n", 10)
 	for i := range 1000 {
-		d.write(fmt.Sprintf("conf/G/%03d.properties", i), comments+"cache=old-host\n")
+		d.write(fmt.Sprintf("conf/G/%03d.properties", i), comments+"cache=old-host\nall="+strings.Repeat("common ", 6)+"\n")
 	}
 	d.runTranscript(`
 $ ! pharos config apply conf --yes --propose
@@ -28,6 +28,12 @@ create G/099.properties
 and 900 more to create
 The plan is too long to show every diff (-o json lists all).
 Plan: 1000 to create, 0 to update, 0 to delete, 0 unchanged.
+$ pharos config replace --old common --new rare --yes 2>&1 | grep -c 'the search reached its limit'
+1
+$ pharos config replace 007.properties 'G/99*' --old common --new rare --yes 2>&1 | tail -n 1
+value replaced in 11 configs of namespace public
+$ pharos config replace --old old-host --new new-host --dry-run 2>&1 | grep -c 'too long to show the other'
+1
 $ pharos config replace --old old-host --new new-host --yes 2>&1 | tail -n 1
 value replaced in 1000 configs of namespace public
 $ pharos config apply conf --yes 2>&1 | grep -c 'and 990 more configs'

@@ -73,6 +73,17 @@ func checkQuery(q keypaths.Query) error {
 	return cmp.Or(checkValue("key", "the key", q.Key), checkValue("secretValue", "the value", q.Value))
 }
 
+// Scope selects the configs that a search covers. The zero Scope covers all configs.
+type Scope struct {
+	Tenant *string           // nil for all namespaces
+	Paths  []service.Pattern // patterns of the form GROUP/NAME; empty for all configs
+}
+
+func (s Scope) covers(k config.Key) bool {
+	matches := func(p service.Pattern) bool { return p.Match(k.Group + "/" + k.DataID) }
+	return (s.Tenant == nil || k.Tenant == *s.Tenant) && (len(s.Paths) == 0 || slices.ContainsFunc(s.Paths, matches))
+}
+
 type search struct {
 	*Service
 	Found
@@ -83,15 +94,15 @@ type search struct {
 	deadline time.Time
 }
 
-// Find searches the main and canary versions of the configs in a namespace that the caller may
-// read. A nil tenant searches all namespaces. If the caller may not reveal a config's secrets, Find
-// searches the masked text, so that a search cannot confirm a guessed secret.
-func (s *Service) Find(ctx context.Context, actor *bulk.Actor, tenant *string, q keypaths.Query) (*Found, error) {
+// Find searches the main and canary versions of the configs in scope that the caller may read. If
+// the caller may not reveal a config's secrets, Find searches the masked text, so that a search
+// cannot confirm a guessed secret.
+func (s *Service) Find(ctx context.Context, actor *bulk.Actor, scope Scope, q keypaths.Query) (*Found, error) {
 	if err := checkQuery(q); err != nil {
 		return nil, err
 	}
 	f := &search{Service: s, Items: []*Match{}, Match: q.Match, actor: actor, query: q, deadline: time.Now().Add(searchTimeout)}
-	if err := f.run(ctx, tenant); err != nil {
+	if err := f.run(ctx, scope); err != nil {
 		return nil, err
 	}
 	slices.SortFunc(f.Items, func(a, b *Match) int { return a.compare(b.Copy) })
@@ -104,11 +115,9 @@ func (s *Service) Find(ctx context.Context, actor *bulk.Actor, tenant *string, q
 	return &f.Found, nil
 }
 
-func (s *search) run(ctx context.Context, tenant *string) error {
-	sees := func(k config.Key) bool {
-		return (tenant == nil || k.Tenant == *tenant) && s.actor.Viewer.Sees(config.Resource(k))
-	}
-	found := slices.DeleteFunc(s.configs.Configs(tenant), func(x config.Found) bool { return !sees(*x.Key) })
+func (s *search) run(ctx context.Context, scope Scope) error {
+	sees := func(k config.Key) bool { return scope.covers(k) && s.actor.Viewer.Sees(config.Resource(k)) }
+	found := slices.DeleteFunc(s.configs.Configs(scope.Tenant), func(x config.Found) bool { return !sees(*x.Key) })
 	for _, x := range found {
 		s.Unread += 1 + len(x.Item.Grays())
 	}

@@ -48,7 +48,7 @@ func (f fixture) actor(actor auth.Viewer) *bulk.Actor {
 func (f fixture) chooseAllHits(actor *bulk.Actor, value, with string) (*replace.Found, *replace.Replacement) {
 	f.t.Helper()
 	r := &replace.Replacement{Query: keypaths.Query{Value: value}, With: with}
-	found, err := f.Find(f.t.Context(), actor, nil, r.Query)
+	found, err := f.Find(f.t.Context(), actor, replace.Scope{}, r.Query)
 	servicetest.Must(f.t, err)
 	for _, m := range found.Items {
 		c := replace.Chosen{Copy: m.Copy}
@@ -107,14 +107,14 @@ func TestOneOccurrenceIsReplacedAndSecretsStayHidden(t *testing.T) {
 		t.Helper()
 		k, actor := servicetest.Config("dev", "a.yaml"), s.actor(auth.Viewer{})
 		s.n.Publish(k, "nodes: db,db2,db\npassword: hunter2\nnote: hunter2 hunter2x\n")
-		secret, err := s.Find(t.Context(), actor, nil, keypaths.Query{Value: "hunter2", Match: keypaths.MatchWord})
+		secret, err := s.Find(t.Context(), actor, replace.Scope{}, keypaths.Query{Value: "hunter2", Match: keypaths.MatchWord})
 		servicetest.Must(t, err)
 		if strings.Contains(asJSON(secret), "hunter2") {
 			t.Error(asJSON(secret))
 		}
 
 		r := &replace.Replacement{Query: keypaths.Query{Value: "db", Match: keypaths.MatchWord}, With: "new"}
-		found, err := s.Find(t.Context(), actor, nil, r.Query)
+		found, err := s.Find(t.Context(), actor, replace.Scope{}, r.Query)
 		servicetest.Must(t, err)
 		servicetest.Equal(t, "second hit", *found.Items[0].Hits[1].Parts, [3]string{"nodes: db,db2,", "db", ""})
 		r.Chosen = []replace.Chosen{{Copy: found.Items[0].Copy, Hits: []int{1}}}
