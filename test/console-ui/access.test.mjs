@@ -413,13 +413,13 @@ test('a list is denied, not empty, for a user who has just lost access', { skip 
   await done(page);
 });
 
-test('rollouts, deleted configs and callers are denied, not empty, for a user who has just lost access', { skip }, async () => {
+test('rollouts, changes, deleted configs and callers are denied, not empty, for a user who has just lost access', { skip }, async () => {
   const permission = { role: 'movers', resource: 'quiet:*:*', action: 'r' };
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'quiet', namespaceName: 'Quiet' });
   await on.to.register('idle', '127.0.0.1', 1, { namespaceId: 'quiet', ephemeral: false });
   await on.to.post('v1/auth/users', { username: 'mover', password });
   await on.to.post('v1/auth/roles', { username: 'mover', role: 'movers' });
-  for (const path of ['/ns/quiet/traffic', '/changes?show=deleted&ns=quiet', '/ns/quiet/services/DEFAULT_GROUP/idle?tab=callers']) {
+  for (const path of ['/ns/quiet/traffic', '/changes?ns=quiet', '/changes?show=deleted&ns=quiet', '/ns/quiet/services/DEFAULT_GROUP/idle?tab=callers']) {
     await on.to.post('v1/auth/permissions', permission);
     const page = await on.open({ allow: [...allow, /^403 /], settings: { live: false } });
     await page.goto(at('/settings'));

@@ -298,6 +298,7 @@ test('deleting the only approver, as a user or a team, gives a warning', { skip 
     await dialog.getByRole('button', { name: 'Delete', disabled: false }).waitFor();
     const warnings = ns ? [`After this, nobody can approve change requests in ${ns}. Add another approver to the approval policy first.`] : [];
     assert.deepEqual(await dialog.getByRole('alert').allTextContents(), warnings, name);
+    if (kind === 'team') await dialog.getByText(`The team has ${name === 'duo-leads' ? '2 members' : '1 member'}.`).waitFor();
     await dialog.getByRole('button', { name: 'Cancel' }).click();
   }
   await done(page);

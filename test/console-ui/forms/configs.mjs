@@ -46,6 +46,14 @@ export const rows = {
       await page.keyboard.press('ControlOrMeta+a');
       await page.keyboard.insertText('pool: 3\n');
     },
+    // The first submission only shows the other user's target.
+    saved: async (page) => {
+      const form = page.getByRole('dialog');
+      await form.getByText('Another user has changed the clients of this rollout.').waitFor();
+      assert.equal(await form.locator('textarea[placeholder^="10.0.0.7"]').inputValue(), '10.0.0.7');
+      await form.getByRole('button', { name: 'Publish to these clients', exact: true }).and(page.locator(':not([aria-disabled])')).click();
+      await form.waitFor({ state: 'detached' });
+    },
     check: async (to) => {
       const [{ content, addresses }] = (await read(to, 'content.yaml')).gray;
       assert.deepEqual([content, addresses.sort()], ['pool: 3\n', ['10.0.0.7', 'share:10']]);

@@ -35,7 +35,7 @@ export type Entry = {
   name: string;
   part: string;
   since: 'same' | 'changed' | 'deleted' | 'added' | 'unknown';
-  digest?: string;
+  digest: string;
   /** An application has added this config, so a restore deletes it only if it is selected. */
   selfPublished?: boolean;
 };
@@ -49,7 +49,7 @@ export const getVersions = (past: Past, entry: Entry) =>
   get<{ past: Version; present: Version }>(`${root}/timemachine/item`, { ...past, ...entry, digest: undefined, masked: true });
 export const namespacesIn = (backup: string) => get<{ namespaceId: string; name: string }[]>(`${root}/timemachine/namespaces`, { backup });
 
-/** Selected items are guarded by their own digests. A 0.3.0 node returns only the digest of the list. */
+/** Selected items are guarded by their own digests. */
 export const restorePast = (past: Past, chosen: Entry[] | undefined, listDigest: string, prune: boolean): Write => ({
   method: 'POST',
   path: `${root}/timemachine/restore${chosen ? '/chosen' : ''}`,
@@ -57,7 +57,7 @@ export const restorePast = (past: Past, chosen: Entry[] | undefined, listDigest:
   params: {
     ...past,
     items: chosen && JSON.stringify(chosen.map(({ kind, groupName, name, part }) => ({ kind, groupName, name, part }))),
-    expect: chosen?.every((entry) => entry.digest) ? chosen.map((entry) => entry.digest).join() : listDigest,
+    expect: chosen ? chosen.map((entry) => entry.digest).join() : listDigest,
     prune,
   },
 });

@@ -38,7 +38,7 @@ export interface Found {
   unread: number;
   since: number;
   partial: boolean;
-  /** Missing if the node that responded runs version 0.3.0. */
+  /** Repeats the `match` of the query. */
   match?: Sought['match'];
 }
 

@@ -11,6 +11,7 @@ function refusalText(error: ApiError): string {
   const { missingAction, missingResource } = params;
   if (typeof missingAction === 'string' && typeof missingResource === 'string')
     return `${t.errors.forbidden} ${t.errors.missingPermission(missingAction, missingResource)}`;
+  if (!key && error.status === 413) return t.errors.tooLargeForProxy; // the server's own refusals have a key
   const neutral = t.genericKeys[key] ?? (error.status >= 400 ? t.errors.status(error.status) : t.genericKeys.invalid!);
   return message ? `${neutral} ${t.errors.detail(message)}` : neutral;
 }

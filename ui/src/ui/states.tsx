@@ -46,7 +46,7 @@ export function NoMatch({ onClear, children }: { onClear: () => void; children?:
 }
 
 /** The state for a user without read permission, with links to accessible namespaces. */
-export function Denied({ kind }: { kind?: Kind }) {
+export function Denied({ kind }: { kind?: Kind | undefined }) {
   const t = useT();
   const me = useMe();
   const { ns = '' } = useParams({ strict: false }) as { ns?: string };
@@ -72,9 +72,9 @@ export function Denied({ kind }: { kind?: Kind }) {
 
 /**
  * Wraps the empty state of a namespace's list. The server omits what the user may not read, so the user's permissions
- * are loaded again before the list is called empty. of defaults to the namespace in the path.
+ * are loaded again before the list is called empty. of defaults to the namespace in the path. Without a kind, either kind suffices.
  */
-export function UnlessDenied({ kind, of, everywhere = false, children }: { kind: Kind; of?: string; everywhere?: boolean; children: ReactNode }) {
+export function UnlessDenied({ kind, of, everywhere = false, children }: { kind?: Kind; of?: string; everywhere?: boolean; children: ReactNode }) {
   const me = useMe();
   const params = useParams({ strict: false }) as { ns?: string };
   const ns = of ?? params.ns ?? '';
@@ -87,7 +87,8 @@ export function UnlessDenied({ kind, of, everywhere = false, children }: { kind:
     };
   }, [me.loginRequired, ns]);
   if (me.loginRequired && checked !== ns) return <RowSkeleton rows={3} />;
-  return (everywhere ? seenIn(me).length > 0 : may(me, ns, kind, 'r')) ? children : <Denied kind={kind} />;
+  const kinds: Kind[] = kind ? [kind] : ['config', 'naming'];
+  return (everywhere ? seenIn(me).length > 0 : kinds.some((one) => may(me, ns, one, 'r'))) ? children : <Denied kind={kind} />;
 }
 
 /** The empty state for a user who can see only part of the namespace. */

@@ -113,6 +113,7 @@ export const common = {
     missingPermission: (action: string, resource: string) => `Missing permission: ${action} on ${resource}`,
     missing: 'This item does not exist or has been deleted.',
     status: (status: number) => `The request failed with HTTP status ${status}.`,
+    tooLargeForProxy: 'A proxy rejected the request as too large (HTTP status 413). Raise its limit, such as client_max_body_size in nginx.',
     detail: (text: string) => `(${text})`,
     field: (name: string, text: string) => `${name}: ${text}`,
   },

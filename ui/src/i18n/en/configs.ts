@@ -191,6 +191,7 @@ export const configs = {
     tagText: 'Matches clients that send this value in the Vipserver-Tag header.',
     ruleMissing: 'Select the clients for this rollout',
     sameContent: 'The content is identical to the current version',
+    targetChanged: 'Another user has changed the clients of this rollout. Review them, and publish again.',
     publish: 'Publish to these clients',
     started: 'Rollout started.',
     formal: 'Current version',

@@ -10,7 +10,8 @@ export const teams = {
     administrators: 'Administrators',
     edit: (name: string) => `Edit team ${name}`,
     remove: (name: string) => `Delete team ${name}`,
-    removeText: 'Members immediately lose the team’s permissions. The users, namespaces and receivers are not deleted.',
+    removeText: (members: number) =>
+      `The team has ${members === 1 ? '1 member' : `${members} members`}. Members immediately lose its permissions. The users, namespaces and receivers are not deleted.`,
     lastApprover: (namespaces: string) => `After this, nobody can approve change requests in ${namespaces}. Add another approver to the approval policy first.`,
     approversUnknown: (cause: string) => `Cannot check whether this removes the only approver of a namespace. ${cause}`,
     saved: (name: string) => `Team ${name} saved.`,

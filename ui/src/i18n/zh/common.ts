@@ -114,6 +114,7 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'picker' | 'states' |
     missingPermission: (action, resource) => `缺少权限：${resource} 的 ${action}`,
     missing: '该对象不存在或已被删除。',
     status: (status) => `服务器拒绝了请求，状态码 ${status}。`,
+    tooLargeForProxy: '请求过大，被代理拒绝（状态码 413）。请调高代理的限制，例如 nginx 的 client_max_body_size。',
     detail: (text) => `（${text}）`,
     field: (name, text) => `${name}：${text}`,
   },

@@ -206,6 +206,7 @@ export const configs: Pick<Dictionary, Part> = {
     tagText: '匹配请求头 Vipserver-Tag 为此值的客户端。',
     ruleMissing: '请指定哪些客户端',
     sameContent: '内容仍与当前版本相同',
+    targetChanged: '其他用户修改了本次灰度的客户端范围。请确认后重新发布。',
     publish: '发布给这些客户端',
     started: '灰度发布已开始。',
     formal: '当前版本',

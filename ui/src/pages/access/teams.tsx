@@ -20,13 +20,13 @@ import { SetUpApproval } from '../namespaces/setup';
 import { TeamForm } from './teamform';
 import { listed, Sentences, useTeamTitles } from './teamsentences';
 
-function DeleteTeam({ name, title, onClose }: { name: string; title: string; onClose: () => void }) {
+function DeleteTeam({ team: { name, members }, title, onClose }: { team: Team; title: string; onClose: () => void }) {
   const t = useT();
   const { why, warning } = useLastApproverWarning({ team: name });
   const remove = useAction({ run: () => deleteTeam(name), done: t.teams.removed(title), stale: [accessKeys.all], then: onClose });
   return (
     <Confirm open onClose={onClose} title={t.teams.remove(title)} submit={t.common.delete} why={why} busy={remove.isPending} onConfirm={() => remove.mutate()}>
-      <p>{t.teams.removeText}</p>
+      <p>{t.teams.removeText(members.length)}</p>
       {warning}
     </Confirm>
   );
@@ -54,7 +54,7 @@ function Row({ team, writes }: { team: Team; writes: boolean }) {
         </span>
       )}
       {dialog === 'edit' && <TeamForm old={team} onClose={close} />}
-      {dialog === 'delete' && <DeleteTeam name={team.name} title={title} onClose={close} />}
+      {dialog === 'delete' && <DeleteTeam team={team} title={title} onClose={close} />}
     </li>
   );
 }

@@ -8,7 +8,7 @@ import { Checkbox } from '../../ui/choice';
 import { cx } from '../../ui/cx';
 import { Input, SearchInput, Select } from '../../ui/field';
 import { Card, PageHead } from '../../ui/page';
-import { NoMatch } from '../../ui/states';
+import { NoMatch, UnlessDenied } from '../../ui/states';
 import { AuditLog } from './audit';
 import { DeletedConfigs } from './deleted';
 import { HealthStrip, spans } from './health';
@@ -66,6 +66,14 @@ function AllChanges() {
   const events = changes.rows.flatMap((row) => [...row.events, ...row.configs]);
   const options = (all: (string | undefined)[]) => [...new Set(all)].map((one) => one && <option key={one} value={one} />);
   const clear = () => change(Object.fromEntries(filters.map((key) => [key, undefined])));
+  const results = (
+    <>
+      <HealthStrip rows={changes.rows} ns={ns} from={from} to={to} span={span} />
+      <Card flush>
+        <ChangeRows changes={changes} everywhere={!ns} empty={filters.some((key) => search[key]) ? <NoMatch onClear={clear} /> : undefined} />
+      </Card>
+    </>
+  );
   return (
     <>
       <div className="mb-3 flex flex-wrap items-center gap-2">
@@ -106,10 +114,7 @@ function AllChanges() {
         {!kinds && <Checkbox checked={Boolean(search.logins)} onChange={(on) => change({ logins: on ? '1' : undefined })} label={words.families.logins} />}
       </div>
       {(search.name || search.user) && changes.query.data && !changes.rows.length && <p className="mb-3 text-sm text-fg-2">{words.exact}</p>}
-      <HealthStrip rows={changes.rows} ns={ns} from={from} to={to} span={span} />
-      <Card flush>
-        <ChangeRows changes={changes} everywhere={!ns} empty={filters.some((key) => search[key]) ? <NoMatch onClear={clear} /> : undefined} />
-      </Card>
+      {ns && changes.query.data && !changes.rows.length ? <UnlessDenied of={ns}>{results}</UnlessDenied> : results}
     </>
   );
 }

@@ -96,8 +96,9 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
     form,
     consent: { offer: true },
     send: (previewed, said, { values, stored }) => {
-      const betaIps = stored && !automatic && listOf(audienceIn(values));
-      return publisher.send(betaIps ? { ...previewed, params: { ...previewed.params, betaIps } } : previewed, said);
+      // The form now has the other user's target, which the preview has not shown.
+      if (stored && !automatic && listOf(audienceIn(values)) !== listOf(audienceIn(form.values))) throw new Error(t.gray.targetChanged);
+      return publisher.send(previewed, said);
     },
     done: t.gray.started,
     stale: staleAfter(at),

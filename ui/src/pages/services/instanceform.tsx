@@ -1,5 +1,5 @@
 import { RotateCcw } from 'lucide-react';
-import type { ReactNode } from 'react';
+import { useState, type ReactNode } from 'react';
 import { batchWrite, queryInstances, type InstanceRow } from '../../api/naming';
 import { SaveDialog } from '../../form/dialog';
 import { FieldGroup, PairsField, TextField } from '../../form/fields';
@@ -55,9 +55,15 @@ function metadataParam(row: InstanceRow, pairs: Pair[]): string {
 export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () => void }) {
   const t = useT();
   const change = useInstanceWrite(row, onClose);
+  const [latest, setLatest] = useState(row); // the instance that the form was last merged with
+  const read = async () => {
+    const stored = await readInstance(row);
+    setLatest(stored);
+    return stored;
+  };
   const form = useForm({
     initial: valuesOf(row),
-    edit: editing('instance', () => readInstance(row), valuesOf),
+    edit: editing('instance', read, valuesOf),
     rules: ({ weight, metadata }) => ({ weight: numberFrom(weight, 0, 10_000) && t.instances.badWeight, metadata: distinctKeys(metadata) }),
     save: async ({ changed: { weight, enabled, metadata }, stored }) => {
       const { namespaceId, groupName, serviceName, clusterName, ip, port, ephemeral } = row;
@@ -115,7 +121,7 @@ export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () =
           <Source set={said.enabled} client={t.instances.clientSays(row.client?.enabled === false ? t.instances.off : t.instances.on)} />
         </FieldGroup>
       </div>
-      <PairsField form={form} name="metadata" label={t.services.metadata} source={(pair) => <MetadataSource row={row} pair={pair} />} />
+      <PairsField form={form} name="metadata" label={t.services.metadata} source={(pair) => <MetadataSource row={latest} pair={pair} />} />
       {any && row.may.includes('w') && (
         <Button icon={RotateCcw} busy={change.busy} className="self-start" onClick={reset}>
           {t.instances.reset}
