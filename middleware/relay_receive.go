@@ -24,6 +24,9 @@ const (
 	// HTTP/2 does not preserve it, and some SDKs compare names exactly.
 	headerSpellings = "Pharos-Spellings"
 
+	// headerServedBy tells the client that a response does not come from the data of the node that it called.
+	headerServedBy = "Pharos-Served-By"
+
 	// headerFitness carries the Fitness of a node that declines a request.
 	headerFitness = "Pharos-Fitness"
 

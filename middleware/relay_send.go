@@ -248,6 +248,7 @@ func copyResponse(w http.ResponseWriter, resp *http.Response) {
 		header[name] = resp.Header.Values(name)
 		header.Del(name) // deletes only the canonical spelling
 	}
+	header.Set(headerServedBy, "peer")
 	header["Content-Type"] = resp.Header["Content-Type"] // If it is nil, net/http does not guess a type.
 	if length, ok := resp.Header["Content-Length"]; ok {
 		header["Content-Length"] = length

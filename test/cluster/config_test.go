@@ -126,7 +126,7 @@ func (p *configLoad) activeKeys() []string {
 }
 
 // get reads a key from a node, and fails the test if the node has already served a newer version. It
-// does not compare the responses of a starting node, which can come from any other node.
+// compares only the responses from the data of a started node, because relayed responses come from varying nodes.
 func (p *configLoad) get(ctx context.Context, n *node, key, how string) (version int, a reply, ok bool) {
 	floor, pid := p.floor(n, key), n.pid.Load()
 	hadStarted := n.hasStarted(ctx, pid)
@@ -142,7 +142,7 @@ func (p *configLoad) get(ctx context.Context, n *node, key, how string) (version
 			return 0, a, false
 		}
 	}
-	if hadStarted && n.pid.Load() == pid {
+	if hadStarted && !a.relayed && n.pid.Load() == pid {
 		p.observe(n, key, how, floor, version)
 	}
 	return version, a, true

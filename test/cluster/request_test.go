@@ -21,6 +21,8 @@ type reply struct {
 	body   string
 	sent   bool
 	err    error
+
+	relayed bool // another node has served the request
 }
 
 func (r reply) ok() bool { return r.status == http.StatusOK }
@@ -72,5 +74,5 @@ func (n *node) send(ctx context.Context, limit time.Duration, method, path strin
 	if err != nil {
 		return reply{err: err, sent: true}
 	}
-	return reply{status: res.StatusCode, body: string(b), sent: true}
+	return reply{status: res.StatusCode, body: string(b), sent: true, relayed: res.Header.Get("Pharos-Served-By") == "peer"}
 }
