@@ -51,7 +51,7 @@ func parseKeyQuery(f *form.Form) keypaths.Query {
 func (h *keyHandlers) find(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	query, scope := parseKeyQuery(&f), replace.Scope{Tenant: f.TenantFilter()}
-	for path := range strings.Lines(f.FullText("paths")) {
+	for path := range strings.Lines(f.Text("paths")) {
 		scope.Paths = append(scope.Paths, service.NewPattern(strings.TrimSpace(path)))
 	}
 	if len(scope.Paths) > maxSearchPaths {
