@@ -24,7 +24,9 @@ const (
 	// HTTP/2 does not preserve it, and some SDKs compare names exactly.
 	headerSpellings = "Pharos-Spellings"
 
-	// headerServedBy tells the client that a response does not come from the data of the node that it called.
+	// headerTrace asks for headerServedBy, which marks a relayed response. Without it, the response is the
+	// same as a direct one.
+	headerTrace    = "Pharos-Trace-Relay"
 	headerServedBy = "Pharos-Served-By"
 
 	// headerFitness carries the Fitness of a node that declines a request.

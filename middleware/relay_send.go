@@ -201,6 +201,9 @@ func (rl *Relay) send(w http.ResponseWriter, r *http.Request, e envelope, node s
 		return errors.Join(errNotRelayed, err)
 	}
 	if err == nil {
+		if r.Header.Get(headerTrace) == "1" {
+			resp.Header.Set(headerServedBy, "peer")
+		}
 		copyResponse(w, resp)
 	} else if failed := body.failed.Load(); failed != nil {
 		return *failed
@@ -248,7 +251,6 @@ func copyResponse(w http.ResponseWriter, resp *http.Response) {
 		header[name] = resp.Header.Values(name)
 		header.Del(name) // deletes only the canonical spelling
 	}
-	header.Set(headerServedBy, "peer")
 	header["Content-Type"] = resp.Header["Content-Type"] // If it is nil, net/http does not guess a type.
 	if length, ok := resp.Header["Content-Length"]; ok {
 		header["Content-Length"] = length

@@ -130,7 +130,7 @@ func (p *configLoad) activeKeys() []string {
 func (p *configLoad) get(ctx context.Context, n *node, key, how string) (version int, a reply, ok bool) {
 	floor, pid := p.floor(n, key), n.pid.Load()
 	hadStarted := n.hasStarted(ctx, pid)
-	a = n.call(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", key, "group", group))
+	a = n.call(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", key, "group", group), traceRelay, "1")
 	switch {
 	case a.status == http.StatusNotFound:
 	case !a.ok():

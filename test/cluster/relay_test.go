@@ -125,6 +125,9 @@ func TestUnreadyNodeRelays(t *testing.T) {
 				t.Errorf("a read without credentials: %s", r)
 			}
 			s.checkSameResponse()
+			if r := s.unjoined.callPatiently(t.Context(), http.MethodGet, relayedConfig, nil, traceRelay, "1"); !r.relayed {
+				t.Errorf("a traced response is not marked as relayed: %s", r)
+			}
 			s.checkUpload()
 
 			polls := s.startPolls(300, "on")

@@ -22,8 +22,10 @@ type reply struct {
 	sent   bool
 	err    error
 
-	relayed bool // another node has served the request
+	relayed bool // another node has served the request; reported only with the header traceRelay
 }
+
+const traceRelay = "Pharos-Trace-Relay"
 
 func (r reply) ok() bool { return r.status == http.StatusOK }
 
