@@ -177,6 +177,27 @@ test('the editor keeps its input if the code of the review cannot be loaded', { 
   await page.context().close();
 });
 
+test('the editor reports a syntax check that cannot be loaded, and still publishes', { skip: on.skip }, async () => {
+  await on.to.publish('unchecked.yaml', 'pool: 1\n', { type: 'yaml' });
+  const page = await openLoggedIn();
+  await page.route(/\/yaml\.js$/, async (route) => {
+    await page.context().setOffline(true);
+    await page.waitForFunction(() => !navigator.onLine);
+    await route.abort('internetdisconnected');
+  });
+  await page.goto(on.at('/ns/public/configs/DEFAULT_GROUP/unchecked.yaml/edit'));
+  await page.getByText('The syntax check could not be loaded.').first().waitFor();
+  await page.unroute(/\/yaml\.js$/);
+  await page.context().setOffline(false);
+  await page.locator('header').getByText('Offline', { exact: true }).waitFor({ state: 'detached' });
+  await write(page, 'pool: 2');
+  await page.getByRole('button', { name: 'Review and publish' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: /^Publish/ }).click();
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  assert.equal(await on.to.get('v1/cs/configs', { dataId: 'unchecked.yaml', group: 'DEFAULT_GROUP' }), 'pool: 2');
+  await done(page);
+});
+
 test('the unpublished edits of new configs keep their names, and end with the logout', { skip: on.skip }, async () => {
   const page = await on.open({ allow: [/^40[13] /] });
   page.on('dialog', (prompt) => prompt.accept()); // the warning about unsaved text

@@ -3,6 +3,7 @@ type Params = Record<string, string>;
 /** The content validation messages, by problem code. */
 export const lint = {
   lint: {
+    not_loaded: (_: Params) => 'The syntax check could not be loaded. Reload the page when you are online',
     json_comma: (_: Params) => 'Expected a comma or a closing bracket',
     json_key: (_: Params) => 'Expected a key in double quotes',
     json_colon: (_: Params) => 'Expected a colon',

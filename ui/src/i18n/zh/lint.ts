@@ -2,6 +2,7 @@ import type { Dictionary } from '../dictionary';
 
 export const lint: Pick<Dictionary, 'lint'> = {
   lint: {
+    not_loaded: () => '语法检查未能加载，请在恢复联网后刷新页面',
     json_comma: () => '此处应为逗号或结束符',
     json_key: () => '此处应为双引号中的名称',
     json_colon: () => '此处应为冒号',

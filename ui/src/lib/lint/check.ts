@@ -2,11 +2,14 @@ import type { Found, Problem } from './found';
 import { checkMarkup } from './markup';
 import { checkProperties } from './properties';
 
+// The result if a validator cannot be fetched. It is only a warning, because the server also checks each publish.
+const notLoaded = (): Found[] => [{ from: 0, to: 0, severity: 'warning', code: 'not_loaded' }];
+
 // The validator for each content type, loaded on first use.
 const checkers: Record<string, (text: string) => Found[] | Promise<Found[]>> = {
-  json: async (text) => (await import('./json')).checkJSON(text),
-  yaml: async (text) => (await import('./yaml')).checkYAML(text),
-  toml: async (text) => (await import('./toml')).checkTOML(text),
+  json: (text) => import('./json').then(({ checkJSON }) => checkJSON(text), notLoaded),
+  yaml: (text) => import('./yaml').then(({ checkYAML }) => checkYAML(text), notLoaded),
+  toml: (text) => import('./toml').then(({ checkTOML }) => checkTOML(text), notLoaded),
   xml: (text) => checkMarkup(text),
   properties: checkProperties,
 };
