@@ -91,6 +91,8 @@ func nacosCommand(distribution, home string, port int, options []string) []strin
 		// By default, Tomcat closes a connection after 100 requests. The other servers do not pay for
 		// reconnections, so neither does Nacos.
 		"--server.tomcat.max-keep-alive-requests=-1",
+		// The default limit of 10 MB rejects the import of 5,000 configs.
+		"--spring.servlet.multipart.max-file-size=200MB", "--spring.servlet.multipart.max-request-size=200MB",
 	})
 }
 
