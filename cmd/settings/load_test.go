@@ -190,6 +190,10 @@ func TestInvalidValueErrors(t *testing.T) {
 			want: `conf/application.properties: line 2: invalid syntax; expected key=value, with escapes such as \n or \u00e9`,
 		},
 		{
+			name: "escaped surrogates", file: "db.password=a\\ud83d\\ude00\n",
+			want: `conf/application.properties: line 1: escapes from \ud800 to \udfff are not supported; write the character itself, and save the file as UTF-8`,
+		},
+		{
 			name: "platform without a database", file: "spring.datasource.platform=mysql\ndb.num=2\ndb.url.0=jdbc:mysql://h/d\n",
 			want: `db.url.1 is required because the database platform is mysql (conf/application.properties:1) and db.num is 2; set it to jdbc:mysql://host:port/database`,
 		},

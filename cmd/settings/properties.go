@@ -51,6 +51,9 @@ func parseProperties(raw []byte) ([]property, error) {
 		}
 		for _, k := range p.Keys() {
 			v, _ := p.Get(k)
+			if strings.ContainsRune(v, utf8.RuneError) && !strings.ContainsRune(text, utf8.RuneError) { // the library does not join surrogates
+				return nil, fmt.Errorf("line %d: escapes from \\ud800 to \\udfff are not supported; write the character itself, and save the file as UTF-8", line)
+			}
 			all = append(all, property{key: strings.TrimSpace(k), value: v, line: line}) // the library keeps no-break spaces
 		}
 	}
