@@ -29,7 +29,7 @@ func (n *Node) buildRecovery() {
 		Interval: interval, Keep: n.env.settings.Backup.Keep,
 		// Every ready node runs the schedule for a backup directory. For any other store, only the leader does.
 		Schedules: func() bool { return n.cluster.check(notReady) == nil && (local || n.cluster.isLeader()) },
-		Node:      n.cluster.ops.Address(), Version: n.env.version, Log: n.env.log, Identity: n.store.databaseIDs,
+		Node:      n.cluster.ops.Address(), Version: n.env.version, Log: n.env.log, Identity: n.store.generationIDs,
 	})
 	n.env.loops = append(n.env.loops, n.operations.backups.Run)
 	n.env.closers = append(n.env.closers, n.operations.backups.Close)

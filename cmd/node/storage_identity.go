@@ -35,15 +35,18 @@ func (s *dataStore) mainGenerationID(ctx context.Context) (string, error) {
 	return s.generationID(ctx, s.mainDB)
 }
 
-// generationIDs returns IDs of both databases that change when a backup is restored. An external database
-// has no generation of its own, and retains its ID if only the Nacos tables were emptied for the restore.
-func (s *dataStore) generationIDs(ctx context.Context) (persistence.Identity, error) {
-	id, err := s.databaseIDs(ctx)
+// generationIDs returns IDs of both databases that tell a clone or a restored backup from its original, so
+// that neither acts on the original's backups or migrations. An external database has no generation of its
+// own, and retains its ID if only the Nacos tables were emptied for the restore.
+func (s *dataStore) generationIDs(ctx context.Context) (id persistence.Identity, err error) {
+	if id.Embedded, err = s.databaseID(ctx, s.embeddedDB); err == nil {
+		id.Rows, err = s.databaseID(ctx, s.mainDB)
+	}
 	if err != nil {
 		return id, err
 	}
 	generation, err := s.embeddedDB.Generation(ctx)
-	return withSuffix(id, generation), service.Stored(err)
+	return withSuffix(id, s.embeddedDB.Branch()+generation), service.Stored(err)
 }
 
 // withSuffix appends suffix to the IDs that are known.
@@ -54,15 +57,6 @@ func withSuffix(id persistence.Identity, suffix string) persistence.Identity {
 		}
 	}
 	return id
-}
-
-// databaseIDs returns the IDs of both databases. It omits the generations, so that backup rotation
-// continues after a restore. A clone has IDs of its own, so that it does not rotate the original's backups.
-func (s *dataStore) databaseIDs(ctx context.Context) (id persistence.Identity, err error) {
-	if id.Embedded, err = s.databaseID(ctx, s.embeddedDB); err == nil {
-		id.Rows, err = s.databaseID(ctx, s.mainDB)
-	}
-	return withSuffix(id, s.embeddedDB.Branch()), err
 }
 
 // recordRetention stores the retention policy of the config history, which point-in-time restore
