@@ -36,6 +36,9 @@ func TestMove(t *testing.T) {
 	s := mariadb.Start(t)
 	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}})
 	mustApply(t, to, publish("there", "of its own"))
+	if d := cmp.Diff([]string{"config public/" + key("there").Group + "/there"}, must(persistence.MoveConflicts(t.Context(), from, to))(t)); d != "" {
+		t.Error(d)
+	}
 	m := must(persistence.Move(t.Context(), from, to, now))(t)
 	want := persistence.Moved{
 		Configs: 2, Grays: 1, Tenants: 1, Users: 1, Roles: 1, Permissions: 1, History: 7,

@@ -71,6 +71,7 @@ func maintenanceCommands(server func(*flag.FlagSet)) []*cli.Command {
 			Flags: func(f *flag.FlagSet) {
 				server(f)
 				f.Bool("again", false, "copy the data even if it was already migrated")
+				f.Bool("force", false, "keep the database's version of the configs and users that differ")
 			},
 			Example: "pharos storage migrate --data /var/lib/pharos --config conf/application.properties",
 		},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
@@ -54,6 +55,11 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
+	if !cli.Flag[bool](c, "again") && !cli.Flag[bool](c, "force") {
+		if err := checkNoConflicts(ctx, from, to); err != nil {
+			return err
+		}
+	}
 	ctx, stopProgress := showCopyProgress(ctx, c)
 	m, err := move(ctx, from, to, time.Now())
 	stopProgress()
@@ -62,6 +68,20 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 	}
 	_, err = fmt.Fprint(c.Stdout, formatMigrationResult(m))
 	return err
+}
+
+// checkNoConflicts returns an error if the server would have other content or passwords after the migration.
+func checkNoConflicts(ctx context.Context, from, to *persistence.DB) error {
+	const maxNames = 10
+	names, err := persistence.MoveConflicts(ctx, from, to)
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	if len(names) > maxNames {
+		names = append(names[:maxNames], fmt.Sprintf("and %d more", len(names)-maxNames))
+	}
+	return cli.Exitf(cli.ExitConflict, "nothing was copied, because the database has other versions of: %s; "+
+		"migrate to an empty database, or add --force to keep the database's versions", strings.Join(names, ", "))
 }
 
 func formatMigrationResult(m persistence.Moved) string {

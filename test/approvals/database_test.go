@@ -111,3 +111,40 @@ func testPolicySurvivesNodeLoss(t *testing.T, db database.Server) {
 		}
 	}
 }
+
+func TestMigrationDoesNotRevertToTheDatabasesData(t *testing.T) {
+	t.Parallel()
+	server.OneNode(t, "restarts the server")
+	database.EachLong(t, testMigrationConflicts)
+}
+
+func testMigrationConflicts(t *testing.T, db database.Server) {
+	t.Helper()
+	set := db.Settings(db.Create("nacos"))
+	publish := func(set map[string]string, content string) (dir string) {
+		s := server.Start(t, server.Options{Settings: set})
+		defer s.Stop()
+		admin, _ := createUsers(t, s)
+		admin.expect("POST "+app+"&content="+content, "^200")
+		admin.expect("POST /v1/cs/configs?group=G&dataId=same&content=same", "^200")
+		return s.Dir
+	}
+	publish(set, "old")
+	args := []string{"storage", "migrate", "--data", publish(nil, "new")}
+	for k, v := range set {
+		args = append(args, "--set", k+"="+v)
+	}
+	for _, run := range []struct {
+		args []string
+		code int
+		want string
+	}{
+		{args, 4, "other versions of: config prod/G/app, user "},
+		{append(args, "--force"), 0, "left unchanged: 2 configs"},
+		{args, 0, "nothing was copied: the data was already migrated"},
+	} {
+		if code, out := server.Run(t, nil, run.args...); code != run.code || !strings.Contains(out, run.want) {
+			t.Fatalf("migrate: %d %s, want %d and %s", code, out, run.code, run.want)
+		}
+	}
+}
