@@ -87,15 +87,13 @@ func (s *Service) syntaxWarnings(k config.Key, typ, content string, quotable boo
 	}}
 }
 
-// formatWarnings returns a warning if Java misreads valid content: properties that lose their first
-// key to a byte order mark, or YAML with a tagged scalar. Each format has only that warning.
+// formatWarnings returns a warning if valid YAML has a tagged scalar, which Spring cannot load.
 func formatWarnings(format, content string) (all []service.Warning) {
-	key := map[string]string{"properties": "byte_order_mark", "yaml": "tagged_scalar"}[format]
-	if key == "" {
+	if format != "yaml" {
 		return nil
 	}
 	for _, f := range keypaths.Warnings(format, "", content) {
-		all = append(all, service.Warning{Key: key, Params: map[string]string{"line": strconv.Itoa(f.Line)}, Message: f.Cause})
+		all = append(all, service.Warning{Key: "tagged_scalar", Params: map[string]string{"line": strconv.Itoa(f.Line)}, Message: f.Cause})
 	}
 	return all
 }

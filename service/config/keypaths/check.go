@@ -27,7 +27,10 @@ type Fault struct {
 // empty or "text", the extension of name selects the format. Check detects merge conflict markers
 // in any format.
 func Check(kind, name, text string) []Fault {
-	text = strings.TrimPrefix(text, "\ufeff")
+	if losesFirstKey(text) && syntaxOf(kind, name) == "properties" {
+		return []Fault{{1, "Java reads the byte order mark as part of the first key, so applications will not find that key; save the file as UTF-8 without the mark"}}
+	}
+	text = strings.TrimPrefix(text, bom)
 	f := findConflictMarker(text)
 	if f == nil {
 		if read := checkerFor(kind, name); read != nil {
@@ -57,10 +60,6 @@ func Warnings(kind, name, text string) []Fault {
 			if bare[i] != text[i] {
 				return []Fault{{textutil.LineAt(text, i), "standard JSON has no comments, so some clients cannot read this config"}}
 			}
-		}
-	case "properties":
-		if losesFirstKey(text) {
-			return []Fault{{1, "Java reads the byte order mark as part of the first key, so applications will not find that key; save the file as UTF-8 without the mark"}}
 		}
 	case "toml":
 		if count, _ := scanTOML(strings.TrimPrefix(text, bom)); count > MaxKeys {

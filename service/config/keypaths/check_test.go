@@ -49,6 +49,9 @@ func TestCheck(t *testing.T) {
 	} {
 		// Try the text as is, with a byte order mark, and with Windows line endings.
 		for _, text := range []string{x.text, "\ufeff" + x.text, strings.ReplaceAll(x.text, "\n", "\r\n")} {
+			if strings.HasSuffix(x.name, ".properties") && strings.HasPrefix(text, "\ufeffa=") { // the mark is an error of its own
+				continue
+			}
 			got := keypaths.Check(x.kind, x.name, text)
 			if (x.line == 0 && got != nil) || (x.line != 0 && (got == nil || got[0].Line != x.line || !strings.Contains(got[0].Cause, x.cause))) {
 				t.Errorf("%s %q: %v, want line %d with %q", x.name, text, got, x.line, x.cause)
@@ -85,10 +88,10 @@ func TestTaggedScalarCausesAWarning(t *testing.T) {
 	}
 }
 
-func TestByteOrderMarkBeforeAPropertyCausesAWarning(t *testing.T) {
+func TestByteOrderMarkBeforeAPropertyIsAnError(t *testing.T) {
 	for text, want := range map[string]int{"\ufeffa=1\nb=2": 1, "\ufeff a=1": 1, "\ufeff# why\na=1": 0, "\ufeff\r\na=1": 0, "a=\ufeff": 0} {
-		if got := keypaths.Warnings("", "a.properties", text); len(got) != want {
-			t.Errorf("%q: got %v, want %d warnings", text, got, want)
+		if got := keypaths.Check("", "a.properties", text); len(got) != want {
+			t.Errorf("%q: got %v, want %d errors", text, got, want)
 		}
 	}
 }

@@ -118,8 +118,6 @@ export const preview = {
       attributes_not_restorable: ({ type, tags }) =>
         `A restore will not bring back the tags${tags ? ` (${tags})` : ''} or the description, and will set the type to ${type}, because the history table predates Nacos 2.5.`,
       invalid_syntax: ({ line, problem }) => `Clients may fail to read this content. Line ${line}: ${problem}`,
-      byte_order_mark: () =>
-        'The content starts with a byte order mark. Java reads it as part of the first key, so applications will not find that key. Remove the mark.',
       tagged_scalar: ({ line }) =>
         `Line ${line}: Spring reads an unquoted value that starts with ! as an unknown tag, and cannot load this config. Quote the value.`,
       rule_problem: ({ problem }) => `Clients may drop or misread these rules. Details: ${problem}`,

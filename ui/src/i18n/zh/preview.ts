@@ -111,7 +111,6 @@ export const preview: Pick<Dictionary, 'preview'> = {
       listeners_lose_config: ({ count }) => `${count} 个客户端将失去此配置。`,
       attributes_not_restorable: ({ type }) => `此数据库的历史表（Nacos 2.5 之前）不记录属性。恢复后的配置没有标签和描述，格式为 ${type}。`,
       invalid_syntax: ({ line, problem }) => `客户端可能无法读取此内容。第 ${line} 行：${problem}`,
-      byte_order_mark: () => '内容以字节顺序标记（BOM）开头。Java 会把它当作第一个键的一部分，应用将读不到该键。请删除此标记。',
       tagged_scalar: ({ line }) => `第 ${line} 行：以 ! 开头且未加引号的值会被 Spring 当作未知标签，导致配置无法加载。请给该值加上引号。`,
       rule_problem: ({ problem }) => `客户端可能丢弃或误读这些规则。详情：${problem}`,
       undo_may_be_skipped: ({ reason }) => `此变更可能会被跳过。详情：${reason}`,
