@@ -23,7 +23,7 @@ func applyFlags(f *flag.FlagSet) {
 	f.String("git", "", "read DIR from this Git `revision` instead of the working tree, and name the commit in the note")
 	f.Bool("prune", false, "delete configs that have no matching file")
 	f.Bool("dry-run", false, "print and validate the plan without applying it; exit code 7 if there are changes")
-	f.Bool("force", false, "overwrite the changes that were made on the server since the last apply")
+	f.Bool("force", false, "overwrite the changes that were made on the server since the last apply, and publish content that has failed in a rollout")
 	f.Bool(allNamespacesFlagName, false, "apply each directory DIR/NAMESPACE to that namespace")
 	yesFlag(f)
 	changeRequestFlags(f)

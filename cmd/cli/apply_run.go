@@ -152,7 +152,7 @@ func (j *applyJob) check(ctx context.Context) (err error) {
 	if j.Preview == nil && err == nil { // no preview ran, so validate the changes separately
 		err = c.Client.Check(ctx, c.Namespace, changes, j.options)
 	}
-	return j.inNamespace(withConflictHint(c, withSkipHint(err)))
+	return j.inNamespace(cmp.Or(withConflictHint(c, withSkipHint(err)), checkNotFailed(c, j.Preview)))
 }
 
 // withConflictHint says how to resolve the conflicts that err reports, if any.

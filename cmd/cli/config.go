@@ -29,6 +29,7 @@ func configCommands() []*Command {
 			f.String("type", "", "config `type`: "+configTypes+" (default: the current type, or the extension of NAME for a new config)")
 			f.String("md5", "", "publish only if the current content has this MD5 `digest`")
 			skipCheckFlag(f)
+			forceFailedFlag(f)
 			dryRunFlag(f)
 			changeRequestFlags(f)
 		}},
@@ -46,7 +47,7 @@ func configCommands() []*Command {
 			f.Bool(allNamespacesFlagName, false, "export all namespaces, each to the directory DIR/NAMESPACE")
 			maskedFlag(f)
 		}},
-		{Name: "config import", Args: "FILE.zip", Summary: "Import configs from a ZIP archive", Run: importConfigs, Flags: combineFlags(changeRequestFlags, dryRunFlag, func(f *flag.FlagSet) {
+		{Name: "config import", Args: "FILE.zip", Summary: "Import configs from a ZIP archive", Run: importConfigs, Flags: combineFlags(changeRequestFlags, dryRunFlag, skipCheckFlag, forceFailedFlag, func(f *flag.FlagSet) {
 			f.Bool("overwrite", false, "replace existing configs instead of skipping them")
 		})},
 		{Name: "config apply", Args: "DIR", Summary: "Update the configs of a namespace to match a directory or Git revision", Run: apply, Flags: combineFlags(applyFlags, longTimeoutFlag)},
@@ -194,7 +195,12 @@ func publishConfig(ctx context.Context, c *Call, next client.Config, md5 string)
 	if c.isOn("dry-run") {
 		return runDryRun(c, write)
 	}
-	return c.reportSuccess(warnAndWrite(ctx, c, write), "config %q published", next.DataID)
+	p, err := optionalPreview(ctx, c, write)
+	if err = cmp.Or(err, checkNotFailed(c, p)); err != nil {
+		return err
+	}
+	noteWarnings(c, p)
+	return c.reportSuccess(write(writeOptions(c)), "config %q published", next.DataID)
 }
 
 // typeIfNew returns the type implied by the name of a config that does not exist yet. It returns
@@ -394,7 +400,15 @@ func importConfigs(ctx context.Context, c *Call) error {
 	if c.isOn("dry-run") {
 		return runDryRun(c, write)
 	}
-	err = warnAndWrite(ctx, c, write)
+	p, err := optionalPreview(ctx, c, write)
+	if err = cmp.Or(err, checkNotFailed(c, p)); err != nil {
+		return err
+	}
+	noteWarnings(c, p)
+	if hasWarning(p, "invalid_syntax") && !skipsValidation(c) {
+		return errors.New("nothing was imported, because the configs above have errors; correct them, or add --skip-check")
+	}
+	err = write(writeOptions(c))
 	if c.reportSuccess(err, "%s imported", pluralize(int64(n.Written), "config")) != nil {
 		return err
 	}

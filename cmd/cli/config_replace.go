@@ -179,13 +179,15 @@ func (r *replacement) find(ctx context.Context, c *Call) ([]client.KeyMatch, err
 	} else if found.Truncated {
 		return nil, errors.New("the search reached its limit, so nothing was written; name fewer configs, search one namespace at a time, or use a longer key or old value")
 	}
+	// Configs that are named exactly must each have a match, which is checked below.
+	selectsAny := len(c.Args) == 0 || slices.ContainsFunc(c.Args, func(name string) bool { return strings.Contains(name, "*") })
 	if found.Masked > 0 && r.oldValue != "" {
 		c.Notef("Warning: the secrets of %s were not searched, because you do not have permission to view them.", pluralize(int64(found.Masked), "config"))
-		// Configs that are named exactly must each have a match, which is checked below.
-		r.incomplete = len(c.Args) == 0 || slices.ContainsFunc(c.Args, func(name string) bool { return strings.Contains(name, "*") })
+		r.incomplete = selectsAny
 	}
 	if found.Unread > 0 {
 		c.Notef("Warning: skipped %s with encrypted or unreadable content.", pluralize(int64(found.Unread), "config"))
+		r.incomplete = selectsAny
 	}
 	var matches []client.KeyMatch
 	var otherKeys []string

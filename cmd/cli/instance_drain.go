@@ -59,8 +59,8 @@ func drainAddress(ctx context.Context, c *Call) error {
 		return err
 	}
 	var result client.DrainResult
-	outcome := "drained"
-	if Flag[bool](c, "undo") {
+	outcome, undo := "drained", Flag[bool](c, "undo")
+	if undo {
 		outcome = "restored"
 		result, err = undoDrain(ctx, c, t)
 	} else {
@@ -72,6 +72,9 @@ func drainAddress(ctx context.Context, c *Call) error {
 	}
 	if errors.Is(err, client.ErrConflict) {
 		return Exitf(ExitFindings, "%w", err)
+	}
+	if at := slices.IndexFunc(result.Warnings, func(w client.Warning) bool { return w.Key == "drain_skipped" }); at >= 0 && !undo && !c.isOn("force") {
+		return Exitf(ExitFindings, "address %q is only partly drained: %s", c.Arg(0), result.Warnings[at].Message)
 	}
 	if c.reportSuccess(err, "address %q %s", c.Arg(0), outcome) != nil {
 		return err

@@ -81,7 +81,7 @@ func findInAllNamespaces[T any](ctx context.Context, c *Call, find func(context.
 			if deniedCount == len(namespaces) {
 				return nil, err
 			}
-		case i >= createdCount && ctx.Err() == nil:
+		case i >= createdCount && isBadRequest(err):
 			// Clients choose the IDs of uncreated namespaces, so an unusable ID must not break the list.
 			c.Notef("Warning: cannot list namespace %q: %v", n.ID, err)
 		default:
@@ -89,6 +89,11 @@ func findInAllNamespaces[T any](ctx context.Context, c *Call, find func(context.
 		}
 	}
 	return all, nil
+}
+
+func isBadRequest(err error) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && e.Status == http.StatusBadRequest
 }
 
 // appendUnknownNamespaces appends the namespaces that contain data but were never created. Only the

@@ -94,6 +94,20 @@ func warnAndWrite(ctx context.Context, c *Call, write writeFunc) error {
 	return write(writeOptions(c))
 }
 
+// checkNotFailed returns an error if a preview publishes content that has failed in a rollout, unless
+// --force is given.
+func checkNotFailed(c *Call, p *service.Preview) error {
+	if x, w := findWarning(p, "content_failed", "canary_failing"); w != nil && !c.isOn("force") {
+		return Exitf(ExitConflict, "nothing was written, because the content of %s/%s has failed in a rollout on %s; "+
+			`fix it and run "pharos rollout start", or add --force to publish it to all clients`, x.Group, x.Name, w.Params["addresses"])
+	}
+	return nil
+}
+
+func forceFailedFlag(f *flag.FlagSet) {
+	f.Bool("force", false, "publish even if the content has failed in a rollout")
+}
+
 // hasAllDiffs reports whether a preview has at least one effect, and no effect's content is
 // omitted.
 func hasAllDiffs(p *service.Preview) bool {

@@ -187,9 +187,22 @@ func noteWarnings(c *Call, p *service.Preview) {
 
 // hasWarning reports whether a preview, which may be nil, has a warning with the given key.
 func hasWarning(p *service.Preview, key string) bool {
-	return p != nil && slices.ContainsFunc(p.Effects, func(e service.Effect) bool {
-		return slices.ContainsFunc(e.Warnings, func(w service.Warning) bool { return w.Key == key })
-	})
+	_, w := findWarning(p, key)
+	return w != nil
+}
+
+// findWarning returns the first warning that has one of the keys, and its subject. The preview may be nil.
+func findWarning(p *service.Preview, keys ...string) (service.Subject, *service.Warning) {
+	if p == nil {
+		return service.Subject{}, nil
+	}
+	for i := range p.Effects {
+		e := &p.Effects[i]
+		if at := slices.IndexFunc(e.Warnings, func(w service.Warning) bool { return slices.Contains(keys, w.Key) }); at >= 0 {
+			return e.Subject, &e.Warnings[at]
+		}
+	}
+	return service.Subject{}, nil
 }
 
 func noteWarningsOf(c *Call, s service.Subject, warnings []service.Warning) {

@@ -150,5 +150,10 @@ pharos: the replacement is incomplete…
 exit status 4
 $ for args in '*.yaml --old lastLamp --new x1' 'a.yaml --old x1 --new x2'; do (set -f; PHAROS_PASSWORD=$(cat token) pharos config replace $args -y) >/dev/null 2>&1; echo $?; done | xargs
 4 0
+$ curl -s $PHAROS_SERVER/v1/cs/configs -d 'username=nacos&password=first-Lamp-17&group=G&dataId=cipher-c&content=sealed&encryptedDataKey=k' >/dev/null; pharos config replace --old x2 --new x3 -y >/dev/null
+Warning: skipped 1 config with encrypted or unreadable content.
+value replaced in 1 config of namespace public
+pharos: the replacement is incomplete…
+exit status 4
 `)
 }

@@ -180,6 +180,10 @@ func TestKeptDrainCommands(t *testing.T) {
 	expect("pharos changes", 0, "started a kept drain of "+leavingIP)
 	expect("pharos changes", 0, "ended the kept drain of "+leavingIP)
 
+	expect(`curl -s $PHAROS_SERVER/v1/ns/instance -d "username=nacos&password=$PHAROS_PASSWORD&serviceName=db&port=3306&ephemeral=false&ip=`+leavingIP+`"`, 0, "ok")
+	expect(drain+" --grace 0s", 7, "only partly drained: persistent and replicated instances are not drained (in db)")
+	expect(drain+":80 --grace 0s", 0, "drained")
+
 	expect("pharos instance drain [::1]:80 --keep --force --grace 0s", 0, "drained")
 	expect("pharos instance drains -A", 0, "[::1]:80")
 	expect("pharos instance drain ::1 --undo", 0, "restored")
