@@ -88,7 +88,8 @@ func testService(t *testing.T, format int, last, next release) {
 	sh.checkOutput("echo "+pid, running)
 	sh.run("sed -i 's/^#nacos.core.auth.enabled/nacos.core.auth.enabled/'" + settings)
 
-	sh.run("echo PHAROS_DNS_PORT=53 >/etc/pharos/environment")
+	// checkTestData sends a request without credentials, which the doctor would report.
+	sh.run("printf '%s\\n' PHAROS_DNS_PORT=53 PHAROS_DOCTOR_SKIP=access_denied >/etc/pharos/environment")
 	sh.runTranscript(install)
 	sh.checkTestData()
 	sh.checkVersion(pid, next)
