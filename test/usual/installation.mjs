@@ -76,6 +76,7 @@ export async function startInstallation() {
     ...Object.fromEntries(firstBlock('README.md', 'properties').replace(/[\d.]+:3306/, `127.0.0.1:${port}`).trim().split('\n').map((line) => line.split(/=(.*)/))),
     'nacos.member.list': ports.map((one) => `127.0.0.1:${one}`).join(),
     'pharos.auth.admin.password': password,
+    'pharos.cluster.secret': crypto.randomUUID(),
     'pharos.doctor.min-free-disk': 0,
   };
   const startMember = (i) => startNode(settings, { ports: [ports[i], 0] });
