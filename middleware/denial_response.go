@@ -56,7 +56,7 @@ func (g *Guard) denyRequest(q *Request, err error) error {
 		access: q.access, management: q.configuredMode, mode: q.mode, err: err, at: q.Arrived,
 		notLocal: func() error { return g.machine.CheckRequest(r) },
 		attrs: func() []any {
-			return []any{"method", r.Method, "path", r.URL.Path, "user", q.User, "address", q.Address()}
+			return []any{"method", r.Method, "path", r.URL.Path, "user", q.User, "address", q.Address(), "client", q.ClientIP(), "credentials", !q.lacksCredentials()}
 		},
 	})
 }

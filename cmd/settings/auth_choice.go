@@ -30,7 +30,8 @@ func (l *Loaded) AuthChoiceError() error {
 	}
 	enforce, observe := l.describeAuthChoices()
 	return fmt.Errorf("no setting says whether clients must log in, and %s needs nacos.core.auth.enabled or pharos.auth.mode; "+
-		"to keep applications without credentials working, %s; to deny them and require a login, %s; make the same choice on every node", kind, observe, enforce)
+		"to keep applications without credentials working, %s; to deny them and require a login, %s; make the same choice on every node; "+
+		"with either, management requests from other machines need an administrator to exist", kind, observe, enforce)
 }
 
 // describeAuthChoices returns the instructions that add enforceSetting and observeSetting.

@@ -119,7 +119,7 @@ var checks = [...]Check{
 	},
 	{
 		"node_silent", Warn, "This node is running, but did not return its own report.",
-		"If the node runs an older version than the others, upgrade it. Otherwise run `pharos doctor --server {node}`.",
+		"Run `pharos doctor --server {node}`.",
 		"A node responds to probes, but does not return the results of its own checks.",
 	},
 
@@ -137,7 +137,7 @@ var checks = [...]Check{
 	{
 		"backups_foreign", Warn, "{target} contains {count} scheduled backups that were not taken from this server's current data. Pharos does not delete them automatically.",
 		"If this server has lost its data, restore the latest of these backups with `pharos storage restore`. Otherwise delete them with `pharos backup delete`.",
-		"The backup target contains scheduled backups of other data, for example from before the data directory was lost.",
+		"The backup target contains scheduled backups of other data, for example from before a restore or the loss of the data directory.",
 	},
 	{
 		"rows_left_behind", Warn, "The embedded database contains {configs} configs and {users} users, which are not served because the server uses an external database.",
@@ -301,7 +301,7 @@ var checks = [...]Check{
 	},
 	{
 		"applications_govern", Note, "These accounts register instances, but can also call the service admin API, which bypasses intentions: {users}.",
-		"Use `pharos user grant` to give application accounts permissions on discovery/NAME, then revoke naming/NAME, * or the administrator role. Wait until no older server uses these accounts, because older servers do not recognize discovery/NAME.",
+		"Use `pharos user grant` to give application accounts permissions on discovery/NAME, then revoke naming/NAME, * or the administrator role. Wait until you retire Nacos, which does not recognize discovery/NAME.",
 		"An account has registered an instance since the node started, and also has write permission to manage that service.",
 	},
 	{
