@@ -144,7 +144,7 @@ func (j *applyJob) inNamespace(err error) error {
 // check has the server validate the plan, and adds its preview.
 func (j *applyJob) check(ctx context.Context) (err error) {
 	c, changes := j.c, j.changes()
-	j.Preview, err = optionalPreview(ctx, c, func(opts client.Consent) error {
+	j.Preview, err = guardPreview(ctx, c, func(opts client.Consent) error {
 		opts.Note, opts.Track, opts.Force = j.options.Note, j.options.Track, j.options.Force
 		_, err := c.Client.Apply(ctx, c.Namespace, changes, opts)
 		return err

@@ -195,7 +195,7 @@ func publishConfig(ctx context.Context, c *Call, next client.Config, md5 string)
 	if c.isOn("dry-run") {
 		return runDryRun(c, write)
 	}
-	p, err := optionalPreview(ctx, c, write)
+	p, err := guardPreview(ctx, c, write)
 	if err = cmp.Or(err, checkNotFailed(c, p)); err != nil {
 		return err
 	}
@@ -400,7 +400,7 @@ func importConfigs(ctx context.Context, c *Call) error {
 	if c.isOn("dry-run") {
 		return runDryRun(c, write)
 	}
-	p, err := optionalPreview(ctx, c, write)
+	p, err := guardPreview(ctx, c, write)
 	if err = cmp.Or(err, checkNotFailed(c, p)); err != nil {
 		return err
 	}

@@ -214,11 +214,15 @@ func restoreVersion(ctx context.Context, c *Call) error {
 		suggestRolloutUndo(ctx, c)
 		return nil
 	}
-	p, err := optionalPreview(ctx, c, write)
+	preview, mayBeRetry := optionalPreview, len(c.Args) == 1 && c.isOn("yes")
+	if mayBeRetry {
+		preview = guardPreview
+	}
+	p, err := preview(ctx, c, write)
 	if err != nil {
 		return err
 	}
-	if len(c.Args) == 1 && c.isOn("yes") && hasWarning(p, "undoes_rollback") { // a retry must not publish the bad version again
+	if mayBeRetry && hasWarning(p, "undoes_rollback") { // a retry must not publish the bad version again
 		return Exitf(ExitConflict, "nothing was written, because the last change already restored earlier content, and version %s would reverse it; "+
 			`to restore this or an older version, find it with "pharos config history %s" and add VERSION`, v.Name, sameTarget(c))
 	}

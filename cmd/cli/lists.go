@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"flag"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -66,7 +67,9 @@ func findInAllNamespaces[T any](ctx context.Context, c *Call, find func(context.
 		return nil, err
 	}
 	createdCount := len(namespaces) // the namespaces after these were never created
-	namespaces = appendUnknownNamespaces(ctx, c, namespaces)
+	if namespaces, err = appendUnknownNamespaces(ctx, c, namespaces); err != nil {
+		return nil, err
+	}
 	var all []namespacedRow[T]
 	deniedCount := 0
 	for i, n := range withProgress(c, "Listed", namespaces) {
@@ -97,16 +100,17 @@ func isBadRequest(err error) bool {
 }
 
 // appendUnknownNamespaces appends the namespaces that contain data but were never created. Only the
-// overview reports them, and Nacos has no overview, so a failure appends nothing.
-func appendUnknownNamespaces(ctx context.Context, c *Call, all []client.Namespace) []client.Namespace {
+// overview reports them. Nacos has no overview, so a server that rejects the request has none.
+func appendUnknownNamespaces(ctx context.Context, c *Call, all []client.Namespace) ([]client.Namespace, error) {
 	type problem struct {
 		Kind   string
 		Params map[string]string
 	}
 	type incident struct{ Problems []problem }
-	ctx, cancel := context.WithTimeout(ctx, nameLookupTimeout)
-	defer cancel()
-	overview, _ := client.Do[struct{ Incidents []incident }](ctx, c.Client, http.MethodGet, "/v3/console/ext/overview", nil)
+	overview, err := client.Do[struct{ Incidents []incident }](ctx, c.Client, http.MethodGet, "/v3/console/ext/overview", nil)
+	if _, isRejected := errors.AsType[*client.Error](err); err != nil && (!isRejected || errors.Is(err, client.ErrUnavailable)) {
+		return nil, fmt.Errorf("cannot list all namespaces: %w", err)
+	}
 	for _, x := range overview.Incidents {
 		for _, p := range x.Problems {
 			id := p.Params["namespaceId"]
@@ -115,7 +119,7 @@ func appendUnknownNamespaces(ctx context.Context, c *Call, all []client.Namespac
 			}
 		}
 	}
-	return all
+	return all, nil
 }
 
 // checkFilteredList is checkEmptyList for an endpoint that omits what the user may not read. If the

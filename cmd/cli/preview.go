@@ -40,17 +40,34 @@ func decodePreview(data json.RawMessage) (*service.Preview, error) {
 	return &p, nil
 }
 
-// optionalPreview returns the preview of a write for a command that also works without one. The
-// preview is nil if the dry run fails.
+// errNotChecked means that a write was not sent, because the server was unavailable for its preview.
+var errNotChecked = errors.New("nothing was written, because the change could not be checked")
+
+// guardPreview returns the preview of a write for a command that may reject the write because of it.
+// The preview is nil if the server rejects the dry run.
 //
-// A failed login is always returned. A denied dry run is never an error. Other errors are returned
-// only with --dry-run; otherwise the write follows and reports them itself.
-func optionalPreview(ctx context.Context, c *Call, write writeFunc) (*service.Preview, error) {
+// A failed login is always returned. A denied dry run is never an error. An unavailable server is an
+// error unless --force is given, because the write could succeed on another node. Other errors are
+// returned only with --dry-run; otherwise the write follows and reports them itself.
+func guardPreview(ctx context.Context, c *Call, write writeFunc) (*service.Preview, error) {
 	if _, _, err := c.Client.Token(ctx); err != nil { // stop, so that a failed login is not attempted twice
 		return nil, err
 	}
 	p, err := fetchPreview(c, write)
-	if !c.isOn("dry-run") || errors.Is(err, client.ErrDenied) {
+	switch {
+	case c.isOn("dry-run") && !errors.Is(err, client.ErrDenied):
+		return p, err
+	case ExitCode(err) == ExitUnavailable && !c.isOn("force"):
+		return nil, fmt.Errorf("%w: %w; run the command again", errNotChecked, err)
+	}
+	return p, nil
+}
+
+// optionalPreview is guardPreview for a command that only prints the preview, and so also works
+// while previews are unavailable.
+func optionalPreview(ctx context.Context, c *Call, write writeFunc) (*service.Preview, error) {
+	p, err := guardPreview(ctx, c, write)
+	if errors.Is(err, errNotChecked) {
 		err = nil
 	}
 	return p, err

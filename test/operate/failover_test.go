@@ -111,3 +111,37 @@ $ pharos alarm list --server http://127.0.0.1:8848; echo $?
 pharos: … (check the context path in the server address; the default is /nacos)
 1`)
 }
+
+// Behind a proxy, the request that checks a write can fail while the write itself would reach another node.
+func TestCommandsStopIfTheirCheckIsUnavailable(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{})
+	failing := proxyTo(t, s, func(w http.ResponseWriter, r *http.Request) bool {
+		r.Header["X-Forwarded-For"] = nil // without an administrator, the server accepts only local requests
+		fails := strings.HasSuffix(r.URL.Path, "/dry-run") || strings.HasSuffix(r.URL.Path, "/overview")
+		if fails {
+			w.WriteHeader(http.StatusBadGateway)
+		}
+		return fails
+	})
+	newWorkspace(t, s).runTranscript(strings.ReplaceAll(`
+$ for v in 1 2; do echo $v | pharos config set G/a -; done 2>/dev/null
+$ pharos config export a.zip 2>/dev/null; mkdir -p conf/G; echo 3 >conf/G/a
+$ pharos config set G/a conf/G/a --server FAILING; echo $?
+pharos: nothing was written, because the change could not be checked: server responded with HTTP status 502; run the command again
+6
+$ for c in 'apply conf -y' 'import a.zip --overwrite' 'restore G/a -y'; do pharos config $c --server FAILING 2>&1 | grep -c 'could not be checked'; done
+1
+1
+1
+$ pharos config get G/a
+2
+$ pharos config set G/a conf/G/a --force --server FAILING 2>/dev/null; pharos config get G/a
+3
+$ pharos config export all -A --server FAILING; echo $?; test -e all || echo none
+pharos: cannot list all namespaces: server responded with HTTP status 502
+6
+none
+$ pharos config delete G/a --server FAILING
+config "a" deleted`, "FAILING", failing))
+}

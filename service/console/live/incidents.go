@@ -96,6 +96,7 @@ func problemRank(p *Problem) int {
 
 // groupIncidents groups problems into incidents, and sorts the incidents by their impact on
 // callers. It ignores pending approvals, and omits non-critical incidents beyond maxMinorIncidents.
+// Unknown namespaces count separately, because commands for all namespaces find them here.
 func groupIncidents(problems []Problem, affected map[service.Subject]affectedClients) (all []Incident, omitted int) {
 	groups := map[string][]Problem{}
 	idOf := incidentIDs(problems, affected)
@@ -106,19 +107,25 @@ func groupIncidents(problems []Problem, affected map[service.Subject]affectedCli
 		}
 	}
 	all = make([]Incident, 0, len(groups))
-	critical := 0
 	for id, group := range groups {
-		x := newIncident(id, group, affected)
-		all = append(all, x)
-		if x.Severity == levelBad {
-			critical++
-		}
+		all = append(all, newIncident(id, group, affected))
 	}
 	slices.SortFunc(all, func(a, b Incident) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.Affected, a.Affected), cmp.Compare(a.ID, b.ID))
 	})
-	shown := min(len(all), critical+maxMinorIncidents)
-	return all[:shown], len(all) - shown
+	var namespaces, minor int
+	all = slices.DeleteFunc(all, func(x Incident) bool {
+		switch {
+		case x.Severity == levelBad:
+			return false
+		case x.Problems[0].Kind == alarm.UnknownNamespace:
+			namespaces++
+			return namespaces > maxMinorIncidents
+		}
+		minor++
+		return minor > maxMinorIncidents
+	})
+	return all, len(groups) - len(all)
 }
 
 // incidentIDs returns a function that maps each problem to the ID of its incident. Cluster problems share one

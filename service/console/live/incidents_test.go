@@ -33,6 +33,27 @@ func TestCriticalIncidentsAreNeverOmitted(t *testing.T) {
 	})
 }
 
+func TestOtherIncidentsDoNotHideUnknownNamespaces(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := st.New(t, 1)
+		m, n := startMonitors(c), c.Nodes[0]
+		for i := range 110 {
+			degraded := st.Service(fmt.Sprint("uncreated", i), "pay")
+			n.Register(degraded, "h1")
+			n.Register(degraded, "h2", st.Unhealthy)
+		}
+		g, err := m.Glance(t.Context(), auth.Viewer{}, "", "en")
+		st.Must(t, err)
+		counts := map[string]int{}
+		for _, x := range g.Incidents {
+			counts[x.Problems[0].Kind]++
+		}
+		st.Equal(t, "unknown namespaces", counts["unknown_namespace"], 100)
+		st.Equal(t, "incidents", len(g.Incidents), 200)
+	})
+}
+
 func TestOverviewAndHealthMapRespectPermissions(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
