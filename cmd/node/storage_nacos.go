@@ -74,7 +74,7 @@ func (p *storagePart) warnOfNacosDifferences(ctx context.Context) {
 	var found doctor.Findings
 	p.checkNacosDifferences(ctx, "", &found)
 	for _, f := range found.Sorted(nil) {
-		p.env.log.Log(ctx, warnIf(!f.Optional), "found a compatibility issue in the settings or the database", "check", f.Check, "finding", f.Text, "cure", f.Cure)
+		p.env.log.Log(ctx, warnIf(!f.Optional), "found a compatibility issue in the settings or the database", "check", f.Check, "finding", f.Text, "fix", f.Cure)
 	}
 }
 
