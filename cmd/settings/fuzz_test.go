@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
@@ -17,6 +18,7 @@ func FuzzProperties(f *testing.F) {
 	for _, s := range []string{
 		"a=b\n# c\n! d\nkey with\\ space : v\n", "a=b\\\n  c\n", "a=\\\\\nb=c", "\\u00e9=\\t\\n", "a\r\nb\rc=d",
 		"=v", "a=${b:c}", "server.port 8848", "a=b\\", "\ta=1\f\n", "a=1\na=2\n", "\xef\xbb\xbfa=b", "a=\xe9", "#x\\\na=b", "\\", "a=\\\n\nb=1", "a=\\\n#b\nc=d",
+		"\v", "\u00a0a=b",
 	} {
 		f.Add([]byte(s))
 	}
@@ -39,8 +41,9 @@ func FuzzProperties(f *testing.F) {
 			got[p.key] = p.value
 		}
 		// Skip continued lines: the library and Java treat comments and blank lines inside them
-		// differently.
-		if !utf8.Valid(raw) || strings.Contains(string(raw), `\`) {
+		// differently. Skip other white space too: the library makes it part of a key, and Pharos does not.
+		isOtherSpace := func(r rune) bool { return unicode.IsSpace(r) && !strings.ContainsRune(" \t\f\r\n", r) }
+		if !utf8.Valid(raw) || strings.Contains(string(raw), `\`) || strings.ContainsFunc(string(raw), isOtherSpace) {
 			return
 		}
 		whole, err := (&properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}).LoadBytes([]byte(strings.TrimPrefix(string(raw), "\xef\xbb\xbf")))

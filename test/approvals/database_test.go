@@ -26,6 +26,18 @@ func wipeDataDir(t *testing.T, s *server.Server) {
 	must(t, os.Mkdir(s.Dir, 0o700))
 }
 
+// expectMigration migrates a data directory to the database of the settings, and checks the exit code and output.
+func expectMigration(t *testing.T, dir string, settings map[string]string, wantCode int, want string, flags ...string) {
+	t.Helper()
+	args := append([]string{"storage", "migrate", "--data", dir}, flags...)
+	for k, v := range settings {
+		args = append(args, "--set", k+"="+v)
+	}
+	if code, out := server.Run(t, nil, args...); code != wantCode || !strings.Contains(out, want) {
+		t.Fatalf("migrate: %d %s, want %d and %s", code, out, wantCode, want)
+	}
+}
+
 func TestChangeRequestSurvivesMigration(t *testing.T) {
 	t.Parallel()
 	server.OneNode(t, "restarts the server")
@@ -40,18 +52,10 @@ func testChangeRequestSurvivesMigration(t *testing.T, db database.Server) {
 	admin.expect(requireApproval, "^200")
 	id := bob.expect("POST /v3/admin/cs/config/propose?namespaceId=prod&groupName=G&dataId=app&content=new", changeRequestID)
 	s.Stop()
-	set, args := db.Settings(db.Create("nacos")), []string{"storage", "migrate", "--data", s.Dir}
-	for k, v := range set {
-		args = append(args, "--set", k+"="+v)
-	}
-	for _, run := range []struct {
-		args []string
-		want string
-	}{{args, "copied: 1 configs"}, {args, "nothing was copied"}, {append(args, "--again"), "left unchanged: 1 configs"}} {
-		if code, out := server.Run(t, nil, run.args...); code != 0 || !strings.Contains(out, run.want) {
-			t.Fatalf("migrate: %d %s, want %s", code, out, run.want)
-		}
-	}
+	set := db.Settings(db.Create("nacos"))
+	expectMigration(t, s.Dir, set, 0, "copied: 1 configs")
+	expectMigration(t, s.Dir, set, 0, "nothing was copied")
+	expectMigration(t, s.Dir, set, 0, "left unchanged: 1 configs", "--again")
 	s.Change(func(o *server.Options) { o.Settings = set })
 	s.Restart()
 	admin.expect("POST "+changeRequests+"/approve?draftId="+id, `"applied"`)
@@ -130,21 +134,8 @@ func testMigrationConflicts(t *testing.T, db database.Server) {
 		return s.Dir
 	}
 	publish(set, "old")
-	args := []string{"storage", "migrate", "--data", publish(nil, "new")}
-	for k, v := range set {
-		args = append(args, "--set", k+"="+v)
-	}
-	for _, run := range []struct {
-		args []string
-		code int
-		want string
-	}{
-		{args, 4, "other versions of: config prod/G/app, user "},
-		{append(args, "--force"), 0, "left unchanged: 2 configs"},
-		{args, 0, "nothing was copied: the data was already migrated"},
-	} {
-		if code, out := server.Run(t, nil, run.args...); code != run.code || !strings.Contains(out, run.want) {
-			t.Fatalf("migrate: %d %s, want %d and %s", code, out, run.code, run.want)
-		}
-	}
+	dir := publish(nil, "new")
+	expectMigration(t, dir, set, 4, "other versions of: config prod/G/app, user ")
+	expectMigration(t, dir, set, 0, "left unchanged: 2 configs", "--force")
+	expectMigration(t, dir, set, 0, "nothing was copied: the data was already migrated")
 }

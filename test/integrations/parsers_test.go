@@ -317,6 +317,5 @@ var exceptions = []exception{
 	except(`gateway-webflux: Java rejects: .*Unable to parse \w+ text '1'`, "the value of a placeholder is known only at run time"),
 	except(`gateway-webflux: Java reads: \S+/(id|name) is `, "a route works under any ID, and applications define their own filter names"),
 	except(`(yaml|json): Java reads: no property for an empty`, "Pharos compares an empty mapping or list as a key, but Spring omits it"),
-	except(`properties: Java reads: the keys are .*ï»¿`, "only Java makes a byte order mark part of the first key"),
 	except(`properties: Java rejects: .*Malformed \\uxxxx`, `Spring Boot rejects a malformed \u in a comment, which java.util.Properties accepts`),
 }

@@ -83,7 +83,12 @@ func (b bulkSite) ids(t *testing.T, tenant string) (list string) {
 	return list
 }
 
-const statementsQuery = "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'QUESTIONS'"
+// statements returns the number of statements that the database has received.
+func (b bulkSite) statements(t *testing.T) (n int) {
+	t.Helper()
+	st.Must(t, b.db.QueryRowContext(t.Context(), "SHOW GLOBAL STATUS LIKE 'Questions'").Scan(new(string), &n))
+	return n
+}
 
 func TestBulkStatementCounts(t *testing.T) {
 	t.Parallel()
@@ -92,11 +97,11 @@ func TestBulkStatementCounts(t *testing.T) {
 	b.expect(t, "POST /v1/console/namespaces?customNamespaceId=copy&namespaceName=copy", "true")
 	count := func(name, want string, work func() string) {
 		t.Helper()
-		before := b.number(t, statementsQuery)
+		before := b.statements(t)
 		if response := work(); !strings.Contains(response, want) {
 			t.Fatalf("%s: %.300s", name, response)
 		}
-		if got := b.number(t, statementsQuery) - before; got > n/2 {
+		if got := b.statements(t) - before; got > n/2 {
 			t.Errorf("%s: %d statements for %d configs", name, got, n)
 		}
 	}
@@ -132,7 +137,7 @@ func TestDeletionAndUndoStatementCounts(t *testing.T) {
 	for i := range n {
 		args = append(args, configName(i))
 	}
-	before := b.number(t, statementsQuery)
+	before := b.statements(t)
 	b.command(t, server.Binary(t), args...)
 	st.Equal(t, "configs after the deletion", b.number(t, "SELECT COUNT(*) FROM config_info"), 0)
 	var newest struct {
@@ -141,7 +146,7 @@ func TestDeletionAndUndoStatementCounts(t *testing.T) {
 	st.Must(t, json.Unmarshal([]byte(b.expect(t, "GET "+consoleAPI+"timeline?namespaceId=public&limit=1", `"count":1000`)), &newest))
 	b.command(t, server.Binary(t), "changes", "undo", newest.Data.Items[0].ID, "--yes")
 	st.Equal(t, "configs after the undo", b.number(t, "SELECT COUNT(*) FROM config_info"), n)
-	if got := b.number(t, statementsQuery) - before; got > n {
+	if got := b.statements(t) - before; got > n {
 		t.Errorf("%d statements to delete and restore %d configs", got, n)
 	}
 }
