@@ -242,6 +242,8 @@ func (e *externalDB) ensurePharosTable(ctx context.Context, c *primaryHost, tabl
 		return fmt.Errorf("%w: %w", ErrUnsupported, err)
 	case err != nil:
 		return c.layout.translate(err)
+	case e.rehearsal:
+		return dbhost.ErrNotRehearsed // the table still does not exist
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

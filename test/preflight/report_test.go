@@ -94,6 +94,17 @@ func TestInheritedDatabase(t *testing.T) {
 	checkContains(t, output, "pharos.auth.admin.password would be ignored")
 }
 
+// Creating this administrator writes to a table that a Nacos database lacks, and that preflight must not create.
+func TestAdministratorBesideTheDefaultUser(t *testing.T) {
+	t.Parallel()
+	s := newSetup(t)
+	s.useDatabase(database.MariaDB.Start(t), "mysql/nacos-2.0.3.sql")
+	s.set(adminPassword, password)
+	code, output := s.preflight()
+	st.Equal(t, "exit status of "+output, code, 0)
+	checkContains(t, output, wouldStart, "admin the first administrator")
+}
+
 func TestRowsAndWritesThatWouldNotWork(t *testing.T) {
 	t.Parallel()
 	s, db := newSetup(t), database.MariaDB.Start(t)
