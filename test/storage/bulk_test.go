@@ -77,10 +77,19 @@ func (b bulkSite) number(t *testing.T, query string) (n int) {
 }
 
 // ids returns the comma-separated IDs of the configs in a namespace.
-func (b bulkSite) ids(t *testing.T, tenant string) (list string) {
+func (b bulkSite) ids(t *testing.T, tenant string) string {
 	t.Helper()
-	st.Must(t, b.db.QueryRowContext(t.Context(), "SELECT GROUP_CONCAT(id) FROM config_info WHERE tenant_id = ?", tenant).Scan(&list))
-	return list
+	rows, err := b.db.QueryContext(t.Context(), "SELECT id FROM config_info WHERE tenant_id = ?", tenant) // MySQL truncates GROUP_CONCAT
+	st.Must(t, err)
+	defer func() { st.Must(t, rows.Close()) }()
+	var all []string
+	for rows.Next() {
+		var id string
+		st.Must(t, rows.Scan(&id))
+		all = append(all, id)
+	}
+	st.Must(t, rows.Err())
+	return strings.Join(all, ",")
 }
 
 // statements returns the number of statements that the database has received.
