@@ -1,7 +1,7 @@
 # A cluster on MySQL with the defaults of the Nacos Helm chart: parallel startup, members from a
 # headless Service, an emptyDir, placeholders for secrets, and no readiness probe. Unlike the chart,
 # it has no peer finder, and does not delay the startup probe by three minutes. The security context
-# is only there for the restricted level.
+# is only there for the restricted level, and PHAROS_AUTH_MODE is the choice that Pharos requires.
 apiVersion: v1
 kind: Service
 metadata: {name: nacos-hs}
@@ -44,6 +44,7 @@ spec:
             - {name: NACOS_AUTH_TOKEN, value: nil}
             - {name: NACOS_AUTH_IDENTITY_KEY, value: nil}
             - {name: NACOS_AUTH_IDENTITY_VALUE, value: nil}
+            - {name: PHAROS_AUTH_MODE, value: observe}
             - {name: SERVICE_NAME, value: nacos-hs}
             - {name: DOMAIN_NAME, value: cluster.local}
             - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
