@@ -22,6 +22,6 @@ func TestNacosPluginsAreNamed(t *testing.T) {
 	if code != 0 || strings.Contains(out, "spelling") {
 		t.Errorf("preflight exited with status %d:\n%s", code, out)
 	}
-	s := server.Start(t, server.Options{Args: []string{"--config", file}, Settings: baseSettings(nil)})
+	s := server.Start(t, server.Options{Args: []string{"--config", file}, Settings: baseSettings(settingMap{"pharos.auth.mode": "observe"})})
 	awaitFindings(t, s.URL(""), checks, "ServiceEntry")
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
 	"github.com/pharos-registry/pharos/test/support/need"
+	"github.com/pharos-registry/pharos/test/support/server"
 )
 
 // fill creates the configs G/c0 to G/cN in a namespace, each with about size bytes and one earlier version.
@@ -70,6 +71,7 @@ func checkAtMost(t *testing.T, what string, got, limit int64) {
 
 func TestMigrateWritesInBatches(t *testing.T) {
 	t.Parallel()
+	server.OneNode(t, "counts the statements of one server")
 	const configs = 500
 	db := mariadb.Start(t)
 	old, fresh := start(t, nil), start(t, db.Settings(db.Create("nacos")))
