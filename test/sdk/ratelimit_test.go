@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"regexp"
 	"slices"
@@ -25,9 +26,7 @@ func TestRestartUnderRateLimit(t *testing.T) {
 	need.Long(t)
 	runSuite(t, suite{
 		name: "limited", grpcChecks: []string{"start", "complete after restart"}, onlyLanguages: []string{"java2", "go2", "python3"},
-		options: server.Options{Settings: map[string]string{
-			"pharos.rate-limit.requests": "1", "pharos.rate-limit.burst": "5", "pharos.rate-limit.trusted-proxies": "127.0.0.1/32",
-		}},
+		options: server.Options{Settings: map[string]string{"pharos.rate-limit.requests": "1", "pharos.rate-limit.burst": "5"}},
 		setup: func(t *testing.T, s *server.Server, _ suite) []string {
 			t.Helper()
 			writeState(t, s, 1)
@@ -71,8 +70,9 @@ func callUnlimited(t *testing.T, s *server.Server, method, target string) string
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, s.URL(target), http.NoBody)
 	must(t, err)
-	req.Header.Set("X-Forwarded-For", fmt.Sprintf("127.1.%d.%d", rand.N(256), rand.N(256)))
-	res, err := (&http.Client{Timeout: wait.Limit}).Do(req)
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 1, rand.N[byte](255), rand.N[byte](255))}}
+	transport := &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}
+	res, err := (&http.Client{Transport: transport, Timeout: wait.Limit}).Do(req)
 	must(t, err)
 	defer func() { _ = res.Body.Close() }()
 	body, err := io.ReadAll(res.Body)
