@@ -293,6 +293,14 @@ func (e *externalDB) querier(mode readMode) (querier, error) {
 // use. requiredTable returns "" if the op needs no such table.
 type tableRequirer interface{ requiredTable(l *layout) string }
 
+// ensureRequiredTable creates the Pharos table that op writes to, if it needs one.
+func (e *externalDB) ensureRequiredTable(ctx context.Context, c *primaryHost, op Op) error {
+	if n, ok := op.(tableRequirer); ok && n.requiredTable(c.layout) != "" {
+		return e.ensurePharosTable(ctx, c, n.requiredTable(c.layout))
+	}
+	return nil
+}
+
 // apply runs op in its own transaction, then notifies the observers and the local copy. It rejects op while
 // a dump is loading. The write locks of the configs that op changes are held until after the notification.
 func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
@@ -302,12 +310,10 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	if n, ok := op.(tableRequirer); ok && n.requiredTable(c.layout) != "" {
-		if err := e.ensurePharosTable(ctx, c, n.requiredTable(c.layout)); errors.Is(err, dbhost.ErrNotRehearsed) {
-			return Result{N: 1}, nil
-		} else if err != nil {
-			return Result{}, err
-		}
+	if err := e.ensureRequiredTable(ctx, c, op); errors.Is(err, dbhost.ErrNotRehearsed) {
+		return Result{N: 1}, nil
+	} else if err != nil {
+		return Result{}, err
 	}
 	if err := e.admit(ctx, c, op); err != nil {
 		return Result{}, err
