@@ -60,12 +60,17 @@ func TestCommandManual(t *testing.T) {
 	manual.AfterQuickStart(t, server.Start(t, server.Options{DefaultAuth: true})).Run(manual.Code(t, "cli.md", "console"))
 }
 
-// The first example creates the administrator, so a reader of the quick start skips it. The TLS
-// steps are run by test/integrations.
+// The first example creates the administrator, so a reader of the quick start skips it.
+func TestSecurityPageFirstExample(t *testing.T) {
+	t.Parallel()
+	server.OneNode(t, "needs a server without an authentication setting, and a cluster requires one")
+	manual.NewShell(t, server.Start(t, server.Options{DefaultAuth: true})).Run(manual.Blocks(t, "secure.md", "console")[0])
+}
+
+// The TLS steps are run by test/integrations.
 func TestSecurityPage(t *testing.T) {
 	t.Parallel()
 	examples := manual.Blocks(t, "secure.md", "console")
-	manual.NewShell(t, server.Start(t, server.Options{DefaultAuth: true})).Run(examples[0])
 	manual.AfterQuickStart(t, server.Start(t, server.Options{DefaultAuth: true})).Run(strings.Join(examples[1:], ""))
 }
 
