@@ -102,10 +102,9 @@ func (n *Node) startHTTPServer(g *errgroup.Group, port *httpstop.Port, h http.Ha
 		ErrorLog: slog.NewLogLogger(n.env.log.Handler(), slog.LevelDebug),
 	}
 	port.Server, port.Linger = srv, n.cluster.peer != nil
-	l := n.config.longPolls.KeepAlive(srv, port.Listener)
-	for _, l := range []net.Listener{l, n.config.longPolls.Listener(srv)} { // the second listener returns parked connections
-		g.Go(func() error { return port.Serve(l) })
-	}
+	l, parked := n.config.longPolls.KeepAlive(srv, port.Listener), n.config.longPolls.Listener(srv)
+	g.Go(func() error { return port.Serve(l) })
+	g.Go(func() error { return port.ServeReturned(parked) })
 }
 
 // withAccessLog wraps h with the access log, if it is enabled.

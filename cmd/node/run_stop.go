@@ -42,7 +42,7 @@ func (s *shutdown) run(requested, running context.Context) {
 	limit := n.env.settings.Limits.Drain
 	drain, cancel := context.WithTimeout(context.WithoutCancel(running), limit)
 	defer cancel()
-	httpstop.Quiesce(s.ports, s.closeLongPolls, func() bool { return n.cluster.relay.Active() > 0 })
+	httpstop.Quiesce(drain, s.ports, s.closeLongPolls, n.cluster.relay.Active)
 	s.stopParts()
 	if !httpstop.Shutdown(drain, s.ports) {
 		n.env.log.Warn("graceful shutdown timed out; aborting in-flight requests", "drain", limit)

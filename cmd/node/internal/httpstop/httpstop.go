@@ -22,9 +22,9 @@ import (
 const (
 	// lingerTime limits the wait of Port.Linger. Only connections that are rarely used remain after it.
 	lingerTime = 100 * time.Millisecond
-	// settleTimeout limits each wait of Quiesce. Requests that take longer complete during Shutdown.
-	settleTimeout = time.Second
-	pollInterval  = 2 * time.Millisecond
+	// stallTimeout ends a wait of Quiesce that makes no progress. Slow requests complete during Shutdown.
+	stallTimeout = time.Second
+	pollInterval = 2 * time.Millisecond
 )
 
 // Port is an open port and its server.
@@ -37,12 +37,21 @@ type Port struct {
 	// connection loses the request that the proxy may be sending on it at that moment.
 	Linger bool
 
-	closing atomic.Bool
+	closing   atomic.Bool
+	accepting atomic.Int64 // the running calls of Serve, each of which may hold a connection that Open does not count yet
 }
 
-// Serve serves a listener of the port until it is closed. It returns an error only if the listener fails
-// before the stop.
+// Serve serves l, which is or wraps p.Listener, until it is closed. It returns an error only if the listener
+// fails before the stop.
 func (p *Port) Serve(l net.Listener) error {
+	p.accepting.Add(1)
+	defer p.accepting.Add(-1)
+	return p.ServeReturned(l)
+}
+
+// ServeReturned is like Serve for a listener that returns connections which the port has accepted before.
+// Only Shutdown closes it.
+func (p *Port) ServeReturned(l net.Listener) error {
 	err := p.Server.Serve(l)
 	if p.closing.Load() || errors.Is(err, http.ErrServerClosed) || errors.Is(err, net.ErrClosed) {
 		return nil
@@ -61,40 +70,47 @@ func (p *Port) Wrap(h http.Handler) http.Handler {
 	})
 }
 
-// Quiesce closes the ports, calls release to end the long polls, and waits briefly until the accepted
-// requests are complete. busy reports whether other requests are in progress.
-func Quiesce(ports []*Port, release func(), busy func() bool) {
+// Quiesce closes the ports, calls release to end the long polls, and waits while the accepted requests
+// complete, at most until ctx ends. others returns the number of requests in progress that use no port.
+func Quiesce(ctx context.Context, ports []*Port, release func(), others func() int64) {
 	var wg sync.WaitGroup
 	for _, p := range ports {
-		wg.Go(p.stopAccepting)
+		wg.Go(func() { p.stopAccepting(ctx) })
 	}
 	wg.Wait()
 	release()
-	await(settleTimeout, func() bool {
+	awaitZero(ctx, func() int64 {
+		remaining := others()
 		for _, p := range ports {
-			if p.Open() > 0 {
-				return false
-			}
+			remaining += p.accepting.Load() + p.Open()
 		}
-		return !busy()
+		return remaining
 	})
 }
 
 // stopAccepting closes the port once its queue is empty, and closes each connection after its response.
-func (p *Port) stopAccepting() {
+func (p *Port) stopAccepting(ctx context.Context) {
 	p.closing.Store(true)
-	await(settleTimeout, func() bool { return refuseIfQueueEmpty(p.Socket) })
+	awaitZero(ctx, func() int64 { return refuseIfQueueEmpty(p.Socket) })
 	_ = p.Listener.Close() // Serve may have closed it already.
 	if p.Linger {
-		await(lingerTime, func() bool { return p.Open() == 0 })
+		linger, cancel := context.WithTimeout(ctx, lingerTime)
+		defer cancel()
+		awaitZero(linger, p.Open)
 	}
 	p.Server.SetKeepAlivesEnabled(false)
 }
 
-func await(limit time.Duration, condition func() bool) {
-	deadline := time.Now().Add(limit)
-	for !condition() && time.Now().Before(deadline) {
+// awaitZero polls count until it returns zero, has reached no new minimum for stallTimeout, or ctx ends.
+// A stall is measured in polls, so that time in which the process gets no CPU does not count.
+func awaitZero(ctx context.Context, count func() int64) {
+	var stalled time.Duration
+	for lowest := count(); lowest > 0 && stalled < stallTimeout && ctx.Err() == nil; {
 		time.Sleep(pollInterval)
+		stalled += pollInterval
+		if n := count(); n < lowest {
+			lowest, stalled = n, 0
+		}
 	}
 }
 

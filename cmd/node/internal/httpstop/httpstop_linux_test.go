@@ -15,21 +15,59 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// slowListener imitates a busy server, whose connections wait in the kernel's queue.
-type slowListener struct{ net.Listener }
+// backlogSize is the number of requests that wait when the stop begins.
+const backlogSize = 20
 
-func (l slowListener) Accept() (net.Conn, error) {
-	time.Sleep(time.Millisecond)
-	return l.Listener.Accept()
+// busyListener imitates a busy server, whose requests wait in the kernel's queue, or after they are accepted.
+type busyListener struct {
+	net.Listener
+
+	acceptTime, readTime time.Duration // per connection
+	accepted             int
 }
 
+func (l *busyListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	time.Sleep(l.acceptTime) // the connection is now neither queued nor counted as open
+	l.accepted++
+	return lateConn{c, time.Now().Add(time.Duration(l.accepted) * l.readTime)}, nil
+}
+
+// lateConn delays reads until readableAt.
+type lateConn struct {
+	net.Conn
+
+	readableAt time.Time
+}
+
+func (c lateConn) Read(b []byte) (int, error) {
+	time.Sleep(time.Until(c.readableAt))
+	return c.Conn.Read(b)
+}
+
+// The server needs longer than stallTimeout for its backlog.
 func TestQueuedRequestsAreAnswered(t *testing.T) {
+	const slow = 2 * stallTimeout / backlogSize
+	for name, l := range map[string]*busyListener{"slow to accept": {acceptTime: slow}, "slow to read": {readTime: slow}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			stopWithBacklog(t, l)
+		})
+	}
+}
+
+func stopWithBacklog(t *testing.T, l *busyListener) {
+	t.Helper()
 	socket, err := peer.TCP{}.Listen(t.Context(), "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+	l.Listener = socket
 	var open atomic.Int64
-	port := &Port{Listener: slowListener{socket}, Socket: socket, Open: open.Load, Server: &http.Server{
+	port := &Port{Listener: l, Socket: socket, Open: open.Load, Server: &http.Server{
 		ReadHeaderTimeout: time.Minute,
 		Handler:           http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}),
 		ConnState: func(_ net.Conn, state http.ConnState) {
@@ -40,7 +78,7 @@ func TestQueuedRequestsAreAnswered(t *testing.T) {
 		return new(net.Dialer).DialContext(t.Context(), "tcp", socket.Addr().String())
 	}
 	var wg sync.WaitGroup
-	for range 20 {
+	for range backlogSize {
 		c, err := dial()
 		if err != nil {
 			t.Fatal(err)
@@ -60,7 +98,7 @@ func TestQueuedRequestsAreAnswered(t *testing.T) {
 			t.Errorf("Serve reported the stop as a failure: %v", err)
 		}
 	})
-	Quiesce([]*Port{port}, func() {}, func() bool { return false })
+	Quiesce(t.Context(), []*Port{port}, func() {}, func() int64 { return 0 })
 	if _, err := dial(); !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("a new connection got %v, want a refusal", err)
 	}

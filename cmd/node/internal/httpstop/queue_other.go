@@ -4,5 +4,5 @@ package httpstop
 
 import "net"
 
-// refuseIfQueueEmpty only reports that the caller can close the listener, because the queue length is unknown.
-func refuseIfQueueEmpty(net.Listener) bool { return true }
+// refuseIfQueueEmpty only returns 0, because the queue length is unknown.
+func refuseIfQueueEmpty(net.Listener) (queued int64) { return 0 }
