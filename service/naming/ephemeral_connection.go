@@ -62,6 +62,9 @@ func (s *ephemeralService) replacePublished(id string, k Key, all []Registration
 	if changed {
 		s.former.add(c, k, before)
 		s.recordBatchChanges(k, before, c.publishedInstances(k), user)
+		if len(before) == 0 {
+			c.detectReconnect(k, now)
+		}
 	}
 	c.mu.Unlock()
 	if !changed {

@@ -17,8 +17,9 @@ import (
 //	cause                              grace period
 //	no heartbeat                       the instance's timeouts
 //	connection closed                  none, once a mass disconnect is ruled out
-//	redirect, or a close at a node     reconnectGrace of the client's instances
-//	  that was just paused or isolated
+//	redirect, a close just after a     reconnectGrace of the client's instances
+//	  reconnect, or at a node that
+//	  was just paused or isolated
 //	mass disconnect, restart           reconnectGrace of the client's instances plus all affected connections
 //	connection's node shut down        distro.DefaultLost
 //	connection's node unreachable      Options.ClientExpired

@@ -109,6 +109,8 @@ func (s *ephemeralService) classifyLoss(c *client, closedAt int64, mayBeMass boo
 		time.AfterFunc(wait, func() { s.classifyLoss(c, closedAt, true) })
 	case s.mayBeStale(): // the client may have moved to a node whose updates have not arrived yet
 		s.awaitReconnect(c, 0)
+	case closedAt/1000 <= int64(c.reconnectingUntil.Load()): // the client may be reconnecting a second time
+		s.awaitReconnect(c, 0)
 	default:
 		s.endLease(c)
 	}

@@ -153,6 +153,42 @@ func TestDisconnectAfterPause(t *testing.T) {
 	})
 }
 
+// The Java SDK can reconnect twice in a row, and registers again only every 3 s.
+func TestDisconnectAfterReconnect(t *testing.T) {
+	for name, c := range map[string]struct {
+		firstIP string        // the address that the first connection has registered
+		openFor time.Duration // how long the second connection is open
+		kept    bool
+	}{
+		"second reconnect":  {"10.0.0.1", 3 * time.Second, true},
+		"later exit":        {"10.0.0.1", 6 * time.Second, false},
+		"exit of a new one": {"10.0.0.2", 3 * time.Second, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := startStandalone(t, filepath.Join(t.TempDir(), "instances"))
+				defer r.kill()
+				after := func(d time.Duration, want bool) {
+					t.Helper()
+					time.Sleep(d)
+					listed := slices.ContainsFunc(r.View(keyOf("s")).Instances, func(in *naming.Instance) bool { return in.IP == "10.0.0.1" })
+					if listed != want {
+						t.Errorf("after a further %v: listed is %v, want %v", d, listed, want)
+					}
+				}
+				r.publish(t, "first", "s", reg("s", c.firstIP, 1))
+				r.Moving("first")
+				r.publish(t, "second", "s", reg("s", "10.0.0.1", 1))
+				after(c.openFor, true)
+				r.Lose("second", 0)
+				after(0, c.kept)
+				after(14*time.Second, c.kept)
+				after(3*time.Second, false)
+			})
+		})
+	}
+}
+
 func TestOtherClientsCannotExtendALease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := startStandalone(t, filepath.Join(t.TempDir(), "instances"))

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/consistency/lease"
@@ -29,6 +30,26 @@ func (e *entry) anyAtSameAddress(i int, match func(*registration) bool) bool {
 		}
 	}
 	return false
+}
+
+// secondReconnectWindow is how long a successor's connection may still be replaced. If the Java SDK loses
+// its connection during a health check, it reconnects twice in a row, and may register in between.
+const secondReconnectWindow = 5 * time.Second
+
+// detectReconnect starts c's secondReconnectWindow if its first registration of k duplicates that of
+// another connection. Only the other connection's node knows whether it is still open. c.mu must be held.
+func (c *client) detectReconnect(k Key, now int64) {
+	reg := c.registrationAt(slotKey{k, 0})
+	if reg == nil {
+		return
+	}
+	e := reg.entry
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	i, found := slices.BinarySearchFunc(e.regs, reg, compareRegistrations)
+	if found && e.anyAtSameAddress(i, func(o *registration) bool { return o.client.connected && reg.isDuplicate(o) }) {
+		c.reconnectingUntil.Store(uint32((now + secondReconnectWindow.Milliseconds()) / 1000)) //nolint:gosec // fits until the year 2106
+	}
 }
 
 // removeSuperseded removes the instances of k that another client has registered again, if their

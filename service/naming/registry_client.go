@@ -50,6 +50,8 @@ type client struct {
 
 	checkDue uint32 // second of the next check, or 0; guarded by timerWheel.mu
 
+	reconnectingUntil atomic.Uint32 // last second in which a close counts as a second reconnect, or 0
+
 	indexed summaryHandle // the index's summary of this client; guarded by index.mu
 }
 
