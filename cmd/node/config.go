@@ -54,10 +54,14 @@ func newConfig(ctx context.Context, e *env, store *dataStore, c *clusterPart, de
 		Max: p.env.settings.Config.MaxParked, Idle: p.env.settings.Limits.IdleTimeout,
 		Closed: func(c net.Conn) { p.service.Lags().Closed(c.RemoteAddr().String()) },
 	})
-	if err == nil {
-		p.env.closers = append(p.env.closers, p.longPolls.Close)
+	if err != nil {
+		return p, err
 	}
-	return p, err
+	p.env.closers = append(p.env.closers, p.longPolls.Close)
+	if d := p.cluster.stopDelay; d != nil {
+		d.UsePolls(p.longPolls)
+	}
+	return p, nil
 }
 
 func (p *configPart) loadConfigs(ctx context.Context, deps *configDeps) error {

@@ -34,8 +34,11 @@ func (s *shutdown) run(requested, running context.Context) {
 	}
 	if d := n.cluster.stopDelay; d != nil {
 		d.MarkStopping()
-		if n.env.delaysStop && running.Err() == nil && d.IsNeeded(running) {
-			s.delay(running, d)
+		if n.env.delaysStop && running.Err() == nil {
+			if d.IsNeeded(running) {
+				s.delay(running, d)
+			}
+			d.HandOver(running)
 		}
 	}
 	n.cluster.portsClosing.Store(true)

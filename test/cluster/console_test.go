@@ -68,11 +68,11 @@ func getJSON(t *testing.T, address string, out any) {
 	}
 }
 
-// longPollForever repeatedly long-polls a node for a config that does not exist, until ctx is done.
-func longPollForever(ctx context.Context, s *server.Server, dataID string) {
+// longPollForever repeatedly long-polls the API at base for a config that does not exist, until ctx is done.
+func longPollForever(ctx context.Context, base, dataID string) {
 	form := url.Values{"Listening-Configs": {dataID + "\x02G\x02\x01"}}
 	for ctx.Err() == nil {
-		r, err := http.NewRequestWithContext(ctx, http.MethodPost, s.URL("/v1/cs/configs/listener"), strings.NewReader(form.Encode()))
+		r, err := http.NewRequestWithContext(ctx, http.MethodPost, base+"/v1/cs/configs/listener", strings.NewReader(form.Encode()))
 		if err != nil {
 			return
 		}
@@ -95,7 +95,7 @@ func TestConsoleShowsAllNodes(t *testing.T) {
 	nodes := server.StartCluster(t, 3, server.ClusterOptions{}).Nodes
 	var want []string
 	for i, s := range nodes {
-		go longPollForever(t.Context(), s, fmt.Sprint("config-", i))
+		go longPollForever(t.Context(), s.URL(""), fmt.Sprint("config-", i))
 		want = append(want, fmt.Sprintf("config-%d at %s", i, s.Addr()))
 	}
 	shows := func(s *server.Server, want string) {

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -49,6 +51,32 @@ func TestRoutineBehindNginx(t *testing.T) {
 			s.perform("kill -9", s.killAndRestart)
 			s.perform("growth to five nodes", s.grow)
 		})
+	}
+}
+
+// Only long polls reach nginx, so no short request shows it that a restarted node works again.
+func TestIdleListenersBehindNginx(t *testing.T) {
+	needIdleMachine(t)
+	t.Parallel()
+	c := server.StartCluster(t, siteSize, server.ClusterOptions{Start: server.StartWithoutCapabilities})
+	x := startNginx(t, c.Nodes)
+	ctx, cancel := context.WithCancel(t.Context())
+	var listeners sync.WaitGroup
+	defer listeners.Wait()
+	defer cancel()
+	for i := range 9 {
+		listeners.Go(func() { longPollForever(ctx, x.base+"/nacos", fmt.Sprint("idle-", i)) })
+	}
+	for range 2 {
+		for _, n := range c.Nodes {
+			n.StopPatiently()
+			n.Restart()
+		}
+	}
+	log, err := os.ReadFile(filepath.Join(x.dir, "access.log"))
+	noError(t, err)
+	if failed, answered := strings.Count(string(log), " 502\n"), strings.Count(string(log), " 200\n"); failed > 0 || answered == 0 {
+		t.Errorf("%d long polls failed, and %d were answered", failed, answered)
 	}
 }
 

@@ -39,6 +39,7 @@ type status struct {
 type Delay struct {
 	members   *cluster.Membership
 	peer      *peer.Node
+	polls     Polls
 	listening atomic.Pointer[time.Time]
 	ready     atomic.Pointer[time.Time] // nil until this node has been ready
 	stopping  atomic.Bool
@@ -80,10 +81,13 @@ func (d *Delay) check(ctx context.Context) verdict {
 	if ready == nil { // This node has never been of use to a proxy.
 		return peerInUse
 	}
-	readyFor := time.Since(*ready)
+	return decide(time.Since(*ready), d.askStatus(ctx))
+}
+
+func (d *Delay) askStatus(ctx context.Context) []cluster.Answer[status] {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	return decide(readyFor, cluster.Ask[struct{}, status](ctx, d.members, d.peer, rpcStatus, struct{}{}))
+	return cluster.Ask[struct{}, status](ctx, d.members, d.peer, rpcStatus, struct{}{})
 }
 
 // Wait waits until the delay is no longer needed, ctx is canceled, or Limit has passed. It returns the

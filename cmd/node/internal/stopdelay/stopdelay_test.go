@@ -48,3 +48,27 @@ func TestDecide(t *testing.T) {
 		}
 	}
 }
+
+func TestMayBeOnTrial(t *testing.T) {
+	type peers = []cluster.Answer[status]
+	up := func(d time.Duration) cluster.Answer[status] {
+		return cluster.Answer[status]{Value: status{Listening: d}}
+	}
+	for _, c := range []struct {
+		name     string
+		readyFor time.Duration
+		peers    peers
+		want     bool
+	}{
+		{"second node of a rolling restart", time.Hour, peers{up(time.Second), up(time.Hour)}, false},
+		{"third node", time.Hour, peers{up(14 * time.Second), up(12 * time.Second)}, true},
+		{"third node of a slow restart", time.Hour, peers{up(time.Minute), up(30 * time.Second)}, true},
+		{"all nodes started together", 2 * time.Second, peers{up(3 * time.Second), up(3 * time.Second)}, false},
+		{"a slow peer", time.Hour, peers{{Err: peer.ErrTimeout}}, true},
+		{"no running peer", time.Hour, peers{{Err: peer.ErrUnreachable}, {Value: status{Stopping: true}}}, false},
+	} {
+		if got := mayBeOnTrial(c.readyFor, c.peers); got != c.want {
+			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
+		}
+	}
+}
