@@ -167,7 +167,7 @@ func suggestRolloutUndo(ctx context.Context, c *Call) {
 func restoreFlags(f *flag.FlagSet) {
 	combineFlags(yesFlag, changeRequestFlags, atFlag)(f)
 	f.Bool("prune", false, "with --at, also delete configs that were created since then")
-	f.Bool("dry-run", false, "preview the restore without applying it; with --at, exit code 7 if there are changes")
+	f.Bool("dry-run", false, "preview the restore without applying it; exit code 7 if there are changes")
 }
 
 // restoreConfigs restores one version of a config or, with --at, the state at an earlier time.

@@ -65,7 +65,7 @@ func (p *authPart) bootstrapClusterAdmin(ctx context.Context) error {
 }
 
 var errPublicAdmin = errors.New("authentication is enforced, but the database's only administrator, nacos, has the public default password, which grants no access; " +
-	"start with pharos.auth.mode=observe (PHAROS_AUTH_MODE), create an administrator with `pharos login --create-admin`, " +
+	"start with pharos.auth.mode=observe (PHAROS_AUTH_MODE), create an administrator with `pharos login --create-admin` or pharos.auth.admin.password, " +
 	"issue credentials to the applications, and then set pharos.auth.mode=enforce")
 
 // checkPublicAdmin fails if the server would enforce authentication on an external database whose only
