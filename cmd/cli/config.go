@@ -44,7 +44,7 @@ func configCommands() []*Command {
 		{Name: "config repair", Args: "NAME", Summary: "Make Java clients apply a config again if they ignored a restore or rollback", Run: repairConfig},
 		watchCommand("config", n.getCommand(), list),
 		{Name: "config export", Args: "DIR|FILE.zip", Summary: "Export configs to a new directory or a ZIP archive", Run: exportConfigs, Flags: func(f *flag.FlagSet) {
-			f.Bool(allNamespacesFlagName, false, "export all namespaces, each to the directory DIR/NAMESPACE")
+			f.Bool(allNamespacesFlagName, false, "export each namespace that you may read to the directory DIR/NAMESPACE")
 			maskedFlag(f)
 		}},
 		{Name: "config import", Args: "FILE.zip", Summary: "Import configs from a ZIP archive", Run: importConfigs, Flags: combineFlags(changeRequestFlags, dryRunFlag, skipCheckFlag, forceFailedFlag, func(f *flag.FlagSet) {
