@@ -36,12 +36,7 @@ func (rl *Relay) isDeniedElsewhere(q *Request) bool {
 	defer cancel()
 	e := newEnvelope(q, forAccessCheck)
 	e.needs = Impaired
-	v := rl.members.View()
-	self, _ := v.Member(v.Self)
 	for _, node := range rl.responsivePeers() {
-		if m, _ := v.Member(node); m.Meta.LogVersion < self.Meta.LogVersion { // The previous release would execute the request.
-			continue
-		}
 		w := statusRecorder{header: http.Header{}}
 		if rl.send(&w, q.cloneWithCredentials().WithContext(ctx), e, node, substituteAcceptTimeout) == nil {
 			return w.status == http.StatusUnauthorized || w.status == http.StatusForbidden

@@ -95,9 +95,9 @@ func (r Refusal) Error() string {
 }
 
 // LogVersion tells other nodes which ops this build supports. It increases with each release that
-// adds an op. A new op may be proposed only when all members support it, because a node must stop
-// if it finds an unknown op in the Raft log.
-const LogVersion = 9
+// adds an op, or records that older nodes must not ignore. A new op may be proposed only when all
+// members support it, because a node must stop if it finds an unknown op in the Raft log.
+const LogVersion = 10
 
 // minLogVersions maps each op added after version 1 to the LogVersion that introduced it. To add an
 // op, update decoders, this table and LogVersion together.

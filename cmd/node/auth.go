@@ -56,6 +56,9 @@ func (p *authPart) open(ctx context.Context) error {
 	}
 	o.Incomplete = acceptRetiredKeys(p.cluster, signer)
 	o.MaxTokenLifetime = a.MaxTokenLifetime
+	if members := p.cluster.members; members != nil {
+		o.OlderNodes = func() []string { return membersOlderThan(members.View(), credentialsVersion) }
+	}
 	p.service, err = auth.New(ctx, o)
 	if err != nil {
 		return err

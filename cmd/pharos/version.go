@@ -12,7 +12,7 @@ import (
 )
 
 // release is the version of Pharos. It is defined only here; scripts/package reads this line.
-const release = "0.9.0"
+const release = "0.10.0"
 
 //nolint:gochecknoglobals // set by the linker
 var (

@@ -68,6 +68,8 @@ type Options struct {
 	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 
 	Peers *peers.Nodes // nil means that there are no other nodes
+	// OlderNodes, if not nil, returns the nodes that still run the previous release.
+	OlderNodes func() []string
 	// Locked, if not nil, is called on one node when failed logins lock an account. It receives the
 	// source of the last login.
 	Locked func(user, address, client string)
