@@ -26,9 +26,8 @@ type Call struct {
 	// to read any part of the namespace is then sufficient.
 	Filtered bool
 
-	// Named is set by Admit to the named token that authenticated the call, if authorization is
-	// enforced. Anything that the call starts must be ended once Guard.Holds is false for this
-	// token.
+	// Named is set by Admit to the ID of the named token that authenticated the call, if authorization
+	// is enforced. Anything that the call starts must be ended once Guard.CheckNamed fails for this ID.
 	Named string
 
 	// Provisional is set by Admit if the call needed no login only because no administrator exists.
@@ -102,13 +101,16 @@ func (g *Guard) authenticateCall(ctx context.Context, mode Mode, c *Call) (strin
 			return g.checkPassword(auth.WithClient(ctx, cmp.Or(c.Client, agent)), mode, passwordLogin{name, token, hostOf(c.Remote), agent})
 		}
 	}
+	if auth.IsNamed(token) {
+		user, id, err := g.opts.Auth.VerifyNamed(token)
+		if mode == Enforce {
+			c.Named = id
+		}
+		return user, err
+	}
 	user, err := g.opts.Auth.Token(token)
-	switch {
-	case err != nil: // returned below
-	case !auth.IsNamed(token):
+	if err == nil {
 		g.opts.Auth.NoteClient(user, "")
-	case mode == Enforce:
-		c.Named = token
 	}
 	return user, err
 }
@@ -120,18 +122,20 @@ func (g *Guard) Recognizes(header func(name string) string) bool {
 }
 
 func (g *Guard) hasValidToken(header func(name string) string) bool {
-	if token := (&Call{Header: header}).token(); token != "" {
-		return g.Holds(token)
+	token := (&Call{Header: header}).token()
+	if token == "" {
+		token = header("password")
+		if !auth.IsNamed(token) {
+			return false
+		}
 	}
-	password := header("password")
-	return auth.IsNamed(password) && g.Holds(password)
-}
-
-// Holds reports whether a named token is still valid. The check counts as a use of the token.
-func (g *Guard) Holds(token string) bool {
 	_, err := g.opts.Auth.Token(token)
 	return err == nil
 }
+
+// CheckNamed returns an error if the named token with the ID from Call.Named has ended. The check
+// counts as a use of the token.
+func (g *Guard) CheckNamed(id string) error { return g.opts.Auth.CheckNamed(id) }
 
 // UserExists reports whether a user or named token that Admit returned still exists.
 func (g *Guard) UserExists(user string) bool { return g.opts.Auth.Exists(user) }

@@ -86,6 +86,33 @@ func TestTokenRevocationReachesAllNodesWithinASecond(t *testing.T) {
 	})
 }
 
+// An SDK logs in again every few minutes, and its connection outlives each login token.
+func TestConnectionOutlivesTheLoginTokensOfItsNamedToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.New(t, 1)
+		m := l.Nodes[0]
+		m.Tune(func(s *settings.Settings) {
+			s.Auth.Enabled, s.Auth.AdminPassword, s.Auth.TokenExpire = settings.Yes, "the-first-one", 10*time.Second
+		})
+		m.Start()
+		l.Ready()
+		secret := createToken(t, m, login(t, m, "nacos", "the-first-one"), "orders", "1h")
+		app := dial(t, l, m, "naming")
+		defer app.close()
+		for range 20 {
+			app.header = map[string]string{"accessToken": login(t, m, "anybody", secret)}
+			app.register("pay", "10.2.0.1")
+			time.Sleep(2 * time.Second)
+		}
+		time.Sleep(10 * time.Second)
+		if app.isClosed() {
+			t.Fatal("the connection has ended with a login token")
+		}
+		sendAs(t, m, login(t, m, "nacos", "the-first-one"), "DELETE "+tokenRoute+"?name=orders")
+		l.Eventually(time.Second, app.isClosed)
+	})
+}
+
 func TestTokenLastUseIsReplicated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, admin := startAuthCluster(t)
@@ -116,7 +143,8 @@ func TestDeletingAUserWhoseTokenIsInUse(t *testing.T) {
 		time.Sleep(time.Second)
 		app := dial(t, l, l.Nodes[1], "naming")
 		defer app.close()
-		app.header = map[string]string{"accessToken": secret}
+		access := login(t, l.Nodes[1], "anybody", secret)
+		app.header = map[string]string{"accessToken": access}
 		app.register("pay", "10.2.0.1")
 
 		remove := func(params url.Values) (int, string) {
@@ -138,7 +166,7 @@ func TestDeletingAUserWhoseTokenIsInUse(t *testing.T) {
 			return status
 		}
 		for i, m := range l.Nodes {
-			got := [3]int{lookUp(m, secret, "pay"), lookUp(m, secret, "other"), lookUp(m, idle, "pay")}
+			got := [3]int{lookUp(m, access, "pay"), lookUp(m, secret, "other"), lookUp(m, idle, "pay")}
 			if got != [3]int{http.StatusOK, http.StatusForbidden, http.StatusForbidden} {
 				t.Errorf("node %d: the permitted service, another service and the unused token get %v", i, got)
 			}

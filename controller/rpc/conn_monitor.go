@@ -49,7 +49,8 @@ func (s *Server) snapshot() []*Conn {
 // that does not respond or accepts no pushes, or that has lost its access.
 func (s *Server) checkConn(c *Conn, now time.Time) {
 	c.link.Expire(now)
-	if c.tokens.Revoked(s.o.Guard.Holds) || c.users.Revoked(s.o.Guard.UserExists) {
+	isValid := func(token string) bool { return s.o.Guard.CheckNamed(token) == nil }
+	if c.tokens.Revoked(isValid) || c.users.Revoked(s.o.Guard.UserExists) {
 		s.o.Log.Info("disconnecting client whose token or user no longer exists", "connection", c.ID)
 		s.disconnect(c)
 		return

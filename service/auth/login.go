@@ -55,11 +55,10 @@ func (s *Service) issueToken(name string) (Session, error) {
 }
 
 // Resume logs in with an existing token instead of a password. It returns the same token with its
-// remaining lifetime, which for a named token is capped at the lifetime of an access token.
+// remaining lifetime. The secret of a named token is exchanged for a login token, as in Login.
 func (s *Service) Resume(token string) (Session, error) {
 	if IsNamed(token) {
-		p, err := s.useNamedToken(token)
-		return s.sessionOf(p, token), s.deferRejection(err)
+		return s.resumeNamed(token)
 	}
 	t, err := s.validateToken(token)
 	if err != nil {

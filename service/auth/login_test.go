@@ -25,6 +25,7 @@ func openService(tb testing.TB) (*Service, *persistence.DB) {
 	if err != nil {
 		tb.Fatal(err)
 	}
+	tb.Cleanup(func() { _ = s.Close() })
 	return s, db
 }
 

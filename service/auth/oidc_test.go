@@ -46,6 +46,7 @@ func openRecordService(tb testing.TB, o Options) *recordService {
 	if x.Service, err = New(tb.Context(), o); err != nil {
 		tb.Fatal(err)
 	}
+	tb.Cleanup(func() { _ = x.Close() })
 	var loop sync.WaitGroup
 	loop.Go(func() { _ = x.FollowProvider(tb.Context()) })
 	tb.Cleanup(loop.Wait)

@@ -119,7 +119,7 @@ func (s *Service) AdmitBrowser(login Session) (Session, error) {
 	switch err := s.admitToConsole(login.User); {
 	case err != nil:
 		return Session{}, err
-	case idle > 0 && IsNamed(login.Token): // its lifetime cannot be shortened
+	case idle > 0 && IsNamed(login.Token): // the browser holds the secret, which no idle timeout ends
 		return Session{}, errApplication
 	case idle == 0 || login.TTL <= idle:
 		return login, nil

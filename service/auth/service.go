@@ -235,11 +235,8 @@ func (s *Service) Settled() bool {
 // principal name.
 func (s *Service) Token(token string) (string, error) {
 	if IsNamed(token) {
-		p, err := s.useNamedToken(token)
-		if err != nil {
-			return "", s.deferRejection(err)
-		}
-		return p.account.name, nil
+		user, _, err := s.VerifyNamed(token)
+		return user, err
 	}
 	t, err := s.validateToken(token)
 	return t.User, s.deferRejection(err)

@@ -29,6 +29,7 @@ type snapshot struct {
 	recordAccounts map[string]*account                // accounts of named tokens and external users
 	namesByAccount map[accountID][]string             // the sorted usernames of each account at the identity provider
 	tokens         map[[sha256.Size]byte]*activeToken // named tokens, keyed by the SHA-256 of the secret
+	tokensByID     map[string]*activeToken            // the same tokens, keyed by activeToken.id
 
 	fingerprint, permissionGeneration uint64 // a hash of all permissions, and a counter of its changes
 }

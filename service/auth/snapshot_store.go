@@ -107,6 +107,7 @@ func (s *snapshotStore) Store(tables *snapshot) {
 // holds s.mu.
 func (s *snapshotStore) rebuild(d snapshot) {
 	d.recordVersion, d.recordAccounts, d.tokens = s.changes.Load(), map[string]*account{}, map[[sha256.Size]byte]*activeToken{}
+	d.tokensByID = map[string]*activeToken{}
 	if s.namedTokens != nil {
 		s.addExternalUsers(&d)
 		for k, r := range s.namedTokens.Records {

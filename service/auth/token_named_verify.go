@@ -21,8 +21,12 @@ const (
 // rare.
 const lastUsedStoreInterval = time.Hour
 
-// IsNamed reports whether text has the format of a named token's secret.
+// IsNamed reports whether text has the format of a named token's credential: its secret, or the
+// access token that a login with the secret returns.
 func IsNamed(text string) bool {
+	if _, ok := parseNamedLogin(text); ok {
+		return true
+	}
 	rest, ok := strings.CutPrefix(text, secretPrefix)
 	return ok && len(rest) == secretLength && strings.Trim(rest, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
 }
@@ -30,6 +34,9 @@ func IsNamed(text string) bool {
 // activeToken is a named token prepared for authorizing requests.
 type activeToken struct {
 	*tokenRecord
+
+	secretHash [sha256.Size]byte
+	id         string // see newTokenID
 
 	account  *account
 	lastUsed *atomic.Int64 // last use on this node, in Unix milliseconds; shared across snapshots
@@ -55,12 +62,15 @@ func (s *snapshot) addToken(name string, t *tokenRecord, previous *snapshot) {
 	}
 	p := &activeToken{tokenRecord: t, account: &account{name: name, creator: creator, admin: t.Admin && creator.admin}}
 	p.lastUsed, p.names = new(atomic.Int64), []string{name}
-	known := s.tokens[t.hash()] // a secret has two records during a transfer
+	p.secretHash = t.hash()
+	known := s.tokens[p.secretHash] // a secret has two records during a transfer
 	if known == nil && previous != nil {
-		known = previous.tokens[t.hash()]
+		known = previous.tokens[p.secretHash]
 	}
-	if known != nil {
-		p.lastUsed, p.names = known.lastUsed, known.names
+	if known == nil {
+		p.id = newTokenID(p.secretHash)
+	} else {
+		p.id, p.lastUsed, p.names = known.id, known.lastUsed, known.names
 		if !slices.Contains(p.names, name) {
 			p.names = append(slices.Clip(p.names), name)
 		}
@@ -70,7 +80,7 @@ func (s *snapshot) addToken(name string, t *tokenRecord, previous *snapshot) {
 	} else {
 		p.account.rules = [][]rule{compileScope(t.Scope)}
 	}
-	s.recordAccounts[name], s.tokens[t.hash()] = p.account, p
+	s.recordAccounts[name], s.tokens[p.secretHash], s.tokensByID[p.id] = p.account, p, p
 }
 
 func compileScope(scope []Permission) []rule {
@@ -99,12 +109,29 @@ func (s *snapshot) reflectsToken(t *tokenRecord) bool {
 	return known != nil && known.Name == t.Name && known.Maker == t.Maker && slices.Equal(known.Scope, t.Scope)
 }
 
-// useNamedToken returns the valid token for a secret, and updates its last-used time.
-func (s *Service) useNamedToken(secret string) (*activeToken, error) {
-	var text [len(secretPrefix) + secretLength]byte // avoids a heap allocation
-	copy(text[:], secret)
+// useNamedToken returns the valid token for a credential that satisfies IsNamed, and updates its
+// last-used time.
+func (s *Service) useNamedToken(credential string) (*activeToken, error) {
 	d, now := s.snapshots.Load(), time.Now().UnixMilli()
-	p := d.tokens[sha256.Sum256(text[:])]
+	return s.admitToken(d, d.findToken(credential, now), now)
+}
+
+// findToken returns the token that a secret or an unexpired login token belongs to, or nil.
+func (s *snapshot) findToken(credential string, now int64) *activeToken {
+	if l, ok := parseNamedLogin(credential); ok {
+		if p := s.tokensByID[string(l.id[:])]; p != nil && p.acceptsLogin(&l, now) {
+			return p
+		}
+		return nil
+	}
+	var secret [len(secretPrefix) + secretLength]byte // avoids a heap allocation
+	copy(secret[:], credential)
+	return s.tokens[sha256.Sum256(secret[:])]
+}
+
+// admitToken returns p if it is valid, and updates its last-used time. p may be nil. Every use of a
+// named token is checked here: its secret, its login tokens and its open connections.
+func (s *Service) admitToken(d *snapshot, p *activeToken, now int64) (*activeToken, error) {
 	if p == nil || now >= s.expiryOf(&p.NamedToken) {
 		return nil, ErrExpired
 	}
@@ -117,24 +144,22 @@ func (s *Service) useNamedToken(secret string) (*activeToken, error) {
 	return p, nil
 }
 
-// loginNamed logs in with a named token. It returns the secret itself as the access token, so
-// revoking the named token also invalidates every login made with it.
-func (s *Service) loginNamed(ctx context.Context, secret string) (Session, error) {
-	version := s.Version()
-	p, err := s.useNamedToken(secret)
-	if err != nil && s.Fresh(ctx, version) {
-		p, err = s.useNamedToken(secret)
+// VerifyNamed validates a credential that satisfies IsNamed. It returns the token's principal name,
+// and an ID for CheckNamed. All credentials of a token have the same ID, which is not a credential.
+func (s *Service) VerifyNamed(credential string) (user, id string, _ error) {
+	p, err := s.useNamedToken(credential)
+	if err != nil {
+		return "", "", s.deferRejection(err)
 	}
-	return s.sessionOf(p, secret), s.deferRejection(err)
+	return p.account.name, p.id, nil
 }
 
-// sessionOf returns the login result for a named token, or the zero Session if p is nil.
-func (s *Service) sessionOf(p *activeToken, secret string) Session {
-	if p == nil {
-		return Session{}
-	}
-	remaining := min(s.o.Signer.ttl, time.Until(time.UnixMilli(s.expiryOf(&p.NamedToken)))).Truncate(time.Second)
-	return Session{User: p.account.name, Token: secret, TTL: max(time.Second, remaining), Admin: p.account.admin}
+// CheckNamed returns an error if the token with an ID from VerifyNamed has ended. It is for
+// connections, which outlive the login token that opened them. The check counts as a use.
+func (s *Service) CheckNamed(id string) error {
+	d := s.snapshots.Load()
+	_, err := s.admitToken(d, d.tokensByID[id], time.Now().UnixMilli())
+	return err
 }
 
 // storeLastUsed writes this node's last-used times to the token records that lag by at least
