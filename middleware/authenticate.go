@@ -25,14 +25,27 @@ func (g *Guard) authenticate(q *Request) (string, error) {
 	if q.lacksCredentials() {
 		return "", auth.ErrAnonymous // This is the common case in Observe mode.
 	}
-	if t := BearerToken(q); t != "" {
-		return g.opts.Auth.Token(t)
+	token := BearerToken(q)
+	if token == "" {
+		token = paramOrHeader(q, "accessToken", "Accesstoken")
 	}
-	if t := paramOrHeader(q, "accessToken", "Accesstoken"); t != "" {
-		return g.opts.Auth.Token(t)
+	var c auth.Credential
+	var err error
+	if token != "" {
+		c, err = g.opts.Auth.CheckToken(token)
+	} else {
+		c, err = g.checkPassword(auth.WithClient(q.Context(), q.Source().Client), q.mode, passwordLoginOf(q))
 	}
-	client := cmp.Or(q.Header("User-Agent"), q.Header("Client-Version"))
-	return g.checkPassword(auth.WithClient(q.Context(), client), q.mode, passwordLoginOf(q))
+	// A person's management calls come from the command line, which can log in again.
+	if err == nil && (q.Route.Access.Class == Client || token == "" || g.opts.Auth.IsApplication(c.User)) {
+		g.opts.Auth.NoteUse(c, q.Source())
+	}
+	return c.User, err
+}
+
+// Source returns the address and the name that the caller reports.
+func (q *Request) Source() auth.Source {
+	return auth.Source{Address: q.ClientIP(), Client: cmp.Or(q.Header("User-Agent"), q.Header("Client-Version"))}
 }
 
 // passwordLoginOf returns the unverified user name and password of a request.
@@ -48,23 +61,23 @@ func passwordLoginOf(q *Request) passwordLogin {
 // agent.
 type passwordLogin struct{ user, password, address, userAgent string }
 
-// checkPassword verifies a login, whose password may be a named token, and returns the user. In
-// Observe mode, wrong passwords cause no delay, because the request is allowed anyway.
-func (g *Guard) checkPassword(ctx context.Context, mode Mode, login passwordLogin) (string, error) {
-	check := g.opts.Auth.Password
+// checkPassword verifies a login, whose password may be a named token. In Observe mode, wrong
+// passwords cause no delay, because the request is allowed anyway.
+func (g *Guard) checkPassword(ctx context.Context, mode Mode, login passwordLogin) (auth.Credential, error) {
+	check := g.opts.Auth.CheckPassword
 	switch {
 	case auth.IsNamed(login.password):
-		return g.opts.Auth.Token(login.password)
+		return g.opts.Auth.CheckToken(login.password)
 	case mode == Observe:
 		check = g.opts.Auth.Glance
 	}
-	user, err := check(ctx, login.user, login.password, login.address)
+	c, err := check(ctx, login.user, login.password, login.address)
 	if err == nil {
-		g.opts.Auth.NotePassword(user, login.address, login.userAgent)
+		g.opts.Auth.NotePassword(c.User, login.address, login.userAgent)
 	} else {
 		g.opts.Auth.NoteFailedLogin(login.user, login.userAgent)
 	}
-	return user, err
+	return c, err
 }
 
 // lacksCredentials reports whether the request has no credentials, ignoring any session cookie.

@@ -26,13 +26,19 @@ type Call struct {
 	// to read any part of the namespace is then sufficient.
 	Filtered bool
 
-	// Named is set by Admit to the ID of the named token that authenticated the call, if authorization
-	// is enforced. Anything that the call starts must be ended once Guard.CheckNamed fails for this ID.
-	Named string
+	// Login is set by Admit if the call has valid credentials. Anything that the call starts must be
+	// ended once Guard.CheckLogin fails.
+	Login Login
 
 	// Provisional is set by Admit if the call needed no login only because no administrator exists.
 	// Anything that the call starts must be ended once Guard.EnforcesClients is true.
 	Provisional bool
+}
+
+// Login identifies the password or named token behind a call. The zero value stands for neither.
+type Login struct {
+	credential auth.Credential
+	enforced   bool // the call would have been denied without credentials
 }
 
 // Admit authenticates and authorizes a call; it is the counterpart of Authorize for non-HTTP
@@ -44,11 +50,12 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 	}
 	mode := g.callMode(c)
 	c.Provisional = mode == Observe && g.opts.Client == Local && c.Access.Class == Client
-	err = g.checkWithRefresh(ctx, mode, func() (err error) {
-		user, err = g.authenticateCall(ctx, mode, c)
+	err = g.checkWithRefresh(ctx, mode, func() error {
+		credential, err := g.authenticateCall(ctx, mode, c)
 		if err != nil {
 			return err
 		}
+		user, c.Login = credential.User, Login{credential, mode == Enforce}
 		if c.Access.Self { // Authentication is sufficient.
 			return nil
 		}
@@ -87,32 +94,23 @@ func (c *Call) token() string {
 	return c.Header("accessToken")
 }
 
-// authenticateCall returns the user identified by the credentials in c's headers.
-func (g *Guard) authenticateCall(ctx context.Context, mode Mode, c *Call) (string, error) {
+// authenticateCall verifies the credentials in c's headers.
+func (g *Guard) authenticateCall(ctx context.Context, mode Mode, c *Call) (auth.Credential, error) {
 	token := c.token()
 	if token == "" {
 		name := c.Header("username")
 		if name == "" {
-			return "", auth.ErrAnonymous
+			return auth.Credential{}, auth.ErrAnonymous
 		}
-		token = c.Header("password") // A named token may be sent as the password.
-		if !auth.IsNamed(token) {
-			const agent = "a gRPC client"
-			return g.checkPassword(auth.WithClient(ctx, cmp.Or(c.Client, agent)), mode, passwordLogin{name, token, hostOf(c.Remote), agent})
-		}
+		const agent = "a gRPC client"
+		login := passwordLogin{strings.Clone(name), c.Header("password"), hostOf(c.Remote), agent} // the connection retains the name
+		return g.checkPassword(auth.WithClient(ctx, cmp.Or(c.Client, agent)), mode, login)
 	}
-	if auth.IsNamed(token) {
-		user, id, err := g.opts.Auth.VerifyNamed(token)
-		if mode == Enforce {
-			c.Named = id
-		}
-		return user, err
+	credential, err := g.opts.Auth.CheckToken(token)
+	if err == nil && !auth.IsNamed(token) {
+		g.opts.Auth.NoteClient(credential.User, "")
 	}
-	user, err := g.opts.Auth.Token(token)
-	if err == nil {
-		g.opts.Auth.NoteClient(user, "")
-	}
-	return user, err
+	return credential, err
 }
 
 // Recognizes reports whether a call's headers contain a valid token or the server identity. It
@@ -133,9 +131,14 @@ func (g *Guard) hasValidToken(header func(name string) string) bool {
 	return err == nil
 }
 
-// CheckNamed returns an error if the named token with the ID from Call.Named has ended. The check
-// counts as a use of the token.
-func (g *Guard) CheckNamed(id string) error { return g.opts.Auth.CheckNamed(id) }
+// CheckLogin returns an error if the password or named token that a connection needed has ended. The
+// check counts as a use by from.
+func (g *Guard) CheckLogin(l Login, from auth.Source) error {
+	if err := g.opts.Auth.CheckConnection(l.credential, from); l.enforced {
+		return err
+	}
+	return nil
+}
 
 // UserExists reports whether a user or named token that Admit returned still exists.
 func (g *Guard) UserExists(user string) bool { return g.opts.Auth.Exists(user) }

@@ -36,7 +36,7 @@ func (l BodyLimits) Parse() Middleware {
 		l.Memory = conn.NewMemory(0, l.MaxUpload)
 	}
 	return func(route *Route, next Handler) Handler {
-		dropRepeats := strings.HasPrefix(route.Path, "/v1/ns/")
+		dropRepeats := route.Login || strings.HasPrefix(route.Path, "/v1/ns/")
 		limits := l
 		limits.MaxForm = max(l.MaxForm, route.MaxBody)
 		return func(q *Request) (any, error) {

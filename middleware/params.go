@@ -41,8 +41,8 @@ func (p *Params) File(name string) (*Upload, bool) {
 }
 
 // Joined returns all values of name separated by commas, which is how Spring binds a repeated
-// parameter to a string. It returns false if name is absent. Under /v1/ns, repetitions of one value
-// count once, as in Nacos, because some clients send the query in the body too.
+// parameter to a string. It returns false if name is absent. Under /v1/ns and in a login,
+// repetitions of one value count once, as in Nacos, because some clients send the query in the body too.
 func (p *Params) Joined(name string) (string, bool) {
 	joined, found := "", false
 	for i := range p.pairs {

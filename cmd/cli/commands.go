@@ -20,6 +20,7 @@ func commands() []*Command {
 		ruleCommands(),
 		dnsCommands(),
 		userCommands(),
+		appCommands(),
 		tokenCommands(),
 		loginPolicyCommands(),
 		namespaceCommands(),
@@ -42,7 +43,7 @@ var helpGroups = []struct{ title, words string }{
 	{"Run a server or an agent", "serve dev settings preflight ready agent"},
 	{"Configs and services", "config service instance namespace rule dns"},
 	{"Changes", "changes change-request rollout"},
-	{"Access", "login logout whoami profile user token login-policy"},
+	{"Access", "login logout whoami profile user app token login-policy"},
 	{"Operations", "doctor explain client alarm receiver bundle cluster drain recover"},
 	{"Backup and migration", "backup database storage migrate replicate"},
 	{"Other commands", ""},
@@ -62,6 +63,7 @@ func helpGroupOf(word string) string {
 //nolint:gochecknoglobals // read-only table
 var groupSummaries = map[string]string{
 	"alarm":          "List and silence alarms",
+	"app":            "Manage the accounts of applications, and rotate their passwords",
 	"receiver":       "Manage the destinations of alarm notifications",
 	"backup":         "Create, verify and restore backups",
 	"client":         "List clients, and find those that are denied or outdated",
@@ -114,6 +116,7 @@ var synonyms = map[string][]string{
 	"set":       {"put", "publish"},
 	"delete":    {"rm", "del", "remove"},
 	"namespace": {"ns"},
+	"app":       {"application", "applications", "apps"},
 	"service":   {"svc"},
 	"rollback":  {"abort", "revert"},
 	"restore":   {"undo", "revert"},

@@ -53,7 +53,7 @@ func (cmd *Command) runWithChecks(ctx context.Context, c *Call) error {
 // isDestructive reports whether a command can delete or overwrite data, revoke access, or stop
 // traffic.
 func (cmd *Command) isDestructive() bool {
-	return slices.Contains(strings.Fields("delete set import password revoke assign unassign logout reject withdraw lift undo rollback promote pause end "+
+	return slices.Contains(strings.Fields("delete set import password rotate revoke assign unassign logout reject withdraw lift undo rollback promote pause end "+
 		"disable weight drain silence unsilence mirror migrate replicate repair replace copy api"), cmd.verb())
 }
 

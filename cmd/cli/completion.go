@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 )
 
@@ -144,6 +145,9 @@ func completionValues(ctx context.Context, c *Call, what string) []string {
 	case "user NAME":
 		all, _ := c.Client.Users().List(ctx)
 		return mapSlice(all, func(u client.User) string { return u.Name })
+	case "app NAME":
+		all, _, _ := findApps(ctx, c)
+		return mapSlice(all, func(a auth.Application) string { return a.Name })
 	case "rule NAME":
 		all, _ := findRules(ctx, c)
 		return mapSlice(all, func(r client.ListedRule) string { return r.DataID })

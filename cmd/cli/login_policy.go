@@ -138,7 +138,10 @@ func unlockUser(ctx context.Context, c *Call) error {
 func changePassword(ctx context.Context, c *Call) error {
 	const confirmation = "password of user %q changed"
 	if !Flag[bool](c, "expired") {
-		return withNewPassword(client.Users.SetPassword, confirmation)(ctx, c)
+		if err := warnOfRunningClients(ctx, c); err != nil {
+			return err
+		}
+		return withAppHint(c, withNewPassword(client.Users.SetPassword, confirmation)(ctx, c))
 	}
 	p, err := c.selectedProfile()
 	if err != nil {

@@ -63,6 +63,8 @@ type structResource[T any] struct {
 	read     func(context.Context) (T, error)
 	write    func(ctx context.Context, old *T, next T) error // old is nil for a new resource
 	check    func(next T) (key, cause string)                // may be nil; an empty cause means valid
+
+	normalize func(T) T // returns a value as the server would; may be nil
 }
 
 // open returns the resource as a document. Its write function rereads the resource to detect
@@ -87,6 +89,9 @@ func (r structResource[T]) open(ctx context.Context) (*document, error) {
 		}
 		if err := faults.Err(); err != nil {
 			return "", err
+		}
+		if r.normalize != nil {
+			next = r.normalize(next)
 		}
 		return toYAML(next)
 	}

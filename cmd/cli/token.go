@@ -65,13 +65,9 @@ func listTokens(ctx context.Context, c *Call) error {
 }
 
 func createToken(ctx context.Context, c *Call) error {
-	scope := []auth.Permission{}
-	for _, arg := range c.Args[1:] {
-		resource, action, ok := strings.CutLast(arg, "=")
-		if !ok {
-			return Usagef("invalid permission %q; use RESOURCE=r, RESOURCE=w or RESOURCE=rw, such as 'shop:*:config/*=r'", arg)
-		}
-		scope = append(scope, auth.Permission{Resource: resource, Action: action})
+	scope, err := parsePermissions(c.Args[1:])
+	if err != nil {
+		return err
 	}
 	text, err := json.Marshal(scope)
 	if err != nil {

@@ -158,7 +158,7 @@ func deleteUser(ctx context.Context, c *Call) error {
 		reason, _, _ := strings.Cut(e.Msg, "; take ")
 		return Exitf(ExitConflict, "%s; add --transfer-tokens to take the tokens over, or --force to revoke them", reason)
 	case err != nil:
-		return err
+		return withAppHint(c, err)
 	}
 	for _, t := range tokens {
 		c.Notef("token %q transferred to %q as %q", t.FormerName, t.Maker, t.Name)

@@ -4,12 +4,13 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
 )
 
 // gatedKinds lists the record kinds that cannot be created until every member supports them. The previous
 // release stores records of any kind, but ignores unknown kinds, so it would not enforce a kept drain. Each
 // value is the first LogVersion at which all builds support the kind.
-var gatedKinds = map[string]int{"kept drain": 9} //nolint:gochecknoglobals // read-only table
+var gatedKinds = map[string]int{"kept drain": 9, auth.ApplicationKind: credentialsVersion} //nolint:gochecknoglobals // read-only table
 
 // credentialsVersion is the first LogVersion at which all builds accept an application's previous password,
 // tokens that expire when idle, and the login tokens of named tokens.

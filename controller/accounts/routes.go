@@ -1,5 +1,5 @@
-// Package accounts implements the HTTP handlers for users, roles, permissions, teams, tokens,
-// sessions, single sign-on and the audit log, in all API versions.
+// Package accounts implements the HTTP handlers for users, applications, roles, permissions, teams,
+// tokens, sessions, single sign-on and the audit log, in all API versions.
 package accounts
 
 import (
@@ -59,7 +59,7 @@ func selfAccess(do middleware.Action, resource string) middleware.Access {
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
 	action admin cluster duration error error_description format from id join key leave name namespaces newNamespaces others outcome resource rights
-	role scope search tell to type untell user approvers levels force transferTokens
+	role scope search tell to type untell user approvers levels force transferTokens permissions fromUser
 	applications expirySeconds idleSeconds lockoutSeconds maxFailures minClasses minLength newAdmin people rejectPasswords ssoOnly`
 
 // Routes returns the Nacos-compatible account routes.
@@ -143,7 +143,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 	peers.Handle(d.Peers, queryAudit, r.localRecords)
 	const password, others, prefs, named = "console/user/password", "console/user/sessions", "console/user/prefs", "console/user/tokens"
 	t := &tokenHandlers{d}
-	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
+	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, slices.Concat(applicationRoutes(d), []middleware.Route{
 		{Method: get, Path: "/me", Access: selfAccess(middleware.Read, password), WhoAmI: true, Do: s.getIdentity},
 		{Method: post, Path: "/session", Access: publicAccess, Login: true, Audited: true, Do: s.login},
 		{Method: del, Path: "/session", Access: publicAccess, Do: s.logout},
@@ -154,6 +154,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: "/login-policy", Access: readUsers, Do: s.getLoginPolicy},
 		{Method: put, Path: "/login-policy", Access: writeUsers.Always(), Do: s.setLoginPolicy},
 		{Method: del, Path: "/user", Access: writeUsers, Do: (&userHandlers{d}).deleteUser},
+		{Method: get, Path: "/user/clients", Access: selfAccess(middleware.Read, password).Closed(), Do: (&userHandlers{d}).listRunningClients},
 		{Method: post, Path: "/user/unlock", Access: writeUsers.Always(), Do: s.unlock},
 		{Method: post, Path: "/user/admin", Access: writeRoles.Always(), Do: (&userHandlers{d}).appointAdmin},
 
@@ -171,7 +172,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: "/rights/explain", Access: readPermissions, Do: unwrappedResult((&userHandlers{d}).explainPermission)},
 		{Method: get, Path: "/user/login", Access: readUsers, Do: (&ssoHandlers{sessionHandlers: *s}).explainLogin},
 		{Method: get, Path: "/audit", Access: readAudit, Do: r.listFromAllNodes},
-	}))
+	})))
 }
 
 // unwrappedResult wraps a handler so that it returns its data without the dialect.Result envelope.

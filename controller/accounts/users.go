@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 
@@ -33,6 +34,7 @@ func (h *userHandlers) login(q *middleware.Request) (any, error) {
 			s, err = h.Auth.Resume(t)
 		} else if s, err = h.Auth.Login(loginContext(q), user, password, q.Address()); err == nil {
 			h.Auth.NotePassword(s.User, q.Address(), form.Agent(q))
+			h.Auth.NoteUse(s.Credential, q.Source())
 		} else {
 			h.Auth.NoteFailedLogin(user, form.Agent(q))
 		}
@@ -46,14 +48,17 @@ func (h *userHandlers) login(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r := q.HTTP(); s.Token != auth.AnonymousToken && h.Auth.ShouldAuditLogin(s.User, form.Agent(q)) {
+	if r := q.HTTP(); s.Token != auth.AnonymousToken && h.Auth.ShouldAuditLogin(s.User, q.Source()) {
 		// A full disk must not block logins. The next audited request logs the failure.
 		_ = h.Audit.Append(audit.Record{Time: q.Arrived, User: s.User, Address: q.Address(), Outcome: audit.Done, Method: r.Method, Path: r.URL.Path})
+	}
+	if !isBrowserLogin(q) {
+		s.TTL = h.Auth.AnnouncedTTL(s, form.Agent(q))
 	}
 	q.Gin.Writer.Header().Set("Authorization", "Bearer "+s.Token)
 	return struct {
 		Token string `json:"accessToken"`
-		TTL   int64  `json:"tokenTtl"` // token lifetime in seconds
+		TTL   int64  `json:"tokenTtl"` // the seconds after which to log in again
 		Admin bool   `json:"globalAdmin"`
 		User  string `json:"username"`
 	}{s.Token, int64(s.TTL.Seconds()), s.Admin, s.User}, nil
@@ -155,10 +160,28 @@ func (h *userHandlers) changePassword(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := h.requireSelfOrAdmin(q, name); err != nil {
+	if err := cmp.Or(h.requireSelfOrAdmin(q, name), h.Auth.CheckPasswordChange(q.User, name)); err != nil {
 		return nil, err
 	}
 	return dialect.RestOK("update user ok!"), h.Auth.ChangePassword(q.Context(), name, password)
+}
+
+// runningClients lists the clients that use a user's passwords. Unreachable names the nodes whose
+// clients it lacks.
+type runningClients struct {
+	Items       []auth.PasswordClient `json:"items"`
+	Unreachable []string              `json:"unreachable"`
+	Application bool                  `json:"application"`
+}
+
+func (h *userHandlers) listRunningClients(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	name := f.FullText("username")
+	if err := cmp.Or(f.Err, h.requireSelfOrAdmin(q, name)); err != nil {
+		return nil, err
+	}
+	clients, unreachable := h.Auth.RunningClients(q.Context(), name)
+	return runningClients{clients, dialect.NotNull(unreachable), h.Auth.IsApplication(name)}, nil
 }
 
 func (h *userHandlers) requireSelfOrAdmin(q *middleware.Request, name string) error {

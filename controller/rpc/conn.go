@@ -9,6 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/internal/credentials"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
+	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/monitoring/clients"
 	"github.com/pharos-registry/pharos/service/naming/push"
@@ -43,9 +44,9 @@ type Conn struct {
 	allowance     clients.Allowance // for state requests over the rate limit
 	notifications atomic.Int32      // config change notifications sent; may wrap around
 
-	tokens      credentials.Set // named tokens that the connection has used
-	users       credentials.Set // users that have subscribed or listened on the connection
-	provisional atomic.Bool     // see middleware.Call.Provisional
+	logins      credentials.Set[middleware.Login] // the passwords and named tokens that the connection has used
+	users       credentials.Set[string]           // users that have subscribed or listened on the connection
+	provisional atomic.Bool                       // see middleware.Call.Provisional
 
 	closed atomic.Bool
 }

@@ -1,12 +1,15 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/auth"
 )
 
 // monitor checks all connections periodically until ctx is canceled or the server fails.
@@ -49,8 +52,10 @@ func (s *Server) snapshot() []*Conn {
 // that does not respond or accepts no pushes, or that has lost its access.
 func (s *Server) checkConn(c *Conn, now time.Time) {
 	c.link.Expire(now)
-	isValid := func(token string) bool { return s.o.Guard.CheckNamed(token) == nil }
-	if c.tokens.Revoked(isValid) || c.users.Revoked(s.o.Guard.UserExists) {
+	isValid := func(l middleware.Login) bool {
+		return s.o.Guard.CheckLogin(l, auth.Source{Address: cmp.Or(c.ClientIP, hostOf(c.Remote)), Client: c.Version}) == nil
+	}
+	if c.logins.Revoked(isValid) || c.users.Revoked(s.o.Guard.UserExists) {
 		s.o.Log.Info("disconnecting client whose token or user no longer exists", "connection", c.ID)
 		s.disconnect(c)
 		return

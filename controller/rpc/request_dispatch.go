@@ -168,11 +168,11 @@ func (c *Call) authorize(ctx context.Context, g *middleware.Guard, r auth.Resour
 }
 
 // authorizeCall returns an error unless the caller may perform the described call and is within
-// its rate limit. It sets c.User, and adds the named token that authorized the call, if any, to the
-// connection's tokens.
+// its rate limit. It sets c.User, and adds the login that authorized the call, if any, to the
+// connection's logins.
 func (c *Call) authorizeCall(ctx context.Context, g *middleware.Guard, call *middleware.Call) (err error) {
 	if c.User, err = g.Admit(ctx, call); err == nil {
-		c.Conn.tokens.Add(call.Named)
+		c.Conn.logins.Add(call.Login)
 		if call.Provisional {
 			c.Conn.provisional.Store(true)
 		}

@@ -7,6 +7,9 @@
 // (LDAP and single sign-on) users are stored as records. An external user inherits the roles of its
 // groups.
 //
+// An application is a user with the login policy's mark and a role of its own ([ApplicationRole]).
+// During a rotation it has two passwords, and its login tokens name the one that they were issued for.
+//
 // A caller presents a password, a Nacos-compatible access token ([Signer]), a [NamedToken], a token
 // from the identity provider, or a [ConsoleSession]. Each resolves to a name, which
 // [Service.Authorize] evaluates against an in-memory snapshot of the tables and records.
@@ -30,7 +33,7 @@
 // Readers load the snapshot atomically, and take snapshotStore.mu only to rebuild it after a record
 // changed. The lock order is Service.roleRemovalMu, tableLoader.mu, snapshotStore.mu. Of these, only
 // roleRemovalMu is held during database access. adminClients.mu is also acquired before
-// snapshotStore.mu. No other lock is acquired under loginThrottle.mu or sessionTracker.mu.
+// snapshotStore.mu. No other lock is acquired under loginThrottle.mu, sessionTracker.mu or useLog.mu.
 //
 // # Files
 //
@@ -38,6 +41,8 @@
 //
 //   - snapshot: the in-memory view, and how it is loaded
 //   - login: password checks and throttling
+//   - app: applications, and the rotation of their passwords
+//   - credential: which password a caller depends on, and which clients use each password
 //   - policy: how the login policy is changed and applied; internal/policy holds its rules and state
 //   - token: access tokens, signing secrets and named tokens
 //   - session: console sessions

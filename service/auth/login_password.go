@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"regexp"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -23,9 +24,10 @@ const (
 	maxHashCost = 14
 	// maxPasswordBytes is the input limit of bcrypt, which would silently ignore the rest.
 	maxPasswordBytes = 72
-	// Verified passwords are cached, because a client that sends its password with every request
-	// would otherwise cost 70 ms each time.
-	passwordCacheTTL   = 5 * time.Minute
+	// Verified passwords are cached while they are in use, because each login would otherwise cost
+	// 70 ms. Behind a load balancer, a node sees only some of an SDK's logins.
+	passwordCacheIdle  = time.Hour
+	rejectionCacheTTL  = 5 * time.Minute
 	maxCachedPasswords = 10_000
 )
 
@@ -40,8 +42,8 @@ func hashCost() int {
 
 // dummyHash returns the hash that is checked for unknown users, so that their logins take as long
 // as any other. The result of the check is ignored.
-func dummyHash() string {
-	return fmt.Sprintf("$2a$%02d$g2zE6XebCrg29vugzKmaT.IC5AVnAigd3IZeqclvBYqHJ1ICj8vii", hashCost())
+func dummyHash(cost int) string {
+	return fmt.Sprintf("$2a$%02d$g2zE6XebCrg29vugzKmaT.IC5AVnAigd3IZeqclvBYqHJ1ICj8vii", cost)
 }
 
 // bcryptPattern matches a complete bcrypt hash, of any variant.
@@ -62,13 +64,11 @@ type passwordChecker struct {
 func newPasswordChecker() (*passwordChecker, error) {
 	p := &passwordChecker{secret: make([]byte, sha256.Size), slots: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 	_, _ = rand.Read(p.secret) // never fails (crypto/rand)
-	options := &otter.Options[string, [sha256.Size]byte]{
-		MaximumSize:      maxCachedPasswords,
-		ExpiryCalculator: otter.ExpiryWriting[string, [sha256.Size]byte](passwordCacheTTL),
-	}
+	type options = otter.Options[string, [sha256.Size]byte]
 	var err error
-	if p.verified, err = otter.New(options); err == nil {
-		p.rejected, err = otter.New(options)
+	p.verified, err = otter.New(&options{MaximumSize: maxCachedPasswords, ExpiryCalculator: otter.ExpiryAccessing[string, [sha256.Size]byte](passwordCacheIdle)})
+	if err == nil {
+		p.rejected, err = otter.New(&options{MaximumSize: maxCachedPasswords, ExpiryCalculator: otter.ExpiryWriting[string, [sha256.Size]byte](rejectionCacheTTL)})
 	}
 	return p, err
 }
@@ -83,40 +83,63 @@ func (p *passwordChecker) isCached(hash, password string) bool {
 	return ok && hmac.Equal(got[:], want[:])
 }
 
-// check reports whether password matches hash. It takes equally long for an empty or non-bcrypt
-// hash, so that timing does not reveal which users exist. ctx limits the wait for a hashing slot.
-// A fleet that repeats one password, right or wrong, causes one hash per passwordCacheTTL.
+// cachedMatch returns the hash against which password was recently verified, or "".
+func (p *passwordChecker) cachedMatch(hashes passwordHashes, password string) string {
+	switch {
+	case p.isCached(hashes.current, password):
+		return hashes.current
+	case p.isCached(hashes.previous, password):
+		return hashes.previous
+	}
+	return ""
+}
+
+// check reports whether password matches hash; see match.
 func (p *passwordChecker) check(ctx context.Context, user, hash, password string) (bool, error) {
+	matched, err := p.match(ctx, user, passwordHashes{current: hash}, password)
+	return matched != "", err
+}
+
+// match returns the hash that password matches, or "". ctx limits the wait for a hashing slot. A
+// fleet that repeats one wrong password causes one hash per rejectionCacheTTL.
+func (p *passwordChecker) match(ctx context.Context, user string, hashes passwordHashes, password string) (string, error) {
 	select {
 	case p.slots <- struct{}{}:
 	case <-ctx.Done():
-		return false, service.Wrap(service.Unavailable, ctx.Err(), "the login request was canceled or timed out while it was queued")
+		return "", service.Wrap(service.Unavailable, ctx.Err(), "the login request was canceled or timed out while it was queued")
 	}
 	defer func() { <-p.slots }()
-	if p.isCached(hash, password) {
-		return true, nil
+	if hash := p.cachedMatch(hashes, password); hash != "" {
+		return hash, nil
 	}
-	guess, hashDigest := p.digest(user, password), p.digest(hash, "")
-	// A cached rejection applies while the hash is unchanged. It also applies to the empty hash of a locked
+	guess, hashDigest := p.digest(user, password), p.digest(hashes.current, hashes.previous)
+	// A cached rejection applies while the hashes are unchanged. It also applies to the empty hash of a locked
 	// account, because a lockout must not change the timing.
-	if rejectedFor, ok := p.rejected.GetIfPresent(string(guess[:])); ok && (rejectedFor == hashDigest || hash == "") {
-		return false, nil
+	if rejectedFor, ok := p.rejected.GetIfPresent(string(guess[:])); ok && (rejectedFor == hashDigest || hashes.current == "") {
+		return "", nil
 	}
-	against := hash
-	canMatch := len(password) <= maxPasswordBytes
-	if !isUsableHash(hash) { // a non-bcrypt hash matches no password
-		against, canMatch = dummyHash(), false
+	for _, hash := range hashesToCompare(hashes, hashCost()) {
+		// A password that is too long matches nothing, but is still hashed, to take the same time.
+		err := bcrypt.CompareHashAndPassword([]byte(hash), []byte(password[:min(len(password), maxPasswordBytes)]))
+		if err == nil && len(password) <= maxPasswordBytes && hashes.has(idOfHash(hash)) {
+			p.verified.Set(hash, p.digest(hash, password))
+			return hash, nil
+		}
 	}
-	if !canMatch { // still hash, to take the same time
-		password = password[:min(len(password), maxPasswordBytes)]
+	p.rejected.Set(string(guess[:]), hashDigest)
+	return "", nil
+}
+
+// hashesToCompare returns the hashes that a wrong password is compared with, in order. At least one
+// has the usual cost. Timing therefore does not reveal which users exist, or which are applications.
+func hashesToCompare(hashes passwordHashes, usualCost int) []string {
+	usable := slices.DeleteFunc(hashes.all(), func(hash string) bool { return !isUsableHash(hash) })
+	for _, hash := range usable {
+		if cost, _ := bcrypt.Cost([]byte(hash)); cost >= usualCost {
+			return usable
+		}
 	}
-	err := bcrypt.CompareHashAndPassword([]byte(against), []byte(password))
-	if err != nil || !canMatch {
-		p.rejected.Set(string(guess[:]), hashDigest)
-		return false, nil
-	}
-	p.verified.Set(hash, p.digest(hash, password))
-	return true, nil
+	return append(usable, dummyHash(usualCost))
 }
 
 // digest returns an HMAC of hash and password, which reveals neither.

@@ -141,7 +141,7 @@ func (s *Service) FinishDevice(ctx context.Context, ticket string) (_ Session, s
 		return Session{}, false, err
 	}
 	s.syncCutoffs(ctx)
-	session, err := s.issueToken(name)
+	session, err := s.issueToken(Credential{User: name})
 	session.TTL = min(session.TTL, maxSSOSessionTTL)
 	return session, false, err
 }

@@ -6,6 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/maypok86/otter/v2"
+
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth/internal/policy"
 	"github.com/pharos-registry/pharos/service/base/peers"
 )
@@ -54,19 +57,41 @@ func (s *Service) sdkAccounts(ctx context.Context) (names, unreachable []string)
 	return slices.Compact(names), unreachable
 }
 
+// sourceAuditInterval is how often the login of one SDK or script is audited. SDKs log in every few minutes.
+const sourceAuditInterval = 4 * time.Hour
+
+type auditedSource struct {
+	Source
+
+	user string
+}
+
+func newAuditedSources() (service.Cache[auditedSource, struct{}], error) {
+	const maxSources = 20_000
+	return otter.New(&otter.Options[auditedSource, struct{}]{
+		MaximumSize: maxSources, ExpiryCalculator: otter.ExpiryWriting[auditedSource, struct{}](sourceAuditInterval),
+	})
+}
+
 // ShouldAuditLogin reports whether a successful login for an access token gets an audit record. Call
-// it once per login. SDKs and scripts are limited to about one record per account per minute.
-func (s *Service) ShouldAuditLogin(user, agent string) bool {
+// it once per login. SDKs and scripts are limited to about one record per account per minute, and
+// each of them to one per sourceAuditInterval.
+func (s *Service) ShouldAuditLogin(user string, from Source) bool {
 	name := policyName(Person(user))
 	if s.policy.Rules() == (LoginRules{}) || s.policy.Type(name) == policy.Application {
 		return false
 	}
-	if isInteractive(agent) {
+	if isInteractive(from.Client) {
 		return true
 	}
 	if last, ok := s.auditedLogins.Load(name); ok && time.Since(last.(time.Time)) < time.Minute {
 		return false
 	}
+	source := auditedSource{Source{Address: sourceText(from.Address), Client: sourceText(from.Client)}, strings.Clone(user)}
+	if _, audited := s.auditedSources.GetIfPresent(source); audited && !isCommandLine(from.Client) {
+		return false
+	}
+	s.auditedSources.Set(source, struct{}{})
 	s.auditedLogins.Store(strings.Clone(name), time.Now())
 	return true
 }

@@ -53,32 +53,41 @@ func (s *Service) isPasswordExpired(user string) bool {
 }
 
 // checkLogin verifies a password, and then that it has not expired.
-func (s *Service) checkLogin(ctx context.Context, a passwordCheck) (string, error) {
-	name, err := s.checkPassword(ctx, a)
-	if err != nil || !s.isPasswordExpired(name) {
-		return name, err
+func (s *Service) checkLogin(ctx context.Context, a passwordCheck) (Credential, error) {
+	c, err := s.checkPassword(ctx, a)
+	if err != nil || !s.isPasswordExpired(c.User) {
+		return c, err
 	}
 	if a.mayWait { // another node may have just changed the password
 		blocking.Begin(ctx)
 		s.Fresh(ctx, 0)
-		if !s.isPasswordExpired(name) && s.passwords.isCached(s.hashOf(name), a.password) {
-			return name, nil
+		if !s.isPasswordExpired(c.User) && s.hashesOf(c.User).has(c.password) {
+			return c, nil
 		}
 	}
-	return "", errPasswordExpired
+	return Credential{}, errPasswordExpired
 }
 
-// checkNewPassword applies the login policy to a password that replaces the user's current one.
-func (s *Service) checkNewPassword(ctx context.Context, user, password string) error {
-	if err := s.policy.CheckPassword(password); err != nil || s.passwordExpiry(user) == 0 {
-		return err
+// checkNewPassword checks a password that is to replace the user's current one, and reports whether
+// the two are the same.
+func (s *Service) checkNewPassword(ctx context.Context, user, password string) (same bool, _ error) {
+	if _, err := s.storedHash(ctx, user); err != nil { // an outdated hash would make a change look unnecessary
+		return false, err
 	}
-	same, err := s.passwords.check(ctx, user, s.hashOf(user), password)
-	if same {
-		return service.Errorf(service.BadParam, "the login policy requires a password that differs from the current one").Keyed("password_unchanged").
+	hashes := s.hashesOf(user)
+	switch matched, err := s.passwords.match(ctx, user, hashes, password); {
+	case err != nil:
+		return false, err
+	case matched == "":
+		return false, s.policy.CheckPassword(password)
+	case matched != hashes.current:
+		return false, service.Errorf(service.Conflict, "this is the previous password of application %s, so setting it would cut off the clients that have the new one; "+
+			"cancel the rotation instead", user).Keyed("rotation_open", "name", user).At("password")
+	case s.passwordExpiry(user) != 0:
+		return false, service.Errorf(service.BadParam, "the login policy requires a password that differs from the current one").Keyed("password_unchanged").
 			At("password")
 	}
-	return err
+	return true, nil
 }
 
 // restartPasswordAge records that a user's new password has been stored.
@@ -130,6 +139,6 @@ func (s *Service) AdmitBrowser(login Session) (Session, error) {
 	}
 	login.TTL = idle
 	// The signer adds its fixed lifetime to the issue time, so backdate the token to make it expire after idle.
-	login.Token, err = s.o.Signer.sign(t.User, time.Now().Add(idle-s.o.Signer.ttl), t.generation)
+	login.Token, err = s.o.Signer.sign(Credential{User: t.User, password: t.password}, time.Now().Add(idle-s.o.Signer.ttl), t.generation)
 	return login, err
 }

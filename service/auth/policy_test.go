@@ -125,7 +125,7 @@ func TestOnlyLoginsOfPeopleUnderAPolicyAreAudited(t *testing.T) {
 	s := withDeveloper(t)
 	expect := func(when string, want bool) {
 		t.Helper()
-		if got := s.ShouldAuditLogin("li", "pharos login"); got != want {
+		if got := s.ShouldAuditLogin("li", Source{Client: "pharos login"}); got != want {
 			t.Errorf("%s: got %t, want %t", when, got, want)
 		}
 	}

@@ -20,8 +20,11 @@ func (p Permission) Warning() string {
 }
 
 // Warnings returns the warnings about the permissions in the token's scope.
-func (t *NamedToken) Warnings() (warnings []string) {
-	for _, p := range t.Scope {
+func (t *NamedToken) Warnings() []string { return Warnings(t.Scope) }
+
+// Warnings returns the warnings about permissions.
+func Warnings(permissions []Permission) (warnings []string) {
+	for _, p := range permissions {
 		if w := p.Warning(); w != "" {
 			warnings = append(warnings, w)
 		}

@@ -90,6 +90,11 @@ type Service struct {
 	roleRemovalMu sync.Mutex                 // queues this node's removals of administrators
 	removals      tables.Table[removalLease] // nil without record storage
 
+	applications applicationStore
+	uses         useLog
+
+	auditedSources service.Cache[auditedSource, struct{}] // the SDKs and scripts whose login was recently audited
+
 	sessions      sessionTracker
 	adminClients  adminClients
 	hooks         UserHooks
@@ -114,7 +119,11 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	if s.tokens, err = otter.New(&otter.Options[string, Token]{MaximumSize: maxCachedTokens}); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(s.snapshots.openTables(ctx, o.Records), s.openRemovals(ctx)); err != nil {
+	if s.auditedSources, err = newAuditedSources(); err != nil {
+		return nil, err
+	}
+	s.uses.lastUses = map[Credential]map[Source]*atomic.Int64{}
+	if err := errors.Join(s.snapshots.openTables(ctx, o.Records), s.openRemovals(ctx), s.applications.open(ctx, o.Records)); err != nil {
 		return nil, err
 	}
 	if s.policy, err = policy.Open(ctx, o.Records); err != nil {
@@ -128,6 +137,8 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	peers.Handle(s.o.Peers, queryRejectsPasswords, func(struct{}) bool { return true })
 	peers.Handle(s.o.Peers, queryUsedTokens, s.localUsedTokens)
 	peers.Handle(s.o.Peers, queryGuesses, s.policy.Merge)
+	peers.Handle(s.o.Peers, queryPasswordUses, s.localPasswordUses)
+	peers.Handle(s.o.Peers, queryCatchUp, s.catchUp)
 	peers.Handle(s.o.Peers, rpcSetupCode, s.holdsSetupCode)
 	s.tables.watch()
 	if err := s.Reload(ctx); err != nil {
@@ -155,7 +166,7 @@ func (s *Service) Refresh(ctx context.Context) error {
 }
 
 // Run reloads the tables, periodically and after Stale, and stores the last-used times of named
-// tokens and the failed logins. It returns when ctx is canceled.
+// tokens and passwords, and the failed logins. It returns when ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	defer loops.Wait()
@@ -170,6 +181,7 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		case <-tick.C:
 			s.storeLastUsed(ctx)
+			s.storePasswordUses(ctx)
 			// Reload even if sync finds no change: an earlier reload may have seen an SQL edit that has since
 			// been undone.
 			_ = s.tables.sync(ctx) // the reload reports a failure
@@ -186,7 +198,7 @@ func (s *Service) Run(ctx context.Context) error {
 
 // Version returns the version of this node's auth data, to be passed to Fresh.
 func (s *Service) Version() uint64 {
-	return s.tables.loadedChanges.Load() + s.snapshots.changes.Load() + s.policy.Version()
+	return s.tables.loadedChanges.Load() + s.snapshots.changes.Load() + s.policy.Version() + s.applications.changes.Load()
 }
 
 // catchUpTimeout limits the wait for the writes of other nodes.
@@ -214,6 +226,7 @@ func (s *Service) Fresh(ctx context.Context, version uint64) bool {
 // Close stops the background goroutines of the caches.
 func (s *Service) Close() error {
 	s.tokens.StopAllGoroutines()
+	s.auditedSources.StopAllGoroutines()
 	s.passwords.rejected.StopAllGoroutines()
 	s.passwords.verified.StopAllGoroutines()
 	return nil
@@ -234,12 +247,24 @@ func (s *Service) Settled() bool {
 // Token validates an access token and returns its user. For a named token, it returns the token's
 // principal name.
 func (s *Service) Token(token string) (string, error) {
+	c, err := s.CheckToken(token)
+	return c.User, err
+}
+
+// CheckToken is like Token, and also tells which password the token depends on.
+func (s *Service) CheckToken(token string) (Credential, error) {
 	if IsNamed(token) {
-		user, _, err := s.VerifyNamed(token)
-		return user, err
+		p, err := s.useNamedToken(token)
+		if err != nil {
+			return Credential{}, s.deferRejection(err)
+		}
+		return p.credential(), nil
 	}
 	t, err := s.validateToken(token)
-	return t.User, s.deferRejection(err)
+	if err != nil {
+		return Credential{}, s.deferRejection(err)
+	}
+	return s.credentialOf(t), nil
 }
 
 // deferRejection replaces the rejection of credentials with a temporary error while this node
@@ -282,7 +307,7 @@ func (s *Service) validateToken(token string) (Token, error) {
 // isInvalidated reports whether a token was revoked or its user can no longer log in.
 func (s *Service) isInvalidated(t Token) bool {
 	d := s.snapshots.Load()
-	return !s.canLogIn(d, t.User) || d.isRevoked(t)
+	return !s.canLogIn(d, t.User) || d.isRevoked(t) || s.isEndedByRotation(t)
 }
 
 // Authorize returns nil if user may perform action on r, and a service.Forbidden error otherwise.
@@ -311,9 +336,7 @@ func (s *Service) commit(ctx context.Context, op persistence.Op) error {
 	if _, err := s.o.Write(ctx, op); err != nil {
 		return err
 	}
-	if err := s.Reload(ctx); err != nil { // the write succeeded, and the next reload will include it
-		s.o.Log.Warn("failed to reload users and permissions after a change; will retry", "error", err)
-	}
+	s.reloadAfterWrite(ctx)
 	switch op := op.(type) {
 	case persistence.CreateUser:
 		s.restartPasswordAge(ctx, op.Name)
@@ -321,6 +344,12 @@ func (s *Service) commit(ctx context.Context, op persistence.Op) error {
 		s.restartPasswordAge(ctx, op.Name)
 	}
 	return nil
+}
+
+func (s *Service) reloadAfterWrite(ctx context.Context) {
+	if err := s.Reload(ctx); err != nil { // the write succeeded, and the next reload will include it
+		s.o.Log.Warn("failed to reload users and permissions after a change; will retry", "error", err)
+	}
 }
 
 // translateDBError converts a database error to a service error. A value that is too long for its

@@ -116,8 +116,8 @@ func TestResumeAndGlance(t *testing.T) {
 	if _, err := s.Resume("nonsense"); service.CodeOf(err) != service.Unauthorized {
 		t.Errorf("a token that is none: %v", err)
 	}
-	if user, err := s.Glance(ctx, "ann", "secret", "192.0.2.1"); err != nil || user != "ann" {
-		t.Errorf("%q %v", user, err)
+	if c, err := s.Glance(ctx, "ann", "secret", "192.0.2.1"); err != nil || c.User != "ann" {
+		t.Errorf("%q %v", c.User, err)
 	}
 	p := newThrottleKey("bob", "192.0.2.1")
 	for range maxFreeFailures + 1 { // enough failures to trigger a delay

@@ -55,6 +55,8 @@ type claims struct {
 	Expires int64  `json:"exp"` // Unix seconds
 
 	Generation int64 `json:"gen,omitempty"` // not in Nacos tokens; see generationAfter
+
+	Password passwordID `json:"pwd,omitempty"` // only in the tokens of applications
 }
 
 // GetExpirationTime and the following methods implement jwt.Claims. Nacos tokens have only sub and
@@ -127,15 +129,15 @@ func decodeSecret(s string) ([]byte, error) {
 
 // Sign returns an access token for user that counts as issued at issuedAt.
 func (s *Signer) Sign(user string, issuedAt time.Time) (string, error) {
-	return s.sign(user, issuedAt, 0)
+	return s.sign(Credential{User: user}, issuedAt, 0)
 }
 
-func (s *Signer) sign(user string, issuedAt time.Time, generation int64) (string, error) {
+func (s *Signer) sign(c Credential, issuedAt time.Time, generation int64) (string, error) {
 	k, err := s.currentKey()
 	if err != nil {
 		return "", err
 	}
-	t := jwt.NewWithClaims(k.hmac, claims{user, issuedAt.Add(s.ttl).Unix(), generation})
+	t := jwt.NewWithClaims(k.hmac, claims{c.User, issuedAt.Add(s.ttl).Unix(), generation, c.password})
 	t.Header = map[string]any{"alg": k.hmac.Alg()} // no typ, because clients compare the header with Nacos's
 	return t.SignedString(k.bytes)
 }
@@ -147,6 +149,7 @@ type Token struct {
 	Issued  time.Time // Pharos tokens have no iat claim, so this is Expires minus the configured lifetime
 
 	generation    int64       // see generationAfter; 0 if the token has none
+	password      passwordID  // the application's password at the login; 0 if the token names none
 	keyGeneration uint64      // the provider's key generation at verification; 0 for a Pharos token
 	signedWith    *signingKey // nil for a provider's token
 }
@@ -204,7 +207,7 @@ func (s *Signer) verifyWith(k *signingKey, m *jwt.SigningMethodHMAC, token strin
 		return Token{}, service.Wrap(service.Unauthorized, err, msgTokenInvalid)
 	}
 	exp := time.Unix(c.Expires, 0)
-	return Token{User: c.Subject, Expires: exp, Issued: exp.Add(-s.ttl), generation: c.Generation, signedWith: k}, nil
+	return Token{User: c.Subject, Expires: exp, Issued: exp.Add(-s.ttl), generation: c.Generation, password: c.Password, signedWith: k}, nil
 }
 
 // isValidAt reports whether the token is unexpired at now. It stays valid through the second of its

@@ -21,7 +21,7 @@ func TestRevocationIgnoresClocks(t *testing.T) {
 	session := func(text string) error { _, err := s.Session(text); return err }
 	check("create", s.CreateUser(ctx, "u", "password"), true)
 
-	fast, _ := s.o.Signer.sign("u", time.Now().Add(time.Hour), generationAfter(s.snapshots.Load().cutoffOf("u")))
+	fast, _ := s.o.Signer.sign(Credential{User: "u"}, time.Now().Add(time.Hour), generationAfter(s.snapshots.Load().cutoffOf("u")))
 	legacy, _ := s.o.Signer.Sign("u", nextCutoff(s.snapshots.Load().cutoffOf("u")))
 	check("token from a fast node", token(fast), true)
 	check("token without a generation", token(legacy), true)

@@ -60,6 +60,8 @@ type tokenRecord struct {
 	NamedToken
 
 	Hash string `json:"hash"` // SHA-256 of the secret, which is random enough for a fast hash
+
+	Password passwordID `json:"password,omitempty"` // set if the token has become the application Maker; see AdoptToken
 }
 
 func principalName(creator, name string) string { return creator + tokenSeparator + name + ")" }
@@ -109,7 +111,7 @@ func (s *Service) CreateToken(ctx context.Context, creator string, t NamedToken,
 			return nil, service.Errorf(service.Conflict, "you already have a token named %s; revoke it or choose another name", t.Name).
 				Because("exists", "name", t.Name).At("name")
 		}
-		return &tokenRecord{t, hex.EncodeToString(hash[:])}, nil
+		return &tokenRecord{NamedToken: t, Hash: hex.EncodeToString(hash[:])}, nil
 	})
 	if err != nil {
 		return "", t, err
@@ -123,6 +125,8 @@ func (s *Service) checkCreator(t *NamedToken) error {
 		return errNoRecords
 	case Person(t.Maker) != t.Maker: // otherwise a token could extend its own lifetime
 		return errNotAllowedWithToken
+	case s.IsApplication(t.Maker):
+		return service.Errorf(service.Forbidden, "an application cannot create tokens; use its password, or create another application").Keyed("application_token")
 	case !s.canLogIn(s.snapshots.Load(), t.Maker):
 		return service.Errorf(service.Unauthorized, "you must log in to create a token").Because("token_needs_login")
 	case len(s.NamedTokens(&t.Maker)) >= maxTokensPerUser:
@@ -148,16 +152,25 @@ func (t *NamedToken) check(lifetime time.Duration) error {
 			Because("too_many_items", "limit", maxScopePermissions).At("scope")
 	}
 	for _, p := range t.Scope {
-		switch r := p.Resource; {
-		case p.Action != "r" && p.Action != "w" && p.Action != ReadWrite:
-			return service.Errorf(service.BadParam, "action must be r, w or rw").Because("one_of", "values", "r, w, rw").At("scope")
-		case r == "" || len(r) > maxResourceBytes || !utf8.ValidString(r) || strings.ContainsFunc(r, unicode.IsControl):
-			return service.Errorf(service.BadParam, "resource must be a single line of 1 to %d bytes, such as shop:*:config/*", maxResourceBytes).
-				Because("token_resource", "limit", maxResourceBytes).At("scope")
-		case strings.HasPrefix(r, consolePrefix):
+		if err := p.checkSyntax("scope"); err != nil {
+			return err
+		}
+		if r := p.Resource; strings.HasPrefix(r, consolePrefix) {
 			return service.Errorf(service.BadParam, "resource %s cannot be part of a scope; it requires a token with administrator permissions", r).
 				Because("token_needs_admin", "name", r).At("scope")
 		}
+	}
+	return nil
+}
+
+// checkSyntax returns an error, at the given parameter, if p cannot be stored.
+func (p Permission) checkSyntax(param string) error {
+	switch r := p.Resource; {
+	case p.Action != "r" && p.Action != "w" && p.Action != ReadWrite:
+		return service.Errorf(service.BadParam, "action must be r, w or rw").Because("one_of", "values", "r, w, rw").At(param)
+	case r == "" || len(r) > maxResourceBytes || !utf8.ValidString(r) || strings.ContainsFunc(r, unicode.IsControl):
+		return service.Errorf(service.BadParam, "resource must be a single line of 1 to %d bytes, such as shop:*:config/*", maxResourceBytes).
+			Because("token_resource", "limit", maxResourceBytes).At(param)
 	}
 	return nil
 }
@@ -186,7 +199,7 @@ func (s *Service) NamedTokens(creator *string) []NamedToken {
 		return all
 	}
 	for _, r := range s.snapshots.namedTokens.Records {
-		if r.Value == nil || (creator != nil && !d.samePerson(*creator, r.Value.Maker)) {
+		if r.Value == nil || r.Value.Password != 0 || (creator != nil && !d.samePerson(*creator, r.Value.Maker)) {
 			continue
 		}
 		t := s.withEffectiveExpiry(r.Value.NamedToken)
@@ -210,7 +223,7 @@ func (s *Service) RevokeToken(ctx context.Context, caller Viewer, creator, name 
 		return service.Errorf(service.Forbidden, "only the token's creator or an administrator can revoke it").Because("token_not_yours")
 	}
 	return s.snapshots.namedTokens.Update(ctx, key, func(old *tokenRecord) (none *tokenRecord, _ error) {
-		if old == nil || old.Maker != creator {
+		if old == nil || old.Maker != creator || old.Password != 0 {
 			return old, service.Errorf(service.NotFound, "user %s has no token named %s", creator, name).Because("missing")
 		}
 		return none, nil

@@ -101,6 +101,9 @@ func (s *Service) resumeNamed(credential string) (Session, error) {
 	} else if s.isUpgraded() {
 		credential = p.issueLogin(expires)
 	}
-	remaining := time.Duration(min(expires, s.expiryOf(&p.NamedToken))-now) * time.Millisecond
-	return Session{User: p.account.name, Token: credential, TTL: max(time.Second, remaining.Truncate(time.Second)), Admin: p.account.admin}, nil
+	if p.Password == 0 {
+		expires = min(expires, s.expiryOf(&p.NamedToken))
+	}
+	c, remaining := p.credential(), (time.Duration(expires-now) * time.Millisecond).Truncate(time.Second)
+	return Session{User: c.User, Token: credential, TTL: max(time.Second, remaining), Admin: p.account.admin, Credential: c}, nil
 }

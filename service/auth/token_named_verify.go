@@ -75,9 +75,12 @@ func (s *snapshot) addToken(name string, t *tokenRecord, previous *snapshot) {
 			p.names = append(slices.Clip(p.names), name)
 		}
 	}
-	if known != nil && slices.Equal(known.Scope, t.Scope) {
+	switch {
+	case t.Password != 0: // for the connections that began under the token's former name
+		p.account.admin, p.account.rules = creator.admin, creator.rules
+	case known != nil && known.Password == 0 && slices.Equal(known.Scope, t.Scope):
 		p.account.rules = known.account.rules
-	} else {
+	default:
 		p.account.rules = [][]rule{compileScope(t.Scope)}
 	}
 	s.recordAccounts[name], s.tokens[p.secretHash], s.tokensByID[p.id] = p.account, p, p
@@ -132,7 +135,12 @@ func (s *snapshot) findToken(credential string, now int64) *activeToken {
 // admitToken returns p if it is valid, and updates its last-used time. p may be nil. Every use of a
 // named token is checked here: its secret, its login tokens and its open connections.
 func (s *Service) admitToken(d *snapshot, p *activeToken, now int64) (*activeToken, error) {
-	if p == nil || now >= s.expiryOf(&p.NamedToken) {
+	switch {
+	case p == nil:
+		return nil, ErrExpired
+	case p.Password != 0 && s.hashesOf(p.Maker).has(p.Password) && s.IsApplication(p.Maker) && s.canLogIn(d, p.Maker):
+		return p, nil
+	case p.Password != 0 || now >= s.expiryOf(&p.NamedToken):
 		return nil, ErrExpired
 	}
 	if !s.canLogIn(d, p.Maker) {
@@ -142,24 +150,6 @@ func (s *Service) admitToken(d *snapshot, p *activeToken, now int64) (*activeTok
 		p.lastUsed.Store(now)
 	}
 	return p, nil
-}
-
-// VerifyNamed validates a credential that satisfies IsNamed. It returns the token's principal name,
-// and an ID for CheckNamed. All credentials of a token have the same ID, which is not a credential.
-func (s *Service) VerifyNamed(credential string) (user, id string, _ error) {
-	p, err := s.useNamedToken(credential)
-	if err != nil {
-		return "", "", s.deferRejection(err)
-	}
-	return p.account.name, p.id, nil
-}
-
-// CheckNamed returns an error if the token with an ID from VerifyNamed has ended. It is for
-// connections, which outlive the login token that opened them. The check counts as a use.
-func (s *Service) CheckNamed(id string) error {
-	d := s.snapshots.Load()
-	_, err := s.admitToken(d, d.tokensByID[id], time.Now().UnixMilli())
-	return err
 }
 
 // storeLastUsed writes this node's last-used times to the token records that lag by at least

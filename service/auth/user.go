@@ -21,14 +21,25 @@ func (s *Service) CreateUser(ctx context.Context, name, password string) error {
 		return err
 	}
 	s.Fresh(ctx, 0) // the checks below use local data
-	taken := service.Errorf(service.BadParam, "user '%s' already exist!", name).Because("exists", "name", name).At("username")
+	err := s.addUser(ctx, name, func() (string, error) {
+		if err := s.policy.CheckPassword(password); err != nil {
+			return "", err
+		}
+		return hashPassword(password)
+	})
+	if errors.Is(err, persistence.ErrExists) {
+		return service.Errorf(service.BadParam, "user '%s' already exist!", name).Because("exists", "name", name).At("username")
+	}
+	return err
+}
+
+// addUser stores a user with the hash that newHash returns. It returns persistence.ErrExists if the
+// name is taken.
+func (s *Service) addUser(ctx context.Context, name string, newHash func() (string, error)) error {
 	if u, err := s.storedUser(ctx, name); u != nil || err != nil { // fail early, so that the existing user's tokens are not revoked
-		return cmp.Or[error](err, taken)
+		return cmp.Or[error](err, persistence.ErrExists)
 	}
-	if err := s.policy.CheckPassword(password); err != nil {
-		return err
-	}
-	hash, err := hashPassword(password)
+	hash, err := newHash()
 	if err != nil {
 		return err
 	}
@@ -48,7 +59,7 @@ func (s *Service) CreateUser(ctx context.Context, name, password string) error {
 	}
 	err = s.commit(ctx, persistence.CreateUser{Name: name, Password: hash})
 	if errors.Is(err, persistence.ErrExists) {
-		return taken
+		return err
 	}
 	return translateDBError(err)
 }
@@ -125,10 +136,18 @@ func (s *Service) removeName(ctx context.Context, name string) error {
 	if err := s.commit(ctx, persistence.RemoveUser{Name: name, Roles: true}); err != nil {
 		return translateDBError(err)
 	}
+	if err := s.removeOwnPermissions(ctx, name); err != nil {
+		return err
+	}
 	return s.removeUserRecords(ctx, name)
 }
 
-// ChangePassword sets a user's password, and revokes the user's login tokens and sessions.
+func errUserMissing(name string) error {
+	return service.Errorf(service.BadParam, "user %s not exist!", name).Because("user_missing", "name", name).At("username")
+}
+
+// ChangePassword sets a user's password, and revokes the user's login tokens and sessions. Setting the
+// current password changes nothing.
 func (s *Service) ChangePassword(ctx context.Context, name, password string) error {
 	if err := checkUser(name, password); err != nil {
 		return err
@@ -136,11 +155,11 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 	s.Fresh(ctx, 0) // the checks below use local data
 	switch u := s.snapshots.Load().users[name]; {
 	case u == nil || !u.stored:
-		return service.Errorf(service.BadParam, "user %s not exist!", name).Because("user_missing", "name", name).At("username")
+		return errUserMissing(name)
 	case password == publicPassword && u.holdsAdminRole():
 		return ErrPublicPasswordChosen
 	}
-	if err := s.checkNewPassword(ctx, name, password); err != nil {
+	if same, err := s.checkNewPassword(ctx, name, password); same || err != nil {
 		return err
 	}
 	hash, err := hashPassword(password)
@@ -155,6 +174,9 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 func (s *Service) ReplacePassword(ctx context.Context, name, old, password, address string) error {
 	s.Fresh(ctx, 0) // another node may have replaced the old password
 	if _, err := s.checkPassword(ctx, passwordCheck{user: name, password: old, address: address, mayWait: true, localOnly: true}); err != nil {
+		return err
+	}
+	if err := s.CheckPasswordChange(name, name); err != nil {
 		return err
 	}
 	return s.ChangePassword(ctx, name, password)

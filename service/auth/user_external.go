@@ -235,6 +235,9 @@ func (s *Service) removeUserRecords(ctx context.Context, name string) error {
 		return nil
 	}
 	s.scan.results.Delete(name)
+	if err := s.applications.remove(ctx, name); err != nil {
+		return err
+	}
 	if err := s.policy.Forget(ctx, policyName(name)); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth/internal/policy"
 )
 
 // Importer writes users, roles and permissions that are migrated from another server.
@@ -49,8 +50,14 @@ func (i Importer) Row(ctx context.Context, u persistence.User, replace bool) err
 	return i.commitIfAbsent(ctx, persistence.CreateUser{Name: name, Password: hash, Disabled: u.Disabled})
 }
 
-// Role assigns a role to a user. Unlike [Service.AddRole], it accepts AdminRole.
+// Role assigns a role to a user. Unlike [Service.AddRole], it accepts AdminRole. An application's own
+// role marks an unmarked user as an application, because the Nacos tables hold no mark.
 func (i Importer) Role(ctx context.Context, role, user string) error {
+	if role == ApplicationRole(user) && i.To.policy.Type(policyName(user)) == "" && !i.To.IsAdmin(user) {
+		if err := i.To.policy.Mark(ctx, policyName(user), policy.Application); err != nil {
+			return err
+		}
+	}
 	return i.commitIfAbsent(ctx, persistence.AddRole{Role: role, User: user})
 }
 

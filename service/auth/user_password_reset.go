@@ -60,8 +60,8 @@ func (s *Service) PreparePasswordReset(user, password string) (PasswordReset, er
 	}
 	r := PasswordReset{User: user, Hash: current, Replaces: sha256Hex(current), Promote: promote, Enable: s.IsDisabled(user)}
 	var err error
-	// A promoted user who already has this password keeps the stored hash, and thus the tokens and sessions.
-	if !promote || bcrypt.CompareHashAndPassword([]byte(current), []byte(password)) != nil {
+	// A user who already has this password keeps the stored hash, and thus the tokens and sessions.
+	if bcrypt.CompareHashAndPassword([]byte(current), []byte(password)) != nil {
 		r.Hash, err = hashPassword(password)
 	}
 	return r, err

@@ -49,6 +49,9 @@ func (s *Service) DeleteUser(ctx context.Context, x UserDeletion) (transferred [
 	}
 	transferred = []TransferredToken{}
 	if !x.Force {
+		if err := s.checkApplicationUnused(ctx, x.User); err != nil {
+			return nil, err
+		}
 		used, unreachable := s.tokensInUse(ctx, x.User)
 		if len(used) > 0 && !x.Transfer {
 			return nil, tokensInUseError(x.User, used, unreachable)

@@ -61,7 +61,7 @@ type Service struct {
 
 // List returns the teams, sorted by name. A namespace owner sees only the permissions in the owned
 // namespaces, and only the members of teams that have such permissions or that the owner may
-// manage. Only administrators see receivers.
+// manage. Only administrators see receivers. An application's own role is no team.
 func (s *Service) List(viewer auth.Viewer) []*Team {
 	byName := map[string]*Team{}
 	teamFor := func(role string) *Team {
@@ -87,6 +87,9 @@ func (s *Service) List(viewer auth.Viewer) []*Team {
 				t.Receivers = append(t.Receivers, r.Name)
 			}
 		}
+	}
+	for role := range s.Auth.ApplicationRoles() {
+		delete(byName, role)
 	}
 	all := slices.AppendSeq([]*Team{}, maps.Values(byName))
 	slices.SortFunc(all, func(a, b *Team) int { return strings.Compare(a.Name, b.Name) })

@@ -1,9 +1,8 @@
-// Package credentials tracks the named tokens or user names that a gRPC connection depends on.
+// Package credentials tracks the logins or user names that a gRPC connection depends on.
 package credentials
 
 import (
 	"slices"
-	"strings"
 	"sync/atomic"
 )
 
@@ -12,17 +11,18 @@ import (
 const maxCredentials = 16
 
 // Set is a small set of credentials. The zero value is empty, and a Set is safe for concurrent use.
-type Set struct{ entries atomic.Pointer[[]string] }
+type Set[T comparable] struct{ entries atomic.Pointer[[]T] }
 
-// Add adds a credential unless it is empty. Adding an existing credential does not allocate.
-func (s *Set) Add(credential string) {
-	for credential != "" {
+// Add adds a credential unless it is the zero value. Adding an existing credential does not allocate.
+func (s *Set[T]) Add(credential T) {
+	var none T
+	for credential != none {
 		old := s.entries.Load()
-		var known []string
+		var known []T
 		if old != nil {
 			known = *old
 		}
-		if slices.Contains(known, credential) || len(known) > maxCredentials || s.entries.CompareAndSwap(old, new(append(slices.Clip(known), strings.Clone(credential)))) {
+		if slices.Contains(known, credential) || len(known) > maxCredentials || s.entries.CompareAndSwap(old, new(append(slices.Clip(known), credential))) {
 			return
 		}
 	}
@@ -30,7 +30,7 @@ func (s *Set) Add(credential string) {
 
 // Revoked reports whether any credential in the set is no longer valid, or the set has exceeded its
 // limit.
-func (s *Set) Revoked(valid func(credential string) bool) bool {
+func (s *Set[T]) Revoked(valid func(credential T) bool) bool {
 	all := s.entries.Load()
-	return all != nil && (len(*all) > maxCredentials || slices.ContainsFunc(*all, func(c string) bool { return !valid(c) }))
+	return all != nil && (len(*all) > maxCredentials || slices.ContainsFunc(*all, func(c T) bool { return !valid(c) }))
 }
