@@ -117,7 +117,7 @@ func TestLoginTimingHidesUnknownUsers(t *testing.T) {
 	if err := s.Reload(ctx); err != nil {
 		t.Fatal(err)
 	}
-	for _, hash := range []string{s.hashOf("u"), dummyHash()} {
+	for _, hash := range []string{s.hashOf("u"), dummyHash(hashCost())} {
 		if cost, err := bcrypt.Cost([]byte(hash)); cost != hashCost() {
 			t.Errorf("%s has the cost %d: %v", hash, cost, err)
 		}

@@ -101,19 +101,13 @@ func TestExamples(t *testing.T) {
 				runAppTest(t, p)
 				return
 			}
-			runExample(t, p, false)
+			runExample(t, p)
 		})
-		if p.ID == goExample {
-			t.Run(p.ID+"-token", func(t *testing.T) {
-				t.Parallel()
-				runExample(t, p, true)
-			})
-		}
 	}
 }
 
-// runExample runs an example with its account's password, or with a token if withToken is set.
-func runExample(t *testing.T, p *product, withToken bool) {
+// runExample runs an example with the account that the page creates.
+func runExample(t *testing.T, p *product) {
 	t.Helper()
 	c := server.StartCluster(t, 3, server.ClusterOptions{Settings: map[string]string{
 		"nacos.core.auth.enabled": "true", "pharos.auth.admin.password": password,
@@ -122,7 +116,7 @@ func runExample(t *testing.T, p *product, withToken bool) {
 	work, port := t.TempDir(), server.FreePort(t)
 	st.Must(t, os.Symlink(server.Binary(t), filepath.Join(work, "pharos")))
 	env := []string{
-		"NACOS_ADDR=" + strings.ReplaceAll(strings.Join(c.Bases(), ","), "http://", ""), "NACOS_PASSWORD=" + password,
+		"NACOS_ADDR=" + strings.ReplaceAll(strings.Join(c.Bases(), ","), "http://", ""),
 		"WORK=" + work, "HOME=" + work, fmt.Sprint("SERVER_PORT=", port),
 	}
 	admin := append([]string{
@@ -141,17 +135,11 @@ func runExample(t *testing.T, p *product, withToken bool) {
 		st.Must(t, err)
 	}
 	wait.Eventually(t, func() error { _, err := run("pharos user list"); return err })
-	follow("Create an account and a config")
-	if withToken {
-		_, err := run(commandsUnder(t, "Use a token instead of a password") + `printf %s "$NACOS_PASSWORD" >"$WORK/token"`)
-		st.Must(t, err)
-		token, err := os.ReadFile(filepath.Join(work, "token"))
-		st.Must(t, err)
-		if !strings.HasPrefix(string(token), "pharos_") {
-			t.Fatalf("NACOS_PASSWORD is %q, want a token", token)
-		}
-		env = append(env, "NACOS_PASSWORD="+string(token)) // the last value of a variable wins
-	}
+	_, err := run(commandsUnder(t, "Create an account and a config") + `printf %s "$NACOS_PASSWORD" >"$WORK/password"`)
+	st.Must(t, err)
+	generated, err := os.ReadFile(filepath.Join(work, "password"))
+	st.Must(t, err)
+	env = append(env, "NACOS_PASSWORD="+string(generated))
 	if p.ID == dubboExample {
 		follow("Dubbo")
 	}

@@ -19,11 +19,12 @@ import (
 
 // tlsTrial is the cluster that a reader has after following production.md and the TLS steps of secure.md.
 type tlsTrial struct {
-	dir     string   // the directory of the trial
-	env     []string // for the pharos command, which is logged in as the administrator
-	address string   // NACOS_ADDR, as exported by the manual's commands
-	options string   // JAVA_TOOL_OPTIONS, as exported by the manual's commands
-	nodes   []int
+	password string   // of the application orders
+	dir      string   // the directory of the trial
+	env      []string // for the pharos command, which is logged in as the administrator
+	address  string   // NACOS_ADDR, as exported by the manual's commands
+	options  string   // JAVA_TOOL_OPTIONS, as exported by the manual's commands
+	nodes    []int
 }
 
 // tlsStep returns the commands of a numbered step in the TLS section of secure.md.
@@ -51,7 +52,7 @@ func startTLSTrial(t *testing.T, proxied bool) *tlsTrial {
 	st.Must(t, os.Symlink(server.Binary(t), filepath.Join(home, "pharos")))
 	trial := &tlsTrial{dir: filepath.Join(home, "trial"), nodes: []int{server.FreePort(t), server.FreePort(t), server.FreePort(t)}}
 	// A busy machine must not cause an election, because no command is retried.
-	trial.env = append(server.Environ(), "PATH="+home+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+t.TempDir(), "NACOS_PASSWORD="+password,
+	trial.env = append(server.Environ(), "PATH="+home+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+t.TempDir(),
 		"PHAROS_BIND=127.0.0.1", "NACOS_CONSOLE_PORT=0", "PHAROS_DOCTOR_MIN_FREE_DISK=0", "NACOS_CORE_PROTOCOL_RAFT_DATA_ELECTION_TIMEOUT_MS=2000")
 	steps := func(page string, headings ...string) string {
 		var code strings.Builder
@@ -70,7 +71,9 @@ func startTLSTrial(t *testing.T, proxied bool) *tlsTrial {
 	}
 	script = strings.NewReplacer("8848", strconv.Itoa(trial.nodes[0]), "8858", strconv.Itoa(trial.nodes[1]), "8868", strconv.Itoa(trial.nodes[2]),
 		"PROXY_PORT", strconv.Itoa(proxyPort)).Replace(script)
-	trial.address, trial.options, _ = strings.Cut(runShell(t, home, trial.env, script, `$NACOS_ADDR $JAVA_TOOL_OPTIONS`), " ")
+	results := strings.SplitN(runShell(t, home, trial.env, script, `$NACOS_ADDR $NACOS_PASSWORD $JAVA_TOOL_OPTIONS`), " ", 3)
+	trial.address, trial.password, trial.options = results[0], results[1], results[2]
+	trial.env = append(trial.env, "NACOS_PASSWORD="+trial.password)
 	if proxied {
 		startNginx(t, proxyPort, trial.nodes, filepath.Join(trial.dir, "tls"))
 	}
@@ -128,7 +131,7 @@ func (c *tlsTrial) run(t *testing.T, script string) (string, error) {
 func (c *tlsTrial) clientEnv(t *testing.T) []string {
 	t.Helper()
 	work := t.TempDir()
-	return []string{"NACOS_ADDR=" + c.address, "JAVA_TOOL_OPTIONS=" + c.options, "NACOS_PASSWORD=" + password, "WORK=" + work, "HOME=" + work}
+	return []string{"NACOS_ADDR=" + c.address, "JAVA_TOOL_OPTIONS=" + c.options, "NACOS_PASSWORD=" + c.password, "WORK=" + work, "HOME=" + work}
 }
 
 // checkSpring checks that the Spring Boot example registers, discovers and follows a config.

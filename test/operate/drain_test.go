@@ -45,7 +45,7 @@ func awaitListed(t *testing.T, c *client.Client, name string, ips ...string) {
 	})
 }
 
-// The manual's hook and its alternatives drain a pod with the application's token, and report
+// The manual's hook and its alternatives drain a pod with the application's password, and report
 // failures in their exit codes.
 func TestDrainRecipes(t *testing.T) {
 	t.Parallel()
@@ -55,10 +55,10 @@ func TestDrainRecipes(t *testing.T) {
 	admin, err := client.New(client.Options{Server: d.server.URL(""), User: "nacos", Password: password})
 	must(t, err)
 	operator := shell{t, []string{"HOME=" + d.home, "PHAROS_SERVER=" + d.server.URL(""), "PHAROS_USER=nacos", "PHAROS_PASSWORD=" + password}}
-	token := regexp.MustCompile(`(?m)^\S{30,}$`).FindString(operator.run("", "token", "create", "orders", ":DEFAULT_GROUP:discovery/orders=w"))
+	secret := regexp.MustCompile(`(?m)^\S{30,}$`).FindString(operator.run("", "app", "create", "orders", ":DEFAULT_GROUP:discovery/orders=w"))
 	inPod := func(ctx context.Context, line string) (exitCode int, output string) {
 		cmd := exec.CommandContext(ctx, "sh", "-c", "exec "+strings.ReplaceAll(line, "pharos:8848", d.server.Addr()))
-		cmd.Env = append(d.env(), "POD_IP="+leavingIP, "NACOS_PASSWORD="+token, "PHAROS_USER=orders", "PHAROS_PASSWORD="+token)
+		cmd.Env = append(d.env(), "POD_IP="+leavingIP, "NACOS_PASSWORD="+secret, "PHAROS_USER=orders", "PHAROS_PASSWORD="+secret)
 		out, _ := cmd.CombinedOutput() // the exit code reports any error
 		return cmd.ProcessState.ExitCode(), string(out)
 	}
