@@ -16,10 +16,9 @@ import (
 )
 
 // The range of protocol versions that this build supports. Two nodes use their highest common
-// version, so that different releases interoperate during an upgrade. The two versions have the same
-// messages; see release.go.
+// version, so that different releases interoperate during an upgrade; see release.go.
 const (
-	minVersion = 1
+	minVersion = 2
 	maxVersion = 2
 )
 
@@ -61,7 +60,6 @@ type secureConn struct {
 	remote  Ident
 	purpose string
 	dialed  bool
-	version int // the negotiated protocol version
 }
 
 // Close closes the connection immediately, without a TLS close notification to a peer that may be
@@ -143,10 +141,13 @@ func clientHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Id
 	if err := json.Unmarshal(response, &h); err != nil {
 		return nil, wrap(ErrIncompatible, err)
 	}
+	if h.Version < minVersion {
+		return nil, errTooOld(h.Member)
+	}
 	if h.Code != 0 {
 		return nil, &Error{Code: h.Code, Msg: h.Msg}
 	}
-	return &secureConn{Conn: tc, remote: h.Ident, purpose: purpose, dialed: true, version: h.Version}, nil
+	return &secureConn{Conn: tc, remote: h.Ident, purpose: purpose, dialed: true}, nil
 }
 
 // classifyHandshakeError distinguishes an unresponsive peer from a peer that closed the connection
@@ -161,7 +162,7 @@ func classifyHandshakeError(err error) error {
 // serverHandshake runs the TLS and hello handshakes on an accepted connection. It sends nothing
 // beyond the TLS handshake to an unauthenticated host. For an authenticated peer, admit can
 // reject the connection by returning an error.
-func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Ident, admit func(context.Context, clientHello) *Error) (*secureConn, error) {
+func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Ident, admit func(clientHello) *Error) (*secureConn, error) {
 	tc := tls.Server(nc, cred.server)
 	if err := tc.HandshakeContext(ctx); err != nil {
 		return nil, wrap(ErrUnauthenticated, err)
@@ -183,10 +184,13 @@ func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Id
 	}
 	out := serverHello{Ident: self, Version: min(maxVersion, h.Max)}
 	var rejection *Error
-	if out.Version < max(minVersion, h.Min) {
+	switch {
+	case out.Version < minVersion:
+		rejection = errTooOld(h.Member)
+	case out.Version < h.Min:
 		rejection = Errorf(Incompatible, "incompatible peer protocol: the connecting node supports versions %d to %d, but the receiving node supports %d to %d", h.Min, h.Max, minVersion, maxVersion)
-	} else {
-		rejection = admit(ctx, h)
+	default:
+		rejection = admit(h)
 	}
 	if rejection != nil {
 		out.Code, out.Msg = rejection.Code, rejection.Msg
@@ -205,7 +209,7 @@ func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Id
 	if rejection != nil {
 		return nil, rejection
 	}
-	return &secureConn{Conn: tc, remote: h.Ident, purpose: h.Purpose, version: out.Version}, nil
+	return &secureConn{Conn: tc, remote: h.Ident, purpose: h.Purpose}, nil
 }
 
 // writeHello writes [length:2][hello][proof].

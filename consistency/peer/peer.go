@@ -107,7 +107,8 @@ type Node struct {
 	clock     clock
 	routes    routeTable
 	mayRelay  func(addr string) bool // nil if this node does not relay
-	tooOld    sync.Map               // the member addresses of the nodes that were older than the previous release
+
+	incompatible sync.Map // the error messages that logIncompatible has logged
 
 	ctx            context.Context // canceled by Close
 	cancel         context.CancelFunc

@@ -171,19 +171,6 @@ func (n *Node) dial(ctx context.Context, addr, purpose string) (*secureConn, err
 // dialVia opens an authenticated connection through the relay at relayAddr, or directly if
 // relayAddr is empty. It fails if the peer is older than the previous release.
 func (n *Node) dialVia(ctx context.Context, addr, relayAddr, purpose string) (*secureConn, error) {
-	sc, err := n.connect(ctx, addr, relayAddr, purpose)
-	if err != nil || sc.version != ambiguousVersion {
-		return sc, err
-	}
-	if err := n.probeRelease(ctx, sc.remote.Member, addr, relayAddr); err != nil {
-		_ = sc.Close()
-		return nil, err
-	}
-	return sc, nil
-}
-
-// connect is like dialVia, but does not check the peer's release.
-func (n *Node) connect(ctx context.Context, addr, relayAddr, purpose string) (*secureConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	stop := context.AfterFunc(n.ctx, cancel) //nolint:contextcheck // canceled by either the caller or the node
@@ -205,6 +192,7 @@ func (n *Node) connect(ctx context.Context, addr, relayAddr, purpose string) (*s
 	sc, err := clientHandshake(ctx, nc, n.opt.Credentials, n.opt.Self, purpose)
 	if err != nil {
 		_ = nc.Close()
+		n.logIncompatible(err)
 		if _, ok := errors.AsType[*Error](err); !ok {
 			err = wrap(ErrUnreachable, err)
 		}

@@ -68,6 +68,7 @@ func (n *Node) serveConn(nc net.Conn) {
 	if err != nil {
 		n.untrack(nc)
 		_ = nc.Close()
+		n.logIncompatible(err)
 		n.opt.Logger.Debug("rejected peer connection", "remote", nc.RemoteAddr().String(), "error", err)
 		return
 	}
@@ -85,13 +86,10 @@ func (n *Node) serveConn(nc net.Conn) {
 }
 
 // admit returns an error if this node rejects the connection of an authenticated peer.
-func (n *Node) admit(ctx context.Context, h clientHello) *Error {
+func (n *Node) admit(h clientHello) *Error {
 	supported := h.Purpose == purposeCalls || n.streams[h.Purpose] != nil || (h.Purpose == streamRelay && n.mayRelay != nil)
 	if !supported {
 		return Errorf(NoHandler, "peer does not support stream %q", h.Purpose)
-	}
-	if h.Max == ambiguousVersion {
-		return n.checkCaller(ctx, h.Member)
 	}
 	return nil
 }

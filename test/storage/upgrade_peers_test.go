@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	// lastRejectedRelease is 0.7.0. It has the same log version and protocol version as the previous release.
-	lastRejectedRelease = "4b5239a0"
-	upgradeAdvice       = "upgrade all nodes to 0.8.0 first, or stop all nodes"
+	// lastRejectedRelease is 0.8.0, the last release with peer protocol version 1.
+	lastRejectedRelease = "2113016b"
+	upgradeAdvice       = "upgrade all nodes to 0.9.0 first, or stop all nodes"
 )
 
 // fileDigests returns the MD5 of each file under dir.

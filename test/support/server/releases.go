@@ -24,10 +24,11 @@ import (
 //	0.6.0  3aabae08
 //	0.7.0  4b5239a0
 //	0.8.0  2113016b
+//	0.9.0  aaec9b6f
 //
 // Upgrades are tested from each of them. The Makefile and scripts/bench/run parse the
 // declaration, so it must stay on one line and contain only commits.
-const releases = "7206d32 66254ba 9ade551c 0250c2ae 3fe7b132 3aabae08 4b5239a0 2113016b"
+const releases = "7206d32 66254ba 9ade551c 0250c2ae 3fe7b132 3aabae08 4b5239a0 2113016b aaec9b6f"
 
 // Releases returns the releases that upgrades are tested from. PHAROS_OLD_BINARY (a file) or else
 // PHAROS_OLD_REF (a commit or tag) replaces the list with a single release.
