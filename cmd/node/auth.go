@@ -3,18 +3,14 @@ package node
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/internal/databases"
-	"github.com/pharos-registry/pharos/cmd/internal/datadir"
-	"github.com/pharos-registry/pharos/cmd/internal/peering"
 	"github.com/pharos-registry/pharos/cmd/internal/pendingreset"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
@@ -34,6 +30,7 @@ type authPart struct {
 	service   *auth.Service
 	guard     *middleware.Guard
 	audit     *audit.Log
+	rotation  *rotationWatcher
 	setupCode string // one-time code that lets a remote caller create the first administrator
 }
 
@@ -44,7 +41,7 @@ func newAuth(ctx context.Context, e *env, store *dataStore, c *clusterPart) (*au
 
 func (p *authPart) open(ctx context.Context) error {
 	a := p.env.settings.Auth
-	signer, err := p.openSigner()
+	signer, err := openSigner(p.cluster)
 	if err != nil {
 		return err
 	}
@@ -54,7 +51,8 @@ func (p *authPart) open(ctx context.Context) error {
 		Second: p.env.inputs.ldap, OIDC: p.env.inputs.oidc, Current: p.userReadBarrier(), Records: p.store.recordStore(),
 		Peers: p.cluster.allNodes, Locked: p.auditLockout,
 	}
-	o.Incomplete = acceptRetiredKeys(p.cluster, signer)
+	o.Incomplete = exchangeRetiredKeys(p.cluster)
+	p.rotation = watchRotation(p.cluster)
 	o.MaxTokenLifetime = a.MaxTokenLifetime
 	if members := p.cluster.members; members != nil {
 		o.OlderNodes = func() []string { return membersOlderThan(members.View(), credentialsVersion) }
@@ -155,52 +153,6 @@ func oidcOptions(o *settings.OIDC, rule egress.Rule) (*auth.OIDCOptions, error) 
 			TLS: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
 		}),
 	}, nil
-}
-
-// openSigner returns the signer of login tokens. If the nodes of a cluster have neither a token
-// secret nor a secret to derive it from, they share a generated key.
-func (p *authPart) openSigner() (*auth.Signer, error) {
-	if a := &p.env.settings.Auth; a.TokenSecret == "" && p.env.inputs.peerAuth.UsesNodeKey() {
-		return shareTokenKey(p.cluster, a.TokenExpire)
-	}
-	return newSigner(p.env, auth.SecretFile)
-}
-
-// newSigner returns a signer with the key from tokenSecret.
-func newSigner(e *env, keyFile func(path string) (string, error)) (*auth.Signer, error) {
-	secret, err := tokenSecret(&e.settings, e.inputs.peerAuth.Method, keyFile)
-	if err != nil {
-		return nil, err
-	}
-	signer, err := auth.NewSigner(secret, e.settings.Auth.TokenExpire)
-	if err != nil {
-		return nil, fmt.Errorf("nacos.core.auth.plugin.nacos.token.secret.key: %w; leave it empty to generate a key automatically", err)
-	}
-	return signer, nil
-}
-
-// tokenSecret returns the key that signs tokens. It prefers the configured key, then a key derived
-// from the cluster secret, and then a file in the data directory, which keyFile reads.
-func tokenSecret(set *settings.Settings, method peering.AuthMethod, keyFile func(path string) (string, error)) (string, error) {
-	if s := set.Auth.TokenSecret; s != "" {
-		return s, auth.CheckSecret(s)
-	}
-	shared := set.Cluster.Secret
-	if method == peering.ByCertificate || method == peering.BySecret {
-		var err error
-		if shared, err = peering.ClusterSecret(*set); err != nil {
-			return "", err
-		}
-		if shared == "" { // the nodes use mutual TLS instead of a secret
-			return "", errors.New("all nodes of a cluster must sign tokens with the same key: " +
-				"set nacos.core.auth.plugin.nacos.token.secret.key or pharos.cluster.secret to the same value on every node; " +
-				"if the nodes have used a generated key, only pharos.cluster.secret keeps its login tokens valid")
-		}
-	}
-	if shared != "" {
-		return auth.DerivedSecret(shared)
-	}
-	return keyFile(filepath.Join(set.Data.Dir, datadir.Secrets, tokenKeyFile))
 }
 
 func guardMode(m settings.AuthMode) middleware.Mode {

@@ -17,7 +17,6 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
-	"github.com/pharos-registry/pharos/service/auth"
 )
 
 const (
@@ -34,27 +33,20 @@ const (
 // loadKeyHistory returns the history of the token key, updated with the key that this startup uses. It
 // writes nothing. It must run before the data directory is locked, because it uses the lock file's
 // modification time as the time of the last startup.
-func loadKeyHistory(set *settings.Settings, method peering.AuthMethod) (*keyhistory.History, error) {
-	dir := set.Data.Dir
-	keyFile := filepath.Join(dir, datadir.Secrets, tokenKeyFile)
+func loadKeyHistory(set *settings.Settings, peerAuth *peering.Auth) (_ *keyhistory.History, err error) {
+	dir, keyFile := set.Data.Dir, tokenKeyPath(set)
 	generated, _ := os.ReadFile(keyFile) //nolint:gosec // an unreadable key gets no grace period
 	s := keyhistory.Startup{
-		Source: keyhistory.Derived, Lifetime: set.Auth.TokenExpire,
+		Lifetime: set.Auth.TokenExpire, Cluster: !set.Cluster.Standalone,
 		Generated: strings.TrimSpace(string(generated)), GeneratedAt: modifiedAt(keyFile), LastStart: modifiedAt(filepath.Join(dir, datadir.LockFile)),
 		Converts: !set.Cluster.Standalone && !datadir.Exists(filepath.Join(dir, datadir.NodeID)) && !datadir.Exists(filepath.Join(dir, datadir.Raft)),
 	}
-	if set.Auth.TokenSecret != "" {
-		s.Source = keyhistory.Configured
-	}
-	// tokenSecret calls the function only if the key is neither configured nor derived.
-	secret, err := tokenSecret(set, method, func(string) (string, error) {
-		s.Source = keyhistory.Generated
-		return "", nil
-	})
-	if err != nil {
+	if s.Secret, s.Source, err = chooseTokenKey(set, peerAuth.Method); err != nil {
 		return nil, err
 	}
-	s.Secret = secret
+	if s.Old, err = chooseOldTokenKey(set, peerAuth.OldMethod, s.Secret); err != nil {
+		return nil, err
+	}
 	return keyhistory.Load(filepath.Join(dir, datadir.Secrets, keyHistoryFile), &s), nil
 }
 
@@ -80,7 +72,9 @@ func (e *env) recordTokenKey() {
 		e.log.Warn("the cluster secret replaces the generated token key; login tokens from before the previous start are invalid",
 			"hint", "if clients are denied, restart them, or set the token secret to the content of secrets/token.key on all nodes")
 	case keyhistory.Displaced, keyhistory.Replaced:
-		e.log.Warn("the token key has changed; earlier login tokens are invalid", "hint", "restart the clients that are denied, or restore the previous token secret and cluster secret")
+		e.log.Warn("the token key has changed; earlier login tokens are invalid", "hint", "to keep them, set pharos.auth.token.old-secret or pharos.cluster.old-secret to the previous value")
+	case keyhistory.OldRemoved:
+		e.log.Info("the old token key was removed; its login tokens are invalid")
 	default:
 	}
 	e.saveKeyHistory()
@@ -93,23 +87,26 @@ func (e *env) saveKeyHistory() {
 	}
 }
 
-// acceptRetiredKeys makes signer accept the retired keys of all nodes. It returns the function for
+// exchangeRetiredKeys makes this node accept the retired keys of all nodes. It returns the function for
 // auth.Options.Incomplete, which is nil on a standalone server.
-func acceptRetiredKeys(p *clusterPart, signer *auth.Signer) (incomplete func() bool) {
+func exchangeRetiredKeys(p *clusterPart) (incomplete func() bool) {
 	history := p.env.inputs.keyHistory
-	history.Attach(signer)
 	if p.raft == nil {
 		return nil
 	}
+	isIncomplete := func() bool {
+		keys := history.State()
+		return !p.hasStoredData() || (keys.OldIsGenerated && keys.Old == "")
+	}
 	if history.Source() != keyhistory.Derived {
-		return func() bool { return !p.hasStoredData() }
+		return isIncomplete
 	}
 	x := &keyExchange{cluster: p, history: history, wake: make(chan struct{}, 1), synced: make(chan struct{})}
 	peer.Handle(p.peer, rpcRetiredKeys, x.handle)
 	p.env.clusterLoops = append(p.env.clusterLoops, x.run)
 	p.env.warmUpHooks = append(p.env.warmUpHooks, x.awaitSync)
 	// A node that started without applied Raft entries is also incomplete until it has its peers' retired keys.
-	return func() bool { return !p.hasStoredData() || (!p.resumed && !history.IsSynced()) }
+	return func() bool { return isIncomplete() || (!p.resumed && !history.IsSynced()) }
 }
 
 // keyExchange gives all nodes with the same cluster secret the same retired keys and deadlines. A node

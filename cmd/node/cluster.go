@@ -52,7 +52,7 @@ type clusterPart struct {
 
 	// These fields are zero on a standalone server.
 	id          string
-	keys        *peerkeys.Ring // nil if the nodes have a secret or certificates
+	keys        *peerkeys.Ring // nil if the nodes use only a secret or certificates
 	peer        *peer.Node
 	members     *cluster.Membership
 	raft        *raftlog.Node
@@ -133,7 +133,7 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 	if err != nil {
 		return err
 	}
-	if in.peerAuth.Method == peering.ByDatabase {
+	if in.peerAuth.UsesDatabase() {
 		if err = checkPeersWithNewKeys(ctx, p, credentials); err != nil {
 			return err
 		}

@@ -14,12 +14,13 @@ import (
 // openCredentials returns the credentials for the peer transport of the node at addr. If the nodes
 // authenticate through the external database, it publishes this node's key.
 func (p *clusterPart) openCredentials(ctx context.Context, addr string) (_ peer.Credentials, err error) {
-	p.env.log.Info("node authentication", "method", string(p.env.inputs.peerAuth.Method))
-	if !p.env.inputs.peerAuth.UsesNodeKey() {
-		return p.env.inputs.peerAuth.Credentials, nil
+	a := &p.env.inputs.peerAuth
+	p.env.log.Info("node authentication", "method", string(a.Method))
+	if !a.UsesNodeKey() && !a.UsesDatabase() {
+		return a.Credentials, nil
 	}
 	var exchange peerkeys.Exchange
-	if p.env.inputs.peerAuth.Method == peering.ByDatabase {
+	if a.UsesDatabase() {
 		exchange = peering.ExchangeThrough(p.mainDB, addr)
 	}
 	if p.keys, err = peerkeys.Open(filepath.Join(p.env.settings.Data.Dir, datadir.Secrets), exchange); err != nil {
@@ -32,7 +33,7 @@ func (p *clusterPart) openCredentials(ctx context.Context, addr string) (_ peer.
 			return nil
 		})
 	}
-	return p.keys.Credentials()
+	return a.WithNodeKey(p.keys)
 }
 
 // checkPeerAuth tells the doctor how the nodes authenticate each other, if they share no secret.

@@ -154,7 +154,7 @@ func (p *clusterPart) withUnreachablePeers(err error) error {
 		}
 	}
 	if len(rejected) > 0 {
-		err = fmt.Errorf("%w; authentication failed with peers: %s (all nodes need the same cluster secret, server identity or CA; to change it, restart them together; a changed secret can invalidate login tokens)",
+		err = fmt.Errorf("%w; authentication failed with peers: %s (all nodes need the same cluster secret, server identity or CA; to change the secret, set pharos.cluster.old-secret to its previous value)",
 			err, strings.Join(rejected, ", "))
 	}
 	if len(unreachable) == 0 {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -24,30 +23,28 @@ const (
 
 // sharedTokenKey gives all nodes of a cluster without a secret the same key for signing tokens. The
 // key exists only in the data directories and on the peer connections. It is never in a database,
-// because the recovery copy and backups would publish it.
+// because the recovery copy and backups would publish it. Nodes that are moving to a secret still share
+// the key, as the old key of their rotation.
 //
 // The leader's key is the cluster's key. A node without a key first asks the other nodes, so the
 // leader generates a key only if no reachable node has one. Standby nodes have no leader, so the node
 // with the lowest address generates the key.
 type sharedTokenKey struct {
 	cluster *clusterPart
-	signer  *auth.Signer
+	apply   func(secret string) error
 	file    string
 	secret  atomic.Pointer[string] // "" until this node has a key
 	known   chan struct{}          // closed when this node has a key
 }
 
-// shareTokenKey returns a signer that uses the cluster's key as soon as this node has it. The node
-// is not ready before that.
-func shareTokenKey(p *clusterPart, lifetime time.Duration) (*auth.Signer, error) {
-	k := &sharedTokenKey{
-		cluster: p, signer: auth.NewPendingSigner(lifetime), known: make(chan struct{}),
-		file: filepath.Join(p.env.settings.Data.Dir, datadir.Secrets, tokenKeyFile),
-	}
+// shareTokenKey passes the cluster's key to apply as soon as this node has it, and after each change. The
+// node is not ready before that.
+func shareTokenKey(p *clusterPart, apply func(secret string) error) error {
+	k := &sharedTokenKey{cluster: p, apply: apply, known: make(chan struct{}), file: tokenKeyPath(&p.env.settings)}
 	k.secret.Store(new(""))
 	if datadir.Exists(k.file) {
 		if err := k.loadOrGenerate(); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	peer.Handle(p.peer, rpcTokenKey, func(context.Context, struct{}) (string, error) { return *k.secret.Load(), nil })
@@ -59,7 +56,7 @@ func shareTokenKey(p *clusterPart, lifetime time.Duration) (*auth.Signer, error)
 		}
 		return nil
 	})
-	return k.signer, nil
+	return nil
 }
 
 // run synchronizes the key at startup and after each change of leader, until ctx is canceled.
@@ -142,7 +139,7 @@ func (k *sharedTokenKey) adopt(secret string) error {
 }
 
 func (k *sharedTokenKey) use(secret string) error {
-	if err := k.signer.SetSecret(secret); err != nil {
+	if err := k.apply(secret); err != nil {
 		return &fs.PathError{Op: "load the token key", Path: k.file, Err: err}
 	}
 	if previous := k.secret.Swap(&secret); *previous == "" {

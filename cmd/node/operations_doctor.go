@@ -50,7 +50,7 @@ func (n *Node) buildDiagnosis() {
 	d := diagnosis.Deps{Log: n.env.log, Config: n.config.service}
 	d.Doctor = doctor.New(doctor.Options{
 		Self: self, Version: n.env.version, Skip: n.env.settings.Doctor.Skip,
-		Shared: clusterWideSettings(&n.env.settings), Now: time.Now, Local: checker.checkAll,
+		Shared: n.env.clusterWideSettings, Now: time.Now, Local: checker.checkAll,
 		Auth: n.auth.service, Naming: n.operations.enabled.naming, Config: n.operations.enabled.config,
 		Catalog: n.governance.catalog, Alarms: n.alarms.service, Unsaved: n.env.settings.Backup.Interval == 0,
 		Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft, Dial: checker.dial,
@@ -83,8 +83,12 @@ func (n *Node) buildDiagnosis() {
 }
 
 // clusterWideSettings returns the settings that must be equal on all nodes for them to respond
-// consistently. Secrets are hashed.
-func clusterWideSettings(set *settings.Settings) map[string]string {
+// consistently. Secrets are hashed. During a rotation, the token secret is the value that signs.
+func (e *env) clusterWideSettings() map[string]string {
+	set := e.settings
+	if e.inputs.keyHistory.State().SignsOld {
+		set, _ = set.BeforeRotation() // the startup checks report the error
+	}
 	digest := func(secret string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(secret))) }
 	return map[string]string{
 		"server.servlet.contextPath":                    set.Server.ContextPath,
@@ -228,6 +232,7 @@ func (lc *localChecker) checkAll(ctx context.Context) doctor.Findings {
 	}
 	lc.auth.checkOpenAccess(&found)
 	lc.cluster.checkPeerAuth(lc.self, &found)
+	lc.auth.rotation.check(lc.self, &found)
 	lc.checkAuditLog(ctx, &found)
 	if lc.tls.grpcAllowsPlaintext() {
 		found.Add("grpc_plaintext", lc.self, "port", strconv.Itoa(lc.env.settings.Server.GRPCPort()))

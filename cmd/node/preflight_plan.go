@@ -180,9 +180,14 @@ func (p *preflight) describeKeyChange() []string {
 	case keyhistory.PartlyRetired:
 		return []string{"The server would reject the login tokens from before its last start, because you are adding the cluster secret with this upgrade. To keep them, upgrade first, and then add the secret.", effect}
 	case keyhistory.Displaced:
-		return []string{"The token secret would replace the generated token key, so the server would reject all current login tokens. To keep them, set it to the content of secrets/token.key.", effect}
+		return []string{"The token secret would replace the generated token key, so the server would reject all current login tokens. To keep them, set pharos.auth.token.old-secret=none, or use the content of secrets/token.key as the token secret.", effect}
 	case keyhistory.Replaced:
-		return []string{"The token secret or the cluster secret has changed since the last start, so the server would reject current login tokens.", effect}
+		return []string{"The token secret or the cluster secret has changed since the last start, so the server would reject current login tokens. " +
+			"To keep them, set pharos.auth.token.old-secret or pharos.cluster.old-secret to the previous value, or to none if the secret was unset.", effect}
+	case keyhistory.Rotating:
+		return []string{"The server would accept the login tokens of both the old and the new secret. Remove the old value five minutes after all nodes have the new value."}
+	case keyhistory.OldRemoved:
+		return []string{"The server would reject the login tokens of the old secret. SDKs replace theirs within five minutes after all nodes have the new value."}
 	case keyhistory.Unknown:
 		return []string{"If you are adding a token secret or a cluster secret with this upgrade, the server would reject all current login tokens. To keep them, upgrade first, and then add the cluster secret."}
 	default:
@@ -204,11 +209,11 @@ func (p *preflight) describeTokens() (lines []string) {
 				"and wait until the earlier tokens have expired. Otherwise, restart those clients after you replace the server.",
 		}
 	}
-	if p.startup.generatesKey {
+	if history := p.startup.env.inputs.keyHistory; history != nil && history.Source() == keyhistory.Generated {
 		lines = append(lines, "The generated token key is stored only in the data directory. Every time the server, or the whole cluster, starts without that directory, it rejects all earlier login tokens.",
 			"Set your own token secret (NACOS_AUTH_TOKEN or nacos.core.auth.plugin.nacos.token.secret.key), or keep the data directory on a persistent volume.")
 		if datadir.Exists(filepath.Join(set.Data.Dir, datadir.Secrets, tokenKeyFile)) {
-			lines = append(lines, "Use the content of secrets/token.key as that secret. Any other value invalidates the login tokens of running clients.")
+			lines = append(lines, "Use the content of secrets/token.key as that secret. With any other value, set pharos.auth.token.old-secret=none to keep the login tokens of running clients.")
 		}
 	}
 	return lines

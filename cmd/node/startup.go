@@ -77,7 +77,6 @@ type startup struct {
 	recoveryCopy *persistence.RecoveryCopy
 
 	createsAdmin bool // pharos.auth.admin.password would create the first administrator
-	generatesKey bool // the token key exists only in the data directory
 }
 
 // problem is an error that stops the start, with the doctor check that reports it.
@@ -175,13 +174,8 @@ func (s *startup) buildInputs() {
 
 func (s *startup) buildAuthInputs() {
 	in, a := &s.env.inputs, &s.env.settings.Auth
-	_, err := newSigner(s.env, func(path string) (string, error) { // the server builds it again, because it may have to create the key
-		s.generatesKey = true
-		return peekSecretFile(path)
-	})
-	if err == nil {
-		in.keyHistory, err = loadKeyHistory(&s.env.settings, in.peerAuth.Method)
-	}
+	var err error
+	in.keyHistory, err = loadKeyHistory(&s.env.settings, &in.peerAuth)
 	s.add(err)
 	s.add(auth.CheckIdentity(a.IdentityKey, a.IdentityValue))
 	in.ldap, err = newLDAPAuthenticator(a)
@@ -212,7 +206,7 @@ func (s *startup) buildClusterInputs(ctx context.Context) {
 	}
 	in.peerAuth, err = peering.ChooseAuth(ctx, &set)
 	s.add(err)
-	if dir := filepath.Join(set.Data.Dir, datadir.Secrets); in.peerAuth.UsesNodeKey() {
+	if dir := filepath.Join(set.Data.Dir, datadir.Secrets); in.peerAuth.UsesNodeKey() || in.peerAuth.UsesDatabase() {
 		if _, err := peerkeys.Borrow(dir); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
 			s.add(err)
 		}

@@ -31,6 +31,8 @@ type Auth struct {
 	TokenExpire time.Duration // nacos.core.auth.plugin.nacos.token.expire.seconds
 	TokenCache  bool          // nacos.core.auth.plugin.nacos.token.cache.enable; has no effect
 
+	OldTokenSecret string // pharos.auth.token.old-secret (secret): the previous TokenSecret or NoSecret, during a rotation
+
 	// PublicSecrets lists the token secret and the server identity, separated by a comma, if Load
 	// cleared them because their values are publicly known or unusable.
 	PublicSecrets string
@@ -152,6 +154,7 @@ func (a *Auth) keys() []settingDef {
 			name: token + "secret.key", aliases: []string{p + "default.token.secret.key"}, env: []string{"NACOS_AUTH_TOKEN"}, secret: true,
 			doc: "Base64-encoded key of at least 32 bytes for signing login tokens. If it is empty, publicly known or invalid, Pharos derives the key from the cluster secret. Without a cluster secret, it generates a key in the data directory.", value: text(&a.TokenSecret),
 		},
+		{name: oldTokenSecretKey, secret: true, doc: "Previous value of the token secret, or `none` if it was unset. During a rotation, the server also accepts the login tokens that were signed with this value.", value: text(&a.OldTokenSecret)},
 		{
 			name: token + "expire.seconds", aliases: []string{p + "default.token.expire.seconds"}, env: []string{"NACOS_AUTH_TOKEN_EXPIRE_SECONDS"},
 			doc: "Lifetime of a login token, in seconds.", value: seconds(&a.TokenExpire, time.Second, 10*365*24*time.Hour),

@@ -28,6 +28,7 @@ type Cluster struct {
 	ParallelStart bool // pharos.cluster.parallel-start: no member's creation waits for this node's readiness
 
 	Secret       string   // pharos.cluster.secret (secret): authenticates nodes to each other
+	OldSecret    string   // pharos.cluster.old-secret (secret): the previous Secret or NoSecret, during a rotation
 	Learner      bool     // pharos.cluster.learner: replicate the Raft log without voting
 	FailAccess   int      // nacos.core.member.fail-access-cnt: consecutive missed pings tolerated; one more marks a member DOWN
 	PreferHost   bool     // nacos.inetutils.prefer-hostname-over-ip
@@ -115,6 +116,7 @@ func (c *Cluster) memberKeys() []settingDef {
 		{name: "pharos.cluster.dns", doc: "DNS name that resolves to all cluster nodes, optionally followed by `:port`.", value: text(&c.DNS)},
 		{name: "pharos.cluster.dns.refresh", doc: "Interval between lookups of the name in `pharos.cluster.dns`, in seconds.", value: seconds(&c.DNSRefresh, time.Second, time.Hour)},
 		{name: "pharos.cluster.secret", secret: true, doc: "Shared secret that nodes use to authenticate each other. It must be the same on all nodes. It is optional with an external database, and for a single node.", value: text(&c.Secret)},
+		{name: oldClusterSecretKey, secret: true, doc: "Previous value of `pharos.cluster.secret`, or `none` if it was unset. During a rotation, the node also accepts the nodes and login tokens that use this value.", value: text(&c.OldSecret)},
 		{name: "pharos.cluster.learner", doc: "Run this node as a learner, which replicates all data but does not vote or count toward quorum.", value: boolean(&c.Learner)},
 		{name: "pharos.cluster.parallel-start", doc: "Set to `true` if all nodes are created at the same time, as in a StatefulSet with the `Parallel` policy. Otherwise, a starting node passes its readiness probe while most members are missing from DNS, as `OrderedReady` requires.", value: boolean(&c.ParallelStart)},
 		{name: "nacos.core.member.fail-access-cnt", doc: "Number of consecutive pings that a node can miss. After one more, it is marked `DOWN`.", value: number(&c.FailAccess, 1, 1000)},

@@ -25,8 +25,7 @@ func (l *Loaded) ignorePublicSecrets() {
 	a := &l.Settings.Auth
 	var names []string
 	if secret := a.TokenSecret; secret != "" {
-		_, err := auth.NewSigner(secret, a.TokenExpire)
-		if err != nil || auth.CheckSecret(secret) != nil || isPublicTokenSecret(secret) {
+		if !isUsableTokenSecret(secret) {
 			a.TokenSecret = ""
 			names = append(names, tokenSecretKey)
 		}
@@ -38,6 +37,12 @@ func (l *Loaded) ignorePublicSecrets() {
 		}
 	}
 	a.PublicSecrets = strings.Join(names, ", ")
+}
+
+// isUsableTokenSecret reports whether secret is a valid signing key that is not publicly known.
+func isUsableTokenSecret(secret string) bool {
+	_, err := auth.NewSigner(secret, 0)
+	return err == nil && auth.CheckSecret(secret) == nil && !isPublicTokenSecret(secret)
 }
 
 // isPublicTokenSecret reports whether a secret, or the text that it encodes, is an example, a

@@ -7,6 +7,7 @@ import (
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/hkdf"
+	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
@@ -33,6 +34,8 @@ type Credentials struct {
 	clientKey, serverKey []byte // HMAC keys for the client's and the server's proof
 
 	trusts func(context.Context, ed25519.PublicKey) bool // nil unless TrustedKeys created the credentials
+
+	fallback *Credentials // see WithFallback
 }
 
 // SharedSecret returns credentials that trust every node with the same secret. TLS uses a throwaway
@@ -96,6 +99,31 @@ func TrustedKeys(key ed25519.PrivateKey, trusts func(context.Context, ed25519.Pu
 	c.server.ClientAuth = tls.RequireAnyClientCert
 	c.client.InsecureSkipVerify = true     //nolint:gosec // the handshake verifies the key instead
 	return c, c.deriveKeys("trusted keys") // The HMAC keys are public; the certificate's key authenticates the node.
+}
+
+// WithFallback returns credentials that also authenticate the nodes that have only old, so that the nodes can
+// move to a new secret one at a time. c must come from SharedSecret, and old from SharedSecret or TrustedKeys.
+func (c Credentials) WithFallback(old Credentials) Credentials {
+	c.fallback = &old
+	if old.trusts != nil { // A secret works with any certificate, but old needs the certificates of both ends.
+		c.server = old.server.Clone()
+		c.server.ClientAuth = tls.RequestClientCert
+	}
+	return c
+}
+
+// verifyCaller returns c or its fallback, whichever authenticates the hello of the node that dialed tc.
+func (c *Credentials) verifyCaller(ctx context.Context, tc *tls.Conn, hello, mac []byte) (*Credentials, error) {
+	for ; c != nil; c = c.fallback {
+		want, err := sessionProof(c.clientKey, tc, hello)
+		if err != nil {
+			return nil, err
+		}
+		if hmac.Equal(want, mac) && c.acceptsKey(ctx, tc) {
+			return c, nil
+		}
+	}
+	return nil, ErrUnauthenticated
 }
 
 // acceptsKey reports whether the other end of tc has a trusted key. Credentials that do not use keys

@@ -171,12 +171,9 @@ func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Id
 	if err != nil {
 		return nil, wrap(ErrUnauthenticated, err)
 	}
-	want, err := sessionProof(cred.clientKey, tc, hello)
+	matched, err := cred.verifyCaller(ctx, tc, hello, remoteMAC)
 	if err != nil {
 		return nil, err
-	}
-	if !hmac.Equal(want, remoteMAC) || !cred.acceptsKey(ctx, tc) {
-		return nil, ErrUnauthenticated
 	}
 	var h clientHello
 	if err := json.Unmarshal(hello, &h); err != nil {
@@ -199,7 +196,7 @@ func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Id
 	if err != nil {
 		return nil, err
 	}
-	mac, err := sessionProof(cred.serverKey, tc, remoteMAC, response)
+	mac, err := sessionProof(matched.serverKey, tc, remoteMAC, response)
 	if err != nil {
 		return nil, err
 	}

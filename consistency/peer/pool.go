@@ -171,6 +171,16 @@ func (n *Node) dial(ctx context.Context, addr, purpose string) (*secureConn, err
 // dialVia opens an authenticated connection through the relay at relayAddr, or directly if
 // relayAddr is empty. It fails if the peer is older than the previous release.
 func (n *Node) dialVia(ctx context.Context, addr, relayAddr, purpose string) (*secureConn, error) {
+	credentials := n.opt.Credentials
+	sc, err := n.connect(ctx, addr, relayAddr, purpose, credentials)
+	if errors.Is(err, ErrUnauthenticated) && credentials.fallback != nil {
+		return n.connect(ctx, addr, relayAddr, purpose, *credentials.fallback)
+	}
+	return sc, err
+}
+
+// connect is like dialVia, but makes a single attempt with the given credentials.
+func (n *Node) connect(ctx context.Context, addr, relayAddr, purpose string, credentials Credentials) (*secureConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	stop := context.AfterFunc(n.ctx, cancel) //nolint:contextcheck // canceled by either the caller or the node
@@ -189,7 +199,7 @@ func (n *Node) dialVia(ctx context.Context, addr, relayAddr, purpose string) (*s
 	if d, ok := ctx.Deadline(); ok {
 		_ = nc.SetDeadline(d)
 	}
-	sc, err := clientHandshake(ctx, nc, n.opt.Credentials, n.opt.Self, purpose)
+	sc, err := clientHandshake(ctx, nc, credentials, n.opt.Self, purpose)
 	if err != nil {
 		_ = nc.Close()
 		n.logIncompatible(err)

@@ -1,9 +1,6 @@
 package peer
 
-import (
-	"context"
-	"errors"
-)
+import "errors"
 
 // PreviousRelease is the oldest release that can be in a cluster with this node. It introduced minVersion, so
 // the handshake rejects the nodes of all older releases.
@@ -13,19 +10,6 @@ func errTooOld(member string) *Error {
 	return Errorf(Incompatible, "node %[1]s runs a release older than %[2]s, and cannot be in a cluster with nodes newer than %[2]s; "+
 		"upgrade all nodes to %[2]s first, or stop all nodes before you upgrade them; "+
 		"if the other nodes are already upgraded, stop and upgrade that node", member, PreviousRelease)
-}
-
-// CheckRelease returns an error that matches ErrIncompatible if the peer at addr runs a release that cannot be
-// in a cluster with this node. It returns nil for a peer that is unreachable. It sends the peer no request.
-func (n *Node) CheckRelease(ctx context.Context, addr string) error {
-	sc, err := n.dial(ctx, addr, purposeCalls)
-	if err == nil {
-		_ = sc.Close()
-	}
-	if errors.Is(err, ErrIncompatible) {
-		return err
-	}
-	return nil
 }
 
 // logIncompatible logs a handshake that failed because of the peer's release, once for each error message.

@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -39,6 +40,8 @@ type ConsoleSession struct {
 	Active int64 `json:"a,omitempty"` // the last activity in Unix seconds; set only under an idle timeout
 
 	OriginTag string `json:"o,omitempty"` // identifies the origin of the login; empty for scripts and before 0.7.0
+
+	hasOtherKey bool // the session is not signed with the key that signs new sessions
 }
 
 func (c ConsoleSession) asToken() Token {
@@ -116,7 +119,8 @@ func (s *Signer) encodeSigned(purpose string, v any) (string, error) {
 // decodeSigned verifies that encodeSigned produced text for the same purpose, and decodes it into
 // dst. It reports whether it succeeded.
 func (s *Signer) decodeSigned(purpose, text string, dst any) bool {
-	return s.key.Load().decodeSigned(purpose, text, dst)
+	return s.key.Load().decodeSigned(purpose, text, dst) ||
+		slices.ContainsFunc(s.retiredKeys(), func(k *signingKey) bool { return k.decodeSigned(purpose, text, dst) })
 }
 
 // decodeSigned is like Signer.decodeSigned for one key, which may be nil.
@@ -138,11 +142,12 @@ func (s *Signer) decodeSession(text string) (c ConsoleSession, err error) {
 	if len(text) > maxSessionBytes {
 		return ConsoleSession{}, service.Errorf(service.Unauthorized, msgTokenInvalid)
 	}
-	if s.decodeSigned(purposeSession, text, &c) {
+	if s.key.Load().decodeSigned(purposeSession, text, &c) {
 		return c, nil
 	}
 	for _, old := range s.retiredKeys() {
 		if old.decodeSigned(purposeSession, text, &c) && !c.Issued.Before(old.from) {
+			c.hasOtherKey = true
 			return c, nil
 		}
 	}
@@ -235,13 +240,13 @@ func (s *Service) extendSession(c ConsoleSession, at time.Time) ConsoleSession {
 }
 
 // RenewSession records the user's activity. It restarts the idle timeout if there is one, and
-// otherwise extends the session to its full lifetime once less than half remains. The ID and issue
-// time stay the same, so revocations still apply. text is empty if renewal is not due, if the
-// password has expired, or if the user must log in again at the identity provider.
+// otherwise extends the session to its full lifetime once less than half remains or the signing key
+// has changed. The ID and issue time stay the same, so revocations still apply. text is empty if
+// renewal is not due, if the password has expired, or if the user must log in again at the identity provider.
 func (s *Service) RenewSession(c ConsoleSession) (text string, _ ConsoleSession, err error) {
 	// c.Active is also set if the idle timeout was turned off since the last renewal.
 	hasIdleTimeout := s.policy.IdleTimeout() > 0 || c.Active != 0
-	due := hasIdleTimeout || (time.Until(c.Expires) < s.o.Signer.ttl/2 && !s.isProviderUser(s.snapshots.Load(), c.User))
+	due := hasIdleTimeout || c.hasOtherKey || (time.Until(c.Expires) < s.o.Signer.ttl/2 && !s.isProviderUser(s.snapshots.Load(), c.User))
 	if !due || s.isPasswordExpired(c.User) {
 		return "", c, nil
 	}

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"math"
 	"slices"
 	"time"
 )
@@ -11,6 +12,9 @@ type RetiredKey struct {
 	Secret string    `json:"secret,omitempty"`
 	From   time.Time `json:"from,omitzero"` // tokens and sessions that were issued earlier are rejected
 	Until  time.Time `json:"until"`
+
+	// Configured marks a key of a rotation. It has no deadline, because it ends with its setting.
+	Configured bool `json:"-"`
 }
 
 // SetRetired replaces the retired keys. It skips a key that SetSecret would reject, because that key
@@ -21,6 +25,9 @@ func (s *Signer) SetRetired(keys []RetiredKey) {
 		k, err := newSigningKey(r.Secret)
 		if err == nil {
 			k.from, k.until = r.From, r.Until
+			if r.Configured {
+				k.until = time.Unix(math.MaxUint32, 0)
+			}
 			all = append(all, k)
 		}
 	}

@@ -23,8 +23,8 @@ import (
 // as a node does. If that is impossible, it uses localCredentials.
 func commandCredentials(ctx context.Context, set *settings.Settings) (_ peer.Credentials, release func() error, _ error) {
 	var databaseErr error
-	if a, _ := peering.ChooseAuth(ctx, set); a.Method == peering.ByDatabase && !set.Cluster.Standalone { // localCredentials returns the error
-		credentials, release, err := databaseCredentials(ctx, set)
+	if a, _ := peering.ChooseAuth(ctx, set); a.UsesDatabase() && !set.Cluster.Standalone { // localCredentials returns the error
+		credentials, release, err := databaseCredentials(ctx, set, &a)
 		if err == nil {
 			return credentials, release, nil
 		}
@@ -54,7 +54,7 @@ func localCredentials(ctx context.Context, set *settings.Settings) (peer.Credent
 
 // databaseCredentials publishes a temporary key in the external database. It writes nothing unless
 // the nodes publish their keys there.
-func databaseCredentials(ctx context.Context, set *settings.Settings) (_ peer.Credentials, release func() error, err error) {
+func databaseCredentials(ctx context.Context, set *settings.Settings, a *peering.Auth) (_ peer.Credentials, release func() error, err error) {
 	o, err := databases.External(*set)
 	if err != nil {
 		return peer.Credentials{}, nil, err
@@ -70,7 +70,7 @@ func databaseCredentials(ctx context.Context, set *settings.Settings) (_ peer.Cr
 		return peer.Credentials{}, nil, errors.Join(cmp.Or(err, errNoCommandSecret), db.Close())
 	}
 	keys := peerkeys.Temporary(peering.ExchangeThrough(db, "command"))
-	credentials, err := keys.Credentials()
+	credentials, err := a.WithNodeKey(keys)
 	if err = cmp.Or(err, keys.Sync(ctx)); err != nil {
 		return peer.Credentials{}, nil, errors.Join(fmt.Errorf("no cluster secret is set, so this command needs write access to the external database: %w", err), db.Close())
 	}

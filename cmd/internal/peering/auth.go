@@ -38,7 +38,21 @@ const (
 // Auth is the result of ChooseAuth.
 type Auth struct {
 	Method      AuthMethod
-	Credentials peer.Credentials // zero if the method uses the node's key
+	Credentials peer.Credentials // zero if the method uses the node's key; see WithNodeKey
+	OldMethod   AuthMethod       // the method before a rotation of the cluster secret; otherwise equal to Method
+}
+
+// UsesDatabase reports whether this node trusts the keys in the external database, because the cluster
+// has no secret or is moving to one.
+func (a *Auth) UsesDatabase() bool { return a.Method == ByDatabase || a.OldMethod == ByDatabase }
+
+// WithNodeKey returns the complete credentials of a node for which UsesNodeKey or UsesDatabase is true.
+func (a *Auth) WithNodeKey(keys *peerkeys.Ring) (peer.Credentials, error) {
+	credentials, err := keys.Credentials()
+	if err != nil || a.UsesNodeKey() {
+		return credentials, err
+	}
+	return a.Credentials.WithFallback(credentials), nil
 }
 
 // UsesNodeKey reports whether the nodes share no secret, so that each has a key of its own.
@@ -47,17 +61,35 @@ func (a *Auth) UsesNodeKey() bool { return a.Method == ByDatabase || a.Method ==
 // ChooseAuth decides how the nodes authenticate each other, or returns the error that stops
 // startup. It writes nothing. In order of preference, the nodes use certificates, the cluster secret,
 // a server identity that is strong enough to be that secret, or the external database. A cluster of
-// one needs none of these.
+// one needs none of these. During a rotation, the credentials of the old settings are accepted too.
 func ChooseAuth(ctx context.Context, set *settings.Settings) (Auth, error) {
+	before, err := set.BeforeRotation()
+	if err != nil {
+		return Auth{}, err
+	}
+	a, err := chooseMethod(ctx, set)
+	a.OldMethod = a.Method
+	if err != nil || a.Method != BySecret || set.Cluster.OldSecret == "" {
+		return a, err
+	}
+	old, _ := chooseMethod(ctx, &before) // an error means that these settings admitted no other node
+	a.OldMethod = cmp.Or(old.Method, Alone)
+	if old.Method == BySecret {
+		a.Credentials = a.Credentials.WithFallback(old.Credentials)
+	}
+	return a, nil
+}
+
+func chooseMethod(ctx context.Context, set *settings.Settings) (Auth, error) {
 	if t := set.Cluster.TLS; t.Enabled || t.CertFile != "" {
 		credentials, err := mutualTLSCredentials(t)
-		return Auth{ByCertificate, credentials}, err
+		return Auth{Method: ByCertificate, Credentials: credentials}, err
 	}
 	secret, err := ClusterSecret(*set)
 	switch {
 	case secret != "":
 		credentials, err := peer.SharedSecret(secret)
-		return Auth{BySecret, credentials}, err
+		return Auth{Method: BySecret, Credentials: credentials}, err
 	case set.Cluster.Secret != "":
 		return Auth{}, err
 	case set.Storage.External():

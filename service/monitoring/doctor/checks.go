@@ -52,17 +52,27 @@ var checks = [...]Check{
 	},
 	{
 		"secret_mismatch", Bad, "This node and {from} cannot authenticate each other.",
-		"Give all nodes the same pharos.cluster.secret, or valid certificates from the same certificate authority (CA). Restart each node that you change. Keep the secret that the serving nodes use, because a new secret invalidates the login tokens of running clients, unless a token secret is set.",
+		"Give all nodes the same pharos.cluster.secret, or valid certificates from the same certificate authority (CA). Restart each node that you change. To change the secret without an outage, also set pharos.cluster.old-secret to the value that the serving nodes use.",
 		"Two nodes have different cluster secrets, or do not trust each other's certificates.",
 	},
 	{
+		"rotation_incomplete", Warn, "A secret is being rotated, but these nodes lack the new value or have not confirmed it: {nodes}.",
+		"Restart them one at a time with the same new and old values as this node. Remove a node that no longer exists with `pharos cluster remove`. Keep the old value until then.",
+		"A node has the old value of a secret, and some member is down, runs an earlier release or lacks the new value.",
+	},
+	{
+		"old_secret_accepted", Warn, "This node still accepts the old secret in {keys}.",
+		"After {time}, remove {keys} and restart the nodes one at a time. Until then, SDKs can have login tokens that need the old value.",
+		"All nodes have the new value of a secret, and a node still has the old value.",
+	},
+	{
 		"cluster_trusts_database", Note, "The cluster has no secret, so its nodes authenticate each other through the external database. Anyone who can write to that database can join.",
-		"Make sure that only the nodes can write to the database, and that login tokens outlive the nodes, which needs volumes or a token secret with the content of `secrets/token.key`. Any other token secret invalidates the tokens of running clients. Alternatively, set the same pharos.cluster.secret on all nodes and restart them together, which keeps the tokens valid.",
+		"Make sure that only the nodes can write to the database, and that login tokens outlive the nodes, which needs volumes or a token secret with the content of `secrets/token.key`. Alternatively, add pharos.cluster.secret with pharos.cluster.old-secret=none, and restart the nodes one at a time.",
 		"The nodes publish their public keys in the external database, because no cluster secret or certificate is set.",
 	},
 	{
 		"node_key_unpublished", Warn, "This node cannot publish its key in the external database, so new nodes cannot connect to it: {error}.",
-		"Make the database available, and let the database user write to it. Alternatively, set the same pharos.cluster.secret on all nodes and restart them together.",
+		"Make the database available, and let the database user write to it. Alternatively, add pharos.cluster.secret with pharos.cluster.old-secret=none, and restart the nodes one at a time.",
 		"A node of a cluster without a secret cannot write to the external database.",
 	},
 	{

@@ -41,9 +41,9 @@ type Dial func(ctx context.Context, network, address string) (net.Conn, error)
 type Options struct {
 	Self    string // this node's address
 	Version string
-	Skip    []string          // IDs of the checks to omit from reports
-	Shared  map[string]string // settings that must match on all nodes; values are never reported
-	Unsaved bool              // this node has no backup schedule
+	Skip    []string                 // IDs of the checks to omit from reports
+	Shared  func() map[string]string // returns the settings that must match on all nodes; values are never reported
+	Unsaved bool                     // this node has no backup schedule
 	Now     func() time.Time
 	Local   func(context.Context) Findings // checks the local machine and process
 
@@ -196,7 +196,7 @@ func (s *Service) checkProduction(found *Findings, reports []nodeReport) {
 }
 
 func (s *Service) localReport(ctx context.Context, viewer auth.Viewer) nodeReport {
-	e := nodeReport{Node: s.o.Self, Version: s.o.Version, Shared: s.o.Shared, Unsaved: s.o.Unsaved}
+	e := nodeReport{Node: s.o.Self, Version: s.o.Version, Shared: s.o.Shared(), Unsaved: s.o.Unsaved}
 	var wg sync.WaitGroup
 	if s.o.Peer != nil {
 		wg.Go(func() { e.Links = s.probeMembers(ctx) })

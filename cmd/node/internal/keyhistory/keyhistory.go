@@ -4,6 +4,9 @@
 // If a cluster secret replaces the generated key, that key is retired: its tokens are accepted for
 // one more token lifetime. Any other change of the key ends this grace period. A retired key keeps
 // its entry without the secret afterward, so that a node that missed the end cannot revive the key.
+//
+// A rotation replaces the key without a grace period: the old key is accepted for as long as the settings
+// contain it. The history stores only its digest. See rotation.go.
 package keyhistory
 
 import (
@@ -45,6 +48,8 @@ const (
 	Unknown          // a generated key exists, but the history does not say whether it was in use
 	// PartlyRetired is like Retired, but only for the tokens that were issued since the last start.
 	PartlyRetired
+	Rotating   // the key in use becomes the old key, which stays accepted
+	OldRemoved // the old key of a rotation is no longer accepted
 )
 
 // Startup describes a starting server and its data directory.
@@ -52,6 +57,9 @@ type Startup struct {
 	Source   Source
 	Secret   string        // the signing key; ignored if Source is Generated
 	Lifetime time.Duration // of a token
+
+	Old     *OldKey // nil unless a rotation replaces the key
+	Cluster bool    // other nodes must accept the tokens of this server
 
 	Generated   string    // the generated key, or "" if there is none
 	GeneratedAt time.Time // when the generated key was stored
@@ -70,20 +78,32 @@ type record struct {
 	Source Source `json:"source"`
 	Keys
 	Synced bool `json:"synced,omitempty"`
+
+	Old      string    `json:"old,omitempty"`      // the digest of the old key of a rotation, if it is known
+	SignsOld bool      `json:"signsOld,omitempty"` // some node may not accept the current key yet
+	Switched time.Time `json:"switched,omitzero"`  // when the old key stopped signing
 }
 
-// History is the state of one server. It is safe for concurrent use, except for Save.
+// History is the state of one server. It is safe for concurrent use.
 type History struct {
 	file   string
 	change Change
-	saved  string // the content of the file
+	secret string        // the current key, unless it is generated
+	old    *OldKey       // nil unless a rotation replaces the key
+	saving chan struct{} // a semaphore for Save, which guards saved
+	saved  string        // the content of the file
 
-	mu     sync.Mutex // guards the following fields
-	record record
-	signer *auth.Signer
+	mu        sync.Mutex // guards the following fields
+	record    record
+	generated string // the generated key, or "" while it is unknown
+	signer    *auth.Signer
 }
 
-func digest(secret string) string {
+// Digest identifies a secret to other nodes and in the history. It returns "" for an empty secret.
+func Digest(secret string) string {
+	if secret == "" {
+		return ""
+	}
 	sum := sha256.Sum256([]byte("pharos token key digest 1\n" + secret))
 	return hex.EncodeToString(sum[:16])
 }
@@ -91,16 +111,22 @@ func digest(secret string) string {
 // Load reads the history in file, and applies a startup to it in memory. An unreadable file grants no
 // grace period.
 func Load(file string, s *Startup) *History {
-	h := &History{file: file, record: record{Source: s.Source, Keys: Keys{Retired: map[string]auth.RetiredKey{}}}}
+	h := &History{
+		file: file, secret: s.Secret, old: s.Old, generated: s.Generated, saving: make(chan struct{}, 1),
+		record: record{Source: s.Source, Keys: Keys{Retired: map[string]auth.RetiredKey{}}},
+	}
 	b, err := os.ReadFile(file) //nolint:gosec // the file is in the configured data directory
 	h.saved = string(b)
 	var last record
 	if err == nil {
 		err = json.Unmarshal(b, &last)
 	}
+	if last.SignsOld { // the key that was in use decides what happens to the tokens
+		last.Current, last.Old = last.Old, ""
+	}
 	switch {
 	case s.Source == Generated:
-		if last.Current != "" && last.Current != digest(s.Generated) {
+		if last.Current != "" && last.Current != Digest(s.Generated) {
 			h.change = Replaced
 		}
 		return h
@@ -111,7 +137,8 @@ func Load(file string, s *Startup) *History {
 	default:
 		h.keepSecret(s, &last)
 	}
-	h.record.Current = digest(s.Secret)
+	h.record.Current = Digest(s.Secret)
+	h.applyRotation(s, &last)
 	h.record.eraseExpired()
 	return h
 }
@@ -149,11 +176,11 @@ func (h *History) leaveGenerated(s *Startup) {
 // has changed, all grace periods end.
 func (h *History) keepSecret(s *Startup, last *record) {
 	maps.Copy(h.record.Retired, last.Retired)
-	if last.Source == s.Source && last.Current == digest(s.Secret) {
+	if last.Source == s.Source && last.Current == Digest(s.Secret) {
 		h.record.Synced = last.Synced
 		return
 	}
-	if last.Current != digest(s.Secret) {
+	if last.Current != Digest(s.Secret) {
 		h.change = Replaced
 	}
 	for id := range h.record.Retired {
@@ -168,7 +195,7 @@ func (h *History) retire(s *Startup, from time.Time) {
 	if !from.IsZero() {
 		h.change = PartlyRetired
 	}
-	h.record.Retired[digest(s.Generated)] = auth.RetiredKey{Secret: s.Generated, From: from, Until: time.Now().Add(s.Lifetime).Round(0)}
+	h.record.Retired[Digest(s.Generated)] = auth.RetiredKey{Secret: s.Generated, From: from, Until: time.Now().Add(s.Lifetime).Round(0)}
 }
 
 // displace records the generated key without a grace period. It reports no change if the new secret equals
@@ -177,7 +204,7 @@ func (h *History) displace(s *Startup, change Change) {
 	if s.Secret != s.Generated {
 		h.change = change
 	}
-	h.record.Retired[digest(s.Generated)] = auth.RetiredKey{}
+	h.record.Retired[Digest(s.Generated)] = auth.RetiredKey{}
 }
 
 // eraseExpired removes the secrets whose grace period has ended.
@@ -195,12 +222,50 @@ func (h *History) Change() Change { return h.change }
 // Source returns the origin of the signing key.
 func (h *History) Source() Source { return h.record.Source }
 
-// Attach makes signer accept the retired keys, including those that Merge adds later.
-func (h *History) Attach(signer *auth.Signer) {
+// Attach gives signer its keys, and updates them after each later change.
+func (h *History) Attach(signer *auth.Signer) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.signer = signer
-	signer.SetRetired(slices.Collect(maps.Values(h.record.Retired)))
+	return h.updateSigner()
+}
+
+// UsesGenerated reports whether the current key or the old key is the generated key.
+func (h *History) UsesGenerated() bool {
+	return h.record.Source == Generated || (h.old != nil && h.old.Generated)
+}
+
+// SetGenerated supplies the generated key, after this server has created it or received it from another node.
+func (h *History) SetGenerated(secret string) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.generated = secret
+	h.record.Old = Digest(h.oldSecret())
+	return h.updateSigner()
+}
+
+// currentSecret returns the current key, or "" if it is not known yet. h.mu must be held.
+func (h *History) currentSecret() string {
+	if h.record.Source == Generated {
+		return h.generated
+	}
+	return h.secret
+}
+
+// updateSigner applies the keys to the signer, if there is one. h.mu must be held.
+func (h *History) updateSigner() error {
+	if h.signer == nil {
+		return nil
+	}
+	accepted := slices.Collect(maps.Values(h.record.Retired))
+	if h.old != nil { // both are listed, so that neither is rejected while the signing key changes
+		accepted = append(accepted, auth.RetiredKey{Secret: h.secret, Configured: true}, auth.RetiredKey{Secret: h.oldSecret(), Configured: true})
+	}
+	h.signer.SetRetired(accepted)
+	if secret := h.signingSecret(); secret != "" {
+		return h.signer.SetSecret(secret)
+	}
+	return nil
 }
 
 // Keys returns the keys for another node.
@@ -212,7 +277,8 @@ func (h *History) Keys() Keys {
 }
 
 // Merge adopts the retired keys of a node that signs with the same key, and reports whether anything
-// changed. The earlier deadline of a key wins. Call Attach first.
+// changed. The earlier deadline of a key wins. During a rotation, no grace period is adopted,
+// because the other node may have authenticated with the old secret.
 func (h *History) Merge(other Keys) (changed bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -220,6 +286,9 @@ func (h *History) Merge(other Keys) (changed bool) {
 		return false
 	}
 	for id, k := range other.Retired {
+		if h.old != nil {
+			k = auth.RetiredKey{}
+		}
 		own, known := h.record.Retired[id]
 		if !known || k.Until.Before(own.Until) {
 			h.record.Retired[id], changed = k, true
@@ -227,7 +296,7 @@ func (h *History) Merge(other Keys) (changed bool) {
 	}
 	if changed {
 		h.record.eraseExpired()
-		h.signer.SetRetired(slices.Collect(maps.Values(h.record.Retired)))
+		_ = h.updateSigner() // the signing key has not changed
 	}
 	return changed
 }
@@ -248,6 +317,8 @@ func (h *History) MarkSynced() {
 
 // Save stores the history if it has changed. The caller must hold the data directory's lock.
 func (h *History) Save() error {
+	h.saving <- struct{}{}
+	defer func() { <-h.saving }()
 	h.mu.Lock()
 	b, err := json.Marshal(h.record)
 	h.mu.Unlock()

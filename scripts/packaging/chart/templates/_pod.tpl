@@ -40,6 +40,8 @@ annotations: {{ toJson .Values.podAnnotations }}
 - {name: PHAROS_CONTEXT_PATH, value: {{ quote .Values.contextPath }}}
 - name: PHAROS_CLUSTER_SECRET
   valueFrom: {secretKeyRef: {name: {{ include "pharos.secret" . | quote }}, key: cluster-secret}}
+- name: PHAROS_CLUSTER_OLD_SECRET
+  valueFrom: {secretKeyRef: {name: {{ include "pharos.secret" . | quote }}, key: cluster-old-secret, optional: true}}
 - name: PHAROS_AUTH_ADMIN_PASSWORD
   valueFrom: {secretKeyRef: {name: {{ include "pharos.secret" . | quote }}, key: admin-password}}
 {{- /* PHAROS_SERVER, PHAROS_USER and PHAROS_PASSWORD are for commands that are run with "kubectl exec". */}}

@@ -136,6 +136,7 @@ export const docs: Record<string, string> = {
   'pharos.cluster.dns': '解析为全部成员的 DNS 名称，可带端口',
   'pharos.cluster.dns.refresh': '重新解析 pharos.cluster.dns 的间隔，秒',
   'pharos.cluster.secret': '节点之间相互信任的密钥；所有节点相同。使用外部数据库或只有一个节点时可以不设置',
+  'pharos.cluster.old-secret': 'pharos.cluster.secret 以前的值，以前未设置则填 none；轮换期间仍接受使用该值的节点和登录令牌',
   'pharos.cluster.learner': '只跟随复制日志而不投票：不计入多数派的节点',
   'pharos.cluster.parallel-start': '所有节点同时创建（如 Parallel 策略的 StatefulSet）时设为 true；否则，多数成员尚无 DNS 记录时，启动中的节点也会通过就绪探针',
   'nacos.core.member.fail-access-cnt': '成员连续未应答的次数超过此值后视为 DOWN',
@@ -234,6 +235,7 @@ export const docs: Record<string, string> = {
   'nacos.security.ignore.urls': '不生效。无需认证的接口是固定的',
   'nacos.core.auth.plugin.nacos.token.secret.key':
     '签发登录令牌所用的密钥，Base64 编码，至少 32 字节。为空、已公开或无效时由集群密钥派生；没有集群密钥时会生成密钥并存入数据目录',
+  'pharos.auth.token.old-secret': '令牌密钥以前的值，以前未设置则填 none；轮换期间仍接受用该值签名的登录令牌',
   'nacos.core.auth.plugin.nacos.token.expire.seconds': '登录令牌的有效期，秒',
   'nacos.core.auth.plugin.nacos.token.cache.enable': '不生效。Pharos 始终缓存已验证的令牌',
   'pharos.auth.token.max-lifetime': '命名令牌的最长有效期，如 720h；已有令牌也会按创建时间相应缩短',
