@@ -3,6 +3,7 @@ package middleware
 import (
 	"cmp"
 	"context"
+	"net"
 	"strings"
 
 	"github.com/pharos-registry/pharos/service/auth"
@@ -21,6 +22,8 @@ type Call struct {
 	Remote   string                   // the socket's remote host:port
 	Client   string                   // the SDK version that the client reports; may be empty
 	Proxied  bool                     // the call has a header that proxies add
+	Reported [2]string                // the client's own address, as its connection setup and this call report it
+	Conn     net.Conn                 // the connection that carries the call
 
 	// Filtered indicates that the handler omits resources that the caller cannot read. Permission
 	// to read any part of the namespace is then sufficient.

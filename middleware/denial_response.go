@@ -54,7 +54,7 @@ func (g *Guard) denyRequest(q *Request, err error) error {
 	r := q.HTTP()
 	return g.deny(q.Context(), &denial{
 		access: q.access, management: q.configuredMode, mode: q.mode, err: err, at: q.Arrived,
-		notLocal: func() error { return g.machine.CheckRequest(r) },
+		notLocal: func() error { return g.checkLocal(r) },
 		attrs: func() []any {
 			return []any{"method", r.Method, "path", r.URL.Path, "user", q.User, "address", q.Address(), "client", q.ClientIP(), "credentials", !q.lacksCredentials()}
 		},
@@ -65,7 +65,7 @@ func (g *Guard) denyRequest(q *Request, err error) error {
 func (g *Guard) denyCall(ctx context.Context, c *Call, mode Mode, user string, err error) error {
 	return g.deny(ctx, &denial{
 		access: c.Access, management: g.strictestMode(), mode: mode, err: err, at: time.Now(),
-		notLocal: func() error { return machine.ErrRemote },
+		notLocal: func() error { return g.checkLocalCall(c) },
 		attrs:    func() []any { return []any{"call", c.Name, "user", user, "address", c.Remote} },
 	})
 }

@@ -69,7 +69,7 @@ func (rl *Relay) ToHolder() Middleware {
 // relayParsed relays a request whose body has already been parsed. Unless the request provably did
 // not leave this node, the holder writes its audit record.
 func (rl *Relay) relayParsed(q *Request, holder string) (any, error) {
-	err := rl.send(q.Gin.Writer, q.cloneWithCredentials(), newEnvelope(q, forHolder), holder, holderAcceptTimeout)
+	err := rl.send(q.Gin.Writer, q.cloneWithCredentials(), newEnvelope(q, q.guard, forHolder), holder, holderAcceptTimeout)
 	q.relayed = !errors.Is(err, errNotRelayed)
 	if err == nil {
 		return Answered{}, nil

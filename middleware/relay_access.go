@@ -34,7 +34,7 @@ func (rl *Relay) ConfirmAccess() Middleware {
 func (rl *Relay) isDeniedElsewhere(q *Request) bool {
 	ctx, cancel := context.WithTimeout(q.Context(), backlog.Limit)
 	defer cancel()
-	e := newEnvelope(q, forAccessCheck)
+	e := newEnvelope(q, q.guard, forAccessCheck)
 	e.needs = Impaired
 	for _, node := range rl.responsivePeers() {
 		w := statusRecorder{header: http.Header{}}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
 const (
@@ -75,6 +76,7 @@ type clientConn struct {
 	proto       string // HTTP/1.0 marks a proxy; see package machine
 	tls         bool
 	consolePort bool
+	owner       conn.Owner // who owns the client's socket; unknown if the sender is older than 0.10.0
 }
 
 func clientConnOf(r *http.Request) clientConn {
@@ -87,14 +89,16 @@ type envelope struct {
 	receipt
 }
 
-func newEnvelope(q *Request, reason relayReason) envelope {
-	return envelope{clientConnOf(q.HTTP()), receipt{reason: reason, arrived: q.Arrived}}
+func newEnvelope(q *Request, g *Guard, reason relayReason) envelope {
+	e := envelope{clientConnOf(q.HTTP()), receipt{reason: reason, arrived: q.Arrived}}
+	e.owner = g.ownerToRelay(q)
+	return e
 }
 
 func (e envelope) encode() string {
 	return url.Values{
 		"remote": {e.remote}, "host": {e.host}, "proto": {e.proto}, "reason": {string(e.reason)},
-		"tls": {strconv.FormatBool(e.tls)}, "consolePort": {strconv.FormatBool(e.consolePort)},
+		"tls": {strconv.FormatBool(e.tls)}, "consolePort": {strconv.FormatBool(e.consolePort)}, "owner": {string(e.owner)},
 		"needs": {strconv.Itoa(int(e.needs))}, "age": {time.Since(e.arrived).String()},
 	}.Encode()
 }
@@ -109,7 +113,8 @@ func openEnvelope(r *http.Request) (*http.Request, bool) {
 	}
 	needs, _ := strconv.Atoi(e.Get("needs")) // Both are optional.
 	age, _ := time.ParseDuration(e.Get("age"))
-	r = r.WithContext(context.WithValue(r.Context(), receiptKey{}, receipt{relayReason(e.Get("reason")), Fitness(needs), time.Now().Add(-age)}))
+	ctx := conn.WithOwner(r.Context(), conn.Owner(e.Get("owner")))
+	r = r.WithContext(context.WithValue(ctx, receiptKey{}, receipt{relayReason(e.Get("reason")), Fitness(needs), time.Now().Add(-age)}))
 	r.Header.Del(headerEnvelope)
 	r.RemoteAddr, r.Host = e.Get("remote"), e.Get("host")
 	r.Proto, r.ProtoMajor, r.ProtoMinor = e.Get("proto"), major, minor

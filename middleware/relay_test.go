@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/gin-gonic/gin"
+
+	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
 // requestFromPeer returns a request as it arrives over an encrypted connection from a node on the
@@ -33,14 +35,17 @@ func TestRelayedRequestKeepsItsClientConnection(t *testing.T) {
 		{"remote", func(r *http.Request) { r.RemoteAddr = "192.0.2.1:5" }, facts{address: "192.0.2.1"}},
 		{"bare nginx", func(r *http.Request) { r.Proto = "HTTP/1.0" }, facts{address: "127.0.0.1"}},
 		{"other host", func(r *http.Request) { r.Host = "example.com&host=localhost" }, facts{address: "127.0.0.1"}},
+		{"unknown owner", func(r *http.Request) { *r = *r.WithContext(t.Context()) }, facts{address: "127.0.0.1"}},
 		{"no host", func(r *http.Request) { r.Host = "" }, facts{address: "127.0.0.1"}},
 		{"TLS", func(r *http.Request) { r.TLS = &tls.ConnectionState{} }, facts{address: "127.0.0.1", local: true, https: true}},
 		{"console port", func(r *http.Request) { *r = *AtConsolePort(r) }, facts{address: "127.0.0.1", local: true, consolePort: true}},
 	} {
-		original := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost:8848/", nil)
+		original := httptest.NewRequestWithContext(conn.WithOwner(t.Context(), conn.TrustedOwner), http.MethodGet, "http://localhost:8848/", nil)
 		original.RemoteAddr = "127.0.0.1:5"
 		c.change(original)
-		restored, ok := openEnvelope(requestFromPeer(t, envelope{clientConnOf(original), receipt{reason: forHolder}}.encode()))
+		e := envelope{clientConnOf(original), receipt{reason: forHolder}}
+		e.owner = conn.RequestOwner(original.Context())
+		restored, ok := openEnvelope(requestFromPeer(t, e.encode()))
 		if !ok || reasonOf(restored.Context()) != forHolder {
 			t.Fatalf("%s: the request was rejected, or is not marked as relayed", c.name)
 		}

@@ -86,7 +86,7 @@ func (rl *Relay) WhileUnfit(closing <-chan struct{}, limits *BodyLimits) Middlew
 			if body := q.HTTP().Body; body != nil && body != http.NoBody {
 				setBodyDeadline(q, limits)
 			}
-			out, err := rl.relayOrHold(q, closing)
+			out, err := rl.relayOrHold(q, limits.Guard, closing)
 			if errors.Is(err, errNotRelayed) {
 				return next(q)
 			}
@@ -114,7 +114,7 @@ func (rl *Relay) awaitBacklog(q *Request, maxAge time.Duration) bool {
 
 // relayOrHold offers q to the other nodes, and repeats that while this node is about to serve q
 // itself. It returns errNotRelayed if this node must handle q.
-func (rl *Relay) relayOrHold(q *Request, closing <-chan struct{}) (any, error) {
+func (rl *Relay) relayOrHold(q *Request, g *Guard, closing <-chan struct{}) (any, error) {
 	ctx, interrupt := context.WithCancel(q.Context())
 	defer interrupt()
 	if q.Route.Interrupted != nil {
@@ -128,7 +128,7 @@ func (rl *Relay) relayOrHold(q *Request, closing <-chan struct{}) (any, error) {
 	}
 	for {
 		own := rl.readiness.Fitness()
-		node, err := rl.offer(ctx, q, own)
+		node, err := rl.offer(ctx, q, g, own)
 		_, isClientError := errors.AsType[clientBodyError](err)
 		switch {
 		case err == nil:
@@ -169,8 +169,8 @@ func (rl *Relay) hold(ctx context.Context, q *Request, own Fitness) bool {
 
 // offer sends q to a healthy node, or else to the fittest node that is fitter than own, and returns that
 // node. It returns errNotRelayed if there is none.
-func (rl *Relay) offer(ctx context.Context, q *Request, own Fitness) (node string, err error) {
-	e := newEnvelope(q, forEmptyNode)
+func (rl *Relay) offer(ctx context.Context, q *Request, g *Guard, own Fitness) (node string, err error) {
+	e := newEnvelope(q, g, forEmptyNode)
 	if rl.readiness.HasLog() {
 		e.reason = forUnreadyNode
 	}

@@ -16,7 +16,7 @@ import (
 func setupFlags(f *flag.FlagSet) {
 	f.Bool("create-admin", false, "create the administrator if the server has none yet; --user sets its name (default nacos, or admin if nacos has the public password)")
 	f.Bool("sso", false, "log in with single sign-on (the default if the server has an identity provider and no user is specified)")
-	f.String("code", "", "one-time `code` from the server log, required to create the administrator from another machine")
+	f.String("code", "", "one-time `code` from the server log, required to create the administrator from another machine, or as a user other than the server's user or root")
 }
 
 func noAdminMessage(c *Call) string {
@@ -94,7 +94,8 @@ func createAdmin(ctx context.Context, c *Call, state client.Setup, name, passwor
 	}
 	if !state.Here && code == "" {
 		if _, interactive := stdinTerminal(c); !interactive {
-			return "", Exitf(ExitDenied, "creating the administrator from another machine requires --code with the one-time code from the server log; so does a database with earlier accounts")
+			return "", Exitf(ExitDenied, "creating the administrator from another machine requires --code with the one-time code from the server log; "+
+				"so does a database with earlier accounts, and a user of the server's machine other than the server's user or root")
 		}
 		if code, err = promptLine(ctx, c, "One-time code from the server log:"); err != nil {
 			return "", err

@@ -10,13 +10,20 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
 // fromLocalhost makes a request appear to come from the server's machine. Test requests appear
 // remote by default.
-func fromLocalhost(r *http.Request) { r.RemoteAddr, r.Host = "127.0.0.1:1", "localhost" }
+func fromLocalhost(r *http.Request) { sendFrom(r, "127.0.0.1:1", "localhost") }
+
+// sendFrom gives a request a source address and a host, and a socket of the server's user.
+func sendFrom(r *http.Request, address, host string) {
+	*r = *r.WithContext(conn.WithOwner(r.Context(), conn.TrustedOwner))
+	r.RemoteAddr, r.Host = address, host
+}
 
 // withAuthSwitches returns a function that sets the auth switches for clients, the admin API and
 // the console.

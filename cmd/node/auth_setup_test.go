@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
 // newNode returns a standalone node without an administrator. If change is not nil, it adjusts the
@@ -37,6 +38,9 @@ func inObserveMode(s *settings.Settings) { s.Auth.Mode = string(settings.AuthObs
 func TestFirstAdministratorSetupCode(t *testing.T) {
 	t.Parallel()
 	header := func(k, v string) func(*http.Request) { return func(r *http.Request) { r.Header.Set(k, v) } }
+	owner := func(o conn.Owner) func(*http.Request) {
+		return func(r *http.Request) { *r = *r.WithContext(conn.WithOwner(r.Context(), o)) }
+	}
 	for name, c := range map[string]struct {
 		from, host string
 		code       string
@@ -59,6 +63,9 @@ func TestFirstAdministratorSetupCode(t *testing.T) {
 		"via":                   {from: "127.0.0.1:5000", host: "127.0.0.1:8848", set: header("Via", "1.1 proxy")},
 		"an empty header":       {from: "127.0.0.1:5000", host: "127.0.0.1:8848", set: header("X-Forwarded-For", "")},
 		"a silent proxy":        {from: "127.0.0.1:5000", host: "127.0.0.1:8848", set: func(r *http.Request) { r.Proto, r.ProtoMinor = "HTTP/1.0", 0 }},
+		"another user":          {from: "127.0.0.1:5000", host: "127.0.0.1:8848", set: owner(conn.OtherOwner)},
+		"another user, code":    {from: "127.0.0.1:5000", host: "127.0.0.1:8848", code: "right", set: owner(conn.OtherOwner), may: true},
+		"an unknown user":       {from: "127.0.0.1:5000", host: "127.0.0.1:8848", set: owner(conn.UnknownOwner)},
 		"a name of others":      {from: "127.0.0.1:5000", host: "rebound.example:8848"},
 		"another page":          {from: "127.0.0.1:5000", host: "127.0.0.1:8848", set: header("Origin", "https://page.example")},
 		"another page's fetch":  {from: "127.0.0.1:5000", host: "127.0.0.1:8848", set: header("Sec-Fetch-Site", "cross-site")},
@@ -69,7 +76,7 @@ func TestFirstAdministratorSetupCode(t *testing.T) {
 			g := newNode(t, nil)
 			code := strings.Replace(c.code, "right", g.auth.setupCode, 1)
 			w := g.call(http.MethodPost, g.env.settings.Server.ContextPath+"/v1/auth/users/admin?password=a-first-password&code="+code, func(r *http.Request) {
-				r.RemoteAddr, r.Host = c.from, c.host
+				sendFrom(r, c.from, c.host)
 				if c.set != nil {
 					c.set(r)
 				}

@@ -12,7 +12,7 @@ import (
 
 func withHeaders(pairs ...string) func(*http.Request) {
 	return func(r *http.Request) {
-		r.RemoteAddr, r.Host = "127.0.0.1:5000", "127.0.0.1:8848"
+		sendFrom(r, "127.0.0.1:5000", "127.0.0.1:8848")
 		for i := 0; i < len(pairs); i += 2 {
 			r.Header.Set(pairs[i], pairs[i+1])
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/base/audit"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
@@ -198,7 +199,8 @@ func TestLocalCallerStaysLocalWhenRelayed(t *testing.T) {
 		}
 		l.Ready()
 		call := func(m *nodetest.Member, method, path string, change func(*http.Request)) *httptest.ResponseRecorder {
-			r, w := httptest.NewRequestWithContext(t.Context(), method, "http://localhost/nacos"+consolePath+path, nil), httptest.NewRecorder()
+			ctx := conn.WithOwner(t.Context(), conn.TrustedOwner)
+			r, w := httptest.NewRequestWithContext(ctx, method, "http://localhost/nacos"+consolePath+path, nil), httptest.NewRecorder()
 			r.RemoteAddr = "127.0.0.1:1"
 			r.Header.Set("X-Console", "1")
 			change(r)
@@ -214,6 +216,7 @@ func TestLocalCallerStaysLocalWhenRelayed(t *testing.T) {
 			"bare nginx":       func(r *http.Request) { r.Proto, r.ProtoMinor = "HTTP/1.0", 0 },
 			"forwarding proxy": func(r *http.Request) { r.Header.Set("X-Forwarded-For", callerAddress) },
 			"web page":         func(r *http.Request) { r.Header.Set("Origin", "http://example.com") },
+			"another user":     func(r *http.Request) { *r = *r.WithContext(conn.WithOwner(r.Context(), conn.OtherOwner)) },
 			"forged relay header": func(r *http.Request) {
 				r.RemoteAddr = "198.51.100.1:1" // scripts/alone gives callerAddress to this machine
 				r.Header.Set("Pharos-Relayed-Conn", "remote=127.0.0.1:1&host=localhost&proto=HTTP/1.1")

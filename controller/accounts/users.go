@@ -89,6 +89,9 @@ func (d *Deps) setUpAdmin(q *middleware.Request, password string) (auth.FirstAdm
 	case d.Auth.SetupState().NeedsCode:
 		return auth.FirstAdmin{}, auth.ErrSetupCode
 	}
+	if err := q.CheckOwner(); err != nil {
+		return auth.FirstAdmin{}, service.Errorf(service.Forbidden, "creating the first administrator over this connection (%s) requires the one-time code from the server log", err.Error())
+	}
 	return auth.FirstAdmin{}, errRemoteSetup
 }
 

@@ -2,7 +2,8 @@
 //
 // A [Budget] limits the number of open connections across listeners. The connections that it
 // accepts also avoid most of the system calls that net/http makes around each request. [HungUp]
-// detects requests whose clients gave up while the process was paused.
+// detects requests whose clients gave up while the process was paused. [OwnerOf] tells which user of
+// this machine opened a connection.
 //
 // [Memory] limits the bytes that the requests and responses on all connections hold.
 package conn
@@ -11,6 +12,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -128,6 +130,7 @@ type countedConn struct {
 	listener *limitedListener
 	once     sync.Once
 	headers  headerMeter
+	owner    atomic.Pointer[Owner] // nil until OwnerOf needs it
 }
 
 // Socket returns the underlying connection, without the optimizations for net/http. The caller must

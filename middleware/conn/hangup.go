@@ -9,7 +9,7 @@ import (
 
 type contextKey struct{}
 
-// WithConn stores c in the context for HungUp. Use it as http.Server.ConnContext.
+// WithConn stores c in the context for HungUp and RequestOwner. Use it as http.Server.ConnContext.
 func WithConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, contextKey{}, c)
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,10 +21,14 @@ const refreshInterval = 5 * time.Second
 // ErrRemote means that a request's source address belongs to another machine.
 var ErrRemote = errors.New("the request comes from another machine")
 
-var errProxied = errors.New("the request has passed through a proxy")
+var (
+	errProxied  = errors.New("the request has passed through a proxy")
+	errReported = errors.New("the client reports the address of another machine, as it does through a proxy or a forwarded port")
+)
 
 // Machine holds the addresses and host aliases of this machine.
 type Machine struct {
+	name      string // the host name
 	hosts     hostsFile
 	addresses atomic.Pointer[addressList]
 }
@@ -34,7 +39,10 @@ type addressList struct {
 }
 
 // New returns a Machine that reads host aliases from hostsPath, which is normally [HostsPath].
-func New(hostsPath string) *Machine { return &Machine{hosts: hostsFile{path: hostsPath}} }
+func New(hostsPath string) *Machine {
+	name, _ := os.Hostname() // on failure, only addresses count
+	return &Machine{name: name, hosts: hostsFile{path: hostsPath}}
+}
 
 // CheckRequest returns nil if r comes from a process of this machine that acts for neither another
 // machine nor another site. Otherwise it returns the reason.
@@ -46,6 +54,27 @@ func (m *Machine) CheckRequest(r *http.Request) error {
 		return errProxied
 	}
 	return m.CheckPage(r)
+}
+
+// CheckCall is the counterpart of [Machine.CheckRequest] for a gRPC request from the address remote.
+// proxied is true if it has a header that proxies add. reported holds the addresses that the client
+// reports for itself, which may be empty.
+func (m *Machine) CheckCall(remote string, proxied bool, reported ...string) error {
+	switch {
+	case !m.HasAddress(remote):
+		return ErrRemote
+	case proxied:
+		return errProxied
+	case slices.ContainsFunc(reported, m.isOtherMachine):
+		return errReported
+	}
+	return nil
+}
+
+// isOtherMachine reports whether a client's own address names another machine. The Java SDK can be set
+// to report its host name.
+func (m *Machine) isOtherMachine(address string) bool {
+	return address != "" && !m.HasAddress(address) && !IsLocalhost(address) && !strings.EqualFold(address, m.name)
 }
 
 // HasAddress reports whether an IP address, with or without a port, belongs to this machine.

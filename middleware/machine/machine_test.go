@@ -55,3 +55,18 @@ func TestCheckRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckCall(t *testing.T) {
+	m := machine.New(machine.HostsPath())
+	name, _ := os.Hostname()
+	for reported, isLocal := range map[string]bool{
+		"": true, "127.0.1.1": true, "[::1]": true, "localhost": true, name: true, otherMachine: false, "other.example": false,
+	} {
+		if err := m.CheckCall("127.0.0.1:1", false, "", reported); (err == nil) != isLocal {
+			t.Errorf("a client that reports %q: got %v", reported, err)
+		}
+	}
+	if m.CheckCall(otherMachine+":1", false, "127.0.0.1") == nil || m.CheckCall("127.0.0.1:1", true) == nil {
+		t.Error("a remote or proxied call counts as local")
+	}
+}

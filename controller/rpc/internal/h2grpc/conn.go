@@ -96,6 +96,9 @@ func newConn(s *Server, accepted net.Conn) *Conn {
 // RemoteAddr returns the client's address.
 func (c *Conn) RemoteAddr() net.Addr { return c.accepted.RemoteAddr() }
 
+// NetConn returns the connection that the listener accepted. The caller must not read from or write to it.
+func (c *Conn) NetConn() net.Conn { return c.accepted }
+
 // serve performs the handshake and starts the reader.
 func (c *Conn) serve() {
 	if err := c.handshake(); err != nil {
