@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/internal/pendingreset"
@@ -64,19 +65,18 @@ func (p *authPart) bootstrapClusterAdmin(ctx context.Context) error {
 	}
 }
 
-var errPublicAdmin = errors.New("authentication is enforced, but the database's only administrator, nacos, has the public default password, which grants no access; " +
-	"start with pharos.auth.mode=observe (PHAROS_AUTH_MODE), create an administrator with `pharos login --create-admin` or pharos.auth.admin.password, " +
-	"issue credentials to the applications, and then set pharos.auth.mode=enforce")
-
-// checkPublicAdmin fails if the server would enforce authentication on an external database whose only
-// administrator has the public password. Applications probably log in with it, and would all be denied.
+// checkPublicAdmin fails if the server would enforce authentication on an external database whose
+// administrators all have the public password. Applications probably log in with it, and would all be denied.
 func (p *authPart) checkPublicAdmin() error {
 	set := &p.env.settings
 	hasProvider := set.Auth.SystemType == "oidc" || (set.Auth.SystemType == "ldap" && set.Auth.LDAP.AdminGroup != "")
-	if set.Auth.Client() == settings.AuthEnforce && set.Storage.External() && !hasProvider && p.service.HasOnlyPublicAdmin() {
-		return errPublicAdmin
+	admins := p.service.OnlyPublicAdmins()
+	if set.Auth.Client() != settings.AuthEnforce || !set.Storage.External() || hasProvider || len(admins) == 0 {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("authentication is enforced, but every administrator in the database has the public default password, which grants no access (%s); "+
+		"start with pharos.auth.mode=observe (PHAROS_AUTH_MODE), create an administrator with `pharos login --create-admin` or pharos.auth.admin.password, "+
+		"issue credentials to the applications, and then set pharos.auth.mode=enforce", strings.Join(admins, ", "))
 }
 
 // logIgnoredPassword logs that pharos.auth.admin.password has no effect once an administrator
@@ -99,7 +99,7 @@ func (p *authPart) logSetupCode() {
 	case state.NeedsCode:
 		p.env.log.Warn("no administrator can log in; create one with this one-time code", "call", call, "code", p.setupCode, "user", state.User)
 	default:
-		p.env.log.Info("no administrator exists yet; create one from this machine, or from another machine with this one-time code", "call", call, "code", p.setupCode, "user", state.User)
+		p.env.log.Info("no administrator exists yet; create one on this machine as the server's user or root, or from anywhere with this one-time code", "call", call, "code", p.setupCode, "user", state.User)
 	}
 }
 
@@ -109,7 +109,7 @@ func (p *authPart) hasSetupCode(q *middleware.Request) bool {
 }
 
 // canCreateAdmin reports whether the caller may create the first administrator. The caller must
-// present the setup code. On a new server, it is enough to connect from this machine without a proxy.
+// present the setup code. On a new server, it is enough that the caller is [middleware.Request.Local].
 func (p *authPart) canCreateAdmin(q *middleware.Request) bool {
 	return p.hasSetupCode(q) || (q.Local() && !p.service.SetupState().NeedsCode)
 }

@@ -220,7 +220,7 @@ func (lc *localChecker) checkAll(ctx context.Context) doctor.Findings {
 			found.Add("no_admin", "")
 		}
 	}
-	if lc.auth.service.HasPublicPassword() {
+	if len(lc.auth.service.PublicPasswordUsers()) > 0 {
 		found.Add("public_password", "")
 	}
 	if lc.auth.service.HasShippedPassword() {

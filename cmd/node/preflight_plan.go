@@ -233,8 +233,8 @@ func (p *preflight) describeAccounts(ctx context.Context) (lines []string) {
 	case set.Auth.AdminPassword != "" && p.startup.auth.service.HasAdmin():
 		lines = append(lines, "pharos.auth.admin.password would be ignored, because an administrator exists. Log in with the existing password.")
 	}
-	if p.startup.auth.service.HasPublicPassword() {
-		lines = append(lines, "The user nacos has the public default password, and therefore no permissions. Clients that send it are anonymous, and are denied where a login is required.")
+	for _, name := range p.startup.auth.service.PublicPasswordUsers() {
+		lines = append(lines, "The user "+name+" has the public default password, and therefore no permissions. Clients that send it are anonymous, and are denied where a login is required.")
 	}
 	add := func(text string, names, except []string) {
 		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(except, name) || slices.Contains(promoted, name) })

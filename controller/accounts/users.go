@@ -41,7 +41,7 @@ func (h *userHandlers) login(q *middleware.Request) (any, error) {
 	case err == nil && isBrowserLogin(q):
 		s, err = h.Auth.AdmitBrowser(s)
 	case errors.Is(err, auth.ErrPublicPassword) && !isBrowserLogin(q) && h.Guard.AdmitsAnonymous(q):
-		s, err = h.Auth.AnonymousLogin(), nil
+		s, err = h.Auth.AnonymousLogin(user), nil
 	}
 	if err != nil {
 		return nil, err

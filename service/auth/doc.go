@@ -22,7 +22,7 @@
 //     on every use, even if the token is cached.
 //   - A named token never has more permissions than its creator currently has.
 //   - A suspended account has no permissions, and none of its credentials is valid. An account is
-//     suspended while it is disabled, or while it is AdminName with the public password.
+//     suspended while it is disabled, or while it has the public password and is AdminName or holds AdminRole.
 //   - A new local user does not inherit the login tokens or named tokens of a deleted user.
 //
 // # Locks

@@ -96,15 +96,15 @@ type passwordCheck struct {
 // checkPassword verifies a password, and that its account may use one. Every route
 // that accepts a password calls it. It ignores password expiry.
 func (s *Service) checkPassword(ctx context.Context, a passwordCheck) (string, error) {
-	isPublicPair := a.user == AdminName && a.password == publicPassword
-	if isPublicPair && s.HasPublicPassword() { // there is nothing to guess, so neither throttling nor a lockout applies
+	isPublic := isPublicPassword(a.password)
+	if isPublic && s.snapshots.Load().hasPublicPassword(a.user) { // there is nothing to guess, so neither throttling nor a lockout applies
 		return "", ErrPublicPassword
 	}
 	name, err := s.matchPassword(ctx, a)
 	switch {
 	case err != nil:
 		return name, err
-	case isPublicPair && name == AdminName: // the hash is too expensive for publicHashCheck, or has just changed
+	case isPublic && (name == AdminName || s.IsAdmin(name)): // the hash is too expensive for publicHashCheck, or LDAP accepted the password
 		return "", ErrPublicPassword
 	}
 	if s.admitPassword(name) != nil && a.mayWait { // another node may have just marked or enabled the account
@@ -124,7 +124,7 @@ func (s *Service) checkPassword(ctx context.Context, a passwordCheck) (string, e
 // admitPassword returns an error if even the correct password of a user grants no access.
 func (s *Service) admitPassword(user string) error {
 	switch {
-	case user == AdminName && s.HasPublicPassword():
+	case s.snapshots.Load().hasPublicPassword(user):
 		return ErrPublicPassword
 	case s.IsDisabled(user):
 		return errDisabled
@@ -197,7 +197,7 @@ func (s *Service) loginHash(user, password string) string {
 
 // isLDAPPlaceholder reports whether password could match only the row that Nacos creates for an LDAP user.
 func (s *Service) isLDAPPlaceholder(user, password string) bool {
-	return strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || (s.o.Second != nil && password == publicPassword))
+	return strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || (s.o.Second != nil && isPublicPassword(password)))
 }
 
 // hashOf returns the user's stored password hash, or "".

@@ -31,7 +31,7 @@ type scanResult struct {
 	isDefault bool
 }
 
-// HasShippedPassword reports whether a user other than AdminName can log in with the default password
+// HasShippedPassword reports whether a user who is not suspended can log in with the default password
 // of Nacos. If many passwords are unchecked, Run checks the rest, and a later call includes them.
 func (s *Service) HasShippedPassword() bool {
 	start := time.Now()
@@ -57,20 +57,16 @@ func (s *Service) finishPasswordScans(ctx context.Context) {
 }
 
 // scanPasswords reports whether a user is known to have the default password. It checks new hashes
-// while mayCompare returns true, starting with the administrators.
+// while mayCompare returns true.
 func (s *Service) scanPasswords(mayCompare func() bool) (found bool) {
-	var names []string
-	for _, a := range s.snapshots.Load().admins {
-		names = append(names, a.name)
-	}
-	for _, name := range append(names, s.Users("", false)...) {
+	for _, name := range s.Users("", false) {
 		found = s.hasDefaultPassword(name, mayCompare) || found
 	}
 	return found
 }
 
 func (s *Service) hasDefaultPassword(user string, mayCompare func() bool) bool {
-	if s.snapshots.Load().users[user].isSuspended() {
+	if u := s.snapshots.Load().users[user]; u == nil || u.isSuspended() || u.admin { // markPublicPasswords checks the administrators
 		return false
 	}
 	hash := s.hashOf(user)
@@ -86,7 +82,7 @@ func (s *Service) hasDefaultPassword(user string, mayCompare func() bool) bool {
 	if !mayCompare() {
 		return false
 	}
-	isDefault := bcrypt.CompareHashAndPassword([]byte(hash), []byte(publicPassword)) == nil
+	isDefault := isPublicHash(hash)
 	s.scan.results.Store(user, scanResult{hash, isDefault})
 	if isDefault {
 		s.tables.logDefaultPassword(user)

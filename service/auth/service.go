@@ -258,7 +258,7 @@ func (s *Service) deferRejection(err error) error {
 // expired nor revoked.
 func (s *Service) validateToken(token string) (Token, error) {
 	if token == AnonymousToken {
-		return Token{}, s.snapshots.Load().rejectionOf(AdminName)
+		return Token{}, s.snapshots.Load().rejectionOf("")
 	}
 	now := time.Now()
 	t, isCached := s.tokens.GetIfPresent(token)

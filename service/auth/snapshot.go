@@ -23,6 +23,7 @@ type snapshot struct {
 	hasAdminRole     bool       // some name has AdminRole, even if no one can log in with it; the public password does not count
 	hasProviderAdmin bool       // a user or group of LDAP or an identity provider has AdminRole
 	admins           []*account // the holders of AdminRole who can log in
+	publicUsers      []string   // the sorted names of the accounts with publicPassword
 
 	// The following fields are derived from records; see snapshotStore.
 	recordVersion  uint64                             // the value of snapshotStore.changes that this snapshot includes
@@ -41,7 +42,7 @@ type account struct {
 	admin              bool
 	stored             bool          // the account has a row in the users table
 	disabled           bool          // the row has enabled=0
-	publicPassword     bool          // the account is AdminName, and has the password of the Nacos schema
+	publicPassword     bool          // the account is AdminName or holds AdminRole, and has the password of the Nacos schema
 	spellings          []*account    // other spellings of the name, whose roles apply; see linkSpellings
 	external           *externalUser // the record of an external user; otherwise nil
 	linkedNames        []string      // all names of an external user

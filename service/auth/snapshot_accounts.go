@@ -26,9 +26,10 @@ func readAccounts(ctx context.Context, store *persistence.DB, methods loginMetho
 	if err := d.linkSpellings(ctx, store); err != nil {
 		return nil, err
 	}
+	d.markPublicPasswords(public, methods)
 	var publicNames []*account
-	if u := d.users[AdminName]; u != nil && public.matches(u.passwordHash) {
-		u.publicPassword, publicNames = true, u.roleSources()
+	for _, name := range d.publicUsers {
+		publicNames = append(publicNames, d.users[name].roleSources()...)
 	}
 	d.hasAdminRole = slices.ContainsFunc(roles.Items, func(r persistence.Role) bool {
 		return r.Role == AdminRole && !slices.Contains(publicNames, d.users[r.User])

@@ -136,8 +136,10 @@ func (l *tableLoader) install(d *snapshot, reload, changes uint64) {
 		return
 	}
 	l.installedReload = reload
-	if d.hasPublicPassword() && !l.snapshots.Load().hasPublicPassword() {
-		l.log.Warn("user has the public default password of Nacos, and therefore no permissions; clients that send it are anonymous", "user", AdminName)
+	for _, name := range d.publicUsers {
+		if !l.snapshots.Load().hasPublicPassword(name) {
+			l.log.Warn("user has the public default password of Nacos, and therefore no permissions; clients that send it are anonymous", "user", name)
+		}
 	}
 	l.snapshots.Store(d)
 	l.loadedChanges.Store(changes)

@@ -102,7 +102,7 @@ func TestPublicPasswordCannotBeSet(t *testing.T) {
 	_, errCreate := s.CreateAdmin(ctx, "nacos")
 	_, errSetup := s.SetUpAdmin(ctx, AdminName, "nacos", true)
 	_, errReset := s.PreparePasswordReset("", "nacos")
-	for i, err := range []error{errCreate, errSetup, errReset, s.ChangePassword(ctx, AdminName, "nacos")} {
+	for i, err := range []error{errCreate, errSetup, errReset, s.ChangePassword(ctx, AdminName, "nacos"), s.ChangePassword(ctx, AdminName, "nacos\x00nacos")} {
 		if !errors.Is(err, ErrPublicPasswordChosen) {
 			t.Errorf("call %d: error = %v, want ErrPublicPasswordChosen", i, err)
 		}
@@ -124,7 +124,7 @@ func TestNoAdministratorGetsThePublicPassword(t *testing.T) {
 
 func TestAnonymousTokenNeverIdentifiesAUser(t *testing.T) {
 	s := withPublicAdmin(t)
-	token := s.AnonymousLogin().Token
+	token := s.AnonymousLogin(AdminName).Token
 	if user, err := s.Token(token); user != "" || !errors.Is(err, ErrPublicPassword) {
 		t.Errorf("Token() = %q, %v, want ErrPublicPassword", user, err)
 	}
@@ -145,8 +145,8 @@ func TestSetupLeavesThePublicAccountUnlessItIsNamed(t *testing.T) {
 		}
 		admin, err := s.SetUpAdmin(ctx, c.user, password, false)
 		requireNoError(t, err)
-		if admin.User != c.want || !s.IsAdmin(c.want) || s.HasPublicPassword() == (c.want == AdminName) {
-			t.Errorf("%+v: created %q; the public password remains: %t", c, admin.User, s.HasPublicPassword())
+		if admin.User != c.want || !s.IsAdmin(c.want) || (len(s.PublicPasswordUsers()) > 0) == (c.want == AdminName) {
+			t.Errorf("%+v: created %q; the public password remains for %q", c, admin.User, s.PublicPasswordUsers())
 		}
 	}
 }
@@ -158,5 +158,57 @@ func TestImportStoresTheDisabledFlag(t *testing.T) {
 		if _, err := s.Login(t.Context(), "wang", password, ""); (err != nil) != disabled {
 			t.Errorf("import %d, disabled %t: Login() error = %v", i, disabled, err)
 		}
+	}
+}
+
+func TestPublicPasswordMakesNoAdministratorUnderAnyName(t *testing.T) {
+	ctx, s := t.Context(), withDeveloper(t)
+	for _, name := range []string{"root", "admin"} {
+		requireNoError(t, Importer{s.Service}.User(ctx, name, cheapHash(t, "nacos"), false))
+		if _, err := s.Login(ctx, name, "nacos", ""); err != nil {
+			t.Errorf("%s as an ordinary user: Login() error = %v", name, err)
+		}
+		requireNoError(t, Importer{s.Service}.Role(ctx, AdminRole, name))
+		if _, err := s.Login(ctx, name, "nacos", ""); !errors.Is(err, ErrPublicPassword) {
+			t.Errorf("%s: Login() error = %v, want ErrPublicPassword", name, err)
+		}
+	}
+	if got := s.OnlyPublicAdmins(); s.HasAdmin() || s.HasShippedPassword() || !slices.Equal(got, []string{"admin", "root"}) {
+		t.Errorf("HasAdmin() = %t, HasShippedPassword() = %t, OnlyPublicAdmins() = %q", s.HasAdmin(), s.HasShippedPassword(), got)
+	}
+	if _, err := s.Token(s.AnonymousLogin("root").Token); !errors.Is(err, ErrPublicPassword) {
+		t.Errorf("the anonymous token: error = %v, want ErrPublicPassword", err)
+	}
+	if admin, err := s.SetUpAdmin(ctx, "", password, false); err != nil || admin.User != AdminName || len(s.OnlyPublicAdmins()) > 0 {
+		t.Errorf("SetUpAdmin() = %+v, %v", admin, err)
+	}
+	reset, err := s.PreparePasswordReset("root", password)
+	requireNoError(t, err)
+	requireNoError(t, s.ResetPassword(ctx, reset))
+	if got := s.PublicPasswordUsers(); !s.IsAdmin("root") || !slices.Equal(got, []string{"admin"}) {
+		t.Errorf("after a reset: IsAdmin() = %t, PublicPasswordUsers() = %q", s.IsAdmin("root"), got)
+	}
+}
+
+func TestLDAPPlaceholderSuspendsOnlyIfItCanLogIn(t *testing.T) {
+	for _, ldap := range []bool{true, false} {
+		const name = ldapPrefix + "ann"
+		d := newSnapshot([]persistence.User{{Name: name, Password: cheapHash(t, "nacos")}}, []persistence.Role{{Role: AdminRole, User: name}}, nil)
+		d.markPublicPasswords(&publicHashCheck{}, loginMethods{ldap: ldap})
+		if d.hasPublicPassword(name) == ldap {
+			t.Errorf("LDAP %t: the suspended users are %q", ldap, d.publicUsers)
+		}
+	}
+}
+
+func TestReloadRepeatsNoComparison(t *testing.T) {
+	s, _ := withAdministrator(t)
+	check := &s.tables.public
+	check.mu.Lock()
+	check.results[s.hashOf(AdminName)] = func() bool { return true } // a comparison would return false
+	check.mu.Unlock()
+	requireNoError(t, s.Reload(t.Context()))
+	if len(s.PublicPasswordUsers()) != 1 {
+		t.Error("the reload compared a known hash again")
 	}
 }

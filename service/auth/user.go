@@ -63,7 +63,7 @@ func checkUser(name, password string) error {
 	case IsNamed(password):
 		return service.Errorf(service.BadParam, "the password must not have the same format as a named token; choose another password").
 			Because("password_like_token").At("password")
-	case name == AdminName && password == publicPassword:
+	case name == AdminName && isPublicPassword(password):
 		return ErrPublicPasswordChosen
 	case password == "":
 		return service.Errorf(service.BadParam, "password is blank").Because("required").At("password")
@@ -137,7 +137,7 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 	switch u := s.snapshots.Load().users[name]; {
 	case u == nil || !u.stored:
 		return service.Errorf(service.BadParam, "user %s not exist!", name).Because("user_missing", "name", name).At("username")
-	case password == publicPassword && u.holdsAdminRole():
+	case isPublicPassword(password) && u.holdsAdminRole():
 		return ErrPublicPasswordChosen
 	}
 	if err := s.checkNewPassword(ctx, name, password); err != nil {

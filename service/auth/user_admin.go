@@ -86,7 +86,7 @@ func (s *Service) SetupState() SetupState {
 	}
 	state.Replaces = taken[foldName(state.User)]
 	lostAdmins := len(d.admins) == 0 && s.tables.hadAdmin.Load() // for example, a restore has emptied the tables
-	state.NeedsCode = (taken[foldName(AdminName)] && !d.hasPublicPassword()) || d.hasAdminRole || lostAdmins
+	state.NeedsCode = (taken[foldName(AdminName)] && !d.hasPublicPassword(AdminName)) || d.hasAdminRole || lostAdmins
 	return state
 }
 
@@ -120,7 +120,7 @@ func (s *Service) SetUpAdmin(ctx context.Context, user, password string, hasCode
 		return FirstAdmin{}, err
 	}
 	return s.setUpAdmin(ctx, user, password, func(admin FirstAdmin, exists bool) error {
-		takesOver := exists && (admin.User != AdminName || !s.HasPublicPassword())
+		takesOver := exists && !s.snapshots.Load().hasPublicPassword(admin.User)
 		if !hasCode && (takesOver || s.SetupState().NeedsCode) {
 			return ErrSetupCode
 		}
@@ -164,10 +164,9 @@ func (s *Service) setUpAdmin(ctx context.Context, user, password string, allow f
 	return admin, s.grantAdminRole(ctx, admin.User)
 }
 
-// checkAdmin validates the credentials that setup or a reset gives an administrator. It rejects the
-// public password under any name, because the default names are public too.
+// checkAdmin validates the credentials that setup or a reset gives an administrator.
 func checkAdmin(name, password string) error {
-	if password == publicPassword {
+	if isPublicPassword(password) {
 		return ErrPublicPasswordChosen
 	}
 	return checkUser(name, password)

@@ -34,7 +34,7 @@ func InspectAccounts(ctx context.Context, store *persistence.DB, o InspectOption
 	}
 	for name, u := range d.users {
 		switch {
-		case u.publicPassword: // see Service.HasPublicPassword
+		case u.publicPassword: // see Service.PublicPasswordUsers
 			continue
 		case u.disabled:
 			a.Disabled = append(a.Disabled, name)

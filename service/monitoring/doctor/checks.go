@@ -280,14 +280,14 @@ var checks = [...]Check{
 	// Checks of access control, server switches and clients.
 	{ID: "no_admin"},
 	{
-		"public_password", Warn, "The user nacos has the public default password, so it has no permissions, and its tokens are invalid.",
-		"Applications that send this password are anonymous, so give them tokens. Then delete the user with `pharos user delete`, or change the password with `pharos user password nacos`, which restores the user's roles and named tokens.",
-		"The user `nacos` has the password `nacos`.",
+		"public_password", Warn, "An administrator or the user nacos has the public default password, so that user has no permissions, and its tokens are invalid.",
+		"Applications that send this password are anonymous, so give them tokens. Then delete the user with `pharos user delete`, or change the password with `pharos user password NAME`, which restores the user's roles and named tokens. The server log names the user.",
+		"A holder of `ROLE_ADMIN` or the user `nacos` has the password `nacos`.",
 	},
 	{
 		"default_password", Bad, "A user can log in with the default password of Nacos.",
 		"Change the password with `pharos user password NAME`, or under Access › Users in the console. Applications that use the old password lose access, so give them tokens first. The server log names the user.",
-		"A user other than `nacos` has the password `nacos`.",
+		"Any other user has the password `nacos`.",
 	},
 	{
 		"audit_log_has_passwords", Bad, "An earlier release wrote passwords to the audit log in plain text: {files}.",
