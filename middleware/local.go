@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	errOtherOwner = errors.New("the connection belongs to another user of the server's machine, as that of a proxy does; " +
+	errOtherOwner = errors.New("the connection belongs to another user of the server's machine, such as a proxy's; " +
 		"only the server's user and root are trusted, so connect directly as one of them, for example with sudo")
 	errUnknownOwner = errors.New("the server cannot tell which user of its machine opened the connection, " +
 		"for example because of address translation or a sandbox")

@@ -90,7 +90,7 @@ func (d *Deps) setUpAdmin(q *middleware.Request, password string) (auth.FirstAdm
 		return auth.FirstAdmin{}, auth.ErrSetupCode
 	}
 	if err := q.CheckOwner(); err != nil {
-		return auth.FirstAdmin{}, service.Errorf(service.Forbidden, "creating the first administrator over this connection (%s) requires the one-time code from the server log", err.Error())
+		return auth.FirstAdmin{}, service.Errorf(service.Forbidden, "creating the first administrator requires the one-time code from the server log (%s)", err.Error())
 	}
 	return auth.FirstAdmin{}, errRemoteSetup
 }
