@@ -43,7 +43,7 @@ func (h *userHandlers) login(q *middleware.Request) (any, error) {
 	case err == nil && isBrowserLogin(q):
 		s, err = h.Auth.AdmitBrowser(s)
 	case errors.Is(err, auth.ErrPublicPassword) && !isBrowserLogin(q) && h.Guard.AdmitsAnonymous(q):
-		s, err = h.Auth.AnonymousLogin(), nil
+		s, err = h.Auth.AnonymousLogin(user), nil
 	}
 	if err != nil {
 		return nil, err
@@ -93,6 +93,9 @@ func (d *Deps) setUpAdmin(q *middleware.Request, password string) (auth.FirstAdm
 		return d.Auth.SetUpAdmin(q.Context(), q.Params.Get("username"), password, d.Auth.IsSetupCode(q.Params.Get("code")))
 	case d.Auth.SetupState().NeedsCode:
 		return auth.FirstAdmin{}, auth.ErrSetupCode
+	}
+	if err := q.CheckOwner(); err != nil {
+		return auth.FirstAdmin{}, service.Errorf(service.Forbidden, "creating the first administrator requires the one-time code from the server log (%s)", err.Error())
 	}
 	return auth.FirstAdmin{}, errRemoteSetup
 }
