@@ -80,7 +80,7 @@ var groupSummaries = map[string]string{
 	"rule":           "Manage Sentinel, Dubbo and gateway traffic rules",
 	"service":        "Manage services",
 	"storage":        "Restore data, migrate data or reset a password while the server is stopped",
-	"token":          "Manage access tokens for applications and scripts",
+	"token":          "Manage access tokens for your scripts",
 	"user":           "Manage users, roles and permissions",
 }
 

@@ -181,7 +181,7 @@ func withCommandHint(ctx context.Context, c *Call, err error) error {
 		return fmt.Errorf(`preset %q not found; run "pharos rule presets" to list them`, Flag[string](c, "preset"))
 	case isNoEndpoint(e) && c.Client != nil:
 		return explainNoEndpoint(ctx, c, err)
-	case strings.HasPrefix(e.Msg, auth.ErrPublicPassword.Msg): // the message names the fix
+	case strings.HasPrefix(e.Msg, auth.ErrPublicPassword.Msg), strings.Contains(e.Msg, auth.TokenEndedPrefix): // the message names the fix
 		return hintedError{err}
 	case needsApproval(e), !errors.Is(e, client.ErrDenied), c.Client == nil:
 		return err

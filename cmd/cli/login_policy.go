@@ -137,8 +137,12 @@ func unlockUser(ctx context.Context, c *Call) error {
 // of a login.
 func changePassword(ctx context.Context, c *Call) error {
 	const confirmation = "password of user %q changed"
+	var warnings []string
+	defer func() { printWarnings(c, warnings) }()
 	if !Flag[bool](c, "expired") {
-		return withNewPassword(client.Users.SetPassword, confirmation)(ctx, c)
+		return withNewPassword(func(u client.Users, ctx context.Context, name, password string) error {
+			return u.SetPassword(ctx, name, password, client.Warnings(&warnings))
+		}, confirmation)(ctx, c)
 	}
 	p, err := c.selectedProfile()
 	if err != nil {
@@ -156,6 +160,6 @@ func changePassword(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	_, err = client.Do[bool](ctx, c.Client, http.MethodPut, "/v3/console/ext/password", url.Values{"username": {c.Args[0]}, "old": {old}, "new": {password}})
+	_, err = client.Do[bool](ctx, c.Client, http.MethodPut, "/v3/console/ext/password", url.Values{"username": {c.Args[0]}, "old": {old}, "new": {password}}, client.Warnings(&warnings))
 	return c.reportSuccess(err, confirmation, c.Args[0])
 }

@@ -24,7 +24,7 @@ func profileCommands() []*Command {
 	return []*Command{
 		{Name: "login", Args: "[PROFILE]", Summary: "Log in and save the server addresses and token as the current profile", Offline: true, Run: profileUpdater(login), Flags: setupFlags},
 		{Name: "logout", Args: "[PROFILE]", Summary: "Remove the saved token from a profile", Offline: true, Run: profileUpdater(logout), Flags: func(f *flag.FlagSet) {
-			f.Bool("everywhere", false, "also revoke all of the user's tokens and sessions on the server")
+			f.Bool("everywhere", false, "also end all of the user's logins and console sessions; named tokens stay valid, and are listed")
 		}},
 		{Name: "whoami", Summary: "Show the current user, roles, server and namespace", Run: whoami},
 		{Name: "profile list", Summary: "List profiles", Offline: true, Run: listProfiles},
@@ -203,7 +203,9 @@ func logout(ctx context.Context, c *Call, all *profileFile, name string) (_ stri
 	}
 	if Flag[bool](c, "everywhere") {
 		if err = createClient(c, *p, ""); err == nil {
-			err = c.Client.Users().Logout(ctx)
+			var warnings []string
+			warnings, err = c.Client.Users().Logout(ctx)
+			printWarnings(c, warnings)
 		}
 	}
 	p.Token, p.Expires = "", ""

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -16,8 +17,6 @@ import (
 
 const tokenPath = "/v3/console/ext/token" //nolint:gosec // an endpoint path, not a credential
 
-const defaultTokenLifetime = 90 * 24 * time.Hour
-
 // tokenView is a token as the server returns it.
 type tokenView struct {
 	auth.NamedToken
@@ -29,9 +28,13 @@ type tokenView struct {
 func tokenCommands() []*Command {
 	return []*Command{
 		{Name: "token list", Summary: "List your tokens (administrators see all tokens)", Run: listTokens},
-		{Name: "token create", Args: "NAME [RESOURCE=r|w|rw...]", Summary: "Create a token for an application to use as its password; it is shown only once", Run: createToken, Flags: func(f *flag.FlagSet) {
-			f.Duration("valid", defaultTokenLifetime, "token `lifetime`, limited by the server setting pharos.auth.token.max-lifetime")
+		{Name: "token create", Args: "NAME [RESOURCE=r|w|rw...]", Summary: "Create a token for your scripts to use as their password; it is shown only once", Run: createToken, Flags: func(f *flag.FlagSet) {
+			f.Duration("valid", 0, "fixed `lifetime`, limited by the server setting pharos.auth.token.max-lifetime (default: until 90 days pass without use)")
 			f.Bool("admin", false, "grant administrator permissions instead of a list of permissions")
+		}},
+		{Name: "token extend", Args: "NAME", Summary: "Move the expiry of a token, even of an expired one; its secret stays the same", Run: extendToken, Flags: func(f *flag.FlagSet) {
+			f.Duration("valid", 0, "fixed `lifetime` from now (default: until 90 days pass without use)")
+			f.String("of", "", "`user` who created the token (default: you)")
 		}},
 		{Name: "token revoke", Args: "NAME", Summary: "Revoke a token and close the connections that use it", Run: revokeToken, Flags: func(f *flag.FlagSet) {
 			f.String("of", "", "`user` who created the token (default: you)")
@@ -60,8 +63,35 @@ func listTokens(ctx context.Context, c *Call) error {
 		if t.Used != 0 {
 			used = time.UnixMilli(t.Used).Format(time.RFC3339)
 		}
-		return []any{t.Name, t.Maker, scope, time.UnixMilli(t.Expires).Format(time.RFC3339), used}
+		expires := time.UnixMilli(t.Expires).Format(time.RFC3339)
+		if t.isRenewedByUse() && time.Now().UnixMilli() < t.Expires {
+			expires += " if unused"
+		}
+		return []any{t.Name, t.Maker, scope, expires, used}
 	})
+}
+
+func (t *tokenView) isRenewedByUse() bool { return t.IdleSeconds > 0 && t.Expires < t.LatestExpiry }
+
+// describeExpiry completes a sentence about the token.
+func (t *tokenView) describeExpiry() string {
+	const secondsPerDay = 24 * 60 * 60
+	if t.isRenewedByUse() {
+		return fmt.Sprintf("expires after %d days without use, and at %s at the latest", t.IdleSeconds/secondsPerDay, time.UnixMilli(t.LatestExpiry).Format(time.RFC3339))
+	}
+	text := "expires at " + time.UnixMilli(t.Expires).Format(time.RFC3339)
+	if t.Expires == t.LatestExpiry {
+		text += ", the latest time that the server's pharos.auth.token.max-lifetime allows"
+	}
+	return text
+}
+
+// withLifetime adds --valid to params. Without the flag, the server chooses a lifetime within its limit.
+func withLifetime(c *Call, params url.Values) url.Values {
+	if c.flagGiven("valid") {
+		params.Set("duration", Flag[time.Duration](c, "valid").String())
+	}
+	return params
 }
 
 func createToken(ctx context.Context, c *Call) error {
@@ -78,20 +108,29 @@ func createToken(ctx context.Context, c *Call) error {
 		return err
 	}
 	params := url.Values{"name": {c.Args[0]}, "scope": {string(text)}, "admin": {strconv.FormatBool(Flag[bool](c, "admin"))}}
-	if c.flagGiven("valid") { // otherwise the server chooses a lifetime within its limit
-		params.Set("duration", Flag[time.Duration](c, "valid").String())
-	}
-	t, err := client.Do[tokenView](ctx, c.Client, http.MethodPost, tokenPath, params)
+	t, err := client.Do[tokenView](ctx, c.Client, http.MethodPost, tokenPath, withLifetime(c, params))
 	if err != nil {
 		return err
 	}
-	if !c.flagGiven("valid") && t.Expires-t.Created < defaultTokenLifetime.Milliseconds() {
-		c.Notef("The token expires at %s, the latest time that the server's pharos.auth.token.max-lifetime allows.", time.UnixMilli(t.Expires).Format(time.RFC3339))
+	if !c.flagGiven("valid") && !t.isRenewedByUse() { // the server could not grant the default
+		c.Notef("The token %s.", t.describeExpiry())
 	}
 	printWarnings(c, t.Warnings)
 	warnOfPermissionNames(ctx, c, scope...)
 	c.Notef("token %q created", c.Args[0])
 	return c.Print(t, func() error { return c.Printf("%s\n", Printable(t.Secret)) })
+}
+
+func extendToken(ctx context.Context, c *Call) error {
+	params := url.Values{"name": {c.Args[0]}, "username": {Flag[string](c, "of")}}
+	var warnings []string
+	t, err := client.Do[tokenView](ctx, c.Client, http.MethodPut, tokenPath, withLifetime(c, params), client.Warnings(&warnings))
+	if err != nil {
+		return err
+	}
+	printWarnings(c, warnings)
+	c.Notef("token %q now %s", t.Name, t.describeExpiry())
+	return c.Print(t, func() error { return nil })
 }
 
 func revokeToken(ctx context.Context, c *Call) error {

@@ -26,11 +26,13 @@ func userCommands() []*Command {
 			f.String("role", "", "comma-separated `roles` to assign")
 		}},
 		{Name: "user assign", Args: "NAME ROLE...", Summary: "Add roles to a user", Run: assignRoles},
-		{Name: "user unassign", Args: "NAME ROLE...", Summary: "Remove roles from a user", Run: unassignRoles},
+		{Name: "user unassign", Args: "NAME ROLE...", Summary: "Remove roles from a user", Run: unassignRoles, Flags: func(f *flag.FlagSet) {
+			f.Bool("force", false, "remove "+auth.AdminRole+" even if tokens that are in use lose permissions")
+		}},
 		n.setCommand(), n.editCommand(), n.diffCommand(),
 		{Name: "user delete", Args: "NAME", Summary: "Delete a user, unless the user's tokens are in use", Run: deleteUser, Flags: func(f *flag.FlagSet) {
-			f.Bool("transfer-tokens", false, "take over the tokens that are in use; they keep their secrets and gain no permissions")
-			f.Bool("force", false, "revoke the tokens that are in use")
+			f.Bool("transfer-tokens", false, "take over the tokens that are in use; they keep their secrets and permissions; also deletes an administrator")
+			f.Bool("force", false, "revoke the tokens that are in use; also deletes an administrator")
 		}},
 		{Name: "user password", Args: "NAME", Summary: "Change a user's password", Run: changePassword, Flags: func(f *flag.FlagSet) {
 			f.Bool("expired", false, "do not log in; read the current password, and then the new one")
@@ -126,8 +128,7 @@ func replaceRoles(ctx context.Context, c *Call, old, next []string) error {
 	roles = append(slices.DeleteFunc(roles, func(role string) bool { return role == auth.AdminRole }), auth.AdminRole)
 	roles = slices.DeleteFunc(roles, unchanged)
 	for i, role := range roles {
-		assign := !had(role)
-		err := c.Client.Users().SetRole(ctx, c.Args[0], role, assign)
+		err := setRole(ctx, c, role, !had(role))
 		if err == nil {
 			continue
 		}
@@ -144,6 +145,19 @@ func replaceRoles(ctx context.Context, c *Call, old, next []string) error {
 	return nil
 }
 
+func setRole(ctx context.Context, c *Call, role string, assign bool) error {
+	if assign || role != auth.AdminRole {
+		return c.Client.Users().SetRole(ctx, c.Args[0], role, assign)
+	}
+	err := c.Client.Users().RemoveAdminRole(ctx, c.Args[0], c.command.Name == "user unassign" && c.isOn("force"))
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "tokens_need_admin" {
+		reason, _, _ := strings.Cut(e.Msg, "; grant ")
+		return Exitf(ExitConflict, `%s; grant their permissions through another role, take them over with "pharos user delete %s --transfer-tokens", or run "pharos user unassign %[2]s %s --force"`,
+			reason, service.ShellWord(c.Args[0], "NAME"), role)
+	}
+	return err
+}
+
 func deleteUser(ctx context.Context, c *Call) error {
 	if _, err := findUser(ctx, c); err != nil {
 		return err
@@ -153,7 +167,7 @@ func deleteUser(ctx context.Context, c *Call) error {
 	})
 	switch e, _ := errors.AsType[*client.Error](err); {
 	case e != nil && e.Param("reason") == "admin_delete":
-		return fmt.Errorf(`%w (first remove the role %s with "pharos user unassign"; another administrator must remain)`, err, auth.AdminRole)
+		return fmt.Errorf("%w (to delete an administrator, add --transfer-tokens to take over the tokens that are in use, or --force to revoke them)", err)
 	case e != nil && e.Key == "tokens_in_use":
 		reason, _, _ := strings.Cut(e.Msg, "; take ")
 		return Exitf(ExitConflict, "%s; add --transfer-tokens to take the tokens over, or --force to revoke them", reason)

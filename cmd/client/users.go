@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 )
 
 const (
@@ -50,14 +51,26 @@ func (u Users) Create(ctx context.Context, name, password string) error {
 	return u.c.write(ctx, http.MethodPost, userPath, url.Values{"username": {name}, "password": {password}})
 }
 
-// SetPassword changes a user's password, which revokes the user's tokens.
-func (u Users) SetPassword(ctx context.Context, name, password string) error {
-	return u.c.write(ctx, http.MethodPut, userPath, url.Values{"username": {name}, "newPassword": {password}})
+// SetPassword changes a user's password, which revokes the user's login tokens. [Warnings] receives the
+// named tokens that stay valid.
+func (u Users) SetPassword(ctx context.Context, name, password string, options ...Option) error {
+	_, err := Do[any](ctx, u.c, http.MethodPut, userPath, url.Values{"username": {name}, "newPassword": {password}}, options...)
+	return err
 }
 
-// Logout revokes all of the caller's tokens.
-func (u Users) Logout(ctx context.Context) error {
-	return u.c.write(ctx, http.MethodPost, userPath+"/logout", nil)
+// Logout revokes all of the caller's login tokens, and returns a warning that names the named tokens
+// that stay valid.
+func (u Users) Logout(ctx context.Context) (warnings []string, err error) {
+	_, err = Do[any](ctx, u.c, http.MethodPost, userPath+"/logout", nil, Warnings(&warnings))
+	return warnings, err
+}
+
+// RemoveAdminRole removes ROLE_ADMIN from a user. Unless force is true, it fails with the key
+// "tokens_need_admin" if a named token that is in use would lose permissions.
+func (u Users) RemoveAdminRole(ctx context.Context, name string, force bool) error {
+	params := url.Values{"username": {name}, "role": {"ROLE_ADMIN"}, "force": {strconv.FormatBool(force)}}
+	_, err := Do[any](ctx, u.c, http.MethodDelete, rolePath, params, Warnings(new([]string))) // also requests the error key
+	return err
 }
 
 // SetRole assigns a role to a user if assign is true, and removes it otherwise.

@@ -110,6 +110,7 @@ func (p *alarmPart) open(ctx context.Context) (err error) {
 	p.service.Watch(p.deps.workflows.findRolloutProblems)
 	p.service.Watch(p.deps.workflows.findStuckChangeSets)
 	p.service.Watch(p.findStalledSyncs)
+	p.service.Watch(func() []alarm.Finding { return alarm.ExpiringTokens(p.deps.auth.NamedTokens(nil)) })
 	p.env.loops = append(p.env.loops, p.service.Run, p.service.NotifyChanges)
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/internal/pendingreset"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/base/egress"
@@ -70,6 +71,10 @@ func (p *authPart) open(ctx context.Context) error {
 	}
 	if o.OIDC != nil {
 		p.env.loops = append(p.env.loops, p.service.FollowProvider)
+	}
+	if o.Second != nil {
+		leader := service.LeaderLoop{Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged}
+		p.env.loops = append(p.env.loops, func(ctx context.Context) error { return p.service.FollowDirectory(ctx, leader) })
 	}
 	p.watchAccounts()
 	p.warnOfShortenedTokens()

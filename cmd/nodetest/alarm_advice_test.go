@@ -133,6 +133,15 @@ var adviceTests = map[string]struct {
 		d.advises("Renew")
 		issueCertificate(d.t, file, 300)
 	}},
+	"token_expires": {steps: func(d *drill) {
+		secret := createToken(d.t, d.m, d.admin, "ci", "720h")
+		d.m.Stop()
+		time.Sleep(20 * 24 * time.Hour)
+		d.start(d.m)
+		login(d.t, d.m, "anybody", secret)
+		d.advises("pharos token extend ci --of nacos")
+		d.send("PUT " + tokenRoute + "?name=ci&username=nacos")
+	}},
 	"connections_high": {steps: func(d *drill) {
 		connectClients := func(limit int) {
 			d.restartWith(func(s *settings.Settings) { s.Limits.MaxConnections = limit })

@@ -53,6 +53,12 @@ func resetPassword(ctx context.Context, c *cli.Call) (err error) {
 	if result.Enabled {
 		c.Notef("The user %s was disabled, and the reset enables it.", result.User)
 	}
+	switch warning, err := offline.ValidTokensWarning(ctx, &l.Settings, result.User); {
+	case err != nil:
+		c.Notef(`Warning: the user's named tokens stay valid, and could not be listed (%v); start the server, and run "pharos token list"`, err)
+	case warning != "":
+		c.Notef("Warning: %s", warning)
+	}
 	if generated {
 		c.Notef("The new password is shown only once:")
 		err = errors.Join(err, c.Printf("%s\n", password))

@@ -102,6 +102,7 @@ func (h *sessionHandlers) replacePassword(q *middleware.Request) (any, error) {
 		return nil, passwordChangeError(err)
 	}
 	q.User = user // for the audit log
+	q.Warn(h.Auth.ValidTokensWarning(user))
 	return true, nil
 }
 

@@ -43,10 +43,14 @@ func (h *userHandlers) appointAdmin(q *middleware.Request) (any, error) {
 func (h *userHandlers) removeRole(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, user := f.Declared("role", "String"), q.Params.Get("username")
+	remove := h.Auth.RemoveRole
+	if f.Strict("force") {
+		remove = h.Auth.ForceRemoveRole
+	}
 	if err := cmp.Or(f.Err, q.Viewer().MayDismiss(role)); err != nil {
 		return nil, err
 	}
-	return dialect.RestOK("delete role of user " + user + " ok!"), h.Auth.RemoveRole(q.Context(), role, user)
+	return dialect.RestOK("delete role of user " + user + " ok!"), remove(q.Context(), role, user)
 }
 
 // grantView is a role's permission in API responses.

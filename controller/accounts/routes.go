@@ -163,6 +163,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 
 		{Method: get, Path: "/tokens", Access: selfAccess(middleware.Read, named).Closed().Always(), Do: t.list},
 		{Method: post, Path: "/token", Access: selfAccess(middleware.Write, named).Closed().Always(), Do: t.create},
+		{Method: put, Path: "/token", Access: selfAccess(middleware.Write, named).Closed().Always(), Do: t.extend},
 		{Method: del, Path: "/token", Access: selfAccess(middleware.Write, named).Closed().Always(), Do: t.revoke},
 
 		{Method: get, Path: "/prefs", Access: selfAccess(middleware.Read, prefs), Do: s.getPreferences},

@@ -214,6 +214,7 @@ func (h *sessionHandlers) changePassword(q *middleware.Request) (any, error) {
 	if err := h.Auth.ReplacePassword(loginContext(q), q.User, old, password, q.Address()); err != nil {
 		return nil, passwordChangeError(err)
 	}
+	q.Warn(h.Auth.ValidTokensWarning(q.User))
 	_, err := h.startSession(q, q.User, q.Header("Origin"))
 	if service.Is(err, service.Forbidden) { // the password has changed, but the login policy allows this user no session
 		return true, nil

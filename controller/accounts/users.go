@@ -63,7 +63,7 @@ func (h *userHandlers) logout(q *middleware.Request) (any, error) {
 	if q.User == "" {
 		return nil, &middleware.PageError{Status: http.StatusUnauthorized, Msg: "session expired!"}
 	}
-	return dialect.RestOK("logout ok!"), h.Auth.Logout(q.Context(), q.User)
+	return dialect.RestOK("logout ok!"), h.warnOfValidTokens(q, q.User, h.Auth.Logout(q.Context(), q.User))
 }
 
 // errRemoteSetup denies the setup of a new server to a remote caller without the setup code.
@@ -158,7 +158,7 @@ func (h *userHandlers) changePassword(q *middleware.Request) (any, error) {
 	if err := h.requireSelfOrAdmin(q, name); err != nil {
 		return nil, err
 	}
-	return dialect.RestOK("update user ok!"), h.Auth.ChangePassword(q.Context(), name, password)
+	return dialect.RestOK("update user ok!"), h.warnOfValidTokens(q, name, h.Auth.ChangePassword(q.Context(), name, password))
 }
 
 func (h *userHandlers) requireSelfOrAdmin(q *middleware.Request, name string) error {
@@ -189,7 +189,7 @@ func (h *userHandlers) changeOwnPassword(q *middleware.Request) (any, error) {
 	if service.Is(err, service.Unauthorized) {
 		return dialect.RestResult{Code: http.StatusUnauthorized, Data: "Old password is invalid"}, nil
 	}
-	return dialect.RestOK("Update password success"), err
+	return dialect.RestOK("Update password success"), h.warnOfValidTokens(q, q.User, err)
 }
 
 // maskedHash replaces the password hash in responses, because no client needs it.

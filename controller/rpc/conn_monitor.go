@@ -7,6 +7,8 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
 )
 
 // monitor checks all connections periodically until ctx is canceled or the server fails.
@@ -45,13 +47,29 @@ func (s *Server) snapshot() []*Conn {
 	return out
 }
 
+// hasLostCredentials reports whether a named token or a user that c depends on has ended, and logs why.
+func (s *Server) hasLostCredentials(c *Conn) bool {
+	var err error
+	isValid := func(token string) bool {
+		err = s.o.Guard.CheckNamed(token)
+		return err == nil
+	}
+	switch {
+	case !c.tokens.Revoked(isValid) && !c.users.Revoked(s.o.Guard.UserExists):
+		return false
+	case auth.IsTokenEnded(err):
+		s.o.Log.Warn("disconnecting client whose token has expired", "connection", c.ID, "error", service.Text(err))
+	default:
+		s.o.Log.Info("disconnecting client whose token or user no longer exists", "connection", c.ID)
+	}
+	return true
+}
+
 // checkConn expires c's overdue pushes and probes the client if it is idle. It disconnects a client
 // that does not respond or accepts no pushes, or that has lost its access.
 func (s *Server) checkConn(c *Conn, now time.Time) {
 	c.link.Expire(now)
-	isValid := func(token string) bool { return s.o.Guard.CheckNamed(token) == nil }
-	if c.tokens.Revoked(isValid) || c.users.Revoked(s.o.Guard.UserExists) {
-		s.o.Log.Info("disconnecting client whose token or user no longer exists", "connection", c.ID)
+	if s.hasLostCredentials(c) {
 		s.disconnect(c)
 		return
 	}

@@ -21,6 +21,8 @@
 //   - Access tokens are not stored. Revoking them raises the cutoff of the user, which is checked
 //     on every use, even if the token is cached.
 //   - A named token never has more permissions than its creator currently has.
+//   - The secret of a named token, its login tokens and its connections are all checked against the
+//     token's record on every use. Only a user can move its expiry, apart from the idle expiry.
 //   - A suspended account has no permissions, and none of its credentials is valid. An account is
 //     suspended while it is disabled, or while it is AdminName with the public password.
 //   - A new local user does not inherit the login tokens or named tokens of a deleted user.

@@ -106,17 +106,11 @@ func (l *LDAP) login(ctx context.Context, user, password string, admit func(acco
 	case <-l.queueTimeout():
 		return ldapUser{}, service.Errorf(service.Unavailable, "too many logins are waiting for the LDAP server; try again")
 	}
-	c, err := l.dial(ctx)
+	c, disconnect, err := l.connect(ctx)
 	if err != nil {
-		return ldapUser{}, service.Wrap(service.Unavailable, err, "the LDAP server is unavailable")
+		return ldapUser{}, err
 	}
-	defer func() { _ = c.Close() }()
-	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
-	defer stop()
-	c.SetTimeout(l.o.Timeout)
-	if err := c.Bind(l.o.BindDN, l.o.BindPassword); err != nil {
-		return ldapUser{}, service.Wrap(service.Unavailable, err, "failed to bind to the LDAP server with the search account; check nacos.core.auth.ldap.userDn and nacos.core.auth.ldap.password")
-	}
+	defer disconnect()
 	entry, err := l.findUser(c, user)
 	if err != nil {
 		if service.CodeOf(err) == service.Unauthorized { // bind anyway, so that timing does not reveal unknown users
@@ -156,6 +150,25 @@ func isAccountRejection(err error) bool {
 		ldap.LDAPResultInappropriateAuthentication,
 		ldap.LDAPResultInsufficientAccessRights,
 		ldap.LDAPResultNoSuchObject)
+}
+
+// connect returns a connection that is bound as the search account. Canceling ctx closes it.
+func (l *LDAP) connect(ctx context.Context) (_ *ldap.Conn, disconnect func(), _ error) {
+	c, err := l.dial(ctx)
+	if err != nil {
+		return nil, nil, service.Wrap(service.Unavailable, err, "the LDAP server is unavailable")
+	}
+	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
+	disconnect = func() {
+		stop()
+		_ = c.Close()
+	}
+	c.SetTimeout(l.o.Timeout)
+	if err := c.Bind(l.o.BindDN, l.o.BindPassword); err != nil {
+		disconnect()
+		return nil, nil, service.Wrap(service.Unavailable, err, "failed to bind to the LDAP server with the search account; check nacos.core.auth.ldap.userDn and nacos.core.auth.ldap.password")
+	}
+	return c, disconnect, nil
 }
 
 func (l *LDAP) dial(ctx context.Context) (*ldap.Conn, error) {

@@ -33,7 +33,9 @@ type recordService struct {
 func openRecordService(tb testing.TB, o Options) *recordService {
 	tb.Helper()
 	x := &recordService{}
-	_, x.db = openService(tb)
+	unused, db := openService(tb)
+	_ = unused.Close()
+	x.db = db
 	o.Store, o.Write, o.Signer, o.Log = x.db, x.db.Apply, newTestSigner(tb), slog.New(slog.DiscardHandler)
 	o.Records = records.Store{DB: x.db, Log: o.Log, Registry: &records.Registry{}, Write: func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		x.writes.Add(1)

@@ -167,6 +167,7 @@ func (s *Service) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
+			s.storeLastUsed(context.WithoutCancel(ctx)) // the expiry of a token may depend on its last use
 			return nil
 		case <-tick.C:
 			s.storeLastUsed(ctx)

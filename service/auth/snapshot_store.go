@@ -65,12 +65,16 @@ func (s *snapshotStore) openTables(ctx context.Context, store records.Store) (er
 	return err
 }
 
-// tokenChanged invalidates the snapshot, unless the token is already in it with the same scope, as
-// it is after an update of its last-used time.
+// tokenChanged invalidates the snapshot, unless only the token's last-used time has changed. During a
+// rebuild it always invalidates, because the rebuild may have read an older record.
 func (s *snapshotStore) tokenChanged(_ records.Key, t *tokenRecord) {
-	if d := s.current.Load(); t == nil || d == nil || !d.reflectsToken(t) {
-		s.invalidate()
+	if d := s.current.Load(); t != nil && d != nil && d.recordVersion == s.changes.Load() {
+		if p := d.tokens[t.hash()]; p != nil && p.reflects(t) {
+			p.noteStoredUse(t.Used)
+			return
+		}
 	}
+	s.invalidate()
 }
 
 // externalUserChanged invalidates the snapshot, unless the snapshot is up to date and already

@@ -39,7 +39,7 @@ type Permission struct {
 	Action   string `json:"action"`
 }
 
-// NamedToken is a revocable credential for an application. It allows an action only if both its
+// NamedToken is a revocable credential for a person's scripts. It allows an action only if both its
 // scope and the current permissions of its creator (Maker) allow it.
 type NamedToken struct {
 	Name    string       `json:"name"`
@@ -50,16 +50,28 @@ type NamedToken struct {
 	Expires int64        `json:"expires"`
 	Used    int64        `json:"lastUsed"` // the time of the last use; 0 if the token was never used
 
-	// RequestedExpiry is the original expiry of a token whose Expires was shortened by the
-	// lifetime limit. It is not stored.
-	RequestedExpiry int64 `json:"requestedExpiry,omitempty"`
+	// IdleSeconds, if not 0, keeps the token valid for this long after each use. A stored Expires does
+	// not include that; the Expires that the Service returns does.
+	IdleSeconds int64 `json:"idleSeconds,omitempty"`
+
+	// The following fields are not stored.
+	RequestedExpiry int64 `json:"requestedExpiry,omitempty"` // the original expiry, if the lifetime limit has shortened Expires
+	LatestExpiry    int64 `json:"latestExpiry,omitempty"`    // when the lifetime limit ends the token
+	Expiring        bool  `json:"expiring,omitempty"`        // the token is in use, and ends soon or has ended
 }
+
+// Principal returns the name under which the token's requests are authorized and recorded.
+func (t *NamedToken) Principal() string { return principalName(t.Maker, t.Name) }
 
 // tokenRecord is a stored named token. Its key is the token's principal name.
 type tokenRecord struct {
 	NamedToken
 
 	Hash string `json:"hash"` // SHA-256 of the secret, which is random enough for a fast hash
+
+	// Directory identifies the LDAP settings with which the creator was last found; see directoryCheck. It
+	// is empty for other creators, and in the records of earlier releases.
+	Directory string `json:"directory,omitempty"`
 }
 
 func principalName(creator, name string) string { return creator + tokenSeparator + name + ")" }
@@ -68,7 +80,7 @@ func principalName(creator, name string) string { return creator + tokenSeparato
 func (s *Service) TokenPrincipals(name string) (all []string) {
 	for _, t := range s.NamedTokens(nil) {
 		if t.Name == name {
-			all = append(all, principalName(t.Maker, t.Name))
+			all = append(all, t.Principal())
 		}
 	}
 	return all
@@ -92,29 +104,29 @@ var errNotAllowedWithToken = service.Errorf(service.Forbidden, "this operation i
 	Because("token_not_allowed")
 
 // CreateToken creates a named token with the Name, Admin and Scope of t. It returns the secret,
-// which is not stored.
+// which is not stored. lifetime may be DefaultLifetime.
 func (s *Service) CreateToken(ctx context.Context, creator string, t NamedToken, lifetime time.Duration) (secret string, _ NamedToken, err error) {
 	s.Fresh(ctx, 0) // the checks below use local data
 	now := time.Now()
-	t.Maker, t.Created, t.Expires, t.Used = creator, now.UnixMilli(), now.Add(lifetime).UnixMilli(), 0
-	t.Scope = append([]Permission{}, t.Scope...)
-	if err := cmp.Or(s.checkCreator(&t), s.checkLifetime(lifetime), t.check(lifetime), s.checkScope(&t)); err != nil {
+	t = NamedToken{Name: t.Name, Maker: creator, Admin: t.Admin, Scope: append([]Permission{}, t.Scope...), Created: now.UnixMilli()}
+	if err := cmp.Or(s.checkCreator(&t), s.setLifetime(&t, lifetime, now), t.check(), s.checkScope(&t)); err != nil {
 		return "", t, err
 	}
 	secret = secretPrefix + rand.Text()[:secretLength]
 	hash := sha256.Sum256([]byte(secret))
-	ref := records.Ref{Key: records.Key{Name: principalName(creator, t.Name)}, Author: creator}
+	record := &tokenRecord{NamedToken: t, Hash: hex.EncodeToString(hash[:]), Directory: s.directoryOf(creator)}
+	ref := records.Ref{Key: records.Key{Name: t.Principal()}, Author: creator}
 	_, err = s.snapshots.namedTokens.Change(ctx, ref, func(old records.Record[tokenRecord]) (*tokenRecord, error) {
 		if old.Value != nil || s.hashOf(ref.Key.Name) != "" {
 			return nil, service.Errorf(service.Conflict, "you already have a token named %s; revoke it or choose another name", t.Name).
 				Because("exists", "name", t.Name).At("name")
 		}
-		return &tokenRecord{t, hex.EncodeToString(hash[:])}, nil
+		return record, nil
 	})
 	if err != nil {
 		return "", t, err
 	}
-	return secret, t, nil
+	return secret, s.describeToken(s.snapshots.Load(), record), nil
 }
 
 func (s *Service) checkCreator(t *NamedToken) error {
@@ -132,14 +144,11 @@ func (s *Service) checkCreator(t *NamedToken) error {
 	return nil
 }
 
-func (t *NamedToken) check(lifetime time.Duration) error {
+func (t *NamedToken) check() error {
 	switch {
 	case utf8.RuneCountInString(t.Name) > maxTokenNameLength, !tokenNamePattern.MatchString(t.Name):
 		return service.Errorf(service.BadParam, "the token name must consist of 1 to 40 letters, digits, underscores, dots or hyphens").
 			Because("token_name").At("name")
-	case lifetime < time.Second || lifetime > maxNamedTokenTTL:
-		return service.Errorf(service.BadParam, "the token lifetime must be between 1 second and %.0f days", maxNamedTokenTTL.Hours()/24).
-			Because("token_lifetime", "days", maxNamedTokenTTL.Hours()/24).At("duration")
 	case t.Admin == (len(t.Scope) > 0):
 		return service.Errorf(service.BadParam, "a token must have either a scope or administrator permissions, but not both").
 			Because("token_scope").At("scope")
@@ -189,11 +198,7 @@ func (s *Service) NamedTokens(creator *string) []NamedToken {
 		if r.Value == nil || (creator != nil && !d.samePerson(*creator, r.Value.Maker)) {
 			continue
 		}
-		t := s.withEffectiveExpiry(r.Value.NamedToken)
-		if p := d.tokens[r.Value.hash()]; p != nil {
-			t.Used = max(t.Used, p.lastUsed.Load())
-		}
-		all = append(all, t)
+		all = append(all, s.describeToken(d, r.Value))
 	}
 	slices.SortFunc(all, func(a, b NamedToken) int { return cmp.Or(cmp.Compare(a.Maker, b.Maker), cmp.Compare(a.Name, b.Name)) })
 	return all
@@ -211,10 +216,14 @@ func (s *Service) RevokeToken(ctx context.Context, caller Viewer, creator, name 
 	}
 	return s.snapshots.namedTokens.Update(ctx, key, func(old *tokenRecord) (none *tokenRecord, _ error) {
 		if old == nil || old.Maker != creator {
-			return old, service.Errorf(service.NotFound, "user %s has no token named %s", creator, name).Because("missing")
+			return old, errNoToken(creator, name)
 		}
 		return none, nil
 	})
+}
+
+func errNoToken(creator, name string) error {
+	return service.Errorf(service.NotFound, "user %s has no token named %s", creator, name).Because("missing")
 }
 
 // LocalChangeWarning returns a warning if a revocation does not reach the other servers of the

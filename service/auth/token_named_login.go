@@ -101,6 +101,6 @@ func (s *Service) resumeNamed(credential string) (Session, error) {
 	} else if s.isUpgraded() {
 		credential = p.issueLogin(expires)
 	}
-	remaining := time.Duration(min(expires, s.expiryOf(&p.NamedToken))-now) * time.Millisecond
+	remaining := time.Duration(min(expires, s.expiryOf(&p.NamedToken, now))-now) * time.Millisecond
 	return Session{User: p.account.name, Token: credential, TTL: max(time.Second, remaining.Truncate(time.Second)), Admin: p.account.admin}, nil
 }

@@ -25,7 +25,7 @@ func (s *recordService) accepts(credential string) bool {
 
 func TestNamedLoginExpiresAndCannotRenewItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, s := t.Context(), withDeveloper(t)
+		ctx, s := t.Context(), withoutTimers(t)
 		secret, ttl := createReadToken(t, s, "li", "ci", 1000*time.Hour), s.o.Signer.ttl
 		login, err := s.Login(ctx, "anybody", secret, "")
 		requireNoError(t, err)

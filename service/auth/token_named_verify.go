@@ -39,7 +39,7 @@ type activeToken struct {
 	id         string // see newTokenID
 
 	account  *account
-	lastUsed *atomic.Int64 // last use on this node, in Unix milliseconds; shared across snapshots
+	lastUsed *atomic.Int64 // the last use that this node knows of, in Unix milliseconds; shared across snapshots
 	names    []string      // the principal names that the secret has had on this node; see addFormerNames
 }
 
@@ -75,12 +75,20 @@ func (s *snapshot) addToken(name string, t *tokenRecord, previous *snapshot) {
 			p.names = append(slices.Clip(p.names), name)
 		}
 	}
+	p.noteStoredUse(t.Used)
 	if known != nil && slices.Equal(known.Scope, t.Scope) {
 		p.account.rules = known.account.rules
 	} else {
 		p.account.rules = [][]rule{compileScope(t.Scope)}
 	}
 	s.recordAccounts[name], s.tokens[p.secretHash], s.tokensByID[p.id] = p.account, p, p
+}
+
+// noteStoredUse advances the last-used time to one from the token's record.
+func (p *activeToken) noteStoredUse(used int64) {
+	for known := p.lastUsed.Load(); known < used && !p.lastUsed.CompareAndSwap(known, used); {
+		known = p.lastUsed.Load()
+	}
 }
 
 func compileScope(scope []Permission) []rule {
@@ -103,10 +111,10 @@ func (s *snapshot) addFormerNames() {
 	}
 }
 
-// reflectsToken reports whether s contains the token with the same name, creator and scope.
-func (s *snapshot) reflectsToken(t *tokenRecord) bool {
-	known := s.tokens[t.hash()]
-	return known != nil && known.Name == t.Name && known.Maker == t.Maker && slices.Equal(known.Scope, t.Scope)
+// reflects reports whether the record t differs from p in nothing that a request depends on, except for
+// its last-used time.
+func (p *activeToken) reflects(t *tokenRecord) bool {
+	return p.Name == t.Name && p.Maker == t.Maker && slices.Equal(p.Scope, t.Scope) && p.Expires == t.Expires && p.IdleSeconds == t.IdleSeconds
 }
 
 // useNamedToken returns the valid token for a credential that satisfies IsNamed, and updates its
@@ -132,13 +140,17 @@ func (s *snapshot) findToken(credential string, now int64) *activeToken {
 // admitToken returns p if it is valid, and updates its last-used time. p may be nil. Every use of a
 // named token is checked here: its secret, its login tokens and its open connections.
 func (s *Service) admitToken(d *snapshot, p *activeToken, now int64) (*activeToken, error) {
-	if p == nil || now >= s.expiryOf(&p.NamedToken) {
+	if p == nil {
 		return nil, ErrExpired
 	}
 	if !s.canLogIn(d, p.Maker) {
 		return nil, d.rejectionOf(p.Maker)
 	}
-	if now-p.lastUsed.Load() >= time.Second.Milliseconds() { // write rarely, to avoid contention between cores
+	used := p.lastUsed.Load()
+	if expiry := s.expiryOf(&p.NamedToken, used); now >= expiry {
+		return nil, s.expiryError(&p.NamedToken, expiry)
+	}
+	if now-used >= time.Second.Milliseconds() { // write rarely, to avoid contention between cores
 		p.lastUsed.Store(now)
 	}
 	return p, nil

@@ -238,8 +238,21 @@ func (s *Service) mayHaveRoles(user string) bool {
 }
 
 // RemoveRole removes a role from a user, or from all users if user is empty. It does not remove the
-// last administrator.
+// last administrator, or an AdminRole on which a token that is in use depends.
 func (s *Service) RemoveRole(ctx context.Context, role, user string) error {
+	if role == AdminRole {
+		s.Fresh(ctx, 0)                       // the checks below use local data
+		if s.checkAdminRemains(user) == nil { // otherwise, report that error, which cannot be overridden
+			if err := s.checkTokensKeepPermissions(ctx, user); err != nil {
+				return err
+			}
+		}
+	}
+	return s.ForceRemoveRole(ctx, role, user)
+}
+
+// ForceRemoveRole is like RemoveRole, but does not check the tokens.
+func (s *Service) ForceRemoveRole(ctx context.Context, role, user string) error {
 	s.Fresh(ctx, 0) // the change history reads the previous state from local data
 	if role == AdminRole {
 		s.roleRemovalMu.Lock()

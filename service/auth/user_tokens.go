@@ -38,22 +38,36 @@ type TransferredToken struct {
 }
 
 // DeleteUser deletes a user like RemoveUser, but fails if that would revoke a token that is in use,
-// unless x says what to do with such tokens.
+// unless x says what to do with such tokens. If x does, the user may also be an administrator, except
+// for the last one.
 func (s *Service) DeleteUser(ctx context.Context, x UserDeletion) (transferred []TransferredToken, err error) {
 	if x.Transfer && x.Force {
 		return nil, service.Errorf(service.BadParam, "the tokens cannot be both transferred and revoked; choose one")
 	}
 	s.Fresh(ctx, 0) // the checks below use local data
-	if err := s.snapshots.Load().checkRemovable(x.User); err != nil {
+	d := s.snapshots.Load()
+	if err := d.checkRemovable(x.User); err != nil && !x.Transfer && !x.Force {
 		return nil, err
+	}
+	adminNames := d.adminNames(x.User)
+	for _, name := range adminNames {
+		if err := s.checkAdminRemains(name); err != nil { // fail before any token is transferred
+			return nil, err
+		}
 	}
 	transferred = []TransferredToken{}
 	if !x.Force {
 		used, unreachable := s.tokensInUse(ctx, x.User)
 		if len(used) > 0 && !x.Transfer {
-			return nil, tokensInUseError(x.User, used, unreachable)
+			return nil, tokensInUseError("tokens_in_use", "deleting user "+x.User+" would revoke",
+				"take the tokens over with transferTokens=true, or revoke them with force=true", used, unreachable)
 		}
 		if transferred, err = s.transferTokens(ctx, used, x); err != nil {
+			return nil, err
+		}
+	}
+	for _, name := range adminNames { // after the transfer, which would otherwise narrow the scopes
+		if err := s.ForceRemoveRole(ctx, AdminRole, name); err != nil {
 			return nil, err
 		}
 	}
@@ -75,7 +89,7 @@ func (s *Service) tokensInUse(ctx context.Context, user string) (used []NamedTok
 		}
 	}
 	return slices.DeleteFunc(valid, func(t NamedToken) bool {
-		return len(unreachable) == 0 && !slices.Contains(names, principalName(t.Maker, t.Name))
+		return len(unreachable) == 0 && !slices.Contains(names, t.Principal())
 	}), unreachable
 }
 
@@ -83,26 +97,43 @@ func (s *Service) tokensInUse(ctx context.Context, user string) (used []NamedTok
 func (s *Service) localUsedTokens(user string) (names []string) {
 	for _, t := range s.NamedTokens(&user) {
 		if t.Used != 0 && time.Since(time.UnixMilli(t.Used)) < inUseWindow {
-			names = append(names, principalName(t.Maker, t.Name))
+			names = append(names, t.Principal())
 		}
 	}
 	return names
 }
 
-func tokensInUseError(user string, used []NamedToken, unreachable []string) error {
+// ValidTokensWarning names the user's named tokens that have not expired, or returns "" if there are
+// none. It is for a logout or a password change, which may be meant to end all access.
+func (s *Service) ValidTokensWarning(user string) string {
+	now := time.Now().UnixMilli()
+	valid := slices.DeleteFunc(s.NamedTokens(&user), func(t NamedToken) bool { return now >= t.Expires })
+	if len(valid) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(`these tokens of user %s stay valid: %s; to end one, run "pharos token revoke NAME --of %s"`, user, listTokenNames(valid), service.ShellWord(user, "USER"))
+}
+
+// listTokenNames joins the names of the first tokens, followed by a count of the rest.
+func listTokenNames(tokens []NamedToken) string {
 	var names []string
-	for _, t := range used[:min(len(used), maxTokensInError)] {
+	for _, t := range tokens[:min(len(tokens), maxTokensInError)] {
 		names = append(names, t.Name)
 	}
-	if more := len(used) - len(names); more > 0 {
+	if more := len(tokens) - len(names); more > 0 {
 		names = append(names, "+"+strconv.Itoa(more))
 	}
-	tokens, nodes, state := strings.Join(names, ", "), strings.Join(unreachable, ", "), "are in use"
+	return strings.Join(names, ", ")
+}
+
+// tokensInUseError rejects an operation because of a result of tokensInUse. effect says what the
+// operation would do to the tokens.
+func tokensInUseError(key, effect, advice string, used []NamedToken, unreachable []string) error {
+	tokens, nodes, state := listTokenNames(used), strings.Join(unreachable, ", "), "are in use"
 	if nodes != "" {
 		state = "may be in use on unreachable nodes (" + nodes + ")"
 	}
-	return service.Errorf(service.Conflict, "deleting user %s would revoke tokens that %s: %s; take the tokens over with transferTokens=true, or revoke them with force=true", user, state, tokens).
-		Keyed("tokens_in_use", "tokens", tokens, "nodes", nodes)
+	return service.Errorf(service.Conflict, "%s tokens that %s: %s; %s", effect, state, tokens, advice).Keyed(key, "tokens", tokens, "nodes", nodes)
 }
 
 // transferTokens makes the caller the creator of the tokens.
@@ -123,7 +154,7 @@ func (s *Service) transferTokens(ctx context.Context, tokens []NamedToken, x Use
 			Because("too_many_tokens", "limit", maxTokensPerUser)
 	}
 	for _, t := range tokens {
-		moved, err := s.transferToken(ctx, principalName(t.Maker, t.Name), x.Caller)
+		moved, err := s.transferToken(ctx, t.Principal(), x.Caller)
 		if err != nil {
 			return nil, err
 		}
@@ -141,8 +172,12 @@ func (s *Service) transferToken(ctx context.Context, key, creator string) (Trans
 	if old == nil {
 		return TransferredToken{}, changed
 	}
-	next, former := *old, s.snapshots.Load().account(old.Maker)
-	next.Maker, next.Name = creator, s.freeTokenName(creator, old)
+	d := s.snapshots.Load()
+	next, former, current := *old, d.account(old.Maker), s.describeToken(d, old)
+	next.Maker, next.Name, next.Directory, next.Used = creator, s.freeTokenName(creator, old), s.directoryOf(creator), current.Used
+	if next.IdleSeconds > 0 && !s.mayHaveIdleExpiry(creator) {
+		next.Expires, next.IdleSeconds = current.Expires, 0
+	}
 	next.Admin, next.Scope = old.Admin && former != nil && former.admin, effectiveScope(old.Scope, former)
 	newKey := principalName(creator, next.Name)
 	_, err := table.Change(ctx, records.Ref{Key: records.Key{Name: newKey}, Author: creator}, func(r records.Record[tokenRecord]) (*tokenRecord, error) {
@@ -157,7 +192,7 @@ func (s *Service) transferToken(ctx context.Context, key, creator string) (Trans
 	if err = table.Remove(ctx, key); service.Is(err, service.NotFound) { // the copy must not outlive a revocation
 		err = cmp.Or[error](table.Remove(ctx, newKey), changed)
 	}
-	return TransferredToken{s.withEffectiveExpiry(next.NamedToken), old.Name, next.Admin != old.Admin || !slices.Equal(next.Scope, old.Scope)}, err
+	return TransferredToken{s.describeToken(s.snapshots.Load(), &next), old.Name, next.Admin != old.Admin || !slices.Equal(next.Scope, old.Scope)}, err
 }
 
 // freeTokenName returns the name of t, with a numeric suffix if creator has another token with that name.

@@ -34,6 +34,7 @@ const (
 	subjectDatabase      = "database"
 	subjectChangeRequest = "draft"
 	subjectSync          = "sync"
+	subjectToken         = "token"
 )
 
 // Cause identifies a problem by its condition and its subject.
@@ -57,6 +58,8 @@ func (c *Cause) resource() auth.Resource {
 		return naming.Key{Namespace: s.Namespace, Group: s.Group}.Resource()
 	case subjectConfig:
 		return config.Resource(config.Key{Tenant: config.Namespace(s.Namespace), Group: s.Group, DataID: s.Name})
+	case subjectToken:
+		return auth.Resource{Fixed: "console/users"}
 	case subjectChangeRequest:
 		return config.Resource(config.Key{Tenant: config.Namespace(s.Namespace)})
 	default:

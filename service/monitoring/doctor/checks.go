@@ -315,11 +315,6 @@ var checks = [...]Check{
 		"Lockout, password expiry or `--reject-passwords` is on, and an SDK or a script has used an unmarked account within 35 days.",
 	},
 	{
-		"token_expires", Warn, "These tokens are in use and expire within 14 days: {tokens}.",
-		"Create replacement tokens with `pharos token create` and deploy them. Then revoke the old tokens with `pharos token revoke`.",
-		"A token was used in the last 14 days and expires within 14 days. Tokens issued for 14 days or less are not reported.",
-	},
-	{
 		"permission_never_matches", Note, "These permissions can never match a request: {permissions}.",
 		"`pharos user permissions` and `pharos token list` show why. Grant the corrected permission or create a new token, then revoke the old one.",
 		"A role or an unexpired token has a permission that can never match, for example because of a typo.",

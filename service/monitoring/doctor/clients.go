@@ -99,18 +99,13 @@ func (s *Service) canListUsers(viewer auth.Viewer) bool {
 	return s.o.Auth != nil && viewer.Sees(auth.Resource{Fixed: "console/users"})
 }
 
-// tokenExpiryWindow is how long before its expiry a token is reported. The token must also have
-// been used within this window.
-const tokenExpiryWindow = 14 * 24 * time.Hour
-
-// checkCredentials reports applications that use an administrator's password, tokens in use that
-// expire soon, and permissions that never match. It reports nothing unless the viewer may list
-// users.
+// checkCredentials reports applications that use an administrator's password, and permissions that
+// never match. It reports nothing unless the viewer may list users.
 func (s *Service) checkCredentials(found *Findings, reports []nodeReport, viewer auth.Viewer) {
 	if !s.canListUsers(viewer) {
 		return
 	}
-	var applications, expiring []string
+	var applications []string
 	for i := range reports {
 		for _, holder := range reports[i].Holders {
 			if strings.HasPrefix(holder, "at ") { // the login had no user agent
@@ -121,19 +116,6 @@ func (s *Service) checkCredentials(found *Findings, reports []nodeReport, viewer
 	}
 	if len(applications) > 0 {
 		found.Add("admin_password_held", "", "programs", abbreviateList(applications))
-	}
-	now := s.o.Now().UnixMilli()
-	window := tokenExpiryWindow.Milliseconds()
-	for _, t := range s.o.Auth.NamedTokens(nil) {
-		expiresSoon := now < t.Expires && t.Expires-now < window
-		inUse := now-t.Used < window
-		longLived := max(t.Expires, t.RequestedExpiry)-t.Created > window // short-lived tokens are expected to expire
-		if expiresSoon && inUse && longLived {
-			expiring = append(expiring, t.Name+" ("+t.Maker+")")
-		}
-	}
-	if len(expiring) > 0 {
-		found.Add("token_expires", "", "tokens", abbreviateList(expiring))
 	}
 	s.checkPermissions(found)
 }
