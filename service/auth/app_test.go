@@ -172,7 +172,7 @@ func TestUserBecomesAnApplication(t *testing.T) {
 func TestTokenBecomesAnApplication(t *testing.T) {
 	s := withDeveloper(t)
 	requireNoError(t, s.AddPermission(t.Context(), "devs", readProd.Resource, "r"))
-	secret, _, err := s.CreateToken(t.Context(), "li", NamedToken{Name: "ci", Scope: []Permission{readDev, readProd}}, defaultTokenLifetime)
+	secret, _, err := s.CreateToken(t.Context(), "li", NamedToken{Name: "ci", Scope: []Permission{readDev, readProd}}, DefaultLifetime)
 	requireNoError(t, err)
 	requireNoError(t, s.RemovePermission(t.Context(), "devs", readProd.Resource, "r"))
 	login := s.loginToken(t, "anybody", secret)

@@ -25,10 +25,10 @@ func (s *Service) AdoptToken(ctx context.Context, name, creator, tokenName strin
 	old := s.snapshots.namedTokens.Get(key)
 	switch {
 	case old == nil || old.Password != 0:
-		return false, service.Errorf(service.NotFound, "user %s has no token named %s", creator, tokenName).Because("missing").At("token")
-	case time.Now().UnixMilli() >= s.withEffectiveExpiry(old.NamedToken).Expires || !s.canLogIn(d, creator):
+		return false, errNoToken(creator, tokenName)
+	case time.Now().UnixMilli() >= s.describeToken(d, old).Expires || !s.canLogIn(d, creator):
 		return false, service.Errorf(service.BadParam, "token %s is no longer valid; create the application with a new password instead", tokenName).
-			Because("token_invalid").At("token")
+			Because("token_invalid").At("fromToken")
 	}
 	former := d.account(creator)
 	isAdmin, scope := old.Admin && former != nil && former.admin, effectiveScope(old.Scope, former)
@@ -54,6 +54,14 @@ func (s *Service) copyTokenToApplication(ctx context.Context, old *tokenRecord, 
 	s.awaitPeers(ctx) // a node that lacked the application would reject the secret
 	next := &tokenRecord{NamedToken: NamedToken{Name: old.Name, Maker: name, Created: old.Created}, Hash: old.Hash, Password: password}
 	return s.snapshots.namedTokens.Update(ctx, principalName(name, old.Name), func(*tokenRecord) (*tokenRecord, error) { return next, nil })
+}
+
+// checkTokenPassword returns an error unless the password that a former token stands for is valid.
+func (s *Service) checkTokenPassword(p *activeToken) error {
+	if s.IsApplication(p.Maker) && s.hashesOf(p.Maker).has(p.Password) {
+		return nil
+	}
+	return ErrExpired
 }
 
 // credential returns the result of authenticating with the token.

@@ -291,12 +291,12 @@ var checks = [...]Check{
 	{ID: "no_admin"},
 	{
 		"public_password", Warn, "An administrator or the user nacos has the public default password, so that user has no permissions, and its tokens are invalid.",
-		"Applications that send this password are anonymous, so give them tokens. Then delete the user with `pharos user delete`, or change the password with `pharos user password NAME`, which restores the user's roles and named tokens. The server log names the user.",
+		"Applications that send this password are anonymous, so give them accounts with `pharos app create`. Then delete the user with `pharos user delete`, or change the password with `pharos user password NAME`, which restores the user's roles and named tokens. The server log names the user.",
 		"A holder of `ROLE_ADMIN` or the user `nacos` has the password `nacos`.",
 	},
 	{
 		"default_password", Bad, "A user can log in with the default password of Nacos.",
-		"Change the password with `pharos user password NAME`, or under Access › Users in the console. Applications that use the old password lose access, so give them tokens first. The server log names the user.",
+		"Change the password with `pharos user password NAME`, or under Access › Users in the console. Applications that use the old password lose access, so first give them accounts with `pharos app create`. The server log names the user.",
 		"Any other user has the password `nacos`.",
 	},
 	{
@@ -316,18 +316,13 @@ var checks = [...]Check{
 	},
 	{
 		"admin_password_held", Note, "These applications recently logged in with an administrator's password: {programs}.",
-		"Create a token for each application with `pharos token create`, and use the token as its password. Then change the administrator's password.",
+		"Give each application an account with `pharos app create`, and deploy its password. Then change the administrator's password.",
 		"An application sent an administrator's current password within the last day.",
 	},
 	{
 		"accounts_unmarked", Warn, "The login policy can lock, expire or reject these accounts, which SDKs or scripts use: {users}.",
 		"Mark each account with `pharos login-policy set --applications NAME` or `--people NAME`.",
 		"Lockout, password expiry or `--reject-passwords` is on, and an SDK or a script has used an unmarked account within 35 days.",
-	},
-	{
-		"token_expires", Warn, "These tokens are in use and expire within 14 days: {tokens}.",
-		"Create replacement tokens with `pharos token create` and deploy them. Then revoke the old tokens with `pharos token revoke`.",
-		"A token was used in the last 14 days and expires within 14 days. Tokens issued for 14 days or less are not reported.",
 	},
 	{
 		"permission_never_matches", Note, "These permissions can never match a request: {permissions}.",
