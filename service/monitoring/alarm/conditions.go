@@ -160,10 +160,10 @@ var conditionTable = append([]Condition{
 		Title: Words{"Access token rejected", "访问令牌被拒绝"},
 		Text:  Words{"These clients keep sending a rejected access token: {clients}", "以下客户端持续发送已被拒绝的访问令牌：{clients}"},
 		Cure: Words{
-			"Restart these clients, so that they log in again. If a client has a fixed token or an old password, replace it first. The Clients page lists all denied clients.",
-			"重启这些客户端，使其重新登录。如果客户端配置的是固定令牌或旧密码，请先更换。“客户端”页面会列出所有被拒绝的客户端。",
+			"If a client has a fixed token or an old password, replace it. Other clients log in again within five minutes; restart those that do not. The Clients page lists all denied clients.",
+			"如果客户端配置的是固定令牌或旧密码，请更换。其他客户端会在五分钟内重新登录，否则请重启。“客户端”页面会列出所有被拒绝的客户端。",
 		},
-		Meaning:   "Clients are denied because their access token is invalid, expired or revoked. The Go SDK and older Java SDKs do not log in again after a rejection, so they can keep a token from a replaced Nacos server, or from an earlier token secret, for hours. The alarm names up to 20 clients.",
+		Meaning:   "Clients are denied because their access token is invalid, expired or revoked. The Go SDK and older Java SDKs do not log in again after a rejection, so they can keep a token from a replaced Nacos server for hours. The alarm names up to 20 clients.",
 		Threshold: "The same request has been denied for 30 seconds.",
 	},
 	{
