@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
@@ -45,7 +46,9 @@ func newHTTPNodeWith(tb testing.TB, set settings.Settings) *httpNode {
 	}
 	tb.Cleanup(func() { _ = n.Close() })
 	c := &httpNode{Node: n, tb: tb}
-	srv := httptest.NewServer(http.HandlerFunc(c.handle))
+	srv := httptest.NewUnstartedServer(http.HandlerFunc(c.handle))
+	srv.Config.ConnContext = conn.WithConn
+	srv.Start()
 	tb.Cleanup(srv.Close)
 	back := n.config.longPolls.Listener(srv.Config)
 	go func() { _ = srv.Config.Serve(back) }()
@@ -119,13 +122,13 @@ func (h *httpNode) dial() *pollConn {
 	if err != nil {
 		h.tb.Fatal(err)
 	}
-	conn, err := net.Dial("tcp", u.Host)
+	socket, err := net.Dial("tcp", u.Host)
 	if err != nil {
 		h.tb.Fatal(err)
 	}
-	h.tb.Cleanup(func() { _ = conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
-	return &pollConn{h.tb, conn, bufio.NewReader(conn)}
+	h.tb.Cleanup(func() { _ = socket.Close() })
+	_ = socket.SetDeadline(time.Now().Add(wait.Limit))
+	return &pollConn{h.tb, socket, bufio.NewReader(socket)}
 }
 
 func (c *pollConn) poll(proto, timeout string, records ...string) {

@@ -18,12 +18,15 @@ const (
 	OtherOwner Owner = "other"
 )
 
-// OwnerOf returns the owner of the client's socket of c, which a [Budget] must have accepted. Only the
-// first call for a connection queries the kernel. The result says nothing about the client's address.
+// OwnerOf returns the owner of the client's socket of c, which may be nil. If a [Budget] accepted c, only
+// the first call queries the kernel. The result says nothing about the client's address.
 func OwnerOf(c net.Conn) Owner {
+	if c == nil {
+		return UnknownOwner
+	}
 	counted := unwrapCounted(c)
 	if counted == nil {
-		return UnknownOwner
+		return lookUpOwner(c)
 	}
 	if cached := counted.owner.Load(); cached != nil {
 		return *cached
