@@ -55,7 +55,8 @@ func (c *publicHashCheck) mark(accounts []*account) {
 	c.mu.Lock()
 	for _, u := range accounts {
 		hash := u.passwordHash
-		if results[hash] = c.results[hash]; results[hash] == nil {
+		results[hash] = c.results[hash]
+		if results[hash] == nil {
 			results[hash] = sync.OnceValue(func() bool { return isPublicHash(hash) })
 		}
 	}
