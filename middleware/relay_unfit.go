@@ -170,7 +170,7 @@ func (rl *Relay) hold(ctx context.Context, q *Request, own Fitness) bool {
 // offer sends q to a healthy node, or else to the fittest node that is fitter than own, and returns that
 // node. It returns errNotRelayed if there is none.
 func (rl *Relay) offer(ctx context.Context, q *Request, g *Guard, own Fitness) (node string, err error) {
-	e := newEnvelope(q, g, forEmptyNode)
+	e := newEnvelope(q, g, forEmptyNode) //nolint:contextcheck // q carries its context
 	if rl.readiness.HasLog() {
 		e.reason = forUnreadyNode
 	}
