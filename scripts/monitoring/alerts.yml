@@ -151,7 +151,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Access token rejected{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "Restart these clients, so that they log in again. If a client has a fixed token or an old password, replace it first. The Clients page lists all denied clients."
+          description: "If a client has a fixed token or an old password, replace it. Other clients log in again within five minutes; restart those that do not. The Clients page lists all denied clients."
       - alert: PharosSyncStalled
         expr: max by (job, node) (pharos_alarms_firing{condition="sync_stalled"}) > 0
         labels: {severity: warning}
@@ -164,6 +164,12 @@ groups:
         annotations:
           summary: 'Certificate expiring{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
           description: "Renew the certificate. Pharos reloads the certificate it presents to clients within 10 seconds. Replacing the certificate used between nodes requires a restart."
+      - alert: PharosTokenExpires
+        expr: max by (job, node) (pharos_alarms_firing{condition="token_expires"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'Token expiring{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "Extend the token with `pharos token extend {tokenArgs}`. If it has reached the maximum lifetime, deploy a new token. If it is no longer needed, revoke it with `pharos token revoke {tokenArgs}`."
       - alert: PharosRolloutStopped
         expr: max by (job, node) (pharos_alarms_firing{condition="rollout_stopped"}) > 0
         labels: {severity: warning}
