@@ -2,7 +2,9 @@ package peer
 
 import (
 	"bytes"
+	"context"
 	"crypto/ecdsa"
+	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
@@ -22,6 +24,9 @@ import (
 
 func TestAuthentication(t *testing.T) {
 	clusterCA, otherCA := newCA(t), newCA(t)
+	old, next := secretCredentials(t, "the old secret"), secretCredentials(t, secret)
+	trusted, untrusted := keyCredentials(t, 1), keyCredentials(t, 2)
+	both, keyAndSecret := next.WithFallback(old), next.WithFallback(trusted)
 	for _, tt := range []struct {
 		name        string
 		client, srv Credentials
@@ -29,6 +34,17 @@ func TestAuthentication(t *testing.T) {
 	}{
 		{name: "one secret", client: secretCredentials(t, secret), srv: secretCredentials(t, secret)},
 		{name: "two secrets", client: secretCredentials(t, secret), srv: secretCredentials(t, "another secret"), want: ErrUnauthenticated},
+		{name: "rotating client, old server", client: both, srv: old},
+		{name: "old client, rotating server", client: old, srv: both},
+		{name: "new client, rotating server", client: next, srv: both},
+		{name: "rotating client, new server", client: both, srv: next},
+		{name: "third secret, rotating server", client: secretCredentials(t, "another secret"), srv: both, want: ErrUnauthenticated},
+		{name: "client adds a secret", client: keyAndSecret, srv: trusted},
+		{name: "server adds a secret", client: trusted, srv: keyAndSecret},
+		{name: "client has only the added secret", client: next, srv: keyAndSecret},
+		{name: "untrusted key, server adds a secret", client: untrusted, srv: keyAndSecret, want: ErrUnauthenticated},
+		{name: "client adds a secret, untrusted key", client: keyAndSecret, srv: untrusted, want: ErrUnauthenticated},
+		{name: "no key, server adds a secret", client: secretCredentials(t, "trusted keys"), srv: keyAndSecret, want: ErrUnauthenticated},
 		{name: "one CA", client: mutualCredentials(t, clusterCA, clusterCA), srv: mutualCredentials(t, clusterCA, clusterCA)},
 		{name: "client of another CA", client: mutualCredentials(t, otherCA, clusterCA), srv: mutualCredentials(t, clusterCA, clusterCA), want: ErrUnauthenticated},
 		{name: "server of another CA", client: mutualCredentials(t, clusterCA, clusterCA), srv: mutualCredentials(t, otherCA, clusterCA), want: ErrUnauthenticated},
@@ -53,6 +69,19 @@ func TestAuthentication(t *testing.T) {
 	if _, err := New(Options{Logger: slog.New(slog.DiscardHandler)}); err == nil {
 		t.Error("a node without credentials was made")
 	}
+}
+
+// keyCredentials returns credentials with the key of the given number. They trust only key 1.
+func keyCredentials(t *testing.T, number byte) Credentials {
+	t.Helper()
+	key := func(n byte) ed25519.PrivateKey {
+		return ed25519.NewKeyFromSeed(bytes.Repeat([]byte{n}, ed25519.SeedSize))
+	}
+	c, err := TrustedKeys(key(number), func(_ context.Context, other ed25519.PublicKey) bool { return other.Equal(key(1).Public()) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
 }
 
 type ca struct {

@@ -77,6 +77,35 @@ func TestRetiredKey(t *testing.T) {
 	}
 }
 
+// The old key of a rotation has no deadline, and its sessions move to the new key when they are used.
+func TestConfiguredKey(t *testing.T) {
+	s := serviceWithUser(t)
+	defer func() { _ = s.Close() }()
+	old, _ := DerivedSecret("old")
+	current, _ := DerivedSecret("current")
+	failOn(t, s.o.Signer.SetSecret(old))
+	text, _, err := s.OpenSession("li", "")
+	failOn(t, err)
+	ticket, err := s.o.Signer.encodeSigned(purposeBrowserLogin, "ticket")
+	failOn(t, err)
+
+	s.o.Signer.SetRetired([]RetiredKey{{Secret: old, Configured: true}})
+	failOn(t, s.o.Signer.SetSecret(current))
+	if !s.o.Signer.decodeSigned(purposeBrowserLogin, ticket, new(string)) {
+		t.Error("a single sign-on that began under the old key fails")
+	}
+	session, err := s.Session(text)
+	failOn(t, err)
+	renewed, _, err := s.RenewSession(session)
+	failOn(t, err)
+
+	s.o.Signer.SetRetired(nil)
+	_, oldErr := s.Session(text)
+	if _, err := s.Session(renewed); err != nil || oldErr == nil {
+		t.Errorf("renewed session: %v; old session: %v; want only the renewed session to be valid", err, oldErr)
+	}
+}
+
 func TestIncompleteNodeRejectsNoToken(t *testing.T) {
 	s := serviceWithUser(t)
 	unknownUser, err := s.o.Signer.Sign("wang", time.Now())

@@ -92,7 +92,12 @@ func TestClusterFaults(t *testing.T) {
 			{"node_down no_reserve", c.Addr(), "pharos cluster remove", c.Crash, c.Start},
 			{
 				"secret_mismatch no_reserve", c.Addr(), "pharos.cluster.secret",
-				restart(func(s *settings.Settings) { s.Cluster.Secret = "the secret of another test" }), restart(skipBaselineChecks),
+				func() { // a node that reaches its peers does not start with another secret
+					l.Net.Isolate(c.PeerAddr(), a.PeerAddr(), b.PeerAddr())
+					restart(func(s *settings.Settings) { s.Cluster.Secret = "the secret of another test" })()
+					l.Net.HealAll()
+				},
+				restart(skipBaselineChecks),
 			},
 			{"settings_differ", "≠", "nacos.functionMode", restart(func(s *settings.Settings) { s.Server.Function = settings.FunctionConfig }), restart(skipBaselineChecks)},
 			{"node_down no_quorum", b.Addr(), "Start the node", func() { b.Crash(); c.Crash() }, func() { b.Start(); c.Start() }},

@@ -35,7 +35,7 @@ var effects = map[string]valueEffect{
 	"replicas":            {value: `5`, filter: `[.StatefulSet.spec.replicas, (` + envFilter + `.NACOS_SERVERS | split(" ") | length)]`, want: `[5,5]`},
 	"podManagementPolicy": {value: `"OrderedReady"`, filter: ".StatefulSet.spec.podManagementPolicy"},
 	"clusterDomain":       {value: `"k.test"`, filter: envFilter + `[.NACOS_SERVERS, .NACOS_SERVER_IP] | map(contains(".svc.k.test"))`, want: `[true,true]`},
-	"existingSecret":      {value: `"own"`, filter: "[.Secret, " + containerFilter + ".env[].valueFrom.secretKeyRef.name | values]", want: `["own","own"]`},
+	"existingSecret":      {value: `"own"`, filter: "[.Secret, " + containerFilter + ".env[].valueFrom.secretKeyRef.name | values]", want: `["own","own","own"]`},
 	"env":                 {value: `{"A":20000000,"B":true}`, filter: envFilter + "[.A, .B]", want: `["20000000","true"]`},
 	"envFrom":             {value: `[{"secretRef":{"name":"db"}}]`, filter: containerFilter + ".envFrom"},
 	"contextPath": {

@@ -14,11 +14,20 @@ import (
 const generatedKey = "q3Jm1v8Zr0yXk5Tn7Lw2Hc9Ub4Ed6Gs+Af0Pi3Oy8Nk="
 
 func generated() Startup                  { return Startup{Source: Generated} }
-func clusterSecret(secret string) Startup { return Startup{Source: Derived, Secret: secret} }
-func tokenSecret(secret string) Startup   { return Startup{Source: Configured, Secret: secret} }
+func clusterSecret(secret string) Startup { return Startup{Source: Derived, Secret: keyOf(secret)} }
+func tokenSecret(secret string) Startup   { return Startup{Source: Configured, Secret: keyOf(secret)} }
 func conversion(s Startup) Startup {
 	s.Converts, s.LastStart, s.GeneratedAt = true, time.Unix(100, 0), time.Unix(101, 0)
 	return s
+}
+
+// keyOf returns a valid key for a short name.
+func keyOf(name string) string {
+	if name == generatedKey {
+		return name
+	}
+	key, _ := auth.DerivedSecret(name)
+	return key
 }
 
 // node is a data directory.
@@ -51,14 +60,17 @@ func (n *node) start(s Startup) {
 	s.Generated, s.Lifetime = n.generated, time.Hour
 	n.History = Load(n.path, &s)
 	n.must(n.Save())
-	secret, _ := auth.DerivedSecret("current")
-	n.verifier, _ = auth.NewSigner(secret, time.Hour)
-	n.Attach(n.verifier)
+	n.verifier = auth.NewPendingSigner(time.Hour)
+	n.must(n.Attach(n.verifier))
 }
 
 // accepts reports whether the node accepts a token of the generated key as a retired key.
 func (n *node) accepts(issued time.Time) bool {
-	signer, _ := auth.NewSigner(generatedKey, time.Hour)
+	return n.State().Current != Digest(generatedKey) && n.acceptsKey(generatedKey, issued)
+}
+
+func (n *node) acceptsKey(key string, issued time.Time) bool {
+	signer, _ := auth.NewSigner(key, time.Hour)
 	token, err := signer.Sign("li", issued)
 	n.must(err)
 	_, err = n.verifier.Verify(token)
