@@ -153,5 +153,6 @@ func (w *rotationWatcher) check(self string, found *doctor.Findings) {
 	} else if !keys.Switched.IsZero() {
 		removable = keys.Switched.Add(tokenRenewalTime)
 	}
+	removable = removable.Truncate(time.Minute).Add(time.Minute) // the doctor merges the findings that name the same time
 	found.Add("old_secret_accepted", self, "keys", names, "time", removable.UTC().Format(time.RFC3339))
 }

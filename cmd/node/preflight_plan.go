@@ -169,7 +169,7 @@ func (p *preflight) describeLogin() []string {
 
 // describeKeyChange says what happens to the current login tokens if the signing key changes.
 func (p *preflight) describeKeyChange() []string {
-	const effect = "Running Go, Python and older Java clients keep a rejected token, which can last over four hours, so restart them after the change."
+	const effect = "Running Go, Python and older Java clients would be denied until their next login, which takes up to five minutes, or over four hours if they use LDAP or last logged in to an earlier release."
 	history := p.startup.env.inputs.keyHistory
 	if history == nil {
 		return nil

@@ -180,6 +180,21 @@ func TestMistakesInARotation(t *testing.T) {
 	}
 }
 
+// Swapping the two values reverses a rotation.
+func TestRotationIsReversed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := startWith(t, 3, secrets{cluster: secret2, oldCluster: secret1})
+		faketime.Pass(2 * time.Second)
+		for _, step := range []secrets{{cluster: secret1, oldCluster: secret2}, {cluster: secret1}} {
+			for _, m := range l.Nodes {
+				restartWith(step, m)
+				expectSharedTokens(t, l.Nodes...)
+			}
+		}
+	})
+}
+
 // One node with a wrong secret cannot keep the others from starting.
 func TestWrongNodeStartsFirst(t *testing.T) {
 	t.Parallel()

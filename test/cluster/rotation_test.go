@@ -199,3 +199,16 @@ func TestSecretsRotateOneNodeAtATime(t *testing.T) {
 	}
 	s.rotate(tokenSecretKey, tokenSecret, oldTokenSecretKey, "none", func() {})
 }
+
+// A standalone server keeps its tokens until the old value is removed, and gives its generated key no grace period.
+func TestStandaloneServerRotates(t *testing.T) {
+	t.Parallel()
+	nodes, _ := newConversion(t, 1, "", nil)
+	old := logInAt(t, nodes[0])
+	restartTogether(map[string]string{clusterSecretKey: addedSecret, oldClusterSecretKey: "none"}, nodes...)
+	expectTokenStatus(t, "with both values", old, http.StatusOK, nodes...)
+	renewed := logInAt(t, nodes[0])
+	restartTogether(map[string]string{oldClusterSecretKey: ""}, nodes...)
+	expectTokenStatus(t, "the new token", renewed, http.StatusOK, nodes...)
+	expectTokenStatus(t, "the old token", old, http.StatusForbidden, nodes...)
+}

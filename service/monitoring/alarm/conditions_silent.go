@@ -121,8 +121,8 @@ var silentConditions = []Condition{
 		Title: Words{"Public secret ignored", "已忽略公开的密钥"},
 		Text:  Words{"Pharos ignores {keys}, because the value is publicly known or invalid", "{keys} 的值已公开或无效，Pharos 已将其忽略"},
 		Cure: Words{
-			"Remove the value; clients are not affected. If you replace it with a new token secret, restart the clients that log in.",
-			"删除该值即可，客户端不受影响。如果改用新的令牌密钥，请重启需要登录的客户端。",
+			"Remove the value; clients are not affected. To replace it with a new token secret, also set pharos.auth.token.old-secret=none, which keeps the login tokens valid.",
+			"删除该值即可，客户端不受影响。如需改用新的令牌密钥，请同时设置 pharos.auth.token.old-secret=none，现有登录令牌即可保持有效。",
 		},
 		Meaning: "The token secret or the server identity is a published example, a placeholder or invalid.",
 	},

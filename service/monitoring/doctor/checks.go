@@ -124,7 +124,7 @@ var checks = [...]Check{
 	},
 	{
 		"settings_differ", Bad, "The setting {key} differs between nodes: {groups}.",
-		"Set {key} to the same value on all nodes, and restart each node that you change. Changing a node's token secret invalidates the login tokens that it has issued, so restart the clients that are then denied.",
+		"Set {key} to the same value on all nodes, and restart each node that you change. If you change a node's token secret, put its previous value in pharos.auth.token.old-secret, so that the node still accepts the login tokens that it has issued.",
 		"The nodes disagree on the context path, function mode, storage type, authentication, token signing key or config encryption key. The values are never shown.",
 	},
 	{

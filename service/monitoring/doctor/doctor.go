@@ -196,7 +196,10 @@ func (s *Service) checkProduction(found *Findings, reports []nodeReport) {
 }
 
 func (s *Service) localReport(ctx context.Context, viewer auth.Viewer) nodeReport {
-	e := nodeReport{Node: s.o.Self, Version: s.o.Version, Shared: s.o.Shared(), Unsaved: s.o.Unsaved}
+	e := nodeReport{Node: s.o.Self, Version: s.o.Version, Unsaved: s.o.Unsaved}
+	if s.o.Shared != nil {
+		e.Shared = s.o.Shared()
+	}
 	var wg sync.WaitGroup
 	if s.o.Peer != nil {
 		wg.Go(func() { e.Links = s.probeMembers(ctx) })
