@@ -143,7 +143,7 @@ func TestSuggestionsNeverHaveTheOppositeEffect(t *testing.T) {
 
 func TestDestructiveCommandsAcceptYes(t *testing.T) {
 	const harmless = "list get diff compare watch export history show verify save create unlock status start presets policies silences permissions " +
-		"submit require grant enable use login whoami changes doctor bundle test missing search listeners drains"
+		"submit require grant enable use login whoami changes doctor bundle test missing search listeners drains extend"
 	for _, cmd := range commands() {
 		noun, _, _ := strings.Cut(cmd.Name, " ")
 		exempt := slices.Contains(strings.Fields(harmless), cmd.verb()) || noun == "completion" || noun == "explain"

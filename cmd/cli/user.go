@@ -152,8 +152,7 @@ func setRole(ctx context.Context, c *Call, role string, assign bool) error {
 	err := c.Client.Users().RemoveAdminRole(ctx, c.Args[0], c.command.Name == "user unassign" && c.isOn("force"))
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "tokens_need_admin" {
 		reason, _, _ := strings.Cut(e.Msg, "; grant ")
-		return Exitf(ExitConflict, `%s; grant their permissions through another role, take them over with "pharos user delete %s --transfer-tokens", or run "pharos user unassign %[2]s %s --force"`,
-			reason, service.ShellWord(c.Args[0], "NAME"), role)
+		return Exitf(ExitConflict, `%s; grant their permissions through another role, take them over with "pharos user delete --transfer-tokens", or use "pharos user unassign --force"`, reason)
 	}
 	return err
 }

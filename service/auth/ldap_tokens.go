@@ -123,7 +123,7 @@ func (c *directoryCheck) revoke(ctx context.Context, user string, tokens []Named
 			s.o.Log.Warn("revoked token because the LDAP directory no longer has its creator", "user", user, "name", t.Name)
 		case c.misses[user] == missesBeforeRevocation:
 			s.o.Log.Warn("LDAP user has not been found since the LDAP settings changed; token stays valid", "user", user, "name", t.Name,
-				"hint", "correct the nacos.core.auth.ldap settings, or run pharos token revoke "+t.CommandArgs())
+				"hint", "correct the nacos.core.auth.ldap settings, or revoke the token")
 		}
 	}
 	return nil

@@ -111,7 +111,7 @@ func (s *Service) ValidTokensWarning(user string) string {
 	if len(valid) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(`these tokens of user %s stay valid: %s; to end one, run "pharos token revoke NAME --of %s"`, user, listTokenNames(valid), service.ShellWord(user, "USER"))
+	return fmt.Sprintf(`these tokens of user %s stay valid: %s; to end them, use "pharos token revoke"`, user, listTokenNames(valid))
 }
 
 // listTokenNames joins the names of the first tokens, followed by a count of the rest.

@@ -47,7 +47,7 @@ func TestRulesFollowTheConditions(t *testing.T) {
           summary: '%s{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
           description: %q
 `, name.String(), c.ID, map[string]string{alarm.Bad: "critical", alarm.Warn: "warning", alarm.Note: "info"}[c.Severity], c.Title.English,
-			alarm.Fill(c.Cure.English, map[string]string{"node": "{{ $labels.node }}", "serviceArgs": "NAME -n NAMESPACE -g GROUP"}))
+			alarm.Fill(c.Cure.English, map[string]string{"node": "{{ $labels.node }}", "serviceArgs": "NAME -n NAMESPACE -g GROUP", "tokenArgs": "NAME --of USER"}))
 	}
 	if *update {
 		writeFile(t, monitoring+"alerts.yml", want.String())

@@ -196,8 +196,8 @@ var conditionTable = append([]Condition{
 		Title: Words{"Token expiring", "令牌即将过期"},
 		Text:  Words{"The token {token} of {user} is in use, but is valid only until {until}", "{user} 的令牌 {token} 仍在使用，但有效期只到 {until}"},
 		Cure: Words{
-			"Extend the token with `pharos token extend {tokenArgs}`. If it has reached the maximum lifetime, deploy a new token. If it is no longer needed, revoke it with `pharos token revoke {tokenArgs}`.",
-			"用 `pharos token extend {tokenArgs}` 延长该令牌的有效期。如果它已达到最长有效期，请部署新令牌。如果不再需要，请用 `pharos token revoke {tokenArgs}` 吊销。",
+			"Extend the token with `pharos token extend {tokenArgs}`. If it has reached the maximum lifetime, deploy a new token. If it is no longer needed, revoke it with `pharos token revoke`.",
+			"用 `pharos token extend {tokenArgs}` 延长该令牌的有效期。如果它已达到最长有效期，请部署新令牌。如果不再需要，请用 `pharos token revoke` 吊销。",
 		},
 		Meaning:   "A named token that is in use is about to expire. The alarm keeps firing after the expiry, until the token is extended or revoked, or no longer counts as in use. A token that use keeps valid raises it only near its maximum lifetime.",
 		Threshold: "Used in the last 35 days, and 14 days or less left. For a token with a lifetime of 14 days or less, both periods are half of that lifetime. A token with a lifetime of one day or less raises no alarm.",

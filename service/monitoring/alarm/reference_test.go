@@ -62,7 +62,7 @@ func reference() string {
 		if c.Threshold != "" {
 			fmt.Fprintf(&details, "- **Threshold:** %s\n", c.Threshold)
 		}
-		fix := Fill(c.Cure.English, map[string]string{"serviceArgs": placeholderServiceArgs, "node": "NODE"})
+		fix := Fill(c.Cure.English, map[string]string{"serviceArgs": placeholderServiceArgs, "tokenArgs": "NAME --of USER", "node": "NODE"})
 		fmt.Fprintf(&details, "- **Fix:** %s\n", literal.ReplaceAllStringFunc(fix, func(s string) string { return "`" + strings.Trim(s, "`") + "`" }))
 	}
 	return index.String() + details.String()
