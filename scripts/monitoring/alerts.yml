@@ -164,6 +164,12 @@ groups:
         annotations:
           summary: 'Certificate expiring{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
           description: "Renew the certificate. Pharos reloads the certificate it presents to clients within 10 seconds. Replacing the certificate used between nodes requires a restart."
+      - alert: PharosTokenExpires
+        expr: max by (job, node) (pharos_alarms_firing{condition="token_expires"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'Token expiring{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "Extend the token with `pharos token extend NAME --of USER`. If it has reached the maximum lifetime, deploy a new token. If it is no longer needed, revoke it with `pharos token revoke`."
       - alert: PharosRolloutStopped
         expr: max by (job, node) (pharos_alarms_firing{condition="rollout_stopped"}) > 0
         labels: {severity: warning}
