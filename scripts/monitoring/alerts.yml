@@ -169,7 +169,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Token expiring{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
-          description: "Extend the token with `pharos token extend {tokenArgs}`. If it has reached the maximum lifetime, deploy a new token. If it is no longer needed, revoke it with `pharos token revoke {tokenArgs}`."
+          description: "Extend the token with `pharos token extend NAME --of USER`. If it has reached the maximum lifetime, deploy a new token. If it is no longer needed, revoke it with `pharos token revoke`."
       - alert: PharosRolloutStopped
         expr: max by (job, node) (pharos_alarms_firing{condition="rollout_stopped"}) > 0
         labels: {severity: warning}
