@@ -21,7 +21,7 @@ export const createUser = (username: string, password: string) => post<string>('
 
 export const resetPassword = (username: string, newPassword: string) => put<string>('v3/auth/user', { username, newPassword });
 
-/** What happens to the tokens that are in use. Without a choice, the server rejects the deletion and names them. */
+/** What happens to the tokens that are in use. Without a choice, the server rejects the deletion and names them. 'revoke' also cuts off an application's clients. */
 export type TokenChoice = 'transfer' | 'revoke';
 
 export const deleteUser = (username: string, tokens?: TokenChoice) =>
@@ -38,7 +38,7 @@ export const adminRole = 'ROLE_ADMIN';
 export const bindRole = (role: string, username: string) =>
   role === adminRole ? post<unknown>('v3/console/ext/user/admin', { username }) : post<unknown>('v3/auth/role', { role, username });
 
-export const unbindRole = (role: string, username: string) => del<string>('v3/auth/role', { role, username });
+export const unbindRole = (role: string, username: string, force: boolean) => del<string>('v3/auth/role', { role, username, force });
 
 export const listPermissions = (role: string, page: number, size: number) =>
   get<Page<PermissionRow>>('v3/auth/permission/list', { role: fuzzy(role), search: 'blur', pageNo: page, pageSize: size });

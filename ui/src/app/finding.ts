@@ -44,6 +44,7 @@ export const synonyms: Record<PlaceId, string> = {
   users: 'users accounts access reset password 用户 账号 密码',
   roles: 'roles rbac 角色',
   permissions: 'permissions rights rbac grant explain 权限 授权',
+  applications: 'applications apps service accounts credentials rotate rotation 应用 应用账号 凭据 轮换',
   tokens: 'tokens api keys credentials 令牌 密钥 凭据',
   sessions: 'sessions logout 会话',
 };

@@ -150,6 +150,7 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, { ns, selec
       [
         place(ownsSome(me), 'teams', '/teams'),
         place(reads('users'), 'users', '/access/users', { letter: 'u' }),
+        place(reads('users'), 'applications', '/access/applications'),
         place(me.loginRequired && Boolean(me.username), 'tokens', '/access/tokens'),
         place(me.loginRequired && Boolean(me.username), 'sessions', '/access/sessions'),
       ],

@@ -1,10 +1,13 @@
+import { lazy, Suspense } from 'react';
 import { changePassword } from '../api/session';
 import { SaveDialog } from '../form/dialog';
 import { TextField } from '../form/fields';
 import { useForm, type Form } from '../form/form';
 import { useT } from '../i18n';
 import { reconnect } from './live';
-import { useServer } from './server';
+import { useMe, useServer } from './server';
+
+const PasswordImpact = lazy(async () => ({ default: (await import('../pages/access/passwordimpact')).PasswordImpact }));
 
 const classes = [/\p{Ll}/u, /\p{Lu}/u, /\p{Nd}/u, /[^\p{Ll}\p{Lu}\p{Nd}]/u];
 const maxBytes = 72;
@@ -49,6 +52,7 @@ export function PasswordDialog({ open, onClose }: { open: boolean; onClose: () =
 
 function PasswordForm({ onClose }: { onClose: () => void }) {
   const t = useT();
+  const { username } = useMe();
   const { newPasswordRules } = usePasswordRules();
   const form = useForm({
     initial: { old: '', password: '', again: '' },
@@ -64,6 +68,9 @@ function PasswordForm({ onClose }: { onClose: () => void }) {
     <SaveDialog form={form} onClose={onClose} title={t.nav.password} description={t.login.passwordText} submit={t.common.save}>
       <TextField form={form} name="old" type="password" autoFocus autoComplete="current-password" label={t.login.current} />
       <NewPasswordFields form={form} />
+      <Suspense>
+        <PasswordImpact user={username} />
+      </Suspense>
     </SaveDialog>
   );
 }

@@ -1,4 +1,5 @@
 import { admin } from './en/admin';
+import { applications } from './en/applications';
 import { backups } from './en/backups';
 import { catalog } from './en/catalog';
 import { changes } from './en/changes';
@@ -52,6 +53,7 @@ export const en = {
   ...summary,
   ...teams,
   ...tokens,
+  ...applications,
   ...loginPolicy,
   ...why,
 };

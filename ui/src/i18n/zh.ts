@@ -1,5 +1,6 @@
 import type { Dictionary } from './dictionary';
 import { admin } from './zh/admin';
+import { applications } from './zh/applications';
 import { backups } from './zh/backups';
 import { catalog } from './zh/catalog';
 import { changes } from './zh/changes';
@@ -53,6 +54,7 @@ export const zh: Dictionary = {
   ...summary,
   ...teams,
   ...tokens,
+  ...applications,
   ...loginPolicy,
   ...why,
 };

@@ -206,6 +206,8 @@ export const changes = {
       endKeptDrain: (address: string) => `ended the kept drain of ${address}`,
       undrain: (node: string) => `stopped draining the node ${node}`,
       logLevel: (node: string) => `changed the log level of the node ${node}`,
+      finishRotation: (name: string) => `finished the password rotation of ${name}`,
+      cancelRotation: (name: string) => `canceled the password rotation of ${name}`,
       call: (route: string) => `called ${route}`,
       callFor: (route: string, name: string) => `called ${route} for ${name}`,
     },

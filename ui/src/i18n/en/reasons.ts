@@ -13,6 +13,8 @@ function zoneFileLines(p: Record<string, unknown>): string {
   return lines.join('') + (Number(p.more) ? `Lines not shown: ${p.more}\n` : '');
 }
 
+const localTime = (time: unknown) => new Date(String(time)).toLocaleString('en', { dateStyle: 'medium', timeStyle: 'short' });
+
 export const reasons = {
   /** Keys that cover many causes. The server's message follows each text, so a text must not name a cause. */
   genericKeys: {
@@ -33,6 +35,8 @@ export const reasons = {
     changed_elsewhere: 'Nothing was written, because this would undo other changes.',
     review_failed: 'The change request could not be applied completely.',
     tokens_in_use: 'Deleting this user would revoke tokens that may be in use.',
+    tokens_need_admin: 'Removing this role would take permissions from tokens that may be in use.',
+    password_in_use: 'Running clients may still use this password.',
     drain_last: 'No other instance can take over the traffic.',
   } as Record<string, string>,
   /** Keys that name their cause. */
@@ -45,6 +49,11 @@ export const reasons = {
     password_is_public: 'This password is the public default of Nacos. Choose another password.',
     account_disabled: 'This account is disabled. Contact an administrator.',
     application_account: 'An application account cannot use the console. Log in with a personal account.',
+    application_password: 'An application cannot change its own password. Ask an administrator to rotate it.',
+    application_token: 'An application cannot create tokens. Use its password, or create another application.',
+    not_application: 'This user is not an application. Make the user an application first.',
+    user_exists: 'A user with this name already exists. Make that user an application, or choose another name.',
+    rotation_open: 'This application’s password is already being rotated. Finish or cancel the rotation first.',
     sso_only: 'The login policy allows only single sign-on in the console.',
     policy_undecided: 'SDKs use accounts that are not marked yet. Mark each as a person or an application.',
     policy_no_sso_admin: 'An administrator must log in with single sign-on before it can be required.',
@@ -403,7 +412,14 @@ export const reasons = {
     token_needs_admin: (p) => `The resource ${p.name} requires a token with administrator permissions.`,
     token_exceeds: (p) => `A token cannot exceed your own permissions. You lack ${p.action} on some of ${p.name}.`,
     token_not_allowed: () => 'A token cannot do this. Log in as a user.',
-    token_not_yours: () => 'Only the token’s creator or an administrator can revoke it.',
+    token_not_yours: () => 'Only the token’s creator or an administrator can extend or revoke it.',
+    token_limit_reached: (p) => `The maximum lifetime ends this token on ${localTime(p.until)}. Choose a shorter time, or create a new token.`,
+    token_not_later: (p) => `The token is already valid until ${localTime(p.until)}. Choose a longer time.`,
+    token_invalid: () => 'This token is no longer valid. Create the application with a new password instead.',
+    application_name: (p) => `Enter 1 to ${p.limit} ASCII letters, digits, underscores, dots or hyphens.`,
+    application_role_taken: (p) => `${p.name} has the role ${p.role}, which must belong only to the application. Remove the role from that user first.`,
+    external_password: () => 'This account’s password is stored in the LDAP directory. Change it there.',
+    older_nodes: (p) => `These nodes run an older version that does not support this operation: ${p.nodes}. Upgrade them first.`,
     tokens_own: () => 'You cannot take over your own tokens. Ask another administrator to delete your account.',
     too_many_tokens: (p) => `Each user is limited to ${p.limit} tokens. Revoke a token first.`,
     password_rules: (p) =>
@@ -413,7 +429,7 @@ export const reasons = {
     admin_public_password: () => 'This user has the public default password of Nacos. Change the password first.',
     admin_unknown: () => 'An administrator must be in the user list and able to log in.',
     admin_last: () => 'The last administrator who can use the console cannot be removed. Appoint another first.',
-    admin_delete: () => 'An administrator cannot be deleted. Remove the role ROLE_ADMIN first.',
+    admin_delete: () => 'To delete an administrator, choose whether to transfer or revoke the tokens.',
     policy_nodes: (p) => `Cannot determine which accounts SDKs use. Start, upgrade or remove these nodes first: ${p.nodes}.`,
     login_throttled: () => 'Too many failed logins. Try again later.',
     sso_not_configured: () => 'Single sign-on is not configured on this server. Log in with a password.',

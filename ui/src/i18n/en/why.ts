@@ -60,7 +60,7 @@ export const why = {
       permission: (action: string, resource: string) => `${action === 'w' ? 'write' : 'read'} on ${resource}`,
       lacks: (user: string, permission: string) => `${user} lacks ${permission}`,
       hidden: 'You do not have permission to view the requested resource. Ask an administrator for details.',
-      loginAdvice: 'The client’s credentials are missing, wrong or expired. Check its username, and its password or token.',
+      loginAdvice: 'The client’s credentials are missing, wrong or expired. Check its username and password.',
       grantAdvice: 'Grant the permission to this account, or correct the namespace, group and name that the client requests.',
       namespaceAdvice: (name: string, id: string) => `“${name}” is a namespace’s display name, not its ID. Set the client’s namespace to “${id}”.`,
     },

@@ -11,6 +11,8 @@ function zoneFileLines(p: Record<string, unknown>): string {
   return lines.join('') + (Number(p.more) ? `另有 ${p.more} 行未显示。\n` : '');
 }
 
+const localTime = (time: unknown) => new Date(String(time)).toLocaleString('zh-CN', { dateStyle: 'medium', timeStyle: 'short' });
+
 export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames' | 'fieldReasons' | 'errorReasons'> = {
   genericKeys: {
     missing: '缺少必填的值。',
@@ -30,6 +32,8 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     changed_elsewhere: '此操作会撤销其他变更，因此未写入任何内容。',
     review_failed: '变更申请未能全部生效。',
     tokens_in_use: '删除此用户会吊销可能仍在使用的令牌。',
+    tokens_need_admin: '移除此角色会使可能仍在使用的令牌失去权限。',
+    password_in_use: '可能仍有运行中的客户端在使用此密码。',
     drain_last: '没有其他实例可以接管流量。',
   },
   errorKeys: {
@@ -40,6 +44,11 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     password_is_public: '这是 Nacos 公开的默认密码，请换一个密码。',
     account_disabled: '此账号已被禁用，请联系管理员。',
     application_account: '应用账号不能登录控制台，请使用个人账号登录。',
+    application_password: '应用不能修改自己的密码，请让管理员轮换该密码。',
+    application_token: '应用不能创建令牌。请使用应用的密码，或另建一个应用。',
+    not_application: '该用户不是应用，请先将其转为应用。',
+    user_exists: '已有同名用户。请将该用户转为应用，或换一个名称。',
+    rotation_open: '该应用的密码正在轮换，请先完成或取消本次轮换。',
     sso_only: '登录策略规定控制台只能使用单点登录。',
     policy_undecided: 'SDK 正在使用尚未标记的账号，请逐一标记为人员或应用。',
     policy_no_sso_admin: '须先有管理员通过单点登录成功登录，才能强制使用单点登录。',
@@ -384,7 +393,14 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     token_needs_admin: (p) => `资源 ${p.name} 需要具有管理员权限的令牌。`,
     token_exceeds: (p) => `令牌的权限不能超过您自己的权限：您对 ${p.name} 中的部分资源没有 ${p.action} 权限。`,
     token_not_allowed: () => '不能使用令牌执行此操作，请以用户身份登录。',
-    token_not_yours: () => '只有令牌的创建者或管理员可以吊销它。',
+    token_not_yours: () => '只有令牌的创建者或管理员可以为它延期或将它吊销。',
+    token_limit_reached: (p) => `受最长有效期限制，该令牌将于 ${localTime(p.until)} 过期。请选择更短的时间，或新建一个令牌。`,
+    token_not_later: (p) => `该令牌在 ${localTime(p.until)} 之前本就有效，请选择更长的时间。`,
+    token_invalid: () => '该令牌已失效，请改用新密码创建应用。',
+    application_name: (p) => `请输入 1 到 ${p.limit} 个英文字母、数字、下划线、点或连字符。`,
+    application_role_taken: (p) => `角色 ${p.role} 只能属于该应用，但用户 ${p.name} 已拥有它。请先移除该用户的这个角色。`,
+    external_password: () => '该账号的密码保存在 LDAP 目录中，请在那里修改。',
+    older_nodes: (p) => `以下节点的版本较旧，不支持此操作：${p.nodes}。请先升级这些节点。`,
     tokens_own: () => '您不能接管自己的令牌，请让其他管理员删除您的账号。',
     too_many_tokens: (p) => `每个用户最多只能有 ${p.limit} 个令牌，请先吊销一个。`,
     password_rules: (p) => `密码至少需要 ${p.limit} 个字符，且须包含小写字母、大写字母、数字、符号中的至少 ${p.classes} 类。`,
@@ -393,7 +409,7 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     admin_public_password: () => '该用户仍在使用 Nacos 公开的默认密码，请先修改密码。',
     admin_unknown: () => '管理员必须是用户列表中可以登录的用户。',
     admin_last: () => '不能移除最后一位可以使用控制台的管理员，请先任命另一位。',
-    admin_delete: () => '不能删除管理员，请先移除其 ROLE_ADMIN 角色。',
+    admin_delete: () => '删除管理员时，须选择转交还是吊销其令牌。',
     policy_nodes: (p) => `无法确定 SDK 在使用哪些账号。请先启动、升级或移除这些节点：${p.nodes}。`,
     login_throttled: () => '登录失败次数过多，请稍后重试。',
     sso_not_configured: () => '此服务器未配置单点登录，请使用密码登录。',

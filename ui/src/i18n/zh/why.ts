@@ -58,7 +58,7 @@ export const why: Pick<Dictionary, 'why'> = {
       permission: (action, resource) => `${resource} 的${action === 'w' ? '写' : '读'}权限`,
       lacks: (user, permission) => `${user} 缺少 ${permission}`,
       hidden: '你无权查看它请求的资源，详情请联系管理员。',
-      loginAdvice: '客户端的凭据缺失、错误或已过期。请检查用户名，以及密码或令牌。',
+      loginAdvice: '客户端的凭据缺失、错误或已过期。请检查它的用户名和密码。',
       grantAdvice: '请为该账号授予此权限，或更正客户端请求的命名空间、分组和名称。',
       namespaceAdvice: (name, id) => `“${name}”是命名空间的名称，而不是 ID。请将客户端的命名空间设为“${id}”。`,
     },

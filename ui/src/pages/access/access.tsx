@@ -3,6 +3,8 @@ import { mayGlobal, ownsSome, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { linkLook } from '../../ui/link';
 import { PageHead } from '../../ui/page';
+import { ApplicationAdvice } from './applicationlink';
+import { ApplicationsTab } from './applications';
 import { PermissionsTab } from './permissions';
 import { RoleLinks } from './rolelinks';
 import { RolesTab } from './roles';
@@ -10,13 +12,14 @@ import { SessionsTab } from './sessions';
 import { TokensTab } from './tokens';
 import { UsersTab } from './users';
 
-/** The tabs for the users, roles and permissions behind teams, and for sessions and tokens. */
+/** The tabs for the users, roles and permissions behind teams, and for applications, sessions and tokens. */
 export function AccessPage() {
   const t = useT();
   const me = useMe();
   const { name } = useParams({ strict: false }) as { name?: string };
   const all = [
     { key: 'users', View: UsersTab, shown: mayGlobal(me, 'users', 'r') },
+    { key: 'applications', View: ApplicationsTab, shown: mayGlobal(me, 'users', 'r') },
     { key: 'roles', View: RolesTab, shown: mayGlobal(me, 'roles', 'r') },
     { key: 'permissions', View: PermissionsTab, shown: mayGlobal(me, 'permissions', 'r') },
     { key: 'sessions', View: SessionsTab, shown: me.loginRequired && Boolean(me.username) },
@@ -30,9 +33,22 @@ export function AccessPage() {
       {t.teams.title}
     </Link>
   );
+  const tokensText = (
+    <>
+      {t.tokens.text} <ApplicationAdvice />
+    </>
+  );
+  const text = {
+    users: t.access.text,
+    roles: t.access.text,
+    permissions: t.access.text,
+    applications: t.applications.text,
+    tokens: tokensText,
+    sessions: undefined,
+  }[key];
   return (
     <>
-      <PageHead crumbs={crumbs} title={t.nav.places[key]} text={key === 'tokens' ? t.tokens.text : key === 'sessions' ? undefined : t.access.text} />
+      <PageHead crumbs={crumbs} title={t.nav.places[key]} text={text} />
       <View />
       {underTeams && <RoleLinks />}
     </>

@@ -18,6 +18,7 @@ import { Input } from '../../ui/field';
 import { linkLook } from '../../ui/link';
 import { Facts } from '../../ui/page';
 import { Loaded } from '../../ui/states';
+import { ApplicationLink } from './applicationlink';
 import { Sentences } from './teamsentences';
 import { LastLogin, useLoginReport } from './login';
 
@@ -116,19 +117,33 @@ function Check({ user }: { user: string }) {
   );
 }
 
-/** Shows a user's permissions by team. For an external user, row holds the data from LDAP or the identity provider. */
-export function UserRights({ user, row, onClose }: { user: string; row: UserRow | undefined; onClose: () => void }) {
-  const words = useT().teams;
+interface RightsProps {
+  user: string;
+  /** For an external user, the data from LDAP or the identity provider. */
+  row: UserRow | undefined;
+  isApplication: boolean;
+  onClose: () => void;
+}
+
+/** Shows a user's permissions by team. */
+export function UserRights({ user, row, isApplication, onClose }: RightsProps) {
+  const t = useT();
+  const words = t.teams;
   const query = useQuery(teamsQuery);
   const login = useLoginReport(user, row?.groups);
   return (
     <Dialog open size="medium" onClose={onClose} title={words.rightsOf(user)}>
+      {isApplication && (
+        <p className="text-sm wrap-anywhere">
+          {t.applications.ownPermissions(user)} <ApplicationLink name={user}>{t.applications.open}</ApplicationLink>
+        </p>
+      )}
       <Loaded query={query}>
         {(all) => {
           if (row?.admin) return <p className="text-sm wrap-anywhere">{words.mayAll(user)}</p>;
           const names = [user, ...(login.data?.otherNames ?? []), ...(row?.groups ?? []).map((group) => `GROUP_${group}`)];
           const theirs = all.filter((team) => names.some((name) => team.members.includes(name)));
-          if (!theirs.length) return <p className="text-sm wrap-anywhere">{words.noTeam(user)}</p>;
+          if (!theirs.length) return !isApplication && <p className="text-sm wrap-anywhere">{words.noTeam(user)}</p>;
           return theirs.map((team) => (
             <div key={team.name} className="text-sm">
               <Link to="/teams" search={{ q: team.name }} className={`${linkLook} font-medium wrap-anywhere`}>

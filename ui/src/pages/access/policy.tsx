@@ -117,7 +117,7 @@ export function PolicyDialog({ policy, onClose }: { policy: LoginPolicy; onClose
   const t = useT();
   const words = t.loginPolicy;
   const { auth } = useServer();
-  const accounts = policy.accounts.filter((account) => account.usedBySdk || account.type === 'application');
+  const accounts = policy.accounts.filter((account) => account.usedBySdk && account.type !== 'application'); // applications have their own page
   const saved = valuesOf(policy); // a duration that was set elsewhere can be a fraction of its unit
   const rules = (values: Values): Problems<Values> => {
     const invalid = fields.filter(([key, , max]) => values[key] !== saved[key] && (!/^\d*$/.test(values[key]) || Number(values[key]) > max));

@@ -3,6 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { Plus, Shield, Unlink } from 'lucide-react';
 import { useState } from 'react';
 import { accessKeys, adminRole, bindRole, listRoles, maxNameLength, unbindRole } from '../../api/access';
+import { ApiError } from '../../api/errors';
 import { isOutside } from '../../api/teams';
 import type { RoleRow } from '../../api/types';
 import { useAction } from '../../app/mutate';
@@ -16,6 +17,7 @@ import { atMost } from '../../form/rules';
 import type { Pair } from '../../form/values';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
+import { Checkbox } from '../../ui/choice';
 import { Confirm } from '../../ui/confirm';
 import { SearchInput } from '../../ui/field';
 import { linkLook } from '../../ui/link';
@@ -24,6 +26,7 @@ import { Card } from '../../ui/page';
 import { Blank } from '../../ui/states';
 import { createUsers, NewUserFields, useNewUsersRule } from './newusers';
 import { allOrNothing } from './steps';
+import { tokensInUseText } from './validtokens';
 
 function BindForm({ onClose }: { onClose: () => void }) {
   const t = useT();
@@ -62,6 +65,40 @@ function BindForm({ onClose }: { onClose: () => void }) {
   );
 }
 
+function Unbind({ row: { role, username }, onClose }: { row: RoleRow; onClose: () => void }) {
+  const t = useT();
+  const resigns = useMe().username === username && role === adminRole;
+  const [inUse, setInUse] = useState<ApiError>();
+  const [force, setForce] = useState(false);
+  const unbind = useAction({
+    run: () => unbindRole(role, username, force),
+    done: t.common.saved,
+    stale: [accessKeys.all],
+    // All cached permissions are outdated after giving up the administrator role.
+    then: () => (resigns ? location.reload() : onClose()),
+    fail: (error) => {
+      if (!(error instanceof ApiError && error.key === 'tokens_need_admin')) return false;
+      setInUse(error);
+      return true;
+    },
+  });
+  return (
+    <Confirm open onClose={onClose} title={t.access.unbind(username, role)} submit={t.common.remove} busy={unbind.isPending} onConfirm={() => unbind.mutate()}>
+      <p>{t.access.unbindText}</p>
+      {resigns && <p>{t.access.resignText}</p>}
+      {inUse && (
+        <>
+          <p role="alert" className="font-medium text-bad">
+            {tokensInUseText(inUse)}
+          </p>
+          <p>{t.access.tokensNeedAdmin}</p>
+          <Checkbox label={t.access.unbindAnyway} checked={force} onChange={setForce} />
+        </>
+      )}
+    </Confirm>
+  );
+}
+
 export function RolesTab() {
   const t = useT();
   const me = useMe();
@@ -75,14 +112,6 @@ export function RolesTab() {
     queryKey: accessKeys.roles(search.q ?? '', search.role ?? '', page, size),
     queryFn: () => listRoles(search.q ?? '', search.role ?? '', page, size),
     placeholderData: keepPreviousData,
-  });
-  const resigns = leaving?.role === adminRole && leaving.username === me.username;
-  const unbind = useAction({
-    run: (row: RoleRow) => unbindRole(row.role, row.username),
-    done: t.common.saved,
-    stale: [accessKeys.all],
-    // All cached permissions are outdated after giving up the administrator role.
-    then: () => (resigns ? location.reload() : setLeaving(undefined)),
   });
   const why = !mayGlobal(me, 'roles', 'w') && t.errors.forbidden;
   return (
@@ -126,19 +155,7 @@ export function RolesTab() {
         empty={<Blank icon={Shield} title={t.access.noRoles} text={t.access.noRolesText} />}
       />
       {binding && <BindForm onClose={() => setBinding(false)} />}
-      {leaving && (
-        <Confirm
-          open
-          onClose={() => setLeaving(undefined)}
-          title={t.access.unbind(leaving.username, leaving.role)}
-          submit={t.common.remove}
-          busy={unbind.isPending}
-          onConfirm={() => unbind.mutate(leaving)}
-        >
-          <p>{t.access.unbindText}</p>
-          {resigns && <p>{t.access.resignText}</p>}
-        </Confirm>
-      )}
+      {leaving && <Unbind row={leaving} onClose={() => setLeaving(undefined)} />}
     </Card>
   );
 }

@@ -16,6 +16,7 @@ import { Blank } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { Partial } from '../configs/listenerstab';
+import { RemainingTokens } from './validtokens';
 
 /** The sessions to revoke: a single session, or all sessions of a user except the current one. */
 type Ending = { one: SessionRow } | { all: string };
@@ -35,6 +36,7 @@ function EndDialog({ ending, onClose }: { ending: Ending; onClose: () => void })
       {'one' in ending && <p className="font-medium">{[agentName(ending.one.agent), ending.one.address].filter(Boolean).join(' · ')}</p>}
       <p>{'one' in ending ? t.access.endText : ending.all === me.username ? t.access.endOthersText : t.access.endAllText}</p>
       <p className="text-fg-2">{t.access.tokensStay}</p>
+      {'all' in ending && <RemainingTokens user={ending.all} />}
     </Confirm>
   );
 }

@@ -1,9 +1,10 @@
 import { useQuery } from '@tanstack/react-query';
-import { KeyRound, Plus, Trash2 } from 'lucide-react';
+import { AppWindow, CalendarPlus, KeyRound, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { revokeToken, tokensQuery, type Token } from '../../api/tokens';
+import { revokeToken, tokenKey, tokensQuery, type Token } from '../../api/tokens';
 import { useAction } from '../../app/mutate';
 import { useAddress, usePaging, useTyped } from '../../app/query';
+import { mayGlobal, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
 import { Confirm } from '../../ui/confirm';
@@ -14,8 +15,9 @@ import { Blank, Loaded, NoMatch, RowSkeleton } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { ResourceNamespace } from './resource';
-import { TokenForm } from './tokenform';
+import { ApplicationForm } from './applicationform';
+import { lineOf, PermissionText } from './scope';
+import { ExtendForm, TokenForm } from './tokenform';
 import { NeverMatches } from './warning';
 
 function Revoke({ token, onClose }: { token: Token; onClose: () => void }) {
@@ -33,9 +35,9 @@ function Scope({ token }: { token: Token }) {
   if (token.admin) return <span className="font-medium">{t.tokens.admin}</span>;
   return (
     <ul className="py-1">
-      {token.scope?.map(({ resource, action }) => (
-        <li key={`${resource} ${action}`} className="wrap-anywhere">
-          <code className="font-mono text-xs">{resource}</code> · {t.access.actions[action as 'r']} <ResourceNamespace resource={resource} />
+      {token.scope?.map((permission) => (
+        <li key={lineOf(permission)}>
+          <PermissionText permission={permission} />
         </li>
       ))}
       {token.warnings?.map((warning) => (
@@ -47,11 +49,17 @@ function Scope({ token }: { token: Token }) {
   );
 }
 
+const isExtendable = ({ expires, latestExpiry = Infinity }: Token) => expires < latestExpiry;
+
 function Expiry({ token, now }: { token: Token; now: number }) {
   const words = useT().tokens;
+  const isExpired = token.expires <= now;
+  const { idleSeconds } = token;
   return (
     <>
-      {token.expires <= now ? <Badge level="bad">{words.expired}</Badge> : <Time at={token.expires} />}
+      {isExpired ? <Badge level="bad">{words.expired}</Badge> : <Time at={token.expires} />}{' '}
+      {token.expiring && <Badge level="warn">{isExpired ? words.stillUsed : words.expiring}</Badge>}
+      {idleSeconds && !isExpired && isExtendable(token) && <span className="block text-xs text-fg-2">{words.idle(Math.round(idleSeconds / 86_400))}</span>}
       {token.requestedExpiry && <span className="block text-xs text-fg-2">{words.shortened}</span>}
     </>
   );
@@ -65,7 +73,9 @@ export function TokensTab() {
   const { page, size, go } = usePaging();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));
   const [creating, setCreating] = useState(false);
-  const [revoking, setRevoking] = useState<Token>();
+  const [dialog, setDialog] = useState<{ kind: 'extend' | 'convert' | 'revoke'; token: Token }>();
+  const close = () => setDialog(undefined);
+  const mayConvert = mayGlobal(useMe(), 'users', 'w');
   const query = useQuery({ ...tokensQuery, refetchInterval: 30_000 });
   const wanted = (search.q ?? '').toLowerCase();
   const matches = (one: Token) =>
@@ -88,7 +98,7 @@ export function TokensTab() {
               <Table
                 label={t.nav.places.tokens}
                 rows={found.slice((page - 1) * size, page * size)}
-                rowKey={(one) => `${one.username} ${one.name}`}
+                rowKey={tokenKey}
                 columns={[
                   {
                     key: 'name',
@@ -103,14 +113,25 @@ export function TokensTab() {
                   },
                   { key: 'scope', title: words.scope, cell: (one) => <Scope token={one} /> },
                   { key: 'used', title: words.used, wide: true, width: '9rem', cell: (one) => (one.lastUsed ? <Time at={one.lastUsed} /> : words.never) },
-                  { key: 'expires', title: t.access.expires, width: '9rem', narrow: '6rem', cell: (one) => <Expiry token={one} now={query.dataUpdatedAt} /> },
+                  { key: 'expires', title: t.access.expires, width: '13rem', narrow: '6rem', cell: (one) => <Expiry token={one} now={query.dataUpdatedAt} /> },
                   {
                     key: 'actions',
                     title: t.common.actions,
                     quiet: true,
-                    width: '3.5rem',
+                    width: '8rem',
+                    narrow: '3.5rem',
                     align: 'end',
-                    cell: (one) => <IconButton label={words.revokeOne(one.name)} icon={Trash2} onClick={() => setRevoking(one)} />,
+                    cell: (token) => (
+                      <span className="inline-flex flex-wrap justify-end">
+                        {mayConvert && token.expires > query.dataUpdatedAt && (
+                          <IconButton label={t.applications.fromToken(token.name)} icon={AppWindow} onClick={() => setDialog({ kind: 'convert', token })} />
+                        )}
+                        {isExtendable(token) && (
+                          <IconButton label={words.extendOne(token.name)} icon={CalendarPlus} onClick={() => setDialog({ kind: 'extend', token })} />
+                        )}
+                        <IconButton label={words.revokeOne(token.name)} icon={Trash2} onClick={() => setDialog({ kind: 'revoke', token })} />
+                      </span>
+                    ),
                   },
                 ]}
               />
@@ -120,7 +141,9 @@ export function TokensTab() {
         }}
       </Loaded>
       {creating && <TokenForm onClose={() => setCreating(false)} />}
-      {revoking && <Revoke token={revoking} onClose={() => setRevoking(undefined)} />}
+      {dialog?.kind === 'extend' && <ExtendForm token={dialog.token} onClose={close} />}
+      {dialog?.kind === 'convert' && <ApplicationForm token={dialog.token} onClose={close} />}
+      {dialog?.kind === 'revoke' && <Revoke token={dialog.token} onClose={close} />}
     </Card>
   );
 }

@@ -1,13 +1,11 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { KeyRound, Plus, ShieldCheck, Trash2, UserCog, Users } from 'lucide-react';
+import { AppWindow, KeyRound, Plus, ShieldCheck, Trash2, UserCog, Users } from 'lucide-react';
 import { useState } from 'react';
-import { accessKeys, createUser, deleteUser, listUsers, maxNameLength, resetPassword, type TokenChoice } from '../../api/access';
-import { ApiError } from '../../api/errors';
+import { accessKeys, createUser, listUsers, maxNameLength, resetPassword } from '../../api/access';
 import { type LoginAccount, loginPolicyQuery } from '../../api/loginpolicy';
 import { isOutside } from '../../api/teams';
 import type { UserRow } from '../../api/types';
-import { useAction } from '../../app/mutate';
 import { NewPasswordFields, usePasswordRules } from '../../app/password';
 import { useAddress, usePaging, useTyped } from '../../app/query';
 import { useUserNames } from '../../app/references';
@@ -20,76 +18,17 @@ import { atMost } from '../../form/rules';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
 import { Button, IconButton } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
-import { Confirm } from '../../ui/confirm';
 import { SearchInput } from '../../ui/field';
 import { linkLook } from '../../ui/link';
 import { Listing } from '../../ui/listing';
 import { Card } from '../../ui/page';
 import { Blank } from '../../ui/states';
 import { Badge } from '../../ui/status';
+import { ApplicationForm } from './applicationform';
+import { DeleteUser } from './deleteuser';
 import { UserRights } from './explain';
-import { useLastApproverWarning } from './lastapprover';
-import { useLoginReport } from './login';
+import { PasswordImpact } from './passwordimpact';
 import { AccountBadge, AccountTypeDialog, LockedAccounts, PolicyDialog } from './policy';
-
-function DeleteUser({ name, groups, onClose }: { name: string; groups: UserRow['groups']; onClose: () => void }) {
-  const t = useT();
-  const [inUse, setInUse] = useState<{ tokens: string; nodes: string }>();
-  const [choice, setChoice] = useState<TokenChoice>();
-  const otherNames = useLoginReport(name, groups).data?.otherNames ?? [];
-  const lastApprover = useLastApproverWarning({ users: [name, ...otherNames] });
-  const remove = useAction({
-    run: () => deleteUser(name, choice),
-    done: (tokens) => {
-      const names = (all: typeof tokens) => all.map((token) => token.name).join(', ');
-      const narrowed = tokens.filter((token) => token.narrowed);
-      return [
-        t.access.userDeleted(name),
-        tokens.length && t.access.tokensTransferred(names(tokens)),
-        narrowed.length && t.access.tokensNarrowed(names(narrowed)),
-      ]
-        .filter(Boolean)
-        .join(' ');
-    },
-    stale: [accessKeys.all],
-    then: onClose,
-    fail: (error) => {
-      if (!(error instanceof ApiError && error.key === 'tokens_in_use')) return false;
-      setInUse({ tokens: String(error.params.tokens), nodes: String(error.params.nodes ?? '') });
-      return true;
-    },
-  });
-  const option = (value: TokenChoice, label: string) => (
-    <div>
-      <Checkbox label={label} checked={choice === value} onChange={(checked) => setChoice(checked ? value : undefined)} />
-    </div>
-  );
-  return (
-    <Confirm
-      open
-      onClose={onClose}
-      title={t.access.deleteUser(name)}
-      submit={t.common.delete}
-      busy={remove.isPending}
-      why={lastApprover.why || (inUse && !choice && t.access.chooseForTokens)}
-      onConfirm={() => remove.mutate()}
-    >
-      <p>{t.access.deleteUserText}</p>
-      {otherNames.length > 0 && <p>{t.access.login.alsoDeletes(otherNames.join(', '))}</p>}
-      {lastApprover.warning}
-      {inUse && (
-        <>
-          <p role="alert" className="font-medium text-bad">
-            {inUse.nodes ? t.access.tokensMayBeInUse(inUse.tokens, inUse.nodes) : t.access.tokensInUse(inUse.tokens)}
-          </p>
-          {option('transfer', t.access.transferTokens)}
-          {option('revoke', t.access.revokeTokens)}
-        </>
-      )}
-    </Confirm>
-  );
-}
 
 function UserForm({ name, onClose }: { name?: string; onClose: () => void }) {
   const t = useT();
@@ -117,6 +56,7 @@ function UserForm({ name, onClose }: { name?: string; onClose: () => void }) {
     >
       {!name && <TextField form={form} name="username" label={t.login.user} autoFocus required />}
       <NewPasswordFields form={form} />
+      {name && <PasswordImpact user={name} />}
     </SaveDialog>
   );
 }
@@ -140,7 +80,7 @@ export function UsersTab() {
   const [search, change] = useAddress();
   const { page, size } = usePaging();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));
-  const [dialog, setDialog] = useState<{ kind: 'create' | 'policy' } | { kind: 'type' | 'reset' | 'delete'; name: string }>();
+  const [dialog, setDialog] = useState<{ kind: 'create' | 'policy' } | { kind: 'type' | 'convert' | 'reset' | 'delete'; name: string }>();
   const query = useQuery({
     queryKey: accessKeys.users(search.q ?? '', page, size),
     queryFn: () => listUsers(search.q ?? '', page, size),
@@ -151,6 +91,7 @@ export function UsersTab() {
     const stored = username.startsWith('LDAP_') ? `LDAP_${username.slice(5).toLowerCase()}` : username;
     return policy.data?.accounts.find((account) => account.username === stored) ?? { username };
   };
+  const isApplication = (username: string) => accountOf(username).type === 'application';
   const close = () => setDialog(undefined);
   const why = !mayGlobal(me, 'users', 'w') && t.errors.forbidden;
   return (
@@ -202,11 +143,19 @@ export function UsersTab() {
             key: 'actions',
             title: t.common.actions,
             quiet: true,
-            width: '8rem',
+            width: '10rem',
+            narrow: '5.5rem',
             align: 'end',
             cell: (row) =>
               !why && (
-                <span className="inline-flex">
+                <span className="inline-flex flex-wrap justify-end">
+                  {policy.data && !ofProvider(row.username) && row.username !== me.username && !isApplication(row.username) && (
+                    <IconButton
+                      label={t.applications.fromUser(row.username)}
+                      icon={AppWindow}
+                      onClick={() => setDialog({ kind: 'convert', name: row.username })}
+                    />
+                  )}
                   {!ofProvider(row.username) && (
                     <IconButton label={t.loginPolicy.typeOf(row.username)} icon={UserCog} onClick={() => setDialog({ kind: 'type', name: row.username })} />
                   )}
@@ -231,6 +180,7 @@ export function UsersTab() {
         <UserRights
           key={search.user}
           user={search.user}
+          isApplication={isApplication(search.user)}
           row={query.data?.pageItems.find((row) => row.username === search.user)}
           onClose={() => change({ user: undefined })}
         />
@@ -238,9 +188,15 @@ export function UsersTab() {
       {dialog?.kind === 'policy' && policy.data && <PolicyDialog policy={policy.data} onClose={close} />}
       {dialog?.kind === 'type' && policy.data && <AccountTypeDialog policy={policy.data} account={accountOf(dialog.name)} onClose={close} />}
       {dialog?.kind === 'create' && <UserForm onClose={close} />}
+      {dialog?.kind === 'convert' && <ApplicationForm user={dialog.name} onClose={close} />}
       {dialog?.kind === 'reset' && <UserForm name={dialog.name} onClose={close} />}
       {dialog?.kind === 'delete' && (
-        <DeleteUser name={dialog.name} groups={query.data?.pageItems.find((row) => row.username === dialog.name)?.groups} onClose={close} />
+        <DeleteUser
+          name={dialog.name}
+          groups={query.data?.pageItems.find((row) => row.username === dialog.name)?.groups}
+          isApplication={isApplication(dialog.name)}
+          onClose={close}
+        />
       )}
     </Card>
   );

@@ -31,6 +31,7 @@ function actionOf({ condition, subject, check, ended }: Entry, t: Dictionary, me
   if (['auth_open', 'console_open', 'public_secret'].includes(condition)) return { to: '/cluster/doctor', label: t.states.remedy };
   if (['access_denied', 'token_rejected', 'config_missing', 'subscribers_lagging'].includes(condition))
     return { to: '/ns/public/clients', search: { in: 'all' } };
+  if (condition === 'token_expires') return way;
   if (condition === 'unknown_namespace')
     return mayGlobal(me, 'namespaces', 'w') && { to: '/namespaces', search: { create: subject.name }, label: t.overview.createIt };
   return (way.to.startsWith('/ns/') || mayGlobal(me, 'cluster', 'r')) && way;

@@ -52,6 +52,8 @@ export function wayTo(
       return { to: `${at}/drafts/${encodeURIComponent(name)}` };
     case 'access_denied':
       return { to: '/ns/public/clients', search: { in: 'all' } };
+    case 'token':
+      return { to: '/access/tokens' };
     case 'receiver':
       return { to: '/alarms', search: { tab: 'receivers' } };
     default:

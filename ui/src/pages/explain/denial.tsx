@@ -2,6 +2,7 @@ import type { Client, Denial } from '../../api/fleet';
 import { useT } from '../../i18n';
 import { Facts } from '../../ui/page';
 import { Time } from '../../ui/time';
+import { ApplicationAdvice } from '../access/applicationlink';
 
 type Words = ReturnType<typeof useT>['why']['denial'];
 
@@ -63,7 +64,9 @@ export function DenialAnswer({ denial }: { denial: Denial }) {
     <div className="flex flex-col gap-3 wrap-anywhere">
       <div>
         <p className="font-medium">{words.title}</p>
-        <p className="mt-0.5 text-sm text-fg-2">{advice.filter(Boolean).join(' ')}</p>
+        <p className="mt-0.5 text-sm text-fg-2">
+          {advice.filter(Boolean).join(' ')} {resource && !user && <ApplicationAdvice />}
+        </p>
       </div>
       <Facts
         items={[

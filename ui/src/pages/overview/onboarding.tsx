@@ -11,6 +11,7 @@ import { buttonLink } from '../../ui/link';
 import { Card } from '../../ui/page';
 import { Snippet } from '../../ui/snippet';
 import { Loaded, RowSkeleton } from '../../ui/states';
+import { SampleCredentials } from '../access/applicationlink';
 
 /** Shows how to connect the first application, and confirms when a client has connected. */
 export function Onboarding({ ns, connected, onClose }: { ns: string; connected: boolean; onClose: () => void }) {
@@ -46,6 +47,7 @@ export function Onboarding({ ns, connected, onClose }: { ns: string; connected: 
                   <span className="text-xs text-fg-3">{t.samples.grpcPort}</span>
                 </p>
               )}
+              <SampleCredentials className="mb-2 text-sm text-fg-2" />
               <div className="grid gap-3 lg:grid-cols-2">
                 <Snippet title={texts.spring} code={codeOf('yaml')} note={modules.naming && texts.springNote} copyLabel={texts.copySpring} />
                 <Snippet title={texts.curl} code={codeOf('bash')} note={texts.curlNote} copyLabel={texts.copyCurl} />

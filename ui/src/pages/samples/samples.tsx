@@ -9,6 +9,7 @@ import { CopyButton } from '../../ui/copybutton';
 import { Field, Input, Select } from '../../ui/field';
 import { Card, PageHead } from '../../ui/page';
 import { Loaded } from '../../ui/states';
+import { SampleCredentials } from '../access/applicationlink';
 
 interface Query {
   namespaceId: string;
@@ -44,6 +45,7 @@ function Shown({ list }: { list: Sample[] }) {
       </div>
       <CodeView key={sample.title} text={sample.code} type={colours[sample.language] ?? 'text'} label={sample.title} className="h-[26rem]" />
       <p className="border-t border-line p-2 text-xs text-fg-3">{t.samples.grpcPort}</p>
+      <SampleCredentials className="px-2 pb-2 text-xs text-fg-3" />
     </Card>
   );
 }
