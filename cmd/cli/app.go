@@ -172,7 +172,7 @@ func withAppHint(c *Call, err error) error {
 		return Exitf(ExitConflict, `%s (run "pharos app rotate %s" with --finish or --cancel)`, e.Msg, c.Args[0])
 	case e.Key == "password_in_use":
 		return Exitf(ExitConflict, "%s, or add --force to cut the clients off", e.Msg)
-	case e.Param("reason") == "missing" && e.Param("field") == "": // not ErrNotFound, which would make set create the application
+	case e.Param("reason") == "missing" && c.command.Name != "app create": // not ErrNotFound, which would make set create the application
 		return Exitf(ExitNotFound, `%s; run "pharos app list" to list applications, or "pharos app create" to create one`, e.Msg)
 	}
 	return err

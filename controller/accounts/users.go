@@ -43,7 +43,7 @@ func (h *userHandlers) login(q *middleware.Request) (any, error) {
 	case err == nil && isBrowserLogin(q):
 		s, err = h.Auth.AdmitBrowser(s)
 	case errors.Is(err, auth.ErrPublicPassword) && !isBrowserLogin(q) && h.Guard.AdmitsAnonymous(q):
-		s, err = h.Auth.AnonymousLogin(), nil
+		s, err = h.Auth.AnonymousLogin(user), nil
 	}
 	if err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func (h *userHandlers) logout(q *middleware.Request) (any, error) {
 	if q.User == "" {
 		return nil, &middleware.PageError{Status: http.StatusUnauthorized, Msg: "session expired!"}
 	}
-	return dialect.RestOK("logout ok!"), h.Auth.Logout(q.Context(), q.User)
+	return dialect.RestOK("logout ok!"), h.warnOfValidTokens(q, q.User, h.Auth.Logout(q.Context(), q.User))
 }
 
 // errRemoteSetup denies the setup of a new server to a remote caller without the setup code.
@@ -93,6 +93,9 @@ func (d *Deps) setUpAdmin(q *middleware.Request, password string) (auth.FirstAdm
 		return d.Auth.SetUpAdmin(q.Context(), q.Params.Get("username"), password, d.Auth.IsSetupCode(q.Params.Get("code")))
 	case d.Auth.SetupState().NeedsCode:
 		return auth.FirstAdmin{}, auth.ErrSetupCode
+	}
+	if err := q.CheckOwner(); err != nil {
+		return auth.FirstAdmin{}, service.Errorf(service.Forbidden, "creating the first administrator requires the one-time code from the server log (%s)", err.Error())
 	}
 	return auth.FirstAdmin{}, errRemoteSetup
 }
@@ -163,7 +166,7 @@ func (h *userHandlers) changePassword(q *middleware.Request) (any, error) {
 	if err := cmp.Or(h.requireSelfOrAdmin(q, name), h.Auth.CheckPasswordChange(q.User, name)); err != nil {
 		return nil, err
 	}
-	return dialect.RestOK("update user ok!"), h.Auth.ChangePassword(q.Context(), name, password)
+	return dialect.RestOK("update user ok!"), h.warnOfValidTokens(q, name, h.Auth.ChangePassword(q.Context(), name, password))
 }
 
 // runningClients lists the clients that use a user's passwords. Unreachable names the nodes whose
@@ -212,7 +215,7 @@ func (h *userHandlers) changeOwnPassword(q *middleware.Request) (any, error) {
 	if service.Is(err, service.Unauthorized) {
 		return dialect.RestResult{Code: http.StatusUnauthorized, Data: "Old password is invalid"}, nil
 	}
-	return dialect.RestOK("Update password success"), err
+	return dialect.RestOK("Update password success"), h.warnOfValidTokens(q, q.User, err)
 }
 
 // maskedHash replaces the password hash in responses, because no client needs it.

@@ -124,15 +124,15 @@ type passwordCheck struct {
 // checkPassword verifies a password, and that its account may use one. Every route
 // that accepts a password calls it. It ignores password expiry.
 func (s *Service) checkPassword(ctx context.Context, a passwordCheck) (Credential, error) {
-	isPublicPair := a.user == AdminName && a.password == publicPassword
-	if isPublicPair && s.HasPublicPassword() { // there is nothing to guess, so neither throttling nor a lockout applies
+	isPublic := isPublicPassword(a.password)
+	if isPublic && s.snapshots.Load().hasPublicPassword(a.user) { // there is nothing to guess, so neither throttling nor a lockout applies
 		return Credential{}, ErrPublicPassword
 	}
 	c, err := s.matchPassword(ctx, a)
 	switch {
 	case err != nil:
 		return c, err
-	case isPublicPair && c.User == AdminName: // the hash is too expensive for publicHashCheck, or has just changed
+	case isPublic && (c.User == AdminName || s.IsAdmin(c.User)): // the hash is too expensive for publicHashCheck, or LDAP accepted the password
 		return Credential{}, ErrPublicPassword
 	}
 	if s.admitPassword(c.User) != nil && a.mayWait { // another node may have just marked or enabled the account
@@ -151,7 +151,7 @@ func (s *Service) checkPassword(ctx context.Context, a passwordCheck) (Credentia
 // admitPassword returns an error if even the correct password of a user grants no access.
 func (s *Service) admitPassword(user string) error {
 	switch {
-	case user == AdminName && s.HasPublicPassword():
+	case s.snapshots.Load().hasPublicPassword(user):
 		return ErrPublicPassword
 	case s.IsDisabled(user):
 		return errDisabled
@@ -224,7 +224,7 @@ func (s *Service) loginHashes(user, password string) passwordHashes {
 
 // isLDAPPlaceholder reports whether password could match only the row that Nacos creates for an LDAP user.
 func (s *Service) isLDAPPlaceholder(user, password string) bool {
-	return strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || (s.o.Second != nil && password == publicPassword))
+	return strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || (s.o.Second != nil && isPublicPassword(password)))
 }
 
 // hashOf returns the user's stored password hash, or "".

@@ -178,6 +178,7 @@ func (s *Service) Run(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
+			s.storeLastUsed(context.WithoutCancel(ctx)) // the expiry of a token may depend on its last use
 			return nil
 		case <-tick.C:
 			s.storeLastUsed(ctx)
@@ -280,7 +281,7 @@ func (s *Service) deferRejection(err error) error {
 // expired nor revoked.
 func (s *Service) validateToken(token string) (Token, error) {
 	if token == AnonymousToken {
-		return Token{}, s.snapshots.Load().rejectionOf(AdminName)
+		return Token{}, s.snapshots.Load().rejectionOf("")
 	}
 	now := time.Now()
 	t, isCached := s.tokens.GetIfPresent(token)

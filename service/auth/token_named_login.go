@@ -102,7 +102,7 @@ func (s *Service) resumeNamed(credential string) (Session, error) {
 		credential = p.issueLogin(expires)
 	}
 	if p.Password == 0 {
-		expires = min(expires, s.expiryOf(&p.NamedToken))
+		expires = min(expires, s.expiryOf(&p.NamedToken, now))
 	}
 	c, remaining := p.credential(), (time.Duration(expires-now) * time.Millisecond).Truncate(time.Second)
 	return Session{User: c.User, Token: credential, TTL: max(time.Second, remaining), Admin: p.account.admin, Credential: c}, nil

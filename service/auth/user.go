@@ -74,7 +74,7 @@ func checkUser(name, password string) error {
 	case IsNamed(password):
 		return service.Errorf(service.BadParam, "the password must not have the same format as a named token; choose another password").
 			Because("password_like_token").At("password")
-	case name == AdminName && password == publicPassword:
+	case name == AdminName && isPublicPassword(password):
 		return ErrPublicPasswordChosen
 	case password == "":
 		return service.Errorf(service.BadParam, "password is blank").Because("required").At("password")
@@ -156,7 +156,7 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 	switch u := s.snapshots.Load().users[name]; {
 	case u == nil || !u.stored:
 		return errUserMissing(name)
-	case password == publicPassword && u.holdsAdminRole():
+	case isPublicPassword(password) && u.holdsAdminRole():
 		return ErrPublicPasswordChosen
 	}
 	if same, err := s.checkNewPassword(ctx, name, password); same || err != nil {
@@ -260,8 +260,21 @@ func (s *Service) mayHaveRoles(user string) bool {
 }
 
 // RemoveRole removes a role from a user, or from all users if user is empty. It does not remove the
-// last administrator.
+// last administrator, or an AdminRole on which a token that is in use depends.
 func (s *Service) RemoveRole(ctx context.Context, role, user string) error {
+	if role == AdminRole {
+		s.Fresh(ctx, 0)                       // the checks below use local data
+		if s.checkAdminRemains(user) == nil { // otherwise, report that error, which cannot be overridden
+			if err := s.checkTokensKeepPermissions(ctx, user); err != nil {
+				return err
+			}
+		}
+	}
+	return s.ForceRemoveRole(ctx, role, user)
+}
+
+// ForceRemoveRole is like RemoveRole, but does not check the tokens.
+func (s *Service) ForceRemoveRole(ctx context.Context, role, user string) error {
 	s.Fresh(ctx, 0) // the change history reads the previous state from local data
 	if role == AdminRole {
 		s.roleRemovalMu.Lock()

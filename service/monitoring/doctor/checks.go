@@ -52,17 +52,27 @@ var checks = [...]Check{
 	},
 	{
 		"secret_mismatch", Bad, "This node and {from} cannot authenticate each other.",
-		"Give all nodes the same pharos.cluster.secret, or valid certificates from the same certificate authority (CA). Restart each node that you change. Keep the secret that the serving nodes use, because a new secret invalidates the login tokens of running clients, unless a token secret is set.",
+		"Give all nodes the same pharos.cluster.secret, or valid certificates from the same certificate authority (CA). Restart each node that you change. To change the secret without an outage, also set pharos.cluster.old-secret to the value that the serving nodes use.",
 		"Two nodes have different cluster secrets, or do not trust each other's certificates.",
 	},
 	{
+		"rotation_incomplete", Warn, "A secret is being rotated, but these nodes lack the new value or have not confirmed it: {nodes}.",
+		"Restart them one at a time with the same new and old values as this node. Remove a node that no longer exists with `pharos cluster remove`. Keep the old value until then.",
+		"A node has the old value of a secret, and some member is down, runs an earlier release or lacks the new value.",
+	},
+	{
+		"old_secret_accepted", Warn, "This node still accepts the old secret in {keys}.",
+		"After {time}, remove {keys} and restart the nodes one at a time. Until then, SDKs can have login tokens that need the old value.",
+		"All nodes have the new value of a secret, and a node still has the old value.",
+	},
+	{
 		"cluster_trusts_database", Note, "The cluster has no secret, so its nodes authenticate each other through the external database. Anyone who can write to that database can join.",
-		"Make sure that only the nodes can write to the database, and that login tokens outlive the nodes, which needs volumes or a token secret with the content of `secrets/token.key`. Any other token secret invalidates the tokens of running clients. Alternatively, set the same pharos.cluster.secret on all nodes and restart them together, which keeps the tokens valid.",
+		"Make sure that only the nodes can write to the database, and that login tokens outlive the nodes, which needs volumes or a token secret with the content of `secrets/token.key`. Alternatively, add pharos.cluster.secret with pharos.cluster.old-secret=none, and restart the nodes one at a time.",
 		"The nodes publish their public keys in the external database, because no cluster secret or certificate is set.",
 	},
 	{
 		"node_key_unpublished", Warn, "This node cannot publish its key in the external database, so new nodes cannot connect to it: {error}.",
-		"Make the database available, and let the database user write to it. Alternatively, set the same pharos.cluster.secret on all nodes and restart them together.",
+		"Make the database available, and let the database user write to it. Alternatively, add pharos.cluster.secret with pharos.cluster.old-secret=none, and restart the nodes one at a time.",
 		"A node of a cluster without a secret cannot write to the external database.",
 	},
 	{
@@ -280,14 +290,14 @@ var checks = [...]Check{
 	// Checks of access control, server switches and clients.
 	{ID: "no_admin"},
 	{
-		"public_password", Warn, "The user nacos has the public default password, so it has no permissions, and its tokens are invalid.",
-		"Applications that send this password are anonymous, so give them tokens. Then delete the user with `pharos user delete`, or change the password with `pharos user password nacos`, which restores the user's roles and named tokens.",
-		"The user `nacos` has the password `nacos`.",
+		"public_password", Warn, "An administrator or the user nacos has the public default password, so that user has no permissions, and its tokens are invalid.",
+		"Applications that send this password are anonymous, so give them accounts with `pharos app create`. Then delete the user with `pharos user delete`, or change the password with `pharos user password NAME`, which restores the user's roles and named tokens. The server log names the user.",
+		"A holder of `ROLE_ADMIN` or the user `nacos` has the password `nacos`.",
 	},
 	{
 		"default_password", Bad, "A user can log in with the default password of Nacos.",
-		"Change the password with `pharos user password NAME`, or under Access › Users in the console. Applications that use the old password lose access, so give them tokens first. The server log names the user.",
-		"A user other than `nacos` has the password `nacos`.",
+		"Change the password with `pharos user password NAME`, or under Access › Users in the console. Applications that use the old password lose access, so first give them accounts with `pharos app create`. The server log names the user.",
+		"Any other user has the password `nacos`.",
 	},
 	{
 		"audit_log_has_passwords", Bad, "An earlier release wrote passwords to the audit log in plain text: {files}.",
@@ -306,18 +316,13 @@ var checks = [...]Check{
 	},
 	{
 		"admin_password_held", Note, "These applications recently logged in with an administrator's password: {programs}.",
-		"Create a token for each application with `pharos token create`, and use the token as its password. Then change the administrator's password.",
+		"Give each application an account with `pharos app create`, and deploy its password. Then change the administrator's password.",
 		"An application sent an administrator's current password within the last day.",
 	},
 	{
 		"accounts_unmarked", Warn, "The login policy can lock, expire or reject these accounts, which SDKs or scripts use: {users}.",
 		"Mark each account with `pharos login-policy set --applications NAME` or `--people NAME`.",
 		"Lockout, password expiry or `--reject-passwords` is on, and an SDK or a script has used an unmarked account within 35 days.",
-	},
-	{
-		"token_expires", Warn, "These tokens are in use and expire within 14 days: {tokens}.",
-		"Create replacement tokens with `pharos token create` and deploy them. Then revoke the old tokens with `pharos token revoke`.",
-		"A token was used in the last 14 days and expires within 14 days. Tokens issued for 14 days or less are not reported.",
 	},
 	{
 		"permission_never_matches", Note, "These permissions can never match a request: {permissions}.",
