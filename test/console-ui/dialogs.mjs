@@ -150,6 +150,7 @@ export const dialogs = {
   'compare-diff': pressing('/compare?left=public&right=staging', 'git-compare-arrows'),
   'user-new': pressing('/access/users', 'plus'),
   'login-policy': pressing('/access/users', 'shield-check'),
+  'application-new': pressing('/access/applications', 'plus'),
   'role-bind': pressing('/access/roles', 'plus'),
   'permission-grant': pressing('/access/permissions', 'plus'),
   'switch-edit': pressing('/cluster/switches', 'pencil'),

@@ -5,6 +5,7 @@ const ext = 'v3/console/ext';
 const read = async (to, path) => JSON.parse(await to.get(`${ext}/${path}`)).data;
 const rights = (config, naming) => JSON.stringify([{ namespaceId: 'public', config, naming }]);
 const createUsers = (to, ...names) => Promise.all(names.map((username) => to.post('v1/auth/users', { username, password })));
+const reading = (...configs) => JSON.stringify(configs.map((name) => ({ resource: `public:*:config/${name}`, action: 'r' })));
 const setTiming = (to, min) => to.put(`${ext}/switches`, { name: 'tcpHealthParams', value: JSON.stringify({ min, max: 5000, factor: 0.5 }) });
 
 const pressing = (path, name) => async (page, at) => {
@@ -50,6 +51,20 @@ export const rows = {
     check: async (to) => {
       const { accounts } = await read(to, 'login-policy');
       assert.deepEqual(accounts.filter((one) => one.username.startsWith('type-')).map((one) => one.type), ['application', 'application']);
+    },
+  },
+  'application-permissions': {
+    prepare: (to) => to.post(`${ext}/application`, { name: 'edited-app', permissions: reading('kept', 'revoked') }),
+    open: pressing('/access/applications?app=edited-app', 'Edit permissions'),
+    edit: async (form) => {
+      await form.getByRole('checkbox', { name: /config\/revoked/ }).uncheck();
+      await form.getByLabel('Additional permissions').fill('public:*:config/mine=r');
+    },
+    other: (to) => to.put(`${ext}/application`, { name: 'edited-app', permissions: reading('kept', 'revoked', 'theirs') }),
+    scope: (page) => page.getByRole('dialog', { name: 'Permissions of edited-app' }),
+    check: async (to) => {
+      const { permissions } = JSON.parse(await to.get(`${ext}/application`, { name: 'edited-app' })).data;
+      assert.equal(JSON.stringify(permissions), reading('kept', 'mine', 'theirs'));
     },
   },
   switch: {

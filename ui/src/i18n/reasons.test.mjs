@@ -23,7 +23,7 @@ const go = ['service', 'controller', 'middleware', 'cmd/node']
 const all = (pattern, text = go) => [...text.matchAll(pattern)].map((match) => match[1]);
 
 const keys = new Set([
-  ...all(/\.Keyed\("(\w+)"[,)]/g),
+  ...all(/(?:\.Keyed|\btokensInUseError)\("(\w+)"[,)]/g),
   ...all(/Refuse\([\w.]+, [\w.]+, "(\w+)"/g),
   ...all(/(?:service\.\w+:|Key:|return) "(\w+)"/g, read('controller/dialect/keyed_error.go')),
   ...['sso_name', 'review_failed', 'review_outdated', 'rolled_back_gets_traffic'], // computed; see the next test
@@ -38,7 +38,14 @@ const reasons = new Set([
 
 test('the Go source computes a key or a reason only in the places that this file knows', () => {
   const computed = new Set(all(/\b(?<!\) )((?:Keyed|Because)\((?!"\w+"[,)])[^,)]*)/g));
-  expect([...computed].sort()).toEqual(['Because(conversion.Reason(', 'Because(reason', 'Keyed("review_" + string(d.State', 'Keyed(keySSOName', 'Keyed(w.Key']);
+  expect([...computed].sort()).toEqual([
+    'Because(conversion.Reason(',
+    'Because(reason',
+    'Keyed("review_" + string(d.State',
+    'Keyed(key',
+    'Keyed(keySSOName',
+    'Keyed(w.Key',
+  ]);
 });
 
 test.each([

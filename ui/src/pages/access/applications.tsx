@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { AppWindow, Ellipsis, Plus } from 'lucide-react';
+import { Bot, Ellipsis, Plus } from 'lucide-react';
 import { useState } from 'react';
 import { applicationsQuery, type Application } from '../../api/applications';
 import { useAddress, usePaging, useTyped } from '../../app/query';
@@ -106,7 +106,7 @@ export function ApplicationsTab() {
         <Loaded query={query} shape={<RowSkeleton />}>
           {({ items }) => {
             const found = items.filter(matches);
-            if (!items.length) return <Blank icon={AppWindow} title={words.none} text={words.noneText} />;
+            if (!items.length) return <Blank icon={Bot} title={words.none} text={words.noneText} />;
             if (!found.length) return <NoMatch onClear={() => change({ q: undefined, page: undefined })} />;
             const page = Math.min(wantedPage, Math.ceil(found.length / size));
             return (

@@ -54,7 +54,13 @@ export function useClientGuard(name: string, passwords: ('current' | 'previous')
   const words = useT().applications;
   const [rejection, setRejection] = useState<ApiError>();
   const [force, setForce] = useState(false);
-  const { data, refetch } = useQuery({ ...applicationQuery(name), enabled: isApplication || Boolean(rejection), refetchInterval: 10_000, staleTime: 0 });
+  const { data, refetch } = useQuery({
+    queryKey: ['client guard', name], // not among accessKeys, which a deletion invalidates
+    queryFn: applicationQuery(name).queryFn,
+    enabled: isApplication || Boolean(rejection),
+    refetchInterval: 10_000,
+    gcTime: 0,
+  });
   const clients = passwords.flatMap((password) => data?.[password]?.clients ?? []).filter((one) => one.running);
   const running = [...new Map(clients.map((one) => [`${one.address} ${one.client}`, one])).values()]; // a client may have used both passwords
   const fail = (error: unknown) => {

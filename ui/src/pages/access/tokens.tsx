@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { AppWindow, CalendarPlus, KeyRound, Plus, Trash2 } from 'lucide-react';
+import { Bot, CalendarPlus, KeyRound, Plus, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { revokeToken, tokenKey, tokensQuery, type Token } from '../../api/tokens';
 import { useAction } from '../../app/mutate';
@@ -103,7 +103,7 @@ export function TokensTab() {
                   {
                     key: 'name',
                     title: t.common.name,
-                    width: '22%',
+                    width: '16%',
                     cell: (one) => (
                       <span className="block py-1 font-medium wrap-anywhere">
                         {one.name}
@@ -112,8 +112,8 @@ export function TokensTab() {
                     ),
                   },
                   { key: 'scope', title: words.scope, cell: (one) => <Scope token={one} /> },
-                  { key: 'used', title: words.used, wide: true, width: '9rem', cell: (one) => (one.lastUsed ? <Time at={one.lastUsed} /> : words.never) },
-                  { key: 'expires', title: t.access.expires, width: '13rem', narrow: '6rem', cell: (one) => <Expiry token={one} now={query.dataUpdatedAt} /> },
+                  { key: 'used', title: words.used, wide: true, width: '8rem', cell: (one) => (one.lastUsed ? <Time at={one.lastUsed} /> : words.never) },
+                  { key: 'expires', title: t.access.expires, width: '12rem', narrow: '6rem', cell: (one) => <Expiry token={one} now={query.dataUpdatedAt} /> },
                   {
                     key: 'actions',
                     title: t.common.actions,
@@ -124,7 +124,7 @@ export function TokensTab() {
                     cell: (token) => (
                       <span className="inline-flex flex-wrap justify-end">
                         {mayConvert && token.expires > query.dataUpdatedAt && (
-                          <IconButton label={t.applications.fromToken(token.name)} icon={AppWindow} onClick={() => setDialog({ kind: 'convert', token })} />
+                          <IconButton label={t.applications.fromToken(token.name)} icon={Bot} onClick={() => setDialog({ kind: 'convert', token })} />
                         )}
                         {isExtendable(token) && (
                           <IconButton label={words.extendOne(token.name)} icon={CalendarPlus} onClick={() => setDialog({ kind: 'extend', token })} />

@@ -1,6 +1,6 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { AppWindow, KeyRound, Plus, ShieldCheck, Trash2, UserCog, Users } from 'lucide-react';
+import { Bot, KeyRound, Plus, ShieldCheck, Trash2, UserCog, Users } from 'lucide-react';
 import { useState } from 'react';
 import { accessKeys, createUser, listUsers, maxNameLength, resetPassword } from '../../api/access';
 import { type LoginAccount, loginPolicyQuery } from '../../api/loginpolicy';
@@ -150,11 +150,7 @@ export function UsersTab() {
               !why && (
                 <span className="inline-flex flex-wrap justify-end">
                   {policy.data && !ofProvider(row.username) && row.username !== me.username && !isApplication(row.username) && (
-                    <IconButton
-                      label={t.applications.fromUser(row.username)}
-                      icon={AppWindow}
-                      onClick={() => setDialog({ kind: 'convert', name: row.username })}
-                    />
+                    <IconButton label={t.applications.fromUser(row.username)} icon={Bot} onClick={() => setDialog({ kind: 'convert', name: row.username })} />
                   )}
                   {!ofProvider(row.username) && (
                     <IconButton label={t.loginPolicy.typeOf(row.username)} icon={UserCog} onClick={() => setDialog({ kind: 'type', name: row.username })} />

@@ -8,15 +8,20 @@ export const checks: Record<string, [string, string]> = {
   address_loopback: ['该节点使用回环地址，{other} 无法从其他机器访问。', '将 nacos.inetutils.ip-address 及成员列表中的对应项改为所有节点都能访问的地址。'],
   secret_mismatch: [
     '该节点与 {from} 无法相互认证。',
-    '为所有节点设置相同的 pharos.cluster.secret，或同一 CA 签发的有效证书，并重启修改过的节点。请沿用正在提供服务的节点的密钥：未设置令牌密钥时，更换集群密钥会使运行中客户端的登录令牌失效。',
+    '为所有节点设置相同的 pharos.cluster.secret，或同一 CA 签发的有效证书，并重启修改过的节点。如需不停机更换密钥，请同时将 pharos.cluster.old-secret 设为正在提供服务的节点所用的值。',
   ],
+  rotation_incomplete: [
+    '密钥正在轮换，但以下节点还没有新值，或尚未确认：{nodes}。',
+    '请为它们设置与该节点相同的新值和旧值，并逐个重启。已不存在的节点请用 `pharos cluster remove` 移除。在此之前请保留旧值。',
+  ],
+  old_secret_accepted: ['该节点仍接受 {keys} 中的旧密钥。', '请在 {time} 之后删除 {keys}，并逐个重启节点。在此之前，SDK 持有的登录令牌可能仍需要旧值。'],
   cluster_trusts_database: [
     '集群未设置密钥，节点之间通过外部数据库相互认证。任何能写入该数据库的人都可以加入集群。',
-    '请确保只有节点能写入该数据库，并使用存储卷，或将令牌密钥设为 `secrets/token.key` 的内容，以免替换节点后登录令牌失效。改用其他令牌密钥会使运行中客户端的令牌失效。也可以为所有节点设置相同的 pharos.cluster.secret 并同时重启，现有令牌仍然有效。',
+    '请确保只有节点能写入该数据库，并使用存储卷，或将令牌密钥设为 `secrets/token.key` 的内容，以免替换节点后登录令牌失效。也可以添加 pharos.cluster.secret 并设置 pharos.cluster.old-secret=none，然后逐个重启节点。',
   ],
   node_key_unpublished: [
     '该节点无法将公钥发布到外部数据库，新节点无法与它连接：{error}。',
-    '请恢复数据库，并授予数据库用户写权限。也可以为所有节点设置相同的 pharos.cluster.secret 并同时重启。',
+    '请恢复数据库，并授予数据库用户写权限。也可以添加 pharos.cluster.secret 并设置 pharos.cluster.old-secret=none，然后逐个重启节点。',
   ],
   cluster_closed: ['该单节点集群未设置密钥，其他节点无法加入。', '添加节点之前，请设置 pharos.cluster.secret 并重启该节点。'],
   peer_port_closed: [
@@ -129,12 +134,12 @@ export const checks: Record<string, [string, string]> = {
   ],
   debug_log: ['日志级别为 debug。', '设置 pharos.log.level=info。'],
   public_password: [
-    '用户 nacos 仍在使用公开的默认密码，因此没有任何权限，它创建的令牌也无效。',
-    '发送该密码的应用按匿名调用方处理，请为它们分配令牌。然后用 `pharos user delete` 删除该用户，或用 `pharos user password nacos` 修改密码；修改密码会恢复它的角色和命名令牌。',
+    '某个管理员或用户 nacos 仍在使用公开的默认密码，因此该用户没有任何权限，它创建的令牌也无效。',
+    '发送该密码的应用按匿名调用方处理，请用 `pharos app create` 为它们创建账号。然后用 `pharos user delete` 删除该用户，或用 `pharos user password NAME` 修改密码；修改密码会恢复它的角色和命名令牌。用户名见服务日志。',
   ],
   default_password: [
     '有用户可以用 Nacos 的默认密码登录。',
-    '用 `pharos user password NAME` 或在控制台的“权限控制 › 用户”中修改密码。使用旧密码的应用会失去访问权限，请先为它们分配令牌。用户名见服务日志。',
+    '用 `pharos user password NAME` 或在控制台的“权限控制 › 用户”中修改密码。使用旧密码的应用会失去访问权限，请先用 `pharos app create` 为它们创建账号。用户名见服务日志。',
   ],
   audit_log_has_passwords: [
     '旧版本把明文密码写入了审计日志：{files}。',
@@ -145,14 +150,10 @@ export const checks: Record<string, [string, string]> = {
     '以下账号会注册实例，同时还能使用服务的管理接口，而调用授权对这些接口不生效：{users}。',
     '用 `pharos user grant` 为应用的账号授予 discovery/NAME 权限，取代 naming/NAME、* 或管理员角色。请在不再有旧版服务器使用这些账号之后再操作。',
   ],
-  admin_password_held: ['以下应用最近使用管理员的密码登录过：{programs}。', '用 `pharos token create` 为每个应用创建令牌并作为其密码，然后修改管理员密码。'],
+  admin_password_held: ['以下应用最近使用管理员的密码登录过：{programs}。', '用 `pharos app create` 为每个应用创建账号并部署其密码，然后修改管理员密码。'],
   accounts_unmarked: [
     '以下账号正被 SDK 或脚本使用，登录策略可能将其锁定、使其密码过期或拒绝其密码：{users}。',
     '用 `pharos login-policy set --applications NAME` 或 `--people NAME` 标记每个账号。',
-  ],
-  token_expires: [
-    '以下令牌仍在使用，但将在 14 天内过期：{tokens}。',
-    '用 `pharos token create` 为相应的应用创建新令牌，然后用 `pharos token revoke` 吊销旧令牌。',
   ],
   permission_never_matches: [
     '以下权限不会匹配任何请求：{permissions}。',
