@@ -207,7 +207,6 @@ export const changes = {
       undrain: (node: string) => `stopped draining the node ${node}`,
       logLevel: (node: string) => `changed the log level of the node ${node}`,
       finishRotation: (name: string) => `finished the password rotation of ${name}`,
-      cancelRotation: (name: string) => `canceled the password rotation of ${name}`,
       call: (route: string) => `called ${route}`,
       callFor: (route: string, name: string) => `called ${route} for ${name}`,
     },

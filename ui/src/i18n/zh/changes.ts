@@ -206,7 +206,6 @@ export const changes: Pick<Dictionary, 'changes'> = {
       undrain: (node) => `停止了对节点 ${node} 摘流`,
       logLevel: (node) => `修改了节点 ${node} 的日志级别`,
       finishRotation: (name) => `完成了 ${name} 的密码轮换`,
-      cancelRotation: (name) => `取消了 ${name} 的密码轮换`,
       call: (route) => `调用了 ${route}`,
       callFor: (route, name) => `对 ${name} 调用了 ${route}`,
     },

@@ -182,7 +182,6 @@ function operation({ call = '', params = {}, user, subject: { name = '' } }: Cha
     return owner ? did.endSessions(owner) : did.endOtherSessions;
   }
   if (is('POST', '/application/rotation/finish')) return did.finishRotation(params.name ?? name);
-  if (is('POST', '/application/rotation/cancel')) return did.cancelRotation(params.name ?? name);
   if (is('POST', '/backups')) return did.backUp;
   if (is('DELETE', '/backups')) return did.deleteBackup(params.backup ?? '');
   if (is('POST', '/config/repair')) return did.repair(params.dataId ?? name);
