@@ -40,6 +40,6 @@ const durationOf = (seconds: string) => (seconds ? `${seconds}s` : undefined);
 export const createToken = (name: string, seconds: string, admin: boolean, scope: Permission[]) =>
   post<Token & { secret: string }>(`${root}/token`, { name, duration: durationOf(seconds), admin: String(admin), scope: JSON.stringify(scope) });
 
-export const extendToken = ({ name, username }: Token, seconds: string) => put<Token>(`${root}/token`, { name, username, duration: durationOf(seconds) });
+export const extendToken = ({ name, username }: Token, seconds: string) => put<unknown>(`${root}/token`, { name, username, duration: durationOf(seconds) });
 
 export const revokeToken = ({ name, username }: Token) => del<boolean>(`${root}/token`, { name, username });

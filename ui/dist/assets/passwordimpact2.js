@@ -1,0 +1,1 @@
+export{t as PasswordImpact}from"./passwordimpact.js";
