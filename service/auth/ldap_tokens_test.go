@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -23,16 +24,16 @@ func TestTokensEndWithTheirLDAPUser(t *testing.T) {
 	// expect runs checks with l, and compares the tokens that have ended.
 	expect := func(step string, l *LDAP, checks int, want string) {
 		t.Helper()
-		check, ended := &directoryCheck{auth: s.Service, ldap: l}, ""
+		check, ended := &directoryCheck{auth: s.Service, ldap: l}, []string{}
 		for range checks {
 			_ = check.run(ctx)
 		}
 		for _, user := range []string{"alice", "bob", "gone", "local", "twin"} {
 			if !s.accepts(secrets[user]) {
-				ended += user + ";"
+				ended = append(ended, user)
 			}
 		}
-		if ended != want {
+		if strings.Join(ended, " ") != want {
 			t.Fatalf("%s: ended tokens = %q, want %q", step, ended, want)
 		}
 	}
@@ -44,15 +45,15 @@ func TestTokensEndWithTheirLDAPUser(t *testing.T) {
 		expect(step, newTestLDAP(t, address, change), missesBeforeRevocation, "")
 	}
 	expect("too few checks", directory, missesBeforeRevocation-1, "")
-	expect("correct settings", directory, missesBeforeRevocation, "gone;")
-	expect("wrong attribute", newTestLDAP(t, address, func(o *LDAPOptions) { o.Attribute = "cn" }), missesBeforeRevocation, "gone;")
-	expect("narrow base", newTestLDAP(t, address, func(o *LDAPOptions) { o.BaseDN = "cn=person 1,dc=example,dc=org" }), missesBeforeRevocation, "gone;")
+	expect("correct settings", directory, missesBeforeRevocation, "gone")
+	expect("wrong attribute", newTestLDAP(t, address, func(o *LDAPOptions) { o.Attribute = "cn" }), missesBeforeRevocation, "gone")
+	expect("narrow base", newTestLDAP(t, address, func(o *LDAPOptions) { o.BaseDN = "cn=person 1,dc=example,dc=org" }), missesBeforeRevocation, "gone")
 
 	c, disconnect, err := directory.connect(ctx)
 	requireNoError(t, err)
 	defer disconnect()
 	requireNoError(t, c.Del(ldap.NewDelRequest("cn=person 0,dc=example,dc=org", nil)))
-	expect("alice has left", directory, missesBeforeRevocation, "alice;gone;")
+	expect("alice has left", directory, missesBeforeRevocation, "alice gone")
 	stop()
-	expect("unreachable", directory, missesBeforeRevocation, "alice;gone;")
+	expect("unreachable", directory, missesBeforeRevocation, "alice gone")
 }

@@ -15,7 +15,7 @@ import (
 
 const day = 24 * time.Hour
 
-// DefaultLifetime, as the lifetime of a named token, lets the server choose. The token then ends after
+// DefaultLifetime lets the server choose the lifetime of a named token. The token then ends after
 // defaultTokenLifetime without use, or after that time in any case if it cannot have an idle expiry.
 const DefaultLifetime = time.Duration(math.MinInt64)
 
