@@ -127,16 +127,28 @@ func TestMistakesInARotation(t *testing.T) {
 		skipped, early         string // the errors without the old value, before and after the first node has the new value
 	}{
 		"cluster secret": {
-			secrets{cluster: secret1}, secrets{cluster: secret2, oldCluster: secret1}, secrets{cluster: secret2},
-			secrets{cluster: secret2, oldCluster: secret3}, secrets{cluster: secret3, oldCluster: secret1}, rejected, tokens,
+			secrets{cluster: secret1},
+			secrets{cluster: secret2, oldCluster: secret1},
+			secrets{cluster: secret2},
+			secrets{cluster: secret2, oldCluster: secret3},
+			secrets{cluster: secret3, oldCluster: secret1},
+			rejected, tokens,
 		},
 		"cluster secret beside a token secret": {
-			secrets{secret1, "", tokenSecret1, ""}, secrets{secret2, secret1, tokenSecret1, ""}, secrets{secret2, "", tokenSecret1, ""},
-			secrets{secret2, secret3, tokenSecret1, ""}, secrets{secret3, secret1, tokenSecret1, ""}, rejected, rejected,
+			secrets{secret1, "", tokenSecret1, ""},
+			secrets{secret2, secret1, tokenSecret1, ""},
+			secrets{secret2, "", tokenSecret1, ""},
+			secrets{secret2, secret3, tokenSecret1, ""},
+			secrets{secret3, secret1, tokenSecret1, ""},
+			rejected, rejected,
 		},
 		"token secret": {
-			secrets{token: tokenSecret1}, secrets{token: tokenSecret2, oldToken: tokenSecret1}, secrets{token: tokenSecret2},
-			secrets{token: tokenSecret2, oldToken: tokenSecret3}, secrets{token: tokenSecret3, oldToken: tokenSecret1}, tokens, tokens,
+			secrets{token: tokenSecret1},
+			secrets{token: tokenSecret2, oldToken: tokenSecret1},
+			secrets{token: tokenSecret2},
+			secrets{token: tokenSecret2, oldToken: tokenSecret3},
+			secrets{token: tokenSecret3, oldToken: tokenSecret1},
+			tokens, tokens,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -16,6 +16,7 @@ const generatedKey = "q3Jm1v8Zr0yXk5Tn7Lw2Hc9Ub4Ed6Gs+Af0Pi3Oy8Nk="
 func generated() Startup                  { return Startup{Source: Generated} }
 func clusterSecret(secret string) Startup { return Startup{Source: Derived, Secret: keyOf(secret)} }
 func tokenSecret(secret string) Startup   { return Startup{Source: Configured, Secret: keyOf(secret)} }
+
 func conversion(s Startup) Startup {
 	s.Converts, s.LastStart, s.GeneratedAt = true, time.Unix(100, 0), time.Unix(101, 0)
 	return s
