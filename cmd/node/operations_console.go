@@ -133,7 +133,7 @@ func (n *Node) buildChangeHistory() {
 	n.store.history = n.operations.history
 	guardDeletedNames(deletedNameDeps{
 		namespaces: n.operations.namespaces, tombstones: n.tombstones, history: n.operations.history,
-		auth: n.auth.service, approvalGate: n.config.approvalGate,
+		auth: n.auth.service, approvalGate: n.config.approvalGate, intentions: n.naming.intentions,
 	})
 	n.env.loops, n.env.closers = append(n.env.loops, n.operations.history.Run), append(n.env.closers, n.operations.history.Close)
 }

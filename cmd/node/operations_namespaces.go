@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/console/changes"
+	"github.com/pharos-registry/pharos/service/governance/intention"
 	"github.com/pharos-registry/pharos/service/monitoring/sla"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -48,10 +49,11 @@ type deletedNameDeps struct {
 	history      *changes.Service
 	auth         *auth.Service
 	approvalGate *changerequest.Gate
+	intentions   *intention.Gate
 }
 
 // guardDeletedNames prevents a new namespace or user from inheriting the history or approvals of a
-// deleted one with the same name.
+// deleted one with the same name, and a token from losing the name that intentions know it by.
 func guardDeletedNames(d deletedNameDeps) {
 	d.namespaces.TrackDeletions(d.tombstones, d.history.NamespaceDeleted)
 	d.auth.SetUserHooks(auth.UserHooks{
@@ -64,5 +66,6 @@ func guardDeletedNames(d deletedNameDeps) {
 			}
 			return nil
 		},
+		Moving: d.intentions.CheckRename,
 	})
 }

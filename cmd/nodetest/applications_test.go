@@ -94,3 +94,26 @@ func TestFinishWaitsForAnIdleClientAcrossARestart(t *testing.T) {
 		}
 	})
 }
+
+func TestATokenKeepsItsStandingInIntentionsWhenItMoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, admin := startAuthCluster(t)
+		const (
+			intentions = "PUT /v3/admin/governance/intention?mode=enforce&serviceName="
+			convert    = "POST " + applicationRoute + "?name=orders&fromToken=orders&username=ann"
+			transfer   = "DELETE " + consolePath + "/user?username=ann&transferTokens=true"
+		)
+		sendAs(t, l.Nodes[0], admin, "POST /v3/auth/user?username=ann&password=another-long-one", "POST /v3/auth/role?username=ann&role=shop",
+			"POST /v3/auth/permission?role=shop&resource=:*:*&action=rw",
+			intentions+"pay&allow=user:ann", intentions+"payroll&default=allow&deny=user:ann", intentions+"stock&allow=user:bob")
+		secret := createToken(t, l.Nodes[0], login(t, l.Nodes[0], "ann", "another-long-one"), "orders", "1h")
+		login(t, l.Nodes[1], "anybody", secret)
+		time.Sleep(time.Second)
+		for _, move := range []string{convert, transfer} {
+			if status, body := callAs(t, l.Nodes[2], admin, move); status != http.StatusConflict || !strings.Contains(body, "@@pay, DEFAULT_GROUP@@payroll;") {
+				t.Errorf("%s: %d %s", move, status, body)
+			}
+		}
+		sendAs(t, l.Nodes[2], admin, intentions+"pay&allow=user:ann,user:orders", intentions+"payroll&deny=user:ann,user:orders", convert)
+	})
+}

@@ -171,7 +171,7 @@ func TestLoginPolicyInTheConsole(t *testing.T) {
 		expectResponse(t, n[1], poll, "status 401", "Cookie", active)
 		expectResponse(t, n[0], logIn, "application_account")
 		expectResponse(t, n[0], "POST /v1/auth/login"+adminLogin, "cannot use the console", browser...)
-		expectResponse(t, n[0], "POST /v1/auth/login"+adminLogin, `"tokenTtl":18000,`)
+		expectResponse(t, n[0], "POST /v1/auth/login"+adminLogin, `"tokenTtl":300,`)
 		expectResponse(t, n[2], "POST /v3/console/ext/session?username=ann&password=of-ann", `"admin":true`)
 
 		n[2].Stop()

@@ -30,6 +30,9 @@ func (s *Service) AdoptToken(ctx context.Context, name, creator, tokenName strin
 		return false, service.Errorf(service.BadParam, "token %s is no longer valid; create the application with a new password instead", tokenName).
 			Because("token_invalid").At("fromToken")
 	}
+	if err := s.hooks.checkMove(key, name); err != nil {
+		return false, err
+	}
 	former := d.account(creator)
 	isAdmin, scope := old.Admin && former != nil && former.admin, effectiveScope(old.Scope, former)
 	_, err := s.createApplication(ctx, name, slices.Concat(scope, permissions), func(hash string) error {

@@ -9,12 +9,14 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// UserHooks let other services remove their references to a username before it can be reused.
+// UserHooks let other services look after their references to a username.
 type UserHooks struct {
 	// Deleting runs before a user is deleted. An error prevents the deletion.
 	Deleting func(ctx context.Context, name string) error
 	// Creating runs before a local user is created. An error prevents the creation.
 	Creating func(ctx context.Context, name string) error
+	// Moving runs before a token gets a new principal name. An error prevents the change.
+	Moving func(former, next string) error
 }
 
 // SetUserHooks sets the hooks. Call it before the server accepts requests. The hooks are not an
@@ -26,6 +28,13 @@ func runHook(ctx context.Context, hook func(context.Context, string) error, name
 		return nil
 	}
 	return hook(ctx, name)
+}
+
+func (h UserHooks) checkMove(former, next string) error {
+	if h.Moving == nil {
+		return nil
+	}
+	return h.Moving(former, next)
 }
 
 // removeOrphanedRoles removes the roles of a deleted user, which Nacos leaves in the table. The

@@ -157,6 +157,13 @@ func (s *Service) transferTokens(ctx context.Context, tokens []NamedToken, x Use
 			Because("too_many_tokens", "limit", maxTokensPerUser)
 	}
 	for _, t := range tokens {
+		if old := s.snapshots.namedTokens.Get(t.Principal()); old != nil {
+			if err := s.hooks.checkMove(t.Principal(), principalName(x.Caller, s.freeTokenName(x.Caller, old))); err != nil {
+				return nil, err
+			}
+		}
+	}
+	for _, t := range tokens {
 		moved, err := s.transferToken(ctx, t.Principal(), x.Caller)
 		if err != nil {
 			return nil, err

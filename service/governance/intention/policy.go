@@ -60,8 +60,12 @@ type Sources struct {
 }
 
 func (s *Sources) match(c naming.Caller, address netip.Addr) bool {
-	user := slices.Contains(s.users, c.User) || slices.Contains(s.users, auth.Person(c.User)) // a token also matches the user who created it
-	return user || slices.Contains(s.apps, c.App) || s.networks.Contains(address)
+	return s.hasUser(c.User) || slices.Contains(s.apps, c.App) || s.networks.Contains(address)
+}
+
+// hasUser reports whether the list names a user. A token also matches the user who created it.
+func (s *Sources) hasUser(name string) bool {
+	return slices.Contains(s.users, name) || slices.Contains(s.users, auth.Person(name))
 }
 
 func parseSources(texts []string) (s Sources, err error) {

@@ -37,6 +37,7 @@ export const reasons = {
     tokens_in_use: 'Deleting this user would revoke tokens that may be in use.',
     tokens_need_admin: 'Removing this role would take permissions from tokens that may be in use.',
     password_in_use: 'Running clients may still use this password.',
+    intentions_differ: 'The token would get a name that intentions treat differently.',
     drain_last: 'No other instance can take over the traffic.',
   } as Record<string, string>,
   /** Keys that name their cause. */
