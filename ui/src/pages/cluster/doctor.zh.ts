@@ -40,7 +40,7 @@ export const checks: Record<string, [string, string]> = {
   versions_differ: ['节点版本不一致：{groups}。', '逐个节点完成升级。在此之前，旧版本不支持的写入会被拒绝。'],
   settings_differ: [
     '节点的 {key} 不一致：{groups}。',
-    '在所有节点上为 {key} 设置相同的值，并重启修改过的节点。更换节点的令牌密钥会使其签发的登录令牌失效，请重启因此被拒绝的客户端。',
+    '在所有节点上为 {key} 设置相同的值，并重启修改过的节点。更换节点的令牌密钥时，请将原来的值填入 pharos.auth.token.old-secret，使该节点继续接受它已签发的登录令牌。',
   ],
   node_silent: ['该节点正在运行，但没有返回自检结果。', '若其版本较旧，请升级；否则运行 `pharos doctor --server {node}`。'],
   data_unwritable: ['数据目录 {dir} 不可写：{error}。', '释放空间、以读写方式挂载，并授权给运行服务的用户；或改用其他 --data。'],
