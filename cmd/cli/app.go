@@ -168,6 +168,8 @@ func withAppHint(c *Call, err error) error {
 		return Exitf(ExitNotFound, `%s (run "pharos app create %s --from-user")`, e.Msg, c.Args[0])
 	case e.Key == "user_exists":
 		return Exitf(ExitConflict, "%s (add --from-user)", e.Msg)
+	case e.Key == "rotation_open" && c.command.Name == "user password":
+		return Exitf(ExitConflict, `%s (run "pharos app rotate %s --cancel")`, e.Msg, c.Args[0])
 	case e.Key == "rotation_open":
 		return Exitf(ExitConflict, `%s (run "pharos app rotate %s" with --finish or --cancel)`, e.Msg, c.Args[0])
 	case e.Key == "password_in_use":

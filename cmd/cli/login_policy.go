@@ -136,7 +136,7 @@ func unlockUser(ctx context.Context, c *Call) error {
 // changePassword sets a password. With --expired, the current password authorizes the change instead
 // of a login.
 func changePassword(ctx context.Context, c *Call) error {
-	const confirmation = "password of user %q changed"
+	const confirmation = "password of user %q set"
 	var warnings []string
 	defer func() { printWarnings(c, warnings) }()
 	if !Flag[bool](c, "expired") {

@@ -80,7 +80,8 @@ type clusterPart struct {
 	startedLeaderless atomic.Bool // no leader was found at startup
 	awaitingPods      atomic.Bool // too few pods exist for a quorum
 	reloadFailing     atomic.Bool // a reload after a snapshot has failed and is being retried
-	drained           atomic.Bool // an operator has drained this node
+	drained           atomic.Bool // an operator has drained this node, or it delays its stop
+	movesClients      atomic.Bool // an operator has drained this node
 	hasHealthierPeer  atomic.Bool // another node would serve this node's clients better
 	evacuating        atomic.Bool // this node is moving its clients to healthier nodes
 }

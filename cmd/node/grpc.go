@@ -62,7 +62,7 @@ func (p *rpcPart) open(t *tlsPart, mcpRegistry *mcp.Registry) error {
 		Naming: p.deps.naming, Hub: p.deps.hub, Guard: p.deps.guard, Audit: p.deps.audit, Log: p.env.log,
 		Metrics: rpc.NewMetrics(p.env.metrics), Requests: p.deps.requests, Limiter: p.env.limiter, Clock: &p.env.leases,
 		Observer: p.env.observer, Queries: p.deps.queries, Intentions: p.deps.intentions, Unsupported: &p.env.unsupported,
-		Self: p.cluster.self, Ready: p.checkConfigs, Drained: &p.cluster.drained,
+		Self: p.cluster.self, Ready: p.checkConfigs, Drained: &p.cluster.movesClients,
 		Evacuating: &p.cluster.evacuating, Off: disabledModule(p.env.settings.Server),
 		Gzip:         set.Gzip,
 		MaxMessage:   int(set.MaxMessage),

@@ -68,7 +68,8 @@ func (n *Node) buildDiagnosis() {
 		Intentions: n.naming.intentions, Denials: n.operations.clientList.DenialsAt,
 	})
 	d.Drain = drain.New(drain.Options{
-		Self: self, On: &n.cluster.drained, Ready: n.cluster.explainer(notReady), Clients: n.rpc.server,
+		Self: self, On: &n.cluster.drained, MovesClients: &n.cluster.movesClients,
+		Ready: n.cluster.explainer(notReady), Clients: n.rpc.server,
 		Logger: n.env.log, Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft,
 		Evacuating: &n.cluster.evacuating, Stale: n.cluster.checkStale, ReleasePolls: n.config.longPolls.Release,
 		Unfit: n.cluster.explainer(mayMoveClients), Unwritable: n.cluster.isUnwritable,

@@ -52,8 +52,8 @@ func (s *shutdown) run(requested, running context.Context) {
 	}
 }
 
-// delay keeps serving HTTP until a proxy uses the other nodes again. It drains the node meanwhile, so
-// that the node has given up its leadership and its gRPC connections if a supervisor kills it during the delay.
+// delay keeps serving HTTP and gRPC until a proxy uses the other nodes again. The node gives up its
+// leadership meanwhile, in case a supervisor kills it during the delay.
 func (s *shutdown) delay(ctx context.Context, d *stopdelay.Delay) {
 	e := s.node.env
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -68,8 +68,7 @@ func (s *shutdown) delay(ctx context.Context, d *stopdelay.Delay) {
 	e.log.Info("delaying the stop, because a proxy may still be skipping the other nodes after their restart",
 		"limit", stopdelay.Limit.String(), "hint", "send the signal again to stop now")
 	began := time.Now()
-	const thisNode, force = "", true
-	_, _ = s.node.operations.diagnosisDeps.Drain.Start(ctx, thisNode, force) // A forced drain of this node cannot fail.
+	s.node.operations.diagnosisDeps.Drain.PrepareStop()
 	cause := d.Wait(ctx)
 	e.log.Info("the delay has ended", "cause", cause, "took", time.Since(began).Round(time.Millisecond).String())
 }

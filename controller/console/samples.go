@@ -63,7 +63,6 @@ func (h *pageHandlers) samples(q *middleware.Request) (any, error) {
 	// Names are escaped for string literals in lowercase placeholders, and for URLs in capitalized ones.
 	values := strings.NewReplacer(
 		"{host}", host, "{port}", port, "{base}", scheme+"://"+host+":"+port+h.About.ContextPath,
-		"{user}", escapeLiteral(q.User), "{User}", url.QueryEscape(q.User),
 		"{namespace}", escapeLiteral(namespace), "{Namespace}", url.QueryEscape(namespace),
 		"{group}", escapeLiteral(group), "{Group}", url.QueryEscape(group),
 		"{name}", escapeLiteral(name), "{Name}", url.QueryEscape(name),

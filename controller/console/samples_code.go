@@ -31,7 +31,7 @@ func serviceSamples() []sample {
 const springClient = `  cloud:
     nacos:
       server-addr: "{host}:{port}"
-      username: "{user}"{login}
+      username: "your application"{login}
       password: "your password"{login}
       discovery:
         # Set to true if this application should receive calls.
@@ -57,9 +57,9 @@ spring:
           enabled: false # start without importing a config
 `
 
-const curlStart = `PASSWORD='your password'{login}
+const curlStart = `APPLICATION='your application' PASSWORD='your password'{login}
 TOKEN=$(curl -sS '{base}/v1/auth/login' \{login}
-  -d 'username={User}' --data-urlencode "password=$PASSWORD" |{login}
+  --data-urlencode "username=$APPLICATION" --data-urlencode "password=$PASSWORD" |{login}
   sed 's/.*"accessToken":"\([^"]*\)".*/\1/'){login}
 curl -sS \
   -H "accessToken: $TOKEN" \{login}
@@ -72,7 +72,7 @@ public class Sample {
         Properties properties = new Properties();
         properties.put("serverAddr", "{host}:{port}");
         properties.put("namespace", "{namespace}");
-        properties.put("username", "{user}");{login}
+        properties.put("username", "your application");{login}
         properties.put("password", "your password");{login}
 `
 
@@ -120,7 +120,7 @@ func main() {
 		ServerConfigs: []constant.ServerConfig{*constant.NewServerConfig("{host}", {port})},
 		ClientConfig: &constant.ClientConfig{
 			NamespaceId: "{namespace}", NotLoadCacheAtStart: true,
-			Username: "{user}", Password: "your password",{login}
+			Username: "your application", Password: "your password",{login}
 		},
 	}
 `
@@ -156,7 +156,7 @@ import asyncio
 from v2 import nacos
 
 settings = (nacos.ClientConfigBuilder().server_address("{host}:{port}")
-            .username("{user}").password("your password"){login}
+            .username("your application").password("your password"){login}
             .namespace_id("{namespace}").build())
 `
 
@@ -194,7 +194,7 @@ const { DataClient } = require("nacos");
 const configs = new DataClient({
   serverAddr: "{host}:{port}",
   namespace: "{namespace}",
-  username: "{user}", password: "your password",{login}
+  username: "your application", password: "your password",{login}
 });
 configs.on("error", console.error);
 configs.subscribe({ dataId: "{name}", group: "{group}" }, (content) => console.log(content));
@@ -206,7 +206,7 @@ const { NacosNamingClient } = require("nacos");
 const naming = new NacosNamingClient({
   serverList: "{host}:{port}",
   namespace: "{namespace}",
-  username: "{user}", password: "your password",{login}
+  username: "your application", password: "your password",{login}
   logger: { debug() {}, info() {}, warn: console.error, error: console.error },
 });
 naming.on("error", console.error);
@@ -218,7 +218,7 @@ naming.ready().then(() => {
 const csharpOptions = `{
     o.ServerAddresses = new List<string> { "http://{host}:{port}/" };
     o.Namespace = "{namespace}";
-    o.UserName = "{user}";{login}
+    o.UserName = "your application";{login}
     o.Password = "your password";{login}
 `
 

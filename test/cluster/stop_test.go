@@ -3,12 +3,14 @@
 package cluster
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 
+	"github.com/pharos-registry/pharos/test/support/grpcclient"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
@@ -50,6 +52,19 @@ func TestStopDelayEndsAtSecondSignal(t *testing.T) {
 			t.Errorf("the log lacks %s after the signal:\n%s", want, n.Log())
 		}
 	}
+}
+
+// A proxy that skips the restarted nodes has no other node for a starting application.
+func TestStopDelayKeepsServingGRPC(t *testing.T) {
+	n := beginDelay(t, restartTwo(t).Nodes[2])
+	wait.True(t, "the readiness probe fails", func() bool {
+		return !n.callPatiently(t.Context(), http.MethodGet, "/v1/console/health/readiness", nil).ok()
+	})
+	client, _ := grpcclient.Connect(t, fmt.Sprint("127.0.0.1:", n.Port+1000), grpcclient.Options{}, grpcclient.Setup{Module: "naming"})
+	if err := client.Check(t.Context()); err != nil {
+		t.Errorf("a new connection during the delay: %v", err)
+	}
+	n.StopPatiently()
 }
 
 func TestStopDelayEndsWithTheCluster(t *testing.T) {

@@ -196,7 +196,7 @@ func (s *sampleServer) run(r sampleRunner, code string) {
 			t.Fatalf("%s, the server has %+v, want %+v", when, got, want)
 		}
 	}
-	p := r.start(t, strings.ReplaceAll(code, "your password", password), s.service)
+	p := r.start(t, strings.NewReplacer("your application", "nacos", "your password", password).Replace(code), s.service)
 	p.awaitOutput(t, ip)
 	if r.listens {
 		p.awaitOutput(t, s.write())

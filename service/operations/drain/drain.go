@@ -36,11 +36,12 @@ const (
 
 // Options configures a Service.
 type Options struct {
-	Self    string
-	On      *atomic.Bool // set while this node is drained; read by its listeners and probes
-	Ready   func() error
-	Clients nodes.Clients
-	Logger  *slog.Logger
+	Self         string
+	On           *atomic.Bool // set while this node is drained; read by its probes and HTTP ports
+	MovesClients *atomic.Bool // set while the drain also applies to gRPC clients; read by their listener
+	Ready        func() error
+	Clients      nodes.Clients
+	Logger       *slog.Logger
 
 	// The following fields are nil on a standalone server.
 	Members *cluster.Membership
@@ -102,7 +103,8 @@ func (s *Service) peerStatus(draining *bool) peerStatus {
 
 // applyAndGetStatus sets this node's drain state, unless draining is nil, and returns its status.
 func (s *Service) applyAndGetStatus(draining *bool) Status {
-	if draining != nil && s.o.On.Swap(*draining) != *draining {
+	if draining != nil && s.o.MovesClients.Swap(*draining) != *draining {
+		s.o.On.Store(*draining)
 		s.o.Logger.Info("drain state changed", "drained", *draining)
 		s.wakeLoop()
 	}
@@ -146,6 +148,13 @@ func (s *Service) Start(ctx context.Context, node string, force bool) (Status, e
 			Because("drain_quorum", "name", st.Node, "available", len(available), "voters", voters)
 	}
 	return s.callNode(ctx, node, new(true))
+}
+
+// PrepareStop drains this node, except that it keeps its gRPC clients and accepts new ones. It is for a
+// node that is about to stop, while a proxy may be skipping all other nodes.
+func (s *Service) PrepareStop() {
+	s.o.On.Store(true)
+	s.wakeLoop()
 }
 
 // callNode returns the status of a node, after setting its drain state unless draining is nil. An
@@ -213,11 +222,13 @@ func (s *Service) Run(ctx context.Context) error {
 		if s.isEvacuating() {
 			s.o.ReleasePolls()
 		}
-		if s.o.On.Load() || s.isEvacuating() {
+		if s.o.MovesClients.Load() || s.isEvacuating() {
 			s.redirectBatch(redirectedAt)
-			next = time.After(stepInterval)
 		} else {
 			clear(redirectedAt)
+		}
+		if s.o.On.Load() || s.isEvacuating() {
+			next = time.After(stepInterval)
 		}
 		select {
 		case <-ctx.Done():

@@ -81,7 +81,7 @@ type node struct {
 }
 
 func (n *node) options() drain.Options {
-	return drain.Options{Self: n.address, On: new(atomic.Bool), Clients: &n.clients, Logger: slog.New(slog.DiscardHandler), Ready: func() error {
+	return drain.Options{Self: n.address, On: new(atomic.Bool), MovesClients: new(atomic.Bool), Clients: &n.clients, Logger: slog.New(slog.DiscardHandler), Ready: func() error {
 		if n.unready.Load() {
 			return errors.New("not ready")
 		}

@@ -9,7 +9,7 @@ export const applications = {
     open: 'Open the application',
     createAccount: 'Give each application its own account.',
     askForAccount: 'For an application, ask an administrator to create an application account.',
-    inSamples: 'In an application, replace your username and password with the application’s.',
+    inSamples: 'Fill in the name and password of your application.',
     ownPermissions: (name: string) => `${name} is an application with permissions of its own.`,
     // Creation
     source: 'Credentials',
@@ -54,7 +54,7 @@ export const applications = {
     furtherClients: 'Further clients',
     showAll: (n: number) => `Show all ${n} clients`,
     unreachable: (nodes: string) => `No response from ${nodes}, so some clients may be missing.`,
-    wouldCutOff: 'These running clients would lose access:',
+    wouldCutOff: 'These clients would lose access. If they have stopped, wait until six minutes after their last request.',
     inUse: 'Nothing was changed, because the password is in use. A client counts as running until six minutes after its last request.',
     mayBeInUse: (nodes: string) =>
       `Nothing was changed, because the password may be in use on nodes that did not respond: ${nodes}. Start or remove these nodes first.`,

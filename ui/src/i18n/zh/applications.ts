@@ -11,7 +11,7 @@ export const applications: Pick<Dictionary, 'applications'> = {
     open: '查看该应用',
     createAccount: '请为每个应用创建专用账号。',
     askForAccount: '如需供应用使用，请让管理员创建应用账号。',
-    inSamples: '在应用中，请将您的用户名和密码换成该应用的。',
+    inSamples: '请填入应用的名称和密码。',
     ownPermissions: (name) => `${name} 是应用，拥有自己的权限。`,
     // Creation
     source: '凭据',
@@ -54,7 +54,7 @@ export const applications: Pick<Dictionary, 'applications'> = {
     furtherClients: '其他客户端',
     showAll: (n) => `显示全部 ${n} 个客户端`,
     unreachable: (nodes) => `${nodes} 没有响应，列出的客户端可能不全。`,
-    wouldCutOff: '以下运行中的客户端将无法访问：',
+    wouldCutOff: '以下客户端将无法访问。如果它们已经停止，请等到其最后一次请求的 6 分钟之后。',
     inUse: '密码仍在使用，因此未做任何更改。客户端在最后一次请求后的 6 分钟内仍视为运行中。',
     mayBeInUse: (nodes) => `密码可能仍在没有响应的节点（${nodes}）上使用，因此未做任何更改。请先启动或移除这些节点。`,
     force: '仍然继续，并断开这些客户端',

@@ -61,7 +61,7 @@ export function ApplicationForm({ user, token, onClose }: Props) {
       name: nameRule(values.source, values.name),
       further: values.source === 'new' && linesRule(values),
     }),
-    params: { permissions: 'further' },
+    params: { permissions: 'further', fromToken: 'token' },
     save: async ({ values }) => {
       const { source, name } = values;
       if (source === 'user') return { name, ...(await adoptUser(name)) };
