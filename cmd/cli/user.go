@@ -180,7 +180,7 @@ func deleteUser(ctx context.Context, c *Call) error {
 		}
 	}
 	if len(tokens) > 0 {
-		c.Notef("The deleted user may still know the secrets, so rotate these tokens soon.")
+		c.Notef(`The deleted user may still know the secrets. Replace these tokens, or convert them with "pharos app create --from-token" and rotate.`)
 	}
 	c.Notef("user %q deleted", c.Args[0])
 	return nil

@@ -69,7 +69,7 @@ func TestFinishWaitsForAnIdleClientAcrossARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, admin := startAuthCluster(t)
 		first := generatedPassword(t, l.Nodes[0], admin, applicationRoute)
-		generatedPassword(t, l.Nodes[1], admin, applicationRoute+"/rotation")
+		second := generatedPassword(t, l.Nodes[1], admin, applicationRoute+"/rotation")
 		l.Nodes[2].Stop()
 		if _, body := finishRotation(l.Nodes[0], admin, "false"); !strings.Contains(body, l.Nodes[2].Addr()) {
 			t.Errorf("finishing without a node: %s", body)
@@ -89,6 +89,10 @@ func TestFinishWaitsForAnIdleClientAcrossARestart(t *testing.T) {
 			t.Errorf("finishing before the next login is due: %s", body)
 		}
 		time.Sleep(time.Minute)
+		if _, body := finishRotation(l.Nodes[0], admin, "false"); !strings.Contains(body, "no client has used the new password") {
+			t.Errorf("finishing before the new password is deployed: %s", body)
+		}
+		login(t, l.Nodes[1], "orders", second)
 		if _, body := finishRotation(l.Nodes[0], admin, "false"); !strings.Contains(body, `"ended":true`) {
 			t.Errorf("finishing after the client has stopped: %s", body)
 		}

@@ -175,7 +175,21 @@ func (s *Service) prepareRotationEnd(ctx context.Context, x RotationEnd, label s
 	if x.Force {
 		return open, running, nil
 	}
-	return open, nil, uses.checkUnused(running, "the "+label+" password of application "+x.Name)
+	if err := uses.checkUnused(running, "the "+label+" password of application "+x.Name); err != nil {
+		return open, nil, err
+	}
+	return open, nil, uses.checkDeployed(x.Name, ending(open), open.current)
+}
+
+// checkDeployed returns an error if clients have used the ending hash, but never the newest one. That
+// protects a job that is not running.
+func (p passwordUses) checkDeployed(name, ending, newest string) error {
+	former := p.clients(idOfHash(ending))
+	if len(former) == 0 || len(p.clients(idOfHash(newest))) > 0 {
+		return nil
+	}
+	return service.Errorf(service.Conflict, "no client has used the new password of application %s, and the previous one was last used by %s; "+
+		"deploy the new password and let the application run", name, former[0]).Keyed("password_in_use", "undeployed", name)
 }
 
 // checkRotation returns an error unless the rotation with the passwords open is still in progress.

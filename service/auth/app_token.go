@@ -55,7 +55,7 @@ func (s *Service) AdoptToken(ctx context.Context, name, creator, tokenName strin
 
 func (s *Service) copyTokenToApplication(ctx context.Context, old *tokenRecord, name string, password passwordID) error {
 	s.awaitPeers(ctx) // a node that lacked the application would reject the secret
-	next := &tokenRecord{NamedToken: NamedToken{Name: old.Name, Maker: name, Created: old.Created}, Hash: old.Hash, Password: password}
+	next := &tokenRecord{Name: old.Name, Maker: name, Created: old.Created, Hash: old.Hash, Password: password}
 	return s.snapshots.namedTokens.Update(ctx, principalName(name, old.Name), func(*tokenRecord) (*tokenRecord, error) { return next, nil })
 }
 

@@ -38,7 +38,7 @@ export const applications = {
     permissionsOf: (name: string) => `Permissions of ${name}`,
     keptPermissions: 'Current permissions. Clear a checkbox to revoke its permission.',
     addPermissions: 'Add permissions',
-    discoveryHint: 'If you may return to Nacos, choose Manage. Nacos ignores this permission.',
+    discoveryHint: 'This permission does not work on Nacos. If you may return to Nacos, choose Manage instead.',
     noPermissions: 'No permissions',
     more: (n: number) => `and ${n} more`,
     role: (role: string) => `Role ${role}`,
@@ -56,6 +56,7 @@ export const applications = {
     unreachable: (nodes: string) => `No response from ${nodes}, so some clients may be missing.`,
     wouldCutOff: 'These clients would lose access. If they have stopped, wait until six minutes after their last request.',
     inUse: 'Nothing was changed, because the password is in use. A client counts as running until six minutes after its last request.',
+    undeployed: 'Nothing was changed, because no client has used the new password. Deploy it, and let the application run.',
     mayBeInUse: (nodes: string) =>
       `Nothing was changed, because the password may be in use on nodes that did not respond: ${nodes}. Start or remove these nodes first.`,
     force: 'Continue anyway, and cut off these clients',

@@ -82,7 +82,7 @@ export function useClientGuard(name: string, passwords: ('current' | 'previous')
       {rejection && (
         <>
           <p role="alert" className="font-medium text-bad">
-            {nodes ? words.mayBeInUse(String(nodes)) : words.inUse}
+            {nodes ? words.mayBeInUse(String(nodes)) : rejection.params.undeployed ? words.undeployed : words.inUse}
           </p>
           <Checkbox label={words.force} checked={force} onChange={setForce} />
         </>
