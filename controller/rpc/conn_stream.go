@@ -81,7 +81,7 @@ func (t *transport) handleSetup(stream *h2grpc.Stream, p *message.Payload) bool 
 		s.o.Log.Debug("failed to decode connection setup request", "address", t.remote, "error", err)
 		return true
 	}
-	if s.isTooEarly(r.Labels["module"]) || s.checkStarted() != nil || s.stopping() {
+	if s.isTooEarly(r.Labels["module"]) || !s.isStarted() || s.stopping() {
 		return false
 	}
 	c := t.client()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"strconv"
-	"strings"
 	"time"
 
 	"google.golang.org/grpc/metadata"
@@ -86,8 +85,8 @@ func (s *Server) dispatch(ctx context.Context, t *Type, c *Call) (any, error) {
 		return nil, newThrownError(codeInvalidRequest, " invoke "+p.Type+" from sdk is forbidden")
 	}
 	mustMove := t.Name == typeHealthCheck && s.isDraining() // see handleHealthCheck
-	if err := s.checkStarted(); err != nil && !mustMove {
-		return nil, err
+	if !s.isStarted() && !mustMove {
+		return nil, s.unreadyError(t, c)
 	}
 	if t == &unknownType {
 		return nil, s.rejectUnknown(c)
@@ -151,7 +150,7 @@ func (s *Server) invoke(ctx context.Context, c *Call) (v any, err error) {
 			}
 		}
 	}
-	if err := s.checkModuleReady(t); err != nil {
+	if err := s.checkModuleReady(t, c); err != nil {
 		return nil, err
 	}
 	if t.Access.Action == middleware.Read { // the response may be large
@@ -256,7 +255,7 @@ func unregisteredError(c *Call) error {
 	now := lease.Now()
 	first := &c.transport.firstEarlyCheck
 	first.CompareAndSwap(0, now) // only the first health check sets it
-	if now-first.Load() > resetTimeout.Milliseconds() || strings.HasPrefix(c.stream.UserAgent(), "grpc-python-asyncio") {
+	if now-first.Load() > resetTimeout.Milliseconds() || c.isFromPython() {
 		return newThrownError(codeInternal, "Connection is unregistered.")
 	}
 	return errUnregistered

@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/pharos-registry/pharos/middleware"
 )
@@ -39,28 +40,30 @@ func (s *Server) awaitBacklog(ctx context.Context, c *Call) error {
 	return errBehind
 }
 
-// checkStarted returns an error if neither naming nor config is ready.
-func (s *Server) checkStarted() error {
-	if s.o.Naming.Ready() || s.o.Ready == nil || s.o.Ready() == nil {
-		return nil
-	}
-	return s.unreadyError()
+func (c *Call) isFromPython() bool {
+	return strings.HasPrefix(c.stream.UserAgent(), "grpc-python-asyncio")
+}
+
+// isStarted reports whether naming or config is ready.
+func (s *Server) isStarted() bool {
+	return s.o.Naming.Ready() || s.o.Ready == nil || s.o.Ready() == nil
 }
 
 // checkModuleReady returns an error if t's module is not ready.
-func (s *Server) checkModuleReady(t *Type) error {
+func (s *Server) checkModuleReady(t *Type, c *Call) error {
 	switch {
 	case t.Module == middleware.Naming && !s.o.Naming.Ready(),
 		t.Module == middleware.Config && s.o.Ready != nil && s.o.Ready() != nil:
-		return s.unreadyError()
+		return s.unreadyError(t, c)
 	default:
 		return nil
 	}
 }
 
 // unreadyError returns errStarting, or the real reason if this node is not starting. The client is then
-// sent to another node, unless the shutdown is about to end its stream anyway.
-func (s *Server) unreadyError() error {
+// sent to another node, unless the shutdown is about to end its stream anyway. The Python SDK misses that
+// end, and would raise the error to the application.
+func (s *Server) unreadyError(t *Type, c *Call) error {
 	if s.o.Ready == nil {
 		return errStarting
 	}
@@ -68,7 +71,7 @@ func (s *Server) unreadyError() error {
 	if _, isStarting := errors.AsType[middleware.StartingError](reason); isStarting || reason == nil {
 		return errStarting
 	}
-	if s.stopping() {
+	if s.stopping() && (!c.isFromPython() || t.Name == typeHealthCheck || t.Name == typeServerCheck) {
 		return newThrownError(codeStarting, reason.Error())
 	}
 	return newThrownError(codeUnregistered, reason.Error())
