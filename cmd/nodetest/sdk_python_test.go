@@ -1,6 +1,7 @@
 package nodetest_test
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/test/support/faketime"
+	"github.com/pharos-registry/pharos/test/support/grpcclient"
 )
 
 // The Python SDK 3 registers again up to 30 s after it has reconnected.
@@ -42,6 +44,31 @@ func TestPythonSDKGetsLongerGracePeriod(t *testing.T) {
 				}
 				l.Eventually(15*time.Second, func() bool { return countHosts(t, observer, "python") == 0 })
 			})
+		})
+	}
+}
+
+// The Python SDK misses the end of its stream, and changes nodes only after code 301. The other SDKs
+// would then reconnect twice.
+func TestAStoppingNodeSendsOnlyThePythonSDKElsewhere(t *testing.T) {
+	for agent, want := range map[string]string{"grpc-python-asyncio/1.76.0": `"errorCode":301`, "grpc-java-netty/1.64.2": `"errorCode":300`} {
+		synctest.Test(t, func(t *testing.T) {
+			l, _ := startAuthCluster(t)
+			m := l.Nodes[0]
+			options := grpcclient.Options{Dial: l.Net.Host(clientHost).Dial, UserAgent: agent, NoKeepAlive: true}
+			client, stream := grpcclient.Connect(t, grpcAddr(m), options, grpcclient.Setup{Module: "config"})
+			done := make(chan struct{})
+			go func() {
+				defer close(done)
+				for range stream.Pushes { //nolint:revive // waits for the end of the stream
+				}
+				p, err := client.Call(t.Context(), "ConfigQueryRequest", `{"dataId":"a","group":"G"}`, nil)
+				if err != nil || !strings.Contains(string(p.Body), want) {
+					t.Errorf("%s: got %s, %v; want %s", agent, p.Body, err, want)
+				}
+			}()
+			m.Stop()
+			<-done
 		})
 	}
 }

@@ -20,6 +20,7 @@ var (
 
 // safeWithoutPreview lists the destructive commands that may be suggested in full, with the reason.
 var safeWithoutPreview = map[string]string{
+	"app rotate":             "ends no password that clients use, unless it gets --force",
 	"config repair":          "it resends the current values, and stores nothing",
 	"database take-over":     "prompts for confirmation, and saves the copy that it replaces",
 	"migrate":                "fails without the source, which messages do not fill in",

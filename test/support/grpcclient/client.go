@@ -36,6 +36,7 @@ type Options struct {
 	IP      string        // the address that the client reports for itself
 	Timeout time.Duration // for each request and for the setup; defaults to wait.Limit
 
+	UserAgent      string // the start of the header user-agent
 	AcceptEncoding string // the header grpc-accept-encoding; the client can decode only gzip
 
 	// NoKeepAlive disables the health checks of an idle client, for tests that send their own or
@@ -63,7 +64,7 @@ func New(address string, o Options) (*Client, error) {
 	if o.TLS != nil {
 		creds = credentials.NewTLS(o.TLS)
 	}
-	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(creds), grpc.WithNoProxy(),
+	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(creds), grpc.WithNoProxy(), grpc.WithUserAgent(o.UserAgent),
 		grpc.WithDecompressor(grpc.NewGZIPDecompressor()), //nolint:staticcheck // its replacement makes every client in the process announce gzip
 		grpc.WithContextDialer(o.Dial), grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})))
 	if err != nil {
