@@ -24,8 +24,9 @@ func (s *Service) AdoptToken(ctx context.Context, name, creator, tokenName strin
 	key, d := principalName(creator, tokenName), s.snapshots.Load()
 	old := s.snapshots.namedTokens.Get(key)
 	switch {
-	case old == nil || old.Password != 0:
-		return false, errNoToken(creator, tokenName)
+	case old == nil || old.Password != 0: // tokenName may be a secret that was given by mistake
+		return false, service.Errorf(service.NotFound, "user %s has no token with this name; give the token's name, not its secret", creator).
+			Because("missing").At("fromToken")
 	case time.Now().UnixMilli() >= s.describeToken(d, old).Expires || !s.canLogIn(d, creator):
 		return false, service.Errorf(service.BadParam, "token %s is no longer valid; create the application with a new password instead", tokenName).
 			Because("token_invalid").At("fromToken")
