@@ -60,7 +60,7 @@ func TestAStoppingNodeSendsOnlyThePythonSDKElsewhere(t *testing.T) {
 			done := make(chan struct{})
 			go func() {
 				defer close(done)
-				for range stream.Pushes { //nolint:revive // waits for the end of the stream
+				for range stream.Pushes { // waits for the end of the stream
 				}
 				p, err := client.Call(t.Context(), "ConfigQueryRequest", `{"dataId":"a","group":"G"}`, nil)
 				if err != nil || !strings.Contains(string(p.Body), want) {
