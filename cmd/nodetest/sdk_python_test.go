@@ -62,6 +62,7 @@ func TestAStoppingNodeSendsOnlyThePythonSDKElsewhere(t *testing.T) {
 				defer close(done)
 				for range stream.Pushes { // waits for the end of the stream
 				}
+				time.Sleep(time.Millisecond) // the node marks itself as stopping in another goroutine
 				p, err := client.Call(t.Context(), "ConfigQueryRequest", `{"dataId":"a","group":"G"}`, nil)
 				if err != nil || !strings.Contains(string(p.Body), want) {
 					t.Errorf("%s: got %s, %v; want %s", agent, p.Body, err, want)
