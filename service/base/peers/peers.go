@@ -79,13 +79,6 @@ func (n *Nodes) AnswerUnion(body []byte) ([]byte, error) {
 	return handler(body)
 }
 
-// Answer is the response status of one node: whether it responded and, if not, why.
-type Answer struct {
-	Address string `json:"address"`
-	OK      bool   `json:"ok"`
-	Error   string `json:"error,omitempty"`
-}
-
 // Ask sends a request to all other nodes that are not down, and passes each response to collect,
 // sequentially. It returns the response status of every node, including this one, sorted by
 // address.
