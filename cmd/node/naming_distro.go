@@ -36,6 +36,7 @@ func (p *namingPart) openDistro() error {
 		Leaving: p.cluster.stopping.Load,
 	})
 	instances := p.cluster.writes.barrier.Add(writebarrier.Replication{Flush: func(ctx context.Context) { p.syncer.Flush(ctx) }})
+	p.service.ServePeers(p.cluster.allNodes)
 	p.service.Replicate(naming.Spread{
 		Syncer: p.syncer, Ring: distro.NewRing(p.cluster.members), Members: p.cluster.members,
 		Peer: p.cluster.peer, Outdated: p.forwarder.Outdated, OnChange: instances.Record,

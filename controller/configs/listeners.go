@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/config"
@@ -32,7 +33,9 @@ func (a *listenerAPI) listByConfig(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return listenerStatus{http.StatusOK, a.Listeners.Watchers(q.Context(), k)}, nil
+	watchers, nodes := a.Listeners.Watchers(q.Context(), k)
+	dialect.WarnIfPartial(q, nodes)
+	return listenerStatus{http.StatusOK, watchers}, nil
 }
 
 // listByIP returns the configs that an address listens to. Unless all=true, it includes only
@@ -54,7 +57,9 @@ func (a *listenerAPI) listByIPFiltered(q *middleware.Request, include func(k con
 		return nil, f.Err
 	}
 	m := map[string]string{}
-	for _, w := range a.Listeners.WatchedBy(q.Context(), ip) {
+	watched, nodes := a.Listeners.WatchedBy(q.Context(), ip)
+	dialect.WarnIfPartial(q, nodes)
+	for _, w := range watched {
 		if include(w.Key, tenant, all) {
 			m[config.GroupKey(w.Key)] = w.MD5
 		}

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
@@ -19,7 +20,9 @@ func (a *listenerAPI) listByConfigV3(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return watchingV3{"config", a.Listeners.Watchers(q.Context(), k)}, nil
+	watchers, nodes := a.Listeners.Watchers(q.Context(), k)
+	dialect.WarnIfPartial(q, nodes)
+	return watchingV3{"config", watchers}, nil
 }
 
 // listByIPV3 returns the configs in the requested namespace that an address listens to. For the

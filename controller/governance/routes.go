@@ -38,7 +38,8 @@ type Deps struct {
 type handlers struct {
 	Deps
 
-	callers *callers.Service
+	callers       *callers.Service
+	subscriptions *peers.Query[subscriptionsQuery, subscriptionsResponse]
 }
 
 // querySubscriptions is the name of the peer query for current subscriptions.
@@ -56,8 +57,8 @@ const safeParams = `
 func Routes(d Deps) []middleware.Route {
 	const get, put, del = http.MethodGet, http.MethodPut, http.MethodDelete
 	const base = "/v3/admin/governance"
-	a := &handlers{d, callers.New(d.Naming, d.Usage, d.Gate, d.Peers)}
-	peers.Handle(d.Peers, querySubscriptions, func(q subscriptionsQuery) subscriptionsResponse {
+	a := &handlers{Deps: d, callers: callers.New(d.Naming, d.Usage, d.Gate, d.Peers)}
+	a.subscriptions = peers.NewQuery(d.Peers, querySubscriptions, func(q subscriptionsQuery) subscriptionsResponse {
 		return a.subscriptionsForPeer(&q, d.Auth.Viewer(q.User))
 	})
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)

@@ -167,6 +167,10 @@ func (h *handlers) subscriptionGraph(ctx context.Context, f topologyFilter, who 
 		}
 	}
 	add(subscriptionsResponse{Rows: h.localSubscriptions(&f, who, maxSubscriptionRows)})
-	view.Answered = peers.Ask(ctx, h.Peers, querySubscriptions, subscriptionsQuery{who.User, f, true}, add)
+	responses, nodes := h.subscriptions.Others(ctx, subscriptionsQuery{who.User, f, true})
+	view.Answered = nodes
+	for i := range responses {
+		add(responses[i].Value)
+	}
 	return g
 }

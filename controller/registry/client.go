@@ -4,6 +4,7 @@ import (
 	"net"
 	"strconv"
 
+	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
@@ -59,7 +60,16 @@ type subscriberV2 struct {
 }
 
 func (h *clientHandlers) list(q *middleware.Request) (any, error) {
-	return h.Naming.ClusterClients(q.Context()), nil
+	ids, nodes := h.Naming.ClusterClients(q.Context())
+	dialect.WarnIfPartial(q, nodes)
+	return ids, nil
+}
+
+// findClient returns a client and its subscriptions on all nodes.
+func (h *clientHandlers) findClient(q *middleware.Request, id string) (naming.ClientInfo, []naming.Subscriber, error) {
+	c, subscribed, nodes, err := h.Naming.ClusterClient(q.Context(), id)
+	dialect.WarnIfPartial(q, nodes)
+	return c, subscribed, err
 }
 
 func (h *clientHandlers) client(q *middleware.Request) (any, error) {
@@ -68,7 +78,7 @@ func (h *clientHandlers) client(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	c, _, err := h.Naming.ClusterClient(q.Context(), id)
+	c, _, err := h.findClient(q, id)
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +110,7 @@ func (h *clientHandlers) listPublications(q *middleware.Request) (any, error) {
 	}
 	all, err := h.Naming.Published(id)
 	if err != nil { // a client without instances is known only to the nodes that it uses
-		_, _, err = h.Naming.ClusterClient(q.Context(), id)
+		_, _, err = h.findClient(q, id)
 	}
 	if err != nil {
 		return nil, err
@@ -118,7 +128,7 @@ func (h *clientHandlers) listSubscriptions(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	_, all, err := h.Naming.ClusterClient(q.Context(), id)
+	_, all, err := h.findClient(q, id)
 	if err != nil {
 		return nil, err
 	}
@@ -170,7 +180,9 @@ func (h *clientHandlers) listSubscribers(q *middleware.Request) (any, error) {
 		Port   uint16 `json:"port"`
 	}
 	out := []subscriber{}
-	for _, s := range h.Naming.SubscribersOf(q.Context(), k, true) {
+	all, nodes := h.Naming.SubscribersOf(q.Context(), k, true)
+	dialect.WarnIfPartial(q, nodes)
+	for _, s := range all {
 		if wanted(s.IP, s.Port) {
 			out = append(out, subscriber{s.ClientID, s.IP, s.Port})
 		}

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
@@ -95,7 +96,9 @@ func (h *clientHandlers) listPublishersV3(q *middleware.Request) (any, error) {
 func (h *clientHandlers) listSubscribersV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, out := addressFilter(&f), []clientSubscriber{}
-	for _, s := range h.Naming.SubscribersOf(q.Context(), f.ServiceKeyV2(), true) {
+	subscribers, nodes := h.Naming.SubscribersOf(q.Context(), f.ServiceKeyV2(), true)
+	dialect.WarnIfPartial(q, nodes)
+	for _, s := range subscribers {
 		if wanted(s.IP, s.Port) {
 			out = append(out, clientSubscriber{&s.ClientID, s.App, s.Agent, addressOf(s)})
 		}

@@ -197,7 +197,8 @@ func (h *serviceHandlers) listSubscribers(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all := h.Naming.SubscribersLike(q.Context(), k, allNodes)
+	all, nodes := h.Naming.SubscribersLike(q.Context(), k, allNodes)
+	dialect.WarnIfPartial(q, nodes)
 	found := slices.DeleteFunc(all, func(s naming.Subscriber) bool { return !q.Sees(s.Key.Resource()) })
 	out := []subscriberV1{}
 	if from, to, err := pageBounds(len(found), pageNo, size); err == nil {

@@ -156,7 +156,8 @@ func (h *serviceHandlers) listSubscribersV3(q *middleware.Request) (any, error) 
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all := h.Naming.SubscribersOf(q.Context(), k, allNodes)
+	all, nodes := h.Naming.SubscribersOf(q.Context(), k, allNodes)
+	dialect.WarnIfPartial(q, nodes)
 	from, to := dialect.Window(len(all), pageNo, size)
 	rows := []subscriberV3{}
 	for _, s := range all[from:to] {

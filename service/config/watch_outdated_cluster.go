@@ -66,6 +66,7 @@ type rankedLag struct {
 type lagReconciler struct {
 	cache *Cache
 	nodes *peers.Nodes
+	query *peers.Query[[]pollersRequest, [][]pollerState]
 }
 
 // ReconcileLags returns a loop that compares this node's outdated long-polling clients with the other
@@ -73,8 +74,8 @@ type lagReconciler struct {
 // outdated client counts on only one node. ReconcileLags registers a peer handler, so call it before
 // the node starts serving.
 func (s *Service) ReconcileLags(nodes *peers.Nodes) func(context.Context) error {
-	r := lagReconciler{s.cache, nodes}
-	peers.Handle(nodes, rpcPollers, r.localStates)
+	r := lagReconciler{cache: s.cache, nodes: nodes}
+	r.query = peers.NewQuery(nodes, rpcPollers, r.localStates)
 	return r.run
 }
 
@@ -163,13 +164,13 @@ func (r lagReconciler) reconcile(ctx context.Context) (latest int64) {
 		}
 		requests = append(requests, q)
 	}
-	responses := peers.Each[[]pollersRequest, [][]pollerState](ctx, r.nodes, rpcPollers, requests)
+	responses, _ := r.query.Others(ctx, requests) // without a node's response, its clients stay outdated here
 	for i, q := range requests {
 		it := r.cache.Get(q.Key)
 		for j, p := range q.Pollers {
 			var states []pollerState
 			for _, a := range responses {
-				if i < len(a.Value) && j < len(a.Value[i]) { // an unreachable node returns nothing
+				if i < len(a.Value) && j < len(a.Value[i]) {
 					states = append(states, a.Value[i][j])
 				}
 			}

@@ -16,6 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/peer/peertest"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/test/support/faketime"
 )
@@ -111,6 +112,7 @@ func (c *testCluster) start(i int) *node {
 		c.tb.Fatal(err)
 	}
 	n.s.Replicate(naming.Spread{Syncer: n.syncer, Ring: distro.NewRing(m), Members: m, Peer: p, Outdated: stallRequest})
+	n.s.ServePeers(peers.New(addr(i), m, p))
 	n.s.Observe(func(string, []naming.Key) {
 		n.notifications.Add(1)
 		if fn := n.watch.Load(); fn != nil {

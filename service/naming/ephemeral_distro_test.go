@@ -324,11 +324,11 @@ func TestSubscriptionsAreLocal(t *testing.T) {
 			}
 		}
 		for i := range l.nodes {
-			if got := l.nodes[i].s.SubscribersLike(t.Context(), keyOf("x"), true); len(got) != 1 || got[0].IP != ip {
+			if got, _ := l.nodes[i].s.SubscribersLike(t.Context(), keyOf("x"), true); len(got) != 1 || got[0].IP != ip {
 				t.Errorf("node %d knows of %+v", i, got)
 			}
 		}
-		if got := l.nodes[0].s.SubscribersLike(t.Context(), keyOf("x"), false); len(got) != 0 {
+		if got, _ := l.nodes[0].s.SubscribersLike(t.Context(), keyOf("x"), false); len(got) != 0 {
 			t.Errorf("node 0 itself has %+v", got)
 		}
 		faketime.Pass(5 * time.Minute)

@@ -9,6 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/base/records"
 )
 
@@ -69,6 +70,7 @@ type Service struct {
 	loader        *durableLoader
 	cleaner       *cleaner
 
+	queries   clientQueries
 	switches  *switchStore
 	labels    Labels
 	revisions *distro.Clock // the source of ListTime
@@ -100,6 +102,7 @@ func New(o Options) (*Service, error) {
 		leads: o.Leads, retryInterval: o.CleanMetaInterval, log: o.Log,
 	}
 	s.subscriptions = &subscriptionService{Registry: r, switches: s.switches, maySubscribe: o.MaySubscribe}
+	s.ServePeers(peers.Alone(""))
 	s.loader = &durableLoader{db: o.DB, persistent: s.persistent, overrides: s.overrides, settings: s.settings}
 	s.cleaner = &cleaner{
 		Registry: r, overrides: s.overrides, settings: s.settings, queue: cleanups, log: o.Log,
@@ -147,9 +150,7 @@ func (o *Options) setDefaults() {
 func (s *Service) Replicate(o Spread) {
 	s.ephemeral.Replicate(o)
 	s.revisions = o.Syncer.Clock()
-	s.subscriptions.serveSubscribers()
 	s.subscriptions.serveHandover()
-	s.serveClients()
 }
 
 // Run performs the background work, such as heartbeat expiry, indexing and cleanup, until ctx is

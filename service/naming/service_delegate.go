@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // BeatAgain records a heartbeat whose Sum matches the instance's previous heartbeat, without
@@ -218,13 +220,13 @@ func (s *Service) FindSubscribers(match func(Key) bool) []Subscriber {
 // SubscribersLike returns this node's subscribers to the services in k's namespace whose group and
 // name contain k's group and name. If everywhere is set, it includes the subscribers on all nodes
 // that respond.
-func (s *Service) SubscribersLike(ctx context.Context, k Key, everywhere bool) []Subscriber {
-	return s.subscriptions.collectSubscribers(ctx, serviceFilter{k.Namespace, k.Group, k.Service, false}, everywhere)
+func (s *Service) SubscribersLike(ctx context.Context, k Key, everywhere bool) ([]Subscriber, peers.Statuses) {
+	return s.collectSubscribers(ctx, serviceFilter{k.Namespace, k.Group, k.Service, false}, everywhere)
 }
 
 // SubscribersOf returns the subscribers of service k on this node. If everywhere is set, it
 // includes the subscribers on all nodes that respond.
-func (s *Service) SubscribersOf(ctx context.Context, k Key, everywhere bool) []Subscriber {
-	all := s.subscriptions.collectSubscribers(ctx, serviceFilter{k.Namespace, k.Group, k.Service, true}, everywhere)
-	return slices.DeleteFunc(all, func(b Subscriber) bool { return b.Key != k })
+func (s *Service) SubscribersOf(ctx context.Context, k Key, everywhere bool) ([]Subscriber, peers.Statuses) {
+	all, nodes := s.collectSubscribers(ctx, serviceFilter{k.Namespace, k.Group, k.Service, true}, everywhere)
+	return slices.DeleteFunc(all, func(b Subscriber) bool { return b.Key != k }), nodes
 }

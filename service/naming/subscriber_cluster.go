@@ -7,8 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/pharos-registry/pharos/consistency/cluster"
-	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // Peer RPC names.
@@ -40,33 +39,41 @@ func (s *subscriptionService) localSubscribers(m serviceFilter) []Subscriber {
 	})
 }
 
-func (s *subscriptionService) collectSubscribers(ctx context.Context, m serviceFilter, everywhere bool) []Subscriber {
-	all := s.localSubscribers(m)
-	if s.replicas == nil || !everywhere {
-		return all
+// clientQueries are the queries for the subscribers and clients that the nodes do not replicate.
+type clientQueries struct {
+	subscribers *peers.Query[serviceFilter, []Subscriber]
+	clients     *peers.Query[struct{}, []string]
+	client      *peers.Query[string, clientReport]
+}
+
+// ServePeers makes the lists of subscribers and clients cover all nodes. Call it once, before the node
+// serves requests.
+func (s *Service) ServePeers(nodes *peers.Nodes) {
+	s.queries = clientQueries{
+		peers.NewQueryRPC(nodes, callSubscribers, peerQueryTimeout, s.subscriptions.localSubscribers),
+		peers.NewQueryRPC(nodes, callClients, peerQueryTimeout, s.unreplicatedClients),
+		peers.NewQueryRPC(nodes, callClient, peerQueryTimeout, s.reportClient),
 	}
-	ctx, cancel := context.WithTimeout(ctx, peerQueryTimeout)
-	defer cancel()
-	for _, a := range cluster.Ask[serviceFilter, []Subscriber](ctx, s.replicas.Members, s.replicas.Peer, callSubscribers, m) {
-		if a.Err != nil {
-			s.replicas.log.Debug("failed to fetch subscribers from node", "node", a.Address, "error", a.Err)
-		}
-		all = append(all, a.Value...)
+}
+
+func (s *Service) collectSubscribers(ctx context.Context, m serviceFilter, everywhere bool) ([]Subscriber, peers.Statuses) {
+	if !everywhere {
+		return s.subscriptions.localSubscribers(m), nil
 	}
-	slices.SortFunc(all, compareSubscribers)
-	return slices.Compact(all) // a client that subscribed on two nodes counts once
+	responses, nodes := s.queries.subscribers.All(ctx, m)
+	return distinctSubscribers(peers.Concat(responses)), nodes
+}
+
+// distinctSubscribers sorts subscribers. A client that subscribed on two nodes counts once.
+func distinctSubscribers(all []Subscriber) []Subscriber {
+	slices.SortStableFunc(all, compareSubscribers)
+	return slices.CompactFunc(all, func(a, b Subscriber) bool { return compareSubscribers(a, b) == 0 })
 }
 
 // compareSubscribers orders subscribers by service, client ID and clusters.
 func compareSubscribers(a, b Subscriber) int {
 	return cmp.Or(strings.Compare(a.Key.Namespace, b.Key.Namespace), strings.Compare(a.Key.Group, b.Key.Group),
 		strings.Compare(a.Key.Service, b.Key.Service), strings.Compare(a.ClientID, b.ClientID), strings.Compare(a.Clusters, b.Clusters))
-}
-
-func (s *subscriptionService) serveSubscribers() {
-	peer.Handle(s.replicas.Peer, callSubscribers, func(_ context.Context, m serviceFilter) ([]Subscriber, error) {
-		return s.localSubscribers(m), nil
-	})
 }
 
 // clientReport is a client with its subscriptions on one node. It is empty if the node does not know
@@ -76,56 +83,49 @@ type clientReport struct {
 	Subscribed []Subscriber
 }
 
-func (s *Service) serveClients() {
-	peer.Handle(s.replicas.Peer, callClients, func(context.Context, struct{}) (ids []string, _ error) {
-		var all []*client
-		s.eachClient(func(c *client) { all = append(all, c) })
-		for _, c := range all {
-			c.mu.Lock()
-			if len(c.regs) == 0 {
-				ids = append(ids, c.id)
-			}
-			c.mu.Unlock()
+func (s *Service) reportClient(id string) (r clientReport) {
+	r.Info, _ = s.Client(id)
+	r.Subscribed, _ = s.Subscribed(id)
+	return r
+}
+
+// unreplicatedClients returns the IDs of this node's clients without instances.
+func (s *Service) unreplicatedClients(struct{}) (ids []string) {
+	var all []*client
+	s.eachClient(func(c *client) { all = append(all, c) })
+	for _, c := range all {
+		c.mu.Lock()
+		if len(c.regs) == 0 {
+			ids = append(ids, c.id)
 		}
-		return ids, nil
-	})
-	peer.Handle(s.replicas.Peer, callClient, func(_ context.Context, id string) (r clientReport, _ error) {
-		r.Info, _ = s.Client(id)
-		r.Subscribed, _ = s.Subscribed(id)
-		return r, nil
-	})
+		c.mu.Unlock()
+	}
+	return ids
 }
 
 // ClusterClients returns the sorted IDs of the clients on all nodes that respond.
-func (s *Service) ClusterClients(ctx context.Context) []string {
-	ids := s.Clients()
-	if s.replicas != nil {
-		ctx, cancel := context.WithTimeout(ctx, peerQueryTimeout)
-		defer cancel()
-		for _, a := range cluster.Ask[struct{}, []string](ctx, s.replicas.Members, s.replicas.Peer, callClients, struct{}{}) {
-			ids = append(ids, a.Value...)
-		}
-	}
+func (s *Service) ClusterClients(ctx context.Context) ([]string, peers.Statuses) {
+	responses, nodes := s.queries.clients.Others(ctx, struct{}{})
+	ids := append(s.Clients(), peers.Concat(responses)...)
 	slices.Sort(ids)
-	return slices.Compact(ids)
+	return slices.Compact(ids), nodes
 }
 
 // ClusterClient returns a client and its subscriptions on all nodes that respond. It returns the error
 // of Client if none of them knows the client.
-func (s *Service) ClusterClient(ctx context.Context, id string) (ClientInfo, []Subscriber, error) {
+func (s *Service) ClusterClient(ctx context.Context, id string) (ClientInfo, []Subscriber, peers.Statuses, error) {
 	info, err := s.Client(id)
 	subscribed, _ := s.Subscribed(id)
-	if s.replicas == nil {
-		return info, subscribed, err
+	responses, nodes := s.queries.client.Others(ctx, id)
+	if len(responses) == 0 {
+		return info, subscribed, nodes, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, peerQueryTimeout)
-	defer cancel()
-	for _, a := range cluster.Ask[string, clientReport](ctx, s.replicas.Members, s.replicas.Peer, callClient, id) {
-		if a.Value.Info.ID != "" && (err != nil || a.Value.Info.Updated > info.Updated) {
-			info, err = a.Value.Info, nil
+	for i := range responses {
+		r := &responses[i].Value
+		if r.Info.ID != "" && (err != nil || r.Info.Updated > info.Updated) {
+			info, err = r.Info, nil
 		}
-		subscribed = append(subscribed, a.Value.Subscribed...)
+		subscribed = append(subscribed, r.Subscribed...)
 	}
-	slices.SortFunc(subscribed, compareSubscribers)
-	return info, slices.CompactFunc(subscribed, func(a, b Subscriber) bool { return compareSubscribers(a, b) == 0 }), err
+	return info, distinctSubscribers(subscribed), nodes, err
 }

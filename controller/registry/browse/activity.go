@@ -9,7 +9,6 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -95,10 +94,11 @@ func (h *handlers) listInstanceEvents(q *middleware.Request) (any, error) {
 	if err := q.MayRequested(k.Resource(), auth.Read); err != nil {
 		return nil, err
 	}
-	all := h.localEvents(k)
-	nodes := peers.Ask(q.Context(), h.Peers, queryEvents, eventsQuery{k}, func(more instanceEvents) {
-		all.Items, all.Since = append(all.Items, more.Items...), max(all.Since, more.Since)
-	})
+	var all instanceEvents
+	responses, nodes := h.events.All(q.Context(), eventsQuery{k})
+	for _, r := range responses {
+		all.Items, all.Since = append(all.Items, r.Value.Items...), max(all.Since, r.Value.Since)
+	}
 	flapping := findFlapping(all.Items, time.Now().Add(-flapWindow).UnixMilli())
 	items := slices.DeleteFunc(all.Items, func(l happenedLine) bool { return l.At < from })
 	slices.SortStableFunc(items, func(x, y happenedLine) int { return cmp.Or(cmp.Compare(x.At, y.At), cmp.Compare(x.Node, y.Node)) })

@@ -132,7 +132,10 @@ func (h *handlers) listClients(q *middleware.Request) (any, error) {
 	who := q.Viewer()
 	rows := h.Peers.Need(pageNo, size) // the number of rows to request from each node
 	responses := []clientRows{h.localClients(&filter, who, rows)}
-	peerStatus := peers.Ask(q.Context(), h.Peers, queryClients, clientsQuery{who.User, filter, rows}, func(r clientRows) { responses = append(responses, r) })
+	others, peerStatus := h.clients.Others(q.Context(), clientsQuery{who.User, filter, rows})
+	for _, r := range others {
+		responses = append(responses, r.Value)
+	}
 	return dialect.Gather(mergeClients(responses), rows, pageNo, size, compareClients, peerStatus), nil
 }
 
@@ -242,7 +245,10 @@ func (h *handlers) getClient(q *middleware.Request) (any, error) {
 	}
 	who := q.Viewer()
 	details := []clientDetail{h.localClient(id, who)}
-	peerStatus := peers.Ask(q.Context(), h.Peers, queryClient, clientQuery{who.User, id}, func(d clientDetail) { details = append(details, d) })
+	others, peerStatus := h.client.Others(q.Context(), clientQuery{who.User, id})
+	for i := range others {
+		details = append(details, others[i].Value)
+	}
 	// Put the owner's report first, because it has the client's latest registrations.
 	slices.SortStableFunc(details, func(x, y clientDetail) int {
 		return cmp.Or(cmp.Compare(reportPriority(&x), reportPriority(&y)), cmp.Compare(x.Node, y.Node))
@@ -256,7 +262,7 @@ func (h *handlers) getClient(q *middleware.Request) (any, error) {
 		d.Listens = append(d.Listens, x.Listens...)
 	}
 	if d.ID == "" {
-		return nil, nodes.ErrNoClient()
+		return nil, cmp.Or(peerStatus.NotFound("the client"), nodes.ErrNoClient())
 	}
 	d.Listens = dedupeListens(d.Listens)
 	d.Subscribes = len(d.Subscribed)

@@ -29,7 +29,13 @@ type Deps struct {
 	Availability lists.Availability
 }
 
-type handlers struct{ Deps }
+type handlers struct {
+	Deps
+
+	clients *peers.Query[clientsQuery, clientRows]
+	client  *peers.Query[clientQuery, clientDetail]
+	events  *peers.Query[eventsQuery, instanceEvents]
+}
 
 // Names of peer queries.
 const (
@@ -42,12 +48,12 @@ const (
 // must be called before the node starts serving.
 func Routes(d Deps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
-	a := &handlers{d}
-	peers.Handle(d.Peers, queryClients, func(q clientsQuery) clientRows {
+	a := &handlers{Deps: d}
+	a.clients = peers.NewQuery(d.Peers, queryClients, func(q clientsQuery) clientRows {
 		return a.localClients(&q.Clients, d.Auth.Viewer(q.User), peers.Bounded(q.Rows))
 	})
-	peers.Handle(d.Peers, queryClient, func(q clientQuery) clientDetail { return a.localClient(q.ID, d.Auth.Viewer(q.User)) })
-	peers.Handle(d.Peers, queryEvents, func(q eventsQuery) instanceEvents { return a.localEvents(q.Service) })
+	a.client = peers.NewQuery(d.Peers, queryClient, func(q clientQuery) clientDetail { return a.localClient(q.ID, d.Auth.Viewer(q.User)) })
+	a.events = peers.NewQuery(d.Peers, queryEvents, func(q eventsQuery) instanceEvents { return a.localEvents(q.Service) })
 	writeEach := middleware.ManageEach(middleware.Write, middleware.NamingResource)
 	readEach := middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return []middleware.Route{

@@ -66,12 +66,11 @@ type configCounts struct {
 // AddOthers adds the other nodes' listener counts for keys to n. If keys is empty, it adds the
 // counts of all configs in the namespace. It returns which nodes responded.
 func (s *Service) AddOthers(ctx context.Context, n Counts, tenant string, keys []config.Key) []peers.Answer {
-	nodes := peers.Ask(ctx, s.peers, rpcCounts, countsRequest{config.Key{Tenant: tenant}, keys}, func(more []configCounts) {
-		for _, x := range more {
-			n.All[x.Key] += x.All
-			n.Behind[x.Key] += x.Behind
-		}
-	})
+	responses, nodes := s.countsQuery.Others(ctx, countsRequest{config.Key{Tenant: tenant}, keys})
+	for _, x := range peers.Concat(responses) {
+		n.All[x.Key] += x.All
+		n.Behind[x.Key] += x.Behind
+	}
 	s.recount(ctx, n, nodes, func(k config.Key, lines []Line) {
 		n.All[k] = len(lines)
 		n.Behind[k] = len(slices.DeleteFunc(lines, func(l Line) bool { return l.State != Behind }))
@@ -89,8 +88,8 @@ const (
 // each config with outdated listeners, up to the limits above, it calls set with the merged listeners of all
 // nodes. It does nothing on a single server, or if a node did not respond and might delay each further
 // request.
-func (s *Service) recount(ctx context.Context, n Counts, nodes []peers.Answer, set func(config.Key, []Line)) {
-	if len(nodes) == 1 || slices.ContainsFunc(nodes, func(a peers.Answer) bool { return !a.OK }) {
+func (s *Service) recount(ctx context.Context, n Counts, nodes peers.Statuses, set func(config.Key, []Line)) {
+	if len(nodes) == 1 || len(nodes.Missing()) > 0 {
 		return
 	}
 	configsLeft, listenersLeft := maxRecountedConfigs, maxRecountedListeners
@@ -100,7 +99,10 @@ func (s *Service) recount(ctx context.Context, n Counts, nodes []peers.Answer, s
 		}
 		configsLeft--
 		listenersLeft -= n.All[k]
-		lines, _ := s.Of(ctx, k)
+		lines, statuses := s.Of(ctx, k)
+		if len(statuses.Missing()) > 0 { // the sums are closer to the truth than a partial list
+			return
+		}
 		set(k, lines)
 	}
 }
@@ -113,14 +115,11 @@ func (s *Service) CountConnected(ctx context.Context, keys []config.Key) (map[co
 	}
 	counts := map[config.Key]int{}
 	behind := map[config.Key]int{}
-	add := func(node []configCounts) {
-		for _, x := range node {
-			counts[x.Key] += max(x.All-x.Disconnected, 0)
-			behind[x.Key] += x.Behind
-		}
+	responses, nodes := s.countsQuery.All(ctx, countsRequest{Keys: keys})
+	for _, x := range peers.Concat(responses) {
+		counts[x.Key] += max(x.All-x.Disconnected, 0)
+		behind[x.Key] += x.Behind
 	}
-	add(s.countsFor("", keys))
-	nodes := peers.Ask(ctx, s.peers, rpcCounts, countsRequest{Keys: keys}, add)
 	s.recount(ctx, Counts{counts, behind}, nodes, func(k config.Key, lines []Line) {
 		counts[k] = len(slices.DeleteFunc(lines, func(l Line) bool { return l.Disconnected }))
 	})

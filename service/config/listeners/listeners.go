@@ -54,6 +54,13 @@ type Service struct {
 	configs *config.Service
 	peers   *peers.Nodes
 	namer   func(auth.Viewer) func(ip, app string) string // may be nil
+
+	listenersQuery *peers.Query[listenersRequest, []Line]
+	listQuery      *peers.Query[listRequest, peers.Rows[Line]]
+	countsQuery    *peers.Query[countsRequest, []configCounts]
+	watchedQuery   *peers.Query[watchedRequest, []Watched]
+	repushQuery    *peers.Query[repushRequest, []Repushed]
+	rolloutsQuery  *peers.Query[[]config.Key, []Rollout]
 }
 
 // New returns a node's Service that gets client names from namer, which is usually
@@ -61,14 +68,14 @@ type Service struct {
 // handlers, so call it before the node starts serving.
 func New(c *config.Service, p *peers.Nodes, users *auth.Service, namer func(auth.Viewer) func(ip, app string) string) *Service {
 	s := &Service{configs: c, peers: p, namer: namer}
-	peers.Handle(p, rpcListeners, func(q listenersRequest) []Line { return s.Here(q.Config) })
-	peers.Handle(p, rpcList, func(q listRequest) peers.Rows[Line] {
+	s.listenersQuery = peers.NewQuery(p, rpcListeners, func(q listenersRequest) []Line { return s.Here(q.Config) })
+	s.listQuery = peers.NewQuery(p, rpcList, func(q listRequest) peers.Rows[Line] {
 		return s.listLocal(&q.Listeners, users.Viewer(q.User), peers.Bounded(q.Rows))
 	})
-	peers.Handle(p, rpcCounts, func(q countsRequest) []configCounts { return s.countsFor(q.Config.Tenant, q.Keys) })
-	peers.Handle(p, rpcWatched, func(q watchedRequest) []Watched { return s.WatchedHere(q.IP) })
-	peers.Handle(p, rpcRepush, func(q repushRequest) []Repushed { return s.repushLocal(q.Config, q.Tell) })
-	peers.Handle(p, rpcRollouts, s.localRollouts)
+	s.countsQuery = peers.NewQuery(p, rpcCounts, func(q countsRequest) []configCounts { return s.countsFor(q.Config.Tenant, q.Keys) })
+	s.watchedQuery = peers.NewQuery(p, rpcWatched, func(q watchedRequest) []Watched { return s.WatchedHere(q.IP) })
+	s.repushQuery = peers.NewQuery(p, rpcRepush, func(q repushRequest) []Repushed { return s.repushLocal(q.Config, q.Tell) })
+	s.rolloutsQuery = peers.NewQuery(p, rpcRollouts, s.localRollouts)
 	return s
 }
 
@@ -201,16 +208,15 @@ type listenersRequest struct {
 }
 
 // Of returns a config's listeners on all nodes, outdated ones first, and which nodes responded.
-func (s *Service) Of(ctx context.Context, k config.Key) (lines []Line, nodes []peers.Answer) {
-	lines = s.Here(k)
-	nodes = peers.Ask(ctx, s.peers, rpcListeners, listenersRequest{k}, func(more []Line) { lines = append(lines, more...) })
-	lines = withoutStalePolls(s.configs.Cache().Get(k), lines)
+func (s *Service) Of(ctx context.Context, k config.Key) (lines []Line, nodes peers.Statuses) {
+	responses, nodes := s.listenersQuery.All(ctx, listenersRequest{k})
+	lines = withoutStalePolls(s.configs.Cache().Get(k), peers.Concat(responses))
 	slices.SortFunc(lines, compareOutdatedFirst)
 	return lines, nodes
 }
 
 // ConnectedOf is like Of, but returns only the listeners that a change would reach.
-func (s *Service) ConnectedOf(ctx context.Context, k config.Key) ([]Line, []peers.Answer) {
+func (s *Service) ConnectedOf(ctx context.Context, k config.Key) ([]Line, peers.Statuses) {
 	lines, nodes := s.Of(ctx, k)
 	return slices.DeleteFunc(lines, func(l Line) bool { return l.Disconnected }), nodes
 }
@@ -238,7 +244,10 @@ type listRequest struct {
 // node. Each node selects its first rows in the order of Compare.
 func (s *Service) List(ctx context.Context, f Filter, viewer auth.Viewer, maxRows int) (peers.Rows[Line], []peers.Answer) {
 	all := s.listLocal(&f, viewer, maxRows)
-	nodes := peers.Ask(ctx, s.peers, rpcList, listRequest{viewer.User, f, maxRows}, all.Add)
+	responses, nodes := s.listQuery.Others(ctx, listRequest{viewer.User, f, maxRows})
+	for _, r := range responses {
+		all.Add(r.Value)
+	}
 	return all, nodes
 }
 
@@ -276,19 +285,19 @@ func (s *Service) WatchersHere(k config.Key) map[string]string {
 
 // Watchers returns the MD5 held by each IP address that listens to a config on any node that
 // responds.
-func (s *Service) Watchers(ctx context.Context, k config.Key) map[string]string {
+func (s *Service) Watchers(ctx context.Context, k config.Key) (map[string]string, peers.Statuses) {
 	if strings.TrimSpace(k.Group) == "" {
 		k.Group = defaultGroup
 	}
 	m := s.WatchersHere(k)
-	peers.Ask(ctx, s.peers, rpcListeners, listenersRequest{k}, func(more []Line) {
-		for i := range more {
-			if l := &more[i]; l.State != Behind || (!l.Polls() && !l.Disconnected) { // a poller does not listen while it fetches
-				m[l.IP] = max(m[l.IP], l.MD5)
-			}
+	responses, nodes := s.listenersQuery.Others(ctx, listenersRequest{k})
+	remote := peers.Concat(responses)
+	for i := range remote {
+		if l := &remote[i]; l.State != Behind || (!l.Polls() && !l.Disconnected) { // a poller does not listen while it fetches
+			m[l.IP] = max(m[l.IP], l.MD5)
 		}
-	})
-	return m
+	}
+	return m, nodes
 }
 
 // watchedRequest requests the configs that an IP address listens to on a node.
@@ -313,10 +322,9 @@ func (s *Service) WatchedHere(ip string) []Watched {
 
 // WatchedBy returns the configs that an address listens to on any node that responds. A config may
 // be listed more than once.
-func (s *Service) WatchedBy(ctx context.Context, ip string) []Watched {
-	all := s.WatchedHere(ip)
-	peers.Ask(ctx, s.peers, rpcWatched, watchedRequest{ip}, func(more []Watched) { all = append(all, more...) })
-	return all
+func (s *Service) WatchedBy(ctx context.Context, ip string) ([]Watched, peers.Statuses) {
+	responses, nodes := s.watchedQuery.All(ctx, watchedRequest{ip})
+	return peers.Concat(responses), nodes
 }
 
 // Listened is a config that a client listens to, as the console shows it.

@@ -37,8 +37,10 @@ func TestListenersOfAllNodes(t *testing.T) {
 		lines, _ := n.Listeners.Of(ctx, app)
 		servicetest.Equal(t, "lines", servicetest.Join(lines, func(l listeners.Line) string { return l.IP + " " + l.State + " " + l.Node }),
 			"10.1.0.2 behind 10.0.0.1:8848, 10.1.0.1 current 10.0.0.0:8848, 10.1.0.3 gray 10.0.0.1:8848")
-		servicetest.Equal(t, "watchers", n.Listeners.Watchers(ctx, app), map[string]string{"10.1.0.1": n.Config.MD5(app, ""), "10.1.0.3": n.Config.MD5(app, "beta")})
-		servicetest.Equal(t, "configs of an address", len(n.Listeners.WatchedBy(ctx, "10.1.0.3")), 2)
+		watchers, _ := n.Listeners.Watchers(ctx, app)
+		watched, _ := n.Listeners.WatchedBy(ctx, "10.1.0.3")
+		servicetest.Equal(t, "watchers", watchers, map[string]string{"10.1.0.1": n.Config.MD5(app, ""), "10.1.0.3": n.Config.MD5(app, "beta")})
+		servicetest.Equal(t, "configs of an address", len(watched), 2)
 		servicetest.Equal(t, "those that a user sees", c.Nodes[1].Listeners.Listened(c.User("r", "prod:*:*"), "10.1.0.3"),
 			[]listeners.Listened{{Namespace: "prod", Group: "G", DataID: "db", MD5: n.Config.MD5(db, ""), State: listeners.Current}})
 

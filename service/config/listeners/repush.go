@@ -39,8 +39,8 @@ type Repushes struct {
 // Repush sends a change notification for a config to the given connections only, on whichever nodes
 // they listen.
 func (s *Service) Repush(ctx context.Context, k config.Key, addresses []string) Repushes {
-	out := Repushes{Results: s.repushLocal(k, addresses)}
-	out.Nodes = peers.Ask(ctx, s.peers, rpcRepush, repushRequest{k, addresses}, func(more []Repushed) { out.Results = append(out.Results, more...) })
+	responses, nodes := s.repushQuery.All(ctx, repushRequest{k, addresses})
+	out := Repushes{Results: append([]Repushed{}, peers.Concat(responses)...), Nodes: nodes}
 	for _, r := range out.Results {
 		if r.Result == repushSent {
 			out.Told++

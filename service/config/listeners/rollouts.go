@@ -81,7 +81,7 @@ func (s *Service) Candidates(ctx context.Context, k config.Key, n int, target []
 	})
 	seen := map[string]bool{}
 	for deadline := time.Now().Add(maxPollGap); ; {
-		lines, _ := s.ConnectedOf(ctx, k)
+		lines, _ := s.ConnectedOf(ctx, k) // any listeners will do, so those of a missing node are not needed
 		lines = slices.DeleteFunc(lines, func(l Line) bool { return seen[service.CanonicalIP(l.IP)] })
 		for i := range lines {
 			seen[service.CanonicalIP(lines[i].IP)] = true
@@ -208,12 +208,12 @@ func (s *Service) Rollouts(ctx context.Context, tenant *string, viewer auth.View
 		known[id(r)] = r
 		r.May = viewer.Rights(config.Resource(config.Key{Tenant: config.Namespace(r.Namespace), Group: r.Group, DataID: r.DataID}))
 	}
-	nodes = peers.Ask(ctx, s.peers, rpcRollouts, keys, func(more []Rollout) {
-		for i := range more {
-			if r := known[id(&more[i])]; r != nil {
-				r.Reach = Reach{r.Total + more[i].Total, r.Chosen + more[i].Chosen, r.Have + more[i].Have}
-			}
+	responses, nodes := s.rolloutsQuery.Others(ctx, keys)
+	remote := peers.Concat(responses)
+	for i := range remote {
+		if r := known[id(&remote[i])]; r != nil {
+			r.Reach = Reach{r.Total + remote[i].Total, r.Chosen + remote[i].Chosen, r.Have + remote[i].Have}
 		}
-	})
+	}
 	return all, configCount, nodes
 }

@@ -27,13 +27,13 @@ type Service struct {
 	naming *naming.Service
 	usage  *usage.Service
 	gate   *intention.Gate
-	peers  *peers.Nodes
+	query  *peers.Query[callsRequest, callsResponse]
 }
 
 // New returns a Service; g may be nil. It must be called before the node serves requests.
 func New(n *naming.Service, u *usage.Service, g *intention.Gate, others *peers.Nodes) *Service {
-	s := &Service{n, u, g, others}
-	peers.Handle(others, rpcCallers, s.localCalls)
+	s := &Service{naming: n, usage: u, gate: g}
+	s.query = peers.NewQuery(others, rpcCallers, s.localCalls)
 	return s
 }
 
@@ -145,12 +145,11 @@ func (s *Service) appendCalls(resp *callsResponse, k naming.Key, includeAllowed 
 // nodes yields a single Call.
 func (s *Service) collectAll(ctx context.Context, q callsRequest, viewer auth.Viewer) (merged callsResponse, statuses []peers.Answer) {
 	var all []Call
-	collect := func(a callsResponse) {
-		all, merged.Lossy = append(all, a.Calls...), merged.Lossy || a.Lossy
-		merged.Outlooks = append(merged.Outlooks, a.Outlooks...)
+	responses, statuses := s.query.All(ctx, q)
+	for _, r := range responses {
+		all, merged.Lossy = append(all, r.Value.Calls...), merged.Lossy || r.Value.Lossy
+		merged.Outlooks = append(merged.Outlooks, r.Value.Outlooks...)
 	}
-	collect(s.localCalls(q))
-	statuses = peers.Ask(ctx, s.peers, rpcCallers, q, collect)
 	slices.SortFunc(all, func(x, y Call) int { return compareCalls(&x, &y) })
 	// positions maps the identity of a call to its index in merged.Calls. A subscriber is identified by its IP
 	// address and port, and a denied lookup by its Caller. Each call is also stored under its Caller, so that a

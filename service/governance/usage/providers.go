@@ -36,11 +36,11 @@ func (s *Service) ProvidersOf(ctx context.Context, services []naming.Key) []Prov
 	for i, k := range services {
 		all[i] = Providers{Service: k, Uses: map[Party]bool{}}
 	}
-	for i, addresses := range gather(ctx, s.o.Peers, rpcAddresses, services, s.localAddresses) {
+	for i, addresses := range gather(ctx, s.addressesQuery, services) {
 		slices.Sort(addresses)
 		all[i].Addresses = slices.Compact(addresses)
 	}
-	for i, targets := range gather(ctx, s.o.Peers, rpcTargets, all, s.localTargets) {
+	for i, targets := range gather(ctx, s.targetsQuery, all) {
 		for _, p := range targets {
 			all[i].Uses[p] = true
 		}
@@ -48,16 +48,16 @@ func (s *Service) ProvidersOf(ctx context.Context, services []naming.Key) []Prov
 	return all
 }
 
-// gather concatenates the results that all responding nodes have for each item.
-func gather[Q, T any](ctx context.Context, nodes *peers.Nodes, rpc string, items []Q, local func([]Q) [][]T) [][]T {
-	all := local(items)
-	ctx, cancel := context.WithTimeout(ctx, providerTimeout)
-	defer cancel()
-	peers.Ask(ctx, nodes, rpc, items, func(remote [][]T) {
-		for i := range min(len(all), len(remote)) {
-			all[i] = append(all[i], remote[i]...)
+// gather concatenates the results that all responding nodes have for each item. The results only suggest
+// possible causes, so a missing node can hide a suggestion, but never leads to a false one.
+func gather[Q, T any](ctx context.Context, query *peers.Query[[]Q, [][]T], items []Q) [][]T {
+	all := make([][]T, len(items))
+	responses, _ := query.All(ctx, items)
+	for _, r := range responses {
+		for i := range min(len(all), len(r.Value)) {
+			all[i] = append(all[i], r.Value[i]...)
 		}
-	})
+	}
 	return all
 }
 

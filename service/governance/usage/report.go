@@ -75,7 +75,11 @@ func (s *Service) Report(ctx context.Context, namespace string, days int, viewer
 	}
 	q := edgesRequest{Namespace: namespace, Days: days, Packed: true}
 	merge(s.localEdges(q))
-	r.Answered = peers.Ask(ctx, s.o.Peers, rpcUsage, q, merge)
+	responses, nodes := s.edgesQuery.Others(ctx, q)
+	r.Answered = nodes
+	for i := range responses {
+		merge(responses[i].Value)
+	}
 	for _, e := range merged {
 		slices.Sort(e.Via)
 		if e.From == e.To {

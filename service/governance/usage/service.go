@@ -44,6 +44,10 @@ type Options struct {
 type Service struct {
 	o Options
 
+	edgesQuery     *peers.Query[edgesRequest, edgesResponse]
+	addressesQuery *peers.Query[[]naming.Key, [][]string]
+	targetsQuery   *peers.Query[[]Providers, [][]Party]
+
 	mu                      sync.Mutex // guards the following fields
 	table                   table
 	callers                 callerResolver
@@ -62,9 +66,9 @@ func New(o Options) *Service {
 	if err := s.table.load(o.File); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		o.Log.Warn("failed to load recorded dependencies; recording starts from scratch", "file", o.File, "error", err)
 	}
-	peers.Handle(o.Peers, rpcUsage, s.edgesForPeer)
-	peers.Handle(o.Peers, rpcAddresses, s.localAddresses)
-	peers.Handle(o.Peers, rpcTargets, s.localTargets)
+	s.edgesQuery = peers.NewQuery(o.Peers, rpcUsage, s.edgesForPeer)
+	s.addressesQuery = peers.NewQuery(o.Peers, rpcAddresses, s.localAddresses).WithTimeout(providerTimeout)
+	s.targetsQuery = peers.NewQuery(o.Peers, rpcTargets, s.localTargets).WithTimeout(providerTimeout)
 	return s
 }
 

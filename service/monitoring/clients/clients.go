@@ -49,18 +49,22 @@ type Options struct {
 type Service struct {
 	o       Options
 	missing *missingConfigCache
+
+	clientsQuery *peers.Query[clientsRequest, clientsResponse]
+	usersQuery   *peers.Query[usersRequest, Users]
+	loudestQuery *peers.Query[struct{}, []LoudClient]
 }
 
 // New returns a node's Service. It registers peer RPC handlers, so call it before the node starts
 // serving.
 func New(o Options) *Service {
-	s := &Service{o, new(missingConfigCache)}
+	s := &Service{o: o, missing: new(missingConfigCache)}
 	if o.Denials != nil {
 		o.Denials.connections = o.Connections
 	}
-	peers.Handle(o.Peers, rpcClients, s.respondToPeer)
-	peers.Handle(o.Peers, rpcUsers, func(q usersRequest) Users { return s.localUsers(q.Key, o.Auth.Viewer(q.User)) })
-	peers.Handle(o.Peers, rpcLoudest, func(struct{}) []LoudClient { return o.Limiter.loudest(time.Now()) })
+	s.clientsQuery = peers.NewQuery(o.Peers, rpcClients, s.respondToPeer)
+	s.usersQuery = peers.NewQuery(o.Peers, rpcUsers, func(q usersRequest) Users { return s.localUsers(q.Key, o.Auth.Viewer(q.User)) })
+	s.loudestQuery = peers.NewQuery(o.Peers, rpcLoudest, func(struct{}) []LoudClient { return o.Limiter.loudest(time.Now()) })
 	return s
 }
 
@@ -248,6 +252,9 @@ func (s *Service) One(ctx context.Context, name, app string, viewer auth.Viewer)
 		at = slices.IndexFunc(f.Clients, func(c *Client) bool { return c.App == app })
 	}
 	if at < 0 && (app != "" || len(f.Clients) == 0) {
+		if err := f.Nodes.NotFound("the client"); err != nil {
+			return nil, nil, err
+		}
 		return nil, nil, service.Errorf(service.NotFound, "client not found; it may have stopped or changed its address, so look for it under Clients in the console").
 			Because("client_missing")
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // Denial is an access that was denied to a client, or would have been. User, Resource and Reason are
@@ -212,11 +213,12 @@ func (c *collector) addDenials(namespaceIDs map[string]string) {
 }
 
 // DenialsAt returns the denials and would-be denials of the clients at an IP address, on all nodes.
-func (s *Service) DenialsAt(ctx context.Context, ip string, viewer auth.Viewer) (all []Denial) {
-	for _, c := range s.collectClients(ctx, clientsRequest{Only: ip, Denied: true}, 0, viewer).Clients {
+func (s *Service) DenialsAt(ctx context.Context, ip string, viewer auth.Viewer) (all []Denial, _ peers.Statuses) {
+	found := s.collectClients(ctx, clientsRequest{Only: ip, Denied: true}, 0, viewer)
+	for _, c := range found.Clients {
 		all = append(all, c.Denials...)
 	}
-	return all
+	return all, found.Nodes
 }
 
 // identifySender identifies the client that made an attempt. It reports false if the client's

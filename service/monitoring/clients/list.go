@@ -75,7 +75,7 @@ type Found struct {
 	Clients   []*Client
 	More      int            // number of clients omitted beyond the requested count
 	Truncated bool           // a node exceeded its response limit, or dropped denials that the filter selects
-	Nodes     []peers.Answer // response status of each node
+	Nodes     peers.Statuses // response status of each node
 
 	// ObservedSince is the time, in Unix ms, since which all responding nodes have recorded would-be
 	// denials. It is 0 if a node runs a release that does not record them.
@@ -93,7 +93,10 @@ func (s *Service) collectClients(ctx context.Context, q clientsRequest, n int, v
 	var dropped bool
 	observed := s.observedClients(&q, viewer)
 	f.ObservedSince, dropped = s.o.Denials.coverage()
-	f.Nodes = peers.Ask(ctx, s.o.Peers, rpcClients, q, func(more clientsResponse) {
+	responses, nodes := s.clientsQuery.Others(ctx, q)
+	f.Nodes = nodes
+	for _, r := range responses {
+		more := r.Value
 		for i := range more.Rows.Rows {
 			remote = append(remote, more.Rows.Rows[i].part())
 		}
@@ -102,7 +105,7 @@ func (s *Service) collectClients(ctx context.Context, q clientsRequest, n int, v
 		if more.Since == 0 || (f.ObservedSince != 0 && more.Since > f.ObservedSince) {
 			f.ObservedSince = more.Since
 		}
-	})
+	}
 	for _, c := range remote {
 		roll.Also = append(roll.Also, c.IP)
 	}

@@ -103,8 +103,8 @@ func (s *Service) Loudest(ctx context.Context) Loudest {
 		}
 	}
 	l := s.o.Limiter
-	merge(l.loudest(time.Now()))
-	answers := peers.Ask(ctx, s.o.Peers, rpcLoudest, struct{}{}, merge)
+	responses, answers := s.loudestQuery.All(ctx, struct{}{})
+	merge(peers.Concat(responses))
 	out := Loudest{Clients: append([]LoudClient{}, firstLoudest(all, maxLoudest)...), Nodes: answers}
 	if l != nil && l.o.Rate > 0 {
 		out.Rate, out.Burst = l.o.Rate, l.o.Burst

@@ -44,11 +44,14 @@ type usersRequest struct {
 // read the config.
 func (s *Service) UsersOf(ctx context.Context, k config.Key, viewer auth.Viewer) Users {
 	u := s.localUsers(k, viewer)
-	u.Nodes = peers.Ask(ctx, s.o.Peers, rpcUsers, usersRequest{viewer.User, k}, func(more Users) {
+	responses, nodes := s.usersQuery.Others(ctx, usersRequest{viewer.User, k})
+	u.Nodes = nodes
+	for i := range responses {
+		more := &responses[i].Value
 		u.Items = append(u.Items, more.Items...)
 		u.Misses = append(u.Misses, more.Misses...)
 		u.Truncated = u.Truncated || more.Truncated
-	})
+	}
 	u.normalize(maxUsers)
 	name := s.o.Usage.Namer(viewer)
 	for i := range u.Items {

@@ -57,7 +57,7 @@ var chineseTranslations = map[string]string{
 	"is served because no rollout matches the client":                     "没有匹配该客户端的灰度发布",
 	"is not served because the client requests the tag %q":                "不会下发给请求标签 %q 的客户端",
 	"contains only whitespace, so clients are told that the config does not exist":                    "只有空白字符，客户端会视为配置不存在",
-	"did not respond, so its listeners are unknown":                                                   "未返回该节点上的监听者",
+	"did not respond, so its clients are unknown":                                                     "没有响应，因此该节点上的客户端未知",
 	"is not listening, so it sees changes only when it reads the config again":                        "没有监听：只有主动查询时才能看到变更",
 	"was notified by the node %s, but has not fetched the change; it still has %s":                    "已收到 %s 的通知，但尚未拉取变更；它持有的是 %s",
 	"is listening on the node %s and gets %s":                                                         "在 %s 上监听，得到的是 %s",

@@ -163,15 +163,12 @@ func (s *Service) addListenerSteps(ctx context.Context, e *builder, q *ConfigQue
 	if q.IP == "" {
 		return config.Viewer{}
 	}
-	req := listenersRequest{q.Key, q.IP, q.Connection}
-	all := s.localListeners(req)
-	for _, node := range peers.Ask(ctx, s.o.Peers, rpcListeners, req, func(more []listener) { all = append(all, more...) }) {
-		if !node.OK {
-			e.add(outcomeNote, "node_silent", node.Address, "did not respond, so its listeners are unknown")
-		}
-	}
+	responses, nodes := s.listenersQuery.All(ctx, listenersRequest{q.Key, q.IP, q.Connection})
+	all, complete := peers.Concat(responses), e.addMissingNodes(nodes)
 	if len(all) == 0 {
-		e.add(outcomeNote, "not_listening", q.IP, "is not listening, so it sees changes only when it reads the config again")
+		if complete {
+			e.add(outcomeNote, "not_listening", q.IP, "is not listening, so it sees changes only when it reads the config again")
+		}
 		return config.Viewer{}
 	}
 	slices.SortFunc(all, func(a, b listener) int { return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(a.Node, b.Node)) })

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/service"
@@ -30,18 +31,23 @@ type Options struct {
 	Intentions *intention.Gate
 
 	// Denials returns the recorded denials of the clients at an IP address. It may be nil.
-	Denials func(ctx context.Context, ip string, viewer auth.Viewer) []clients.Denial
+	Denials func(ctx context.Context, ip string, viewer auth.Viewer) ([]clients.Denial, peers.Statuses)
 }
 
 // Service builds explanations.
-type Service struct{ o Options }
+type Service struct {
+	o Options
+
+	listenersQuery *peers.Query[listenersRequest, []listener]
+	callerQuery    *peers.Query[callerRequest, naming.Caller]
+}
 
 // New returns a node's Service. It registers peer RPC handlers, so call it before the node starts
 // serving.
 func New(o Options) *Service {
-	s := &Service{o}
-	peers.Handle(o.Peers, rpcListeners, s.localListeners)
-	peers.Handle(o.Peers, rpcCaller, s.localCaller)
+	s := &Service{o: o}
+	s.listenersQuery = peers.NewQuery(o.Peers, rpcListeners, s.localListeners)
+	s.callerQuery = peers.NewQuery(o.Peers, rpcCaller, s.localCaller)
 	return s
 }
 
@@ -100,6 +106,19 @@ func (b *builder) sprintf(format string, args ...any) string {
 
 func (b *builder) add(outcome, reason, subject, format string, args ...any) {
 	b.Steps = append(b.Steps, Step{outcome, reason, subject, b.sprintf(format, args...)})
+}
+
+// addMissingNodes adds a step for each node without a response, unless the node already has one. It
+// reports whether all nodes responded.
+func (b *builder) addMissingNodes(nodes peers.Statuses) (complete bool) {
+	const reason = "node_silent"
+	missing := nodes.Missing()
+	for _, address := range missing {
+		if !slices.ContainsFunc(b.Steps, func(s Step) bool { return s.Reason == reason && s.Subject == address }) {
+			b.add(outcomeNote, reason, address, "did not respond, so its clients are unknown")
+		}
+	}
+	return len(missing) == 0
 }
 
 // suggestNames adds a step that lists similar names, because a wrong namespace, group or letter

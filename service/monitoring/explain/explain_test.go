@@ -39,6 +39,7 @@ func newFixture(t *testing.T, enforced bool) *fixture {
 	l.gate, err = intention.NewGate(t.Context(), records.Store{DB: l.DB, Write: l.DB.Apply, Log: slog.New(slog.DiscardHandler)}, func(naming.Key) {})
 	st.Must(t, err)
 	for _, n := range []*st.Node{l.Nodes[1], l.Nodes[0]} {
+		n.Naming.ServePeers(n.Peers)
 		l.explain = explain.New(explain.Options{
 			Naming: n.Naming, Config: n.Config, Auth: l.Auth, Enforced: enforced, Peers: n.Peers, Intentions: l.gate,
 			Causes: health.NewCauses(n.Naming, nil, n.Peers, func(string) string { return n.Address }),
@@ -118,6 +119,21 @@ func TestInstanceVerdictMatchesTheInstanceList(t *testing.T) {
 	})
 }
 
+func TestSubscriberOfMissingNodeIsNotCalledUnsubscribed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l, k := newFixture(t, false), st.Service("public", "s")
+		other, q := l.Nodes[1], explain.InstanceQuestion{Key: k, Client: clientAt("10.3.0.9")}
+		l.Nodes[0].Register(k, "10.2.0.1")
+		other.Naming.Connect("c", "10.3.0.9")
+		st.Must(t, other.Naming.Follow("c", naming.Subscriber{Key: k, IP: "10.3.0.9"}))
+		st.Equal(t, "with its node", reasons(l.instances(q)), "subscribed, listed")
+		other.Stop()
+		e := l.instances(q)
+		st.Equal(t, "without its node", []string{reasons(e), e.Steps[0].Subject}, []string{"node_silent, listed", other.Address})
+	})
+}
+
 func TestManyInstancesAreCountedButNotListed(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -161,7 +177,7 @@ func TestConfigVersionIsExplained(t *testing.T) {
 		n.Publish(k, "newer")
 		listener("one that does not fetch", "behind")
 		other.Stop()
-		listener("without its node", "node_silent, not_listening")
+		listener("without its node", "node_silent")
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/health"
 )
@@ -106,9 +105,13 @@ func (s *Service) addDeliverySteps(ctx context.Context, e *builder, q *InstanceQ
 	if q.IP == "" {
 		return caller
 	}
-	subs := slices.DeleteFunc(s.o.Naming.SubscribersLike(ctx, q.Key, true), func(x naming.Subscriber) bool { return x.Key != q.Key || !service.SameIP(x.IP, q.IP) })
+	subs, nodes := s.o.Naming.SubscribersOf(ctx, q.Key, true)
+	subs = slices.DeleteFunc(subs, func(x naming.Subscriber) bool { return !service.SameIP(x.IP, q.IP) })
+	complete := e.addMissingNodes(nodes)
 	if len(subs) == 0 {
-		e.add(outcomeNote, "not_subscribed", q.IP, "is not subscribed, so it sees changes only when it looks up the service again")
+		if complete {
+			e.add(outcomeNote, "not_subscribed", q.IP, "is not subscribed, so it sees changes only when it looks up the service again")
+		}
 		return caller
 	}
 	q.Clusters = cmp.Or(q.Clusters, subs[0].Clusters)
@@ -118,7 +121,7 @@ func (s *Service) addDeliverySteps(ctx context.Context, e *builder, q *InstanceQ
 	e.Steps = slices.Compact(e.Steps) // several processes on one host produce identical steps
 	caller.App = subs[0].App
 	if s.o.Intentions.Covers(q.Key) {
-		caller = s.resolveCaller(ctx, callerRequest{q.Key, subs[0].ClientID}, caller)
+		caller = s.resolveCaller(ctx, e, callerRequest{q.Key, subs[0].ClientID}, caller)
 	}
 	return caller
 }
@@ -143,10 +146,14 @@ func (s *Service) localCaller(q callerRequest) (caller naming.Caller) {
 // resolveCaller returns the identity that intentions evaluated for a subscription, which has the
 // client's socket address and authenticated user. The identity given in the query fills in missing
 // fields, and its user takes precedence.
-func (s *Service) resolveCaller(ctx context.Context, q callerRequest, given naming.Caller) naming.Caller {
+func (s *Service) resolveCaller(ctx context.Context, e *builder, q callerRequest, given naming.Caller) naming.Caller {
 	caller := s.localCaller(q)
 	if caller == (naming.Caller{}) {
-		peers.Ask(ctx, s.o.Peers, rpcCaller, q, func(other naming.Caller) { caller = cmp.Or(caller, other) })
+		responses, nodes := s.callerQuery.Others(ctx, q)
+		for _, r := range responses {
+			caller = cmp.Or(caller, r.Value)
+		}
+		e.addMissingNodes(nodes)
 	}
 	return naming.Caller{Address: cmp.Or(caller.Address, given.Address), User: cmp.Or(given.User, caller.User), App: cmp.Or(caller.App, given.App)}
 }

@@ -19,7 +19,9 @@ func (s *Service) checkAccess(ctx context.Context, e *builder, c *Client, r auth
 	}
 	allowed := s.checkAccount(e, c.User, r)
 	if allowed && c.IP != "" && s.o.Denials != nil {
-		allowed = e.addDenialSteps(s.o.Denials(ctx, c.IP, viewer), r)
+		denials, nodes := s.o.Denials(ctx, c.IP, viewer)
+		e.addMissingNodes(nodes)
+		allowed = e.addDenialSteps(denials, r)
 	}
 	switch {
 	case !allowed:
