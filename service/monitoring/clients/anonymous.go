@@ -19,7 +19,7 @@ type AnonymousClients struct {
 // like one sender.
 type AnonymousClient struct {
 	App, IP, Agent string          // as the client reports them; App is "" if it reports none
-	Registers      []auth.Resource // every service for which it registers instances or sends heartbeats
+	Registers      []auth.Resource // every service for which it registers instances or sends heartbeats, of the kind auth.Discovery
 	Examples       []Denial        // a few of its other requests
 	Seen           int64           // time of the last request, in Unix ms
 }
@@ -54,6 +54,6 @@ func (s *Service) Anonymous(ctx context.Context, viewer auth.Viewer) AnonymousCl
 // registeredService returns the service of a denied registration or heartbeat.
 func (d *Denial) registeredService() (auth.Resource, bool) {
 	namespace, rest, _ := strings.Cut(d.Resource, ":")
-	group, name, isService := strings.Cut(rest, ":"+auth.Naming+"/")
-	return auth.Resource{Namespace: namespace, Group: group, Kind: auth.Naming, Name: name}, isService && d.Action == string(auth.Write)
+	group, name, isService := strings.Cut(rest, ":"+auth.Discovery+"/")
+	return auth.Resource{Namespace: namespace, Group: group, Kind: auth.Discovery, Name: name}, isService && name != "*" && d.Action == string(auth.Write)
 }
