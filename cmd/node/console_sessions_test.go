@@ -72,14 +72,6 @@ func TestSessionsAreListed(t *testing.T) {
 	if got := g.sessions(t, "pageNo=2&pageSize=2", asConsole(bearer)); len(got.PageItems) != 1 {
 		t.Errorf("the second page: %+v", got)
 	}
-	// A peer can query the sessions of one user or of all users.
-	for filter, n := range map[string]int{`"user":"no role",`: 2, `"user":"",`: 0, "": 3} {
-		resp, err := g.cluster.allNodes.AnswerUnion([]byte(`{` + filter + `"kind":"sessions"}`))
-		var lines []struct{ Username string }
-		if err != nil || json.Unmarshal(resp, &lines) != nil || len(lines) != n {
-			t.Errorf("%s %s %v", filter, resp, err)
-		}
-	}
 }
 
 // Users can revoke their own sessions, and a user with permission to manage users can revoke any

@@ -49,7 +49,7 @@ func (n *Node) buildDiagnosis() {
 	n.alarms.service.Watch(func() []alarm.Finding { return new(checker.checkAlarmConditions(context.Background())).Watched() })
 	d := diagnosis.Deps{Log: n.env.log, Config: n.config.service}
 	d.Doctor = doctor.New(doctor.Options{
-		Self: self, Version: n.env.version, Skip: n.env.settings.Doctor.Skip,
+		Self: self, Peers: n.cluster.allNodes, Version: n.env.version, Skip: n.env.settings.Doctor.Skip,
 		Shared: n.env.clusterWideSettings, Now: time.Now, Local: checker.checkAll,
 		Auth: n.auth.service, Naming: n.operations.enabled.naming, Config: n.operations.enabled.config,
 		Catalog: n.governance.catalog, Alarms: n.alarms.service, Unsaved: n.env.settings.Backup.Interval == 0,
@@ -68,7 +68,7 @@ func (n *Node) buildDiagnosis() {
 		Intentions: n.naming.intentions, Denials: n.operations.clientList.DenialsAt,
 	})
 	d.Drain = drain.New(drain.Options{
-		Self: self, On: &n.cluster.drained, MovesClients: &n.cluster.movesClients,
+		Self: self, Peers: n.cluster.allNodes, On: &n.cluster.drained, MovesClients: &n.cluster.movesClients,
 		Ready: n.cluster.explainer(notReady), Clients: n.rpc.server,
 		Logger: n.env.log, Members: n.cluster.members, Peer: n.cluster.peer, Log: n.cluster.raft,
 		Evacuating: &n.cluster.evacuating, Stale: n.cluster.checkStale, ReleasePolls: n.config.longPolls.Release,
@@ -76,8 +76,8 @@ func (n *Node) buildDiagnosis() {
 		Overdue: n.cluster.backlog.IsOverdue, HasHealthierPeer: &n.cluster.hasHealthierPeer,
 	})
 	d.Bundle = bundle.New(bundle.Options{
-		Self: self, Version: n.env.version, Doctor: d.Doctor, Nodes: n.operations.nodes, Metrics: n.env.metrics,
-		Warnings: &n.env.warnings, Settings: checker.dumpSettings, Members: n.cluster.members, Peer: n.cluster.peer,
+		Peers: n.cluster.allNodes, Version: n.env.version, Doctor: d.Doctor, Nodes: n.operations.nodes, Metrics: n.env.metrics,
+		Warnings: &n.env.warnings, Settings: checker.dumpSettings,
 	})
 	n.env.loops = append(n.env.loops, d.Drain.Run)
 	n.operations.diagnosisDeps = d

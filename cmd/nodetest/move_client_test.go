@@ -104,5 +104,8 @@ func TestClientsAreMoved(t *testing.T) {
 		if got := moveClient(t, l.Nodes[0], query("clientId", on[first])); got.status != 400 || got.key != "invalid" {
 			t.Errorf("where no other node is left: %+v", got)
 		}
+		if got := moveClient(t, l.Nodes[0], query("clientId", on[second])); got.status != http.StatusServiceUnavailable {
+			t.Errorf("a client of an unreachable node: %+v", got)
+		}
 	})
 }

@@ -93,6 +93,8 @@ type Service struct {
 	applications applicationStore
 	uses         useLog
 
+	setupCodeQuery *peers.Query[setupCodeDigest, bool]
+
 	auditedSources service.Cache[auditedSource, struct{}] // the SDKs and scripts whose login was recently audited
 
 	sessions      sessionTracker
@@ -139,7 +141,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	peers.Handle(s.o.Peers, queryGuesses, s.policy.Merge)
 	peers.Handle(s.o.Peers, queryPasswordUses, s.localPasswordUses)
 	peers.Handle(s.o.Peers, queryCatchUp, s.catchUp)
-	peers.Handle(s.o.Peers, rpcSetupCode, s.holdsSetupCode)
+	s.setupCodeQuery = peers.NewQuery(s.o.Peers, rpcSetupCode, s.holdsSetupCode)
 	s.tables.watch()
 	if err := s.Reload(ctx); err != nil {
 		o.Log.Warn("failed to load users and permissions; will retry", "error", err)

@@ -49,6 +49,7 @@ type Applier struct {
 	inProgress    sync.Map    // journal key → *journalEntry, for the sets that this node is applying
 	legacyReaders map[string]Reader
 	lastErrors    atomic.Pointer[map[string]error] // the errors of Run's last round, by journal key
+	applying      *peers.Query[string, bool]       // whether a node is applying the set with a journal key
 }
 
 // Reader converts an entry from an earlier release's journal into a Set.
@@ -100,9 +101,7 @@ func NewApplier(s *Service, j Journal) *Applier {
 			a.pending.Store(true)
 		}
 	})
-	if j.Peers != nil {
-		peers.Handle(j.Peers, applyingQuery, a.isApplying)
-	}
+	a.applying = peers.NewQuery(cmp.Or(j.Peers, peers.Alone("")), applyingQuery, a.isApplying)
 	return a
 }
 
@@ -283,11 +282,9 @@ func (a *Applier) resumeEntry(ctx context.Context, d *persistence.Document) erro
 		return nil
 	}
 	e := &journalEntry{kind: d.Kind, key: d.Key, revision: d.Revision}
-	busy := false // whether another node may be applying the set
-	if a.j.Peers != nil && !a.isApplying(d.Key) {
-		peers.Ask(ctx, a.j.Peers, applyingQuery, d.Key, func(yes bool) { busy = busy || yes })
-	}
-	if busy {
+	// A missing node may be applying the set too. That is safe, because of the fence on its writes.
+	responses, _ := a.applying.All(ctx, d.Key)
+	if slices.ContainsFunc(responses, func(r peers.Response[bool]) bool { return r.Value }) {
 		return nil
 	}
 	if _, taken := a.inProgress.LoadOrStore(e.key, e); taken {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/lease"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // ephemeralService is the operation service for ephemeral instances. It owns their heartbeats,
@@ -27,6 +28,8 @@ type ephemeralService struct {
 	former     formerAddresses
 	orphans    orphanState
 	checkpoint *Memory // nil until Remember is called
+
+	lostInstances *peers.Query[struct{}, bool] // nil on a standalone server
 }
 
 // register adds or replaces the ephemeral instance of an HTTP client. It ignores a mirror that

@@ -10,11 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/consistency/lease"
-	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/persistence/notes"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // maxRestorers limits the goroutines that restore a checkpoint. Each reads the whole file and
@@ -181,21 +180,21 @@ func (m *Memory) Rejoin(completeFor time.Duration) (complete bool) {
 const callLostInstances = "naming.lost"
 
 // hasPeerLostInstances lets a node with an empty disk distinguish a restored cluster, whose
-// providers must register again, from a new one.
+// providers must register again, from a new one. A missing node does not count, because the nodes
+// of a new cluster also start one after another.
 func (s *ephemeralService) hasPeerLostInstances() bool {
-	ctx, cancel := context.WithTimeout(context.Background(), peerQueryTimeout)
-	defer cancel()
-	responses := cluster.Ask[struct{}, bool](ctx, s.replicas.Members, s.replicas.Peer, callLostInstances, struct{}{})
-	return slices.ContainsFunc(responses, func(r cluster.Answer[bool]) bool { return r.Value })
+	responses, _ := s.lostInstances.Others(context.Background(), struct{}{})
+	return slices.ContainsFunc(responses, func(r peers.Response[bool]) bool { return r.Value })
 }
 
 func (s *ephemeralService) serveLostInstances() {
-	peer.Handle(s.replicas.Peer, callLostInstances, func(context.Context, struct{}) (bool, error) {
+	nodes := peers.New(s.replicas.self, s.replicas.Members, s.replicas.Peer)
+	s.lostInstances = peers.NewQueryRPC(nodes, callLostInstances, time.Second, func(struct{}) bool {
 		if m := s.checkpoint; m != nil && s.orphans.restoredAt.Load() == 0 { // Rejoin has not finished
 			_, err := os.Stat(m.path)
-			return m.hasRunBefore && err != nil, nil
+			return m.hasRunBefore && err != nil
 		}
-		return s.orphans.restoreFailed.Load(), nil
+		return s.orphans.restoreFailed.Load()
 	})
 }
 

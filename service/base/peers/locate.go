@@ -2,13 +2,10 @@ package peers
 
 import (
 	"context"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/peer"
-	"github.com/pharos-registry/pharos/service"
 )
 
 // locateTimeout limits the search for a holder. It exceeds requestTimeout, because a late response
@@ -16,13 +13,17 @@ import (
 const locateTimeout = 3 * time.Second
 
 // Locate returns the address of another node that holds an item of node-local state, such as a bulk
-// plan. It sends the named request, whose handler must return a bool, to all other nodes, and
-// chooses the first node that returns true.
+// plan. It sends request to all other nodes, and chooses the first node that responds with true.
 //
 // The address is empty if no other node holds the item. If no holder was found and a node did not
 // respond, Locate returns a service.Unavailable error that names the node, and calls the item subject.
-func Locate[Q any](ctx context.Context, n *Nodes, name string, q Q, subject string) (string, error) {
-	if n == nil || n.members == nil {
+func Locate[Q any](ctx context.Context, q *Query[Q, bool], request Q, subject string) (string, error) {
+	return q.locate(ctx, request, subject)
+}
+
+func (e *endpoint) locate(ctx context.Context, request any, subject string) (string, error) {
+	n := e.nodes
+	if n.members == nil {
 		return "", nil
 	}
 	var calls sync.WaitGroup
@@ -35,36 +36,21 @@ func Locate[Q any](ctx context.Context, n *Nodes, name string, q Q, subject stri
 		holds   bool
 		err     error
 	}
-	view := n.members.View()
-	running := view.Peers()
+	running := n.members.View().Peers()
 	responses := make(chan response, len(running))
 	for i := range running {
 		calls.Go(func() {
-			holds, err := peer.Call[Q, bool](ctx, n.peer, running[i].PeerAddr(), rpcPrefix+name, q)
+			holds, err := peer.Call[any, bool](ctx, n.peer, running[i].PeerAddr(), e.rpc, request)
 			responses <- response{running[i].Addr, holds, err}
 		})
 	}
-	responded := []string{view.Self}
+	statuses := Statuses{{Address: n.self, OK: true}}
 	for range running {
 		r := <-responses
 		if r.holds {
 			return r.address, nil
 		}
-		if r.err == nil {
-			responded = append(responded, r.address)
-		}
+		statuses = append(statuses, Answer{Address: r.address, OK: r.err == nil})
 	}
-
-	var unreachable []string
-	for i := range view.Members {
-		if address := view.Members[i].Addr; !slices.Contains(responded, address) {
-			unreachable = append(unreachable, address)
-		}
-	}
-	if len(unreachable) == 0 {
-		return "", nil
-	}
-	nodes := strings.Join(unreachable, ", ")
-	return "", service.Errorf(service.Unavailable, "%s was not found, but may be on a node that did not respond (%s); try again when the node is reachable",
-		subject, nodes).Keyed("holder_unreachable", "nodes", nodes)
+	return "", n.addDownMembers(statuses).NotFound(subject)
 }

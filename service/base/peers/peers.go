@@ -20,30 +20,21 @@ const (
 	requestTimeout = time.Second
 	// rpcPrefix is prepended to every request name to form the peer RPC name.
 	rpcPrefix = "console."
-	// legacyRPC is the single RPC that nodes of the first release use for all requests. Its body
-	// carries the request name in the "kind" field, next to the arguments.
-	legacyRPC = "console"
 )
 
-// Nodes sends requests to the other nodes of a cluster and dispatches their requests to handlers.
+// Nodes is the set of nodes that a Query is sent to.
 type Nodes struct {
-	self     string
-	members  *cluster.Membership // nil on a standalone node
-	peer     *peer.Node
-	handlers map[string]func(body []byte) ([]byte, error) // keyed by request name
+	self    string
+	members *cluster.Membership // nil on a standalone node
+	peer    *peer.Node
 }
 
 // Alone returns the Nodes of a standalone server with the HTTP address self.
-func Alone(self string) *Nodes {
-	return &Nodes{self: self, handlers: map[string]func([]byte) ([]byte, error){}}
-}
+func Alone(self string) *Nodes { return &Nodes{self: self} }
 
 // New returns the Nodes of a cluster member with the HTTP address self.
 func New(self string, members *cluster.Membership, p *peer.Node) *Nodes {
-	n := Alone(self)
-	n.members, n.peer = members, p
-	p.Handle(legacyRPC, func(_ context.Context, body []byte) ([]byte, error) { return n.AnswerUnion(body) })
-	return n
+	return &Nodes{self, members, p}
 }
 
 // Handle registers the handler for the named request, which other nodes send with Ask or Each.
@@ -56,27 +47,9 @@ func Handle[Q, A any](n *Nodes, name string, handler func(Q) A) {
 		}
 		return json.Marshal(handler(q))
 	}
-	n.handlers[name] = f
 	if n.peer != nil {
 		n.peer.Handle(rpcPrefix+name, func(_ context.Context, body []byte) ([]byte, error) { return f(body) })
 	}
-}
-
-// AnswerUnion dispatches a request to the handler named in the "kind" field of body. It serves
-// legacyRPC, which nodes of the first release use for all requests, and will be removed in the
-// release after next.
-func (n *Nodes) AnswerUnion(body []byte) ([]byte, error) {
-	var q struct {
-		Kind string `json:"kind"`
-	}
-	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, err
-	}
-	handler := n.handlers[q.Kind]
-	if handler == nil {
-		return nil, fmt.Errorf("this node does not support peer request %q", q.Kind)
-	}
-	return handler(body)
 }
 
 // Ask sends a request to all other nodes that are not down, and passes each response to collect,

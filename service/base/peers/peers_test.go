@@ -17,34 +17,50 @@ type addRequest struct {
 	N int `json:"n"`
 }
 
-func TestAsk(t *testing.T) {
+func TestQuery(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 3)
-		for i, n := range c.Nodes {
-			peers.Handle(n.Peers, "add", func(q addRequest) int { return q.N + i })
-			peers.Handle(n.Peers, "slow", func(q addRequest) int {
+		var add, slow, patient, unknown *peers.Query[addRequest, []int] // of the second node
+		for _, i := range []int{0, 2, 1} {
+			nodes := c.Nodes[i].Peers
+			sum := func(q addRequest) []int { return []int{q.N + i} }
+			slowSum := func(q addRequest) []int {
 				time.Sleep(time.Duration(i) * time.Second)
-				return q.N + i
-			})
+				return sum(q)
+			}
+			add = peers.NewQuery(nodes, "add", sum)
+			slow = peers.NewQuery(nodes, "slow", slowSum)
+			patient = peers.NewQuery(nodes, "patient", slowSum).WithTimeout(3 * time.Second)
+			if i < 2 { // the last node runs an earlier release
+				unknown = peers.NewQuery(nodes, "new", sum)
+			}
 		}
 		c.Start()
-		ask := func(name string, want []int, lastError string) {
+		last := c.Nodes[2].Address
+		check := func(q *peers.Query[addRequest, []int], want []int, lastError string, unresponsive int) {
 			t.Helper()
-			var got []int
-			answers := peers.Ask(t.Context(), c.Nodes[1].Peers, name, addRequest{10}, func(n int) { got = append(got, n) })
-			servicetest.Equal(t, "values", slices.Sorted(slices.Values(got)), want)
-			servicetest.Equal(t, "nodes", answers, []peers.Answer{
+			responses, statuses := q.All(t.Context(), addRequest{10})
+			servicetest.Equal(t, "values", peers.Concat(responses), want)
+			servicetest.Equal(t, "first node", responses[0].Address, c.Nodes[1].Address)
+			servicetest.Equal(t, "statuses", statuses, peers.Statuses{
 				{Address: c.Nodes[0].Address, OK: true},
 				{Address: c.Nodes[1].Address, OK: true},
-				{Address: c.Nodes[2].Address, OK: lastError == "", Error: lastError},
+				{Address: last, OK: lastError == "", Error: lastError},
 			})
+			servicetest.Equal(t, "missing", slices.Contains(statuses.Missing(), last), lastError != "")
+			servicetest.Equal(t, "unresponsive", statuses.Unresponsive(), unresponsive)
+			servicetest.Equal(t, "unavailable", service.Is(statuses.NotFound("the item"), service.Unavailable), lastError != "")
+			others, _ := q.Others(t.Context(), addRequest{10})
+			servicetest.Equal(t, "values of the others", peers.Concat(others), want[1:])
 		}
-		ask("add", []int{10, 12}, "")
-		ask("slow", []int{10}, "node did not respond")
+		check(add, []int{11, 10, 12}, "", 0)
+		check(slow, []int{11, 10}, "node did not respond", 1)
+		check(patient, []int{11, 10, 12}, "", 0)
+		check(unknown, []int{11, 10}, "node did not respond", 1)
 		c.Nodes[2].Stop()
 		faketime.Pass(30 * time.Second)
-		ask("add", []int{10}, "node is down")
+		check(add, []int{11, 10}, "node is down", 0)
 
 		servicetest.Equal(t, "rows for page 3", c.Nodes[0].Peers.Need(3, 20), 60)
 		servicetest.Equal(t, "rows for a far page", c.Nodes[0].Peers.Need(1000, 500), peers.MaxRows)
@@ -53,32 +69,24 @@ func TestAsk(t *testing.T) {
 
 func TestAlone(t *testing.T) {
 	n := peers.Alone("a:1")
-	got := peers.Ask(t.Context(), n, "add", addRequest{}, func(int) { t.Error("an answer without other nodes") })
-	servicetest.Equal(t, "nodes", got, []peers.Answer{{Address: "a:1", OK: true}})
+	responses, statuses := peers.NewQuery(n, "add", func(q addRequest) int { return q.N + 1 }).All(t.Context(), addRequest{1})
+	servicetest.Equal(t, "responses", responses, []peers.Response[int]{{Address: "a:1", Value: 2}})
+	servicetest.Equal(t, "statuses", statuses, peers.Statuses{{Address: "a:1", OK: true}})
 	servicetest.Equal(t, "rows for a far page", n.Need(1000, 500), 500_000)
-}
-
-func TestAnswerUnion(t *testing.T) {
-	n := peers.Alone("a:1")
-	peers.Handle(n, "add", func(q addRequest) int { return q.N + 1 })
-	for body, want := range map[string]string{`{"kind":"add","n":2}`: "3", `{"kind":"add","n":"x"}`: "", `{"kind":"other"}`: "", `{`: ""} {
-		if got, err := n.AnswerUnion([]byte(body)); string(got) != want || (err != nil) != (want == "") {
-			t.Errorf("%s: %s, %v; want %q", body, got, err, want)
-		}
-	}
 }
 
 func TestLocate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 4)
+		var holds []*peers.Query[int, bool]
 		for i, n := range c.Nodes {
-			peers.Handle(n.Peers, "holds", func(holder int) bool { return holder == i })
+			holds = append(holds, peers.NewQuery(n.Peers, "holds", func(holder int) bool { return holder == i }))
 		}
 		c.Start()
 		locate := func(holder int, want string, wantErr bool) {
 			t.Helper()
-			got, err := peers.Locate(t.Context(), c.Nodes[0].Peers, "holds", holder, "the item")
+			got, err := peers.Locate(t.Context(), holds[0], holder, "the item")
 			servicetest.Equal(t, "holder", got, want)
 			servicetest.Equal(t, "unavailable", service.Is(err, service.Unavailable), wantErr)
 			if wantErr && !strings.Contains(service.Text(err), "("+c.Nodes[2].Address+")") {

@@ -137,6 +137,17 @@ func (s Statuses) Missing() (addresses []string) {
 	return addresses
 }
 
+// Unresponsive returns the number of nodes without a response that are not down. Unlike a node that
+// is down, such a node may still serve its clients.
+func (s Statuses) Unresponsive() (count int) {
+	for _, a := range s {
+		if !a.OK && !a.IsDown() {
+			count++
+		}
+	}
+	return count
+}
+
 // NotFound returns the error for an item that no response contains, but that a missing node may hold.
 // It returns nil if every node has responded.
 func (s Statuses) NotFound(subject string) error {

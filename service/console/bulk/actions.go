@@ -68,7 +68,7 @@ type Acts struct {
 	naming    *naming.Service
 	isOwner   func(ip string, port uint16) bool
 	plans     *Plans[Act]
-	nodes     *peers.Nodes // nil until SharePlans is called
+	holders   *peers.Query[planKey, bool] // nil until SharePlans is called
 
 	// Subscribers counts the subscribers of services on all nodes. If it is nil, plans count only
 	// the subscribers on this node.

@@ -19,8 +19,7 @@ type planKey struct {
 // SharePlans lets the nodes of a cluster locate each other's plans. Call it before the node starts
 // serving.
 func (a *Acts) SharePlans(nodes *peers.Nodes) {
-	a.nodes = nodes
-	peers.Handle(nodes, rpcHolds, a.holds)
+	a.holders = peers.NewQuery(nodes, rpcHolds, a.holds)
 }
 
 func (a *Acts) holds(k planKey) bool {
@@ -32,8 +31,8 @@ func (a *Acts) holds(k planKey) bool {
 // if this node holds the plan, or no node does.
 func (a *Acts) Holder(ctx context.Context, user, id string) (string, error) {
 	k := planKey{user, id}
-	if a.holds(k) {
+	if a.holders == nil || a.holds(k) {
 		return "", nil
 	}
-	return peers.Locate(ctx, a.nodes, rpcHolds, k, "the bulk operation plan")
+	return peers.Locate(ctx, a.holders, k, "the bulk operation plan")
 }

@@ -63,6 +63,7 @@ type Service struct {
 	log   *eventLog
 	kinds map[string]subjectKind
 	saves stall.Queue
+	fetch *peers.Query[versionVector, eventBatch]
 }
 
 // New returns a Service with the events stored in o.File. Call it before the node serves requests,
@@ -73,7 +74,7 @@ func New(o Options) *Service {
 	if err := s.log.load(o.File); err != nil {
 		o.Log.Warn("failed to load change history; missing events will be fetched from other nodes, if any", "file", o.File, "error", err)
 	}
-	peers.Handle(o.Peers, rpcFetchEvents, s.log.eventsSince)
+	s.fetch = peers.NewQuery(o.Peers, rpcFetchEvents, s.log.eventsSince)
 	o.DB.ObserveAnnotated(s.entryHooks)
 	o.Audit.OnCall(s.recordCall)
 	o.Config.OnApplied(s.recordChangeSet)
@@ -110,18 +111,20 @@ func (s *Service) Close() error {
 
 // fetchFromPeers merges the events that other nodes have and this node lacks, and saves the log. It
 // returns each node's last response status.
-func (s *Service) fetchFromPeers(ctx context.Context) (responses []peers.Answer) {
+func (s *Service) fetchFromPeers(ctx context.Context) (statuses peers.Statuses) {
 	for more := true; more; {
+		var batches []peers.Response[eventBatch]
+		batches, statuses = s.fetch.Others(ctx, s.log.cloneVersions())
 		more = false
-		responses = peers.Ask(ctx, s.o.Peers, rpcFetchEvents, s.log.cloneVersions(), func(batch eventBatch) {
-			for _, e := range s.log.mergeBatch(batch) {
+		for _, r := range batches {
+			for _, e := range s.log.mergeBatch(r.Value) {
 				s.o.Changed(e)
 			}
-			more = more || (len(batch.Events) > 0 && batch.Have == nil)
-		})
+			more = more || (len(r.Value.Events) > 0 && r.Value.Have == nil)
+		}
 	}
 	s.saveSoon()
-	return responses
+	return statuses
 }
 
 // save writes new events to the file. A failure is logged rather than returned, because the change

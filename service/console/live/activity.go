@@ -129,15 +129,15 @@ type clusterActivity struct {
 
 // collectActivity queries all nodes and combines their activity.
 func (m *Monitor) collectActivity(ctx context.Context, namespace string, viewer auth.Viewer) *clusterActivity {
-	e := &clusterActivity{listened: map[uint64]bool{}}
-	add := func(n activity) {
+	responses, statuses := m.activityQuery.All(ctx, activityRequest{viewer.User, viewer.Namespaces(), namespace})
+	e := &clusterActivity{listened: map[uint64]bool{}, nodes: statuses}
+	for i := range responses {
+		n := &responses[i].Value
 		if !coversAll(namespace, viewer) {
 			n.Trends.Clients, n.Trends.Listeners = nil, nil // they cover the whole node
 		}
-		e.add(&n)
+		e.add(n)
 	}
-	add(m.localActivity(namespace, viewer))
-	e.nodes = peers.Ask(ctx, m.o.Peers, rpcActivity, activityRequest{viewer.User, viewer.Namespaces(), namespace}, add)
 	if m.o.Naming != nil {
 		pollers := slices.Compact(slices.Sorted(slices.Values(e.Pollers.Clients)))
 		e.Clients += m.o.Naming.CountPureSubscribers(naming.Scope{Namespace: namespace, Who: viewer}, pollers)

@@ -58,6 +58,9 @@ type Monitor struct {
 	series  *Series
 	leaders Leaders
 
+	activityQuery *peers.Query[activityRequest, activity]
+	isNodeQuery   *peers.Query[string, bool]
+
 	configNames nameIndex
 	deletions   atomic.Pointer[deletionList]
 }
@@ -66,10 +69,10 @@ type Monitor struct {
 // serving.
 func New(o Options) *Monitor {
 	s := &Monitor{Events: NewEvents(), o: o, series: NewSeries()}
-	peers.Handle(o.Peers, rpcActivity, func(q activityRequest) activity {
+	s.activityQuery = peers.NewQuery(o.Peers, rpcActivity, func(q activityRequest) activity {
 		return s.localActivity(q.Namespace, o.Auth.Viewer(q.User).Within(q.Within))
 	})
-	peers.Handle(o.Peers, rpcIsNode, func(address string) bool { return address == s.Node() })
+	s.isNodeQuery = peers.NewQuery(o.Peers, rpcIsNode, func(address string) bool { return address == s.Node() })
 	if o.Alarms != nil {
 		o.Alarms.OnChange(func() { s.Events.Changed(Topic{Kind: topicAlarms}) })
 	}
@@ -209,7 +212,7 @@ func (m *Monitor) FiguresHolder(ctx context.Context, node string) (string, error
 	if node == "" || node == m.Node() {
 		return "", nil
 	}
-	return peers.Locate(ctx, m.o.Peers, rpcIsNode, node, "the requested time series")
+	return peers.Locate(ctx, m.isNodeQuery, node, "the requested time series")
 }
 
 // Node returns the address of this node.

@@ -23,11 +23,12 @@ type Report struct {
 
 // Denied returns the merged report from all nodes.
 func (s *Service) Denied(ctx context.Context, k naming.Key) Report {
-	r := s.localDenials(k)
-	responses := peers.Ask(ctx, s.peers, rpcDenied, k, func(other Report) {
-		r.Callers, r.Lossy = append(r.Callers, other.Callers...), r.Lossy || other.Lossy
-	})
-	r.Answered = responses
+	responses, statuses := s.denials.All(ctx, k)
+	r := Report{Answered: statuses}
+	for _, x := range responses {
+		r.Callers = append(r.Callers, x.Value.Callers...)
+		r.Lossy = r.Lossy || x.Value.Lossy
+	}
 	return r.merged()
 }
 

@@ -23,17 +23,17 @@ import (
 
 // Service reads and changes the policies of a Gate.
 type Service struct {
-	gate   *Gate
-	naming *naming.Service
-	rules  *rules.Service
-	peers  *peers.Nodes
+	gate    *Gate
+	naming  *naming.Service
+	rules   *rules.Service
+	denials *peers.Query[naming.Key, Report]
 }
 
 // New returns a Service. The ruleService argument is nil if config management is disabled. Call New
 // before the node serves requests.
 func New(g *Gate, n *naming.Service, ruleService *rules.Service, peerNodes *peers.Nodes) *Service {
-	s := &Service{g, n, ruleService, peerNodes}
-	peers.Handle(peerNodes, rpcDenied, s.localDenials)
+	s := &Service{gate: g, naming: n, rules: ruleService}
+	s.denials = peers.NewQuery(peerNodes, rpcDenied, s.localDenials)
 	if ruleService != nil {
 		ruleService.Configs().Finish(extraKind, config.Finisher{Before: s.checkUnchanged, After: s.storePolicy, Locks: policyLocks})
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -63,13 +62,12 @@ func appendPoller(ids overlap.IDs, k naming.Key, clientID, clusters string) over
 	return append(ids, overlap.ID(clientID, k.Namespace, k.Group, k.Service, clusters))
 }
 
+// queryCallers returns the subscribers of k on all nodes. A node that is down is not reported,
+// because its subscribers move to the other nodes.
 func (s *Service) queryCallers(ctx context.Context, k naming.Key) Callers {
-	local := s.localCallers(k)
-	all, pollers := local.Callers, local.Pollers
-	for _, a := range peers.Each[naming.Key, nodeCallers](ctx, s.o.Peers, rpcCallers, k) {
-		if a.Err != nil {
-			all.SilentNodes++
-		}
+	responses, statuses := s.callersQuery.All(ctx, k)
+	all, pollers := Callers{Groups: []Caller{}, SilentNodes: statuses.Unresponsive()}, map[string]overlap.IDs{}
+	for _, a := range responses {
 		for _, g := range a.Value.Groups {
 			known := pollers[g.groupKey()]
 			g.Count -= known.Merge(a.Value.Pollers[g.groupKey()])

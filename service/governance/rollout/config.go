@@ -45,6 +45,9 @@ type Configs struct {
 	s      *Service
 	o      ConfigOptions
 	guards tables.Table[configGuard]
+
+	readersQuery *peers.Query[readerQuery, []client]
+	repairQuery  *peers.Query[repairRequest, bool]
 }
 
 // configGuard is the guard of a config's beta rollout.
@@ -139,8 +142,8 @@ func configSubject(k config.Key) service.Subject {
 // NewConfigs loads the guards. Call it before the node serves requests, and then call [Configs.Run].
 func NewConfigs(ctx context.Context, s *Service, o ConfigOptions) (c *Configs, err error) {
 	c = &Configs{s: s, o: o}
-	peers.Handle(s.o.Peers, rpcReaders, c.localReaders)
-	peers.Handle(s.o.Peers, rpcRepair, func(q repairRequest) bool { return c.repairHere(context.WithoutCancel(ctx), q) == nil })
+	c.readersQuery = peers.NewQuery(s.o.Peers, rpcReaders, c.localReaders)
+	c.repairQuery = peers.NewQuery(s.o.Peers, rpcRepair, func(q repairRequest) bool { return c.repairHere(context.WithoutCancel(ctx), q) == nil })
 	o.Configs.Finish(configGuardKind, config.Finisher{Before: c.applyChange, Derive: c.deriveChange})
 	c.guards, err = records.Open(ctx, o.Store, records.Kind{
 		Name: configGuardKind, Plural: "guarded config rollouts", Of: records.OfNamespace, Limit: 200, Total: 1000,
@@ -328,7 +331,7 @@ func (c *Configs) prepare(ctx context.Context, x *guardChange) (*configGuard, *o
 		o.members.excusePath()
 	}
 	o.members.excuse(func(m *member) bool { return !suspects[m.place] })
-	x.Auto.Surveyed = x.Auto.Seconds > 0 && !slices.ContainsFunc(o.nodes, func(n peers.Answer) bool { return !n.OK })
+	x.Auto.Surveyed = x.Auto.Seconds > 0 && len(o.nodes.Missing()) == 0
 	g := &configGuard{guardSettings: x.Settings, Author: x.Author, ID: x.ID, Since: o.since, Members: o.members, Readers: readers, Auto: x.Auto}
 	if x.Auto.Seconds > 0 {
 		o.probeOmitted(ctx, x.Settings, mayWrite)

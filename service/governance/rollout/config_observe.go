@@ -74,10 +74,12 @@ type observation struct {
 	members   members
 	clients   []*client      // canaries first; at one address, listeners come before clients that only read
 	unmatched []*client      // the clients that cannot be matched to an instance
-	nodes     []peers.Answer // which nodes have listed their listeners
+	nodes     peers.Statuses // which nodes have listed their listeners and readers
 	exits     map[place][]exit
 	byName    map[[2]string]*client // by address and application
 	omitted   members               // the instances beyond maxSideMembers
+
+	partialExits bool // a node did not report its exits
 }
 
 // selector returns a function that reports whether a client is served the named rollout, or any rollout
@@ -125,7 +127,7 @@ func (o *observation) run(ctx context.Context) *observation {
 		ips[o.members[i].IP] = true
 	}
 	if len(ips) > 0 {
-		o.exits = o.s.queryExits(ctx, exitQuery{IPs: ips, Since: o.since})
+		o.exits, o.partialExits = o.s.queryExits(ctx, exitQuery{IPs: ips, Since: o.since})
 		o.match()
 		o.update()
 	}
@@ -137,14 +139,16 @@ func (o *observation) findClients(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
 	lines := o.listed
+	o.nodes = nil
 	var listing sync.WaitGroup
 	if lines == nil {
 		listing.Go(func() { lines, o.nodes = o.o.Listeners.ConnectedOf(ctx, o.key) })
 	}
-	q := readerQuery{o.key, o.since}
-	readers := o.localReaders(q)
-	peers.Ask(ctx, o.s.o.Peers, rpcReaders, q, func(more []client) { readers = append(readers, more...) })
+	readers, statuses := o.readersQuery.All(ctx, readerQuery{o.key, o.since})
 	listing.Wait()
+	if len(o.nodes.Missing()) == 0 {
+		o.nodes = statuses
+	}
 
 	all := map[[2]string]*client{}
 	o.byName = all
@@ -164,7 +168,7 @@ func (o *observation) findClients(ctx context.Context) {
 		c.canary = c.canary || selected
 		c.unselected = c.unselected || !selected
 	}
-	for _, r := range readers {
+	for _, r := range peers.Concat(readers) {
 		c := find(r.IP, r.App)
 		c.Reads += r.Reads
 		c.LastRead = max(c.LastRead, r.LastRead)
@@ -181,7 +185,7 @@ func (o *observation) findClients(ctx context.Context) {
 
 // update sets the state of each member from the registry and from o.exits.
 func (o *observation) update() {
-	incomplete := o.s.o.Naming.Incomplete()
+	incomplete := o.partialExits || o.s.o.Naming.Incomplete()
 	o.members.update(o.s.o.Naming.View, o.exits, o.changed, incomplete)
 	for i := range o.members {
 		m := &o.members[i]

@@ -8,7 +8,6 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/audit"
-	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/leftover"
@@ -133,7 +132,7 @@ func (c *Configs) repair(ctx context.Context, k config.Key, ips []string, match 
 		err = c.repairHere(ctx, q)
 	}
 	if err == nil {
-		peers.Ask(ctx, c.s.o.Peers, rpcRepair, q, func(bool) {}) // the clients of an unreachable node move to another node
+		c.repairQuery.Others(ctx, q) // the clients of an unreachable node move to another node
 	}
 	return len(q.IPs), err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/push"
@@ -50,14 +49,12 @@ func (s *Service) queryDelivery(ctx context.Context, k naming.Key, plans []Plan)
 	if q.Revision == 0 {
 		return d
 	}
-	local := s.localDelivery(q)
-	d = local.Delivery
-	for _, a := range peers.Each[deliveryRequest, nodeDelivery](ctx, s.o.Peers, rpcDelivery, q) {
-		if a.Err != nil {
-			a.Value.SilentNodes = 1
-		}
-		d.Subscribers += a.Value.Subscribers - local.Pollers.Merge(a.Value.Pollers)
-		d.Pending += a.Value.Pending - local.PendingPollers.Merge(a.Value.PendingPollers)
+	responses, statuses := s.deliveryQuery.All(ctx, q)
+	d.SilentNodes = statuses.Unresponsive()
+	var pollers, pendingPollers overlap.IDs
+	for _, a := range responses {
+		d.Subscribers += a.Value.Subscribers - pollers.Merge(a.Value.Pollers)
+		d.Pending += a.Value.Pending - pendingPollers.Merge(a.Value.PendingPollers)
 		d.SilentNodes += a.Value.SilentNodes
 		d.Addresses = sampleAddresses(append(d.Addresses, a.Value.Addresses...))
 	}

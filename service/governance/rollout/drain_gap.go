@@ -89,16 +89,13 @@ func (s *Service) queryImpact(ctx context.Context, gaps ...gap) map[naming.Key]g
 	if len(partial) == 0 {
 		return impacts
 	}
-	outages := s.localOutages(partial)
-	for _, a := range peers.Each[[]gap, []naming.Key](ctx, s.o.Peers, rpcGaps, partial) {
-		outages = append(outages, a.Value...)
-		if a.Err != nil {
-			for _, g := range partial {
-				impacts[g.Key] = impactUnknown
-			}
+	responses, statuses := s.gapsQuery.All(ctx, partial)
+	if statuses.Unresponsive() > 0 { // the subscribers of a node that is down count once they have reconnected
+		for _, g := range partial {
+			impacts[g.Key] = impactUnknown
 		}
 	}
-	for _, k := range outages {
+	for _, k := range peers.Concat(responses) {
 		impacts[k] = impactOutage
 	}
 	return impacts

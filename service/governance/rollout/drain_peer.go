@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/push"
@@ -59,11 +58,9 @@ func (s *Service) queryDrain(ctx context.Context, t *DrainTarget, action string,
 // broadcastDrain sends m to all nodes that are up, including this one. The subscribers of a node
 // that is down receive the current instance list when they reconnect.
 func (s *Service) broadcastDrain(ctx context.Context, m drainMessage) drainStatus {
-	sum := s.localDrain(m)
-	for _, a := range peers.Each[drainMessage, drainStatus](ctx, s.o.Peers, rpcDrain, m) {
-		if a.Err != nil {
-			sum.SilentNodes++
-		}
+	responses, statuses := s.drainQuery.All(ctx, m)
+	sum := drainStatus{SilentNodes: statuses.Unresponsive()}
+	for _, a := range responses {
 		sum.Listed += a.Value.Listed
 		sum.Pending += a.Value.Pending - sum.Pollers.Merge(a.Value.Pollers)
 	}

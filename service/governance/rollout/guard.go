@@ -54,7 +54,7 @@ func (x *ServiceRollout) guard() guardSettings {
 // observeRollout returns the members of a service rollout, given the previously observed members. v is
 // the service under the rollout, and decidedAt is the result of lastDecisionTime.
 func (s *Service) observeRollout(ctx context.Context, v *naming.View, x *ServiceRollout, author *string, ms members, decidedAt int64, probeAll bool) members {
-	exits := s.queryExits(ctx, exitQuery{Service: v.Key, Since: decidedAt})
+	exits, partial := s.queryExits(ctx, exitQuery{Service: v.Key, Since: decidedAt})
 	selected := selectorMatcher(x.Instances)
 	isFirst := len(ms) == 0  // this is the first observation
 	index := map[place]int{} // positions in ms
@@ -78,7 +78,7 @@ func (s *Service) observeRollout(ctx context.Context, v *naming.View, x *Service
 		ms = append(ms, absentCanary(v.Key, x, exits, index))
 	}
 	s.probe(ctx, ms, x.guard(), s.rolloutPermissions(v.Key, author), probeAll)
-	ms.update(func(naming.Key) *naming.View { return v }, exits, decidedAt, s.o.Naming.Incomplete())
+	ms.update(func(naming.Key) *naming.View { return v }, exits, decidedAt, partial || s.o.Naming.Incomplete())
 	if isFirst {
 		ms.excusePath()
 	}
@@ -197,7 +197,8 @@ func (m *rolloutMonitor) nextRollout(ctx context.Context, k naming.Key, d record
 			return x.withStop(x.Guard, reason), &audit.Act{Job: "split guard", Note: reason, ID: fmt.Sprint("split guard ", k, since), Protective: true}
 		}
 	}
-	unhealthy := incomplete || current.canary.isFailing() || current.canary.Healthy+current.canary.Unguarded == 0
+	inDoubt := incomplete || slices.ContainsFunc(w.members, func(x member) bool { return x.Unknown })
+	unhealthy := inDoubt || current.canary.isFailing() || current.canary.Healthy+current.canary.Unguarded == 0
 	// A gradual increase pauses while the canary is unhealthy. Otherwise the canary would, on
 	// recovering, get a percentage that it has never handled.
 	if x.Rise == nil || unhealthy {

@@ -43,12 +43,12 @@ func (s *Service) localExits(q exitQuery) (all []exit) {
 	return all
 }
 
-// queryExits returns the exits of each instance, oldest first.
-func (s *Service) queryExits(ctx context.Context, q exitQuery) map[place][]exit {
-	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
-	defer cancel()
-	all, byPlace := s.localExits(q), map[place][]exit{}
-	peers.Ask(ctx, s.o.Peers, rpcExits, q, func(more []exit) { all = append(all, more...) })
+// queryExits returns the exits of each instance, oldest first. partial reports that an unresponsive
+// node may know of more exits, so an instance that is gone without an exit may have deregistered. A
+// node that is down does not count, because the other nodes have taken over its instances.
+func (s *Service) queryExits(ctx context.Context, q exitQuery) (byPlace map[place][]exit, partial bool) {
+	responses, statuses := s.exitsQuery.All(ctx, q)
+	all, byPlace := peers.Concat(responses), map[place][]exit{}
 	slices.SortStableFunc(all, func(a, b exit) int { return cmp.Compare(a.At, b.At) })
 	const sameExit = 500 // milliseconds; several nodes can remove the instances of a failed node
 	for _, x := range all {
@@ -56,5 +56,5 @@ func (s *Service) queryExits(ctx context.Context, q exitQuery) map[place][]exit 
 			byPlace[x.place] = append(earlier, x)
 		}
 	}
-	return byPlace
+	return byPlace, statuses.Unresponsive() > 0
 }

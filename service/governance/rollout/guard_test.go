@@ -51,7 +51,13 @@ func (l listener) Viewer() config.Viewer { return config.Viewer{IP: string(l)} }
 
 func newShop(t *testing.T) *shop {
 	t.Helper()
-	c, log := st.New(t, 1), slog.New(slog.DiscardHandler)
+	return newShopAmong(t, 1)
+}
+
+// newShopAmong returns a shop in a cluster whose other nodes respond to no rollout query.
+func newShopAmong(t *testing.T, nodes int) *shop {
+	t.Helper()
+	c, log := st.New(t, nodes), slog.New(slog.DiscardHandler)
 	s := &shop{
 		Node: c.Nodes[0], t: t, cluster: c, queries: usage.NewQueries(), resign: func() {},
 		waiters: map[string]*config.Waiter{}, connected: map[string]bool{}, down: map[string]bool{}, slow: map[string]bool{},
@@ -261,6 +267,17 @@ func TestGuardActsOnlyIfTheCanaryIsToBlame(t *testing.T) {
 				})
 				st.Equal(t, "rolled back", s.services.Traffic(t.Context(), orders()).State == "back", tt.acts)
 			})
+		})
+	}
+}
+
+// Only the node that removed an instance knows whether it deregistered or was lost.
+func TestGuardDoubtsALossWhileANodeIsUnresponsive(t *testing.T) {
+	for nodes, rollsBack := range map[int]bool{1: true, 2: false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newShopAmong(t, nodes)
+			s.play("roll, wait 5s, kill a, wait 1m", func() { st.Must(t, s.rollConfig("a", guard("back"), auth.Viewer{})) })
+			st.Equal(t, "rolled back", s.state() == "back", rollsBack)
 		})
 	}
 }

@@ -49,6 +49,12 @@ type Service struct {
 	wake     service.Signal
 	drains   atomic.Int64 // the number of address drains in progress
 
+	callersQuery  *peers.Query[naming.Key, nodeCallers]
+	deliveryQuery *peers.Query[deliveryRequest, nodeDelivery]
+	drainQuery    *peers.Query[drainMessage, drainStatus]
+	exitsQuery    *peers.Query[exitQuery, []exit]
+	gapsQuery     *peers.Query[[]gap, []naming.Key]
+
 	onDrain func(context.Context, []DrainChange)
 }
 
@@ -61,11 +67,11 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 		o.Alarms = func() []Alarm { return nil }
 	}
 	s = &Service{o: o, wake: make(service.Signal, 1), onDrain: func(context.Context, []DrainChange) {}}
-	peers.Handle(o.Peers, rpcCallers, s.localCallers)
-	peers.Handle(o.Peers, rpcDelivery, s.localDelivery)
-	peers.Handle(o.Peers, rpcDrain, s.localDrain)
-	peers.Handle(o.Peers, rpcExits, s.localExits)
-	peers.Handle(o.Peers, rpcGaps, s.localOutages)
+	s.callersQuery = peers.NewQuery(o.Peers, rpcCallers, s.localCallers)
+	s.deliveryQuery = peers.NewQuery(o.Peers, rpcDelivery, s.localDelivery)
+	s.drainQuery = peers.NewQuery(o.Peers, rpcDrain, s.localDrain)
+	s.exitsQuery = peers.NewQuery(o.Peers, rpcExits, s.localExits)
+	s.gapsQuery = peers.NewQuery(o.Peers, rpcGaps, s.localOutages)
 	s.rollouts, err = records.Open(ctx, o.Store, records.Kind{
 		Name: rolloutKind, Plural: "service rollouts", Of: records.OfService, Limit: 2000, Total: 20_000, History: 2 * maxSteps, Portable: true, EndsWithService: true,
 		OwnCluster: true, // if replicated, each cluster's leader would advance and guard it based on its own instances

@@ -10,7 +10,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/monitoring/notify"
 )
 
@@ -208,6 +207,6 @@ func (s *Service) Test(ctx context.Context, name string) (Delivery, error) {
 	m.Title = c.choose("[Pharos] Test message", "[Pharos] 测试消息")
 	d := s.recordAttempt(r, s.o.Send(ctx, &r.Target, m), true)
 	// A node that does not respond gets the result in its next round.
-	peers.Each[map[string]Delivery, bool](ctx, s.o.Peers, rpcTested, map[string]Delivery{r.Name: d})
+	s.receiverTested.Others(ctx, map[string]Delivery{r.Name: d})
 	return d, nil
 }

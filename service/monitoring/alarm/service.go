@@ -81,6 +81,10 @@ type Service struct {
 	lastNames       atomic.Pointer[namespaceNames] // used while the database is down
 	deferred        mailQueue
 
+	statusQuery    *peers.Query[statusRequest, *nodeStatus]
+	ledgerChanged  *peers.Query[[]*entry, bool]
+	receiverTested *peers.Query[map[string]Delivery, bool]
+
 	// Only the Run goroutine uses the following fields.
 	vacantRounds int             // consecutive rounds without an active node
 	isResolver   bool            // no node can be active, and this node resolves alarms meanwhile
@@ -106,12 +110,12 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	}
 	s.load()
 	o.Store.DB.Observe(s.recordDeletion)
-	peers.Handle(o.Peers, rpcStatus, s.localStatus)
-	peers.Handle(o.Peers, rpcLedgerChanged, func(changed []*entry) bool {
+	s.statusQuery = peers.NewQuery(o.Peers, rpcStatus, s.localStatus)
+	s.ledgerChanged = peers.NewQuery(o.Peers, rpcLedgerChanged, func(changed []*entry) bool {
 		s.mergeStatus(&nodeStatus{Entries: changed})
 		return true
 	})
-	peers.Handle(o.Peers, rpcTested, func(deliveries map[string]Delivery) bool {
+	s.receiverTested = peers.NewQuery(o.Peers, rpcTested, func(deliveries map[string]Delivery) bool {
 		s.mergeStatus(&nodeStatus{Deliveries: deliveries})
 		return true
 	})
@@ -232,10 +236,11 @@ func (s *Service) runRound(ctx context.Context) {
 	s.mu.Lock()
 	q := statusRequest{Digest: s.ledger.digest, Findings: s.isActiveNode || s.o.Members == nil}
 	s.mu.Unlock()
-	statuses := map[string]*nodeStatus{s.o.Peers.Self(): s.localStatus(q)}
-	for _, a := range peers.Each[statusRequest, *nodeStatus](ctx, s.o.Peers, rpcStatus, q) {
-		if a.Err == nil {
-			statuses[a.Address] = a.Value
+	responses, _ := s.statusQuery.All(ctx, q) // a missing node has no entry in statuses, and observe accounts for that
+	statuses := map[string]*nodeStatus{}
+	for _, a := range responses {
+		statuses[a.Address] = a.Value
+		if a.Address != s.o.Peers.Self() {
 			s.mergeStatus(a.Value)
 		}
 	}
@@ -290,7 +295,7 @@ func (s *Service) broadcastChanges(ctx context.Context) {
 	s.ledger.pendingBroadcast = nil
 	s.mu.Unlock()
 	if len(changed) > 0 {
-		peers.Each[[]*entry, bool](context.WithoutCancel(ctx), s.o.Peers, rpcLedgerChanged, changed)
+		s.ledgerChanged.Others(context.WithoutCancel(ctx), changed) // a missing node gets the edits in its next round
 	}
 }
 

@@ -18,9 +18,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/common/expfmt"
 
-	"github.com/pharos-registry/pharos/consistency/cluster"
-	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
@@ -32,20 +31,20 @@ const (
 
 // Options configures a Service.
 type Options struct {
-	Self     string
+	Peers    *peers.Nodes
 	Version  string
 	Doctor   *doctor.Service
 	Nodes    *nodes.Service
 	Metrics  prometheus.Gatherer
 	Warnings *Tail
 	Settings func() (text string, secrets []string) // returns the settings, and the secrets to redact
-
-	Members *cluster.Membership // Members and Peer are nil on a standalone server
-	Peer    *peer.Node
 }
 
 // Service creates support bundles.
-type Service struct{ o Options }
+type Service struct {
+	o     Options
+	files *peers.Query[struct{}, fileSet]
+}
 
 // fileSet maps file names to their content.
 type fileSet map[string]string
@@ -53,15 +52,13 @@ type fileSet map[string]string
 // New returns a Service. It registers a peer handler, so it must be called before the node serves
 // requests.
 func New(o Options) *Service {
-	s := &Service{o}
-	if o.Peer != nil {
-		peer.Handle(o.Peer, rpcFiles, func(context.Context, struct{}) (fileSet, error) { return s.localFiles(), nil })
-	}
+	s := &Service{o: o}
+	s.files = peers.NewQueryRPC(o.Peers, rpcFiles, peerTimeout, func(struct{}) fileSet { return s.localFiles() })
 	return s
 }
 
 // Write writes a bundle with the doctor report, the node states and the files of each node. A node
-// whose request fails gets an error.txt file instead.
+// that is down or does not respond gets an error.txt file instead.
 func (s *Service) Write(ctx context.Context, w io.Writer, viewer auth.Viewer) error {
 	states, _ := s.o.Nodes.All(ctx)
 	_, secrets := s.o.Settings()
@@ -73,16 +70,13 @@ func (s *Service) Write(ctx context.Context, w io.Writer, viewer auth.Viewer) er
 		}
 		files[name] = Scrub(string(text), secrets)
 	}
-	responses := []cluster.Answer[fileSet]{{Address: s.o.Self, Value: s.localFiles()}}
-	if s.o.Peer != nil {
-		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-		defer cancel()
-		responses = append(responses, cluster.Ask[struct{}, fileSet](ctx, s.o.Members, s.o.Peer, rpcFiles, struct{}{})...)
+	responses, statuses := s.files.All(ctx, struct{}{})
+	for _, a := range statuses {
+		if !a.OK {
+			responses = append(responses, peers.Response[fileSet]{Address: a.Address, Value: fileSet{"error.txt": a.Error}})
+		}
 	}
 	for _, a := range responses {
-		if a.Err != nil {
-			a.Value = fileSet{"error.txt": a.Err.Error()}
-		}
 		for name, text := range a.Value {
 			files[strings.ReplaceAll(a.Address, ":", "_")+"/"+name] = text // Windows forbids colons in file names
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/config/dbsync"
@@ -40,6 +41,7 @@ type Dial func(ctx context.Context, network, address string) (net.Conn, error)
 // Options configures a Service.
 type Options struct {
 	Self    string // this node's address
+	Peers   *peers.Nodes
 	Version string
 	Skip    []string                 // IDs of the checks to omit from reports
 	Shared  func() map[string]string // returns the settings that must match on all nodes; values are never reported
@@ -68,17 +70,22 @@ type Options struct {
 }
 
 // Service runs the doctor's checks on all nodes.
-type Service struct{ o Options }
+type Service struct {
+	o       Options
+	reports *peers.Query[*string, nodeReport] // the request is the name of the user
+}
 
 // New returns a node's Service. It registers peer RPC handlers, so call it before the node starts
 // serving.
 func New(o Options) *Service {
-	s := &Service{o}
+	s := &Service{o: o}
+	s.reports = peers.NewQueryRPC(o.Peers, rpcReport, reportTimeout, func(user *string) nodeReport {
+		ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)
+		defer cancel()
+		return s.localReport(ctx, o.Auth.Viewer(user))
+	})
 	if o.Peer != nil {
 		peer.Handle(o.Peer, rpcClock, func(context.Context, struct{}) (time.Time, error) { return o.Now(), nil })
-		peer.Handle(o.Peer, rpcReport, func(ctx context.Context, user *string) (nodeReport, error) {
-			return s.localReport(ctx, o.Auth.Viewer(user)), nil
-		})
 	}
 	return s
 }
@@ -117,24 +124,17 @@ type nodeReport struct {
 // Examine runs the checks on all nodes. The report names only services and clients that the viewer may
 // see.
 func (s *Service) Examine(ctx context.Context, viewer auth.Viewer) Report {
-	var others []cluster.Answer[nodeReport]
+	// A report can take seconds, so this node works while it waits. checkCluster reports the missing nodes.
+	var others []peers.Response[nodeReport]
 	var wg sync.WaitGroup
-	if s.o.Peer != nil {
-		wg.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, reportTimeout)
-			defer cancel()
-			others = cluster.Ask[*string, nodeReport](ctx, s.o.Members, s.o.Peer, rpcReport, viewer.User)
-		})
-	}
+	wg.Go(func() { others, _ = s.reports.Others(ctx, viewer.User) })
 	var namespaces map[string]string
 	wg.Go(func() { namespaces = s.namespaceNames(ctx) })
 	reports := []nodeReport{s.localReport(ctx, viewer)}
 	wg.Wait()
 	for i := range others {
-		if a := &others[i]; a.Err == nil {
-			a.Value.Node = a.Address
-			reports = append(reports, a.Value)
-		}
+		others[i].Value.Node = others[i].Address
+		reports = append(reports, others[i].Value)
 	}
 	r := Report{At: s.o.Now().UnixMilli(), Skipped: append([]string{}, s.o.Skip...)}
 	var found Findings

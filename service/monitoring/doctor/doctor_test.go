@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/egress"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -29,7 +30,7 @@ func startDoctors(t *testing.T, configure func(i int, o *Options) bool) (c *st.C
 	c = st.New(t, 3)
 	for i, n := range c.Nodes {
 		o := Options{
-			Self: n.Address, Version: "1", Now: time.Now, Local: func(context.Context) Findings { return nil },
+			Self: n.Address, Peers: n.Peers, Version: "1", Now: time.Now, Local: func(context.Context) Findings { return nil },
 			Auth: c.Auth, Naming: n.Naming, Members: n.Members, Peer: n.Peer,
 			Dial: func(context.Context, string, string) (net.Conn, error) { return nil, &egress.RefusalError{} },
 		}
@@ -119,7 +120,7 @@ func TestForgottenRollout(t *testing.T) {
 		viewer := c.User("r", "dev:*:*")
 		for days, want := range map[int]string{6: "", 8: "|The rollouts of these configs have not changed for 7 days: dev/G/old."} {
 			var found Findings
-			New(Options{Config: configs, Now: func() time.Time { return time.Now().AddDate(0, 0, days) }}).checkForgottenRollouts(&found, viewer)
+			New(Options{Peers: peers.Alone(""), Config: configs, Now: func() time.Time { return time.Now().AddDate(0, 0, days) }}).checkForgottenRollouts(&found, viewer)
 			st.Equal(t, "findings", describeFindings(found), want)
 		}
 	})

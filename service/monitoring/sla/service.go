@@ -62,6 +62,8 @@ type Service struct {
 	o                Options
 	objectives       tables.Table[Objective]
 	pendingDeletions sync.Map // services deleted by an operator, with the deadline for their instances to leave
+	recordsQuery     *peers.Query[recordsRequest, []snapshot]
+	attendedQuery    *peers.Query[[]naming.Key, []naming.Key]
 
 	// Only the Run goroutine uses the following fields.
 	lastSweep, lastSave Seconds
@@ -87,8 +89,8 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 		o: o, clock: clock{Now: now}, lastSave: now,
 		records: map[naming.Key]*record{}, troubled: map[naming.Key]*record{}, unsaved: map[naming.Key]*record{},
 	}
-	peers.Handle(o.Peers, rpcRecords, s.localSnapshots)
-	peers.Handle(o.Peers, rpcAttended, s.selectAttended)
+	s.recordsQuery = peers.NewQuery(o.Peers, rpcRecords, s.localSnapshots)
+	s.attendedQuery = peers.NewQuery(o.Peers, rpcAttended, s.selectAttended)
 	o.Store.DB.Observe(func(op persistence.Op, _ persistence.Result) {
 		if x, ok := op.(persistence.RemoveService); ok && x.ByHand {
 			s.recordDeletion(naming.Key{Namespace: x.Namespace, Group: x.Group, Service: x.Name})

@@ -93,10 +93,11 @@ func (s *Service) takeSnapshot(k naming.Key, r *record, detail bool) snapshot {
 
 // collectSnapshots queries all nodes and merges their snapshots. This node's status takes
 // precedence unless it is Unknown.
-func (s *Service) collectSnapshots(ctx context.Context, q recordsRequest) (map[naming.Key]snapshot, []peers.Answer) {
+func (s *Service) collectSnapshots(ctx context.Context, q recordsRequest) (map[naming.Key]snapshot, peers.Statuses) {
+	responses, statuses := s.recordsQuery.All(ctx, q)
 	all := map[naming.Key]snapshot{}
-	merge := func(more []snapshot) {
-		for _, x := range more {
+	for _, r := range responses {
+		for _, x := range r.Value {
 			if have, ok := all[x.Key]; ok {
 				if have.Status.State != Unknown {
 					x.Status = have.Status
@@ -108,8 +109,7 @@ func (s *Service) collectSnapshots(ctx context.Context, q recordsRequest) (map[n
 			all[x.Key] = x
 		}
 	}
-	merge(s.localSnapshots(q))
-	return all, peers.Ask(ctx, s.o.Peers, rpcRecords, q, merge)
+	return all, statuses
 }
 
 // mergeOutages merges the overlapping outages that different nodes observed, and returns them

@@ -78,23 +78,23 @@ func (s *Service) endTrials(ctx context.Context) {
 	if len(keys) == 0 {
 		return
 	}
+	responses, nodes := s.attendedQuery.Others(ctx, keys)
 	attendedElsewhere := map[naming.Key]bool{}
-	nodes := peers.Ask(ctx, s.o.Peers, rpcAttended, keys, func(found []naming.Key) {
-		for _, k := range found {
-			attendedElsewhere[k] = true
-		}
-	})
+	for _, k := range peers.Concat(responses) {
+		attendedElsewhere[k] = true
+	}
 	var subscribers map[naming.Key]int
-	if allResponded(nodes) {
+	if len(nodes.Missing()) == 0 {
 		subscribers, nodes = s.Subscribers(ctx, keys)
 	}
+	incomplete := len(nodes.Missing()) > 0
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, k := range keys {
 		r := s.troubled[k] // only this goroutine changes the map
 		switch {
-		case attendedElsewhere[k] || !allResponded(nodes):
+		case attendedElsewhere[k] || incomplete:
 			r.Attendance = attended
 		case subscribers[k] > 0 || s.Objective(k).Saved:
 			r.Attendance = neglected
@@ -103,10 +103,6 @@ func (s *Service) endTrials(ctx context.Context) {
 		}
 		s.unsaved[k] = r
 	}
-}
-
-func allResponded(nodes []peers.Answer) bool {
-	return !slices.ContainsFunc(nodes, func(a peers.Answer) bool { return !a.OK })
 }
 
 // endTrial retires r and forgets its recent failures, so that the next trial of the service does

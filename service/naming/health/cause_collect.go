@@ -18,14 +18,15 @@ type Causes struct {
 	checks *Scheduler // nil if this node does not check persistent instances
 	peers  *peers.Nodes
 	owner  func(tag string) string
+	query  *peers.Query[causesRequest, []Cause]
 }
 
 // NewCauses returns a node's Causes. The owner function returns the node that owns an instance address,
 // and checks may be nil. NewCauses registers a peer RPC handler, so call it before the node starts
 // serving.
 func NewCauses(n *naming.Service, checks *Scheduler, p *peers.Nodes, owner func(tag string) string) *Causes {
-	s := &Causes{n, checks, p, owner}
-	peers.Handle(p, rpcCauses, func(q causesRequest) []Cause { return s.localCauses(q.Instances) })
+	s := &Causes{naming: n, checks: checks, peers: p, owner: owner}
+	s.query = peers.NewQuery(p, rpcCauses, func(q causesRequest) []Cause { return s.localCauses(q.Instances) })
 	return s
 }
 
@@ -51,17 +52,18 @@ type Cause struct {
 
 // Of returns one cause for each instance, in the same order.
 func (s *Causes) Of(ctx context.Context, all []Instance) []Cause {
-	out := s.localCauses(all)
 	if !s.hasRemoteOwner(all) {
-		return out
+		return s.localCauses(all)
 	}
-	peers.Ask(ctx, s.peers, rpcCauses, causesRequest{all}, func(remote []Cause) {
-		for i, c := range remote {
+	responses, _ := s.query.All(ctx, causesRequest{all}) // the instances of a missing node get ownerUnreachable
+	out := responses[0].Value
+	for _, r := range responses[1:] {
+		for i, c := range r.Value {
 			if i < len(out) && c.Text != "" {
 				out[i] = c
 			}
 		}
-	})
+	}
 	for i := range out {
 		if !all[i].Healthy && out[i].Text == "" {
 			out[i].Text = ownerUnreachable

@@ -70,7 +70,7 @@ func (s *Service) awaitTurn(ctx context.Context, tag string) (release func(), _ 
 
 // isAbandoned reports whether a claim file exists although no reachable node confirms it.
 func (s *Service) isAbandoned(ctx context.Context, dir Directory, name string) bool {
-	if holder, _ := peers.Locate(ctx, s.o.Peers, rpcClaim, name, "the claim"); holder != "" {
+	if holder, _ := peers.Locate(ctx, s.queries.claim, name, "the claim"); holder != "" {
 		return false
 	}
 	_, err := os.Lstat(filepath.Join(string(dir), name)) // the holder may have just released the claim

@@ -16,6 +16,12 @@ const (
 	rpcClaim = "backup.claim"
 )
 
+// directoryQueries are the queries about the backup directories of the nodes.
+type directoryQueries struct {
+	list         *peers.Query[struct{}, nodeFiles]
+	holds, claim *peers.Query[string, bool]
+}
+
 // nodeFiles is the response to rpcList.
 type nodeFiles struct {
 	Node  string `json:"node"`
@@ -35,15 +41,15 @@ func (s *Service) handlePeers() {
 		return
 	}
 	ctx := context.Background() // reading a directory cannot be canceled
-	peers.Handle(s.o.Peers, rpcList, func(struct{}) nodeFiles {
+	s.queries.list = peers.NewQuery(s.o.Peers, rpcList, func(struct{}) nodeFiles {
 		files, err := s.List(ctx)
 		if err != nil {
 			return nodeFiles{Node: s.o.Node, Error: service.Text(err)}
 		}
 		return nodeFiles{Node: s.o.Node, Files: files}
 	})
-	peers.Handle(s.o.Peers, rpcHolds, func(name string) bool { return s.holds(ctx, name) })
-	peers.Handle(s.o.Peers, rpcClaim, s.holdsClaim)
+	s.queries.holds = peers.NewQuery(s.o.Peers, rpcHolds, func(name string) bool { return s.holds(ctx, name) })
+	s.queries.claim = peers.NewQuery(s.o.Peers, rpcClaim, s.holdsClaim)
 }
 
 func (s *Service) holds(ctx context.Context, name string) bool {
@@ -59,7 +65,10 @@ func (s *Service) ListAll(ctx context.Context) ([]File, []peers.Answer, error) {
 		return own, []peers.Answer{}, err
 	}
 	responses := []nodeFiles{{Node: s.o.Node, Files: own}}
-	nodes := peers.Ask(ctx, s.o.Peers, rpcList, struct{}{}, func(r nodeFiles) { responses = append(responses, r) })
+	others, nodes := s.queries.list.Others(ctx, struct{}{})
+	for _, r := range others {
+		responses = append(responses, r.Value)
+	}
 	slices.SortFunc(responses, func(a, b nodeFiles) int { return cmp.Compare(a.Node, b.Node) })
 
 	all, listed := []File{}, map[string]bool{}
@@ -86,5 +95,5 @@ func (s *Service) Holder(ctx context.Context, name string) (string, error) {
 	if !inDirectory || !validName || s.holds(ctx, name) {
 		return "", nil
 	}
-	return peers.Locate(ctx, s.o.Peers, rpcHolds, name, "backup "+name)
+	return peers.Locate(ctx, s.queries.holds, name, "backup "+name)
 }

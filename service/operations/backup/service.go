@@ -55,6 +55,7 @@ type Options struct {
 // Service manages the backups of one node.
 type Service struct {
 	o         Options
+	queries   directoryQueries    // set only if directory reports true
 	writeLock *semaphore.Weighted // serializes backups, because each needs temporary disk space
 
 	cacheLock  *semaphore.Weighted // guards the following fields

@@ -17,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
@@ -37,6 +38,7 @@ const (
 // Options configures a Service.
 type Options struct {
 	Self         string
+	Peers        *peers.Nodes
 	On           *atomic.Bool // set while this node is drained; read by its probes and HTTP ports
 	MovesClients *atomic.Bool // set while the drain also applies to gRPC clients; read by their listener
 	Ready        func() error
@@ -63,17 +65,16 @@ type Options struct {
 
 // Service drains nodes.
 type Service struct {
-	o    Options
-	wake chan struct{}
+	o        Options
+	wake     chan struct{}
+	statuses *peers.Query[*bool, peerStatus]
 }
 
 // New returns a Service. In a cluster, New registers a peer handler, so it must be called before
 // the node serves requests.
 func New(o Options) *Service {
-	s := &Service{o, make(chan struct{}, 1)}
-	if o.Peer != nil {
-		peer.Handle(o.Peer, rpcStatus, func(_ context.Context, draining *bool) (peerStatus, error) { return s.peerStatus(draining), nil })
-	}
+	s := &Service{o: o, wake: make(chan struct{}, 1)}
+	s.statuses = peers.NewQueryRPC(o.Peers, rpcStatus, peerTimeout, s.peerStatus)
 	return s
 }
 
@@ -186,16 +187,14 @@ func (s *Service) availableVoters(ctx context.Context, excluded string) (availab
 	if s.o.Log == nil {
 		return nil, 1
 	}
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
-	all := append(cluster.Ask[*bool, peerStatus](ctx, s.o.Members, s.o.Peer, rpcStatus, nil), cluster.Answer[peerStatus]{Address: s.o.Self, Value: s.peerStatus(nil)})
+	all, _ := s.statuses.All(ctx, nil) // a missing node is not available
 	for _, x := range s.o.Log.Stats().Servers {
 		member, err := peer.MemberOf(x.Addr)
 		if err != nil || !x.Voter {
 			continue
 		}
 		voters++
-		serves := func(a cluster.Answer[peerStatus]) bool {
+		serves := func(a peers.Response[peerStatus]) bool {
 			return a.Address == member && a.Value.Ready && !a.Value.Draining && !a.Value.Stalled && !a.Value.Unwritable
 		}
 		if member != excluded && slices.ContainsFunc(all, serves) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/operations/drain"
 	"github.com/pharos-registry/pharos/service/operations/nodes"
 	st "github.com/pharos-registry/pharos/service/servicetest"
@@ -81,7 +82,7 @@ type node struct {
 }
 
 func (n *node) options() drain.Options {
-	return drain.Options{Self: n.address, On: new(atomic.Bool), MovesClients: new(atomic.Bool), Clients: &n.clients, Logger: slog.New(slog.DiscardHandler), Ready: func() error {
+	return drain.Options{Self: n.address, Peers: peers.Alone(n.address), On: new(atomic.Bool), MovesClients: new(atomic.Bool), Clients: &n.clients, Logger: slog.New(slog.DiscardHandler), Ready: func() error {
 		if n.unready.Load() {
 			return errors.New("not ready")
 		}
@@ -152,7 +153,7 @@ func startCluster(t *testing.T) (leader, second, third *node) {
 			Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: noopApplier{}}, Fatal: func(err error) { t.Error(err) },
 		})
 		st.Must(t, err)
-		o.Members, o.Peer, o.Log = x.Members, x.Peer, n.log
+		o.Peers, o.Members, o.Peer, o.Log = x.Peers, x.Members, x.Peer, n.log
 		n.Service = drain.New(o)
 		all = append(all, n)
 	}
@@ -241,7 +242,7 @@ func TestEvacuationNeedsAPeerThatStaysHealthier(t *testing.T) {
 				var all []*drain.Service
 				for i, x := range c.Nodes {
 					o := (&node{address: x.Address}).options()
-					o.Members, o.Peer, o.Evacuating, o.ReleasePolls = x.Members, x.Peer, &evacuating, func() {}
+					o.Peers, o.Members, o.Peer, o.Evacuating, o.ReleasePolls = x.Peers, x.Members, x.Peer, &evacuating, func() {}
 					o.Unwritable = func() bool { return tt.fullDisks }
 					o.Stale = func() error {
 						if i > 0 && tt.healthy(i, int(time.Since(start).Seconds())) {

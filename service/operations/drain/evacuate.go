@@ -6,8 +6,6 @@ import (
 	"errors"
 	"slices"
 	"time"
-
-	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
 // A failed readiness probe does not move open connections. A node that cannot serve, or whose data
@@ -139,11 +137,12 @@ func (s *Service) healthierPeers(ctx context.Context, local *peerStatus) (health
 	// A stalled node starts to evacuate only if a peer's disk is healthy. During an evacuation, the peers'
 	// disks are ignored, because one slow probe must not bring the clients back.
 	needsFasterDisk := stalled && !s.isEvacuating()
-	for _, a := range cluster.Ask[*bool, peerStatus](ctx, s.o.Members, s.o.Peer, rpcStatus, nil) {
+	others, _ := s.statuses.Others(ctx, nil) // a missing node is not healthier
+	for _, a := range others {
 		bothUnwritable := local.Ready && local.Unwritable && a.Value.Unwritable
 		bothSlow := needsFasterDisk && !slices.Contains(faster, a.Address)
 		sameFault := bothUnwritable || bothSlow
-		if a.Err == nil && !a.Value.Draining && a.Value.healthRank() > local.healthRank() && !sameFault {
+		if !a.Value.Draining && a.Value.healthRank() > local.healthRank() && !sameFault {
 			healthier = append(healthier, a.Address)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // Client is a gRPC connection from an SDK.
@@ -104,8 +103,11 @@ func (s *Service) localLoad() NodeLoad {
 
 // Loads queries the load of all nodes.
 func (s *Service) Loads(ctx context.Context) Loads {
-	out := Loads{Detail: []NodeLoad{s.localLoad()}}
-	out.Members = len(peers.Ask(ctx, s.o.Peers, rpcLoad, struct{}{}, func(n NodeLoad) { out.Detail = append(out.Detail, n) }))
+	responses, statuses := s.loadQuery.All(ctx, struct{}{})
+	out := Loads{Members: len(statuses)}
+	for _, r := range responses {
+		out.Detail = append(out.Detail, r.Value)
+	}
 	slices.SortFunc(out.Detail, func(x, y NodeLoad) int { return cmp.Compare(x.Address, y.Address) })
 	out.Metrics = len(out.Detail)
 	out.Min = out.Detail[0].sdkConnections()
@@ -158,9 +160,9 @@ func (s *Service) Balance(ctx context.Context, factor float64) bool {
 	if len(moves) == 0 {
 		return true
 	}
-	done := []string{s.applyMoves(moves).Address}
-	peers.Ask(ctx, s.o.Peers, rpcMove, moveRequest{moves}, func(m moveResponse) { done = append(done, m.Address) })
-	return !slices.ContainsFunc(moves, func(m connectionMove) bool { return !slices.Contains(done, m.From) })
+	_, statuses := s.moveQuery.All(ctx, moveRequest{moves})
+	missing := statuses.Missing()
+	return !slices.ContainsFunc(moves, func(m connectionMove) bool { return slices.Contains(missing, m.From) })
 }
 
 // planMoves pairs the most loaded nodes with the least loaded ones. It considers only nodes whose
@@ -212,13 +214,18 @@ func (s *Service) relocateLocal(r relocation) relocateResponse {
 }
 
 // relocate finds the node that has the connection of client r.ID, and redirects the client unless
-// r.To is empty. It returns that node's address, or "" if no responding node has the connection.
-func (s *Service) relocate(ctx context.Context, r relocation) string {
-	node := s.relocateLocal(r).Node
-	if node == "" {
-		peers.Ask(ctx, s.o.Peers, rpcRelocate, relocateRequest{r}, func(x relocateResponse) { node = cmp.Or(node, x.Node) })
+// r.To is empty. It returns that node's address.
+func (s *Service) relocate(ctx context.Context, r relocation) (string, error) {
+	if node := s.relocateLocal(r).Node; node != "" {
+		return node, nil
 	}
-	return node
+	responses, statuses := s.relocateQuery.Others(ctx, relocateRequest{r})
+	for _, x := range responses {
+		if x.Value.Node != "" {
+			return x.Value.Node, nil
+		}
+	}
+	return "", cmp.Or(statuses.NotFound("the client"), ErrNoClient())
 }
 
 // Moved describes a client that was redirected to another node.
@@ -231,22 +238,22 @@ type Moved struct {
 // Move redirects a gRPC client to the node at target or, if target is empty, to the other node with
 // the fewest connections. The SDK then registers and subscribes there under a new ID.
 func (s *Service) Move(ctx context.Context, id, target string) (Moved, error) {
-	from := s.relocate(ctx, relocation{ID: id})
-	if from == "" {
+	from, err := s.relocate(ctx, relocation{ID: id})
+	if err != nil {
 		if s.o.Naming != nil {
 			if _, err := s.o.Naming.Client(id); err == nil {
 				return Moved{}, service.Errorf(service.BadParam, "cannot move this client because it uses HTTP and has no persistent connection").
 					Because("client_uses_http")
 			}
 		}
-		return Moved{}, ErrNoClient()
+		return Moved{}, err
 	}
-	target, err := chooseTarget(s.Loads(ctx).Detail, from, target)
+	target, err = chooseTarget(s.Loads(ctx).Detail, from, target)
 	if err != nil {
 		return Moved{}, err
 	}
-	if s.relocate(ctx, relocation{id, target}) == "" { // the client disconnected in the meantime
-		return Moved{}, ErrNoClient()
+	if _, err := s.relocate(ctx, relocation{id, target}); err != nil { // the client may have disconnected in the meantime
+		return Moved{}, err
 	}
 	return Moved{id, from, target}, nil
 }

@@ -43,16 +43,23 @@ type Options struct {
 }
 
 // Service reports node states and redirects clients.
-type Service struct{ o Options }
+type Service struct {
+	o Options
+
+	stateQuery    *peers.Query[struct{}, State]
+	loadQuery     *peers.Query[struct{}, NodeLoad]
+	moveQuery     *peers.Query[moveRequest, moveResponse]
+	relocateQuery *peers.Query[relocateRequest, relocateResponse]
+}
 
 // New returns a Service. It registers peer handlers, so it must be called before the node serves
 // requests.
 func New(o Options) *Service {
-	s := &Service{o}
-	peers.Handle(o.Peers, rpcState, func(struct{}) State { return s.This() })
-	peers.Handle(o.Peers, rpcLoad, func(struct{}) NodeLoad { return s.localLoad() })
-	peers.Handle(o.Peers, rpcMove, func(q moveRequest) moveResponse { return s.applyMoves(q.Moves) })
-	peers.Handle(o.Peers, rpcRelocate, func(q relocateRequest) relocateResponse { return s.relocateLocal(q.Relocate) })
+	s := &Service{o: o}
+	s.stateQuery = peers.NewQuery(o.Peers, rpcState, func(struct{}) State { return s.This() })
+	s.loadQuery = peers.NewQuery(o.Peers, rpcLoad, func(struct{}) NodeLoad { return s.localLoad() })
+	s.moveQuery = peers.NewQuery(o.Peers, rpcMove, func(q moveRequest) moveResponse { return s.applyMoves(q.Moves) })
+	s.relocateQuery = peers.NewQuery(o.Peers, rpcRelocate, func(q relocateRequest) relocateResponse { return s.relocateLocal(q.Relocate) })
 	return s
 }
 
@@ -200,14 +207,10 @@ func (s *Service) All(ctx context.Context) (all []State, responded int) {
 	if s.o.Members == nil {
 		return []State{s.This()}, 1
 	}
+	responses, statuses := s.stateQuery.Others(ctx, struct{}{})
 	reported := map[string]State{}
-	failed := map[string]error{}
-	for _, p := range peers.Each[struct{}, State](ctx, s.o.Peers, rpcState, struct{}{}) {
-		if p.Err != nil {
-			failed[p.Address] = p.Err
-			continue
-		}
-		reported[p.Address] = p.Value
+	for i := range responses {
+		reported[responses[i].Address] = responses[i].Value
 	}
 	for _, m := range s.o.Members() {
 		n, ok := reported[m.Address]
@@ -218,7 +221,7 @@ func (s *Service) All(ctx context.Context) (all []State, responded int) {
 			n.Self, n.Seen = false, m.Seen
 		default:
 			n = m
-			if failed[m.Address] != nil {
+			if slices.ContainsFunc(statuses, func(a peers.Answer) bool { return a.Address == m.Address && !a.IsDown() }) {
 				n.Error = "the node did not respond"
 			}
 		}
