@@ -85,6 +85,9 @@ func (g *Guard) Authorize() Middleware {
 				return nil, q.setDeniedHeader(g.describeRouteDenial(q, err))
 			}
 			v, err := next(q)
+			if err == nil {
+				g.noteUnlisted(q)
+			}
 			return v, q.setDeniedHeader(err)
 		}
 	}
@@ -98,6 +101,7 @@ func (g *Guard) admit(q *Request) error {
 		g.clearRouteDenial(q)
 		return nil
 	}
+	g.noteMissingPermissions(q, err)
 	g.recordRouteDenial(q, err)
 	return g.denyRequest(q, err)
 }
@@ -144,17 +148,22 @@ func (g *Guard) checkRequest(q *Request) error {
 	if a.Each || a.Self || (a.Owners && g.opts.Auth.OwnsSome(user)) {
 		return nil // The handler checks the permissions itself.
 	}
-	return eachResource(q, a, func(r auth.Resource) error { return g.checkPermission(user, a, r) })
+	via := q.channel()
+	return eachResource(q, a, func(r auth.Resource) error { return g.checkPermission(user, a, r, via) })
 }
 
 // checkPermission returns nil if user may perform the Access's action on r. It reports an allowed
-// write on a Discovery route to the auth service.
-func (g *Guard) checkPermission(user string, a *Access, r auth.Resource) error {
-	err := g.opts.Auth.Authorize(user, a.narrow(r), a.required(authAction(a.Action)))
-	if err == nil && a.Discovery && a.Action == Write {
+// request to the auth service. A denial is not final, so the caller reports it.
+func (g *Guard) checkPermission(user string, a *Access, r auth.Resource, via auth.Channel) error {
+	needed, action := a.narrow(r), a.required(authAction(a.Action))
+	if err := g.opts.Auth.Authorize(user, needed, action); err != nil {
+		return err
+	}
+	g.opts.Auth.NoteRequest(user, needed, action, via, auth.Allowed)
+	if a.Discovery && a.Action == Write {
 		g.opts.Auth.Registers(user, r)
 	}
-	return err
+	return nil
 }
 
 func authAction(a Action) auth.Action {

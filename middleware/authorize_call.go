@@ -5,7 +5,9 @@ import (
 	"context"
 	"net"
 	"strings"
+	"time"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
@@ -65,16 +67,20 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 		if c.Filtered { // Permission for any part of the namespace is sufficient.
 			ns := c.Resource.Namespace
 			if g.opts.Auth.Reach(user, ns).Reads || (c.Access.Discovery && g.opts.Auth.Discovers(user, ns)) {
+				g.opts.Auth.NoteUnlisted(user, c.channel())
 				return nil
 			}
 		}
-		return g.checkPermission(user, c.Access, c.Resource)
+		return g.checkPermission(user, c.Access, c.Resource, c.channel())
 	})
 	if err == nil {
 		if g.mayHaveDenied(c.Remote) {
 			g.denials.Clear(c.newAttempt(mode))
 		}
 		return user, nil
+	}
+	if service.Is(err, service.Forbidden) {
+		g.opts.Auth.NoteRequest(user, c.Access.narrow(c.Resource), authAction(c.Access.Action), c.channel(), outcomeOf(mode, err))
 	}
 	g.recordCallDenial(c, mode, user, err)
 	return user, g.denyCall(ctx, c, mode, user, err)
@@ -135,9 +141,9 @@ func (g *Guard) hasValidToken(header func(name string) string) bool {
 }
 
 // CheckLogin returns an error if the password or named token that a connection needed has ended. The
-// check counts as a use by from.
-func (g *Guard) CheckLogin(l Login, from auth.Source) error {
-	if err := g.opts.Auth.CheckConnection(l.credential, from); l.enforced {
+// check counts as a use by from, whose connection was opened at the given time.
+func (g *Guard) CheckLogin(l Login, from auth.Source, opened time.Time) error {
+	if err := g.opts.Auth.CheckConnection(l.credential, from, opened); l.enforced {
 		return err
 	}
 	return nil

@@ -39,6 +39,10 @@ func (q *Request) checkPermission(r auth.Resource, action auth.Action, requested
 	}
 	r = q.access.narrow(r)
 	err := q.guard.opts.Auth.Authorize(q.User, r, q.access.required(action))
+	if q.User != "" {
+		q.checkedResource = true
+		q.guard.opts.Auth.NoteRequest(q.User, r, q.access.required(action), q.channel(), outcomeOf(q.mode, err))
+	}
 	if err == nil {
 		if q.guard.mayHaveDenied(q.HTTP().RemoteAddr) {
 			q.guard.denials.Clear(q.newAttempt(r, action))

@@ -44,6 +44,7 @@ type Request struct {
 
 	anonymous        bool           // a WhoAmI request without credentials, which is not audited
 	relayed          bool           // passed to another node, which audits it
+	checkedResource  bool           // the handler has checked the permission for a resource
 	access           *Access        // the required permission; set by Authorize
 	guard            *Guard         // nil if permissions are not checked for this request
 	mode             Mode           // the effective mode: Observe or Enforce

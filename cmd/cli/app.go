@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"flag"
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -20,7 +19,7 @@ import (
 const appPath = "/v3/console/ext/application"
 
 func appCommands() []*Command {
-	n := resourceKind{name: "app", label: "application", args: "NAME", description: "an application's permissions and roles", open: loadAppDocument}
+	n := resourceKind{name: "app", label: "application", args: "NAME", description: "an application's permissions and roles", open: loadAppDocument, writeFlags: forceAccessFlag}
 	return []*Command{
 		{Name: "app list", Summary: "List applications", Run: listApps},
 		{Name: "app get", Args: "NAME", Summary: "Print an application's permissions, and the clients that use each password", Run: getApp},
@@ -35,9 +34,7 @@ func appCommands() []*Command {
 			f.Bool("cancel", false, "end the new password instead, for example because it was lost")
 			f.Bool("force", false, "with --finish or --cancel, cut off the clients that still use the password")
 		}},
-		{Name: "app delete", Args: "NAME", Summary: "Delete an application, unless running clients use it", Run: deleteApp, Flags: func(f *flag.FlagSet) {
-			f.Bool("force", false, "cut off the running clients")
-		}},
+		{Name: "app delete", Args: "NAME", Summary: "Delete an application, unless it is in use", Run: deleteApp, Flags: forceAccessFlag},
 	}
 }
 
@@ -55,7 +52,7 @@ func parsePermissions(args []string) ([]auth.Permission, error) {
 }
 
 func formatPermissions(permissions []auth.Permission) []string {
-	return mapSlice(permissions, func(p auth.Permission) string { return p.Resource + "=" + p.Action })
+	return mapSlice(permissions, auth.Permission.String)
 }
 
 // formatLastUse formats a time in Unix milliseconds, which is 0 if no use is known.
@@ -172,6 +169,8 @@ func withAppHint(c *Call, err error) error {
 		return Exitf(ExitConflict, `%s (run "pharos app rotate %s --cancel")`, e.Msg, c.Args[0])
 	case e.Key == "rotation_open":
 		return Exitf(ExitConflict, `%s (run "pharos app rotate %s" with --finish or --cancel)`, e.Msg, c.Args[0])
+	case e.Key == auth.KeyAccessInUse && c.command.Name == "user password":
+		return Exitf(ExitConflict, `%s (add --force; or, to change it without an outage, make the user an application with "pharos app create %s --from-user" if necessary, and run "pharos app rotate %[2]s")`, e.Msg, c.Args[0])
 	case e.Key == "password_in_use":
 		return Exitf(ExitConflict, "%s, or add --force to cut the clients off", e.Msg)
 	case e.Param("reason") == "missing" && c.command.Name != "app create": // not ErrNotFound, which would make set create the application
@@ -255,7 +254,11 @@ func sendPermissions(ctx context.Context, c *Call, method string, args []string,
 	}
 	params.Set("name", c.Args[0])
 	params.Set("permissions", string(text))
-	result, err := client.Do[appChange](ctx, c.Client, method, appPath, params)
+	var result appChange
+	err = changeAccess(c, func(o ...client.Option) (err error) {
+		result, err = client.Do[appChange](ctx, c.Client, method, appPath, params, o...)
+		return err
+	})
 	if err != nil {
 		return result, withAppHint(c, err)
 	}
@@ -357,28 +360,9 @@ func printClients(c *Call, heading string, clients []auth.PasswordClient) {
 }
 
 func deleteApp(ctx context.Context, c *Call) error {
-	_, err := client.Do[bool](ctx, c.Client, http.MethodDelete, appPath, url.Values{"name": {c.Args[0]}, "force": {strconv.FormatBool(c.isOn("force"))}})
+	err := changeAccess(c, func(o ...client.Option) error {
+		_, err := client.Do[bool](ctx, c.Client, http.MethodDelete, appPath, url.Values{"name": {c.Args[0]}}, o...)
+		return err
+	})
 	return c.reportSuccess(withAppHint(c, err), "application %q deleted", c.Args[0])
-}
-
-// warnOfRunningClients names the running clients that a new password for the user would cut off.
-func warnOfRunningClients(ctx context.Context, c *Call) error {
-	found, err := client.Do[struct {
-		Items       []auth.PasswordClient `json:"items"`
-		Unreachable []string              `json:"unreachable"`
-		Application bool                  `json:"application"`
-	}](ctx, c.Client, http.MethodGet, "/v3/console/ext/user/clients", url.Values{"username": {c.Args[0]}})
-	if e, ok := errors.AsType[*client.Error](err); ok && (isNoEndpoint(e) || errors.Is(e, client.ErrDenied)) { // Nacos, or the change itself is denied
-		return nil
-	}
-	warnOfUnreachableNodes(c, found.Unreachable)
-	printClients(c, fmt.Sprintf("Warning: a different password cuts off these running clients of user %q:", c.Args[0]), found.Items)
-	if len(found.Items) > 0 {
-		convert := fmt.Sprintf(`"pharos app create %s --from-user", and then `, c.Args[0])
-		if found.Application {
-			convert = ""
-		}
-		c.Notef(`To change it without an outage, run %s"pharos app rotate %s".`, convert, c.Args[0])
-	}
-	return err
 }

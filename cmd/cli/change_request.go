@@ -288,23 +288,6 @@ func fetchParticipants(ctx context.Context, c *Call, namespace, approvers string
 	return client.Do[participants](ctx, c.Client, http.MethodGet, "/v3/console/ext/teams/approval", url.Values{"namespaceId": {namespace}, "approvers": {approvers}})
 }
 
-// warnOfMissingApprovers warns of each approval policy under which nobody can approve.
-func warnOfMissingApprovers(ctx context.Context, c *Call) {
-	policies, _ := c.Client.ChangeRequests().Policies(ctx) // only for a warning
-	for _, p := range policies {
-		if len(p.Approvers) == 0 { // any administrator can approve
-			continue
-		}
-		all, err := fetchParticipants(ctx, c, p.Namespace, strings.Join(p.Approvers, ","))
-		if err != nil {
-			return
-		}
-		if all.Warning != nil && len(all.Approvers.Names)+all.Approvers.Hidden == 0 {
-			c.Notef("Warning: namespace %q: %s", p.Namespace, all.Warning.Message)
-		}
-	}
-}
-
 // noteParticipants prints who can submit and approve under the policy that the command has saved.
 func noteParticipants(ctx context.Context, c *Call, policy client.ApprovalPolicy) {
 	all, err := fetchParticipants(ctx, c, policy.Namespace, strings.Join(policy.Approvers, ","))

@@ -32,7 +32,7 @@ func changeCommands() []*Command {
 				f.String("by", "", "show only changes made by the user or token with this `name`")
 			}),
 		},
-		{Name: "changes undo", Args: "ID...", Summary: "Undo changes by ID; fails if they conflict with later changes", Run: undoChanges, Flags: combineFlags(changeRequestFlags, dryRunFlag, yesFlag)},
+		{Name: "changes undo", Args: "ID...", Summary: "Undo changes by ID; fails if they conflict with later changes", Run: undoChanges, Flags: combineFlags(changeRequestFlags, dryRunFlag, yesFlag, forceAccessFlag)},
 	}
 }
 
@@ -131,6 +131,7 @@ func listChanges(ctx context.Context, c *Call) error {
 
 func undoChanges(ctx context.Context, c *Call) (err error) {
 	write := func(opts client.Consent) error {
+		opts.Force = c.isOn("force")
 		skipped, err := historyOf(c).Undo(ctx, c.Args, opts)
 		if len(skipped) > 0 {
 			return Exitf(ExitConflict, "some changes were undone, but these were skipped: %s", strings.Join(skipped, "; "))

@@ -117,8 +117,10 @@ func overrideFlag(e *client.Error) (name, hint string) {
 	case e == nil: // the error is not a server response
 	case e.Key == "unconfirmed":
 		return "confirm", "add --confirm with the namespace ID"
-	case e.Key == "plan_unsafe", e.Key == "split_needed", e.Key == "rolled_back_gets_traffic", e.Key == "rolled_back_unknown":
+	case e.Key == "plan_unsafe", e.Key == "split_needed", e.Key == "rolled_back_gets_traffic", e.Key == "rolled_back_unknown", e.Key == auth.KeyAccessInUse:
 		return "force", "add --force"
+	case e.Key == "tokens_in_use":
+		return "force", "add --transfer-tokens to take the tokens over, or --force to revoke them"
 	case e.Key == "secret_discarded":
 		return "force", "add --secret-stdin, or --force to discard the secret"
 	case e.Key == "policy_undecided":

@@ -137,14 +137,9 @@ func unlockUser(ctx context.Context, c *Call) error {
 // of a login.
 func changePassword(ctx context.Context, c *Call) error {
 	const confirmation = "password of user %q set"
-	var warnings []string
-	defer func() { printWarnings(c, warnings) }()
 	if !Flag[bool](c, "expired") {
-		if err := warnOfRunningClients(ctx, c); err != nil {
-			return err
-		}
 		return withNewPassword(func(u client.Users, ctx context.Context, name, password string) error {
-			return withAppHint(c, u.SetPassword(ctx, name, password, client.Warnings(&warnings)))
+			return withAppHint(c, changeAccess(c, func(o ...client.Option) error { return u.SetPassword(ctx, name, password, o...) }))
 		}, confirmation)(ctx, c)
 	}
 	p, err := c.selectedProfile()
@@ -163,6 +158,8 @@ func changePassword(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
+	var warnings []string
+	defer func() { printWarnings(c, warnings) }()
 	_, err = client.Do[bool](ctx, c.Client, http.MethodPut, "/v3/console/ext/password", url.Values{"username": {c.Args[0]}, "old": {old}, "new": {password}}, client.Warnings(&warnings))
 	return c.reportSuccess(err, confirmation, c.Args[0])
 }

@@ -56,7 +56,7 @@ func listTokens(ctx context.Context, c *Call) error {
 		}
 	}
 	return Table(c, rows, "NAME\tUSER\tSCOPE\tEXPIRES\tLAST USED", func(t tokenView) []any {
-		scope, used := strings.Join(mapSlice(t.Scope, func(p auth.Permission) string { return p.Resource + "=" + p.Action }), " "), "never"
+		scope, used := strings.Join(mapSlice(t.Scope, auth.Permission.String), " "), "never"
 		if t.Admin {
 			scope = "administrator"
 		}

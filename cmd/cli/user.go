@@ -18,7 +18,7 @@ import (
 )
 
 func userCommands() []*Command {
-	n := resourceKind{name: "user", args: "NAME", description: "a user's roles", open: loadUserDocument}
+	n := resourceKind{name: "user", args: "NAME", description: "a user's roles", open: loadUserDocument, writeFlags: forceAccessFlag}
 	return []*Command{
 		{Name: "user list", Summary: "List users and their roles", Run: listUsers},
 		n.getCommand(),
@@ -26,22 +26,36 @@ func userCommands() []*Command {
 			f.String("role", "", "comma-separated `roles` to assign")
 		}},
 		{Name: "user assign", Args: "NAME ROLE...", Summary: "Add roles to a user", Run: assignRoles},
-		{Name: "user unassign", Args: "NAME ROLE...", Summary: "Remove roles from a user", Run: unassignRoles, Flags: func(f *flag.FlagSet) {
-			f.Bool("force", false, "remove "+auth.AdminRole+" even if tokens that are in use lose permissions")
-		}},
+		{Name: "user unassign", Args: "NAME ROLE...", Summary: "Remove roles from a user", Run: unassignRoles, Flags: forceAccessFlag},
 		n.setCommand(), n.editCommand(), n.diffCommand(),
-		{Name: "user delete", Args: "NAME", Summary: "Delete a user, unless the user's tokens are in use", Run: deleteUser, Flags: func(f *flag.FlagSet) {
+		{Name: "user delete", Args: "NAME", Summary: "Delete a user, unless that cuts off clients", Run: deleteUser, Flags: func(f *flag.FlagSet) {
 			f.Bool("transfer-tokens", false, "take over the tokens that are in use; they keep their secrets and permissions; also deletes an administrator")
-			f.Bool("force", false, "revoke the tokens that are in use; also deletes an administrator")
+			f.Bool("force", false, "cut off the clients that use the account or its tokens; also deletes an administrator")
 		}},
 		{Name: "user password", Args: "NAME", Summary: "Change a user's password", Run: changePassword, Flags: func(f *flag.FlagSet) {
 			f.Bool("expired", false, "do not log in; read the current password, and then the new one")
+			forceAccessFlag(f)
 		}},
 		{Name: "user unlock", Args: "NAME", Summary: "Unlock a user after too many failed logins", Run: unlockUser},
 		{Name: "user permissions", Args: "[ROLE]", Summary: "List the permissions of one role or all roles", Run: listPermissions},
 		{Name: "user grant", Args: "ROLE RESOURCE r|w|rw", Summary: "Grant a permission to a role", Run: grantPermission},
-		{Name: "user revoke", Args: "ROLE RESOURCE r|w|rw", Summary: "Revoke a permission from a role", Run: revokePermission},
+		{Name: "user revoke", Args: "ROLE RESOURCE r|w|rw", Summary: "Revoke a permission from a role, and name the clients that this cuts off", Run: revokePermission},
 	}
+}
+
+func forceAccessFlag(f *flag.FlagSet) {
+	f.Bool("force", false, "proceed even if that cuts off clients or the last approver, or if a node is missing")
+}
+
+// changeAccess sends a request that can take access away, with --force if it is given, and prints the
+// server's warnings.
+func changeAccess(c *Call, send func(...client.Option) error) error {
+	var warnings []string
+	err := send(client.Forced(c.isOn("force")), client.Warnings(&warnings))
+	if err == nil {
+		printWarnings(c, warnings)
+	}
+	return err
 }
 
 func listUsers(ctx context.Context, c *Call) error {
@@ -118,41 +132,27 @@ func unassignRoles(ctx context.Context, c *Call) error {
 	return c.reportSuccess(replaceRoles(ctx, c, u.Roles, rest), "user %q updated", c.Args[0])
 }
 
-// replaceRoles changes a user's roles with one request for each role. If a request fails, it undoes
-// the earlier ones.
+// replaceRoles changes a user's roles from old to next.
 func replaceRoles(ctx context.Context, c *Call, old, next []string) error {
-	had := func(role string) bool { return slices.Contains(old, role) }
-	unchanged := func(role string) bool { return had(role) == slices.Contains(next, role) }
-	roles := slices.Compact(slices.Sorted(slices.Values(slices.Concat(old, next))))
-	// The administrator role comes last, because a caller who gives it up can change no other role.
-	roles = append(slices.DeleteFunc(roles, func(role string) bool { return role == auth.AdminRole }), auth.AdminRole)
-	roles = slices.DeleteFunc(roles, unchanged)
-	for i, role := range roles {
-		err := setRole(ctx, c, role, !had(role))
-		if err == nil {
-			continue
+	without := func(all, except []string) []string {
+		return slices.DeleteFunc(slices.Clone(all), func(role string) bool { return slices.Contains(except, role) })
+	}
+	add, remove := without(next, old), without(old, next)
+	appoints := slices.Contains(add, auth.AdminRole)
+	if appoints { // first, because the other roles may go
+		if err := c.Client.Users().AppointAdmin(ctx, c.Args[0]); err != nil {
+			return err
 		}
-		for _, changed := range slices.Backward(roles[:i]) {
-			if err := c.Client.Users().SetRole(ctx, c.Args[0], changed, had(changed)); err != nil {
-				c.Notef("Warning: failed to undo the change to role %q: %v", changed, err)
-			}
+	}
+	add = without(add, []string{auth.AdminRole})
+	if len(add)+len(remove) == 0 {
+		return nil
+	}
+	err := changeAccess(c, func(o ...client.Option) error { return c.Client.Users().ChangeRoles(ctx, c.Args[0], add, remove, o...) })
+	if err != nil && appoints {
+		if err := c.Client.Users().ChangeRoles(ctx, c.Args[0], nil, []string{auth.AdminRole}, client.Forced(true)); err != nil {
+			c.Notef("Warning: failed to undo the change to role %q: %v", auth.AdminRole, err)
 		}
-		return fmt.Errorf("role %s: %w", role, err)
-	}
-	if slices.ContainsFunc(roles, had) { // a role was removed
-		warnOfMissingApprovers(ctx, c)
-	}
-	return nil
-}
-
-func setRole(ctx context.Context, c *Call, role string, assign bool) error {
-	if assign || role != auth.AdminRole {
-		return c.Client.Users().SetRole(ctx, c.Args[0], role, assign)
-	}
-	err := c.Client.Users().RemoveAdminRole(ctx, c.Args[0], c.command.Name == "user unassign" && c.isOn("force"))
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "tokens_need_admin" {
-		reason, _, _ := strings.Cut(e.Msg, "; grant ")
-		return Exitf(ExitConflict, `%s; grant their permissions through another role, take them over with "pharos user delete --transfer-tokens", or use "pharos user unassign --force"`, reason)
 	}
 	return err
 }
@@ -161,15 +161,15 @@ func deleteUser(ctx context.Context, c *Call) error {
 	if _, err := findUser(ctx, c); err != nil {
 		return err
 	}
-	tokens, err := client.Do[[]auth.TransferredToken](ctx, c.Client, http.MethodDelete, "/v3/console/ext/user", url.Values{
-		"username": {c.Args[0]}, "transferTokens": {strconv.FormatBool(c.isOn("transfer-tokens"))}, "force": {strconv.FormatBool(c.isOn("force"))},
+	var tokens []auth.TransferredToken
+	params := url.Values{"username": {c.Args[0]}, "transferTokens": {strconv.FormatBool(c.isOn("transfer-tokens"))}}
+	err := changeAccess(c, func(o ...client.Option) (err error) {
+		tokens, err = client.Do[[]auth.TransferredToken](ctx, c.Client, http.MethodDelete, "/v3/console/ext/user", params, o...)
+		return err
 	})
 	switch e, _ := errors.AsType[*client.Error](err); {
 	case e != nil && e.Param("reason") == "admin_delete":
 		return fmt.Errorf("%w (to delete an administrator, add --transfer-tokens to take over the tokens that are in use, or --force to revoke them)", err)
-	case e != nil && e.Key == "tokens_in_use":
-		reason, _, _ := strings.Cut(e.Msg, "; take ")
-		return Exitf(ExitConflict, "%s; add --transfer-tokens to take the tokens over, or --force to revoke them", reason)
 	case err != nil:
 		return withAppHint(c, err)
 	}
@@ -262,5 +262,9 @@ func revokePermission(ctx context.Context, c *Call) error {
 	if has, err := c.Client.Users().Permissions(ctx, p.Role); !slices.Contains(has, p) {
 		return cmp.Or(err, Exitf(ExitNotFound, "role %q does not have this permission; run \"pharos user permissions\" to list its permissions", p.Role))
 	}
-	return c.reportSuccess(c.Client.Users().SetPermission(ctx, p, false), "permission %q on %q revoked from role %q", p.Action, p.Resource, p.Role)
+	warnings, err := c.Client.Users().Revoke(ctx, p)
+	if err == nil {
+		printWarnings(c, warnings)
+	}
+	return c.reportSuccess(err, "permission %q on %q revoked from role %q", p.Action, p.Resource, p.Role)
 }

@@ -142,6 +142,6 @@ func (t ChangeHistory) Events(ctx context.Context, q *EventQuery) iter.Seq2[Even
 // Undo reverts the events with the given IDs, in any namespace. It returns descriptions of the
 // changes that were rejected after validation.
 func (t ChangeHistory) Undo(ctx context.Context, ids []string, consent Consent) (skipped []string, _ error) {
-	out, err := Do[struct{ Skipped []string }](ctx, t.Client, http.MethodPost, extPath+"/timeline/undo", consent.addTo(url.Values{"ids": {strings.Join(ids, ",")}}), asJob)
+	out, err := Do[struct{ Skipped []string }](ctx, t.Client, http.MethodPost, extPath+"/timeline/undo", consent.addTo(url.Values{"ids": {strings.Join(ids, ",")}}), asJob, Forced(consent.Force))
 	return out.Skipped, err
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"net/url"
 	"slices"
@@ -51,10 +52,16 @@ func (u Users) Create(ctx context.Context, name, password string) error {
 	return u.c.write(ctx, http.MethodPost, userPath, url.Values{"username": {name}, "password": {password}})
 }
 
+// Forced makes a change of access proceed even if it cuts off clients, if force is true. [Warnings] then
+// receives their names.
+func Forced(force bool) Option {
+	return func(r *request) { r.params.Set("force", strconv.FormatBool(force)) }
+}
+
 // SetPassword changes a user's password, which revokes the user's login tokens. [Warnings] receives the
-// named tokens that stay valid.
+// named tokens that stay valid. See also [Forced].
 func (u Users) SetPassword(ctx context.Context, name, password string, options ...Option) error {
-	_, err := Do[any](ctx, u.c, http.MethodPut, userPath, url.Values{"username": {name}, "newPassword": {password}}, options...)
+	_, err := Do[any](ctx, u.c, http.MethodPut, extPath+"/user/password", url.Values{"username": {name}, "newPassword": {password}}, options...)
 	return err
 }
 
@@ -65,20 +72,23 @@ func (u Users) Logout(ctx context.Context) (warnings []string, err error) {
 	return warnings, err
 }
 
-// RemoveAdminRole removes ROLE_ADMIN from a user. Unless force is true, it fails with the key
-// "tokens_need_admin" if a named token that is in use would lose permissions.
-func (u Users) RemoveAdminRole(ctx context.Context, name string, force bool) error {
-	params := url.Values{"username": {name}, "role": {"ROLE_ADMIN"}, "force": {strconv.FormatBool(force)}}
-	_, err := Do[any](ctx, u.c, http.MethodDelete, rolePath, params, Warnings(new([]string))) // also requests the error key
-	return err
+// AppointAdmin assigns ROLE_ADMIN to a user.
+func (u Users) AppointAdmin(ctx context.Context, name string) error {
+	return u.c.write(ctx, http.MethodPost, extPath+"/user/admin", url.Values{"username": {name}})
 }
 
-// SetRole assigns a role to a user if assign is true, and removes it otherwise.
-func (u Users) SetRole(ctx context.Context, name, role string, assign bool) error {
-	if assign && role == "ROLE_ADMIN" { // the Nacos endpoint rejects this role
-		return u.c.write(ctx, http.MethodPost, extPath+"/user/admin", url.Values{"username": {name}})
+// ChangeRoles adds roles other than ROLE_ADMIN to a user, and removes others. See also [Forced].
+func (u Users) ChangeRoles(ctx context.Context, name string, add, remove []string, options ...Option) error {
+	params := url.Values{"username": {name}}
+	for param, roles := range map[string][]string{"add": add, "remove": remove} {
+		text, err := json.Marshal(roles)
+		if err != nil {
+			return err
+		}
+		params.Set(param, string(text))
 	}
-	return u.c.write(ctx, addOrRemoveMethod(assign), rolePath, url.Values{"username": {name}, "role": {role}})
+	_, err := Do[any](ctx, u.c, http.MethodPut, extPath+"/user/roles", params, options...)
+	return err
 }
 
 // Permission allows a role to perform an action on a resource.
@@ -93,20 +103,19 @@ func (u Users) Permissions(ctx context.Context, role string) ([]Permission, erro
 	return listAll[Permission](ctx, u.c, permissionPath+"/list", url.Values{"role": {role}})
 }
 
-// SetPermission grants or revokes a permission.
-func (u Users) SetPermission(ctx context.Context, p Permission, grant bool) error {
-	return u.c.write(ctx, addOrRemoveMethod(grant), permissionPath, url.Values{"role": {p.Role}, "resource": {p.Resource}, "action": {p.Action}})
+// Revoke revokes a permission, and returns the server's warnings, which name the clients that this cuts off.
+func (u Users) Revoke(ctx context.Context, p Permission) (warnings []string, err error) {
+	_, err = Do[any](ctx, u.c, http.MethodDelete, extPath+"/permission", p.params(), Forced(true), Warnings(&warnings))
+	return warnings, err
+}
+
+func (p Permission) params() url.Values {
+	return url.Values{"role": {p.Role}, "resource": {p.Resource}, "action": {p.Action}}
 }
 
 // Grant grants a permission, and returns the server's warnings about it, such as that it can never match.
 func (u Users) Grant(ctx context.Context, p Permission) (warnings []string, err error) {
-	_, err = Do[any](ctx, u.c, http.MethodPost, permissionPath, url.Values{"role": {p.Role}, "resource": {p.Resource}, "action": {p.Action}}, Warnings(&warnings))
+	_, err = Do[any](ctx, u.c, http.MethodPost, permissionPath, p.params(), Warnings(&warnings))
 	return warnings, err
 }
 
-func addOrRemoveMethod(add bool) string {
-	if add {
-		return http.MethodPost
-	}
-	return http.MethodDelete
-}

@@ -53,7 +53,8 @@ type deletedNameDeps struct {
 }
 
 // guardDeletedNames prevents a new namespace or user from inheriting the history or approvals of a
-// deleted one with the same name, and a token from losing the name that intentions know it by.
+// deleted one with the same name, and a token from losing the name that intentions know it by. It also
+// tells the guard of access changes who can approve.
 func guardDeletedNames(d deletedNameDeps) {
 	d.namespaces.TrackDeletions(d.tombstones, d.history.NamespaceDeleted)
 	d.auth.SetUserHooks(auth.UserHooks{
@@ -66,6 +67,7 @@ func guardDeletedNames(d deletedNameDeps) {
 			}
 			return nil
 		},
-		Moving: d.intentions.CheckRename,
+		Moving:          d.intentions.CheckRename,
+		WithoutApprover: d.approvalGate.WithoutApprover,
 	})
 }

@@ -22,6 +22,7 @@ func applicationRoutes(d Deps) []middleware.Route {
 	return []middleware.Route{
 		{Method: get, Path: "/applications", Access: readUsers, Do: a.list},
 		{Method: get, Path: "/application", Access: readUsers, Do: a.get},
+		{Method: get, Path: "/application/use", Access: readUsers, Do: a.getUse},
 		{Method: post, Path: "/application", Access: write, Do: a.create},
 		{Method: put, Path: "/application", Access: write, Do: a.setPermissions},
 		{Method: del, Path: "/application", Access: write, Do: a.remove},
@@ -56,6 +57,15 @@ func (h *applicationHandlers) get(q *middleware.Request) (any, error) {
 	}
 	a, unreachable, err := h.Auth.Application(q.Context(), name)
 	return applicationView{a, dialect.NotNull(unreachable)}, err
+}
+
+func (h *applicationHandlers) getUse(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	name := f.Required("name")
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return h.Auth.ApplicationUse(q.Context(), name)
 }
 
 // parsePermissions decodes the parameter permissions, which has the given text.
@@ -101,19 +111,21 @@ func (h *applicationHandlers) create(q *middleware.Request) (any, error) {
 func (h *applicationHandlers) setPermissions(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, permissions := f.Required("name"), parsePermissions(&f, f.Required("permissions"))
+	ctx := f.AccessContext(q)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return applicationChange{Warnings: auth.Warnings(permissions)}, h.Auth.SetApplicationPermissions(q.Context(), name, permissions)
+	return applicationChange{Warnings: auth.Warnings(permissions)}, h.Auth.SetApplicationPermissions(ctx, name, permissions)
 }
 
 func (h *applicationHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	x := auth.UserDeletion{User: f.Required("name"), Caller: q.User, Force: f.Strict("force")}
+	ctx := f.AccessContext(q)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, h.Auth.DeleteApplication(q.Context(), x)
+	return true, h.Auth.DeleteApplication(ctx, x)
 }
 
 func (h *applicationHandlers) rotate(q *middleware.Request) (any, error) {

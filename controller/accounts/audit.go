@@ -15,7 +15,11 @@ import (
 )
 
 // auditHandlers serves the audit log.
-type auditHandlers struct{ Deps }
+type auditHandlers struct {
+	Deps
+
+	records *peers.Query[audit.Query, []audit.Record] // set only for the console's routes
+}
 
 // redact hides the parameters that the record's route does not declare safe. Records written by
 // earlier releases may contain such parameters.
@@ -165,8 +169,8 @@ func (h *auditHandlers) listFromAllNodes(q *middleware.Request) (any, error) {
 		query.To, query.Limit = cursor.at, query.Limit+cursor.returned
 	}
 	found, err := h.Audit.Find(query, h.redact)
-	nodes := peers.Ask(q.Context(), h.Peers, queryAudit, query, func(more []audit.Record) { found = append(found, more...) })
-	found = audit.Newest(found, query.Limit)
+	others, nodes := h.records.Others(q.Context(), query) // this node's records were read above, with their error
+	found = audit.Newest(append(found, peers.Concat(others)...), query.Limit)
 	page := found[min(len(found), cursor.returned):]
 	switch {
 	case err != nil:

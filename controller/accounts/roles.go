@@ -2,10 +2,12 @@ package accounts
 
 import (
 	"cmp"
+	"encoding/json"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
@@ -42,15 +44,31 @@ func (h *userHandlers) appointAdmin(q *middleware.Request) (any, error) {
 
 func (h *userHandlers) removeRole(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	role, user := f.Declared("role", "String"), q.Params.Get("username")
-	remove := h.Auth.RemoveRole
-	if f.Strict("force") {
-		remove = h.Auth.ForceRemoveRole
-	}
+	role, user, ctx := f.Declared("role", "String"), q.Params.Get("username"), f.AccessContext(q)
 	if err := cmp.Or(f.Err, q.Viewer().MayDismiss(role)); err != nil {
 		return nil, err
 	}
-	return dialect.RestOK("delete role of user " + user + " ok!"), remove(q.Context(), role, user)
+	result := dialect.RestOK("delete role of user " + user + " ok!")
+	if role == auth.AdminRole { // Nacos cannot remove this role, so no script expects the guard to be absent
+		return result, h.Auth.ChangeRoles(ctx, q.Viewer(), auth.RoleChange{User: user, Remove: []string{role}})
+	}
+	return result, h.Auth.RemoveRole(ctx, role, user)
+}
+
+func (h *userHandlers) changeRoles(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	parse := func(name, text string) (roles []string) {
+		if text != "" && json.Unmarshal([]byte(text), &roles) != nil {
+			f.Keep(service.Errorf(service.BadParam, `%s must be a JSON list of roles, such as ["shop/readers"]`, name).Because("not_json").At(name))
+		}
+		return roles
+	}
+	c := auth.RoleChange{User: f.Declared("username", "String"), Add: parse("add", f.Text("add")), Remove: parse("remove", f.Text("remove"))}
+	ctx := f.AccessContext(q)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return true, h.Auth.ChangeRoles(ctx, q.Viewer(), c)
 }
 
 // grantView is a role's permission in API responses.
@@ -105,4 +123,15 @@ func (h *userHandlers) removePermission(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	return dialect.RestOK("delete permission ok!"), h.Auth.RemovePermission(q.Context(), role, resource, action)
+}
+
+// revokePermission is like removePermission, but refuses to cut off clients.
+func (h *userHandlers) revokePermission(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	g := auth.Grant{Role: f.Declared("role", "String"), Resource: f.Declared("resource", "String"), Action: f.Declared("action", "String")}
+	ctx := f.AccessContext(q)
+	if err := cmp.Or(f.Err, q.Viewer().MayGrant(g.Resource)); err != nil {
+		return nil, err
+	}
+	return true, h.Auth.RevokePermission(ctx, g)
 }

@@ -59,7 +59,7 @@ func selfAccess(do middleware.Action, resource string) middleware.Access {
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
 	action admin cluster duration error error_description format from id join key leave name namespaces newNamespaces others outcome resource rights
-	role scope search tell to type untell user approvers levels force transferTokens permissions fromUser
+	role scope search tell to type untell user approvers levels force transferTokens permissions fromUser add remove
 	applications expirySeconds idleSeconds lockoutSeconds maxFailures minClasses minLength newAdmin people rejectPasswords ssoOnly`
 
 // Routes returns the Nacos-compatible account routes.
@@ -97,7 +97,7 @@ func v1Routes(d Deps) []middleware.Route {
 	for i := range rows {
 		rows[i].Dialect = dialect.V1Core
 	}
-	return append(rows, middleware.Route{Method: get, Path: "/v1/auth/audit", Dialect: dialect.V2, Access: readAudit, Do: (&auditHandlers{d}).list})
+	return append(rows, middleware.Route{Method: get, Path: "/v1/auth/audit", Dialect: dialect.V2, Access: readAudit, Do: (&auditHandlers{Deps: d}).list})
 }
 
 // v3Routes returns the Nacos 3 routes for users, roles and permissions.
@@ -138,9 +138,9 @@ func v3Routes(d Deps) []middleware.Route {
 // handlers, so it must be called before the node starts serving.
 func ConsoleRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
-	s, r := &sessionHandlers{d}, &auditHandlers{d}
-	peers.Handle(d.Peers, querySessions, func(q sessionsQuery) []sessionLine { return s.localSessions(q.User) })
-	peers.Handle(d.Peers, queryAudit, r.localRecords)
+	s, r, u := &sessionHandlers{Deps: d}, &auditHandlers{Deps: d}, &userHandlers{d}
+	s.sessions = peers.NewQuery(d.Peers, querySessions, func(q sessionsQuery) []sessionLine { return s.localSessions(q.User) })
+	r.records = peers.NewQuery(d.Peers, queryAudit, r.localRecords)
 	const password, others, prefs, named = "console/user/password", "console/user/sessions", "console/user/prefs", "console/user/tokens"
 	t := &tokenHandlers{d}
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, slices.Concat(applicationRoutes(d), []middleware.Route{
@@ -153,10 +153,12 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 
 		{Method: get, Path: "/login-policy", Access: readUsers, Do: s.getLoginPolicy},
 		{Method: put, Path: "/login-policy", Access: writeUsers.Always(), Do: s.setLoginPolicy},
-		{Method: del, Path: "/user", Access: writeUsers, Do: (&userHandlers{d}).deleteUser},
-		{Method: get, Path: "/user/clients", Access: selfAccess(middleware.Read, password).Closed(), Do: (&userHandlers{d}).listRunningClients},
+		{Method: del, Path: "/user", Access: writeUsers, Do: u.deleteUser},
+		{Method: put, Path: "/user/password", Access: selfAccess(middleware.Write, password).Closed(), Do: u.setPassword},
+		{Method: put, Path: "/user/roles", Access: assignRoles, Do: u.changeRoles},
+		{Method: del, Path: "/permission", Access: writePermissionsOrOwner, Do: u.revokePermission},
 		{Method: post, Path: "/user/unlock", Access: writeUsers.Always(), Do: s.unlock},
-		{Method: post, Path: "/user/admin", Access: writeRoles.Always(), Do: (&userHandlers{d}).appointAdmin},
+		{Method: post, Path: "/user/admin", Access: writeRoles.Always(), Do: u.appointAdmin},
 
 		// These handlers check whether the caller may manage other users' sessions and tokens.
 		{Method: get, Path: "/sessions", Access: selfAccess(middleware.Read, others), Do: s.list},
@@ -170,7 +172,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: "/prefs", Access: selfAccess(middleware.Read, prefs), Do: s.getPreferences},
 		{Method: put, Path: "/prefs", Access: selfAccess(middleware.Write, prefs), Unrecorded: true, Do: s.setPreference},
 
-		{Method: get, Path: "/rights/explain", Access: readPermissions, Do: unwrappedResult((&userHandlers{d}).explainPermission)},
+		{Method: get, Path: "/rights/explain", Access: readPermissions, Do: unwrappedResult(u.explainPermission)},
 		{Method: get, Path: "/user/login", Access: readUsers, Do: (&ssoHandlers{sessionHandlers: *s}).explainLogin},
 		{Method: get, Path: "/audit", Access: readAudit, Do: r.listFromAllNodes},
 	})))

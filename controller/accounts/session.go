@@ -10,10 +10,15 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // sessionHandlers serves console logins, sessions and preferences.
-type sessionHandlers struct{ Deps }
+type sessionHandlers struct {
+	Deps
+
+	sessions *peers.Query[sessionsQuery, []sessionLine] // set only for the console's routes
+}
 
 // identity describes the caller and their permissions.
 type identity struct {

@@ -55,21 +55,18 @@ func (h *sessionHandlers) localSessions(user *string) []sessionLine {
 
 // clusterSessions merges the sessions of all nodes. If several nodes report a session, the most
 // recent sighting and the latest expiry are used.
-func (h *sessionHandlers) clusterSessions(q *middleware.Request, user *string) ([]sessionLine, []peers.Answer) {
+func (h *sessionHandlers) clusterSessions(q *middleware.Request, user *string) ([]sessionLine, peers.Statuses) {
 	byID := map[string]sessionLine{}
-	merge := func(lines []sessionLine) {
-		for _, l := range lines {
-			known, ok := byID[l.ID]
-			expires := max(l.Expires, known.Expires)
-			if ok && known.Seen >= l.Seen {
-				l = known
-			}
-			l.Expires = expires
-			byID[l.ID] = l
+	responses, nodes := h.sessions.All(q.Context(), sessionsQuery{user})
+	for _, l := range peers.Concat(responses) {
+		known, ok := byID[l.ID]
+		expires := max(l.Expires, known.Expires)
+		if ok && known.Seen >= l.Seen {
+			l = known
 		}
+		l.Expires = expires
+		byID[l.ID] = l
 	}
-	merge(h.localSessions(user))
-	nodes := peers.Ask(q.Context(), h.Peers, querySessions, sessionsQuery{user}, merge)
 	current := h.currentSession(q).ID
 	out := make([]sessionLine, 0, len(byID))
 	for _, l := range byID {
@@ -138,7 +135,7 @@ func (h *sessionHandlers) revoke(q *middleware.Request) (any, error) {
 			return nil, err
 		}
 	}
-	all, _ := h.clusterSessions(q, &user)
+	all, nodes := h.clusterSessions(q, &user)
 	if others {
 		kept := h.currentSession(q)
 		n := len(all)
@@ -148,7 +145,7 @@ func (h *sessionHandlers) revoke(q *middleware.Request) (any, error) {
 		return endedSessions{n}, h.Auth.EndSessions(q.Context(), user, kept)
 	}
 	if !slices.ContainsFunc(all, func(l sessionLine) bool { return l.ID == id }) {
-		return nil, service.Errorf(service.NotFound, "session not found or already ended").Because("missing")
+		return nil, cmp.Or[error](nodes.NotFound("the session"), service.Errorf(service.NotFound, "session not found or already ended").Because("missing"))
 	}
 	return endedSessions{1}, h.Auth.EndSession(q.Context(), user, id)
 }

@@ -39,7 +39,7 @@ const (
 
 func ssoRoutes(d Deps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
-	a := &ssoHandlers{sessionHandlers{d}}
+	a := &ssoHandlers{sessionHandlers{Deps: d}}
 	return []middleware.Route{
 		{Method: get, Path: ssoPath + "/login", Dialect: browserDialect, Access: publicAccess, Do: a.beginLogin},
 		{Method: get, Path: ssoPath + "/callback", Dialect: browserDialect, Access: publicAccess, Login: true, Audited: true, Do: a.finishLogin},

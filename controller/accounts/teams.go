@@ -65,17 +65,18 @@ func (h *teamHandlers) save(q *middleware.Request) (any, error) {
 	decode("newNamespaces", f.Text("newNamespaces"), &c.NewNamespaces)
 	decode("tell", f.Text("tell"), &c.Tell)
 	decode("untell", f.Text("untell"), &c.Untell)
+	ctx := f.AccessContext(q)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, h.Save(q.Context(), q.Viewer(), c)
+	return true, h.Save(ctx, q.Viewer(), c)
 }
 
 func (h *teamHandlers) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	name := f.Required("name")
+	name, ctx := f.Required("name"), f.AccessContext(q)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, h.Remove(q.Context(), q.Viewer(), name)
+	return true, h.Remove(ctx, q.Viewer(), name)
 }

@@ -96,7 +96,7 @@ func (h *tokenHandlers) revoke(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	err := h.Auth.RevokeToken(q.Context(), q.Viewer(), creator, name)
+	err := h.Auth.RevokeToken(auth.WithWarnings(q.Context(), q.Warn), q.Viewer(), creator, name)
 	if err == nil {
 		q.Warn(h.Auth.LocalChangeWarning())
 	}

@@ -145,15 +145,16 @@ func (h *userHandlers) remove(q *middleware.Request) (any, error) {
 	return dialect.RestOK("delete user ok!"), h.Auth.RemoveUser(q.Context(), name)
 }
 
-// deleteUser deletes a user unless that would revoke tokens that are in use. It returns the tokens
-// that were transferred to the caller.
+// deleteUser deletes a user unless that would cut off clients. It returns the tokens that were
+// transferred to the caller.
 func (h *userHandlers) deleteUser(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	x := auth.UserDeletion{User: f.Declared("username", "String"), Caller: q.User, Transfer: f.Strict("transferTokens"), Force: f.Strict("force")}
+	ctx := f.AccessContext(q)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return h.Auth.DeleteUser(q.Context(), x)
+	return h.Auth.DeleteUser(ctx, x)
 }
 
 // changePassword changes a password: administrators may change any, other users their own.
@@ -169,22 +170,17 @@ func (h *userHandlers) changePassword(q *middleware.Request) (any, error) {
 	return dialect.RestOK("update user ok!"), h.warnOfValidTokens(q, name, h.Auth.ChangePassword(q.Context(), name, password))
 }
 
-// runningClients lists the clients that use a user's passwords. Unreachable names the nodes whose
-// clients it lacks.
-type runningClients struct {
-	Items       []auth.PasswordClient `json:"items"`
-	Unreachable []string              `json:"unreachable"`
-	Application bool                  `json:"application"`
-}
-
-func (h *userHandlers) listRunningClients(q *middleware.Request) (any, error) {
+// setPassword is like changePassword, but refuses to cut off clients.
+func (h *userHandlers) setPassword(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	name := f.FullText("username")
-	if err := cmp.Or(f.Err, h.requireSelfOrAdmin(q, name)); err != nil {
+	name, password, ctx := f.Declared("username", "String"), f.Declared("newPassword", "String"), f.AccessContext(q)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	if err := cmp.Or(h.requireSelfOrAdmin(q, name), h.Auth.CheckPasswordChange(q.User, name)); err != nil {
 		return nil, err
 	}
-	clients, unreachable := h.Auth.RunningClients(q.Context(), name)
-	return runningClients{clients, dialect.NotNull(unreachable), h.Auth.IsApplication(name)}, nil
+	return true, h.warnOfValidTokens(q, name, h.Auth.SetPassword(ctx, q.User, name, password))
 }
 
 func (h *userHandlers) requireSelfOrAdmin(q *middleware.Request, name string) error {

@@ -47,6 +47,7 @@ func (h *historyHandlers) list(q *middleware.Request) (any, error) {
 func (h *historyHandlers) undo(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	u := changes.Undoing{IDs: service.Items(f.FullText("ids")), By: form.Signed(q), Viewer: q.Viewer()}
+	ctx := f.AccessContext(q)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -70,5 +71,5 @@ func (h *historyHandlers) undo(q *middleware.Request) (any, error) {
 		passed[scope] = err == nil
 		return err
 	}
-	return h.changeHistory.Undo(q.Context(), &u)
+	return h.changeHistory.Undo(ctx, &u)
 }

@@ -53,7 +53,7 @@ func (s *Server) snapshot() []*Conn {
 func (s *Server) hasLostCredentials(c *Conn) bool {
 	var err error
 	isValid := func(l middleware.Login) bool {
-		err = s.o.Guard.CheckLogin(l, auth.Source{Address: cmp.Or(c.ClientIP, hostOf(c.Remote)), Client: c.Version})
+		err = s.o.Guard.CheckLogin(l, auth.Source{Address: cmp.Or(c.ClientIP, hostOf(c.Remote)), Client: c.Version}, c.Created)
 		return err == nil
 	}
 	switch {

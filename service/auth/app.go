@@ -180,9 +180,13 @@ func (s *Service) AdoptUser(ctx context.Context, name string, permissions []Perm
 	return s.replacePermissions(ctx, name, permissions)
 }
 
-// SetApplicationPermissions replaces the permissions of an application's own role.
+// SetApplicationPermissions replaces the permissions of an application's own role, if CheckAccessChange
+// accepts that.
 func (s *Service) SetApplicationPermissions(ctx context.Context, name string, permissions []Permission) error {
 	if err := cmp.Or(s.requireApplication(ctx, name), checkApplicationPermissions(permissions), s.checkOwnRole(name)); err != nil {
+		return err
+	}
+	if err := s.CheckAccessChange(ctx, AccessChange{Ops: s.permissionOps(name, permissions)}); err != nil {
 		return err
 	}
 	return s.replacePermissions(ctx, name, permissions)
@@ -200,30 +204,31 @@ func (s *Service) ownPermissions(name string) []Permission {
 	return slices.Compact(permissions)
 }
 
-// replacePermissions gives an application its own role, with exactly the wanted permissions. It grants
-// before it revokes, so a request that both lists allow is never denied. It assigns the role last,
-// because the role may still have the permissions of a deleted application.
-func (s *Service) replacePermissions(ctx context.Context, name string, wanted []Permission) error {
-	if err := s.Reload(ctx); err != nil {
-		return translateDBError(err)
+// permissionOps returns the writes that give an application its own role, with exactly the wanted
+// permissions. They grant before they revoke, so a request that both lists allow is never denied. They
+// assign the role last, because the role may still have the permissions of a deleted application.
+func (s *Service) permissionOps(name string, wanted []Permission) (ops []persistence.Op) {
+	role, own := ApplicationRole(name), s.ownPermissions(name)
+	for _, p := range permissionsWithout(wanted, own) {
+		ops = append(ops, persistence.AddPermission{Role: role, Resource: p.Resource, Action: p.Action})
 	}
-	role := ApplicationRole(name)
-	grants := func() (ops []persistence.Op) {
-		for _, p := range permissionsWithout(wanted, s.ownPermissions(name)) {
-			ops = append(ops, persistence.AddPermission{Role: role, Resource: p.Resource, Action: p.Action})
-		}
-		return ops
-	}
-	ops := grants()
-	for _, p := range permissionsWithout(s.ownPermissions(name), wanted) {
+	for _, p := range permissionsWithout(own, wanted) {
 		ops = append(ops, persistence.RemovePermission{Role: role, Resource: p.Resource, Action: p.Action})
 	}
 	if !slices.Contains(s.RolesOf(name), role) {
 		ops = append(ops, persistence.AddRole{Role: role, User: name})
 	}
-	hadDuplicate, err := s.commitAll(ctx, ops)
+	return ops
+}
+
+// replacePermissions writes permissionOps.
+func (s *Service) replacePermissions(ctx context.Context, name string, wanted []Permission) error {
+	if err := s.Reload(ctx); err != nil {
+		return translateDBError(err)
+	}
+	hadDuplicate, err := s.commitAll(ctx, s.permissionOps(name, wanted))
 	if err == nil && hadDuplicate { // MySQL ignores case, so a revoked permission may have been in the way
-		hadDuplicate, err = s.commitAll(ctx, grants())
+		hadDuplicate, err = s.commitAll(ctx, s.permissionOps(name, wanted))
 	}
 	if err == nil && hadDuplicate {
 		return service.Errorf(service.BadParam, "the database treats two of the permissions as equal, because they differ only in case or trailing spaces; remove one of them").
@@ -272,8 +277,7 @@ func (s *Service) removeOwnPermissions(ctx context.Context, name string) error {
 	return err
 }
 
-// DeleteApplication deletes an application. Unless x says what to do with them, it fails while
-// clients use the application.
+// DeleteApplication is DeleteUser for an application.
 func (s *Service) DeleteApplication(ctx context.Context, x UserDeletion) error {
 	if err := s.requireApplication(ctx, x.User); err != nil {
 		return err

@@ -7,7 +7,6 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 const (
@@ -51,7 +50,7 @@ func (s *Service) RotatePassword(ctx context.Context, caller, name string) (pass
 // awaitPeers lets the other nodes catch up with this node's writes, so that they see the next write
 // later. An external database and the Raft log have no common order. It skips unresponsive nodes.
 func (s *Service) awaitPeers(ctx context.Context) {
-	peers.Ask(ctx, s.o.Peers, queryCatchUp, struct{}{}, func(bool) {})
+	s.queries.catchUp.Others(ctx, struct{}{})
 }
 
 // catchUp waits until this node has the records and accounts that other nodes have written.

@@ -76,7 +76,7 @@ func TestOnlyTheCurrentAndThePreviousPasswordWork(t *testing.T) {
 				}
 			}
 			for i, d := range all {
-				got := [3]bool{s.loginToken(t, "orders", d.password) != "", s.accepts(d.token), s.CheckConnection(d.connection, Source{}) == nil}
+				got := [3]bool{s.loginToken(t, "orders", d.password) != "", s.accepts(d.token), s.CheckConnection(d.connection, Source{}, time.Now()) == nil}
 				if want := d == current || d == previous; got != [3]bool{want, want, want} {
 					t.Fatalf("seed %d, step %d: password %d has login, token and connection %v, want %v", seed, step, i, got, want)
 				}

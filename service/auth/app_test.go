@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/crypto/bcrypt"
 
@@ -191,13 +192,13 @@ func TestTokenBecomesAnApplication(t *testing.T) {
 		t.Errorf("narrowed %v, permissions %v, tokens %v", narrowed, s.Permissions("", false), s.NamedTokens(nil))
 	}
 	next := s.rotate(t, "orders")
-	if s.CheckConnection(connection, Source{Address: "192.0.2.1"}) != nil || !s.reads(connection.User, "dev") {
+	if s.CheckConnection(connection, Source{Address: "192.0.2.1"}, time.Now()) != nil || !s.reads(connection.User, "dev") {
 		t.Error("a connection from before the change has lost its access")
 	}
 	_, _, err = s.FinishRotation(t.Context(), RotationEnd{Name: "orders"})
 	requireKey(t, err, "password_in_use")
 	s.finish(t, "orders")
-	if s.accepts(secret) || s.accepts(login) || s.CheckConnection(connection, Source{}) == nil || s.loginToken(t, "orders", next) == "" {
+	if s.accepts(secret) || s.accepts(login) || s.CheckConnection(connection, Source{}, time.Now()) == nil || s.loginToken(t, "orders", next) == "" {
 		t.Error("finishing must end the secret, its login token and its connection, and keep the new password")
 	}
 }

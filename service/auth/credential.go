@@ -34,8 +34,9 @@ type Credential struct {
 var errPasswordEnded = service.Errorf(service.Unauthorized, "a rotation has ended the password")
 
 // CheckConnection returns an error if the named token or the application's password that opened a
-// connection has ended. A connection outlives its login token. The check counts as a use by from.
-func (s *Service) CheckConnection(c Credential, from Source) error {
+// connection has ended. A connection outlives its login token. The check counts as a use by from,
+// and as a repetition of the requests since the connection was opened.
+func (s *Service) CheckConnection(c Credential, from Source, opened time.Time) error {
 	if c.token != "" {
 		d := s.snapshots.Load()
 		p, err := s.admitToken(d, d.tokensByID[c.token], time.Now().UnixMilli())
@@ -48,6 +49,7 @@ func (s *Service) CheckConnection(c Credential, from Source) error {
 		return errPasswordEnded
 	}
 	s.NoteUse(c, from)
+	s.requests.noteConnection(s.snapshots.Load().useKeyOf(c.User), opened.UnixMilli())
 	return nil
 }
 

@@ -69,18 +69,10 @@ type passwordUses struct {
 
 // passwordUses collects localPasswordUses from all nodes, and adds the stored uses.
 func (s *Service) passwordUses(ctx context.Context, user string) passwordUses {
-	all := passwordUses{byPassword: map[passwordID][]passwordUse{}}
-	collect := func(uses []peerUse) {
-		now := time.Now().UnixMilli()
-		for _, u := range uses {
-			all.byPassword[u.Password] = append(all.byPassword[u.Password], passwordUse{u.Source, u.Password, now - u.Age})
-		}
-	}
-	collect(s.localPasswordUses(user))
-	for _, node := range peers.Ask(ctx, s.o.Peers, queryPasswordUses, user, collect) {
-		if !node.OK {
-			all.unreachable = append(all.unreachable, node.Address)
-		}
+	responses, nodes := s.queries.passwordUses.All(ctx, user)
+	all, now := passwordUses{map[passwordID][]passwordUse{}, nodes.Missing()}, time.Now().UnixMilli()
+	for _, u := range peers.Concat(responses) {
+		all.byPassword[u.Password] = append(all.byPassword[u.Password], passwordUse{u.Source, u.Password, now - u.Age})
 	}
 	names := []string{user}
 	if user == "" {
@@ -138,29 +130,4 @@ func (p passwordUses) checkUnused(running []PasswordClient, subject string) erro
 	wait := time.Until(time.UnixMilli(running[0].LastUsed).Add(runningWindow + time.Second)).Truncate(time.Second)
 	return service.Errorf(service.Conflict, "%s is in use by %s; if these clients have stopped, try again in %s", subject, clients, wait).
 		Keyed("password_in_use", "clients", clients)
-}
-
-// RunningClients returns the running clients that a new password for a user would cut off, and the
-// nodes that did not report theirs.
-func (s *Service) RunningClients(ctx context.Context, user string) (running []PasswordClient, unreachable []string) {
-	uses, running := s.runningClients(ctx, user)
-	return running, uses.unreachable
-}
-
-func (s *Service) runningClients(ctx context.Context, user string) (passwordUses, []PasswordClient) {
-	hashes := s.hashesOf(user)
-	if hashes.current == "" {
-		return passwordUses{}, []PasswordClient{}
-	}
-	uses := s.passwordUses(ctx, user)
-	return uses, uses.running(idOfHash(hashes.current), idOfHash(hashes.previous))
-}
-
-// checkApplicationUnused returns an error if a user is an application that running clients may use.
-func (s *Service) checkApplicationUnused(ctx context.Context, user string) error {
-	if !s.IsApplication(user) {
-		return nil
-	}
-	uses, running := s.runningClients(ctx, user)
-	return uses.checkUnused(running, "application "+user)
 }

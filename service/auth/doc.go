@@ -28,14 +28,17 @@
 //     token's record on every use. Only a user can move its expiry, apart from the idle expiry.
 //   - A suspended account has no permissions, and none of its credentials is valid. An account is
 //     suspended while it is disabled, or while it has the public password and is AdminName or holds AdminRole.
-//   - A new local user does not inherit the login tokens or named tokens of a deleted user.
+//   - A new local user does not inherit the login tokens, named tokens or uses of a deleted user.
+//   - An operation of Pharos that can take access away calls [Service.CheckAccessChange] before its first
+//     write. The operations that mirror Nacos, such as [Service.RemoveRole], do not.
 //
 // # Locks
 //
 // Readers load the snapshot atomically, and take snapshotStore.mu only to rebuild it after a record
 // changed. The lock order is Service.roleRemovalMu, tableLoader.mu, snapshotStore.mu. Of these, only
 // roleRemovalMu is held during database access. adminClients.mu is also acquired before
-// snapshotStore.mu. No other lock is acquired under loginThrottle.mu, sessionTracker.mu or useLog.mu.
+// snapshotStore.mu. No other lock is acquired under loginThrottle.mu, sessionTracker.mu, useLog.mu,
+// requestLog.mu or accountLog.mu.
 //
 // # Files
 //
@@ -45,6 +48,8 @@
 //   - login: password checks and throttling
 //   - app: applications, and the rotation of their passwords
 //   - credential: which password a caller depends on, and which clients use each password
+//   - use: what each account has requested in the last 35 days
+//   - guard: whom a change of access would cut off
 //   - policy: how the login policy is changed and applied; internal/policy holds its rules and state
 //   - token: access tokens, signing secrets and named tokens
 //   - session: console sessions

@@ -141,9 +141,6 @@ func errNoPasswordAccount(user string) error {
 		Because("user_missing", "name", user)
 }
 
-// queryRejectsPasswords is a peer query that the previous release sends before it turns on RejectPasswords.
-const queryRejectsPasswords = "rejects-passwords"
-
 // requireDecisions rejects turning on a rule that can stop logins while SDKs may use an unmarked account.
 func (s *Service) requireDecisions(ctx context.Context, old, next LoginRules, marks map[string]string) error {
 	turnsOnLockout := old.MaxFailures == 0 && next.MaxFailures > 0

@@ -47,14 +47,10 @@ func (s *Service) localSDKAccounts(struct{}) []string {
 
 // sdkAccounts returns the sorted accounts that SDKs use on any node, and the nodes that did not respond.
 func (s *Service) sdkAccounts(ctx context.Context) (names, unreachable []string) {
-	names = s.localSDKAccounts(struct{}{})
-	for _, node := range peers.Ask(ctx, s.o.Peers, querySDKAccounts, struct{}{}, func(more []string) { names = append(names, more...) }) {
-		if !node.OK {
-			unreachable = append(unreachable, node.Address)
-		}
-	}
+	responses, nodes := s.queries.sdkAccounts.All(ctx, struct{}{})
+	names = peers.Concat(responses)
 	slices.Sort(names)
-	return slices.Compact(names), unreachable
+	return slices.Compact(names), nodes.Missing()
 }
 
 // sourceAuditInterval is how often the login of one SDK or script is audited. SDKs log in every few minutes.

@@ -8,7 +8,6 @@ import (
 	"unicode"
 
 	"github.com/pharos-registry/pharos/service/auth/internal/policy"
-	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 const (
@@ -60,7 +59,10 @@ func sourceText(text string) string {
 
 // exchangeGuesses implements policy.Exchange. It skips the nodes that do not respond.
 func (s *Service) exchangeGuesses(ctx context.Context, g policy.Guesses, collect func(policy.Guesses)) {
-	peers.Ask(ctx, s.o.Peers, queryGuesses, g, collect)
+	responses, _ := s.queries.guesses.Others(ctx, g)
+	for _, r := range responses {
+		collect(r.Value)
+	}
 }
 
 // reportLockout logs that failed logins have locked an account.

@@ -91,9 +91,10 @@ type Service struct {
 	removals      tables.Table[removalLease] // nil without record storage
 
 	applications applicationStore
-	uses         useLog
-
-	setupCodeQuery *peers.Query[setupCodeDigest, bool]
+	uses         useLog // the clients of each password
+	requests     requestLog
+	storedUses   useRecords
+	queries      peerQueries
 
 	auditedSources service.Cache[auditedSource, struct{}] // the SDKs and scripts whose login was recently audited
 
@@ -125,7 +126,10 @@ func New(ctx context.Context, o Options) (*Service, error) {
 		return nil, err
 	}
 	s.uses.lastUses = map[Credential]map[Source]*atomic.Int64{}
-	if err := errors.Join(s.snapshots.openTables(ctx, o.Records), s.openRemovals(ctx), s.applications.open(ctx, o.Records)); err != nil {
+	s.requests.accounts, s.requests.due = map[string]*accountLog{}, make(service.Signal, 1)
+	err = errors.Join(s.snapshots.openTables(ctx, o.Records), s.openRemovals(ctx), s.applications.open(ctx, o.Records),
+		s.storedUses.open(ctx, o.Records, s.requests.forgetAccount))
+	if err != nil {
 		return nil, err
 	}
 	if s.policy, err = policy.Open(ctx, o.Records); err != nil {
@@ -135,13 +139,7 @@ func New(ctx context.Context, o Options) (*Service, error) {
 	if o.Peers == nil {
 		s.o.Peers = peers.Alone("")
 	}
-	peers.Handle(s.o.Peers, querySDKAccounts, s.localSDKAccounts)
-	peers.Handle(s.o.Peers, queryRejectsPasswords, func(struct{}) bool { return true })
-	peers.Handle(s.o.Peers, queryUsedTokens, s.localUsedTokens)
-	peers.Handle(s.o.Peers, queryGuesses, s.policy.Merge)
-	peers.Handle(s.o.Peers, queryPasswordUses, s.localPasswordUses)
-	peers.Handle(s.o.Peers, queryCatchUp, s.catchUp)
-	s.setupCodeQuery = peers.NewQuery(s.o.Peers, rpcSetupCode, s.holdsSetupCode)
+	s.declareQueries(s.o.Peers)
 	s.tables.watch()
 	if err := s.Reload(ctx); err != nil {
 		o.Log.Warn("failed to load users and permissions; will retry", "error", err)
@@ -151,7 +149,11 @@ func New(ctx context.Context, o Options) (*Service, error) {
 
 // Reload reads the auth tables and installs a new snapshot.
 func (s *Service) Reload(ctx context.Context) error {
-	return s.tables.reload(ctx)
+	err := s.tables.reload(ctx)
+	if err == nil {
+		s.forgetDeletedAccounts()
+	}
+	return err
 }
 
 // Refresh returns nil once the tables in use include the changes that have been reported so far.
@@ -168,12 +170,13 @@ func (s *Service) Refresh(ctx context.Context) error {
 }
 
 // Run reloads the tables, periodically and after Stale, and stores the last-used times of named
-// tokens and passwords, and the failed logins. It returns when ctx is canceled.
+// tokens and passwords, what accounts use, and the failed logins. It returns when ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	defer loops.Wait()
 	loops.Go(func() { s.finishPasswordScans(ctx) })
 	loops.Go(func() { s.policy.StoreUsage(ctx) })
+	loops.Go(func() { s.maintainUses(ctx) })
 	loops.Go(func() { s.policy.Run(ctx, s.exchangeGuesses, s.reportLockout) })
 	tick := time.NewTicker(reloadInterval)
 	defer tick.Stop()

@@ -38,6 +38,6 @@ func (s *Service) SetupCodeHolder(ctx context.Context, code string) string {
 	if code == "" {
 		return ""
 	}
-	holder, _ := peers.Locate(ctx, s.setupCodeQuery, setupCodeDigest(sha256.Sum256([]byte(code))), "the setup code")
+	holder, _ := peers.Locate(ctx, s.queries.setupCode, setupCodeDigest(sha256.Sum256([]byte(code))), "the setup code")
 	return holder
 }

@@ -48,6 +48,7 @@ type account struct {
 	external           *externalUser // the record of an external user; otherwise nil
 	linkedNames        []string      // all names of an external user
 	creator            *account      // set for a token, whose permissions cannot exceed its creator's
+	useKey             string        // set for a token; see snapshot.useKeyOf
 }
 
 // account returns the account with the given name, or nil.

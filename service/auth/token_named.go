@@ -218,7 +218,7 @@ func (s *Service) NamedTokens(creator *string) []NamedToken {
 }
 
 // RevokeToken deletes a named token. caller must be its creator, an administrator or the token
-// itself.
+// itself. A revocation always proceeds; see WithWarnings.
 func (s *Service) RevokeToken(ctx context.Context, caller Viewer, creator, name string) error {
 	key := principalName(creator, name)
 	switch {
@@ -226,6 +226,9 @@ func (s *Service) RevokeToken(ctx context.Context, caller Viewer, creator, name 
 		return errNoRecords
 	case !caller.Admin() && !s.snapshots.Load().samePerson(*caller.User, creator) && *caller.User != key:
 		return service.Errorf(service.Forbidden, "only the token's creator or an administrator can revoke it").Because("token_not_yours")
+	}
+	if err := s.CheckAccessChange(WithForce(ctx), AccessChange{revokedToken: key}); err != nil {
+		return err
 	}
 	return s.snapshots.namedTokens.Update(ctx, key, func(old *tokenRecord) (none *tokenRecord, _ error) {
 		if old == nil || old.Maker != creator || old.Password != 0 {

@@ -76,9 +76,10 @@ func (s *snapshot) addToken(name string, t *tokenRecord, previous *snapshot) {
 		}
 	}
 	p.noteStoredUse(t.Used)
+	p.account.useKey = tokenUseKey(p.id)
 	switch {
 	case t.Password != 0: // for the connections that began under the token's former name
-		p.account.admin, p.account.rules = creator.admin, creator.rules
+		p.account.admin, p.account.rules, p.account.useKey = creator.admin, creator.rules, t.Maker
 	case known != nil && known.Password == 0 && slices.Equal(known.Scope, t.Scope):
 		p.account.rules = known.account.rules
 	default:

@@ -149,6 +149,11 @@ func errUserMissing(name string) error {
 // ChangePassword sets a user's password, and revokes the user's login tokens and sessions. Setting the
 // current password changes nothing.
 func (s *Service) ChangePassword(ctx context.Context, name, password string) error {
+	return s.changePassword(ctx, name, password, func() error { return nil })
+}
+
+// changePassword is ChangePassword with a last check, which runs only for a valid, different password.
+func (s *Service) changePassword(ctx context.Context, name, password string, check func() error) error {
 	if err := checkUser(name, password); err != nil {
 		return err
 	}
@@ -160,6 +165,9 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 		return ErrPublicPasswordChosen
 	}
 	if same, err := s.checkNewPassword(ctx, name, password); same || err != nil {
+		return err
+	}
+	if err := check(); err != nil {
 		return err
 	}
 	hash, err := hashPassword(password)
@@ -260,21 +268,8 @@ func (s *Service) mayHaveRoles(user string) bool {
 }
 
 // RemoveRole removes a role from a user, or from all users if user is empty. It does not remove the
-// last administrator, or an AdminRole on which a token that is in use depends.
+// last administrator.
 func (s *Service) RemoveRole(ctx context.Context, role, user string) error {
-	if role == AdminRole {
-		s.Fresh(ctx, 0)                       // the checks below use local data
-		if s.checkAdminRemains(user) == nil { // otherwise, report that error, which cannot be overridden
-			if err := s.checkTokensKeepPermissions(ctx, user); err != nil {
-				return err
-			}
-		}
-	}
-	return s.ForceRemoveRole(ctx, role, user)
-}
-
-// ForceRemoveRole is like RemoveRole, but does not check the tokens.
-func (s *Service) ForceRemoveRole(ctx context.Context, role, user string) error {
 	s.Fresh(ctx, 0) // the change history reads the previous state from local data
 	if role == AdminRole {
 		s.roleRemovalMu.Lock()

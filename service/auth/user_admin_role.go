@@ -92,63 +92,6 @@ func (s *snapshot) adminNames(user string) (names []string) {
 	return names
 }
 
-// checkTokensKeepPermissions returns an error if tokens that are in use would lose permissions without the
-// AdminRole of holder, which is a user or a group.
-func (s *Service) checkTokensKeepPermissions(ctx context.Context, holder string) error {
-	d := s.snapshots.Load()
-	var creators, unreachable []string
-	var affected []NamedToken
-	for _, t := range s.NamedTokens(nil) {
-		if slices.ContainsFunc(creators, func(c string) bool { return d.samePerson(c, t.Maker) }) {
-			continue
-		}
-		demoted := d.demote(t.Maker, holder)
-		if demoted == nil {
-			continue
-		}
-		creators = append(creators, t.Maker)
-		used, nodes := s.tokensInUse(ctx, t.Maker)
-		unreachable = append(unreachable, nodes...)
-		affected = append(affected, slices.DeleteFunc(used, demoted.coversToken)...)
-	}
-	if len(affected) == 0 {
-		return nil
-	}
-	return tokensInUseError("tokens_need_admin", "removing "+AdminRole+" from "+holder+" would cut off",
-		"grant their permissions through another role, delete the user with transferTokens=true, or remove the role with force=true",
-		affected, slices.Compact(slices.Sorted(slices.Values(unreachable))))
-}
-
-// demote returns the permissions that an administrator would keep without the AdminRole of holder. It
-// returns nil if the user is no administrator, or would remain one.
-func (s *snapshot) demote(user, holder string) *account {
-	u := s.account(user)
-	if u == nil || !u.admin || (u.external != nil && u.external.Admin) {
-		return nil
-	}
-	sources := u.roleSources()
-	if u.external != nil {
-		sources = s.roleHolders(u.linkedNames, u.external)
-	}
-	var roles []string
-	for _, source := range sources {
-		for _, role := range source.roles {
-			if role != AdminRole || source.name != holder {
-				roles = append(roles, role)
-			}
-		}
-	}
-	if slices.Contains(roles, AdminRole) {
-		return nil
-	}
-	return &account{rules: s.rulesOf(roles)}
-}
-
-// coversToken reports whether the account, which is no administrator, allows everything that t does.
-func (a *account) coversToken(t NamedToken) bool {
-	return !t.Admin && !slices.ContainsFunc(t.Scope, func(p Permission) bool { return a.coveredActions(p) != p.Action })
-}
-
 const (
 	removalTimeout = 10 * time.Second
 	removalTTL     = 3 * removalTimeout

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -29,10 +30,14 @@ func withTwoAdmins(t *testing.T) (s *recordService, secrets map[string]string) {
 	return s, secrets
 }
 
+func (s *recordService) demote(ctx context.Context, user string) error {
+	return s.ChangeRoles(ctx, Viewer{}, RoleChange{User: user, Remove: []string{AdminRole}})
+}
+
 func TestRemovingAdminRoleProtectsTokensInUse(t *testing.T) {
 	s, _ := withTwoAdmins(t)
 	ctx := t.Context()
-	cutsOff := func() string { return service.ParamsOf(s.RemoveRole(ctx, AdminRole, "li"))["tokens"] }
+	cutsOff := func() string { return service.ParamsOf(s.demote(ctx, "li"))["tokens"] }
 	if got := cutsOff(); got != "all, prod" || !s.IsAdmin("li") {
 		t.Fatalf("the rejection names %q", got)
 	}
@@ -40,7 +45,7 @@ func TestRemovingAdminRoleProtectsTokensInUse(t *testing.T) {
 	if got := cutsOff(); got != "all" {
 		t.Fatalf("with another role that covers prod, the rejection names %q", got)
 	}
-	requireNoError(t, s.ForceRemoveRole(ctx, AdminRole, "li"))
+	requireNoError(t, s.demote(WithForce(ctx), "li"))
 	if s.IsAdmin("li (token all)") {
 		t.Error("the token is still an administrator")
 	}
@@ -55,8 +60,8 @@ func TestRemovingAdminRoleOfAGroupProtectsTokensOfItsMembers(t *testing.T) {
 		requireNoError(t, s.grantAdminRole(ctx, holder))
 	}
 	s.accepts(createReadToken(t, s, "LDAP_wu", "ci", time.Hour))
-	requireNoError(t, s.RemoveRole(ctx, AdminRole, "LDAP_wu")) // the group still makes wu an administrator
-	if err := s.RemoveRole(ctx, AdminRole, "GROUP_ops"); service.ParamsOf(err)["tokens"] != "ci" {
+	requireNoError(t, s.demote(ctx, "LDAP_wu")) // the group still makes wu an administrator
+	if err := s.demote(ctx, "GROUP_ops"); service.ParamsOf(err)["tokens"] != "ci" {
 		t.Errorf("error = %v, want one that names the token", err)
 	}
 }

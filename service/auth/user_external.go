@@ -235,7 +235,7 @@ func (s *Service) removeUserRecords(ctx context.Context, name string) error {
 		return nil
 	}
 	s.scan.results.Delete(name)
-	if err := s.applications.remove(ctx, name); err != nil {
+	if err := cmp.Or(s.applications.remove(ctx, name), s.forgetUses(ctx, name)); err != nil {
 		return err
 	}
 	if err := s.policy.Forget(ctx, policyName(name)); err != nil {

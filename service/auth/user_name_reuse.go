@@ -17,6 +17,9 @@ type UserHooks struct {
 	Creating func(ctx context.Context, name string) error
 	// Moving runs before a token gets a new principal name. An error prevents the change.
 	Moving func(former, next string) error
+	// WithoutApprover returns the sorted namespaces in which none of the given accounts can approve a change
+	// request.
+	WithoutApprover func(accounts *Service) []string
 }
 
 // SetUserHooks sets the hooks. Call it before the server accepts requests. The hooks are not an

@@ -3,30 +3,22 @@ package auth
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/base/records"
-)
-
-const (
-	// inUseWindow is how long a token counts as in use after its last use. It covers a monthly job.
-	inUseWindow = 35 * 24 * time.Hour
-
-	maxTokensInError = 20
-	queryUsedTokens  = "usedTokens"
 )
 
 // UserDeletion describes the deletion of a user, and what happens to the user's tokens that are in use.
 type UserDeletion struct {
 	User, Caller string
 	Transfer     bool // the tokens become the caller's
-	Force        bool // the tokens are revoked
+	Force        bool // the deletion may cut off clients
 }
 
 // TransferredToken is a token that has a new creator.
@@ -37,13 +29,9 @@ type TransferredToken struct {
 	Narrowed   bool   `json:"narrowed"`   // the token had permissions that its former creator lacked, and they were removed
 }
 
-// DeleteUser deletes a user like RemoveUser, but fails if that would revoke a token that is in use,
-// unless x says what to do with such tokens. If x does, the user may also be an administrator, except
-// for the last one.
+// DeleteUser is RemoveUser for a deletion that CheckAccessChange accepts. With x.Transfer or x.Force, the
+// user may also be an administrator, except for the last one.
 func (s *Service) DeleteUser(ctx context.Context, x UserDeletion) (transferred []TransferredToken, err error) {
-	if x.Transfer && x.Force {
-		return nil, service.Errorf(service.BadParam, "the tokens cannot be both transferred and revoked; choose one")
-	}
 	s.Fresh(ctx, 0) // the checks below use local data
 	d := s.snapshots.Load()
 	if err := d.checkRemovable(x.User); err != nil && !x.Transfer && !x.Force {
@@ -55,88 +43,70 @@ func (s *Service) DeleteUser(ctx context.Context, x UserDeletion) (transferred [
 			return nil, err
 		}
 	}
+	if err := s.checkDeletion(ctx, x, d.linkedNames(x.User)); err != nil {
+		return nil, err
+	}
 	transferred = []TransferredToken{}
-	if !x.Force {
-		if err := s.checkApplicationUnused(ctx, x.User); err != nil {
-			return nil, err
-		}
-		used, unreachable := s.tokensInUse(ctx, x.User)
-		if len(used) > 0 && !x.Transfer {
-			return nil, tokensInUseError("tokens_in_use", "deleting user "+x.User+" would revoke",
-				"take the tokens over with transferTokens=true, or revoke them with force=true", used, unreachable)
-		}
-		if transferred, err = s.transferTokens(ctx, used, x); err != nil {
+	if x.Transfer {
+		if transferred, err = s.transferTokens(ctx, s.tokensInUse(ctx, x.User), x); err != nil {
 			return nil, err
 		}
 	}
 	for _, name := range adminNames { // after the transfer, which would otherwise narrow the scopes
-		if err := s.ForceRemoveRole(ctx, AdminRole, name); err != nil {
+		if err := s.RemoveRole(ctx, AdminRole, name); err != nil {
 			return nil, err
 		}
 	}
 	return transferred, s.RemoveUser(ctx, x.User)
 }
 
-// tokensInUse returns the valid tokens of a user that any node has recently accepted. If some nodes
-// are unreachable, it returns their addresses and all valid tokens.
-func (s *Service) tokensInUse(ctx context.Context, user string) (used []NamedToken, unreachable []string) {
+// checkDeletion passes the deletion of a user's names to the guard. A refusal that a transfer of tokens
+// can resolve has a key of its own.
+func (s *Service) checkDeletion(ctx context.Context, x UserDeletion, names []string) error {
+	c := AccessChange{keepsTokens: x.Transfer}
+	for _, name := range names {
+		c.Ops = append(c.Ops, persistence.RemoveUser{Name: name, Roles: true})
+	}
+	if x.Force {
+		ctx = WithForce(ctx)
+	}
+	err := s.CheckAccessChange(ctx, c)
+	if e, ok := errors.AsType[*service.Error](err); ok && e.Params["tokens"] != "" {
+		return e.Keyed("tokens_in_use")
+	}
+	return err
+}
+
+// tokensInUse returns the valid tokens of a user that any node has recently accepted. If a node is
+// missing, it returns all valid tokens.
+func (s *Service) tokensInUse(ctx context.Context, user string) []NamedToken {
 	d, now := s.snapshots.Load(), time.Now().UnixMilli()
 	valid := slices.DeleteFunc(s.NamedTokens(&user), func(t NamedToken) bool { return now >= t.Expires || !s.canLogIn(d, t.Maker) })
 	if len(valid) == 0 {
-		return nil, nil
+		return nil
 	}
-	names := s.localUsedTokens(user)
-	for _, node := range peers.Ask(ctx, s.o.Peers, queryUsedTokens, user, func(more []string) { names = append(names, more...) }) {
-		if !node.OK {
-			unreachable = append(unreachable, node.Address)
-		}
+	keys := make([]string, len(valid))
+	for i := range valid {
+		keys[i] = d.useKeyOf(valid[i].Principal())
 	}
-	return slices.DeleteFunc(valid, func(t NamedToken) bool {
-		return len(unreachable) == 0 && !slices.Contains(names, t.Principal())
-	}), unreachable
-}
-
-// localUsedTokens returns the principal names of a user's tokens whose recent use this node knows of.
-func (s *Service) localUsedTokens(user string) (names []string) {
-	for _, t := range s.NamedTokens(&user) {
-		if t.Used != 0 && time.Since(time.UnixMilli(t.Used)) < inUseWindow {
-			names = append(names, t.Principal())
-		}
-	}
-	return names
+	uses, nodes := s.collectUses(ctx, keys)
+	return slices.DeleteFunc(valid, func(t NamedToken) bool { return len(nodes.Missing()) == 0 && uses[d.useKeyOf(t.Principal())].isEmpty() })
 }
 
 // ValidTokensWarning names the user's named tokens that have not expired, or returns "" if there are
 // none. It is for a logout or a password change, which may be meant to end all access.
 func (s *Service) ValidTokensWarning(user string) string {
 	now := time.Now().UnixMilli()
-	valid := slices.DeleteFunc(s.NamedTokens(&user), func(t NamedToken) bool { return now >= t.Expires })
+	var valid []string
+	for _, t := range s.NamedTokens(&user) {
+		if now < t.Expires {
+			valid = append(valid, t.Name)
+		}
+	}
 	if len(valid) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(`these tokens of user %s stay valid: %s; to end them, use "pharos token revoke"`, user, listTokenNames(valid))
-}
-
-// listTokenNames joins the names of the first tokens, followed by a count of the rest.
-func listTokenNames(tokens []NamedToken) string {
-	var names []string
-	for _, t := range tokens[:min(len(tokens), maxTokensInError)] {
-		names = append(names, t.Name)
-	}
-	if more := len(tokens) - len(names); more > 0 {
-		names = append(names, "+"+strconv.Itoa(more))
-	}
-	return strings.Join(names, ", ")
-}
-
-// tokensInUseError rejects an operation because of a result of tokensInUse. effect says what the
-// operation would do to the tokens.
-func tokensInUseError(key, effect, advice string, used []NamedToken, unreachable []string) error {
-	tokens, nodes, state := listTokenNames(used), strings.Join(unreachable, ", "), "are in use"
-	if nodes != "" {
-		state = "may be in use on unreachable nodes (" + nodes + ")"
-	}
-	return service.Errorf(service.Conflict, "%s tokens that %s: %s; %s", effect, state, tokens, advice).Keyed(key, "tokens", tokens, "nodes", nodes)
+	return fmt.Sprintf(`these tokens of user %s stay valid: %s; to end them, use "pharos token revoke"`, user, listFirst(valid, maxNamedClients))
 }
 
 // transferTokens makes the caller the creator of the tokens.

@@ -38,6 +38,21 @@ func (p *Policy) ApproverFilter(users *auth.Service) (func(name string) bool, er
 	}, nil
 }
 
+// WithoutApprover returns the sorted namespaces whose policy lets none of the accounts approve a change to
+// the whole namespace.
+func (g *Gate) WithoutApprover(accounts *auth.Service) (namespaces []string) {
+	for k, r := range g.policies.Records {
+		canApprove := func(x auth.Grantee) bool {
+			return x.Actions == auth.ReadWrite && (len(r.Value.Approvers) == 0 || Actor{Viewer: accounts.Viewer(&x.Name)}.isApprover(r.Value.Approvers))
+		}
+		if !slices.ContainsFunc(accounts.Grantees(auth.Resource{Namespace: k.Namespace, Kind: auth.Config}, nil), canApprove) {
+			namespaces = append(namespaces, k.Namespace)
+		}
+	}
+	slices.Sort(namespaces)
+	return namespaces
+}
+
 // UnmatchedApprovers returns the approvers that name no user, or a team without members. Groups and
 // external users count as matches, because they may be unknown until their first login.
 func (p *Policy) UnmatchedApprovers(users *auth.Service) []string {

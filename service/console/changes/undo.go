@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/records"
@@ -129,7 +130,7 @@ func changedSinceError(subject fmt.Stringer) error {
 }
 
 // checkUndo verifies, before anything is written, that the caller may undo each event, that no
-// subject has changed since, and that service rollouts stay safe.
+// subject has changed since, that service rollouts stay safe, and that no client loses its access.
 func (s *Service) checkUndo(ctx context.Context, u *Undoing, events []*Event) error {
 	expected := map[Subject]*Event{} // for each subject, the next later event, which is undone first
 	for _, e := range events {
@@ -147,7 +148,30 @@ func (s *Service) checkUndo(ctx context.Context, u *Undoing, events []*Event) er
 		}
 		expected[e.Subject] = e
 	}
-	return s.checkRolloutUndo(events)
+	if err := s.checkRolloutUndo(events); err != nil {
+		return err
+	}
+	if ops := accessOps(events); len(ops) > 0 {
+		return s.o.Auth.CheckAccessChange(ctx, auth.AccessChange{Ops: ops})
+	}
+	return nil
+}
+
+// accessOps returns the writes of roles and permissions that undo events.
+func accessOps(events []*Event) (ops []persistence.Op) {
+	for _, e := range events {
+		switch x, existed := &e.Subject, len(e.Before) > 0; {
+		case x.Kind == kindRole && existed:
+			ops = append(ops, persistence.AddRole{Role: x.Name, User: x.Part})
+		case x.Kind == kindRole:
+			ops = append(ops, persistence.RemoveRole{Role: x.Name, User: x.Part})
+		case x.Kind == kindPermission && existed:
+			ops = append(ops, persistence.AddPermission{Role: x.Group, Resource: x.Name, Action: x.Part})
+		case x.Kind == kindPermission:
+			ops = append(ops, persistence.RemovePermission{Role: x.Group, Resource: x.Name, Action: x.Part})
+		}
+	}
+	return ops
 }
 
 // checkRolloutUndo returns an error if undoing events, which are sorted newest first, would return a service

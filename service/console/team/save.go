@@ -9,6 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
@@ -61,6 +62,9 @@ func (s *Service) Save(ctx context.Context, viewer auth.Viewer, c *Change) error
 	leave, join, errMembers := s.planMembers(ctx, c)
 	receivers, errReceivers := s.planReceivers(ctx, c)
 	if err := cmp.Or(errMembers, errNamespaces, errReceivers); err != nil {
+		return err
+	}
+	if err := s.Auth.CheckAccessChange(ctx, s.accessChange(c)); err != nil {
 		return err
 	}
 	revoke, grant := s.planPermissions(ctx, c)
@@ -203,14 +207,7 @@ func (s *Service) planMembers(ctx context.Context, c *Change) (leave, join write
 func (s *Service) planPermissions(ctx context.Context, c *Change) (revoke, grant writePlan) {
 	stored := s.Auth.Permissions(c.Name, false)
 	for _, want := range c.Rights {
-		have := Rights{Namespace: want.Namespace}
-		var old []auth.Grant // the stored permissions that make up have
-		for _, g := range stored {
-			if r, ok := parseGrant(g); ok && r.Namespace == want.Namespace {
-				have = have.union(r)
-				old = append(old, g)
-			}
-		}
+		have, old := rightsIn(stored, want.Namespace)
 		if have == want {
 			continue
 		}
@@ -223,6 +220,43 @@ func (s *Service) planPermissions(ctx context.Context, c *Change) (revoke, grant
 		grant = append(grant, s.planReplace(ctx, old, want.grants(c.Name))...)
 	}
 	return revoke, grant
+}
+
+// rightsIn returns a team's Rights in a namespace, and the stored permissions that make them up.
+func rightsIn(stored []auth.Grant, namespace string) (have Rights, grants []auth.Grant) {
+	have.Namespace = namespace
+	for _, g := range stored {
+		if r, ok := parseGrant(g); ok && r.Namespace == namespace {
+			have, grants = have.union(r), append(grants, g)
+		}
+	}
+	return have, grants
+}
+
+// accessChange returns the net effect of c on roles and permissions.
+func (s *Service) accessChange(c *Change) (x auth.AccessChange) {
+	stored := s.Auth.Permissions(c.Name, false)
+	for _, want := range c.Rights {
+		have, old := rightsIn(stored, want.Namespace)
+		if have == want {
+			continue
+		}
+		for _, g := range old {
+			x.Ops = append(x.Ops, persistence.RemovePermission(g))
+		}
+		for _, g := range want.grants(c.Name) {
+			x.Ops = append(x.Ops, persistence.AddPermission(g))
+		}
+	}
+	for _, user := range c.Join {
+		x.Ops = append(x.Ops, persistence.AddRole{Role: c.Name, User: user})
+	}
+	for _, user := range c.Leave {
+		if user != "" { // the op would remove all members
+			x.Ops = append(x.Ops, persistence.RemoveRole{Role: c.Name, User: user})
+		}
+	}
+	return x
 }
 
 // planReplace plans the writes that replace oldGrants with newGrants. It grants before it revokes.
@@ -265,6 +299,9 @@ func (s *Service) planReceivers(ctx context.Context, c *Change) (p writePlan, _ 
 func (s *Service) Remove(ctx context.Context, viewer auth.Viewer, name string) error {
 	s.Auth.Fresh(ctx, 0)
 	if err := cmp.Or(viewer.MayDismiss(name), s.Auth.CheckTeam(name)); err != nil {
+		return err
+	}
+	if err := s.Auth.CheckAccessChange(ctx, auth.AccessChange{Ops: []persistence.Op{persistence.RemoveRole{Role: name}}}); err != nil {
 		return err
 	}
 	p := s.planReplace(ctx, viewer.Owned(s.Auth.Permissions(name, false)), nil)

@@ -218,7 +218,7 @@ func (s *Server) applyDeletion(ctx context.Context, c Change, author config.Auth
 	case User:
 		return s.Auth.RemoveUser(ctx, k.Name)
 	case Role:
-		return s.Auth.ForceRemoveRole(ctx, k.Name, k.Part)
+		return s.Auth.RemoveRole(ctx, k.Name, k.Part)
 	default:
 		return s.Auth.RemovePermission(ctx, k.Group, k.Name, k.Part)
 	}
