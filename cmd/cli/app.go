@@ -366,3 +366,25 @@ func deleteApp(ctx context.Context, c *Call) error {
 	})
 	return c.reportSuccess(withAppHint(c, err), "application %q deleted", c.Args[0])
 }
+
+// warnOfOwnClients names the running clients of the caller's account before the caller changes its password.
+// The server refuses such a change only for other users.
+func warnOfOwnClients(ctx context.Context, c *Call) error {
+	me, err := client.Do[identity](ctx, c.Client, http.MethodGet, "/v3/console/ext/me", nil)
+	if err != nil || auth.Person(me.User) != c.Args[0] {
+		return nil //nolint:nilerr // the change itself reports the failure
+	}
+	found, err := client.Do[struct {
+		Items       []auth.PasswordClient `json:"items"`
+		Unreachable []string              `json:"unreachable"`
+	}](ctx, c.Client, http.MethodGet, "/v3/console/ext/user/clients", url.Values{"username": {c.Args[0]}})
+	if errors.Is(err, client.ErrDenied) { // the change itself is denied too
+		return nil
+	}
+	warnOfUnreachableNodes(c, found.Unreachable)
+	printClients(c, "Warning: a different password cuts off these running clients of your account:", found.Items)
+	if len(found.Items) > 0 {
+		c.Notef(`To avoid an outage, first give them accounts of their own with "pharos app create".`)
+	}
+	return err
+}

@@ -138,6 +138,9 @@ func unlockUser(ctx context.Context, c *Call) error {
 func changePassword(ctx context.Context, c *Call) error {
 	const confirmation = "password of user %q set"
 	if !Flag[bool](c, "expired") {
+		if err := warnOfOwnClients(ctx, c); err != nil {
+			return err
+		}
 		return withNewPassword(func(u client.Users, ctx context.Context, name, password string) error {
 			return withAppHint(c, changeAccess(c, func(o ...client.Option) error { return u.SetPassword(ctx, name, password, o...) }))
 		}, confirmation)(ctx, c)

@@ -83,7 +83,7 @@ func TestAccessMatrix(t *testing.T) {
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 1, ' ', 0)
 	_, _ = fmt.Fprintln(table, "route\t"+strings.Join(callers, "\t"))
 	for _, row := range g.api.Routes() {
-		if row.Access.Self && row.Access.Action == middleware.Write { // depends on the target user; tested separately
+		if row.Access.Self && (row.Access.Action == middleware.Write || strings.HasSuffix(row.Path, "/user/clients")) { // depends on the target user; tested separately
 			continue
 		}
 		g.checkRouteAccess(t, table, row, row.Access, callers, "")

@@ -121,3 +121,19 @@ func TestATokenKeepsItsStandingInIntentionsWhenItMoves(t *testing.T) {
 		sendAs(t, l.Nodes[2], admin, intentions+"pay&allow=user:ann,user:orders", intentions+"payroll&deny=user:ann,user:orders", convert)
 	})
 }
+
+func TestOnlyAdministratorsSeeTheClientsOfAnotherUser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, admin := startAuthCluster(t)
+		orders := login(t, l.Nodes[1], "orders", generatedPassword(t, l.Nodes[0], admin, applicationRoute))
+		const clientsOf = "GET " + consolePath + "/user/clients?username="
+		if body := sendAs(t, l.Nodes[2], admin, clientsOf+"orders"); !strings.Contains(body, `"running":true`) {
+			t.Errorf("as an administrator: %s", body)
+		}
+		for _, token := range []string{orders, ""} {
+			if status, body := callAs(t, l.Nodes[2], token, clientsOf+"nacos"); status != http.StatusForbidden && status != http.StatusUnauthorized {
+				t.Errorf("as another caller: %d %s", status, body)
+			}
+		}
+	})
+}

@@ -151,7 +151,7 @@ func TestDeletingAUserWhoseTokenIsInUse(t *testing.T) {
 			params.Set("username", "ann")
 			return l.Nodes[2].Call(http.MethodDelete, consolePath+"/user", params, "accessToken", admin)
 		}
-		if status, body := remove(url.Values{}); status != http.StatusConflict || !strings.Contains(body, "in use: orders;") {
+		if status, body := remove(url.Values{}); status != http.StatusConflict || !strings.Contains(body, `"tokens":"orders"`) {
 			t.Fatalf("the deletion must name only the used token: %d %s", status, body)
 		}
 		if status, body := remove(url.Values{"transferTokens": {"true"}}); status != http.StatusOK || !strings.Contains(body, `"name":"orders-2"`) {
@@ -185,7 +185,7 @@ func TestTokenUseIsUnknownWhileANodeIsDown(t *testing.T) {
 		l.Nodes[1].Stop()
 		time.Sleep(20 * time.Second)
 		status, body := l.Nodes[2].Call(http.MethodDelete, consolePath+"/user", url.Values{"username": {"ann"}}, "accessToken", admin)
-		if status != http.StatusConflict || !strings.Contains(body, "may be in use") {
+		if status != http.StatusConflict || !strings.Contains(body, "did not respond") || !strings.Contains(body, `"key":"tokens_in_use"`) {
 			t.Fatalf("the deletion: %d %s", status, body)
 		}
 		sendAs(t, l.Nodes[2], admin, "DELETE "+consolePath+"/user?username=ann&force=true")

@@ -154,6 +154,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: "/login-policy", Access: readUsers, Do: s.getLoginPolicy},
 		{Method: put, Path: "/login-policy", Access: writeUsers.Always(), Do: s.setLoginPolicy},
 		{Method: del, Path: "/user", Access: writeUsers, Do: u.deleteUser},
+		{Method: get, Path: "/user/clients", Access: selfAccess(middleware.Read, password).Closed(), Do: u.listRunningClients},
 		{Method: put, Path: "/user/password", Access: selfAccess(middleware.Write, password).Closed(), Do: u.setPassword},
 		{Method: put, Path: "/user/roles", Access: assignRoles, Do: u.changeRoles},
 		{Method: del, Path: "/permission", Access: writePermissionsOrOwner, Do: u.revokePermission},

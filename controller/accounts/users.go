@@ -183,6 +183,24 @@ func (h *userHandlers) setPassword(q *middleware.Request) (any, error) {
 	return true, h.warnOfValidTokens(q, name, h.Auth.SetPassword(ctx, q.User, name, password))
 }
 
+// runningClients lists the clients that use a user's passwords. Unreachable names the nodes whose
+// clients it lacks.
+type runningClients struct {
+	Items       []auth.PasswordClient `json:"items"`
+	Unreachable []string              `json:"unreachable"`
+	Application bool                  `json:"application"`
+}
+
+func (h *userHandlers) listRunningClients(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	name := f.FullText("username")
+	if err := cmp.Or(f.Err, h.requireSelfOrAdmin(q, name)); err != nil {
+		return nil, err
+	}
+	clients, unreachable := h.Auth.RunningClients(q.Context(), name)
+	return runningClients{clients, dialect.NotNull(unreachable), h.Auth.IsApplication(name)}, nil
+}
+
 func (h *userHandlers) requireSelfOrAdmin(q *middleware.Request, name string) error {
 	switch {
 	case !q.Guarded(): // a development server, or a request with the server identity

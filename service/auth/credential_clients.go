@@ -131,3 +131,14 @@ func (p passwordUses) checkUnused(running []PasswordClient, subject string) erro
 	return service.Errorf(service.Conflict, "%s is in use by %s; if these clients have stopped, try again in %s", subject, clients, wait).
 		Keyed("password_in_use", "clients", clients)
 }
+
+// RunningClients returns the running clients that use a user's passwords, and the nodes that did not
+// report theirs.
+func (s *Service) RunningClients(ctx context.Context, user string) (running []PasswordClient, unreachable []string) {
+	hashes := s.hashesOf(user)
+	if hashes.current == "" {
+		return []PasswordClient{}, nil
+	}
+	uses := s.passwordUses(ctx, user)
+	return uses.running(idOfHash(hashes.current), idOfHash(hashes.previous)), uses.unreachable
+}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -132,14 +131,7 @@ func (x *impact) refusal() *service.Error {
 		named[i].Lacks = named[i].Lacks[:min(len(named[i].Lacks), maxNamedLacks)]
 	}
 	clients, _ := json.Marshal(named) //nolint:errchkjson // only strings and numbers
-	var tokens []string
-	for _, c := range x.clients {
-		if c.Kind == kindToken {
-			tokens = append(tokens, TokenName(c.Name))
-		}
-	}
-	slices.Sort(tokens)
 	return service.Errorf(service.Conflict, "%s; %s first, or force the change", x.describe(maxNamedClients, "would cut off", "would leave"), strings.Join(advice, " and ")).
-		Keyed(KeyAccessInUse, "clients", string(clients), "more", strconv.Itoa(len(x.clients)-len(named)), "tokens", listFirst(tokens, maxNamedClients),
+		Keyed(KeyAccessInUse, "clients", string(clients), "more", strconv.Itoa(len(x.clients)-len(named)),
 			"namespaces", strings.Join(x.namespaces, ", "), "nodes", strings.Join(x.missing, ", "))
 }

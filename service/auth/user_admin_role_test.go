@@ -2,6 +2,9 @@ package auth
 
 import (
 	"context"
+	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -34,10 +37,20 @@ func (s *recordService) demote(ctx context.Context, user string) error {
 	return s.ChangeRoles(ctx, Viewer{}, RoleChange{User: user, Remove: []string{AdminRole}})
 }
 
+// namedTokens returns the sorted names of the tokens in a refusal of the guard.
+func namedTokens(refusal error) string {
+	var names []string
+	for _, match := range regexp.MustCompile(`token (\w+) of `).FindAllStringSubmatch(fmt.Sprint(refusal), -1) {
+		names = append(names, match[1])
+	}
+	slices.Sort(names)
+	return strings.Join(names, ", ")
+}
+
 func TestRemovingAdminRoleProtectsTokensInUse(t *testing.T) {
 	s, _ := withTwoAdmins(t)
 	ctx := t.Context()
-	cutsOff := func() string { return service.ParamsOf(s.demote(ctx, "li"))["tokens"] }
+	cutsOff := func() string { return namedTokens(s.demote(ctx, "li")) }
 	if got := cutsOff(); got != "all, prod" || !s.IsAdmin("li") {
 		t.Fatalf("the rejection names %q", got)
 	}
@@ -61,7 +74,7 @@ func TestRemovingAdminRoleOfAGroupProtectsTokensOfItsMembers(t *testing.T) {
 	}
 	s.accepts(createReadToken(t, s, "LDAP_wu", "ci", time.Hour))
 	requireNoError(t, s.demote(ctx, "LDAP_wu")) // the group still makes wu an administrator
-	if err := s.demote(ctx, "GROUP_ops"); service.ParamsOf(err)["tokens"] != "ci" {
+	if err := s.demote(ctx, "GROUP_ops"); namedTokens(err) != "ci" {
 		t.Errorf("error = %v, want one that names the token", err)
 	}
 }

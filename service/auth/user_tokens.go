@@ -71,10 +71,18 @@ func (s *Service) checkDeletion(ctx context.Context, x UserDeletion, names []str
 		ctx = WithForce(ctx)
 	}
 	err := s.CheckAccessChange(ctx, c)
-	if e, ok := errors.AsType[*service.Error](err); ok && e.Params["tokens"] != "" {
-		return e.Keyed("tokens_in_use")
+	e, isRefused := errors.AsType[*service.Error](err)
+	if !isRefused || x.Transfer {
+		return err
 	}
-	return err
+	var tokens []string
+	for _, t := range s.tokensInUse(ctx, x.User) {
+		tokens = append(tokens, t.Name)
+	}
+	if len(tokens) == 0 {
+		return err
+	}
+	return e.Keyed("tokens_in_use", "tokens", listFirst(tokens, maxNamedClients))
 }
 
 // tokensInUse returns the valid tokens of a user that any node has recently accepted. If a node is

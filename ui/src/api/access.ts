@@ -19,9 +19,9 @@ export const listUsers = (name: string, page: number, size: number) =>
 
 export const createUser = (username: string, password: string) => post<string>('v3/auth/user', { username, password });
 
-export const resetPassword = (username: string, newPassword: string) => put<string>('v3/auth/user', { username, newPassword });
+export const resetPassword = (username: string, newPassword: string) => put<boolean>('v3/console/ext/user/password', { username, newPassword });
 
-/** What happens to the tokens that are in use. Without a choice, the server rejects the deletion and names them. 'revoke' also cuts off an application's clients. */
+/** What happens to the tokens that are in use. Without a choice, the server rejects the deletion and names them. 'revoke' also cuts off the user's other clients. */
 export type TokenChoice = 'transfer' | 'revoke';
 
 export const deleteUser = (username: string, tokens?: TokenChoice) =>
@@ -38,7 +38,7 @@ export const adminRole = 'ROLE_ADMIN';
 export const bindRole = (role: string, username: string) =>
   role === adminRole ? post<unknown>('v3/console/ext/user/admin', { username }) : post<unknown>('v3/auth/role', { role, username });
 
-export const unbindRole = (role: string, username: string, force: boolean) => del<string>('v3/auth/role', { role, username, force });
+export const unbindRole = (role: string, username: string) => put<boolean>('v3/console/ext/user/roles', { username, remove: JSON.stringify([role]) });
 
 export const listPermissions = (role: string, page: number, size: number) =>
   get<Page<PermissionRow>>('v3/auth/permission/list', { role: fuzzy(role), search: 'blur', pageNo: page, pageSize: size });
@@ -50,7 +50,7 @@ export async function grant({ role, resource, action }: PermissionRow): Promise<
   return warning;
 }
 
-export const revoke = ({ role, resource, action }: PermissionRow) => del<string>('v3/auth/permission', { role, resource, action });
+export const revoke = ({ role, resource, action }: PermissionRow) => del<boolean>('v3/console/ext/permission', { role, resource, action });
 
 export type ClaimSource = 'idToken' | 'accessToken' | 'userInfo';
 

@@ -58,6 +58,23 @@ export const applicationQuery = (name: string) => ({
   queryFn: () => get<Reported & Application>(`${root}/application`, { name }),
 });
 
+/** The narrowest permission for some of an application's requests. */
+export interface Need extends Permission {
+  lastUsed: number;
+  granted: boolean;
+  /** The last request was denied, not let through. */
+  denied: boolean;
+  /** Only calls of the admin or console API need the permission. */
+  management: boolean;
+  /** No permission can grant this access. */
+  adminOnly: boolean;
+}
+
+export const applicationUseQuery = (name: string) => ({
+  queryKey: [...accessKeys.all, 'application use', name],
+  queryFn: () => get<Reported & { needs: Need[]; unused: Permission[]; incomplete: boolean }>(`${root}/application/use`, { name }),
+});
+
 /** Lists the running clients that a new password for a user would cut off. */
 export const runningClientsQuery = (username: string) => ({
   queryKey: [...accessKeys.all, 'clients', username],
@@ -68,6 +85,10 @@ export const createApplication = (name: string, permissions: Permission[]) =>
   post<ApplicationChange>(`${root}/application`, { name, permissions: JSON.stringify(permissions) });
 
 export const adoptUser = (name: string) => post<ApplicationChange>(`${root}/application`, { name, fromUser: true });
+
+/** Adds a permission to an application, and keeps its other permissions. */
+export const addPermission = (name: string, { resource, action }: Permission) =>
+  post<ApplicationChange>(`${root}/application`, { name, fromUser: true, permissions: JSON.stringify([{ resource, action }]) });
 
 export const adoptToken = (name: string, token: Token) =>
   post<ApplicationChange>(`${root}/application`, { name, fromToken: token.name, username: token.username });

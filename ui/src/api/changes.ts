@@ -97,3 +97,9 @@ export const undoChanges = (events: ChangeEvent[]): Write => ({
   long: true,
   params: { ids: events.map((event) => event.id).join(',') },
 });
+
+/** Like undoChanges, for a preview. Only the undo itself asks whether to cut off clients. */
+export function previewOfUndo(events: ChangeEvent[]): Write {
+  const write = undoChanges(events);
+  return { ...write, params: { ...write.params, force: true } };
+}

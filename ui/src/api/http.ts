@@ -11,6 +11,13 @@ export function onExpired(handler: () => Promise<void>): void {
   renew = handler;
 }
 
+/** Called when the server refuses a change of access. It resolves to true if the user wants the change anyway. */
+let confirmCutOff: ((refusal: ApiError) => Promise<boolean>) | undefined;
+
+export function onCutOff(handler: (refusal: ApiError) => Promise<boolean>): void {
+  confirmCutOff = handler;
+}
+
 function encode(params: Params): URLSearchParams {
   const out = new URLSearchParams();
   for (const [name, value] of Object.entries(params)) {
@@ -92,8 +99,19 @@ async function renewing<T>(run: () => Promise<T>): Promise<T> {
   }
 }
 
+// Sends a call. If it would cut off clients, asks the user whether to force it.
+async function guarded(call: Call): Promise<unknown> {
+  try {
+    return await renewing(() => once(call));
+  } catch (error) {
+    if (!(error instanceof ApiError && error.key === 'access_in_use' && (await confirmCutOff?.(error)))) throw error;
+    const forced = call.form ? { ...call, form: { ...call.form, force: true } } : { ...call, query: { ...call.query, force: true } };
+    return renewing(() => once(forced));
+  }
+}
+
 /** Sends a request and returns the whole response body. If the session has expired, it retries once after a new login. */
-export const send = (call: Call): Promise<unknown> => (call.anonymous ? once(call) : renewing(() => once(call)));
+export const send = (call: Call): Promise<unknown> => (call.anonymous ? once(call) : guarded(call));
 
 async function data<T>(call: Call): Promise<T> {
   const answer = await send((call.form ?? call.query)?.propose ? { ...call, path: `${call.path}/propose` } : call);

@@ -1,9 +1,9 @@
 import { QueryClientProvider } from '@tanstack/react-query';
 import { RouterProvider } from '@tanstack/react-router';
 import { Tooltip } from 'radix-ui';
-import { useEffect, useState } from 'react';
+import { lazy, Suspense, useEffect, useState } from 'react';
 import { ApiError } from '../api/errors';
-import { onExpired } from '../api/http';
+import { onCutOff, onExpired } from '../api/http';
 import { getCapabilities, getMe, type Me } from '../api/session';
 import { useT } from '../i18n';
 import { useStore } from '../lib/store';
@@ -90,6 +90,27 @@ function Renewal() {
   );
 }
 
+const CutOffDialog = lazy(() => import('../pages/access/cutoff').then((page) => ({ default: page.CutOffDialog })));
+
+// Asks whether to force a change of access that the server has refused, whichever page has sent it.
+function CutOffQuestion() {
+  const [waiting, setWaiting] = useState<{ refusal: ApiError; resolve: (force: boolean) => void }[]>([]);
+  useEffect(() => {
+    onCutOff((refusal) => new Promise<boolean>((resolve) => setWaiting((all) => [...all, { refusal, resolve }])));
+  }, []);
+  const [first] = waiting;
+  if (!first) return null;
+  const answer = (force: boolean) => {
+    setWaiting((all) => all.filter((one) => one !== first));
+    first.resolve(force);
+  };
+  return (
+    <Suspense>
+      <CutOffDialog refusal={first.refusal} onAnswer={answer} />
+    </Suspense>
+  );
+}
+
 function Inside() {
   const has = useStore(server);
   const me = useStore(caller);
@@ -119,6 +140,7 @@ export function Root() {
     <QueryClientProvider client={client}>
       <Tooltip.Provider>
         <Inside />
+        <CutOffQuestion />
         <Renewal />
         <Toasts />
       </Tooltip.Provider>

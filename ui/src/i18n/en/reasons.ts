@@ -35,7 +35,7 @@ export const reasons = {
     changed_elsewhere: 'Nothing was written, because this would undo other changes.',
     review_failed: 'The change request could not be applied completely.',
     tokens_in_use: 'Deleting this user would revoke tokens that may be in use.',
-    tokens_need_admin: 'Removing this role would take permissions from tokens that may be in use.',
+    access_in_use: 'Nothing was changed, because this access is still needed.',
     password_in_use: 'Running clients may still use this password.',
     intentions_differ: 'The token would get a name that intentions treat differently.',
     drain_last: 'No other instance can take over the traffic.',

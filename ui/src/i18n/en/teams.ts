@@ -12,8 +12,6 @@ export const teams = {
     remove: (name: string) => `Delete team ${name}`,
     removeText: (members: number) =>
       `The team has ${members === 1 ? '1 member' : `${members} members`}. Members immediately lose its permissions. The users, namespaces and receivers are not deleted.`,
-    lastApprover: (namespaces: string) => `After this, nobody can approve change requests in ${namespaces}. Add another approver to the approval policy first.`,
-    approversUnknown: (cause: string) => `Cannot check whether this removes the only approver of a namespace. ${cause}`,
     saved: (name: string) => `Team ${name} saved.`,
     removed: (name: string) => `Team ${name} deleted.`,
 

@@ -32,7 +32,7 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     changed_elsewhere: '此操作会撤销其他变更，因此未写入任何内容。',
     review_failed: '变更申请未能全部生效。',
     tokens_in_use: '删除此用户会吊销可能仍在使用的令牌。',
-    tokens_need_admin: '移除此角色会使可能仍在使用的令牌失去权限。',
+    access_in_use: '仍有使用方需要这些权限，未做任何更改。',
     password_in_use: '可能仍有运行中的客户端在使用此密码。',
     intentions_differ: '令牌的名称将会改变，而调用授权对新名称的处理不同。',
     drain_last: '没有其他实例可以接管流量。',

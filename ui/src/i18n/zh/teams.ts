@@ -13,8 +13,6 @@ export const teams: Pick<Dictionary, 'teams'> = {
     edit: (name) => `编辑团队 ${name}`,
     remove: (name) => `删除团队 ${name}`,
     removeText: (members) => `该团队有 ${members} 名成员，他们将立即失去团队的权限。用户、命名空间和接收方会保留。`,
-    lastApprover: (namespaces) => `删除后，将没有人能审批 ${namespaces} 中的变更申请。请先在审批策略中添加其他审批人。`,
-    approversUnknown: (cause) => `无法确认此操作是否会删除某个命名空间唯一的审批人。${cause}`,
     saved: (name) => `已保存团队 ${name}。`,
     removed: (name) => `已删除团队 ${name}。`,
 

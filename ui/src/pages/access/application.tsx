@@ -10,6 +10,7 @@ import { linkLook } from '../../ui/link';
 import { Failure, Loaded, Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
+import { ApplicationUse, useApplicationUse } from './applicationuse';
 import { ClientList, UnreachableNodes } from './clients';
 import { lineOf, PermissionText } from './scope';
 
@@ -27,15 +28,23 @@ export function ApplicationBadges({ application }: { application: Application })
   );
 }
 
-/** Lists the first permissions of an application, and its other roles. */
-export function Permissions({ application: { permissions, roles }, limit = Infinity }: { application: Application; limit?: number }) {
+/** Lists the first permissions of an application, and its other roles. It marks the permissions whose lines are in unused. */
+export function Permissions({
+  application: { permissions, roles },
+  limit = Infinity,
+  unused,
+}: {
+  application: Application;
+  limit?: number;
+  unused?: Set<string>;
+}) {
   const words = useT().applications;
   if (!permissions.length && !roles.length) return <span className="text-sm text-fg-2">{words.noPermissions}</span>;
   return (
     <ul className="py-1 text-sm">
       {permissions.slice(0, limit).map((permission) => (
         <li key={lineOf(permission)}>
-          <PermissionText permission={permission} />
+          <PermissionText permission={permission} /> {unused?.has(lineOf(permission)) && <Badge>{words.uses.unused}</Badge>}
         </li>
       ))}
       {permissions.length > limit && <li className="text-xs text-fg-2">{words.more(permissions.length - limit)}</li>}
@@ -80,11 +89,13 @@ interface Props {
   onClose: () => void;
 }
 
-/** Shows an application's permissions, and the clients of each password. */
+/** Shows an application's permissions, what it uses, and the clients of each password. */
 export function ApplicationDetails({ name, why, onAction, onClose }: Props) {
   const t = useT();
   const words = t.applications;
   const query = useQuery({ ...applicationQuery(name), refetchInterval: 10_000, staleTime: 0 });
+  const { data: use } = useApplicationUse(name);
+  const unused = new Set(use && !use.incomplete && !use.unreachable.length ? use.unused.map(lineOf) : []);
   const isGone = query.error instanceof ApiError && (query.error.missing || query.error.key === 'not_application');
   const application = isGone ? undefined : query.data;
   const buttons =
@@ -123,8 +134,9 @@ export function ApplicationDetails({ name, why, onAction, onClose }: Props) {
             {found.previous && <Password title={words.previousPassword} state={found.previous} />}
             <div>
               <h3 className="text-sm font-medium">{t.access.permissions}</h3>
-              <Permissions application={found} />
+              <Permissions application={found} unused={unused} />
             </div>
+            <ApplicationUse name={name} why={why} />
           </>
         )}
       </Loaded>

@@ -50,14 +50,13 @@ export function UnreachableNodes({ nodes }: { nodes: string[] | undefined }) {
  * Supports an action that ends some passwords of an application. notice names their running clients. After fail has
  * seen the server reject the action because of them, notice also offers to force it.
  */
-export function useClientGuard(name: string, passwords: ('current' | 'previous')[], isApplication = true) {
+export function useClientGuard(name: string, passwords: ('current' | 'previous')[]) {
   const words = useT().applications;
   const [rejection, setRejection] = useState<ApiError>();
   const [force, setForce] = useState(false);
   const { data, refetch } = useQuery({
     queryKey: ['client guard', name], // not among accessKeys, which a deletion invalidates
     queryFn: applicationQuery(name).queryFn,
-    enabled: isApplication || Boolean(rejection),
     refetchInterval: 10_000,
     gcTime: 0,
   });

@@ -6,10 +6,9 @@ import { useAction } from '../../app/mutate';
 import { useT } from '../../i18n';
 import { Checkbox } from '../../ui/choice';
 import { Confirm } from '../../ui/confirm';
-import { useClientGuard } from './clients';
-import { useLastApproverWarning } from './lastapprover';
+import { CutOffs } from './cutoff';
 import { useLoginReport } from './login';
-import { tokensInUseText, useTokenNames } from './validtokens';
+import { useTokenNames } from './validtokens';
 
 interface Props {
   name: string;
@@ -18,20 +17,18 @@ interface Props {
   onClose: () => void;
 }
 
-/** Deletes a user or an application. It asks what to do with the clients and tokens that would lose access. */
+/** Deletes a user or an application. It asks what to do with the tokens that would lose access. */
 export function DeleteUser({ name, groups, isApplication, onClose }: Props) {
   const t = useT();
   const [inUse, setInUse] = useState<ApiError>();
   const [isAdmin, setIsAdmin] = useState(false);
   const [choice, setChoice] = useState<TokenChoice>();
-  const guard = useClientGuard(name, ['current', 'previous'], isApplication);
   const tokenNames = useTokenNames(name);
   const otherNames = useLoginReport(name, groups).data?.otherNames ?? [];
-  const lastApprover = useLastApproverWarning({ users: [name, ...otherNames] });
-  const needsChoice = !guard.force && Boolean(inUse || (isAdmin && tokenNames));
+  const needsChoice = Boolean(inUse || (isAdmin && tokenNames));
   const remove = useAction({
     // The server deletes an administrator only with a choice. A transfer is safe if no token is known.
-    run: () => deleteUser(name, guard.force ? 'revoke' : (choice ?? (isAdmin ? 'transfer' : undefined))),
+    run: () => deleteUser(name, choice ?? (isAdmin ? 'transfer' : undefined)),
     done: (tokens) => {
       const names = (all: typeof tokens) => all.map((token) => token.name).join(', ');
       const narrowed = tokens.filter((token) => token.narrowed);
@@ -48,7 +45,7 @@ export function DeleteUser({ name, groups, isApplication, onClose }: Props) {
     fail: (error) => {
       if (error instanceof ApiError && error.key === 'tokens_in_use') setInUse(error);
       else if (error instanceof ApiError && error.reason === 'admin_delete' && !isAdmin) setIsAdmin(true);
-      else return guard.fail(error);
+      else return false;
       return true;
     },
   });
@@ -64,23 +61,19 @@ export function DeleteUser({ name, groups, isApplication, onClose }: Props) {
       title={isApplication ? t.applications.deleteTitle(name) : t.access.deleteUser(name)}
       submit={t.common.delete}
       busy={remove.isPending}
-      why={lastApprover.why || (needsChoice && !choice && t.access.chooseForTokens)}
+      why={needsChoice && !choice && t.access.chooseForTokens}
       onConfirm={() => remove.mutate()}
     >
       <p>{isApplication ? t.applications.deleteText : t.access.deleteUserText}</p>
       {otherNames.length > 0 && <p>{t.access.login.alsoDeletes(otherNames.join(', '))}</p>}
-      {lastApprover.warning}
       {isAdmin && (
         <p role="alert" className="font-medium text-bad">
           {t.access.deletesAdmin(name)}
         </p>
       )}
-      {guard.notice}
       {needsChoice && (
         <>
-          <p role="alert" className={inUse && 'font-medium text-bad'}>
-            {inUse ? tokensInUseText(inUse) : t.access.adminTokens(tokenNames)}
-          </p>
+          {inUse ? <CutOffs refusal={inUse} /> : <p role="alert">{t.access.adminTokens(tokenNames)}</p>}
           {option('transfer', t.access.transferTokens)}
           {option('revoke', t.access.revokeTokens)}
         </>

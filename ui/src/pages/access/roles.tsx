@@ -3,7 +3,6 @@ import { Link } from '@tanstack/react-router';
 import { Plus, Shield, Unlink } from 'lucide-react';
 import { useState } from 'react';
 import { accessKeys, adminRole, bindRole, listRoles, maxNameLength, unbindRole } from '../../api/access';
-import { ApiError } from '../../api/errors';
 import { isOutside } from '../../api/teams';
 import type { RoleRow } from '../../api/types';
 import { useAction } from '../../app/mutate';
@@ -17,7 +16,6 @@ import { atMost } from '../../form/rules';
 import type { Pair } from '../../form/values';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
 import { Confirm } from '../../ui/confirm';
 import { SearchInput } from '../../ui/field';
 import { linkLook } from '../../ui/link';
@@ -26,7 +24,6 @@ import { Card } from '../../ui/page';
 import { Blank } from '../../ui/states';
 import { createUsers, NewUserFields, useNewUsersRule } from './newusers';
 import { allOrNothing } from './steps';
-import { tokensInUseText } from './validtokens';
 
 function BindForm({ onClose }: { onClose: () => void }) {
   const t = useT();
@@ -68,33 +65,17 @@ function BindForm({ onClose }: { onClose: () => void }) {
 function Unbind({ row: { role, username }, onClose }: { row: RoleRow; onClose: () => void }) {
   const t = useT();
   const resigns = useMe().username === username && role === adminRole;
-  const [inUse, setInUse] = useState<ApiError>();
-  const [force, setForce] = useState(false);
   const unbind = useAction({
-    run: () => unbindRole(role, username, force),
+    run: () => unbindRole(role, username),
     done: t.common.saved,
     stale: [accessKeys.all],
     // All cached permissions are outdated after giving up the administrator role.
     then: () => (resigns ? location.reload() : onClose()),
-    fail: (error) => {
-      if (!(error instanceof ApiError && error.key === 'tokens_need_admin')) return false;
-      setInUse(error);
-      return true;
-    },
   });
   return (
     <Confirm open onClose={onClose} title={t.access.unbind(username, role)} submit={t.common.remove} busy={unbind.isPending} onConfirm={() => unbind.mutate()}>
       <p>{t.access.unbindText}</p>
       {resigns && <p>{t.access.resignText}</p>}
-      {inUse && (
-        <>
-          <p role="alert" className="font-medium text-bad">
-            {tokensInUseText(inUse)}
-          </p>
-          <p>{t.access.tokensNeedAdmin}</p>
-          <Checkbox label={t.access.unbindAnyway} checked={force} onChange={setForce} />
-        </>
-      )}
     </Confirm>
   );
 }

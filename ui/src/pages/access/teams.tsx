@@ -14,7 +14,6 @@ import { SearchInput } from '../../ui/field';
 import { Card, PageHead } from '../../ui/page';
 import { Pager } from '../../ui/pager';
 import { Blank, Loaded, NoMatch, RowSkeleton } from '../../ui/states';
-import { useLastApproverWarning } from './lastapprover';
 import { RoleLinks } from './rolelinks';
 import { SetUpApproval } from '../namespaces/setup';
 import { TeamForm } from './teamform';
@@ -22,12 +21,10 @@ import { listed, Sentences, useTeamTitles } from './teamsentences';
 
 function DeleteTeam({ team: { name, members }, title, onClose }: { team: Team; title: string; onClose: () => void }) {
   const t = useT();
-  const { why, warning } = useLastApproverWarning({ team: name });
   const remove = useAction({ run: () => deleteTeam(name), done: t.teams.removed(title), stale: [accessKeys.all], then: onClose });
   return (
-    <Confirm open onClose={onClose} title={t.teams.remove(title)} submit={t.common.delete} why={why} busy={remove.isPending} onConfirm={() => remove.mutate()}>
+    <Confirm open onClose={onClose} title={t.teams.remove(title)} submit={t.common.delete} busy={remove.isPending} onConfirm={() => remove.mutate()}>
       <p>{t.teams.removeText(members.length)}</p>
-      {warning}
     </Confirm>
   );
 }

@@ -1,8 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
-import type { ApiError } from '../../api/errors';
 import { tokensQuery, type Token } from '../../api/tokens';
 import { useMe } from '../../app/server';
-import { texts, useT } from '../../i18n';
+import { useT } from '../../i18n';
 
 /** Returns the unexpired tokens that the caller may see, or undefined until they are known. */
 export function useValidTokens(): Token[] | undefined {
@@ -25,10 +24,4 @@ export function RemainingTokens({ user }: { user: string }) {
   const words = useT().tokens;
   const names = useTokenNames(user);
   return names && <p className="text-sm wrap-anywhere text-fg-2">{words.remaining(names)}</p>;
-}
-
-/** Names the tokens because of which the server has rejected a change to their creator. */
-export function tokensInUseText({ params: { tokens, nodes } }: ApiError): string {
-  const words = texts().access;
-  return nodes ? words.tokensMayBeInUse(String(tokens), String(nodes)) : words.tokensInUse(String(tokens));
 }

@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Pencil, Undo2 } from 'lucide-react';
 import { useEffect, useState } from 'react';
-import { listChanges, maxUndo, undoChanges, type ChangeEvent } from '../../api/changes';
+import { listChanges, maxUndo, previewOfUndo, undoChanges, type ChangeEvent } from '../../api/changes';
 import { isChangeRequest, type ChangeRequest } from '../../api/changerequests';
 import { ApiError } from '../../api/errors';
 import type { Said } from '../../api/policy';
@@ -208,7 +208,7 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
   const places = [...new Set(events.map(placeOf))];
   const eventsIn = (ns: string) => events.filter((event) => placeOf(event) === ns);
   const tooMany = places.some((ns) => eventsIn(ns).length > maxUndo) && words.tooMany(maxUndo);
-  const preview = usePreviews(tooMany ? [] : places.map((ns) => undoChanges(eventsIn(ns))));
+  const preview = usePreviews(tooMany ? [] : places.map((ns) => previewOfUndo(eventsIn(ns))));
   const needsApproval = (ns: string) => preview.data?.[places.indexOf(ns)]?.requiresApproval ?? false;
   const steps = places.flatMap((ns) => stepsIn(eventsIn(ns), { ...consents[ns]?.said, propose: needsApproval(ns) || undefined }));
   const [direct, proposed] = [false, true].map((asks) => steps.filter((step) => Boolean(step.said.propose) === asks).flatMap((step) => step.events)) as [

@@ -11,7 +11,7 @@ import { createUsers } from '../access/newusers';
 import { keysOf, toSet, valueAt, without } from '../access/pairs';
 import { allOrNothing } from '../access/steps';
 import { rightsIn, type Levels } from './approval';
-import { access, canApprove, isChanged, picksBetween, planStaffing, reversed, saveStaffing } from './staffing';
+import { access, canApprove, isChanged, picksBetween, planStaffing, reversed, saveStaffing, type Staffing } from './staffing';
 
 // There are no teams until an administrator exists, and other machines cannot list them.
 const readTeams = () => teamsQuery.queryFn().catch((error) => (error instanceof ApiError && error.needsAdmin ? [] : Promise.reject(error)));
@@ -99,19 +99,29 @@ export async function savePolicy({ values, changed, before, stored }: Submission
       onFailure(() => saveFields(before));
     }
     await createUsers(newUsers, values.passwords, onFailure);
-    for (const one of staffing) {
+    const save = async (one: Staffing) => {
       await saveStaffing(one);
       onFailure(() => saveStaffing(reversed(one)));
-    }
+    };
     const deleted = staffing.filter((one) => !one.members.length).map((one) => one.name);
-    for (const team of teams.filter(({ name }) => changedLevels.has(name) && !deleted.includes(name))) {
-      const approves = approving.includes(team.name) && changedLevels.get(team.name) === 'rw';
-      await saveTeam(team.name, { rights: [{ ...rightsIn(team, ns, changedLevels), ...(approves && access.approvers) }] });
-      onFailure(() => saveTeam(team.name, { rights: [rightsIn(team, ns, new Map())] }));
-    }
-    // The approval policy comes last, because it names the new users.
+    const saveLevels = async (grantsWrite: boolean) => {
+      for (const team of teams.filter(({ name }) => changedLevels.has(name) && !deleted.includes(name))) {
+        const mayWrite = changedLevels.get(team.name) === 'rw';
+        if (mayWrite !== grantsWrite) continue;
+        await saveTeam(team.name, { rights: [{ ...rightsIn(team, ns, changedLevels), ...(mayWrite && approving.includes(team.name) && access.approvers) }] });
+        onFailure(() => saveTeam(team.name, { rights: [rightsIn(team, ns, new Map())] }));
+      }
+    };
+    // The new approvers gain access before the policy names them, and the former ones lose it afterward. The namespace
+    // thus has an approver after each step.
+    for (const one of staffing.filter(({ join }) => join.length)) await save({ ...one, members: [...one.members, ...one.leave], leave: [] });
+    await saveLevels(true);
     if (changed.required === false) await liftApproval(ns);
     else if (changed.required || changesLists)
       await requireApproval(ns, changed.approvers?.join(','), 'exempt' in changed ? itemsOf(values.exempt).join(',') : undefined);
+    if ('required' in changed || changesLists)
+      onFailure(() => (before.required ? requireApproval(ns, before.approvers.join(','), itemsOf(before.exempt).join(',')) : liftApproval(ns)));
+    for (const one of staffing.filter(({ leave }) => leave.length)) await save({ ...one, join: [] });
+    await saveLevels(false);
   });
 }
