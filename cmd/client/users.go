@@ -118,4 +118,3 @@ func (u Users) Grant(ctx context.Context, p Permission) (warnings []string, err 
 	_, err = Do[any](ctx, u.c, http.MethodPost, permissionPath, p.params(), Warnings(&warnings))
 	return warnings, err
 }
-

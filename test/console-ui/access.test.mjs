@@ -75,7 +75,8 @@ test('a user, a role and a permission are created, explained and deleted', { ski
   await page.goto(at('/access/permissions'));
   await page.getByRole('row', { name: /writers/ }).getByRole('button').click();
   await page.getByRole('dialog', { name: 'Revoke prod:*:* from writers?' }).getByRole('button', { name: 'Remove' }).click();
-  await page.getByRole('dialog').waitFor({ state: 'detached' }); // an open dialog hides the rows from role queries
+  await page.getByRole('button', { name: 'Continue anyway' }).click(); // her script has published a config
+  await page.getByRole('dialog', { name: /^Revoke/, includeHidden: true }).waitFor({ state: 'detached' }); // an open dialog hides the rows from role queries
   await page.getByRole('row', { name: /writers/ }).waitFor({ state: 'detached' });
   await assert.rejects(api(on.server.local, hers).publish('hers.txt', 'again', { tenant: 'prod' }), /403/);
   await page.goto(at('/access/users'));
@@ -101,7 +102,7 @@ test('deleting a user names the tokens that are in use, and offers to transfer t
   await page.getByRole('button', { name: 'Delete user leaver?' }).click();
   const dialog = page.getByRole('dialog');
   await dialog.getByRole('button', { name: 'Delete' }).click();
-  await dialog.getByText('These tokens are in use: cart-app.').waitFor();
+  await dialog.getByRole('alert').getByText('leaver (token cart-app)').waitFor();
   await dialog.getByRole('checkbox', { name: /^Transfer them to me/ }).check();
   await dialog.getByRole('button', { name: 'Delete' }).click();
   await page.getByText(/leaver deleted. These tokens are now yours/).waitFor();

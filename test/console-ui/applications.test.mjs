@@ -27,6 +27,8 @@ async function enter(path, ...rejections) {
   return { page, dialog, press };
 }
 
+const refusalOn = (page) => page.getByRole('dialog', { name: 'This access is still needed' });
+
 async function createToken(username, name, fields) {
   const { secret } = JSON.parse(await (await as(username)).post(`${ext}/token`, { name, ...fields })).data;
   const client = api(on.server.local, secret);
@@ -87,7 +89,9 @@ test('an application is created, rotated and deleted, and its running clients ar
   await press('Close');
   await page.getByRole('button', { name: 'Actions for orders' }).click();
   await page.getByRole('menuitem', { name: 'Delete' }).click();
-  await force('Delete');
+  await press('Delete');
+  await refusalOn(page).getByRole('listitem').filter({ hasText: /orders application.*127\.0\.0\.1 node/ }).waitFor();
+  await press('Continue anyway');
   await page.getByText('No applications yet').waitFor();
   await done(page);
 });
@@ -124,11 +128,12 @@ test('an administrator with a token in use keeps the role, and is deleted with a
   await on.to.post('v1/auth/users', { username: 'founder', password });
   await on.to.post(`${ext}/user/admin`, { username: 'founder' });
   const token = await createToken('founder', 'deploy', { admin: true });
-  const { page, dialog, press } = await enter('/access/roles', /^409 DELETE .*auth\/role$/, /^400 DELETE .*ext\/user$/);
+  const { page, dialog, press } = await enter('/access/roles', /^409 PUT .*ext\/user\/roles$/, /^400 DELETE .*ext\/user$/);
   await page.getByRole('button', { name: 'Remove role ROLE_ADMIN from founder?' }).click();
   await press('Remove');
-  await dialog.getByText('These tokens are in use: deploy.').waitFor();
-  await dialog.getByRole('checkbox', { name: 'Remove the role anyway' }).waitFor();
+  await refusalOn(page).getByText('founder (token deploy)').waitFor();
+  await refusalOn(page).getByRole('button', { name: 'Cancel' }).click();
+  await refusalOn(page).waitFor({ state: 'detached' });
   await press('Cancel');
 
   await visit(page, at('/access/users'));
@@ -139,5 +144,38 @@ test('an administrator with a token in use keeps the role, and is deleted with a
   await press('Delete');
   await page.getByText('founder deleted. These tokens are now yours').waitFor();
   await token.get('v3/auth/user/list', { pageNo: 1, pageSize: 1 }); // requires an administrator
+  await done(page);
+});
+
+test('an application is granted what it lacks in one step, and a change that it would notice needs a confirmation', { skip }, async () => {
+  const permissions = JSON.stringify([{ resource: 'public:*:config/pay.yml', action: 'r' }, { resource: 'old:*:*', action: 'r' }]);
+  const pay = await as('pay', JSON.parse(await on.to.post(`${ext}/application`, { name: 'pay', permissions })).data.password);
+  const read = (dataId) => pay.get('v1/cs/configs', { dataId, group: 'DEFAULT_GROUP' });
+  for (const dataId of ['pay.yml', 'db.yml']) await on.to.publish(dataId, 'a: 1');
+  await read('pay.yml');
+  await assert.rejects(read('db.yml'), /403/);
+
+  const { page, dialog, press } = await enter('/access/applications', /^409 (PUT .*ext\/application|POST .*timeline\/undo)$/);
+  await page.getByRole('button', { name: 'pay', exact: true }).click();
+  const [lacking, used] = ['Lacking permissions', 'Used in the last 35 days'].map((name) => dialog.getByRole('region', { name }));
+  await dialog.getByRole('listitem').filter({ hasText: /old:\*:\*.*not used/ }).waitFor();
+  await used.getByText('config/pay.yml').waitFor();
+  await lacking.getByRole('listitem').filter({ hasText: /config\/db\.yml.*denied/ }).waitFor();
+  await settled(page);
+  assert.deepEqual(await accessibility(page), []);
+  await press('Grant :DEFAULT_GROUP:config/db.yml=r');
+  await used.getByText('config/db.yml').waitFor();
+  await read('db.yml');
+
+  await press('Edit permissions');
+  await dialog.getByRole('checkbox', { name: /config\/pay\.yml/ }).uncheck();
+  await press('Save');
+  await refusalOn(page).getByText(':DEFAULT_GROUP:config/pay.yml=r').waitFor();
+  await refusalOn(page).evaluate((node) => Promise.all(node.getAnimations().map((one) => one.finished))); // the form behind it stays busy
+  assert.deepEqual(await accessibility(page), []);
+  await read('pay.yml');
+  await press('Continue anyway');
+  await lacking.getByText('config/pay.yml').waitFor();
+  await assert.rejects(read('pay.yml'), /403/);
   await done(page);
 });

@@ -280,26 +280,30 @@ test('an approval policy that cannot be saved leaves no account, team or other c
   await done(page);
 });
 
-test('deleting the only approver, as a user or a team, gives a warning', { skip }, async () => {
+test('deleting the only approver, as a user or a team, needs a confirmation', { skip }, async () => {
   for (const [ns, members, approvers] of [['solo', ['sue'], 'sue'], ['duo', ['tim', 'tom'], 'team:duo-leads'], ['spare', ['uma'], 'uma,nacos']]) {
     const passwords = JSON.stringify(Object.fromEntries(members.map((user) => [user, password])));
     const rights = JSON.stringify([{ namespaceId: ns, config: 'rw', naming: 'rw' }]);
     await on.to.put('v3/console/ext/team', { name: `${ns}-leads`, join: JSON.stringify(members), passwords, rights, newNamespaces: `["${ns}"]` });
     await on.to.put('v3/admin/cs/draft/policy', { namespaceId: ns, approvers });
   }
-  const page = await on.open({ allow });
-  const dialog = page.getByRole('dialog');
+  const page = await on.open({ allow: [...allow, /^409 DELETE .*ext\/(user|team)$/] });
+  const dialog = page.getByRole('dialog', { name: /^Delete/ });
+  const refusal = page.getByRole('dialog', { name: 'This access is still needed' });
   await page.goto(at('/teams'));
   await logIn(page);
   await page.getByRole('button', { name: 'New team' }).waitFor();
-  for (const [kind, name, ns] of [['user', 'sue', 'solo'], ['user', 'tim'], ['user', 'uma'], ['team', 'solo-leads', 'solo'], ['team', 'duo-leads', 'duo'], ['team', 'spare-leads']]) {
+  for (const [kind, name, ns] of [['user', 'sue', 'solo'], ['team', 'solo-leads', 'solo'], ['team', 'duo-leads', 'duo'], ['user', 'tim'], ['team', 'spare-leads'], ['user', 'uma']]) {
     await visit(page, at(`${kind === 'user' ? '/access/users' : '/teams'}?q=${name}`));
     await page.getByRole('button', { name: `Delete ${kind} ${name}` }).click();
-    await dialog.getByRole('button', { name: 'Delete', disabled: false }).waitFor();
-    const warnings = ns ? [`After this, nobody can approve change requests in ${ns}. Add another approver to the approval policy first.`] : [];
-    assert.deepEqual(await dialog.getByRole('alert').allTextContents(), warnings, name);
     if (kind === 'team') await dialog.getByText(`The team has ${name === 'duo-leads' ? '2 members' : '1 member'}.`).waitFor();
-    await dialog.getByRole('button', { name: 'Cancel' }).click();
+    await dialog.getByRole('button', { name: 'Delete' }).click();
+    if (ns) {
+      await refusal.getByText(`After this, nobody can approve change requests in ${ns}.`).waitFor();
+      await refusal.getByRole('button', { name: 'Cancel' }).click();
+      await dialog.getByRole('button', { name: 'Cancel' }).click();
+    }
+    await dialog.waitFor({ state: 'detached' });
   }
   await done(page);
 });

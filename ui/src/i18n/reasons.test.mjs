@@ -23,10 +23,10 @@ const go = ['service', 'controller', 'middleware', 'cmd/node']
 const all = (pattern, text = go) => [...text.matchAll(pattern)].map((match) => match[1]);
 
 const keys = new Set([
-  ...all(/(?:\.Keyed|\btokensInUseError)\("(\w+)"[,)]/g),
+  ...all(/\.Keyed\("(\w+)"[,)]/g),
   ...all(/Refuse\([\w.]+, [\w.]+, "(\w+)"/g),
   ...all(/(?:service\.\w+:|Key:|return) "(\w+)"/g, read('controller/dialect/keyed_error.go')),
-  ...['sso_name', 'review_failed', 'review_outdated', 'rolled_back_gets_traffic'], // computed; see the next test
+  ...['access_in_use', 'sso_name', 'review_failed', 'review_outdated', 'rolled_back_gets_traffic'], // computed; see the next test
 ]);
 
 const reasons = new Set([
@@ -42,7 +42,7 @@ test('the Go source computes a key or a reason only in the places that this file
     'Because(conversion.Reason(',
     'Because(reason',
     'Keyed("review_" + string(d.State',
-    'Keyed(key',
+    'Keyed(KeyAccessInUse',
     'Keyed(keySSOName',
     'Keyed(w.Key',
   ]);

@@ -1,0 +1,1 @@
+export{t as CutOffDialog}from"./cutoff2.js";
