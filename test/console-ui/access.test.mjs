@@ -25,7 +25,7 @@ async function enter(path, more = {}) {
 }
 
 test('a user, a role and a permission are created, explained and deleted', { skip }, async () => {
-  const page = await enter('/access/users');
+  const page = await enter('/access/users', { allow: [...allow, /^409 DELETE .*ext\/permission/] });
   const dialog = page.getByRole('dialog');
   await page.getByRole('button', { name: 'New user' }).click();
   await dialog.getByLabel('Username').fill('ada');
