@@ -102,7 +102,7 @@ func (p *namingPart) renderList(t push.Topic, s push.Subscriber) *push.Content {
 	if s.Hidden {
 		return nil
 	}
-	return rpc.NotifyList(p.service.Info(naming.List{Key: naming.Key(t), Clusters: s.Clusters, Consumer: s.Consumer}, s.Unsaid), p.service.ListTime())
+	return rpc.NotifyList(p.service.Info(naming.List{Key: naming.Key(t), Clusters: s.Clusters, Consumer: s.Consumer}, s.Unsaid))
 }
 
 // renderPush returns the payload of the pushes that renderList does not cover.

@@ -109,8 +109,8 @@ func (h *instanceHandlers) list(q *middleware.Request) (any, error) {
 	if err := h.Naming.Known(l.Key); err != nil {
 		return nil, err
 	}
-	at, result := h.Naming.ListTime(), h.Naming.List(l)
-	return h.listResponse(q, naming.AppendHead(q.Scratch(), at), result), nil
+	result := h.Naming.List(l)
+	return h.listResponse(q, naming.AppendHead(q.Scratch(), result.At), result.Answer), nil
 }
 
 // recordQuery records a service query for dependency tracking. If ip is empty, the client's address

@@ -124,10 +124,9 @@ func (h *instanceHandlers) listV2(q *middleware.Request) (any, error) {
 	if err := h.Naming.Known(l.Key); err != nil {
 		return nil, err
 	}
-	listTime := h.Naming.ListTime()
 	result := h.Naming.List(l)
 	head := append(q.Scratch(), envelopeHead...)
-	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: naming.AppendHead(head, listTime), Body: result.Body, Tail: []byte(envelopeTail)}), nil
+	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: naming.AppendHead(head, result.At), Body: result.Body, Tail: []byte(envelopeTail)}), nil
 }
 
 func (h *instanceHandlers) statusesV2(q *middleware.Request) (any, error) {

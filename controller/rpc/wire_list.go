@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/pharos-registry/pharos/controller/internal/deflate"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
@@ -23,17 +22,10 @@ const (
 	minCompressedList = 4 << 10
 )
 
-// datedList is an instance list with its lastRefTime.
-type datedList struct {
-	*naming.Answer
-
-	at time.Time
-}
-
 // listPush is the source of a push of an instance list. Its recipients share the request ID, so it is
 // encoded once for each kind of client.
 type listPush struct {
-	datedList
+	naming.DatedList
 	encoded sync.Map // from pushEncoding to [][]byte
 }
 
@@ -47,24 +39,22 @@ func Notify(info []byte) (kind string, fields []byte) {
 
 // NotifyList is like Notify, for a result of [naming.Service.Info], which it does not copy. It
 // implements push.Options.List.
-func NotifyList(list *naming.Answer, now time.Time) *push.Content {
-	// Some clients accept only lists with a newer timestamp, and may have fetched the old list in this
-	// same millisecond.
-	source := &listPush{datedList: datedList{list, now.Add(time.Millisecond)}}
+func NotifyList(list naming.DatedList) *push.Content {
+	source := &listPush{DatedList: list.ForPush()}
 	return &push.Content{Type: typeNotify, Body: list.Body, Source: source, Empty: len(list.Hosts) == len("[]")}
 }
 
 // listResponse returns the fields of a response with an instance list.
-func (c *Call) listResponse(list *naming.Answer) rawParts {
-	c.list = list
-	return c.Conn.listFields(datedList{list, c.Conn.server.o.Naming.ListTime()})
+func (c *Call) listResponse(list naming.DatedList) rawParts {
+	c.list = list.Answer
+	return c.Conn.listFields(list)
 }
 
 // listFields returns the serviceInfo field. The hosts are a separate part, so that compress can replace
 // them with their shared compressed form.
-func (c *Conn) listFields(l datedList) rawParts {
+func (c *Conn) listFields(l naming.DatedList) rawParts {
 	start := cap(l.Body) - cap(l.Hosts) // Hosts is a subslice of Body, so this is its position
-	head := naming.AppendHead(append(make([]byte, 0, 48), listField...), l.at)
+	head := naming.AppendHead(append(make([]byte, 0, 48), listField...), l.At)
 	return rawParts{head, l.Body[:start], l.Hosts, c.adaptList(l.Body[start+len(l.Hosts):])}
 }
 
@@ -94,7 +84,7 @@ func (c *Conn) encodePush(m *push.Content) [][]byte {
 	encoding := pushEncoding{c.v3, c.stream.AcceptsGzip()}
 	parts, ok := list.encoded.Load(encoding)
 	if !ok {
-		fields := append(c.listFields(list.datedList), []byte(namingModuleField))
+		fields := append(c.listFields(list.DatedList), []byte(namingModuleField))
 		parts, _ = list.encoded.LoadOrStore(encoding, compress(c.stream, list.Answer, wire.EncodePush(m.Type, c.server.o.Self, m.Seq, fields)))
 	}
 	return parts.([][]byte)

@@ -81,7 +81,7 @@ func TestFullResponseCacheAcceptsNewQueries(t *testing.T) {
 	publish(t, s, "conn", "s", 1)
 	for i := range 100 {
 		q := naming.List{Key: keyOf("s"), Clusters: strings.Repeat("c", i)}
-		if first := s.Info(q, false); first != s.Info(q, false) {
+		if first := s.Info(q, false); first.Answer != s.Info(q, false).Answer {
 			t.Fatalf("query %d was rendered twice", i)
 		}
 	}

@@ -89,7 +89,7 @@ func TestUnusedViewsAreEvicted(t *testing.T) {
 		s.Connect("provider", "10.0.0.1")
 		var views [3]*naming.View
 		var lists [3]*naming.Answer
-		listed := func(i int) *naming.Answer { return s.List(naming.List{Key: keyOf("s" + strconv.Itoa(i))}) }
+		listed := func(i int) *naming.Answer { return s.List(naming.List{Key: keyOf("s" + strconv.Itoa(i))}).Answer }
 		viewed := func(i int) *naming.View { return s.View(keyOf("s" + strconv.Itoa(i))) }
 		for i := range lists {
 			publishService(t, s, i)

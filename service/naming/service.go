@@ -173,32 +173,18 @@ type List struct {
 	Consumer    string // the caller's IP, for label selectors
 }
 
-// ListTime returns the lastRefTime of an instance list. Some SDKs discard a list with a lower value
-// than the previous one, so it does not go backward when a clock is set or a client changes nodes.
-func (s *Service) ListTime() time.Time { return s.revisions.Now() }
-
 // List returns the instances of a service as JSON. An unknown service yields an empty list.
-func (s *Service) List(q List) *Answer {
-	return s.View(q.Key).response(listQuery{clusters: q.Clusters, healthyOnly: q.HealthyOnly, cacheMillis: s.switches.load().PushCacheMillis}, q.Consumer, s.labels)
+func (s *Service) List(q List) DatedList {
+	return s.datedList(q.Key, listQuery{clusters: q.Clusters, healthyOnly: q.HealthyOnly}, q.Consumer)
 }
 
 // PushData returns the JSON payload of a UDP push.
 func (s *Service) PushData(k Key, clusters, consumer string) []byte {
-	return s.pushPayload(k, listQuery{clusters: clusters}, consumer)
-}
-
-// pushPayload reads the time before the list, so that an outdated list is not dated after its successor.
-func (s *Service) pushPayload(k Key, q listQuery, consumer string) []byte {
-	now := s.ListTime()
-	q.push = true
-	q.cacheMillis = s.switches.load().PushCacheMillis
-	return s.View(k).response(q, consumer, s.labels).pushPayload(now)
+	return s.datedList(k, listQuery{clusters: clusters, push: true}, consumer).pushPayload()
 }
 
 // Info returns the instance list in the gRPC format, where the service name has no group prefix.
 // omitClusters drops the clusters field, for a request that did not have it.
-func (s *Service) Info(q List, omitClusters bool) *Answer {
-	return s.View(q.Key).response(listQuery{
-		clusters: q.Clusters, healthyOnly: q.HealthyOnly, stream: true, omitClusters: omitClusters, cacheMillis: s.switches.load().PushCacheMillis,
-	}, q.Consumer, s.labels)
+func (s *Service) Info(q List, omitClusters bool) DatedList {
+	return s.datedList(q.Key, listQuery{clusters: q.Clusters, healthyOnly: q.HealthyOnly, stream: true, omitClusters: omitClusters}, q.Consumer)
 }

@@ -1,7 +1,5 @@
 package naming
 
-import "time"
-
 // Followed reports whether k has subscribers.
 func (r *Registry) Followed(k Key) bool {
 	e := r.entry(k)
@@ -53,11 +51,8 @@ type Caller struct {
 // EmptyPush returns a push payload without instances, for a subscriber that is not allowed to see
 // them.
 func (s *Service) EmptyPush(k Key, clusters string, stream, omitClusters bool) []byte {
-	return emptyPush(k, s.ListTime(), listQuery{clusters: clusters, stream: stream, omitClusters: omitClusters, cacheMillis: s.switches.load().PushCacheMillis})
-}
-
-func emptyPush(k Key, now time.Time, q listQuery) []byte {
-	v := View{Key: k, Grouped: k.Grouped()}
-	q.push = true
-	return v.response(q, "", nil).pushPayload(now)
+	_, at := s.datedView(k)
+	empty := View{Key: k, Grouped: k.Grouped()}
+	q := listQuery{clusters: clusters, push: true, stream: stream, omitClusters: omitClusters, cacheMillis: s.switches.load().PushCacheMillis}
+	return DatedList{empty.response(q, "", nil), at}.pushPayload()
 }

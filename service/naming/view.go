@@ -29,6 +29,9 @@ type View struct {
 
 	digest atomic.Uint64 // 0 until computed
 
+	listTime        atomic.Int64 // the lowest lastRefTime of its lists; 0 until one is requested
+	earlierListTime int64        // the highest listTime of the service's earlier Views
+
 	mu        sync.Mutex // guards the following fields
 	hosts     []byte     // the JSON of all instances, comma-separated
 	hostEnds  []int      // the end offset of each instance in hosts
@@ -66,12 +69,18 @@ func (e *entry) currentView() *View {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	return e.currentViewLocked()
+}
+
+// currentViewLocked is like currentView, but e.mu must be held.
+func (e *entry) currentViewLocked() *View {
 	if v := e.view.Load(); v != nil {
 		return v
 	}
 	v := e.buildView(e.canary, e.overlay, func(reg *registration) *Instance { return reg.effective.Load() })
 	if e.lastView != nil {
 		v.prev = e.lastView.retire()
+		v.earlierListTime = max(e.lastView.earlierListTime, e.lastView.listTime.Load())
 	}
 	e.lastView = v
 	e.view.Store(v)

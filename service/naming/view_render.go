@@ -40,15 +40,6 @@ func AppendHead(b []byte, now time.Time) []byte {
 	return append(b, ',')
 }
 
-// pushPayload returns a complete copy of the list for a push at the time now. The time is not cached with
-// the list, because an SDK warns of a push that is older than the response to its latest poll.
-func (a *Answer) pushPayload(now time.Time) []byte {
-	// Some clients accept only lists with a newer timestamp, and may have fetched the old list
-	// in this same millisecond.
-	b := AppendHead(make([]byte, 0, headLen+len(a.Body)), now.Add(time.Millisecond))
-	return append(b, a.Body...)
-}
-
 // response returns the rendered instance list for q. It caches the result unless the list depends on the
 // consumer's labels or q.clusters is very long. Callers must not modify the result.
 func (v *View) response(q listQuery, consumer string, labels Labels) *Answer {
