@@ -157,6 +157,34 @@ func TestShrunkAtExactlyHalfRequiresInstanceLoss(t *testing.T) {
 	})
 }
 
+func TestSurgeDeploymentIsNotALoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newFixture(t)
+		names := []string{"replaced", "reverted", "alternating", "scaled", "pair"}
+		for _, name := range names {
+			l.setInstances(name, 0, 1, healthy)
+		}
+		faketime.Pass(20 * time.Second)
+		l.setInstances("pair", 1, 2, healthy) // the second replica starts a little later
+		faketime.Pass(5 * time.Minute)
+		for _, name := range names[:4] {
+			l.setInstances(name, 1, 2, healthy)
+		}
+		faketime.Pass(3 * time.Minute)
+		l.setInstances("replaced", 0, 1, deregistered)
+		l.setInstances("reverted", 1, 2, deregistered)
+		l.setInstances("alternating", 0, 1, deregistered)
+		l.setInstances("pair", 1, 2, deregistered)
+		l.expect(t, 20*time.Minute, "firing service_shrunk pair")
+
+		l.setInstances("alternating", 0, 1, healthy) // the next deployment reuses the first address
+		faketime.Pass(3 * time.Minute)
+		l.setInstances("alternating", 1, 2, deregistered)
+		l.setInstances("scaled", 1, 2, deregistered) // by now, two instances are usual
+		l.expect(t, 5*time.Minute, "firing service_shrunk scaled")
+	})
+}
+
 func TestSilenceAndRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newFixture(t)

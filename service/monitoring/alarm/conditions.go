@@ -120,7 +120,7 @@ var conditionTable = append([]Condition{
 			"Check the last deployment and the hosts of the missing instances, or add instances. To change the threshold, open the service in the console and select Set objective.",
 			"检查最近一次发布和缺失实例所在的主机，或增加实例。如需调整阈值，请在控制台打开该服务并点击“设置目标”。",
 		},
-		Meaning:   "Too few instances of a service are serving, compared with its usual count. The usual count is the peak number of serving instances in the last hour, or the number of enabled instances with a weight above 0 if that is higher. One hour after instances leave, the smaller count therefore becomes the usual count.",
+		Meaning:   "Too few instances of a service are serving, compared with its usual count. The usual count is the peak number of serving instances in the last hour, or the number of enabled instances with a weight above 0 if that is higher. The peak omits the extra instances of a deployment that at most doubles the count for up to 15 minutes. One hour after instances leave, the smaller count becomes the usual count.",
 		Threshold: "By default, half of the usual count or less. Set the percentage with `minShare` in the service's objective; `atMinShare` also fires the alarm at exactly that percentage. Exactly that percentage counts only if instances failed or left, not if they were disabled or a deployment replaced them all.",
 	},
 	{

@@ -25,7 +25,9 @@ func populatedEntry() fileEntry {
 			fill(v.Elem())
 		case reflect.Struct:
 			for _, field := range v.Fields() {
-				fill(field)
+				if field.CanSet() { // unexported fields are not saved
+					fill(field)
+				}
 			}
 		case reflect.Slice:
 			v.Set(reflect.MakeSlice(v.Type(), 2, 2))

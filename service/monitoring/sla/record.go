@@ -25,6 +25,8 @@ type record struct {
 	Ended     bool             // the service is no longer in use, and is not measured until it serves again
 
 	Attendance uint16 // attended, unattended or neglected
+
+	surge surge // not saved
 }
 
 // serviceFailures is the part of a record that is allocated only after the first failure or
@@ -95,10 +97,13 @@ func (r *record) update(c *clock, current []*naming.Instance, scratch []instance
 		r.Instances = nil // reallocate without excess capacity
 	}
 	r.Instances = append(r.Instances[:0], scratch...)
+	if r.Serving > wasServing {
+		r.surge.noteRise(max(wasServing, r.recentPeak(c.Now)), c.Now)
+	}
 	if r.Serving < wasServing {
-		t := r.ensureFailures()
-		t.Peaks = slices.DeleteFunc(t.Peaks, func(p peak) bool { return p.Serving <= wasServing || p.Until <= c.Now })
-		t.Peaks = append(t.Peaks, peak{wasServing, c.Now + peakWindow})
+		t, usual := r.ensureFailures(), r.surge.countBeforeDrop(wasServing, r.Serving, c.Now)
+		t.Peaks = slices.DeleteFunc(t.Peaks, func(p peak) bool { return p.Serving <= usual || p.Until <= c.Now })
+		t.Peaks = append(t.Peaks, peak{usual, c.Now + peakWindow})
 	}
 	switch {
 	case r.Serving > 0:
@@ -218,15 +223,18 @@ func (r *record) endOutage(c *clock) {
 
 // usualCount returns how many instances are expected to serve: the greater of r.Wanted and the
 // recent peak number of serving instances.
-func (r *record) usualCount(now Seconds) uint32 {
+func (r *record) usualCount(now Seconds) uint32 { return max(r.recentPeak(now), r.Wanted) }
+
+// recentPeak returns the highest count from which Serving has dropped within peakWindow, or 0.
+func (r *record) recentPeak(now Seconds) uint32 {
 	if r.Trouble != nil {
 		for _, p := range r.Trouble.Peaks {
 			if p.Until > now {
-				return max(p.Serving, r.Wanted)
+				return p.Serving
 			}
 		}
 	}
-	return r.Wanted
+	return 0
 }
 
 // departedCount returns the number of recorded instances that are no longer registered.
