@@ -36,6 +36,7 @@ func prometheusTargets(t *testing.T, mode settings.AuthMode) map[string][]string
 	g.login(t, "admin", "nacos")
 	for name, resource := range map[string]string{
 		"one service": ":G:naming/mine", "one group": ":G:naming/*", "one namespace": "dev:*:*", "configs": ":*:config/*", "no role": "",
+		"discovery": ":*:discovery/mine",
 	} {
 		if err := n.auth.service.CreateUser(ctx, name, testPassword); err != nil {
 			t.Fatal(err)
@@ -95,7 +96,7 @@ func TestPrometheusTargetsAreFilteredByPermission(t *testing.T) {
 	t.Parallel()
 	all := []string{"192.0.2.1:1", "192.0.2.2:1", "192.0.2.3:1", "192.0.2.4:1"}
 	everybody := map[string][]string{}
-	for _, caller := range []string{"anonymous", "admin", "one service", "one group", "one namespace", "configs", "no role"} {
+	for _, caller := range []string{"anonymous", "admin", "one service", "one group", "one namespace", "configs", "no role", "discovery"} {
 		everybody[caller] = all
 	}
 	for _, c := range []struct {
@@ -104,7 +105,7 @@ func TestPrometheusTargetsAreFilteredByPermission(t *testing.T) {
 	}{
 		{settings.AuthEnforce, map[string][]string{
 			"anonymous": nil, "admin": all, "one service": {"192.0.2.1:1"}, "one group": {"192.0.2.1:1", "192.0.2.2:1"},
-			"one namespace": {"192.0.2.4:1"}, "configs": {}, "no role": {},
+			"one namespace": {"192.0.2.4:1"}, "configs": {}, "no role": {}, "discovery": {"192.0.2.1:1", "192.0.2.3:1"},
 		}},
 		{settings.AuthObserve, everybody},
 		{settings.AuthOff, everybody},

@@ -13,7 +13,7 @@ import (
 
 // PrometheusRoutes returns the routes that expose instances to Prometheus HTTP service discovery.
 func PrometheusRoutes(d Deps) []middleware.Route {
-	read := middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Each: true, Basic: true}
+	read := middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Discovery: true, Each: true, Basic: true}
 	rows := []middleware.Route{
 		{Method: http.MethodGet, Path: "/prometheus", Do: prometheusTargets(d, func(*middleware.Request, naming.Key) bool { return true })},
 		{Method: http.MethodGet, Path: "/prometheus/namespaceId/:ns", Do: prometheusTargets(d, func(q *middleware.Request, k naming.Key) bool {
@@ -41,7 +41,7 @@ func prometheusTargets(d Deps, match func(*middleware.Request, naming.Key) bool)
 		all := []target{}
 		for _, v := range d.Naming.Views(func(k naming.Key) bool { return match(q, k) && q.Sees(k.Resource()) && !d.isHidden(q, k) }) {
 			for _, i := range v.Instances {
-				all = append(all, targetOf(i))
+				all = append(all, targetOf(v.Key, i))
 			}
 		}
 		b, err := dialect.JSON(all)
@@ -49,15 +49,16 @@ func prometheusTargets(d Deps, match func(*middleware.Request, naming.Key) bool)
 	}
 }
 
-func targetOf(i *naming.Instance) target {
-	t := target{
-		Targets: []string{net.JoinHostPort(i.IP, strconv.Itoa(int(i.Port)))},
-		Labels:  map[string]string{"__meta_clusterName": i.Cluster},
-	}
+func targetOf(k naming.Key, i *naming.Instance) target {
+	labels := map[string]string{"__meta_clusterName": i.Cluster}
 	for p := range i.Metadata.All {
-		t.Labels[labelName(p.Name)] = p.Value
+		labels[labelName(p.Name)] = p.Value
 	}
-	return t
+	// These come last, so that an instance cannot pose as another service through its metadata.
+	labels["__meta_namespaceId"] = k.Namespace
+	labels["__meta_groupName"] = k.Group
+	labels["__meta_serviceName"] = k.Service
+	return target{[]string{net.JoinHostPort(i.IP, strconv.Itoa(int(i.Port)))}, labels}
 }
 
 // labelName converts a metadata key to a valid Prometheus label name. Prometheus rejects the whole
