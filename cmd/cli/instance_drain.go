@@ -17,15 +17,12 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// defaultDrainWait ends a drain before nginx does, whose default read timeout is 60 seconds.
-const defaultDrainWait = 55 * time.Second
-
 func drainAddressCommand() *Command {
 	return &Command{
 		Name: "instance drain", Args: "IP[:PORT]", Summary: "Take an address out of all its services, and wait until callers stop using it", Run: drainAddress,
 		Flags: func(f *flag.FlagSet) {
 			f.Duration("grace", rollout.DefaultDrainGrace*time.Second, "how long to wait for callers' caches after all subscribers have acknowledged")
-			f.Duration("wait", defaultDrainWait, "time limit for the drain, including --grace; exceeding it exits with code 7")
+			f.Duration("wait", rollout.DefaultDrainTimeout*time.Second, "time limit for the drain, including --grace; exceeding it exits with code 7")
 			f.Bool("force", false, "also drain the last serving instance of a service or a subscribed cluster; with --keep, also an address without instances")
 			f.Bool("keep", false, "keep the address out until --undo, also through restarts; otherwise the drain ends with the process, or after 10 minutes")
 			f.Bool("undo", false, "end the drain, whether it is kept or not")

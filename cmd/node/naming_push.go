@@ -40,6 +40,7 @@ func (p *namingPart) openPush() {
 		}
 	})
 	p.service.OnSubscribe(func(s naming.Subscriber) { p.hub.Subscribed(push.Topic(s.Key), s.ClientID) })
+	p.service.OnPoll(func(k naming.Key, id, clusters string) { p.hub.Polled(push.Topic(k), id, clusters) })
 	p.env.loops = append(p.env.loops, p.hub.Run, func(ctx context.Context) error { return p.serveUDP(ctx, server) })
 	p.registerPushMetrics()
 }

@@ -162,13 +162,54 @@ func TestDrainWaitsForAcknowledgments(t *testing.T) {
 	}
 }
 
+// The in-memory network has no UDP, so these callers get a list only by polling.
+func TestPollCountsAsDelivery(t *testing.T) {
+	for _, n := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			l, a, b, c := startNodes(t, n)
+			registerHTTP(t, a, "", "web", leavingIP, stayingIP)
+			registerHTTP(t, a, "", "other", stayingIP)
+			subscribeOverHTTP(t, a, "10.9.0.1", "web")
+			subscribeOverHTTP(t, a, "10.9.0.2", "web")
+
+			done := startDrain(t, b, "", "port=80&grace=1&timeout=5")
+			expectListed(t, l, "", "web", stayingIP)
+			subscribeOverHTTP(t, c, "10.9.0.1", "web")
+			subscribeOverHTTP(t, c, "10.9.0.2", "other")
+			(<-done).expect(t, http.StatusConflict, leavingIP+`:80: subscriptions without an acknowledgment: 1, from 10.9.0.2 (reports the name \"shop\")"`, 5)
+
+			// With the defaults, a caller may poll a whole interval later.
+			done = startDrain(t, b, "", "")
+			faketime.Pass(11 * time.Second)
+			subscribeOverHTTP(t, c, "10.9.0.1", "web")
+			subscribeOverHTTP(t, b, "10.9.0.2", "web")
+			(<-done).expect(t, http.StatusOK, "web", 56)
+		})
+	}
+}
+
+func TestPollConfirmsADrainPlan(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, a, b, c := startNodes(t, 3)
+		registerHTTP(t, a, "", "web", leavingIP, stayingIP)
+		subscribeOverHTTP(t, a, "10.9.0.1", "web")
+		subscribeOverHTTP(t, a, "10.9.0.2", "web")
+		sendAs(t, b, "", startDrainPlan)
+		expectDrainPlan(t, b, "DEFAULT", `"pending":2`, "0")
+		subscribeOverHTTP(t, c, "10.9.0.1", "web")
+		expectDrainPlan(t, b, "DEFAULT", `"pending":1,"addresses":["10.9.0.2"]`, "0")
+		subscribeOverHTTP(t, b, "10.9.0.2", "web")
+		expectDrainPlan(t, b, "DEFAULT", "settling", "0")
+	})
+}
+
 func TestDrainKeepsTheLastInstanceServing(t *testing.T) {
 	for _, n := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			l, a, b, _ := startNodes(t, n)
 			registerHTTP(t, a, "", "single", leavingIP)
 			registerHTTP(t, a, "", "web", leavingIP, stayingIP)
-			(<-startDrain(t, b, "", "")).expect(t, http.StatusConflict, "it still serves single, where", 60)
+			(<-startDrain(t, b, "", "")).expect(t, http.StatusConflict, "it still serves single, where", 58)
 			expectListed(t, l, "", "single", leavingIP)
 			expectListed(t, l, "", "web", stayingIP)
 

@@ -105,11 +105,10 @@ func (h *instanceHandlers) list(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	h.subscribe(q, &l, port, f.Optional("app", ""))
-	if err := h.Naming.Known(l.Key); err != nil {
+	result, err := h.poll(q, &l, port, f.Optional("app", ""))
+	if err != nil {
 		return nil, err
 	}
-	result := h.Naming.List(l)
 	return h.listResponse(q, naming.AppendHead(q.Scratch(), result.At), result.Answer), nil
 }
 
@@ -122,15 +121,16 @@ func (d *Deps) recordQuery(q *middleware.Request, k naming.Key, ip, app string) 
 	d.Queries.Service(k, ip, app)
 }
 
-// subscribe records a list query, and subscribes the caller to UDP pushes if it supplied an address
-// and a port.
-func (h *instanceHandlers) subscribe(q *middleware.Request, l *naming.List, port int, app string) {
+// poll records a list query and returns its result. It subscribes the caller to UDP pushes if the
+// caller supplied an address and a port.
+func (h *instanceHandlers) poll(q *middleware.Request, l *naming.List, port int, app string) (naming.DatedList, error) {
 	h.recordQuery(q, l.Key, l.Consumer, app)
-	if port > 0 && port <= 65535 && l.Consumer != "" {
-		h.Naming.Subscribe(naming.Subscriber{
-			Key: l.Key, IP: l.Consumer, Port: uint16(port), Clusters: l.Clusters, App: app, Agent: form.Agent(q), By: q.Caller(),
-		})
+	if port <= 0 || port > 65535 || l.Consumer == "" {
+		return h.Naming.Poll(*l, nil)
 	}
+	return h.Naming.Poll(*l, &naming.Subscriber{
+		Key: l.Key, IP: l.Consumer, Port: uint16(port), Clusters: l.Clusters, App: app, Agent: form.Agent(q), By: q.Caller(),
+	})
 }
 
 func (h *instanceHandlers) statuses(q *middleware.Request) (any, error) {

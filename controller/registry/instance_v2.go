@@ -120,11 +120,10 @@ func (h *instanceHandlers) listV2(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	h.subscribe(q, &l, port, f.Optional("app", ""))
-	if err := h.Naming.Known(l.Key); err != nil {
+	result, err := h.poll(q, &l, port, f.Optional("app", ""))
+	if err != nil {
 		return nil, err
 	}
-	result := h.Naming.List(l)
 	head := append(q.Scratch(), envelopeHead...)
 	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: naming.AppendHead(head, result.At), Body: result.Body, Tail: []byte(envelopeTail)}), nil
 }

@@ -196,6 +196,26 @@ func (s *Service) OnSubscribe(fn func(Subscriber)) {
 // address is not an IP and a nonzero port, or the subscription exceeds a limit.
 func (s *Service) Subscribe(sub Subscriber) { s.subscriptions.Subscribe(sub) }
 
+// OnPoll registers fn to be called when Poll is about to read the list for a UDP subscriber. fn must
+// not block, or retain k and clusters. Call OnPoll before Run.
+func (s *Service) OnPoll(fn func(k Key, clientID, clusters string)) { s.subscriptions.onPoll = fn }
+
+// Poll returns the list q for an HTTP client, or the error of Known. It first passes sub to
+// Subscribe, unless sub is nil.
+func (s *Service) Poll(q List, sub *Subscriber) (DatedList, error) {
+	var clientID string
+	if sub != nil {
+		clientID = s.subscriptions.Subscribe(*sub)
+	}
+	if err := s.Known(q.Key); err != nil {
+		return DatedList{}, err
+	}
+	if clientID != "" && s.subscriptions.onPoll != nil {
+		s.subscriptions.onPoll(q.Key, clientID, q.Clusters)
+	}
+	return s.List(q), nil
+}
+
 // Follow subscribes a connection to the service and clusters in sub. It replaces the connection's
 // previous subscription to that service.
 func (s *Service) Follow(id string, sub Subscriber) error { return s.subscriptions.Follow(id, sub) }

@@ -13,8 +13,9 @@ import (
 type subscriptionService struct {
 	*Registry
 	switches     *switchStore
-	maySubscribe func(user string, k Key) bool // nil allows all subscriptions
-	hooks        []func(Subscriber)            // called for each new subscription
+	maySubscribe func(user string, k Key) bool          // nil allows all subscriptions
+	hooks        []func(Subscriber)                     // called for each new subscription
+	onPoll       func(k Key, clientID, clusters string) // see Service.OnPoll; may be nil
 }
 
 // Subscriber describes a client's subscription to a service.
@@ -111,20 +112,24 @@ func (s *subscription) subscriber() Subscriber {
 	}
 }
 
-// Subscribe adds or renews the subscription of a client that receives pushes over UDP.
-func (s *subscriptionService) Subscribe(sub Subscriber) {
+// Subscribe adds or renews the subscription of a client that receives pushes over UDP. It returns
+// the client's ID, or "" if the client is not subscribed.
+func (s *subscriptionService) Subscribe(sub Subscriber) (clientID string) {
 	sw := s.switches.load()
 	if sub.Port == 0 || !sw.Push || !sw.supportsUDPPush(sub.Agent) || len(sub.Clusters)+max(len(sub.App), len(sub.By.App))+len(sub.Agent) > maxSubscriptionBytes {
-		return
+		return ""
 	}
 	if _, err := netip.ParseAddr(sub.IP); err != nil { // pushes need an IP address, not a host name
-		return
+		return ""
 	}
 	var buf [64]byte
 	now := lease.Now()
 	c := s.lockClient(appendClientID(buf[:0], sub.IP, sub.Port, true))
 	c.lastActive.Store(now)
 	added := s.subscribe(c, &sub)
+	if len(c.subs) < maxSubscriptions || s.findSubscription(c, sub.Key, sub.Clusters) != nil {
+		clientID = c.id
+	}
 	s.wheel.scheduleClient(c, now+idleClientTimeout.Milliseconds())
 	c.mu.Unlock()
 	if added {
@@ -132,6 +137,7 @@ func (s *subscriptionService) Subscribe(sub Subscriber) {
 			fn(sub)
 		}
 	}
+	return clientID
 }
 
 // subscribe adds a subscription and reports whether it did; if so, it overwrites *sub with the

@@ -14,7 +14,7 @@ const (
 	maxSampledAddresses = 10
 )
 
-// Delivery reports which subscribers have not yet acknowledged a plan's final weights.
+// Delivery reports which subscribers have not yet acknowledged or polled a plan's final weights.
 type Delivery struct {
 	Subscribers int      `json:"subscribers"`
 	Pending     int      `json:"pending"`
@@ -25,6 +25,7 @@ type Delivery struct {
 // nodeDelivery is the response of one node.
 type nodeDelivery struct {
 	Delivery
+	receipts
 
 	Pollers        overlap.IDs `json:"pollers,omitempty"`        // the HTTP subscribers
 	PendingPollers overlap.IDs `json:"pendingPollers,omitempty"` // those that are pending
@@ -52,12 +53,22 @@ func (s *Service) queryDelivery(ctx context.Context, k naming.Key, plans []Plan)
 	responses, statuses := s.deliveryQuery.All(ctx, q)
 	d.SilentNodes = statuses.Unresponsive()
 	var pollers, pendingPollers overlap.IDs
-	for _, a := range responses {
-		d.Subscribers += a.Value.Subscribers - pollers.Merge(a.Value.Pollers)
-		d.Pending += a.Value.Pending - pendingPollers.Merge(a.Value.PendingPollers)
-		d.SilentNodes += a.Value.SilentNodes
-		d.Addresses = sampleAddresses(append(d.Addresses, a.Value.Addresses...))
+	var all receipts
+	for i := range responses {
+		node := &responses[i].Value
+		d.Subscribers += node.Subscribers - pollers.Merge(node.Pollers)
+		d.Pending += node.Pending - pendingPollers.Merge(node.PendingPollers)
+		d.SilentNodes += node.SilentNodes
+		all.merge(node.receipts)
+		if len(node.Waiting) == 0 { // a node of 0.9.0 reports only addresses
+			d.Addresses = append(d.Addresses, node.Addresses...)
+		}
 	}
+	d.Pending -= all.dropServed(pendingPollers)
+	for i := range all.Waiting {
+		d.Addresses = append(d.Addresses, all.Waiting[i].Address)
+	}
+	d.Addresses = sampleAddresses(d.Addresses)
 	return d
 }
 
@@ -69,7 +80,9 @@ func (s *Service) localDelivery(q deliveryRequest) (d nodeDelivery) {
 	s.o.Naming.Followers(q.Key, func(f naming.Follower) {
 		d.Pollers = appendPoller(d.Pollers, q.Key, f.ClientID, f.Clusters)
 		d.Subscribers++
-		if !hasAcked(f.ClientID, f.Clusters) {
+		hasList := hasAcked(f.ClientID, f.Clusters)
+		d.add(q.Key, &f, hasList)
+		if !hasList {
 			d.Pending, d.Addresses = d.Pending+1, append(d.Addresses, f.By.Address)
 			d.PendingPollers = appendPoller(d.PendingPollers, q.Key, f.ClientID, f.Clusters)
 		}

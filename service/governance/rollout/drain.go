@@ -3,6 +3,7 @@ package rollout
 import (
 	"cmp"
 	"context"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,12 +25,17 @@ const (
 
 // Defaults of a DrainRequest, in seconds.
 const (
-	DefaultDrainGrace   = cacheGraceSeconds
-	DefaultDrainTimeout = 60
+	DefaultDrainGrace = cacheGraceSeconds
+	// DefaultDrainTimeout leaves time for a 1.x SDK's next poll, which is due within 10 seconds. It ends a
+	// drain before nginx does, whose default read timeout is 60 seconds.
+	DefaultDrainTimeout = 58
 )
 
 // leaseRenewalInterval is how often a drain contacts the nodes during its grace period.
 const leaseRenewalInterval = time.Second
+
+// maxDrainOverrun is how long after the timeout a round may still wait for other nodes.
+const maxDrainOverrun = 500 * time.Millisecond
 
 // DrainTarget selects the instances of one process.
 type DrainTarget struct {
@@ -108,6 +114,18 @@ func (t *DrainTarget) hosts() (all []naming.Host) {
 	return all
 }
 
+// address returns the target as the command line accepts it: IP, IP:PORT or IP:PORT,PORT.
+func (t *DrainTarget) address() string {
+	var ports []string
+	for _, h := range t.hosts() {
+		if h.Port == 0 {
+			return t.IP
+		}
+		ports = append(ports, strconv.Itoa(int(h.Port)))
+	}
+	return net.JoinHostPort(t.IP, strings.Join(ports, ","))
+}
+
 func compareKeys(a, b naming.Key) int {
 	return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Service, b.Service))
 }
@@ -157,8 +175,8 @@ func (s *Service) findServices(t *DrainTarget) (keys []naming.Key, skipped *serv
 	case skipped != nil:
 		err = service.Errorf(service.BadParam, "%s", skipped.Message).Because("drain_persistent", "name", skipped.Params["services"])
 	default:
-		err = service.Errorf(service.NotFound, "no instance at %s in a service that you may write; check the address, the namespace and the permissions", t.IP).
-			Because("no_instance_matches", "name", t.IP).At("ip")
+		err = service.Errorf(service.NotFound, "no instance at %s in a service that you may write; check the address, the namespace and the permissions", t.address()).
+			Because("no_instance_matches", "name", t.address()).At("ip")
 	}
 	return keys, skipped, err
 }
@@ -199,7 +217,7 @@ func (s *Service) PreviewDrain(ctx context.Context, t DrainTarget) (DrainResult,
 		names := formatServices(last)
 		result.Warnings = append(result.Warnings, service.Warning{
 			Key: "drain_last", Params: map[string]string{"services": names},
-			Message: t.IP + " cannot be drained now, because no other instance can take over in " + names + "; start one in the same cluster, or force the drain",
+			Message: t.address() + " cannot be drained now, because no other instance can take over in " + names + "; start one in the same cluster, or force the drain",
 		})
 	}
 	return result, nil
@@ -242,11 +260,13 @@ func (s *Service) DrainAddress(ctx context.Context, r DrainRequest) (DrainResult
 func (d *addressDrain) run(ctx context.Context, skipped *service.Warning) (DrainResult, error) {
 	timeout := time.NewTimer(time.Duration(d.r.Timeout) * time.Second)
 	defer timeout.Stop()
+	rounds, cancel := context.WithTimeout(ctx, time.Duration(d.r.Timeout)*time.Second+maxDrainOverrun)
+	defer cancel()
 	for {
 		if !d.s.areKept(d.r.kept) {
-			return DrainResult{}, service.Errorf(service.Conflict, "another request has ended the kept drain of %s; the change history shows who sent it", d.r.IP)
+			return DrainResult{}, service.Errorf(service.Conflict, "another request has ended the kept drain of %s; the change history shows who sent it", d.r.address())
 		}
-		delay, done := d.advance(ctx)
+		delay, done := d.advance(rounds)
 		d.checkLosses(ctx)
 		if done {
 			result := newDrainResult(d.active(), skipped)
@@ -378,11 +398,14 @@ func (d *addressDrain) timeoutError() error {
 		reason = "not all nodes have confirmed the drain; they may be unreachable"
 	case d.status.Pending > 0:
 		reason = "subscriptions without an acknowledgment: " + strconv.Itoa(d.status.Pending)
+		if callers := d.status.describeWaiting(); callers != "" {
+			reason += ", from " + callers
+		}
 	default:
 		reason = "the change has not reached all nodes"
 	}
 	if d.r.kept != nil {
 		reason += "; the kept drain remains in effect"
 	}
-	return service.Errorf(service.Conflict, "timed out after %d seconds, so callers may still use %s: %s", d.r.Timeout, d.r.IP, reason)
+	return service.Errorf(service.Conflict, "timed out after %d seconds, so callers may still use %s: %s", d.r.Timeout, d.r.address(), reason)
 }

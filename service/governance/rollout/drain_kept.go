@@ -182,7 +182,7 @@ func (s *Service) planKept(r *DrainRequest, keys []naming.Key, permit Permit) (d
 	case len(keys) > maxDrainServices:
 		return nil, tooManyServicesError()
 	case len(drains) == 0, len(keys) == 0 && !r.Force && !s.areKept(drains):
-		return nil, service.Errorf(service.NotFound, "no instance at %s; check the address and the namespace, or force the drain in one namespace to keep out instances that register later", r.IP).
+		return nil, service.Errorf(service.NotFound, "no instance at %s; check the address and the namespace, or force the drain in one namespace to keep out instances that register later", r.address()).
 			Keyed("drain_empty")
 	}
 	return drains, nil
@@ -234,11 +234,11 @@ func (d *addressDrain) checkKept(ctx context.Context, before map[naming.Key]*nam
 	impacts := d.s.queryImpact(ctx, gaps...)
 	if last := keysWithImpact(impacts, impactOutage); len(last) > 0 {
 		names := formatServices(last)
-		return service.Errorf(service.Conflict, "%s was not drained, because no other instance can take over in %s; start one in the same cluster, or force the drain", d.r.IP, names).
+		return service.Errorf(service.Conflict, "%s was not drained, because no other instance can take over in %s; start one in the same cluster, or force the drain", d.r.address(), names).
 			Keyed("drain_last", "services", names)
 	}
 	if len(keysWithImpact(impacts, impactUnknown)) > 0 {
-		return service.Errorf(service.Unavailable, "%s was not drained, because a node that may have subscribers of its cluster did not respond; try again, or force the drain", d.r.IP)
+		return service.Errorf(service.Unavailable, "%s was not drained, because a node that may have subscribers of its cluster did not respond; try again, or force the drain", d.r.address())
 	}
 	return nil
 }
@@ -271,7 +271,7 @@ func (s *Service) EndKeptDrain(ctx context.Context, t DrainTarget, permit Permit
 		return !t.MayWrite(naming.Key{Namespace: d.Namespace}) && !slices.ContainsFunc(keys, func(k naming.Key) bool { return k.Namespace == d.Namespace })
 	})
 	if len(drains) == 0 {
-		return DrainResult{}, service.Errorf(service.NotFound, `no kept drain at %s that you may end; run "pharos instance drains" to list them`, t.IP).
+		return DrainResult{}, service.Errorf(service.NotFound, `no kept drain at %s that you may end; run "pharos instance drains" to list them`, t.address()).
 			Because("missing_or_hidden")
 	}
 	for _, d := range drains {

@@ -32,6 +32,8 @@ type drainMessage struct {
 
 // drainStatus is the response of one node to a drainMessage, or the sum for all nodes.
 type drainStatus struct {
+	receipts
+
 	Listed      int // services in which an instance was not drained when the message arrived
 	Pending     int // subscriptions without an acknowledgment
 	SilentNodes int
@@ -50,7 +52,11 @@ func (s *Service) queryDrain(ctx context.Context, t *DrainTarget, action string,
 	}
 	wg.Wait()
 	for _, x := range all {
-		worst = drainStatus{Listed: max(worst.Listed, x.Listed), Pending: max(worst.Pending, x.Pending), SilentNodes: max(worst.SilentNodes, x.SilentNodes)}
+		worst.Listed = max(worst.Listed, x.Listed)
+		worst.SilentNodes = max(worst.SilentNodes, x.SilentNodes)
+		if x.Pending > worst.Pending {
+			worst.Pending, worst.Waiting = x.Pending, x.Waiting
+		}
 	}
 	return worst
 }
@@ -63,7 +69,9 @@ func (s *Service) broadcastDrain(ctx context.Context, m drainMessage) drainStatu
 	for _, a := range responses {
 		sum.Listed += a.Value.Listed
 		sum.Pending += a.Value.Pending - sum.Pollers.Merge(a.Value.Pollers)
+		sum.merge(a.Value.receipts)
 	}
+	sum.Pending -= sum.dropServed(sum.Pollers)
 	return sum
 }
 
@@ -98,12 +106,17 @@ func (s *Service) localDrain(m drainMessage) (status drainStatus) {
 	return status
 }
 
-// countPending adds to status the local subscribers of k that have not acknowledged a push since
-// the receipts were reset. It ignores subscribers without permission, which get no pushes.
+// countPending adds to status the local subscribers of k that have neither acknowledged a push nor
+// polled since the receipts were reset. It ignores subscribers without permission, which get no pushes.
 func (s *Service) countPending(k naming.Key, status *drainStatus) {
 	hasAcked := s.o.Hub.Receipts(push.Topic(k), 0)
 	s.o.Naming.Followers(k, func(f naming.Follower) {
-		if !f.Denied && !hasAcked(f.ClientID, f.Clusters) {
+		if f.Denied {
+			return
+		}
+		hasList := hasAcked(f.ClientID, f.Clusters)
+		status.add(k, &f, hasList)
+		if !hasList {
 			status.Pending++
 			status.Pollers = appendPoller(status.Pollers, k, f.ClientID, f.Clusters)
 		}

@@ -1,6 +1,7 @@
 package push
 
 import (
+	"strings"
 	"sync"
 	"time"
 )
@@ -8,8 +9,8 @@ import (
 // ackTrackingTTL is how long acknowledgments are tracked after the last call to Receipts.
 const ackTrackingTTL = time.Minute
 
-// ackSet records which subscribers have acknowledged a fan-out that started after the set was
-// created.
+// ackSet records which subscribers have acknowledged a fan-out, or have polled a list, that was
+// started after the set was created.
 type ackSet struct {
 	version int64
 	expiry  *time.Timer
@@ -19,17 +20,23 @@ type ackSet struct {
 type ackKey struct{ id, clusters string }
 
 // Receipts tracks acknowledgments: it returns a function that reports whether a subscriber has
-// acknowledged the current state of t. version is an increasing number that the caller assigns to
-// that state. Receipts pushes t again if t is not being tracked yet, or if version is higher than
-// the tracked version.
+// acknowledged or polled the current state of t. version is an increasing number that the caller
+// assigns to that state. Receipts pushes t again if t is not being tracked yet, or if version is
+// higher than the tracked version.
 func (h *Hub) Receipts(t Topic, version int64) (has func(id, clusters string) bool) {
 	shard := h.lock(t)
 	r := h.ackSetOf(t)
 	fresh := r == nil || r.version < version
 	if fresh {
 		r = &ackSet{version: version}
-		r.expiry = time.AfterFunc(ackTrackingTTL, func() { h.ackSets.CompareAndDelete(t, r) })
-		h.ackSets.Store(t, r)
+		r.expiry = time.AfterFunc(ackTrackingTTL, func() {
+			if h.ackSets.CompareAndDelete(t, r) {
+				h.ackSetCount.Add(-1)
+			}
+		})
+		if _, replaced := h.ackSets.Swap(t, r); !replaced {
+			h.ackSetCount.Add(1)
+		}
 	}
 	r.expiry.Reset(ackTrackingTTL)
 	shard.mu.Unlock()
@@ -46,7 +53,20 @@ func (h *Hub) Receipts(t Topic, version int64) (has func(id, clusters string) bo
 // It is for a change that has no version.
 func (h *Hub) ResetReceipts(t Topic) {
 	defer h.lock(t).mu.Unlock()
-	h.ackSets.Delete(t)
+	if _, deleted := h.ackSets.LoadAndDelete(t); deleted {
+		h.ackSetCount.Add(-1)
+	}
+}
+
+// Polled records that subscriber id gets the current state of t in a response, which counts as an
+// acknowledgment. Call it before reading that state.
+func (h *Hub) Polled(t Topic, id, clusters string) {
+	if h.ackSetCount.Load() == 0 {
+		return
+	}
+	if r := h.ackSetOf(t); r != nil {
+		r.acked.Store(ackKey{id, strings.Clone(clusters)}, nil)
+	}
 }
 
 func (h *Hub) ackSetOf(t Topic) *ackSet {

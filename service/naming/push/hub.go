@@ -81,9 +81,10 @@ type Hub struct {
 	readyMu     sync.Mutex // guards readyTopics
 	readyTopics []Topic    // topics that await a worker, without duplicates
 
-	ackSets    sync.Map // Topic to *ackSet; entries are replaced with the topic's shard locked
-	conns      sync.Map // subscriber ID to *outbox
-	largeLists sync.Map // Topic to largeList
+	ackSets     sync.Map     // Topic to *ackSet; entries are replaced with the topic's shard locked
+	ackSetCount atomic.Int64 // the number of ackSets, which spares most polls a lookup
+	conns       sync.Map     // subscriber ID to *outbox
+	largeLists  sync.Map     // Topic to largeList
 }
 
 // New returns a Hub. It pushes no changes until Run is called.
