@@ -28,7 +28,7 @@ func appCommands() []*Command {
 			f.String("from-token", "", "make this `token` the application; it keeps its secret and permissions")
 			f.String("of", "", "`user` who created the token (default: you)")
 		}},
-		n.setCommand(), n.editCommand(), n.diffCommand(),
+		n.setCommand(), n.editCommand(), n.diffCommand(), exportAppsCommand(), applyAppsCommand(),
 		{Name: "app rotate", Args: "NAME", Summary: "Give an application a new password, while the previous one keeps working", Run: rotateApp, Flags: func(f *flag.FlagSet) {
 			f.Bool("finish", false, "end the previous password, unless running clients use it")
 			f.Bool("cancel", false, "end the new password instead, for example because it was lost")

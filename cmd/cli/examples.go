@@ -128,6 +128,8 @@ var examples = map[string]string{
 	"app set":          "echo \"permissions: ['shop:*:*=r']\" | pharos app set orders -",
 	"app edit":         "pharos app edit orders",
 	"app diff":         "pharos app diff orders orders.yaml",
+	"app export":       "pharos app export > applications.yaml\npharos app export --observed > applications.yaml",
+	"app apply":        "pharos app apply applications.yaml --dry-run\npharos app apply applications.yaml --passwords ~/passwords.txt --yes",
 	"app rotate":       "pharos app rotate orders\npharos app rotate orders --finish",
 	"app delete":       "pharos app delete orders",
 	"user list":        "pharos user list",

@@ -181,6 +181,9 @@ func Warnings(list *[]string) Option {
 	return func(r *request) { r.header, r.warnings = http.Header{"X-Console": {"1"}}, list }
 }
 
+// Job marks a request as a long job, which reports its progress instead of timing out; see [WithProgress].
+func Job() Option { return asJob }
+
 // Download returns the response body of an endpoint that serves a file.
 func (c *Client) Download(ctx context.Context, path string, params url.Values) ([]byte, error) {
 	return c.do(ctx, &request{method: http.MethodGet, path: path, params: params})

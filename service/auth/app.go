@@ -3,7 +3,6 @@ package auth
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"slices"
 	"strings"
@@ -70,7 +69,7 @@ func (s *Service) requireApplication(ctx context.Context, name string) error {
 // generatePassword returns a password and its hash. The password has 130 random bits, so it cannot be
 // guessed even at the lowest cost of bcrypt. It has no character that old SDKs fail to encode.
 func generatePassword() (password, hash string, err error) {
-	password = applicationPasswordPrefix + rand.Text()[:secretLength]
+	password = NewApplicationPassword()
 	b, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost)
 	return password, string(b), err
 }

@@ -48,13 +48,7 @@ func (s *Service) addUser(ctx context.Context, name string, newHash func() (stri
 	if err := s.revokeTokens(ctx, name); err != nil {
 		return err
 	}
-	if err := s.removeUserRecords(ctx, name); err != nil {
-		return err
-	}
-	if err := s.removeOrphanedRoles(ctx, name); err != nil {
-		return err
-	}
-	if err := runHook(ctx, s.hooks.Creating, name); err != nil {
+	if err := s.clearName(ctx, name); err != nil {
 		return err
 	}
 	err = s.commit(ctx, persistence.CreateUser{Name: name, Password: hash})

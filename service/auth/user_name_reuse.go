@@ -40,6 +40,17 @@ func (h UserHooks) checkMove(former, next string) error {
 	return h.Moving(former, next)
 }
 
+// clearName removes what a deleted user has left behind, before a new user gets the name.
+func (s *Service) clearName(ctx context.Context, name string) error {
+	if err := s.removeUserRecords(ctx, name); err != nil {
+		return err
+	}
+	if err := s.removeOrphanedRoles(ctx, name); err != nil {
+		return err
+	}
+	return runHook(ctx, s.hooks.Creating, name)
+}
+
 // removeOrphanedRoles removes the roles of a deleted user, which Nacos leaves in the table. The
 // database's collation may also match other spellings of the name, whose roles stay only if such a user
 // exists. It skips external users and groups, which have no user row by design, and keeps AdminRole if

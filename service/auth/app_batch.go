@@ -1,0 +1,203 @@
+package auth
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"regexp"
+	"slices"
+
+	"golang.org/x/crypto/bcrypt"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth/internal/policy"
+)
+
+// ApplicationSpec is an application with the permissions of its own role.
+type ApplicationSpec struct {
+	Name        string       `json:"name"`
+	Permissions []Permission `json:"permissions"`
+}
+
+// ApplicationChange is the difference between an ApplicationSpec and the stored application.
+type ApplicationChange struct {
+	Name   string       `json:"name"`
+	Create bool         `json:"create"`
+	Grant  []Permission `json:"grant"`
+	Revoke []Permission `json:"revoke"`
+
+	wanted []Permission
+}
+
+// IsEmpty reports whether the application already matches its spec.
+func (c *ApplicationChange) IsEmpty() bool { return !c.Create && len(c.Grant)+len(c.Revoke) == 0 }
+
+// NewApplicationPassword returns a password for [ApplicationBatch.Write]. The caller generates it, so that
+// it can store the password before the application exists.
+func NewApplicationPassword() string { return applicationPasswordPrefix + rand.Text()[:secretLength] }
+
+// generatedPassword matches the results of NewApplicationPassword.
+var generatedPassword = regexp.MustCompile(`^` + applicationPasswordPrefix + `[A-Z2-7]{26}$`)
+
+// ApplicationBatch compares many applications with the stored accounts, and writes their changes. It is
+// not safe for concurrent use.
+type ApplicationBatch struct {
+	s        *Service
+	accounts map[string]string // the stored and the planned usernames, by their folded name
+}
+
+// NewApplicationBatch starts a batch from the current accounts.
+func (s *Service) NewApplicationBatch(ctx context.Context) (*ApplicationBatch, error) {
+	s.Fresh(ctx, 0)
+	if err := s.Reload(ctx); err != nil { // Fresh is rate-limited on an external database
+		return nil, translateDBError(err)
+	}
+	b := &ApplicationBatch{s: s, accounts: map[string]string{}}
+	for name, u := range s.snapshots.Load().users {
+		if u.stored {
+			b.accounts[foldName(name)] = name
+		}
+	}
+	return b, nil
+}
+
+// Stored returns all applications, sorted by name, without the state of their passwords.
+func (b *ApplicationBatch) Stored() (all []Application) {
+	for _, name := range b.s.applicationNames() {
+		role := ApplicationRole(name)
+		others := slices.DeleteFunc(b.s.RolesOf(name), func(r string) bool { return r == role })
+		all = append(all, Application{Name: name, Role: role, Permissions: b.granted(name), Roles: others})
+	}
+	return all
+}
+
+// granted returns the permissions that an application has through its own role.
+func (b *ApplicationBatch) granted(name string) []Permission {
+	if !slices.Contains(b.s.RolesOf(name), ApplicationRole(name)) {
+		return nil
+	}
+	return b.s.ownPermissions(name)
+}
+
+// Plan returns the change that makes an application match spec, or the reason why it cannot. The name
+// of a new application counts as taken from then on.
+func (b *ApplicationBatch) Plan(spec ApplicationSpec) (ApplicationChange, error) {
+	s, name := b.s, spec.Name
+	c := ApplicationChange{Name: name, Create: !s.IsApplication(name) || !s.hasPassword(name), wanted: spec.Permissions}
+	var current []Permission
+	if !c.Create {
+		current = b.granted(name)
+	}
+	c.Grant = append([]Permission{}, permissionsWithout(spec.Permissions, current)...)
+	c.Revoke = append([]Permission{}, permissionsWithout(current, spec.Permissions)...)
+	if c.IsEmpty() {
+		return c, nil
+	}
+	if err := cmp.Or(checkApplicationPermissions(spec.Permissions), s.checkOwnRole(name)); err != nil || !c.Create {
+		return c, err
+	}
+	if err := s.checkApplicationName(name); err != nil {
+		return c, err
+	}
+	if other, taken := b.accounts[foldName(name)]; taken {
+		return c, service.Errorf(service.Conflict, "the name is too similar to %s, and MySQL ignores case and accents; choose another name", other).
+			Because("exists", "name", other).At("name")
+	}
+	b.accounts[foldName(name)] = name
+	return c, nil
+}
+
+// Ops returns the writes that give an application its permissions, in the order of replacePermissions.
+func (b *ApplicationBatch) Ops(c *ApplicationChange) (ops []persistence.Op) {
+	role, stored := ApplicationRole(c.Name), b.s.ownPermissions(c.Name)
+	for _, p := range permissionsWithout(c.wanted, stored) {
+		ops = append(ops, persistence.AddPermission{Role: role, Resource: p.Resource, Action: p.Action})
+	}
+	for _, p := range permissionsWithout(stored, c.wanted) {
+		ops = append(ops, persistence.RemovePermission{Role: role, Resource: p.Resource, Action: p.Action})
+	}
+	if c.Create || !slices.Contains(b.s.RolesOf(c.Name), role) {
+		ops = append(ops, persistence.AddRole{Role: role, User: c.Name})
+	}
+	return ops
+}
+
+// Write stores the results of Plan in order, and calls written after each. passwords has the password of
+// each new application. Write reloads the accounts only at the end. After a failure, a new plan completes
+// the work.
+func (b *ApplicationBatch) Write(ctx context.Context, changes []ApplicationChange, passwords map[string]string, written func()) error {
+	for _, c := range changes {
+		if c.Create && !generatedPassword.MatchString(passwords[c.Name]) {
+			return service.Errorf(service.BadParam, "application %s needs a password that consists of %s and %d random base32 characters",
+				c.Name, applicationPasswordPrefix, secretLength).Because("required").At("passwords")
+		}
+	}
+	if slices.ContainsFunc(changes, func(c ApplicationChange) bool { return c.Create }) {
+		if err := b.s.requireUpgraded(); err != nil {
+			return err
+		}
+	}
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reloadInterval)
+		defer cancel()
+		b.s.reloadAfterWrite(ctx)
+	}()
+	for i := range changes {
+		if err := b.write(ctx, &changes[i], passwords[changes[i].Name]); err != nil {
+			return err
+		}
+		written()
+	}
+	return nil
+}
+
+func (b *ApplicationBatch) write(ctx context.Context, c *ApplicationChange, password string) error {
+	if c.Create {
+		if err := b.create(ctx, c.Name, password); err != nil {
+			return b.s.explainTakenName(err, c.Name)
+		}
+	}
+	for _, op := range b.Ops(c) {
+		switch _, err := b.s.o.Write(ctx, op); {
+		case errors.Is(err, persistence.ErrExists): // a concurrent change, or a permission that differs only in case
+			return b.s.replacePermissions(ctx, c.Name, c.wanted)
+		case err != nil:
+			return translateDBError(err)
+		}
+	}
+	return nil
+}
+
+// create stores the user of a new application. It sets the mark first, so that an interruption leaves no
+// user that looks like a person. A mark without a user has no effect, and addUser removes it.
+func (b *ApplicationBatch) create(ctx context.Context, name, password string) error {
+	s := b.s
+	if u, err := s.storedUser(ctx, name); u != nil || err != nil {
+		return cmp.Or[error](err, persistence.ErrExists)
+	}
+	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost)
+	if err != nil {
+		return err
+	}
+	// The login tokens of a deleted user with this name must not become valid again.
+	_, err = s.o.Write(ctx, persistence.RevokeTokens{User: name, Before: nextCutoff(s.snapshots.Load().cutoffOf(name))})
+	if err != nil && !errors.Is(err, persistence.ErrUnsupported) {
+		return translateDBError(err)
+	}
+	if err := s.clearName(ctx, name); err != nil {
+		return err
+	}
+	if err := s.policy.Mark(ctx, name, policy.Application); err != nil {
+		return err
+	}
+	switch _, err := s.o.Write(ctx, persistence.CreateUser{Name: name, Password: string(hash)}); {
+	case errors.Is(err, persistence.ErrExists):
+		return err
+	case err != nil:
+		return translateDBError(err)
+	}
+	s.restartPasswordAge(ctx, name)
+	return nil
+}
