@@ -109,19 +109,9 @@ func (b *ApplicationBatch) Plan(spec ApplicationSpec) (ApplicationChange, error)
 	return c, nil
 }
 
-// Ops returns the writes that give an application its permissions, in the order of replacePermissions.
-func (b *ApplicationBatch) Ops(c *ApplicationChange) (ops []persistence.Op) {
-	role, stored := ApplicationRole(c.Name), b.s.ownPermissions(c.Name)
-	for _, p := range permissionsWithout(c.wanted, stored) {
-		ops = append(ops, persistence.AddPermission{Role: role, Resource: p.Resource, Action: p.Action})
-	}
-	for _, p := range permissionsWithout(stored, c.wanted) {
-		ops = append(ops, persistence.RemovePermission{Role: role, Resource: p.Resource, Action: p.Action})
-	}
-	if c.Create || !slices.Contains(b.s.RolesOf(c.Name), role) {
-		ops = append(ops, persistence.AddRole{Role: role, User: c.Name})
-	}
-	return ops
+// Ops returns the writes that give an application its permissions.
+func (b *ApplicationBatch) Ops(c *ApplicationChange) []persistence.Op {
+	return b.s.permissionOps(c.Name, c.wanted)
 }
 
 // Write stores the results of Plan in order, and calls written after each. passwords has the password of

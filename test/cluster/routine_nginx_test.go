@@ -181,11 +181,23 @@ type nginx struct {
 	port    int
 	base    string
 	process *os.Process
+
+	withGRPC bool // also balances gRPC and forwards the client's address, as the manual's full configuration does
 }
 
 func startNginx(t *testing.T, nodes []*server.Server) *nginx {
 	t.Helper()
-	x := &nginx{t: t, dir: t.TempDir(), port: server.FreePort(t)}
+	return (&nginx{t: t}).start(nodes)
+}
+
+func startNginxWithGRPC(t *testing.T, nodes []*server.Server) *nginx {
+	t.Helper()
+	return (&nginx{t: t, withGRPC: true}).start(nodes)
+}
+
+func (x *nginx) start(nodes []*server.Server) *nginx {
+	t := x.t
+	x.dir, x.port = t.TempDir(), server.FreePort(t)
 	x.base = fmt.Sprint("http://127.0.0.1:", x.port)
 	x.configure(nodes)
 	cmd := exec.Command(need.Program(t, "nginx"), "-p", x.dir, "-e", "error.log", "-c", "nginx.conf")
@@ -203,19 +215,30 @@ func startNginx(t *testing.T, nodes []*server.Server) *nginx {
 }
 
 func (x *nginx) configure(nodes []*server.Server) {
-	var servers, paths strings.Builder
+	var servers, grpcServers, paths strings.Builder
+	var options, head, headers string
+	if x.withGRPC {
+		options = " max_fails=0" // restarts follow each other faster than nginx retries a failed node
+	}
 	for _, n := range nodes {
-		fmt.Fprintf(&servers, "server %s; ", n.Addr())
+		fmt.Fprintf(&servers, "server %s%s; ", n.Addr(), options)
+		fmt.Fprintf(&grpcServers, "server 127.0.0.1:%d%s; ", n.Port+1000, options)
+	}
+	events := "events {}"
+	if x.withGRPC {
+		module := filepath.Join(need.Program(x.t, "nginx"), "../../lib/nginx/modules/ngx_stream_module.so")
+		head, headers = "load_module "+module+"; worker_rlimit_nofile 4096;", "proxy_set_header X-Forwarded-For $remote_addr;"
+		events = fmt.Sprintf("events { worker_connections 2048; } stream { upstream grpc { %s } server { listen 127.0.0.1:%d; proxy_pass grpc; } }", &grpcServers, x.port+1000)
 	}
 	for _, name := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 		fmt.Fprintf(&paths, "%s_temp_path tmp; ", name)
 	}
-	conf := fmt.Sprintf(`daemon off; pid nginx.pid; events {}
+	conf := fmt.Sprintf(`%s daemon off; pid nginx.pid; %s
 		http {
 			%s log_format tried '$upstream_addr $status'; access_log access.log tried;
 			upstream pharos { %s }
-			server { listen 127.0.0.1:%d; location / { proxy_pass http://pharos; } }
-		}`, &paths, &servers, x.port)
+			server { listen 127.0.0.1:%d; location / { proxy_pass http://pharos; %s } }
+		}`, head, events, &paths, &servers, x.port, headers)
 	noError(x.t, os.WriteFile(filepath.Join(x.dir, "nginx.conf"), []byte(conf), 0o600))
 }
 

@@ -91,7 +91,7 @@ func newDocument(f *facts, o Options) *document {
 			e.notes = append(e.notes, "Also has these roles, which this file does not change: "+strings.Join(app.Roles, ", "))
 		}
 		if use.Dropped {
-			d.warnings = append(d.warnings, fmt.Sprintf("application %q uses more resources than the nodes record, so it may lack permissions, and none of them was dropped", app.Name))
+			d.warnings = append(d.warnings, fmt.Sprintf("the recorded use of application %q is incomplete, so it may lack permissions, and none of them was dropped", app.Name))
 		}
 		if o.Observed {
 			isComplete := len(missing) == 0 && len(f.uses) > 0 && !use.Dropped

@@ -88,7 +88,7 @@ func formatName(name string) string {
 	return quote(name)
 }
 
-func formatPermission(p auth.Permission) string { return quote(p.Resource + "=" + p.Action) }
+func formatPermission(p auth.Permission) string { return quote(p.String()) }
 
 // quote returns s as a YAML string on one line.
 func quote(s string) string {

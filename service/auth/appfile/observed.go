@@ -15,11 +15,16 @@ const patternSyntax = `*|()[]{}\^$+?`
 // allows reports whether a permission of the application covers u.
 func (e *entry) allows(u *auth.Use) bool {
 	for p := range e.granted {
-		if p.Allows(u.Resource, u.Action) {
+		if covers(p, u) {
 			return true
 		}
 	}
 	return false
+}
+
+// covers reports whether p allows u. It first rules out most literal permissions, because Allows compiles p.
+func covers(p auth.Permission, u *auth.Use) bool {
+	return (strings.HasSuffix(p.Resource, u.Resource.Name) || strings.Contains(p.Resource, "*")) && p.Allows(u.Resource, u.Action)
 }
 
 // wasServed reports whether the server has ever let a request through.
@@ -31,7 +36,7 @@ func (e *entry) markUnused(uses []auth.Use, drop bool) {
 	for _, p := range slices.SortedFunc(maps.Keys(e.granted), comparePermissions) {
 		var reads, writes bool
 		for i := range uses {
-			if u := &uses[i]; wasServed(u) && p.Allows(u.Resource, u.Action) {
+			if u := &uses[i]; wasServed(u) && covers(p, u) {
 				reads, writes = reads || u.Action == auth.Read, writes || u.Action != auth.Read
 			}
 		}
@@ -63,10 +68,7 @@ func (e *entry) grantUsed(uses []auth.Use, isMetadata func(group, dataID string)
 		if e.allows(u) {
 			continue
 		}
-		p := auth.Permission{Resource: u.Resource.String(), Action: string(u.Action)}
-		if u.Action == auth.Propose {
-			p.Action = string(auth.Write)
-		}
+		p := u.Permission()
 		switch reason := reasonToWithhold(u, p, isMetadata); {
 		case u.Denied >= max(u.Allowed, u.Observed):
 			e.withheld[p] = "denied"
