@@ -29,7 +29,7 @@ func applyAppsCommand() *Command {
 	return &Command{Name: "app apply", Args: "FILE", Summary: "Create and update the applications in a file; other applications stay", Run: applyApps, Flags: func(f *flag.FlagSet) {
 		f.String("passwords", "pharos-passwords.txt", "`file` to which the passwords of new applications are added; only you can read it")
 		f.Bool("dry-run", false, "print and validate the plan without applying it; exit code 7 if there are changes")
-		f.Bool("force", false, "revoke permissions even if they are in use, or if a node is unreachable")
+		forceAccessFlag(f)
 		yesFlag(f)
 	}}
 }
@@ -85,13 +85,15 @@ func applyApps(ctx context.Context, c *Call) error {
 		return err
 	}
 	params := url.Values{"applications": {string(applications)}, "force": {strconv.FormatBool(c.isOn("force"))}}
-	plan, err := client.Do[appfile.Plan](ctx, c.Client, http.MethodPost, appPath+"s/plan", params)
+	var cutOff []string // what --force overrides
+	plan, err := client.Do[appfile.Plan](ctx, c.Client, http.MethodPost, appPath+"s/plan", params, client.Warnings(&cutOff))
 	if err != nil {
 		return err
 	}
 	if err := reviewAppPlan(ctx, c, file, &plan); err != nil || len(plan.Changes) == 0 {
 		return err
 	}
+	printWarnings(c, cutOff)
 	if c.isOn("dry-run") {
 		return ErrFindings
 	}

@@ -1,7 +1,6 @@
 package accounts
 
 import (
-	"context"
 	"encoding/json"
 	"net/http"
 
@@ -58,14 +57,12 @@ func (h *applicationFileHandlers) anonymousClients(q *middleware.Request) appfil
 }
 
 // newPlan plans the parameter applications.
-func (h *applicationFileHandlers) newPlan(ctx context.Context, f *form.Form) (*appfile.Plan, error) {
+func (h *applicationFileHandlers) newPlan(q *middleware.Request, f *form.Form) (*appfile.Plan, error) {
 	var applications []auth.ApplicationSpec
 	if text := f.Required("applications"); text != "" && json.Unmarshal([]byte(text), &applications) != nil {
 		f.Keep(service.Errorf(service.BadParam, `applications must be a JSON list such as [{"name":"orders","permissions":[]}]`).Because("not_json").At("applications"))
 	}
-	if f.Strict("force") {
-		ctx = auth.WithForce(ctx)
-	}
+	ctx := f.AccessContext(q)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -74,7 +71,7 @@ func (h *applicationFileHandlers) newPlan(ctx context.Context, f *form.Form) (*a
 
 func (h *applicationFileHandlers) plan(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	return h.newPlan(q.Context(), &f)
+	return h.newPlan(q, &f)
 }
 
 func (h *applicationFileHandlers) apply(q *middleware.Request) (any, error) {
@@ -83,7 +80,7 @@ func (h *applicationFileHandlers) apply(q *middleware.Request) (any, error) {
 	if text := f.Text("passwords"); text != "" && json.Unmarshal([]byte(text), &passwords) != nil {
 		f.Keep(service.Errorf(service.BadParam, "passwords must be a JSON object with a password for each name").Because("not_json").At("passwords"))
 	}
-	plan, err := h.newPlan(q.Context(), &f)
+	plan, err := h.newPlan(q, &f)
 	if err != nil {
 		return nil, err
 	}

@@ -67,7 +67,7 @@ func (s *fleetSite) startApps() {
 	for i := range fleetSize {
 		s.apps = append(s.apps, newFleetApp(s, i))
 	}
-	s.run(fmt.Sprintf(`mkdir -p configs/DEFAULT_GROUP; for n in $(seq -f svc-%%03g 0 %d) shared %s; do echo a=b > configs/DEFAULT_GROUP/$n; done; pharos config apply configs -y`,
+	s.run(fmt.Sprintf(`mkdir -p configs/DEFAULT_GROUP; for n in $(seq -f svc-%%03g 0 %d) shared %s; do echo a=b > configs/DEFAULT_GROUP/$n; done; pharos config apply configs -y >/dev/null`,
 		fleetSize-1, jobName))
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var loop sync.WaitGroup

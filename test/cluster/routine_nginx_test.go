@@ -227,7 +227,9 @@ func (x *nginx) configure(nodes []*server.Server) {
 	events := "events {}"
 	if x.withGRPC {
 		module := filepath.Join(need.Program(x.t, "nginx"), "../../lib/nginx/modules/ngx_stream_module.so")
-		head, headers = "load_module "+module+"; worker_rlimit_nofile 4096;", "proxy_set_header X-Forwarded-For $remote_addr;"
+		head = "load_module " + module + "; worker_rlimit_nofile 4096;"
+		// Under root, the workers cannot write temporary files to the test's directory.
+		headers = "proxy_set_header X-Forwarded-For $remote_addr; proxy_buffering off; client_body_buffer_size 1m;"
 		events = fmt.Sprintf("events { worker_connections 2048; } stream { upstream grpc { %s } server { listen 127.0.0.1:%d; proxy_pass grpc; } }", &grpcServers, x.port+1000)
 	}
 	for _, name := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {

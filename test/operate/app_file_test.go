@@ -50,11 +50,12 @@ pharos: this change would cut off application orders (needs :DEFAULT_GROUP:confi
 pharos: this change would cut off application orders (needs :DEFAULT_GROUP:config/orders=r;…--force)
 exit status 4
 $ pharos app apply none.yaml -y --force >/dev/null; pharos app export --observed | grep config/orders
+Warning: this change cuts off application orders …
 Applied.
       # - ':DEFAULT_GROUP:config/orders=r' # no longer allowed
-$ pharos api GET /v3/console/ext/applications/file >/dev/null && pharos changes | grep -c 'config/old'
+$ pharos changes | grep -c 'config/old'
 2
-$ pharos api GET /v1/auth/audit > audit.json; grep -o 'applications/apply' audit.json | wc -l | tr -d ' '; grep -c pharos_app_ audit.json || true
+$ pharos api /v1/auth/audit > audit.json; grep -o 'applications/apply' audit.json | wc -l | tr -d ' '; grep -c pharos_app_ audit.json || true
 3
 0
 `)

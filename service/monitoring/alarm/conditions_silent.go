@@ -111,8 +111,8 @@ var silentConditions = []Condition{
 		Title: Words{"Client authentication off", "客户端鉴权未开启"},
 		Text:  Words{"Clients can read and write without authentication", "客户端无需鉴权即可读写"},
 		Cure: Words{
-			"Give each client that `pharos client list --denied` shows an account with `pharos app create`. When the list is empty, set nacos.core.auth.enabled=true, and remove pharos.auth.mode.",
-			"为 `pharos client list --denied` 列出的每个客户端用 `pharos app create` 创建账号。列表为空后，再设置 nacos.core.auth.enabled=true，并删除 pharos.auth.mode。",
+			"Give each client an account with `pharos app export --observed` and `pharos app apply`. When `pharos client list --denied` is empty, set nacos.core.auth.enabled=true, and remove pharos.auth.mode.",
+			"用 `pharos app export --observed` 和 `pharos app apply` 为每个客户端创建账号。`pharos client list --denied` 的结果为空后，再设置 nacos.core.auth.enabled=true，并删除 pharos.auth.mode。",
 		},
 		Meaning: "Authentication is not enforced for clients.",
 	},
