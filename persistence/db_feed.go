@@ -142,7 +142,7 @@ func (c *PublishConfig) publishedRow(res *Result) *ConfigInfo {
 // tablesOf returns the small tables that op may write to.
 func tablesOf(op Op) []string {
 	switch o := op.(type) {
-	case CreateUser, UpdatePassword, RemoveUser, AddRole, RemoveRole, AddPermission, RemovePermission:
+	case CreateUser, UpdatePassword, RemoveUser, AddRole, RemoveRole, AddPermission, RemovePermission, AccountBatch:
 		return []string{usersTable, rolesTable, permissionsTable, revocationsTable}
 	case RevokeTokens, EndSession:
 		return []string{revocationsTable, endedSessionsTable}

@@ -119,6 +119,7 @@ var minLogVersions = map[opCode]int{ //nolint:gochecknoglobals // a table
 	opFollowCopy:            8,
 	opCreateDisabledUser:    9,
 	opUpdateUser:            9,
+	opAccountBatch:          10,
 }
 
 // Since returns the minimum LogVersion that supports op.
@@ -194,6 +195,7 @@ var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals //
 	opAddPermission:      decode[AddPermission],
 	opRemovePermission:   decode[RemovePermission],
 	opRevokeTokens:       decode[RevokeTokens],
+	opAccountBatch:       decode[AccountBatch],
 	opEndSession:         decode[EndSession],
 	opPutPreference:      decode[PutPreference],
 

@@ -56,6 +56,12 @@ func sampleOps() []persistence.Op {
 		persistence.RemoveTenant{ID: "dev"},
 		persistence.CreateUser{Name: "u", Password: "hash", First: "ROLE_ADMIN"},
 		persistence.UpdatePassword{Name: "u", Password: "hash"},
+		persistence.AccountBatch{
+			Revocations: []persistence.RevokeTokens{{User: "app", Before: now}}, Users: []persistence.CreateUser{{Name: "app", Password: "hash"}},
+			Grants:   []persistence.AddPermission{{Role: "app:app", Resource: "dev:*:*", Action: "r"}},
+			Removals: []persistence.RemovePermission{{Role: "app:app", Resource: "old:*:*", Action: "r"}},
+			Roles:    []persistence.AddRole{{Role: "app:app", User: "app"}},
+		},
 		persistence.CreateUser{Name: "off", Password: "hash", Disabled: true},
 		persistence.UpdatePassword{Name: "off", Password: "hash", Enabled: new(true)},
 		persistence.RemoveUser{Name: "u", Roles: true},

@@ -17,6 +17,7 @@ const (
 	opAddPermission      opCode = 420
 	opRemovePermission   opCode = 421
 	opRevokeTokens       opCode = 430
+	opAccountBatch       opCode = 490
 )
 
 // columnValue is a name in a column of an account table.

@@ -92,12 +92,13 @@ func (n *Node) accountRoutes() [][]middleware.Route {
 	d := accounts.Deps{
 		Auth: n.auth.service, Guard: n.auth.guard, Audit: n.auth.audit, Namespaces: n.operations.namespaces,
 		Preferences: preference.New(n.store.mainDB, n.store.writer(n.store.mainDB)), Peers: n.cluster.allNodes,
-		Clients: n.operations.clientList, Events: n.operations.monitor.Events, ContextPath: n.env.settings.Server.ContextPath, SetUp: n.auth.canCreateAdmin,
+		Events: n.operations.monitor.Events, ContextPath: n.env.settings.Server.ContextPath, SetUp: n.auth.canCreateAdmin,
 		SafeParams: func(method, path string) []string { return n.api.SafeParams(method, path) },
 	}
 	return [][]middleware.Route{
 		accounts.Routes(d),
 		accounts.ConsoleRoutes(d),
+		accounts.ApplicationFileRoutes(n.auth.service, n.operations.clientList),
 		openapi.Routes(openapi.Deps{
 			Table:   func() []*middleware.Route { return n.api.Routes() },
 			Version: n.env.version, ContextPath: n.env.settings.Server.ContextPath,

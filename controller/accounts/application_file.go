@@ -4,26 +4,32 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/auth/appfile"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
 
 // applicationFileHandlers exports all applications as a file, and applies such a file.
-type applicationFileHandlers struct{ Deps }
+type applicationFileHandlers struct {
+	auth    *auth.Service
+	clients *clients.Service
+}
 
-func applicationFileRoutes(d Deps) []middleware.Route {
+// ApplicationFileRoutes returns the routes that export and apply the file of all applications.
+func ApplicationFileRoutes(accounts *auth.Service, inventory *clients.Service) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	const maxBody = 4 * appfile.MaxBytes // a file grows as JSON in a form
-	h := &applicationFileHandlers{d}
-	return []middleware.Route{
+	h := &applicationFileHandlers{accounts, inventory}
+	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: get, Path: "/applications/file", Access: readUsers, Do: h.export},
 		{Method: post, Path: "/applications/plan", Access: readUsers, MaxBody: maxBody, Do: h.plan},
 		{Method: post, Path: "/applications/apply", Access: writeUsers.Always(), MaxBody: maxBody, Progress: middleware.OnRequest, Do: h.apply},
-	}
+	}))
 }
 
 func (h *applicationFileHandlers) export(q *middleware.Request) (any, error) {
@@ -38,11 +44,11 @@ func (h *applicationFileHandlers) export(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return appfile.Export(q.Context(), h.Auth, o)
+	return appfile.Export(q.Context(), h.auth, o)
 }
 
 func (h *applicationFileHandlers) anonymousClients(q *middleware.Request) appfile.Clients {
-	found := h.Clients.Anonymous(q.Context(), q.Viewer())
+	found := h.clients.Anonymous(q.Context(), q.Viewer())
 	all := appfile.Clients{Nodes: found.Nodes, Dropped: found.Dropped}
 	for _, c := range found.Clients {
 		client := appfile.Client{App: c.App, IP: c.IP, Agent: c.Agent, Registers: c.Registers, Seen: c.Seen}
@@ -66,7 +72,7 @@ func (h *applicationFileHandlers) newPlan(q *middleware.Request, f *form.Form) (
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return appfile.NewPlan(ctx, h.Auth, applications)
+	return appfile.NewPlan(ctx, h.auth, applications)
 }
 
 func (h *applicationFileHandlers) plan(q *middleware.Request) (any, error) {

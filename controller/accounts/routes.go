@@ -13,7 +13,6 @@ import (
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/console/preference"
-	"github.com/pharos-registry/pharos/service/monitoring/clients"
 	"github.com/pharos-registry/pharos/service/namespace"
 )
 
@@ -26,7 +25,6 @@ type Deps struct {
 	Preferences *preference.Service
 	Peers       *peers.Nodes
 	Events      *live.Events
-	Clients     *clients.Service
 
 	ContextPath string                         // "/nacos", or "" for the root
 	SetUp       func(*middleware.Request) bool // reports whether the caller may create the first administrator; see auth.SetupState
@@ -145,7 +143,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 	r.records = peers.NewQuery(d.Peers, queryAudit, r.localRecords)
 	const password, others, prefs, named = "console/user/password", "console/user/sessions", "console/user/prefs", "console/user/tokens"
 	t := &tokenHandlers{d}
-	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, slices.Concat(applicationRoutes(d), applicationFileRoutes(d), []middleware.Route{
+	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, slices.Concat(applicationRoutes(d), []middleware.Route{
 		{Method: get, Path: "/me", Access: selfAccess(middleware.Read, password), WhoAmI: true, Do: s.getIdentity},
 		{Method: post, Path: "/session", Access: publicAccess, Login: true, Audited: true, Do: s.login},
 		{Method: del, Path: "/session", Access: publicAccess, Do: s.logout},

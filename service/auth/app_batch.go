@@ -115,18 +115,21 @@ func (b *ApplicationBatch) Ops(c *ApplicationChange) []persistence.Op {
 }
 
 // Write stores the results of Plan in order, and calls written after each. passwords has the password of
-// each new application. Write reloads the accounts only at the end. After a failure, a new plan completes
-// the work.
+// each new application. An application is written completely or not at all, so after a failure, a new plan
+// completes the work.
 func (b *ApplicationBatch) Write(ctx context.Context, changes []ApplicationChange, passwords map[string]string, written func()) error {
+	// rowsPerWrite keeps a transaction short. It is exceeded only by a single application.
+	const rowsPerWrite = 200
+	if len(changes) == 0 {
+		return nil
+	}
+	if err := b.s.requireUpgraded(); err != nil {
+		return err
+	}
 	for _, c := range changes {
 		if c.Create && !generatedPassword.MatchString(passwords[c.Name]) {
 			return service.Errorf(service.BadParam, "application %s needs a password that consists of %s and %d random base32 characters",
 				c.Name, applicationPasswordPrefix, secretLength).Because("required").At("passwords")
-		}
-	}
-	if slices.ContainsFunc(changes, func(c ApplicationChange) bool { return c.Create }) {
-		if err := b.s.requireUpgraded(); err != nil {
-			return err
 		}
 	}
 	defer func() {
@@ -134,60 +137,84 @@ func (b *ApplicationBatch) Write(ctx context.Context, changes []ApplicationChang
 		defer cancel()
 		b.s.reloadAfterWrite(ctx)
 	}()
-	for i := range changes {
-		if err := b.write(ctx, &changes[i], passwords[changes[i].Name]); err != nil {
+	for len(changes) > 0 {
+		n, rows := 1, changes[0].rows()
+		for ; n < len(changes) && rows+changes[n].rows() <= rowsPerWrite; n++ {
+			rows += changes[n].rows()
+		}
+		if err := b.writeGroup(ctx, changes[:n], passwords, written); err != nil {
 			return err
+		}
+		changes = changes[n:]
+	}
+	return nil
+}
+
+// rows estimates how many rows the change writes.
+func (c *ApplicationChange) rows() int {
+	const accountRows = 3 // the user, the role and the revocation
+	return len(c.Grant) + len(c.Revoke) + accountRows
+}
+
+// writeGroup stores changes in one transaction. If the database rejects a row, it stores them one by one,
+// and so stops at the application that has the row.
+func (b *ApplicationBatch) writeGroup(ctx context.Context, changes []ApplicationChange, passwords map[string]string, written func()) error {
+	var batch persistence.AccountBatch
+	for i := range changes {
+		c := &changes[i]
+		if c.Create {
+			if err := b.prepareUser(ctx, &batch, c.Name, passwords[c.Name]); err != nil {
+				return err
+			}
+		}
+		for _, op := range b.Ops(c) {
+			batch.Add(op)
+		}
+	}
+	_, err := b.s.o.Write(ctx, batch)
+	if errors.Is(err, persistence.ErrUnsupported) { // see revokeTokens
+		batch.Revocations = nil
+		_, err = b.s.o.Write(ctx, batch)
+	}
+	switch isDuplicate := errors.Is(err, persistence.ErrExists); {
+	case (isDuplicate || errors.Is(err, persistence.ErrValue)) && len(changes) > 1:
+		for i := range changes {
+			if err := b.writeGroup(ctx, changes[i:i+1], passwords, written); err != nil {
+				return err
+			}
+		}
+		return nil
+	case isDuplicate:
+		return service.Errorf(service.Conflict, "someone else has just changed the application, or the database treats two of its permissions as equal, "+
+			"because they differ only in case or trailing spaces").Because("differs_by_case")
+	case err != nil:
+		return translateDBError(err)
+	}
+	for _, c := range changes {
+		if c.Create {
+			b.s.restartPasswordAge(ctx, c.Name)
 		}
 		written()
 	}
 	return nil
 }
 
-func (b *ApplicationBatch) write(ctx context.Context, c *ApplicationChange, password string) error {
-	if c.Create {
-		if err := b.create(ctx, c.Name, password); err != nil {
-			return b.s.explainTakenName(err, c.Name)
-		}
-	}
-	for _, op := range b.Ops(c) {
-		switch _, err := b.s.o.Write(ctx, op); {
-		case errors.Is(err, persistence.ErrExists): // a concurrent change, or a permission that differs only in case
-			return b.s.replacePermissions(ctx, c.Name, c.wanted)
-		case err != nil:
-			return translateDBError(err)
-		}
-	}
-	return nil
-}
-
-// create stores the user of a new application. It sets the mark first, so that an interruption leaves no
-// user that looks like a person. A mark without a user has no effect, and addUser removes it.
-func (b *ApplicationBatch) create(ctx context.Context, name, password string) error {
+// prepareUser adds the user of a new application to batch. It sets the mark now, so that an interruption
+// leaves no user that looks like a person. A mark without a user has no effect, and addUser removes it.
+func (b *ApplicationBatch) prepareUser(ctx context.Context, batch *persistence.AccountBatch, name, password string) error {
 	s := b.s
 	if u, err := s.storedUser(ctx, name); u != nil || err != nil {
-		return cmp.Or[error](err, persistence.ErrExists)
+		return cmp.Or(err, s.errNameTaken(name))
 	}
 	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost)
 	if err != nil {
 		return err
 	}
-	// The login tokens of a deleted user with this name must not become valid again.
-	_, err = s.o.Write(ctx, persistence.RevokeTokens{User: name, Before: nextCutoff(s.snapshots.Load().cutoffOf(name))})
-	if err != nil && !errors.Is(err, persistence.ErrUnsupported) {
-		return translateDBError(err)
-	}
 	if err := s.clearName(ctx, name); err != nil {
 		return err
 	}
-	if err := s.policy.Mark(ctx, name, policy.Application); err != nil {
-		return err
-	}
-	switch _, err := s.o.Write(ctx, persistence.CreateUser{Name: name, Password: string(hash)}); {
-	case errors.Is(err, persistence.ErrExists):
-		return err
-	case err != nil:
-		return translateDBError(err)
-	}
-	s.restartPasswordAge(ctx, name)
-	return nil
+	// The login tokens of a deleted user with this name must not become valid again.
+	batch.Add(persistence.RevokeTokens{User: name, Before: nextCutoff(s.snapshots.Load().cutoffOf(name))})
+	batch.Add(persistence.CreateUser{Name: name, Password: string(hash)})
+	return s.policy.Mark(ctx, name, policy.Application)
 }

@@ -26,48 +26,58 @@ func (s *recordService) applySpecs(t *testing.T, specs []ApplicationSpec, passwo
 	return written, err
 }
 
-func TestBatchReloadsAccountsOnlyAtItsStartAndEnd(t *testing.T) {
+// Every write of accounts makes each node reload them.
+func TestBatchWritesManyApplicationsAtOnce(t *testing.T) {
 	s := openRecordService(t, Options{})
 	var specs []ApplicationSpec
-	for i := range 20 {
+	for i := range 60 {
 		specs = append(specs, ApplicationSpec{fmt.Sprint("app", i), []Permission{readDev, readProd}})
 	}
-	before := s.tables.reloadCount.Load()
+	changes, reloads := s.tables.changes.Load(), s.tables.reloadCount.Load()
 	written, err := s.applySpecs(t, specs, NewApplicationPassword())
 	requireNoError(t, err)
-	if reloads := s.tables.reloadCount.Load() - before; reloads != 2 || written != len(specs) || !s.reads("app19", "prod") {
-		t.Errorf("%d reloads for %d applications", reloads, written)
+	changes, reloads = s.tables.changes.Load()-changes, s.tables.reloadCount.Load()-reloads
+	if changes != 2 || reloads != 2 || written != len(specs) || !s.reads("app59", "prod") {
+		t.Errorf("%d writes and %d reloads for %d applications", changes, reloads, written)
 	}
 }
 
-func TestBatchCanBeRepeatedAfterAnyFailedWrite(t *testing.T) {
+func TestBatchCanBeRepeatedAfterAFailedWrite(t *testing.T) {
 	specs := []ApplicationSpec{{"new", []Permission{readProd}}, {"old", []Permission{readProd}}}
-	for failAt := 1; ; failAt++ {
+	for _, tookEffect := range []bool{false, true} {
 		s, password := openRecordService(t, Options{}), NewApplicationPassword()
 		s.createApp(t, "old", readDev)
-		write, writes := s.o.Write, 0
+		write := s.o.Write
 		_, err := write(t.Context(), persistence.AddPermission{Role: "app:new", Resource: readDev.Resource, Action: "r"}) // of a deleted application
 		requireNoError(t, err)
 		s.o.Write = func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-			writes++
-			result, err := write(ctx, op)
-			if writes == failAt { // the write takes effect, but its response is lost
-				return result, persistence.ErrUnavailable
+			if tookEffect {
+				_, _ = write(ctx, op)
 			}
-			return result, err
+			return persistence.Result{}, persistence.ErrUnavailable
 		}
-		_, failure := s.applySpecs(t, specs, password)
-		if s.reads("new", "dev") {
-			t.Errorf("write %d: the new application has inherited a permission", failAt)
+		if _, err := s.applySpecs(t, specs, password); err == nil || s.Exists("new") != tookEffect {
+			t.Errorf("took effect %v: %v", tookEffect, err)
 		}
+		s.o.Write = write
 		_, err = s.applySpecs(t, specs, password)
 		requireNoError(t, err)
 		if s.loginToken(t, "new", password) == "" || !s.reads("new", "prod") || !s.reads("old", "prod") || s.reads("new", "dev") || s.reads("old", "dev") {
-			t.Errorf("write %d: the repetition leaves %v", failAt, s.Permissions("", false))
+			t.Errorf("took effect %v: the repetition leaves %v", tookEffect, s.Permissions("", false))
 		}
-		if failure == nil {
-			return
-		}
+	}
+}
+
+func TestBatchStopsAtTheRejectedApplication(t *testing.T) {
+	s := openRecordService(t, Options{})
+	write := s.o.Write
+	s.o.Write = func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		_, _ = write(ctx, persistence.AddPermission{Role: "app:b", Resource: readDev.Resource, Action: "r"}) // a concurrent change
+		return write(ctx, op)
+	}
+	written, err := s.applySpecs(t, []ApplicationSpec{{"a", nil}, {"b", []Permission{readDev}}, {"c", nil}}, NewApplicationPassword())
+	if err == nil || written != 1 || !s.Exists("a") || s.Exists("b") || s.Exists("c") {
+		t.Errorf("%d written, the users %v: %v", written, s.Users("", false), err)
 	}
 }
 

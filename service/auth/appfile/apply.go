@@ -108,6 +108,6 @@ func (p *Plan) Apply(ctx context.Context, expect string, passwords map[string]st
 		return nil
 	}
 	cause := service.Text(err)
-	msg := fmt.Sprintf("the apply stopped at application %q, after %d of %d applications: %s; run it again to write the rest", p.Changes[done].Name, done, len(p.Changes), cause)
+	msg := fmt.Sprintf("the apply stopped after %d of %d applications, at %q: %s; run it again to write the rest", done, len(p.Changes), p.Changes[done].Name, cause)
 	return service.Wrap(service.CodeOf(err), err, msg).Keyed("job_stopped").Because("job_stopped", "written", done, "total", len(p.Changes), "cause", cause)
 }

@@ -262,6 +262,15 @@ func (s *Service) prepareAccess(op persistence.Op) eventsFunc {
 		}
 	}
 	switch o := op.(type) {
+	case persistence.AccountBatch:
+		return func(ctx context.Context, r persistence.Result) (events []*Event) {
+			for _, one := range o.Ops() {
+				if after := s.prepareAccess(one); after != nil {
+					events = append(events, after(ctx, r)...)
+				}
+			}
+			return events
+		}
 	case persistence.CreateUser:
 		return fixedEvents(&Event{Subject: newSubject(kindUser, "", "", o.Name, ""), After: opaqueState()})
 	case persistence.RemoveUser:
