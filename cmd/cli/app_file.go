@@ -1,9 +1,9 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"net/http"
@@ -174,16 +174,11 @@ func writeAppPlan(ctx context.Context, c *Call, plan *appfile.Plan, params url.V
 	}
 	params.Set("passwords", string(encoded))
 	params.Set("expect", plan.Digest)
-	var done int
-	ctx = client.WithProgress(ctx, func(p client.Progress) {
-		done = p.Done
-		c.Notef("Applied %d of %d ...", p.Done, cmp.Or(p.Of, len(plan.Changes)))
-	})
 	_, err = client.Do[appfile.Plan](ctx, c.Client, http.MethodPost, appPath+"s/apply", params, client.Job())
+	if _, responded := errors.AsType[*client.Error](err); err != nil && !responded && !errors.Is(err, client.ErrUnavailable) { // other errors report the progress
+		c.Notef("The outcome is unknown. Run the command again to finish, or with --dry-run to check.")
+	}
 	switch {
-	case err != nil && ctx.Err() != nil:
-		c.Notef("Interrupted after at least %d of %d applications. Run the command again to finish.", done, len(plan.Changes))
-		return err
 	case err != nil && len(created) > 0:
 		c.Notef("Keep %s: it has the passwords of the applications that were created, and the next run uses the others.", store.path)
 		return err
