@@ -23,6 +23,7 @@ type Call struct {
 	Header   func(name string) string // case-insensitive header lookup; "" if absent
 	Remote   string                   // the socket's remote host:port
 	Client   string                   // the SDK version that the client reports; may be empty
+	App      string                   // the application name in the labels of the connection; may be empty
 	Proxied  bool                     // the call has a header that proxies add
 	Reported [2]string                // the client's own address, as its connection setup and this call report it
 	Conn     net.Conn                 // the connection that carries the call
@@ -45,6 +46,9 @@ type Login struct {
 	credential auth.Credential
 	enforced   bool // the call would have been denied without credentials
 }
+
+// User returns the user or named token, or "" for the zero Login.
+func (l Login) User() string { return l.credential.User }
 
 // Admit authenticates and authorizes a call; it is the counterpart of Authorize for non-HTTP
 // requests. It returns the user, which is empty if no authentication was required, and an error if
@@ -75,7 +79,8 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 	})
 	if err == nil {
 		if g.mayHaveDenied(c.Remote) {
-			g.denials.Clear(c.newAttempt(mode))
+			a := c.newAttempt(mode, user)
+			g.denials.Clear(&a)
 		}
 		return user, nil
 	}

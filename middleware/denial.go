@@ -7,7 +7,6 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
 
 // These response headers carry details for which Nacos response bodies have no field.
@@ -43,14 +42,9 @@ func (q *Request) checkPermission(r auth.Resource, action auth.Action, requested
 		q.checkedResource = true
 		q.guard.opts.Auth.NoteRequest(q.User, r, q.access.required(action), q.channel(), outcomeOf(q.mode, err))
 	}
+	q.recordResourceCheck(r, action, err)
 	if err == nil {
-		if q.guard.mayHaveDenied(q.HTTP().RemoteAddr) {
-			q.guard.denials.Clear(q.newAttempt(r, action))
-		}
 		return nil
-	}
-	if q.User != "" && q.shouldRecordDenial(err) { // Authorize has already recorded a failed authentication.
-		q.guard.denials.Record(q.newAttempt(r, action), q.User, clients.MissingPermission)
 	}
 	err = q.guard.denyRequest(q, err)
 	if page, ok := errors.AsType[*PageError](err); ok {

@@ -1,7 +1,6 @@
 package middleware
 
 import (
-	"cmp"
 	"errors"
 	"strings"
 
@@ -13,23 +12,23 @@ import (
 // Denials returns the requests that were recently denied, or would have been denied.
 func (g *Guard) Denials() *clients.Denials { return g.denials }
 
-// shouldRecordDenial reports whether the failed check err belongs in Guard.denials. Every would-be
-// denial does, because its caller notices nothing. A real denial does only if it denies a client
-// access to a config, a service or a lock.
-func shouldRecordDenial(a *Access, mode Mode, err error) bool {
-	isClientAccess := a.Class == Client && (a.Resource == ConfigResource || a.Resource == NamingResource || a.Resource == auth.Lock)
-	return denialOf(mode, err) != nil && (mode == Observe || isClientAccess)
+// commandLineHeader marks the requests of the pharos command.
+const commandLineHeader = "Pharos-Command-Line"
+
+// isBrowser reports whether q comes from a browser, whose user sees a denial immediately.
+func (q *Request) isBrowser() bool {
+	agent := q.Header("User-Agent")
+	return strings.HasPrefix(agent, "Mozilla/") && !strings.Contains(agent, "PowerShell/")
 }
 
-// shouldRecordDenial is like the function of that name, but ignores browsers. The command line shows a
-// real denial itself, so only its would-be denials are recorded.
+// shouldRecordDenial reports whether the failed check err belongs in Guard.denials. It ignores browsers.
+// The command line shows a real denial itself, so only its would-be denials are recorded, and the denials
+// of the requests that it sends as an SDK.
 func (q *Request) shouldRecordDenial(err error) bool {
-	if !shouldRecordDenial(q.access, q.mode, err) || q.Route.WhoAmI || q.Route.ListsDenials {
+	if denialOf(q.mode, err) == nil || q.Route.WhoAmI || q.Route.ListsDenials || q.isBrowser() {
 		return false
 	}
-	agent := q.Header("User-Agent")
-	isBrowser := strings.HasPrefix(agent, "Mozilla/") && !strings.Contains(agent, "PowerShell/")
-	return !isBrowser && (q.mode == Observe || q.Header(consoleHeader) != "1")
+	return q.mode == Observe || (q.Header(consoleHeader) != "1" && (q.access.Class == Client || q.Header(commandLineHeader) == ""))
 }
 
 // mayHaveDenied reports whether a denial may be recorded for the socket address remote. It neither
@@ -38,12 +37,26 @@ func (g *Guard) mayHaveDenied(remote string) bool {
 	return g.denials.Any() && g.denials.MayHave(hostOf(remote))
 }
 
-func (q *Request) newSender() clients.Sender {
-	return clients.Sender{Host: q.Address(), IP: q.ClientIP(), App: q.Caller().App, Agent: cmp.Or(q.Header("User-Agent"), q.Header("Client-Version"))}
+// mayHaveDenial is like Guard.mayHaveDenied for the sender of q, which may be one of many behind a proxy.
+func (g *Guard) mayHaveDenial(q *Request) bool {
+	return g.denials.Any() && g.denials.MayHaveIP(q.reportedIP())
 }
 
-func (q *Request) newAttempt(r auth.Resource, action auth.Action) *clients.Attempt {
-	return &clients.Attempt{Sender: q.newSender(), Resource: q.access.narrow(r), Action: action, Observed: q.mode == Observe, Polls: q.polls()}
+// newSender returns the sender of q. Its strings share memory with the request.
+func (q *Request) newSender() clients.Sender {
+	caller, agent := q.Caller(), q.Header("User-Agent")
+	if agent == "" {
+		agent = q.Header("Client-Version")
+	}
+	return clients.Sender{Host: caller.Address, IP: q.reportedIP(), App: caller.App, Agent: agent}
+}
+
+func (q *Request) newAttempt(r auth.Resource, action auth.Action) clients.Attempt {
+	a := clients.Attempt{Sender: q.newSender(), User: q.User, Resource: q.access.narrow(r), Action: action, Observed: q.mode == Observe, Polls: q.polls()}
+	if q.access.Class == Management {
+		a.Endpoint = q.Route.Path
+	}
+	return a
 }
 
 // polls reports whether q is a long poll, a heartbeat or the renewal of a subscription.
@@ -52,10 +65,39 @@ func (q *Request) polls() bool {
 	return q.Header("Long-Pulling-Timeout") != "" || (udpPort != "" && udpPort != "0") || (q.Route.Heartbeat != nil && q.Route.Heartbeat(q))
 }
 
-func (c *Call) newAttempt(mode Mode) *clients.Attempt {
-	return &clients.Attempt{
-		Host: hostOf(c.Remote), Connection: c.Remote,
+func (c *Call) newAttempt(mode Mode, user string) clients.Attempt {
+	a := clients.Attempt{
+		Host: hostOf(c.Remote), Connection: c.Remote, IP: c.Reported[0], App: c.App, Agent: c.Client, User: user,
 		Resource: c.Access.narrow(c.Resource), Action: authAction(c.Access.Action), Observed: mode == Observe,
+	}
+	switch c.Name {
+	case "ConfigBatchListenRequest", "SubscribeServiceRequest", "InstanceRequest", "BatchInstanceRequest":
+		a.Polls = true
+	}
+	return a
+}
+
+// existingAccount returns name if an account has that name, and otherwise "". Other text can be a
+// misplaced password.
+func (g *Guard) existingAccount(name string) string {
+	if name == "" || !g.opts.Auth.Exists(name) {
+		return ""
+	}
+	return name
+}
+
+// RecordLogin adds a failed login as user to the denials, or removes it after a success. err is the result
+// of the login. A failure is only a would-be denial while clients need no login.
+func (g *Guard) RecordLogin(q *Request, user string, err error) {
+	switch {
+	case err == nil && g.mayHaveDenial(q):
+		g.denials.Clear(clients.LoginAttempt(q.newSender(), g.existingAccount(user), false))
+	case denialOf(Enforce, err) != nil && !q.isBrowser() && q.Header(commandLineHeader) == "":
+		reason := clients.FailedLogin
+		if errors.Is(err, auth.ErrPublicPassword) {
+			reason = clients.PublicPassword
+		}
+		g.denials.Record(clients.LoginAttempt(q.newSender(), g.existingAccount(user), !g.EnforcesClients()), reason)
 	}
 }
 
@@ -80,24 +122,28 @@ func (g *Guard) recordRouteDenial(q *Request, err error) {
 	if !q.shouldRecordDenial(err) {
 		return
 	}
-	reason := clients.NoCredentials
+	reason, account := clients.NoCredentials, ""
 	if q.User != "" || !q.lacksCredentials() {
 		login := passwordLoginOf(q)
 		reason = reasonOfDenial(err, q.User, q.hasToken() || auth.IsNamed(login.password), login.user != "")
+		if reason == clients.RejectedPassword {
+			account = g.existingAccount(login.user)
+		}
 	}
 	_ = eachResource(q, q.access, func(r auth.Resource) error { // stops at the first denied resource
 		a := q.newAttempt(r, authAction(q.access.Action))
 		if q.User != "" && g.opts.Auth.Authorize(q.User, a.Resource, a.Action) == nil {
 			return nil
 		}
-		g.denials.Record(a, q.User, reason)
+		a.Login = account
+		g.denials.Record(&a, reason)
 		return err
 	})
 }
 
 // recordCallDenial is the counterpart of recordRouteDenial for a request that has no HTTP route.
 func (g *Guard) recordCallDenial(c *Call, mode Mode, user string, err error) {
-	if !shouldRecordDenial(c.Access, mode, err) {
+	if denialOf(mode, err) == nil {
 		return
 	}
 	if !service.Is(err, service.Forbidden) {
@@ -105,19 +151,40 @@ func (g *Guard) recordCallDenial(c *Call, mode Mode, user string, err error) {
 	}
 	hasPassword := c.Header("username") != ""
 	hasToken := c.token() != "" || (hasPassword && auth.IsNamed(c.Header("password")))
-	g.denials.Record(c.newAttempt(mode), user, reasonOfDenial(err, user, hasToken, hasPassword))
+	a, reason := c.newAttempt(mode, user), reasonOfDenial(err, user, hasToken, hasPassword)
+	if reason == clients.RejectedPassword {
+		a.Login = g.existingAccount(c.Header("username"))
+	}
+	g.denials.Record(&a, reason)
 }
 
 // clearRouteDenial forgets earlier denials of a request that has passed the check.
 func (g *Guard) clearRouteDenial(q *Request) {
-	if !g.mayHaveDenied(q.HTTP().RemoteAddr) {
+	if !g.mayHaveDenial(q) {
 		return
 	}
 	if q.Header(consoleHeader) == "1" { // An operator has logged in on the command line, and may not repeat earlier queries.
 		g.denials.ClearAnonymousReads(new(q.newSender()))
 	}
 	_ = eachResource(q, q.access, func(r auth.Resource) error { // never fails
-		g.denials.Clear(q.newAttempt(r, authAction(q.access.Action)))
+		a := q.newAttempt(r, authAction(q.access.Action))
+		g.denials.Clear(&a)
 		return nil
 	})
+}
+
+// recordResourceCheck updates the denials with err, the result of a handler's permission check for r.
+func (q *Request) recordResourceCheck(r auth.Resource, action auth.Action, err error) {
+	switch g := q.guard; {
+	case err != nil && q.User != "":
+		if q.shouldRecordDenial(err) {
+			a := q.newAttempt(r, action)
+			g.denials.Record(&a, clients.MissingPermission)
+		}
+	// Authorize has already recorded a failed authentication. If a long poll names the config that its sender
+	// has read, the entry of the poll represents the read too, and expires when the sender stops.
+	case g.mayHaveDenial(q) && (err == nil || q.polls()):
+		a := q.newAttempt(r, action)
+		g.denials.Clear(&a)
+	}
 }

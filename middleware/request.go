@@ -121,10 +121,29 @@ func (q *Request) Header(canonical string) string {
 // ClientIP returns the address that the caller reports in a header, or else the socket's address.
 // Any client can set these headers, so do not use it for access control.
 func (q *Request) ClientIP() string {
-	if v := q.Header("X-Forwarded-For"); v != "" {
-		first, _, _ := strings.Cut(v, ",")
-		return strings.Clone(strings.TrimSpace(first))
+	if ip, ok := q.forwardedFor(); ok {
+		return strings.Clone(ip)
 	}
+	return q.unforwardedIP()
+}
+
+// reportedIP is like ClientIP, but the result shares memory with the request.
+func (q *Request) reportedIP() string {
+	if ip, ok := q.forwardedFor(); ok {
+		return ip
+	}
+	return q.unforwardedIP()
+}
+
+// forwardedFor returns the first address in the X-Forwarded-For header, and whether q has that header.
+func (q *Request) forwardedFor() (ip string, ok bool) {
+	v := q.Header("X-Forwarded-For")
+	first, _, _ := strings.Cut(v, ",")
+	return strings.TrimSpace(first), v != ""
+}
+
+// unforwardedIP returns the client address of a request without an X-Forwarded-For header.
+func (q *Request) unforwardedIP() string {
 	if v := q.Header("X-Real-Ip"); v != "" {
 		return v
 	}

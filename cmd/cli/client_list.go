@@ -18,7 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
 
-const clientPageSize = 500 // the server's maximum
+const clientPageSize = 500 // the maximum of a server that cannot return all clients at once
 
 func clientCommands() []*Command {
 	return []*Command{{
@@ -42,10 +42,10 @@ type clientList struct {
 	Restricted     bool
 }
 
-// fetchClients returns all pages. A node counts as unreachable if it was for any page.
+// fetchClients returns all clients. If the server returns pages, a node is missing if it was for any page.
 func fetchClients(ctx context.Context, c *Call) (all clientList, _ error) {
 	params := url.Values{
-		"q": {c.Arg(0)}, "pageSize": {strconv.Itoa(clientPageSize)},
+		"q": {c.Arg(0)}, "all": {"true"}, "pageSize": {strconv.Itoa(clientPageSize)},
 		"denied": {strconv.FormatBool(Flag[bool](c, "denied"))}, "outdated": {strconv.FormatBool(Flag[bool](c, "outdated"))},
 	}
 	if c.flagGiven("namespace") && !Flag[bool](c, allNamespacesFlagName) {
@@ -80,14 +80,25 @@ func listClients(ctx context.Context, c *Call) error {
 		if Flag[string](c, "o") == "" {
 			rows = splitBySender(rows)
 		}
-		err = Table(c, rows, "CLIENT\tAPP\tAGENT\tACCESS\tLAST\tREASON", deniedColumns)
+		err = Table(c, rows, "CLIENT\tACCOUNT\tAPP\tAGENT\tACCESS\tLAST\tREASON", deniedColumns)
 		list.noteCoverage(c)
 	} else {
-		err = Table(c, list.PageItems, "CLIENT\tAPP\tAGENT\tSTATE\tACCESS\tINSTANCES\tSUBSCRIBES\tCONFIGS", func(x *clients.Client) []any {
-			return []any{x.IP, cmp.Or(x.App, x.Name, "-"), cmp.Or(x.Agent, "-"), clientState(x), clientAccess(x), x.Registers, x.Subscribes, x.Listens + x.Reads}
+		err = Table(c, list.PageItems, "CLIENT\tACCOUNT\tAPP\tAGENT\tSTATE\tACCESS\tINSTANCES\tSUBSCRIBES\tCONFIGS", func(x *clients.Client) []any {
+			return []any{x.IP, cmp.Or(x.Account, "-"), clientApp(x), cmp.Or(x.Agent, "-"), clientState(x), clientAccess(x), x.Registers, x.Subscribes, x.Listens + x.Reads}
 		})
 	}
 	return cmp.Or(err, list.checkComplete(denied))
+}
+
+// clientApp returns the application name that a client reports, or else the name that the server infers.
+func clientApp(x *clients.Client) string {
+	switch {
+	case x.App != "", x.Account != "", x.Name == "":
+		return cmp.Or(x.App, "-")
+	case x.Inferred:
+		return x.Name + " (inferred)"
+	}
+	return x.Name
 }
 
 func clientState(x *clients.Client) string {
@@ -105,8 +116,8 @@ func clientAccess(x *clients.Client) string {
 	return "-"
 }
 
-// splitBySender returns a row for each agent and account of a client, because several applications
-// can share an address.
+// splitBySender returns a row for each agent and account of a client, because several programs on one
+// host can share an account.
 func splitBySender(all []*clients.Client) (rows []*clients.Client) {
 	for _, x := range all {
 		denials := x.Denials
@@ -117,7 +128,9 @@ func splitBySender(all []*clients.Client) (rows []*clients.Client) {
 		for _, d := range denials {
 			sender := [2]string{d.Agent, d.User}
 			if bySender[sender] == nil {
-				bySender[sender] = &clients.Client{IP: x.IP, App: cmp.Or(x.App, x.Name), Agent: cmp.Or(d.Agent, x.Agent), Outdated: x.Outdated}
+				bySender[sender] = &clients.Client{
+					IP: x.IP, Account: cmp.Or(x.Account, d.User), App: x.App, Name: x.Name, Inferred: x.Inferred, Agent: cmp.Or(d.Agent, x.Agent), Outdated: x.Outdated,
+				}
 				rows = append(rows, bySender[sender])
 			}
 			row := bySender[sender]
@@ -150,7 +163,7 @@ func deniedColumns(x *clients.Client) []any {
 	if x.Outdated {
 		reasons = append(reasons, "outdated")
 	}
-	return []any{x.IP, cmp.Or(x.App, x.Name, "-"), cmp.Or(x.Agent, "-"), clientAccess(x), localTime(x.Seen), strings.Join(reasons, ", ")}
+	return []any{x.IP, cmp.Or(x.Account, "-"), clientApp(x), cmp.Or(x.Agent, "-"), clientAccess(x), localTime(x.Seen), strings.Join(reasons, ", ")}
 }
 
 // noteCoverage says which denied clients the list cannot show.
@@ -159,20 +172,23 @@ func (l *clientList) noteCoverage(c *Call) {
 		c.Notef("The list covers only the resources that you can read. Log in as an administrator to see all clients.")
 	}
 	if age := time.Since(time.UnixMilli(l.ObservedSince)); l.ObservedSince != 0 && age < clients.ObservedTTL {
-		c.Notef("The list covers only the last %s, since a node started. A client that has sent no request in that time is missing.", max(age, 0).Round(time.Second))
+		c.Notef("The list covers only the last %s, since a node began recording. A client that has sent no request in that time is missing.", max(age, 0).Round(time.Second))
 	}
 }
 
 // checkComplete returns an error if clients are missing, so that a script does not trust an empty list.
 func (l *clientList) checkComplete(denied bool) error {
 	if at := slices.IndexFunc(l.Nodes, func(n peers.Answer) bool { return !n.OK }); at >= 0 {
-		return fmt.Errorf("the list is incomplete, because node %s is unreachable; try again when it is back", l.Nodes[at].Address)
+		if l.Nodes[at].IsDown() {
+			return fmt.Errorf("the list is incomplete, because node %s is down; try again when it is back", l.Nodes[at].Address)
+		}
+		return fmt.Errorf("the list is incomplete, because node %s did not respond in time; try again, or add TEXT to search for specific clients", l.Nodes[at].Address)
 	}
 	switch {
 	case denied && l.ObservedSince == 0:
 		return errors.New("the list is incomplete, because a node runs a release that records no would-be denials; upgrade all nodes first")
 	case l.Truncated && denied:
-		return errors.New("the list is incomplete, because a node has reached its limit of recorded denials; fix the listed clients, restart the nodes one at a time, and check again")
+		return errors.New("the list is incomplete, because a node has reached its limit of recorded denials; fix the listed clients, and check again when the dropped denials have expired")
 	case l.Truncated:
 		return errors.New("the list is incomplete, because a node has too many clients to list them all; add TEXT to search for specific clients")
 	}

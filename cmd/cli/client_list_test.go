@@ -10,9 +10,10 @@ import (
 func TestIncompleteClientListIsAnError(t *testing.T) {
 	t.Parallel()
 	for want, list := range map[string]clientList{
-		"node b is unreachable": {ObservedSince: 1, Nodes: []peers.Answer{{Address: "a", OK: true}, {Address: "b"}}},
-		"upgrade all nodes":     {},
-		"reached its limit":     {ObservedSince: 1, Truncated: true},
+		"node b is down":                 {ObservedSince: 1, Nodes: []peers.Answer{{Address: "b", Error: "node is down"}}},
+		"node b did not respond in time": {ObservedSince: 1, Nodes: []peers.Answer{{Address: "a", OK: true}, {Address: "b"}}},
+		"upgrade all nodes":              {},
+		"reached its limit":              {ObservedSince: 1, Truncated: true},
 	} {
 		if err := list.checkComplete(true); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

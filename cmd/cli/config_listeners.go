@@ -38,9 +38,9 @@ func listConfigListeners(ctx context.Context, c *Call) error {
 		}
 		return listedListener{l, held[l.MD5]}
 	})
-	return Table(c, rows, "CLIENT\tAPP\tVERSION\tSTATE", func(l listedListener) []any {
+	return Table(c, rows, "CLIENT\tACCOUNT\tAPP\tVERSION\tSTATE", func(l listedListener) []any {
 		_, wasLookedUp := held[l.MD5]
-		return []any{l.IP, cmp.Or(l.App, "-"), l.describeVersion(wasLookedUp), listenerState(l.RolloutListener)}
+		return []any{l.IP, cmp.Or(l.Account, "-"), cmp.Or(l.App, "-"), l.describeVersion(wasLookedUp), listenerState(l.RolloutListener)}
 	})
 }
 

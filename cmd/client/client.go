@@ -286,6 +286,7 @@ func (c *Client) httpClientFor(r *request) *http.Client {
 
 func (r *request) setHeaders(h http.Header, token string) {
 	maps.Copy(h, r.header)
+	h.Set("Pharos-Command-Line", "1") // the server does not list a caller that shows its denials itself
 	if strings.HasPrefix(r.path, extPath) {
 		h.Set("X-Console", "1")
 	}

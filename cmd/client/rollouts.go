@@ -180,6 +180,8 @@ type RolloutListener struct {
 	Has  string `json:"has"`  // canary version that it holds; empty for the main version
 	MD5  string `json:"md5"`  // digest of the content that it holds; empty if it has none
 
+	Account string `json:"account,omitempty"` // the user or token that it logs in with
+
 	// State is "current", "gray" (has a canary version), "behind" (outdated) or "missing" (no such config).
 	State string `json:"state,omitempty"`
 }

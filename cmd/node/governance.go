@@ -25,10 +25,11 @@ import (
 
 // Files in the data directory that persist this node's own observations.
 const (
-	usageFile  = "usage.bin"
-	slaFile    = "sla.bin"
-	alarmsFile = "alarms.bin"
-	clockFile  = "clock.json"
+	usageFile   = "usage.bin"
+	denialsFile = "denials.bin"
+	slaFile     = "sla.bin"
+	alarmsFile  = "alarms.bin"
+	clockFile   = "clock.json"
 )
 
 // governancePart holds the service catalog, usage tracking, config listeners, change requests,
@@ -76,6 +77,11 @@ func newGovernance(ctx context.Context, e *env, store *dataStore, c *clusterPart
 	o := usage.Options{
 		Retention: p.env.retention,
 		Queries:   p.deps.queries, Peers: p.cluster.allNodes, File: filepath.Join(p.env.settings.Data.Dir, usageFile), Log: p.env.log,
+		MayRegister: func(account string, k naming.Key) bool {
+			r := k.Resource()
+			r.Kind = auth.Discovery
+			return p.deps.auth.Authorize(account, r, auth.Write) == nil
+		},
 	}
 	if p.env.settings.Server.HasNaming() {
 		o.Naming = p.deps.naming

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"path/filepath"
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/diagnosis"
@@ -84,5 +85,6 @@ func (n *Node) buildStatus() {
 		Intentions: n.naming.intentions, Peers: n.cluster.allNodes, Auth: n.auth.service, Connections: n.rpc.server.Clients,
 		Denials: n.auth.guard.Denials(), Namespaces: n.operations.namespaces, Limiter: n.env.limiter,
 	})
+	n.env.loops = append(n.env.loops, n.auth.guard.Denials().Load(filepath.Join(n.env.settings.Data.Dir, denialsFile), n.env.log))
 	n.alarms.service.WatchRejectedTokens(n.operations.clientList.RejectedTokenClients)
 }

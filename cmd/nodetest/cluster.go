@@ -107,7 +107,7 @@ func (m *Member) seesUp(running map[string]bool) bool {
 	var list struct {
 		Data []struct{ Address, State string }
 	}
-	status, body := m.Get("/v1/core/cluster/nodes", nil)
+	status, body := m.Get("/v1/core/cluster/nodes", nil, "X-Console", "1") // so that a denial is not listed as a client
 	if status == http.StatusForbidden {
 		return true // the member list requires a login, so it cannot be checked here
 	}

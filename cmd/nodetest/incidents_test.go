@@ -74,7 +74,7 @@ func TestOnlyRecentOrRepeatedClientDenialsAreIncidents(t *testing.T) {
 		deny("User-Agent", agent)
 		st.Equal(t, "incident for an SDK", shows("/overview", "access_denied"), true)
 		st.Equal(t, "denied client for an SDK", shows("/fleet", `"state":"denied"`), true)
-		st.Equal(t, "the persistent instance is blamed", shows("/fleet", "ledger"), false)
+		st.Equal(t, "clients at the address", fullClientList(t, m, admin).describe(), []string{"dev denied, dev lacks public:G:config/d=r", "ledger? ok"})
 
 		time.Sleep(2 * time.Minute)
 		st.Equal(t, "incident after a single denial", shows("/overview", "access_denied"), false)

@@ -82,7 +82,7 @@ func TestScriptStaysListedForADayAndAPollingClientUntilItStops(t *testing.T) {
 		}
 		read("10.9.0.1", "nightly", "")
 		read("10.9.0.2", "nightly", "a.b.c")
-		read("10.9.0.3", "startup", "")
+		read("10.9.0.3", "shared", "")
 		for range 5 {
 			poll("10.9.0.3", "")
 			poll("10.9.0.3", admin) // another application at the same address

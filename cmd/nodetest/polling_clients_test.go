@@ -56,7 +56,7 @@ func TestSubscriberOfSeveralNodesCountsOnce(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			l := nodetest.Cluster(t, size)
-			send(t, l.Nodes[0], "POST /v1/ns/instance?serviceName=s&ip=10.9.0.1&port=80")
+			send(t, l.Nodes[0], "POST /v1/ns/instance?serviceName=s&ip=10.9.0.1&port=80&app=shop")
 			send(t, l.Nodes[0], "POST /v1/ns/instance?serviceName=other&ip=10.9.0.9&port=80")
 			for i, ip := range []string{"10.9.0.1", "10.9.0.2", "10.9.0.3"} {
 				for node := i; node < 3; node++ {

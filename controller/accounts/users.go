@@ -45,6 +45,9 @@ func (h *userHandlers) login(q *middleware.Request) (any, error) {
 	case errors.Is(err, auth.ErrPublicPassword) && !isBrowserLogin(q) && h.Guard.AdmitsAnonymous(q):
 		s, err = h.Auth.AnonymousLogin(user), nil
 	}
+	if middleware.BearerToken(q) == "" && q.Params.Get("accessToken") == "" {
+		h.Guard.RecordLogin(q, user, err)
+	}
 	if err != nil {
 		return nil, err
 	}

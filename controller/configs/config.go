@@ -87,7 +87,7 @@ func (a *configAPI) readForClient(q *middleware.Request, k config.Key, tag strin
 	ip := form.ClientIP(q)
 	c, err := a.Config.Read(q.Context(), k, ip, tag, q.Header("Vipserver-Tag"))
 	if c != nil {
-		a.Queries.Config(k, ip, q.Header("Client-Appname"))
+		a.Queries.Config(k, ip, q.Header("Client-Appname"), q.User)
 	}
 	if c != nil && a.masksAPIRoutes(q) {
 		c = &config.Text{Copy: c.Copy, Content: []byte(a.maskContent(q, k, string(c.Content)))}

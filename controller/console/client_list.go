@@ -1,7 +1,6 @@
 package console
 
 import (
-	"math"
 	"net/http"
 	"slices"
 
@@ -35,13 +34,16 @@ func ClientListRoutes(f *clients.Service) []middleware.Route {
 func (h *clientListHandlers) listClients(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
+	if f.Flag("all", false) {
+		pageNo, size = 1, clients.All
+	}
 	f.Search("q") // only validates the length
 	f.Search("namespaceId")
 	filter := clients.Filter{Namespace: f.Text("namespaceId"), Text: f.Text("q"), Denied: f.Flag("denied", false), Outdated: f.Flag("outdated", false)}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	_, end := dialect.Window(math.MaxInt32, pageNo, size)
+	_, end := dialect.Window(clients.All, pageNo, size)
 	found := h.clientList.List(q.Context(), filter, end, q.Viewer())
 	from, to := dialect.Window(len(found.Clients), pageNo, size)
 	return struct {
@@ -59,12 +61,12 @@ func (h *clientListHandlers) listClients(q *middleware.Request) (any, error) {
 
 func (h *clientListHandlers) getClient(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	name, app := f.FullText("client"), f.Text("app")
+	selected := clients.Selector{Name: f.FullText("client"), App: f.Text("app"), Account: f.Text("account"), Sender: f.Text("sender")}
 	f.Search("client") // only validates the length
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	c, answered, err := h.clientList.One(q.Context(), name, app, q.Viewer())
+	c, answered, err := h.clientList.One(q.Context(), selected, q.Viewer())
 	if err != nil {
 		return nil, err
 	}

@@ -57,9 +57,9 @@ type pageHandlers struct{ Deps }
 
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
-	action addTags all app appName changedAfter client cluster clusterName denied desc enabled epoch force from health healthy host id ids
+	account action addTags all app appName changedAfter client cluster clusterName denied desc enabled epoch force from health healthy host id ids
 	instance instances ip items key keys kind kinds match metadata name namespaces node outdated policy port prefer query range removeTags reset
-	selection seq series setAppName setDesc setTags setType sourceDataId sourceGroupName sourceMd5 sourceNamespaceId state
+	selection sender seq series setAppName setDesc setTags setType sourceDataId sourceGroupName sourceMd5 sourceNamespaceId state
 	tags targetMd5 targetNamespaceId to topics type user value wait weight without`
 
 // Routes returns the routes for the overview, search, events and code samples.

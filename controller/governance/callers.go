@@ -71,7 +71,7 @@ func (h *handlers) markDenied(q *middleware.Request, view *topologyView, ns, gro
 	callersByName := map[string]live.GraphNode{}
 	drawnEdges := map[[2]string]bool{} // an edge is the IDs of its source and its target
 	for _, e := range view.Edges {
-		from := parseNodeID(e.From)
+		from := live.ParseNodeID(e.From)
 		callersByName[from.Name] = from
 		drawnEdges[[2]string{e.From, e.To}] = true
 	}
@@ -85,10 +85,10 @@ func (h *handlers) markDenied(q *middleware.Request, view *topologyView, ns, gro
 		}
 		// Behind a proxy, only the application name (Alias) matches a call to its edge, so prefer an edge
 		// from a node with that name.
-		if n, ok := callersByName[c.Alias()]; ok && drawnEdges[[2]string{n.ID(), nodeID(serviceNode(c.To))}] {
+		if n, ok := callersByName[c.Alias()]; ok && drawnEdges[[2]string{n.ID(), nodeID(live.NodeOfService(c.To))}] {
 			from = n
 		}
-		denied[[2]string{nodeID(from), nodeID(serviceNode(c.To))}] = c.To
+		denied[[2]string{nodeID(from), nodeID(live.NodeOfService(c.To))}] = c.To
 	}
 	for i := range view.Edges {
 		if k, ok := denied[[2]string{view.Edges[i].From, view.Edges[i].To}]; ok {

@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/console/lists"
+	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/governance/callers"
 	"github.com/pharos-registry/pharos/service/governance/catalog"
 	"github.com/pharos-registry/pharos/service/governance/intention"
@@ -39,11 +40,8 @@ type handlers struct {
 	Deps
 
 	callers       *callers.Service
-	subscriptions *peers.Query[subscriptionsQuery, subscriptionsResponse]
+	subscriptions *live.Subscriptions
 }
-
-// querySubscriptions is the name of the peer query for current subscriptions.
-const querySubscriptions = "uses"
 
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
@@ -57,10 +55,7 @@ const safeParams = `
 func Routes(d Deps) []middleware.Route {
 	const get, put, del = http.MethodGet, http.MethodPut, http.MethodDelete
 	const base = "/v3/admin/governance"
-	a := &handlers{Deps: d, callers: callers.New(d.Naming, d.Usage, d.Gate, d.Peers)}
-	a.subscriptions = peers.NewQuery(d.Peers, querySubscriptions, func(q subscriptionsQuery) subscriptionsResponse {
-		return a.subscriptionsForPeer(&q, d.Auth.Viewer(q.User))
-	})
+	a := &handlers{d, callers.New(d.Naming, d.Usage, d.Gate, d.Peers), live.NewSubscriptions(d.Naming, d.Peers, d.Auth)}
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	each := middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(

@@ -3,7 +3,6 @@ package governance
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
@@ -81,7 +80,7 @@ type impact struct {
 // ungrouped graph without a focus would be too large, services without edges are only counted.
 func (h *handlers) getTopology(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	filter := topologyFilter{Namespace: parseNamespace(&f)}
+	filter := live.SubscriptionFilter{Namespace: parseNamespace(&f)}
 	groupBy, focus, depth := f.Optional("groupBy", byApplication), f.Text("focus"), f.Integer("depth", 1)
 	if groupBy != byApplication && groupBy != byClient && groupBy != byGroup {
 		f.Keep(service.Errorf(service.BadParam, "groupBy must be application, client or group").Because("not_a_choice").At("groupBy"))
@@ -115,7 +114,7 @@ func (h *handlers) getTopology(q *middleware.Request) (any, error) {
 	}
 	var focusNode live.GraphNode // the zero value without a focus
 	if focus != "" {
-		focusNode = parseNodeID(focus)
+		focusNode = live.ParseNodeID(focus)
 		if !g.Has(focusNode) {
 			return nil, service.Errorf(service.NotFound, "graph node %q not found", focus).Because("missing").At("focus")
 		}
@@ -131,9 +130,11 @@ func (h *handlers) getTopology(q *middleware.Request) (any, error) {
 // buildGraph builds the graph from recorded dependencies if the request specifies days, and
 // otherwise from current subscriptions. Grouping by address always uses current subscriptions,
 // because the recorded dependencies do not include every address.
-func (h *handlers) buildGraph(q *middleware.Request, f *form.Form, filter topologyFilter, view *topologyView) (*live.Graph, error) {
+func (h *handlers) buildGraph(q *middleware.Request, f *form.Form, filter live.SubscriptionFilter, view *topologyView) (*live.Graph, error) {
 	if who := q.Viewer(); f.Optional("days", "") == "" || filter.ByAddress {
-		return h.subscriptionGraph(q.Context(), filter, who, view), nil
+		g := h.subscriptions.Graph(q.Context(), filter, who)
+		view.Truncated, view.Answered = g.Truncated, g.Nodes
+		return g.Graph, nil
 	}
 	r, err := h.usageReport(q, f)
 	if err != nil {
@@ -144,7 +145,7 @@ func (h *handlers) buildGraph(q *middleware.Request, f *form.Form, filter topolo
 	for _, e := range slices.Concat(r.Edges, r.Loops) {
 		if e.To.Kind == usage.KindService && e.To.Namespace == filter.Namespace {
 			g.Merge(live.GraphEdge{
-				From: callerNode(e.From, filter.Namespace), To: serviceNode(e.To.Key()),
+				From: callerNode(e.From, filter.Namespace), To: live.NodeOfService(e.To.Key()),
 				Subscribers: int(e.Clients), Inferred: e.Inferred, Queries: e.Queries, LastSeen: e.Last,
 			})
 		}
@@ -159,12 +160,12 @@ func callerNode(p usage.Party, ns string) live.GraphNode {
 		return live.GraphNode{Kind: live.RestNode, Name: live.ClientNode}
 	case p.Kind == usage.KindClient:
 		return live.GraphNode{Kind: live.ClientNode, Name: p.Name}
-	case p.Kind == usage.KindApplication:
+	case p.Kind == usage.KindApplication, p.Kind == usage.KindAccount:
 		return live.GraphNode{Kind: live.ApplicationNode, Name: p.Name}
 	case p.Namespace != ns:
 		return live.GraphNode{Kind: live.ApplicationNode, Name: p.Namespace + "/" + p.Name}
 	default:
-		return serviceNode(p.Key())
+		return live.NodeOfService(p.Key())
 	}
 }
 
@@ -172,24 +173,9 @@ func callerNode(p usage.Party, ns string) live.GraphNode {
 func (h *handlers) addDubboProviders(g *live.Graph, ns string, who auth.Viewer) {
 	for owner, interfaces := range usage.DubboInterfaces(h.Naming, ns, who) {
 		for _, p := range interfaces {
-			g.Provide(callerNode(owner, ns), serviceNode(p.Key()))
+			g.Provide(callerNode(owner, ns), live.NodeOfService(p.Key()))
 		}
 	}
-}
-
-func serviceNode(k naming.Key) live.GraphNode {
-	return live.GraphNode{Kind: live.ServiceNode, Group: k.Group, Name: k.Service}
-}
-
-// parseNodeID parses a graph node ID of the form kind:name. For a service, the name has the form
-// group@@service.
-func parseNodeID(id string) live.GraphNode {
-	kind, name, _ := strings.Cut(id, ":")
-	n := live.GraphNode{Kind: kind, Name: name}
-	if kind == live.ServiceNode {
-		n.Group, n.Name, _ = strings.Cut(name, "@@")
-	}
-	return n
 }
 
 // isolatedServices returns the visible services in ns that do not appear in g.
@@ -199,7 +185,7 @@ func (h *handlers) isolatedServices(ctx context.Context, g *live.Graph, ns strin
 		keys = append(keys, v.Key)
 	}
 	for _, k := range keys {
-		if n := serviceNode(k); !g.Has(n) && who.Sees(k.Resource()) {
+		if n := live.NodeOfService(k); !g.Has(n) && who.Sees(k.Resource()) {
 			isolated = append(isolated, n)
 		}
 	}
@@ -251,7 +237,9 @@ func (h *handlers) fillView(view *topologyView, g *live.Graph, ns string, focus 
 	}
 	edges := g.Edges()
 	if len(edges) > maxEdges {
-		slices.SortStableFunc(edges, func(a, b live.GraphEdge) int { return focusRank(focus, a.From, a.To) - focusRank(focus, b.From, b.To) })
+		slices.SortStableFunc(edges, func(a, b live.GraphEdge) int {
+			return live.FocusRank(focus, a.From, a.To) - live.FocusRank(focus, b.From, b.To)
+		})
 		edges, view.Truncated = edges[:maxEdges], true
 	}
 	for _, e := range edges {

@@ -41,7 +41,7 @@ func (h *beatHandlers) beat(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := naming.Beat{Key: h.parseKey(&f), Full: info}
+	b := naming.Beat{Key: h.parseKey(&f), Full: info, By: q.User, App: q.Params.Get("app")}
 	if info == nil {
 		b.IP = f.Optional("ip", "")
 		b.Port = f.ParsePort(f.Optional("port", "0"))
@@ -74,7 +74,7 @@ func (h *beatHandlers) fingerprint(q *middleware.Request, f *form.Form) naming.B
 		(r.ContentLength != 0 && q.Params.Body == nil) { // the raw body is unavailable, as with a multipart form
 		return naming.Beat{}
 	}
-	b := naming.Beat{Key: h.parseKey(f), IP: f.Optional("ip", ""), Port: f.ParsePort(f.Optional("port", "0"))}
+	b := naming.Beat{Key: h.parseKey(f), IP: f.Optional("ip", ""), Port: f.ParsePort(f.Optional("port", "0")), By: q.User}
 	if b.IP == "" || f.Err != nil {
 		f.Err = nil // the slow path reports errors in the right order
 		return naming.Beat{}

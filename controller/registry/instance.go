@@ -118,7 +118,7 @@ func (d *Deps) recordQuery(q *middleware.Request, k naming.Key, ip, app string) 
 	if ip == "" {
 		ip = form.ClientIP(q)
 	}
-	d.Queries.Service(k, ip, app)
+	d.Queries.Service(k, ip, app, q.User)
 }
 
 // poll records a list query and returns its result. It subscribes the caller to UDP pushes if the

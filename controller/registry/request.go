@@ -13,7 +13,7 @@ import (
 // parseRegistration parses the instance in a v1 request. defaultEphemeral applies if the request
 // omits the ephemeral parameter.
 func parseRegistration(q *middleware.Request, f *form.Form, defaultEphemeral bool) naming.Registration {
-	r := naming.Registration{ShowID: true, By: q.User}
+	r := naming.Registration{ShowID: true, By: q.User, App: q.Params.Get("app")}
 	r.Key = f.ServiceKey()
 	r.IP = f.Required("ip")
 	r.Port = f.Port()
@@ -32,7 +32,7 @@ func parseRegistrationV2(q *middleware.Request, f *form.Form, defaultEphemeral b
 	r := naming.Registration{
 		Weight: f.Decimal("weight", 1), Healthy: f.Flag("healthy", true), Enabled: f.Flag("enabled", true),
 		Ephemeral: f.Flag("ephemeral", defaultEphemeral),
-		Cluster:   f.Optional("clusterName", naming.DefaultCluster), Metadata: q.Params.Get("metadata"), By: q.User,
+		Cluster:   f.Optional("clusterName", naming.DefaultCluster), Metadata: q.Params.Get("metadata"), By: q.User, App: q.Params.Get("app"),
 	}
 	r.Key, r.IP = f.ServiceKeyV2(), f.Field("ip", "String")
 	if p := f.Field("port", "Integer"); f.Err == nil {

@@ -146,6 +146,7 @@ type subscriberV3 struct {
 	Agent     string `json:"agent"`
 	App       string `json:"appName"`
 	Address   string `json:"address"`
+	Account   string `json:"account,omitempty"` // only for the console, because Nacos has no such field
 }
 
 func (h *serviceHandlers) listSubscribersV3(q *middleware.Request) (any, error) {
@@ -161,7 +162,10 @@ func (h *serviceHandlers) listSubscribersV3(q *middleware.Request) (any, error) 
 	from, to := dialect.Window(len(all), pageNo, size)
 	rows := []subscriberV3{}
 	for _, s := range all[from:to] {
-		rows = append(rows, subscriberV3{k.Namespace, k.Group, k.Service, s.IP, s.Port, s.Agent, s.App, naming.Address(s.IP, s.Port)})
+		if !middleware.FromConsole(q) {
+			s.Account = ""
+		}
+		rows = append(rows, subscriberV3{k.Namespace, k.Group, k.Service, s.IP, s.Port, s.Agent, s.App, naming.Address(s.IP, s.Port), s.Account})
 	}
 	return dialect.NewPage(len(all), pageNo, size, rows), nil
 }

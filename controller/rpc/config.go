@@ -154,7 +154,7 @@ func (s *Configs) handleQuery(ctx context.Context, c *Call, r *configQueryReques
 	if v == nil {
 		return nil, &RefusalError{Code: codeNoConfig, Msg: "config data not exist", Fields: noConfigResponse{Tag: string(r.Tag)}}
 	}
-	c.Conn.server.o.Queries.Config(k, c.Conn.ClientIP, c.Conn.App)
+	c.Conn.server.o.Queries.Config(k, c.Conn.ClientIP, c.Conn.App, c.User)
 	large := len(v.Content) > maxCachedContent
 	if large {
 		c.stream.Detach() // encoding it takes long

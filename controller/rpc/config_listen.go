@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"unique"
@@ -99,7 +100,7 @@ func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (
 		return nil, toForbidden(c.Type, err)
 	}
 	cache, lags := s.config.Cache(), s.config.Lags()
-	client := s.clients.getOrCreate(c.Conn, cache)
+	client := s.clients.getOrCreate(c.Conn, c.User, cache)
 	if client == nil {
 		return nil, errUnregistered
 	}
@@ -239,12 +240,12 @@ type configClients struct {
 
 // getOrCreate returns the configClient for c, creating it if necessary. It returns nil if there is
 // none and c is closed.
-func (cs *configClients) getOrCreate(c *Conn, cache *config.Cache) *configClient {
+func (cs *configClients) getOrCreate(c *Conn, account string, cache *config.Cache) *configClient {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	f := cs.byConn[c]
 	if f == nil && !c.isClosed() { // if c closes after this check, Closed removes the entry
-		client := config.Client{Address: c.Remote, IP: c.ClientIP, App: c.App, Agent: c.Version, Labels: c.viewer.Labels, Transport: "grpc"}
+		client := config.Client{Address: c.Remote, IP: c.ClientIP, App: c.App, Agent: c.Version, Labels: c.viewer.Labels, Transport: "grpc", Account: strings.Clone(account)}
 		f = &configClient{conn: c, cache: cache, totalListeners: &cs.listenerCount, notifiers: &cs.notifiers, client: client, listeners: map[configName]*configListener{}}
 		cs.byConn[c] = f
 	}

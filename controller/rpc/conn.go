@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/internal/h2grpc"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/pace"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/monitoring/clients"
 	"github.com/pharos-registry/pharos/service/naming/push"
@@ -48,7 +49,8 @@ type Conn struct {
 	users       credentials.Set[string]           // users that have subscribed or listened on the connection
 	provisional atomic.Bool                       // see middleware.Call.Provisional
 
-	closed atomic.Bool
+	reportedApp atomic.Pointer[string] // see Call.noteApp
+	closed      atomic.Bool
 }
 
 // Module returns the connection's "module" label. SDKs set it to "naming" or "config", but a client
@@ -57,6 +59,15 @@ func (c *Conn) Module() string { return c.Labels["module"] }
 
 // Active returns the time of the client's last activity.
 func (c *Conn) Active() time.Time { return time.UnixMilli(lease.UnixMilli(c.lastActive.Load())) }
+
+// identity returns the identity of the connection's client.
+func (c *Conn) identity() inventory.Identity {
+	id := inventory.Identify(c.ClientIP, c.App, c.logins.Last().User())
+	if app := c.reportedApp.Load(); app != nil && id.App == "" {
+		id.App = inventory.AppName(*app)
+	}
+	return id
+}
 
 // touch records client activity.
 func (c *Conn) touch() { c.lastActive.Store(lease.Now()) }

@@ -75,6 +75,7 @@ func (n *Naming) handleInstance(ctx context.Context, c *Call, r *instanceRequest
 		err = n.naming.Withdraw(ctx, c.Conn.ID, &reg)
 		n.naming.Dismiss(k, reg.IP, reg.Port)
 	case r.Type == registerInstance && r.Instance != nil:
+		c.noteApp()
 		err = n.naming.Publish(c.Conn.ID, k, []naming.Registration{r.Instance.Registration(k, c.User)})
 	default:
 		err = r.validationError()
@@ -97,6 +98,7 @@ func (n *Naming) handleBatch(ctx context.Context, c *Call, r *batchRequest) (any
 	for i := range r.Instances {
 		all = append(all, r.Instances[i].Registration(k, c.User))
 	}
+	c.noteApp()
 	err = n.naming.PublishBatch(ctx, c.Conn.ID, k, all)
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Code == service.WrongKind {
 		err = service.Errorf(service.WrongKind, "%s", strings.Replace(e.Msg, "can't register", "can't batch register", 1))
@@ -161,7 +163,7 @@ func (n *Naming) handleServiceQuery(_ context.Context, c *Call, r *queryRequest)
 	if err := cmp.Or(c.checkIntentions(r.key()), n.naming.Known(r.key())); err != nil {
 		return nil, err
 	}
-	c.Conn.server.o.Queries.Service(r.key(), c.Conn.ClientIP, c.app())
+	c.Conn.server.o.Queries.Service(r.key(), c.Conn.ClientIP, c.app(), c.User)
 	return c.listResponse(n.naming.Info(naming.List{
 		Key: r.key(), Clusters: string(r.Cluster), HealthyOnly: bool(r.HealthyOnly), Consumer: c.Conn.ClientIP,
 	}, false)), nil
@@ -210,6 +212,14 @@ func (c *Call) app() string {
 	return "unknown"
 }
 
+// noteApp remembers the application name in the call's header, because some SDKs omit the name from the
+// labels of a naming connection.
+func (c *Call) noteApp() {
+	if c.Conn.reportedApp.Load() == nil {
+		c.Conn.reportedApp.Store(new(strings.Clone(truncateLabel(c.Header("app")))))
+	}
+}
+
 // caller returns the identity that intentions are evaluated against.
 func (c *Call) caller() naming.Caller {
 	return naming.Caller{Address: hostOf(c.Conn.Remote), User: c.User, App: cmp.Or(c.Header("app"), c.Conn.Labels["AppName"])}
@@ -239,6 +249,7 @@ func (n *Naming) handleSubscribe(_ context.Context, c *Call, r *subscribeRequest
 			return nil, err
 		}
 		c.trackUser()
+		c.noteApp()
 		err = n.naming.Follow(c.Conn.ID, naming.Subscriber{
 			Key: k, Clusters: clusters, Unsaid: clustersOmitted, App: c.app(), Agent: c.Conn.Version, By: c.caller(),
 		})

@@ -193,7 +193,7 @@ func (c *Call) trackUser() {
 func (c *Call) guardCall(r auth.Resource) *middleware.Call {
 	return &middleware.Call{
 		Name: c.Type.Name, Access: &c.Type.Access, Resource: r, Header: c.Header,
-		Remote: c.Conn.Remote, Client: c.Conn.Version, Proxied: c.Conn.proxied,
+		Remote: c.Conn.Remote, Client: c.Conn.Version, App: c.Conn.App, Proxied: c.Conn.proxied,
 		Reported: [2]string{c.Conn.ClientIP, c.payload.ClientIP}, Conn: c.transport.http2.NetConn(),
 	}
 }

@@ -309,6 +309,7 @@ func (s *Server) Clients() []nodes.Client {
 	for i, c := range all {
 		out[i] = nodes.Client{
 			ID: c.ID, Remote: c.Remote, IP: c.ClientIP, Version: c.Version, App: c.App, Tenant: c.Tenant, Labels: c.Labels, Created: c.Created, Active: c.Active(),
+			Identity: c.identity(),
 		}
 	}
 	return out

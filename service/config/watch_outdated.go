@@ -19,6 +19,7 @@ type Client struct {
 	Labels  Labels `json:"-"`
 
 	Transport string // empty for HTTP long polling
+	Account   string // the user or token that it logs in with; must not share memory with a request
 }
 
 // Follower is a Listener that identifies its client, so that operators can see which notified
@@ -151,7 +152,7 @@ func (l *Lags) Told(c Client, k Key, md5 string) {
 	lags := l.getOrCreate(k)
 	lags.resumePoll(&c)
 	if lags.accepts(&c) {
-		c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Labels, c.Transport}
+		c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Labels, c.Transport, c.Account}
 		x := lags.add(Lag{Key: lags.key, Client: c, MD5: strings.Clone(md5), Since: time.Now()})
 		x.polled = true
 		l.signalAdded()

@@ -34,7 +34,7 @@ type ephemeralService struct {
 
 // register adds or replaces the ephemeral instance of an HTTP client. It ignores a mirror that
 // would replace a healthy instance that registered directly.
-func (s *ephemeralService) register(ctx context.Context, k Key, in Instance, user string) error {
+func (s *ephemeralService) register(ctx context.Context, k Key, in Instance, user, app string) error {
 	var buf [64]byte
 	now := lease.Now()
 	if s.replicas != nil && s.replicas.Outdated != nil { // read now before this check, so that backdate sees any later stall
@@ -59,6 +59,7 @@ func (s *ephemeralService) register(ctx context.Context, k Key, in Instance, use
 		s.recordPublish(reg.entry.key, old, reg.reported, user)
 	}
 	if err == nil {
+		s.setRegistrant(c, app, user)
 		s.backdate(c, k, rev, now)
 		s.tombstones.remove(c.id, k)
 		s.wheel.scheduleClient(c, now+max(idleClientTimeout, s.clientExpired).Milliseconds())

@@ -23,6 +23,8 @@ type Beat struct {
 	// Sum is a checksum of the request, or 0. It lets BeatAgain recognize a repeated heartbeat at a
 	// tenth of the cost of parsing it (see BenchmarkFullBeat).
 	Sum uint64
+
+	By, App string // as in a Registration
 }
 
 // beatReplies holds the prerendered heartbeat responses for instances that use the default
@@ -52,7 +54,7 @@ func beatReply(interval int64, code int, light bool) []byte {
 // beat records a heartbeat and returns the effective instance, or false if it is unknown or a mirror.
 func (s *ephemeralService) beat(b *Beat, now int64) (*Instance, bool) {
 	var buf [64]byte
-	return s.recordHeartbeat(appendClientID(buf[:0], b.IP, b.Port, true), b.Key, now, heartbeatOptions{sum: b.Sum})
+	return s.recordHeartbeat(appendClientID(buf[:0], b.IP, b.Port, true), b.Key, now, heartbeatOptions{sum: b.Sum, from: b})
 }
 
 // wasDeregistered reports whether the sender of b was just deregistered.
@@ -63,7 +65,7 @@ func (s *ephemeralService) wasDeregistered(b *Beat, now int64) bool {
 
 func (s *ephemeralService) BeatAgain(b *Beat) (reply []byte, ok bool) {
 	var buf [64]byte
-	in, found := s.recordHeartbeat(appendClientID(buf[:0], b.IP, b.Port, true), b.Key, lease.Now(), heartbeatOptions{sum: b.Sum, requireSameSum: true})
+	in, found := s.recordHeartbeat(appendClientID(buf[:0], b.IP, b.Port, true), b.Key, lease.Now(), heartbeatOptions{sum: b.Sum, requireSameSum: true, from: b})
 	if !found {
 		return nil, false
 	}
@@ -89,7 +91,7 @@ func (b *Beat) registration() *Registration {
 	return &Registration{
 		Key: b.Key, IP: b.IP, Port: b.Port,
 		Cluster: b.Full.Cluster, Weight: b.Full.Weight, Metadata: b.Full.rawMeta,
-		Healthy: true, Enabled: true, Ephemeral: b.Full.Ephemeral, ShowID: true,
+		Healthy: true, Enabled: true, Ephemeral: b.Full.Ephemeral, ShowID: true, By: b.By, App: b.App,
 	}
 }
 
@@ -98,6 +100,7 @@ type heartbeatOptions struct {
 	sum            uint64 // request checksum, or 0
 	requireSameSum bool   // ignore the heartbeat unless the previous one had the same sum
 	forwarded      bool   // forwarded by a peer, so it may be delayed
+	from           *Beat  // names the sender; may be nil
 }
 
 // recordHeartbeat records a heartbeat for the instance of service k that client id publishes, and
@@ -120,6 +123,9 @@ func (s *ephemeralService) recordHeartbeat(id []byte, k Key, now int64, hb heart
 	}
 	if hb.forwarded {
 		now = max(now, reg.lastBeat.Load())
+	}
+	if hb.from != nil {
+		s.noteHeartbeatSender(c, hb.from.App, hb.from.By)
 	}
 	c.sentBeat = true
 	reg.entry.markAttended()

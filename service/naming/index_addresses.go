@@ -85,8 +85,8 @@ func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (
 // Roll is an address list query: it selects the clients on the first rows of a list grouped by IP
 // address.
 //
-// An address is plain if its clients have no connection or subscription, and publish only fault-free
-// instances in one namespace. Most addresses are plain. They sort by service name and then by address.
+// An address is plain if its clients have one registrant and no connection or subscription, and publish only
+// fault-free instances in one namespace. Most addresses are plain. They sort by service name and then by address.
 // The service of an address is the oldest published service of its client with the lowest ID. The index
 // can produce this order, so only the first few plain addresses are loaded, and the rest are counted.
 type Roll struct {
@@ -169,8 +169,8 @@ func (x *index) namespacesAt(ip string) (all []string) {
 }
 
 // specialAddresses returns the addresses that must always be loaded. They include those that q
-// names or matches, and those with a connection, a subscription, a faulty instance or several
-// namespaces.
+// names or matches, and those with a connection, a subscription, a faulty instance, or several
+// namespaces or registrants.
 func (x *index) specialAddresses(q *Roll, visible map[string]visibleNamespace) map[string]struct{} {
 	chosen := maps.Clone(x.mixedAddresses)
 	for _, ip := range q.Also {
@@ -186,7 +186,7 @@ func (x *index) specialAddresses(q *Roll, visible map[string]visibleNamespace) m
 		return chosen
 	}
 	for c := range x.listed.all {
-		if !c.connected && q.Text.Match(c.ip) {
+		if by := c.indexedRegistrant(); !c.connected && (q.Text.Match(c.ip) || q.Text.Match(by.Account) || q.Text.Match(by.App)) {
 			chosen[c.ip] = struct{}{}
 		}
 	}

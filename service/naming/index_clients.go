@@ -36,6 +36,7 @@ type clientSummary struct {
 	instances      int
 	owned, listed  bool
 	multiNamespace bool
+	registrant     registrant
 }
 
 // summaryHandle is an interned clientSummary. The zero value means that the client is not indexed.
@@ -109,7 +110,7 @@ func (x *index) indexClient(c *client) {
 	current := currentBuf[:0]
 	c.mu.Lock()
 	c.stale = false
-	summary := clientSummary{instances: len(c.regs), owned: x.owns(c)}
+	summary := clientSummary{instances: len(c.regs), owned: x.owns(c), registrant: c.registrant}
 	gone := c.removed
 	interactive := c.connected || len(c.subs) > 0
 	if !gone && (summary.owned || len(c.subs) > 0) {
@@ -125,12 +126,16 @@ func (x *index) indexClient(c *client) {
 		x.unlistClient(c, previous)
 		x.listClient(c, current)
 	}
+	mayShare := summary.listed && !c.connected && (len(previous) == 0 || c.indexedRegistrant() != summary.registrant.identity())
 	x.adjustClientCounts(c, -1)
 	c.indexed = summaryHandle{}
 	if !gone {
 		c.indexed = unique.Make(summary)
 	}
 	x.adjustClientCounts(c, 1)
+	if mayShare {
+		x.markSharedAddress(c)
+	}
 }
 
 // adjustClientCounts adds c's indexed summary to the counts n times. An n of -1 subtracts it.

@@ -70,7 +70,7 @@ func (s *persistentService) persistentInstance(k Key, ip string, port uint16) *I
 
 // register stores a persistent instance unless an equal one exists. It fails if the
 // service has ephemeral instances.
-func (s *persistentService) register(ctx context.Context, k Key, in Instance, user string) error {
+func (s *persistentService) register(ctx context.Context, k Key, in Instance, user, _ string) error {
 	if e := s.entry(k); e != nil {
 		if v := e.currentView(); v.Ephemeral && len(v.Instances) > 0 {
 			return wrongKindError(v.Grouped, true)

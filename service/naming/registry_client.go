@@ -32,15 +32,16 @@ type client struct {
 	orphaned   atomic.Bool  // the connection is gone, but its instances await a reconnect
 	lastActive atomic.Int64 // time of the last activity
 
-	mu        sync.Mutex // guards the following fields
-	homeNode  string     // the node that holds the connection; "" means this node
-	regs      []*registration
-	inlineReg [1]*registration // backing array of regs for a single registration
-	regIndex  *slotIndex       // index of regs; nil if there are few
-	subs      []*subscription
-	removed   bool // no longer in the registry; look the ID up again
-	stale     bool // queued for reindexing
-	open      bool // the connection is open on this node
+	mu         sync.Mutex // guards the following fields
+	homeNode   string     // the node that holds the connection; "" means this node
+	regs       []*registration
+	inlineReg  [1]*registration // backing array of regs for a single registration
+	regIndex   *slotIndex       // index of regs; nil if there are few
+	subs       []*subscription
+	registrant registrant
+	removed    bool // no longer in the registry; look the ID up again
+	stale      bool // queued for reindexing
+	open       bool // the connection is open on this node
 
 	sentBeat     bool  // this node has received a heartbeat, directly or from a peer
 	slowSDK      bool  // every grace period is longer by slowSDKAllowance

@@ -11,7 +11,7 @@ import (
 // instanceOperations is what ephemeralService and persistentService have in common.
 type instanceOperations interface {
 	// register adds or replaces an instance. in is a value, because a pointer would escape to the heap.
-	register(ctx context.Context, k Key, in Instance, user string) error
+	register(ctx context.Context, k Key, in Instance, user, app string) error
 	// deregister removes the instance at r's address and reports whether it existed.
 	deregister(ctx context.Context, r *Registration) (removed bool, err error)
 }
@@ -42,7 +42,8 @@ type Registration struct {
 	ID        string // the instanceId, if the client chose it
 	AnyWeight bool   // skip the weight range check, as the gRPC API does
 
-	By string // the requesting user, or "" without authentication
+	By  string // the requesting user, or "" without authentication
+	App string // the application name that an HTTP client reports
 }
 
 // Register adds or replaces an instance. An ephemeral instance lasts until its heartbeats stop; a
@@ -52,7 +53,7 @@ func (s *Service) Register(ctx context.Context, r *Registration) error {
 	if err != nil {
 		return err
 	}
-	return s.operationsFor(r.Ephemeral).register(ctx, r.Key, in, r.By)
+	return s.operationsFor(r.Ephemeral).register(ctx, r.Key, in, r.By, r.App)
 }
 
 // Deregister removes an instance. If no instance of the requested kind (ephemeral or persistent)

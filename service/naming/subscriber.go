@@ -29,7 +29,8 @@ type Subscriber struct {
 	Agent    string
 	Unsaid   bool // omit the clusters field, because the request had none; possible only over a connection
 
-	By Caller `json:"-"` // the subscribing caller; only EachSubscriber returns it
+	Account string `json:",omitempty"` // By.User of a stored subscription; ignored in a request
+	By      Caller `json:"-"`          // the subscribing caller; only EachSubscriber returns it
 }
 
 // maxSubscriptions limits the number of subscriptions per client.
@@ -108,7 +109,7 @@ func (s *subscription) subscriber() Subscriber {
 	o := s.options.Value()
 	return Subscriber{
 		ClientID: s.client.id, Key: s.entry.key, IP: s.client.ip, Port: s.client.port,
-		Clusters: o.clusters, App: o.app, Agent: o.agent, Unsaid: o.omitClusters,
+		Clusters: o.clusters, App: o.app, Agent: o.agent, Unsaid: o.omitClusters, Account: o.caller.User,
 	}
 }
 

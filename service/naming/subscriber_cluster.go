@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
@@ -61,13 +62,20 @@ func (s *Service) collectSubscribers(ctx context.Context, m serviceFilter, every
 		return s.subscriptions.localSubscribers(m), nil
 	}
 	responses, nodes := s.queries.subscribers.All(ctx, m)
+	if len(responses) == 1 {
+		return responses[0].Value, nodes
+	}
 	return distinctSubscribers(peers.Concat(responses)), nodes
+}
+
+func (s *Subscriber) row() inventory.Row {
+	return inventory.Row{Session: s.ClientID, Subject: inventory.Subject{Namespace: s.Key.Namespace, Group: s.Key.Group, Name: s.Key.Service, Part: s.Clusters}}
 }
 
 // distinctSubscribers sorts subscribers. A client that subscribed on two nodes counts once.
 func distinctSubscribers(all []Subscriber) []Subscriber {
 	slices.SortStableFunc(all, compareSubscribers)
-	return slices.CompactFunc(all, func(a, b Subscriber) bool { return compareSubscribers(a, b) == 0 })
+	return inventory.Merge(all, (*Subscriber).row, nil)
 }
 
 // compareSubscribers orders subscribers by service, client ID and clusters.

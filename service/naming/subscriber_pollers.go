@@ -1,13 +1,13 @@
 package naming
 
-import "github.com/pharos-registry/pharos/service/internal/overlap"
+import "github.com/pharos-registry/pharos/service/base/inventory"
 
 // Pollers describes a node's HTTP subscribers. Behind a load balancer, such a client subscribes on
 // every node that it polls, under the same ID.
 type Pollers struct {
-	Clients       []string    `json:"clients,omitempty"`       // IDs of the subscribers that publish no instance under that ID
-	Owned         int         `json:"owned,omitempty"`         // how many of those clients the node owns
-	Subscriptions overlap.IDs `json:"subscriptions,omitempty"` // a hash of each subscription
+	Clients       []string      `json:"clients,omitempty"`       // IDs of the subscribers that publish no instance under that ID
+	Owned         int           `json:"owned,omitempty"`         // how many of those clients the node owns
+	Subscriptions inventory.IDs `json:"subscriptions,omitempty"` // a hash of each subscription
 }
 
 // includes reports whether the service k is in the scope.
@@ -51,8 +51,8 @@ func (s *Service) PollersHere(in Scope) (p Pollers) {
 				continue
 			}
 			subscribes = true
-			if len(p.Subscriptions) < overlap.MaxIDs {
-				p.Subscriptions = append(p.Subscriptions, overlap.ID(c.id, b.entry.key.Namespace, b.entry.grouped, b.options.Value().clusters))
+			if len(p.Subscriptions) < inventory.MaxIDs {
+				p.Subscriptions = append(p.Subscriptions, inventory.ID(c.id, b.entry.key.Namespace, b.entry.grouped, b.options.Value().clusters))
 			}
 		}
 		if subscribes && len(c.regs) == 0 {

@@ -10,7 +10,7 @@ import (
 // allocating per call. own lists the published services that identify the client, and may be
 // empty. poller is the client ID of an HTTP subscriber, which is the same on every node that it polls,
 // and "" for a connection. fn must not modify the keys or retain the slice.
-func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app, poller string)) {
+func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app, account, poller string)) {
 	var own []*Key
 	var subs []*subscription
 	lastClient := map[*entry]*client{} // the UDP client that was last reported for each service
@@ -33,7 +33,7 @@ func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app, poller
 				lastClient[b.entry] = c
 				poller = c.id
 			}
-			fn(&b.entry.key, own, c.ip, cmp.Or(app, b.options.Value().app), poller)
+			fn(&b.entry.key, own, c.ip, cmp.Or(app, b.options.Value().app), b.options.Value().caller.User, poller)
 		}
 	}
 }

@@ -1,9 +1,13 @@
 package naming
 
-import "cmp"
+import (
+	"cmp"
+
+	"github.com/pharos-registry/pharos/service/base/inventory"
+)
 
 // Use is a dependency of a subscriber on the service To. The subscriber is identified by a service
-// that it publishes, or else by its application name, or else by its IP.
+// that it publishes, or else by its application name or account, or else by its IP.
 type Use struct {
 	To       Key    `json:"to"`
 	Service  Key    `json:"service,omitzero"`
@@ -36,7 +40,8 @@ func (s *Service) EachUse(isVisible func(Key) bool, byAddress bool, fn func(u Us
 		for _, b := range e.subs {
 			if !seen[b.client] { // a client may subscribe with several cluster lists
 				seen[b.client] = true
-				subs = append(subs, pair{b.client, &e.key, b.options.Value().app})
+				o := b.options.Value()
+				subs = append(subs, pair{b.client, &e.key, cmp.Or(inventory.AppName(o.app), o.caller.User)})
 			}
 		}
 	})
@@ -79,7 +84,7 @@ func useWithoutService(to, sole Key, app, ip string) Use {
 	switch {
 	case sole != Key{}:
 		return Use{To: to, Service: sole, Inferred: true}
-	case app != "" && app != "unknown" && app != "-": // placeholders that unnamed clients send
+	case inventory.AppName(app) != "":
 		return Use{To: to, App: app}
 	default:
 		return Use{To: to, IP: ip}

@@ -87,7 +87,7 @@ func (b *bounds) check() {
 			"*-wal": 2 * 64 * mb, "*-shm": 2 * 128 * kb,
 			"raft": (64+32)*mb + 3*embeddedBytes, "members.json": 1000 * 128,
 			"instances.bin": notesBytes, "sla.bin": notesBytes, "alarms.bin": notesBytes, "usage.bin": notesBytes,
-			"timeline.bin": 2 * 16 * mb, "audit*.log": 2 * 2 * mb,
+			"denials.bin": notesBytes, "timeline.bin": 2 * 16 * mb, "audit*.log": 2 * 2 * mb,
 			"pharos.tmp": embeddedBytes + cacheBytes, "replaced-*": 5 * (64 + 32 + 2*64) * mb,
 		})
 		b.compare("Raft snapshots", b.countFiles(n, "raft/snapshots/*"), 3) // one may be incomplete

@@ -62,7 +62,7 @@ func TestClientListShowsWhoWouldBeDenied(t *testing.T) {
 	getAs(t, s, "10.9.0.3", token, readConfig+"orders.yml")
 	getAs(t, s, "10.9.0.2", "", readConfig+"legacy.yml") // a second application at that address
 	out := admin.run("", "client", "list", "--denied")
-	wantAll(t, out, "10.9.0.1 - script/1 would be denied", "no credentials", "covers only the last",
+	wantAll(t, out, "10.9.0.1 - - script/1 would be denied", "no credentials", "covers only the last",
 		"nacos (token orders) lacks public:DEFAULT_GROUP:config/other.yml=r, public:DEFAULT_GROUP:config/shared.yml=r")
 	st.Equal(t, "listed clients", strings.Count(out, "would be denied"), 3)
 	report, _ := admin.try("", "doctor") // the exit status depends on the machine

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+	"unique"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
@@ -126,13 +127,22 @@ func staleKeys(cache *config.Cache, v config.Viewer, entries []listenEntry) []co
 
 // newClient describes the polling client. The strings in the result share memory with the request.
 func newClient(q *middleware.Request, v config.Viewer) config.Client {
-	return config.Client{Address: q.HTTP().RemoteAddr, IP: v.IP, App: q.Header("Client-Appname"), Agent: form.Agent(q), Tag: v.Tag}
+	return config.Client{Address: q.HTTP().RemoteAddr, IP: v.IP, App: q.Header("Client-Appname"), Agent: form.Agent(q), Tag: v.Tag, Account: intern(q.User)}
+}
+
+// intern returns a copy of an account name that all polls of the account share.
+func intern(account string) string {
+	if account == "" {
+		return ""
+	}
+	return unique.Make(account).Value()
 }
 
 // cloneClient copies c's strings, so that the result does not keep the request in memory.
 func cloneClient(c config.Client) *config.Client {
 	return &config.Client{
 		Address: strings.Clone(c.Address), IP: strings.Clone(c.IP), App: strings.Clone(c.App), Agent: strings.Clone(c.Agent), Tag: strings.Clone(c.Tag),
+		Account: c.Account,
 	}
 }
 

@@ -32,27 +32,18 @@ type Deps struct {
 type handlers struct {
 	Deps
 
-	clients *peers.Query[clientsQuery, clientRows]
-	client  *peers.Query[clientQuery, clientDetail]
+	clients *lists.Clients
 	events  *peers.Query[eventsQuery, instanceEvents]
 }
 
-// Names of peer queries.
-const (
-	queryClients = "clients"
-	queryClient  = "client"
-	queryEvents  = "happened"
-)
+// queryEvents is the name of the peer query for instance events.
+const queryEvents = "happened"
 
 // Routes returns routes to pass to dialect.ExtRows. It also registers peer query handlers, so it
 // must be called before the node starts serving.
 func Routes(d Deps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
-	a := &handlers{Deps: d}
-	a.clients = peers.NewQuery(d.Peers, queryClients, func(q clientsQuery) clientRows {
-		return a.localClients(&q.Clients, d.Auth.Viewer(q.User), peers.Bounded(q.Rows))
-	})
-	a.client = peers.NewQuery(d.Peers, queryClient, func(q clientQuery) clientDetail { return a.localClient(q.ID, d.Auth.Viewer(q.User)) })
+	a := &handlers{Deps: d, clients: lists.NewClients(d.Naming, d.Listeners, d.Peers, d.Auth)}
 	a.events = peers.NewQuery(d.Peers, queryEvents, func(q eventsQuery) instanceEvents { return a.localEvents(q.Service) })
 	writeEach := middleware.ManageEach(middleware.Write, middleware.NamingResource)
 	readEach := middleware.ManageEach(middleware.Read, middleware.NamingResource)
@@ -65,10 +56,4 @@ func Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/client", Access: readEach, Do: a.getClient},
 		{Method: post, Path: "/client/move", Access: middleware.Manage(middleware.Write, "/v1/core/cluster"), Do: a.moveClient},
 	}
-}
-
-// visibleIn returns a predicate for the services that the viewer may see in namespace ns, or in any
-// namespace if ns is empty.
-func visibleIn(who auth.Viewer, ns string) func(naming.Key) bool {
-	return func(k naming.Key) bool { return (ns == "" || k.Namespace == ns) && who.Sees(k.Resource()) }
 }

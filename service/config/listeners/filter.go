@@ -112,17 +112,17 @@ func (s *Service) candidates(f *Filter, keys map[config.Key]int) (out []Line) {
 	ip, text := service.SearchFor(f.IP), service.SearchFor(f.Text)
 	atAddress := memoize(func(c *config.Client) bool { return ip.MatchAddress(c.IP, c.IP) })
 	hasText := memoize(func(c *config.Client) bool {
-		return atAddress(c) && (text.Match(c.App) || text.Match(c.Address) || text.Match(c.IP))
+		return atAddress(c) && (text.Match(c.App) || text.Match(c.Account) || text.Match(c.Address) || text.Match(c.IP))
 	})
 	onlyFaults := f.State == Trouble || f.State == Missing || f.State == Behind
 	outdated := s.configs.Lags().Count()
-	listed := map[[3]string]bool{} // by namespace, IP address and application
+	listed := map[[4]string]bool{} // by namespace, IP address, application and account
 	for k, count := range keys {
 		switch {
 		case onlyFaults && outdated[k] == 0 && !s.mayBeMissing(k): // no listener of k can be outdated or miss the config
 		case f.PerClient:
-			for _, l := range s.filteredLines(k, count, func(c *config.Client) bool { return hasText(c) && !listed[[3]string{k.Tenant, c.IP, c.App}] }) {
-				if id := [3]string{k.Tenant, l.IP, l.App}; !listed[id] {
+			for _, l := range s.filteredLines(k, count, func(c *config.Client) bool { return hasText(c) && !listed[[4]string{k.Tenant, c.IP, c.App, c.Account}] }) {
+				if id := [4]string{k.Tenant, l.IP, l.App, l.Account}; !listed[id] {
 					listed[id] = true
 					out = append(out, l)
 				}

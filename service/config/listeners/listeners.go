@@ -10,16 +10,17 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
 // Listener states.
 const (
-	Current = "current" // the client has the current content
-	Gray    = "gray"    // the client is served a canary version
-	Behind  = "behind"  // the client was notified of a change but has not fetched it
-	Missing = "missing" // the config does not exist
+	Current = inventory.Current
+	Gray    = inventory.Gray
+	Behind  = inventory.Behind
+	Missing = inventory.Missing
 )
 
 // Trouble is a value of Filter.State that selects the listeners that are outdated or listen to a
@@ -87,7 +88,7 @@ func (s *Service) SetNames(lines []Line, viewer auth.Viewer) {
 	}
 	name := s.namer(viewer)
 	for i := range lines {
-		lines[i].Name = name(lines[i].IP, lines[i].App)
+		lines[i].Name, lines[i].Inferred = lines[i].Identity().DisplayName(name)
 	}
 }
 
@@ -108,8 +109,10 @@ type Line struct {
 	State     string `json:"state"`
 	Since     int64  `json:"since"` // Unix ms at which the client fell behind or, if it is up to date, its version was published
 
-	Name   string        `json:"name,omitempty"`   // display name of the client; set by SetNames
-	Labels config.Labels `json:"labels,omitempty"` // connection labels
+	Account  string        `json:"account,omitempty"`  // the user or token that the client logs in with
+	Inferred bool          `json:"inferred,omitempty"` // Name is that of the service at the client's address
+	Name     string        `json:"name,omitempty"`     // display name of the client; set by SetNames
+	Labels   config.Labels `json:"labels,omitempty"`   // connection labels
 	// Optional marks a missing config as unneeded, because the client gets another Spring Cloud
 	// variant of its name. It is set only in lists that cover all configs.
 	Optional bool `json:"optional,omitempty"`
@@ -131,6 +134,9 @@ func (l *Line) Key() config.Key {
 	return config.Key{Tenant: config.Namespace(l.Namespace), Group: l.Group, DataID: l.DataID}
 }
 
+// Identity returns the identity of the line's client.
+func (l *Line) Identity() inventory.Identity { return inventory.Identify(l.IP, l.App, l.Account) }
+
 // Troubled reports whether the client is outdated, or listens to a missing config that is not
 // optional.
 func (l *Line) Troubled() bool { return l.State == Behind || (l.State == Missing && !l.Optional) }
@@ -144,7 +150,7 @@ const transportPoll = "poll"
 func (s *Service) newLine(k config.Key, c *config.Client) Line {
 	return Line{
 		Namespace: service.NamespaceID(k.Tenant), Group: k.Group, DataID: k.DataID, Address: c.Address, IP: c.IP, App: c.App, Agent: c.Agent, Tag: c.Tag,
-		Transport: cmp.Or(c.Transport, transportPoll), Node: s.peers.Self(), Labels: c.Labels,
+		Transport: cmp.Or(c.Transport, transportPoll), Node: s.peers.Self(), Labels: c.Labels, Account: c.Account,
 	}
 }
 
@@ -228,7 +234,7 @@ type Filter struct {
 	State     string  `json:"state,omitempty"`
 	Text      string  `json:"text,omitempty"`
 
-	// PerClient selects one listener for each namespace, IP address and application, and matches Text
+	// PerClient selects one listener for each namespace and client, and matches Text
 	// only with the client. Line.Optional is then not set.
 	PerClient bool `json:"perClient,omitempty"`
 }

@@ -18,10 +18,10 @@ func withoutStalePolls(it *config.Item, lines []Line) []Line {
 	if !slices.ContainsFunc(lines, func(l Line) bool { return l.State == Behind && l.Polls() }) {
 		return lines
 	}
-	clientOf := func(l *Line) [4]string { return [4]string{l.IP, l.App, l.Agent, l.Tag} }
+	clientOf := func(l *Line) [5]string { return [5]string{l.IP, l.App, l.Account, l.Agent, l.Tag} }
 	settledBefore := time.Now().Add(-settleTime).UnixMilli()
-	currentOn := map[[4]string][]string{}  // by client, the nodes on which it polls with the current content
-	latestOutdated := map[[4]string]Line{} // by client, its latest poll that became outdated within settleTime
+	currentOn := map[[5]string][]string{}  // by client, the nodes on which it polls with the current content
+	latestOutdated := map[[5]string]Line{} // by client, its latest poll that became outdated within settleTime
 	for i := range lines {
 		l := &lines[i]
 		client := clientOf(l)

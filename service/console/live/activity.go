@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 	"github.com/pharos-registry/pharos/service/monitoring/clients"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -45,7 +45,7 @@ type activity struct {
 
 	// These fields identify the HTTP clients in the counts above, which other nodes may count too.
 	Pollers       naming.Pollers `json:"pollers,omitzero"`
-	BehindPollers overlap.IDs    `json:"behindPollers,omitempty"`
+	BehindPollers inventory.IDs  `json:"behindPollers,omitempty"`
 
 	DatabaseDown []alarm.Finding `json:"databaseDown,omitempty"`
 
@@ -104,14 +104,14 @@ func (m *Monitor) countListeners(n *activity, namespace string, viewer auth.View
 		n.Listeners = cache.ListenersOf(visible)
 	}
 	for _, k := range cache.ListenedKeys(maxListenedConfigs, visible) {
-		n.Listened = append(n.Listened, overlap.ID(k.Tenant, k.Group, k.DataID))
+		n.Listened = append(n.Listened, inventory.ID(k.Tenant, k.Group, k.DataID))
 	}
 	connections, pollers := map[string]bool{}, map[uint64]bool{}
 	for _, l := range m.o.Config.Lags().All() {
 		switch {
 		case !visible(l.Key): // not counted
 		case l.Client.Transport == "": // a long poll; its connection may be a proxy's, shared with other clients
-			pollers[overlap.ID(l.Client.IP, l.Client.App)] = true
+			pollers[inventory.ID(l.Client.IP, l.Client.App)] = true
 		default:
 			connections[l.Client.Address] = true
 		}

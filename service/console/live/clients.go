@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/internal/overlap"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/monitoring/alarm"
 	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
@@ -31,7 +31,7 @@ func clientFindings(p *clients.Problems, affected map[service.Subject]affectedCl
 		// disconnected clients and would miss a frozen process, whose connection soon closes.
 		if time.Since(time.UnixMilli(x.Since)) >= alarm.Lookup(alarm.ConfigBehind).For {
 			ids := distinct(x.Clients)
-			add(alarm.Found(alarm.ConfigBehind, subject), x.Since, affectedClients{len(ids), overlap.ID(ids...)})
+			add(alarm.Found(alarm.ConfigBehind, subject), x.Since, affectedClients{len(ids), inventory.ID(ids...)})
 		}
 	}
 	if len(p.Denied) > 0 {
@@ -67,14 +67,14 @@ func mergeByConfig(all []clients.ConfigProblem) map[service.Subject]clients.Conf
 func deniedNames(all []clients.DeniedClient) (names []string, since int64) {
 	set := map[string]bool{}
 	for _, c := range all {
-		set[clientName(c.IP, c.App)] = true
+		set[clientName(c.IP, cmp.Or(c.Account, c.App))] = true
 		since = min(cmp.Or(since, c.Since), c.Since) // since is 0 before the first client
 	}
 	return slices.Sorted(maps.Keys(set)), since
 }
 
 func clientName(ip, app string) string {
-	if app == "" || app == "unknown" || app == "-" { // placeholders that unnamed clients send
+	if inventory.AppName(app) == "" {
 		return ip
 	}
 	return app + " (" + ip + ")"

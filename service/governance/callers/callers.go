@@ -7,9 +7,11 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/governance/intention"
 	"github.com/pharos-registry/pharos/service/governance/usage"
@@ -56,6 +58,8 @@ type Call struct {
 
 	From usage.Party `json:"from"`
 	To   naming.Key  `json:"to"`
+
+	row inventory.Row // see setRows
 }
 
 // Alias returns the application name of a denied lookup, or "" for a subscriber. Behind a proxy,
@@ -129,15 +133,15 @@ func (s *Service) appendCalls(resp *callsResponse, k naming.Key, includeAllowed 
 		delete(denials, c.Caller)
 		c.App = cmp.Or(c.App, truncate(sub.App))
 		for _, from := range ownServices {
-			resp.Calls = append(resp.Calls, Call{c, usage.OfService(from), k})
+			resp.Calls = append(resp.Calls, Call{Client: c, From: usage.OfService(from), To: k})
 		}
 		if len(ownServices) == 0 {
-			resp.Calls = append(resp.Calls, Call{c, s.usage.PartyAt(sub.IP, sub.App), k})
+			resp.Calls = append(resp.Calls, Call{Client: c, From: s.usage.PartyAt(sub.IP, sub.App, sub.By.User), To: k})
 		}
 	})
 	for _, d := range denials {
 		c := Client{Caller: d.Caller, IP: d.Address, Denied: true, Lookups: d.Lookups, Last: d.Last}
-		resp.Calls = append(resp.Calls, Call{c, s.usage.PartyAt(d.Address, d.App), k})
+		resp.Calls = append(resp.Calls, Call{Client: c, From: s.usage.PartyAt(d.Address, d.App, d.User), To: k})
 	}
 }
 
@@ -150,35 +154,41 @@ func (s *Service) collectAll(ctx context.Context, q callsRequest, viewer auth.Vi
 		all, merged.Lossy = append(all, r.Value.Calls...), merged.Lossy || r.Value.Lossy
 		merged.Outlooks = append(merged.Outlooks, r.Value.Outlooks...)
 	}
+	all = slices.DeleteFunc(all, func(c Call) bool { return !viewer.Sees(c.To.Resource()) })
 	slices.SortFunc(all, func(x, y Call) int { return compareCalls(&x, &y) })
-	// positions maps the identity of a call to its index in merged.Calls. A subscriber is identified by its IP
-	// address and port, and a denied lookup by its Caller. Each call is also stored under its Caller, so that a
-	// client's lookups are added to its subscription.
-	positions := map[Call]int{}
 	for i := range all {
-		c := &all[i]
-		if !viewer.Sees(c.To.Resource()) {
-			continue
-		}
-		if c.From.Kind == usage.KindService && !viewer.Sees(c.From.Key().Resource()) {
+		if c := &all[i]; c.From.Kind == usage.KindService && !viewer.Sees(c.From.Key().Resource()) {
 			c.From = usage.Party{Kind: usage.KindOthers}
 		}
-		asCaller := Call{Client{Caller: c.Caller}, c.From, c.To}
-		key := asCaller
-		if c.Subscribed {
-			key = Call{Client{IP: c.IP, Port: c.Port, Subscribed: true}, c.From, c.To}
-		}
-		isConnection := c.Subscribed && c.Port == 0 // a connection exists on only one node, so it is never a repeat
-		if index, ok := positions[key]; ok && !isConnection {
-			known := &merged.Calls[index]
-			known.Lookups += c.Lookups
-			known.Last = max(known.Last, c.Last)
-			continue
-		}
-		positions[key], positions[asCaller] = len(merged.Calls), len(merged.Calls)
-		merged.Calls = append(merged.Calls, *c)
 	}
+	setRows(all)
+	merged.Calls = inventory.Merge(all, func(c *Call) inventory.Row { return c.row }, func(into, c *Call) {
+		into.Lookups += c.Lookups
+		into.Last = max(into.Last, c.Last)
+	})
 	return merged, statuses
+}
+
+// setRows describes sorted calls for the inventory. An HTTP subscriber is identified by its address and port,
+// and a connection exists on only one node. Denied lookups belong to a subscription of the same Caller, if
+// there is one.
+func setRows(calls []Call) {
+	subscriptions := map[inventory.Row]inventory.Row{} // by the row of their Caller
+	for i := range calls {
+		c := &calls[i]
+		subject := inventory.Subject{Namespace: c.To.Namespace, Group: c.To.Group, Name: c.To.Service, Part: c.From.String()}
+		caller := inventory.Row{Client: inventory.Identity{IP: c.Address, App: c.App}, Session: "user " + c.User, Subject: subject}
+		switch {
+		case !c.Subscribed:
+			c.row = cmp.Or(subscriptions[caller], caller)
+			continue
+		case c.Port == 0:
+			c.row = inventory.Row{Session: "connection " + strconv.Itoa(i)}
+		default:
+			c.row = inventory.Row{Session: naming.Address(c.IP, c.Port), Subject: subject}
+		}
+		subscriptions[caller] = c.row
+	}
 }
 
 // compareCalls orders calls independently of the nodes that report them. Subscribers come first, so that

@@ -42,7 +42,7 @@ func (s *Service) localOutlooks(k naming.Key, known []Call) []outlook {
 	}
 	all, cutoff := map[outlook]bool{}, s.evaluatedAfter(k)
 	for _, l := range s.usage.LookupsHere(func(l *usage.Lookup) bool { return l.Key == k && l.Last <= cutoff && !skipped[[2]string{l.IP, l.App}] }) {
-		o := outlook{s.usage.PartyAt(l.IP, l.App), outlookAllowed}
+		o := outlook{s.usage.PartyAt(l.IP, l.App, l.Account), outlookAllowed}
 		switch denied, certain := s.gate.Predict(k, l.IP, l.App); {
 		case !certain:
 			o.Result = outlookUnknown

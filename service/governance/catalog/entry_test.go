@@ -133,9 +133,9 @@ func TestLifecycleWarnings(t *testing.T) {
 	withFixture(t, func(l *fixture) {
 		t := l.t
 		l.Nodes[0].Register(key("web"), "10.1.0.1")
-		l.queries.Service(key("old"), "10.1.0.1", "")
-		l.queries.Service(key("new"), "10.1.0.1", "")
-		l.queries.Config(st.Config("", "old"), "10.1.0.1", "")
+		l.queries.Service(key("old"), "10.1.0.1", "", "")
+		l.queries.Service(key("new"), "10.1.0.1", "", "")
+		l.queries.Config(st.Config("", "old"), "10.1.0.1", "", "")
 		marks := func() string {
 			return st.Join(l.Warnings(t.Context(), "public", auth.Viewer{})[key("web")], func(c catalog.Call) string { return c.To.Name + " " + c.Sunset + " " + c.Successor })
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pharos-registry/pharos/service/internal/overlap"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -48,25 +48,25 @@ func (c *Callers) add(more Caller) {
 type nodeCallers struct {
 	Callers
 
-	Pollers map[string]overlap.IDs `json:"pollers,omitempty"` // the HTTP subscribers, by Caller.groupKey
+	Pollers map[string]inventory.IDs `json:"pollers,omitempty"` // the HTTP subscribers, by Caller.groupKey
 }
 
 func (c *Caller) groupKey() string { return c.Framework + "/" + c.App }
 
 // appendPoller appends the ID of a subscription to k if its client uses HTTP, because such a client
 // subscribes on every node that it polls.
-func appendPoller(ids overlap.IDs, k naming.Key, clientID, clusters string) overlap.IDs {
+func appendPoller(ids inventory.IDs, k naming.Key, clientID, clusters string) inventory.IDs {
 	if !strings.Contains(clientID, "#") { // an HTTP client's ID is ip:port#true
 		return ids
 	}
-	return append(ids, overlap.ID(clientID, k.Namespace, k.Group, k.Service, clusters))
+	return append(ids, inventory.ID(clientID, k.Namespace, k.Group, k.Service, clusters))
 }
 
 // queryCallers returns the subscribers of k on all nodes. A node that is down is not reported,
 // because its subscribers move to the other nodes.
 func (s *Service) queryCallers(ctx context.Context, k naming.Key) Callers {
 	responses, statuses := s.callersQuery.All(ctx, k)
-	all, pollers := Callers{Groups: []Caller{}, SilentNodes: statuses.Unresponsive()}, map[string]overlap.IDs{}
+	all, pollers := Callers{Groups: []Caller{}, SilentNodes: statuses.Unresponsive()}, map[string]inventory.IDs{}
 	for _, a := range responses {
 		for _, g := range a.Value.Groups {
 			known := pollers[g.groupKey()]
@@ -85,7 +85,7 @@ func (s *Service) localCallers(k naming.Key) nodeCallers {
 	subscribers := map[string]naming.Caller{}
 	s.o.Naming.Followers(k, func(f naming.Follower) { subscribers[f.ClientID] = f.By })
 	all, isDubboService := Callers{Groups: []Caller{}}, slices.ContainsFunc(s.o.Naming.View(k).Instances, isDubbo)
-	pollers := map[string]overlap.IDs{}
+	pollers := map[string]inventory.IDs{}
 	for id, caller := range subscribers {
 		c := Caller{App: caller.App, Weights: "unknown", Count: 1, Addresses: []string{caller.Address}}
 		published, _ := s.o.Naming.Published(id) // the client may have disconnected since

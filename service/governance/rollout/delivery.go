@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/pharos-registry/pharos/service/internal/overlap"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/push"
 )
@@ -27,8 +27,8 @@ type nodeDelivery struct {
 	Delivery
 	receipts
 
-	Pollers        overlap.IDs `json:"pollers,omitempty"`        // the HTTP subscribers
-	PendingPollers overlap.IDs `json:"pendingPollers,omitempty"` // those that are pending
+	Pollers        inventory.IDs `json:"pollers,omitempty"`        // the HTTP subscribers
+	PendingPollers inventory.IDs `json:"pendingPollers,omitempty"` // those that are pending
 }
 
 type deliveryRequest struct {
@@ -52,7 +52,7 @@ func (s *Service) queryDelivery(ctx context.Context, k naming.Key, plans []Plan)
 	}
 	responses, statuses := s.deliveryQuery.All(ctx, q)
 	d.SilentNodes = statuses.Unresponsive()
-	var pollers, pendingPollers overlap.IDs
+	var pollers, pendingPollers inventory.IDs
 	var all receipts
 	for i := range responses {
 		node := &responses[i].Value

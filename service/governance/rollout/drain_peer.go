@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/pharos-registry/pharos/service/internal/overlap"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/naming/push"
 )
@@ -38,7 +38,7 @@ type drainStatus struct {
 	Pending     int // subscriptions without an acknowledgment
 	SilentNodes int
 
-	Pollers overlap.IDs `json:",omitempty"` // the HTTP subscriptions in Pending
+	Pollers inventory.IDs `json:",omitempty"` // the HTTP subscriptions in Pending
 }
 
 // queryDrain performs an action for all ports of t. It sends one message per port.

@@ -125,7 +125,7 @@ func (s *shop) act(verb, host string) {
 	switch verb {
 	case "read":
 		s.set(s.connected, host, true)
-		s.queries.Config(ordersConfig(), host, "")
+		s.queries.Config(ordersConfig(), host, "", "")
 	case "listen":
 		s.act("read", host)
 		s.waiters[host] = new(config.Waiter)

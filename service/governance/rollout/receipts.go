@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pharos-registry/pharos/service/internal/overlap"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -16,7 +16,7 @@ const maxWaitingCallers = 500
 // receipts tells which subscriptions have a new list. An HTTP client subscribes on every node that it
 // polls, and has the list once any of those nodes has delivered it.
 type receipts struct {
-	Served  overlap.IDs     `json:"served,omitempty"`  // the HTTP subscriptions that have the list
+	Served  inventory.IDs   `json:"served,omitempty"`  // the HTTP subscriptions that have the list
 	Waiting []waitingCaller `json:"waiting,omitempty"` // the callers of the subscriptions that lack it
 }
 
@@ -24,7 +24,7 @@ type receipts struct {
 type waitingCaller struct {
 	naming.Caller
 
-	Poller overlap.IDs `json:"poller,omitempty"` // the ID of the subscription, if it uses HTTP
+	Poller inventory.IDs `json:"poller,omitempty"` // the ID of the subscription, if it uses HTTP
 }
 
 // add records a subscription to k on this node.
@@ -50,7 +50,7 @@ func (r *receipts) merge(other receipts) {
 
 // dropServed removes the callers that any merged node has served from r.Waiting. It returns how many
 // of the pending HTTP subscriptions are served.
-func (r *receipts) dropServed(pending overlap.IDs) int {
+func (r *receipts) dropServed(pending inventory.IDs) int {
 	r.Waiting = slices.DeleteFunc(r.Waiting, func(w waitingCaller) bool {
 		return slices.ContainsFunc(w.Poller, func(id uint64) bool {
 			_, served := slices.BinarySearch(r.Served, id) // merge has sorted it

@@ -8,15 +8,17 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
 // callerResolver identifies callers by their addresses.
 type callerResolver struct {
-	naming  *naming.Service // may be nil
-	seed    maphash.Seed
-	index   []addressEntry // sorted by address hash; a slice is much smaller than a map, and can be reused
-	builtAt time.Time      // when index was built; zero forces a rebuild on next use
+	naming      *naming.Service                         // may be nil
+	mayRegister func(account string, k naming.Key) bool // may be nil
+	seed        maphash.Seed
+	index       []addressEntry // sorted by address hash; a slice is much smaller than a map, and can be reused
+	builtAt     time.Time      // when index was built; zero forces a rebuild on next use
 
 	shared map[uint64]time.Time // when several services last had the address with this hash
 }
@@ -66,30 +68,34 @@ func (c *callerResolver) serviceAt(ip []byte) *naming.Key {
 	return c.index[i].service
 }
 
-// appendCaller appends the caller part of an edge key to b. If exactly one service has instances at
-// ip, the caller is that service and inferred is true. Otherwise the caller is the application or,
-// if the application is unnamed, the address.
-func (c *callerResolver) appendCaller(b, ip, app []byte) (_ []byte, inferred bool) {
-	if k := c.serviceAt(ip); k != nil {
+// appendCaller appends the caller part of an edge key to b. If exactly one service has instances at the
+// sender's address, and the sender's account may register it, the caller is that service and inferred is
+// true. Otherwise the caller is the first that is known of its application, its account and its address.
+func (c *callerResolver) appendCaller(b []byte, from sender) (_ []byte, inferred bool) {
+	k := c.serviceAt(from.ip)
+	if k != nil && (len(from.account) == 0 || c.mayRegister == nil || c.mayRegister(string(from.account), *k)) {
 		return OfService(*k).appendKey(b), true
 	}
-	kind, name := KindApplication, app
-	if isUnnamed(app) {
-		kind, name = KindClient, ip
+	kind, name := KindClient, from.ip
+	switch {
+	case inventory.AppName(string(from.app)) != "":
+		kind, name = KindApplication, from.app
+	case len(from.account) > 0:
+		kind, name = KindAccount, from.account
 	}
 	b = append(append(b, kind...), "\n\n\n"...)
 	return append(append(b, name...), '\n'), false
 }
 
-// PartyAt returns the Party for the caller with the given address and application. It is meant for
+// PartyAt returns the Party for the caller with the given address, application and account. It is meant for
 // callers that have registered no instances themselves.
-func (s *Service) PartyAt(ip, app string) Party {
+func (s *Service) PartyAt(ip, app, account string) Party {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if time.Since(s.callers.builtAt) > sampleTTL {
 		s.callers.builtAt = time.Time{}
 	}
-	key, _ := s.callers.appendCaller(appendTarget(nil, "", Party{}), []byte(truncateName(ip)), []byte(truncateName(app)))
+	key, _ := s.callers.appendCaller(appendTarget(nil, "", Party{}), sender{[]byte(truncateName(ip)), []byte(truncateName(app)), []byte(account)})
 	_, from, _ := parseKey(string(key))
 	return from
 }
@@ -105,18 +111,9 @@ func (s *Service) Namer(viewer auth.Viewer) func(ip, app string) string {
 		}
 	})
 	return func(ip, app string) string {
-		if p := s.PartyAt(ip, app); p.Kind == KindService && p.isVisibleTo(viewer) {
+		if p := s.PartyAt(ip, app, ""); p.Kind == KindService && p.isVisibleTo(viewer) {
 			return p.Name
 		}
-		if isUnnamed(app) {
-			return ""
-		}
-		return app
+		return inventory.AppName(app)
 	}
-}
-
-// isUnnamed reports whether app is one of the values that SDKs send when no application name is
-// set.
-func isUnnamed[T string | []byte](app T) bool {
-	return len(app) == 0 || string(app) == "unknown" || string(app) == "-"
 }

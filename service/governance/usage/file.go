@@ -52,7 +52,7 @@ func (t *table) load(path string) error {
 		switch s, ok := decodeSeen(value); {
 		case !ok:
 		case strings.HasPrefix(key, readKeyPrefix):
-			upsertEdge(t.reads, MaxEdges, []byte(key), s, readFields)
+			upsertEdge(t.reads, MaxEdges, []byte(key), s, min(strings.Count(key, "\n"), maxReadFields))
 		case strings.HasSuffix(key, othersKey):
 			upsertEdge(t.others, MaxEdges, []byte(key), s, keyFields)
 		case key != headerKey:

@@ -77,16 +77,16 @@ func (f *fleet) randomEvent() (end func()) {
 	to, conf := fleetKey(f.calls[i][f.IntN(len(f.calls[i]))]), fleetConfig(i%(fleetConfigs-5))
 	switch f.IntN(6) {
 	case 0:
-		n.queries.Service(to, ip, "unknown")
+		n.queries.Service(to, ip, "unknown", "")
 		f.expect(from, usage.OfService(to), usage.ViaQuery, 1)
 	case 1:
 		n.queries.DNS(to, netip.MustParseAddr(ip))
 		f.expect(from, usage.OfService(to), usage.ViaDNS, 1)
 	case 2:
-		n.queries.Config(conf, ip, "")
+		n.queries.Config(conf, ip, "", "")
 		f.expect(from, usage.OfConfig(conf), usage.ViaQuery, 1)
 	case 3:
-		n.queries.Service(to, "192.0.2.1", "batch")
+		n.queries.Service(to, "192.0.2.1", "batch", "")
 		f.expect(usage.Party{Kind: usage.KindApplication, Name: "batch"}, usage.OfService(to), usage.ViaQuery, 1)
 	case 4:
 		w, l := new(config.Waiter), new(st.Listener)

@@ -10,24 +10,26 @@ import (
 
 // The key of a service lookup has seven fields, each ending in a newline: ViaQuery or ViaDNS,
 // KindService, the namespace, the group, the service name, the client's address and its application.
-const lookupFields = 7
+// The account of a client that logs in is an eighth field.
+const maxLookupFields = 8
 
 // addLookup records which client looked up a service, and ignores other uses. As with addRead,
 // edges cannot provide this information. Lookups are not saved to disk.
-func (t *table) addLookup(target, ip, app []byte, s Seen) {
+func (t *table) addLookup(target []byte, from sender, s Seen) {
 	if _, party, _ := bytes.Cut(target, []byte{'\n'}); bytes.HasPrefix(party, []byte(KindService+"\n")) {
-		t.keyBuffer = append(t.keyBuffer[:0], target...)
-		t.keyBuffer = append(append(append(append(t.keyBuffer, ip...), '\n'), app...), '\n')
-		upsertEdge(t.lookups, MaxEdges, t.keyBuffer, s, lookupFields)
+		var fields int
+		t.keyBuffer, fields = from.appendKey(append(t.keyBuffer[:0], target...))
+		upsertEdge(t.lookups, MaxEdges, t.keyBuffer, s, targetFields+fields)
 	}
 }
 
 // Lookup records that a client requested the instances of a service.
 type Lookup struct {
-	Key  naming.Key
-	IP   string // as reported by the client
-	App  string
-	Last int64 // Unix ms; up to MaxDelay later than the actual lookup
+	Key     naming.Key
+	IP      string // as reported by the client
+	App     string
+	Account string // "" if the client does not log in
+	Last    int64  // Unix ms; up to MaxDelay later than the actual lookup
 }
 
 // MaxDelay limits how long after a request its time is recorded.
@@ -41,11 +43,11 @@ func (s *Service) LookupsHere(match func(*Lookup) bool) (out []Lookup) {
 	s.drainQueries(time.Now())
 	var l Lookup
 	for key, seen := range s.table.lookups {
-		var f [lookupFields]string
+		var f [maxLookupFields]string
 		for i := range f {
 			f[i], key, _ = strings.Cut(key, "\n")
 		}
-		l = Lookup{naming.Key{Namespace: f[2], Group: f[3], Service: f[4]}, f[5], f[6], seen.Last}
+		l = Lookup{naming.Key{Namespace: f[2], Group: f[3], Service: f[4]}, f[5], f[6], f[7], seen.Last}
 		if match(&l) {
 			out = append(out, l)
 		}

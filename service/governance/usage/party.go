@@ -17,8 +17,9 @@ const (
 	KindService     = "service"
 	KindConfig      = "config"
 	KindApplication = "application"
-	KindClient      = "client" // a caller known only by its address
-	KindOthers      = "others" // callers that do not fit in the table or that the viewer may not see
+	KindAccount     = "account" // a caller that logs in, and reports no application name
+	KindClient      = "client"  // a caller known only by its address
+	KindOthers      = "others"  // callers that do not fit in the table or that the viewer may not see
 )
 
 // Values of Edge.Via, the ways in which a caller uses a target.

@@ -88,7 +88,7 @@ func (s *Service) localTargets(providers []Providers) [][]Party {
 	targets := make([]map[Party]bool, len(providers))
 	for i, p := range providers {
 		targets[i] = map[Party]bool{}
-		callers := append(dubboOwners(s.o.Naming, p.Service), OfService(p.Service), Party{Kind: KindApplication, Name: p.Service.Service})
+		callers := append(dubboOwners(s.o.Naming, p.Service), OfService(p.Service), Party{Kind: KindApplication, Name: p.Service.Service}, Party{Kind: KindAccount, Name: p.Service.Service})
 		for _, ip := range p.Addresses {
 			callers = append(callers, Party{Kind: KindClient, Name: ip})
 		}
@@ -144,7 +144,7 @@ func (s *Service) mayBelongTo(u *use, k naming.Key) bool {
 		return true
 	case u.to.Namespace != k.Namespace || s.o.Naming == nil:
 		return false
-	case u.from.Kind == KindApplication, u.app == k.Service:
+	case u.from.Kind == KindApplication, u.from.Kind == KindAccount, u.app == k.Service:
 		return true
 	}
 	exists := func(name string) bool {

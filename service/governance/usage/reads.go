@@ -9,32 +9,33 @@ import (
 )
 
 // The key of a config read has eight fields, each ending in a newline: "read", ViaQuery, KindConfig,
-// the namespace, the group, the data ID, the client's address and its application.
-// It has fewer fields than an edge key, so older releases skip it when they load the file.
+// the namespace, the group, the data ID, the client's address and its application. The account of a
+// client that logs in is a ninth field.
 const (
 	readKeyPrefix     = "read\n"
-	readFields        = 8
+	maxReadFields     = 9
 	configQueryPrefix = ViaQuery + "\n" + KindConfig + "\n"
 )
 
 // addRead records which client read a config, and ignores uses other than config reads. Edges
 // cannot provide this information, because they identify a caller by service or application rather
 // than by address.
-func (t *table) addRead(target, ip, app []byte, s Seen) {
+func (t *table) addRead(target []byte, from sender, s Seen) {
 	if bytes.HasPrefix(target, []byte(configQueryPrefix)) {
-		t.keyBuffer = append(append(t.keyBuffer[:0], readKeyPrefix...), target...)
-		t.keyBuffer = append(append(append(append(t.keyBuffer, ip...), '\n'), app...), '\n')
-		upsertEdge(t.reads, MaxEdges, t.keyBuffer, s, readFields)
+		var fields int
+		t.keyBuffer, fields = from.appendKey(append(append(t.keyBuffer[:0], readKeyPrefix...), target...))
+		upsertEdge(t.reads, MaxEdges, t.keyBuffer, s, 1+targetFields+fields)
 	}
 }
 
 // Read records that a client read a config.
 type Read struct {
-	Key   config.Key
-	IP    string
-	App   string
-	Last  int64 // Unix ms; up to a minute later than the actual read
-	Count int64
+	Key     config.Key
+	IP      string
+	App     string
+	Account string // "" if the client does not log in
+	Last    int64  // Unix ms; up to a minute later than the actual read
+	Count   int64
 }
 
 // ReadsHere returns the matching config reads that this node has served since the given time, in no
@@ -49,13 +50,13 @@ func (s *Service) ReadsHere(since time.Time, match func(*Read) bool) (out []Read
 		if seen.Last < since.UnixMilli() {
 			continue
 		}
-		var f [readFields]string
+		var f [maxReadFields]string
 		for i := range f {
 			f[i], key, _ = strings.Cut(key, "\n")
 		}
 		r = Read{
 			Key: config.Key{Tenant: tenantOf(f[3]), Group: f[4], DataID: f[5]},
-			IP:  f[6], App: f[7], Last: seen.Last, Count: seen.Queries,
+			IP:  f[6], App: f[7], Account: f[8], Last: seen.Last, Count: seen.Queries,
 		}
 		if match(&r) {
 			out = append(out, r)

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -50,8 +50,8 @@ type Report struct {
 // Report returns the usage in a namespace during the given number of past days.
 func (s *Service) Report(ctx context.Context, namespace string, days int, viewer auth.Viewer) *Report {
 	r := &Report{Edges: []Edge{}, namespace: namespace, viewer: viewer, naming: s.o.Naming}
-	merged := map[[2]Party]*Edge{}     // by caller and target
-	pollers := map[*Edge]overlap.IDs{} // the HTTP subscribers that each edge has counted so far
+	merged := map[[2]Party]*Edge{}       // by caller and target
+	pollers := map[*Edge]inventory.IDs{} // the HTTP subscribers that each edge has counted so far
 	merge := func(a edgesResponse) {
 		r.Since = max(r.Since, a.Since)
 		r.Lossy = r.Lossy || a.Lost
@@ -61,7 +61,7 @@ func (s *Service) Report(ctx context.Context, namespace string, days int, viewer
 			// An HTTP subscriber is counted by every node that it polls, so subtract the repeats.
 			if ids := a.Pollers[position]; e != nil && ids != nil {
 				known := pollers[e]
-				e.Clients -= int32(known.Merge(ids)) //nolint:gosec // at most overlap.MaxIDs
+				e.Clients -= int32(known.Merge(ids)) //nolint:gosec // at most inventory.MaxIDs
 				pollers[e] = known
 			}
 			position++

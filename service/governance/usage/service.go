@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 	"github.com/pharos-registry/pharos/service/naming"
 )
@@ -36,6 +36,10 @@ type Options struct {
 	File    string // persists the table across restarts
 	Log     *slog.Logger
 
+	// MayRegister reports whether an account has the permission to register a service. It must not block. If
+	// it is nil, every account has.
+	MayRegister func(account string, k naming.Key) bool
+
 	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 }
 
@@ -48,19 +52,20 @@ type Service struct {
 	addressesQuery *peers.Query[[]naming.Key, [][]string]
 	targetsQuery   *peers.Query[[]Providers, [][]Party]
 
-	mu                      sync.Mutex // guards the following fields
-	table                   table
-	callers                 callerResolver
-	sampledAt               time.Time
-	sampleSize              int    // number of entries in the last sample
-	target, caller, ip, app []byte // scratch buffers
+	mu             sync.Mutex // guards the following fields
+	table          table
+	callers        callerResolver
+	sampledAt      time.Time
+	sampleSize     int    // number of entries in the last sample
+	target, caller []byte // scratch buffers
+	from           sender // scratch buffers
 }
 
 // New loads the table from o.File. It registers a peer handler, so it must be called before the
 // node serves requests.
 func New(o Options) *Service {
 	s := &Service{
-		o: o, callers: callerResolver{naming: o.Naming, seed: maphash.MakeSeed()},
+		o: o, callers: callerResolver{naming: o.Naming, mayRegister: o.MayRegister, seed: maphash.MakeSeed()},
 		table: table{named: map[string]*Seen{}, others: map[string]*Seen{}, reads: map[string]*Seen{}, lookups: map[string]*Seen{}, recordingSince: time.Now().UnixMilli()},
 	}
 	if err := s.table.load(o.File); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -119,19 +124,19 @@ func (s *Service) drainQueries(now time.Time) {
 		s.callers.builtAt = time.Time{} // rebuild the address index when it is next used
 	}
 	ms := now.UnixMilli()
-	s.o.Queries.drain(func(target, ip, app []byte, count int64) {
+	s.o.Queries.drain(func(target []byte, from sender, count int64) {
 		seen := Seen{First: ms, Last: ms, Queries: count}
-		s.addEdge(target, ip, app, seen)
-		s.table.addRead(target, ip, app, seen)
-		s.table.addLookup(target, ip, app, seen)
+		s.addEdge(target, from, seen)
+		s.table.addRead(target, from, seen)
+		s.table.addLookup(target, from, seen)
 	})
 	if s.o.Queries.dropped.Swap(false) {
 		s.table.lastLoss = ms
 	}
 }
 
-func (s *Service) addEdge(target, ip, app []byte, seen Seen) {
-	s.caller, seen.Inferred = s.callers.appendCaller(s.caller[:0], ip, app)
+func (s *Service) addEdge(target []byte, from sender, seen Seen) {
+	s.caller, seen.Inferred = s.callers.appendCaller(s.caller[:0], from)
 	s.table.add(target, s.caller, seen)
 }
 
@@ -148,8 +153,8 @@ func (s *Service) sample(now time.Time) {
 	s.table.pollers = s.table.pollers[:0]
 	one := Seen{First: now.UnixMilli(), Last: now.UnixMilli(), Clients: 1}
 	// count records one subscription or listener. The callers are ownServices, the services that the client has
-	// registered. Without any, the caller is derived from ip and app. poller is the ID of an HTTP subscriber, or "".
-	count := func(via string, to Party, ownServices []*naming.Key, ip, app, poller string) {
+	// registered. Without any, the caller is derived from its identity. poller is the ID of an HTTP subscriber, or "".
+	count := func(via string, to Party, ownServices []*naming.Key, ip, app, account, poller string) {
 		s.sampleSize++
 		s.target = appendTarget(s.target[:0], via, to)
 		for _, k := range ownServices {
@@ -158,18 +163,20 @@ func (s *Service) sample(now time.Time) {
 			s.table.markPoller(poller)
 		}
 		if len(ownServices) == 0 {
-			s.ip, s.app = append(s.ip[:0], truncateName(ip)...), append(s.app[:0], truncateName(app)...)
-			s.addEdge(s.target, s.ip, s.app, one)
+			s.from = sender{append(s.from.ip[:0], truncateName(ip)...), append(s.from.app[:0], truncateName(app)...), append(s.from.account[:0], account...)}
+			s.addEdge(s.target, s.from, one)
 			s.table.markPoller(poller)
 		}
 	}
 	if s.o.Naming != nil {
-		s.o.Naming.EachSubscription(func(to *naming.Key, ownServices []*naming.Key, ip, app, poller string) {
-			count(ViaSubscription, OfService(*to), ownServices, ip, app, poller)
+		s.o.Naming.EachSubscription(func(to *naming.Key, ownServices []*naming.Key, ip, app, account, poller string) {
+			count(ViaSubscription, OfService(*to), ownServices, ip, app, account, poller)
 		})
 	}
 	if s.o.Config != nil {
-		s.o.Config.Cache().EachListener(func(k *config.Key, c *config.Client) { count(ViaListener, OfConfig(*k), nil, c.IP, c.App, "") })
+		s.o.Config.Cache().EachListener(func(k *config.Key, c *config.Client) {
+			count(ViaListener, OfConfig(*k), nil, c.IP, c.App, c.Account, "")
+		})
 	}
 	if s.callers.builtAt.IsZero() { // this sample did not use the index, so free it
 		s.callers.index = nil
@@ -191,7 +198,7 @@ type edgesResponse struct {
 	Lost   bool         `json:"lost"` // the node dropped some usage during the period
 
 	// Pollers identifies the HTTP subscribers of each edge, by its position in Edges or Packed.
-	Pollers map[int]overlap.IDs `json:"pollers,omitempty"`
+	Pollers map[int]inventory.IDs `json:"pollers,omitempty"`
 }
 
 // refresh takes a new sample, unless the last one is large and recent. The caller must hold s.mu.
@@ -209,11 +216,11 @@ func (s *Service) localEdges(q edgesRequest) edgesResponse {
 	s.refresh(now)
 	start := now.Add(-time.Duration(q.Days) * day).UnixMilli()
 	a := edgesResponse{Since: s.table.recordingSince, Lost: s.table.lastLoss >= start}
-	pollers := map[*Seen]overlap.IDs{}
+	pollers := map[*Seen]inventory.IDs{}
 	for _, p := range s.table.pollers {
 		pollers[p.edge] = append(pollers[p.edge], p.id)
 	}
-	a.Pollers = map[int]overlap.IDs{}
+	a.Pollers = map[int]inventory.IDs{}
 	for key, seen := range s.table.all {
 		if _, from, to := parseKey(key); seen.Last >= start && (to.Namespace == q.Namespace || from.Namespace == q.Namespace) {
 			if ids := pollers[seen]; ids != nil {

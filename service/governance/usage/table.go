@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/pharos-registry/pharos/service/internal/overlap"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 )
 
 const (
@@ -68,11 +68,11 @@ func (t *table) add(target, caller []byte, s Seen) {
 // markPoller records that the client of the last call to add is the HTTP subscriber with the given ID.
 // It does nothing if the ID is empty.
 func (t *table) markPoller(clientID string) {
-	if clientID == "" || len(t.pollers) >= overlap.MaxIDs {
+	if clientID == "" || len(t.pollers) >= inventory.MaxIDs {
 		return
 	}
 	if edge := cmp.Or(t.named[string(t.keyBuffer)], t.others[string(t.keyBuffer)]); edge != nil {
-		t.pollers = append(t.pollers, polledEdge{edge, overlap.ID(clientID)})
+		t.pollers = append(t.pollers, polledEdge{edge, inventory.ID(clientID)})
 	}
 }
 

@@ -85,10 +85,10 @@ func TestCallers(t *testing.T) {
 		for _, name := range []string{"web", "db"} {
 			st.Must(t, n.Naming.Follow("10.1.0.1", naming.Subscriber{Key: key(name)}))
 		}
-		n.queries.Service(key("db"), "10.1.0.1", "-") // ambiguous: two services share this address
-		n.queries.Service(key("gone"), "10.1.0.3", `a"\`)
-		n.queries.Service(key("gone"), "10.1.0.3", "two\nlines")
-		n.queries.Service(st.Service("dev", "db"), "10.1.0.3", "")
+		n.queries.Service(key("db"), "10.1.0.1", "-", "") // ambiguous: two services share this address
+		n.queries.Service(key("gone"), "10.1.0.3", `a"\`, "")
+		n.queries.Service(key("gone"), "10.1.0.3", "two\nlines", "")
+		n.queries.Service(st.Service("dev", "db"), "10.1.0.3", "", "")
 		n.Listen(st.Config("", "absent"), "10.1.0.2")
 		r := n.report()
 		st.Equal(t, "edges", formatEdges(r.Edges), `others:>gone 0/1, client:10.1.0.1>db 0/1, application:a"\>gone 0/1, service:web>db 1/0`)
@@ -122,10 +122,10 @@ func TestSavedPeriodically(t *testing.T) {
 func TestExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, &st.Node{}) // no database, whose timers would run for 90 days
-		n.queries.Service(key("db"), "", "old")
+		n.queries.Service(key("db"), "", "old", "")
 		n.restart()
 		faketime.Pass(usage.MaxDays * 24 * time.Hour)
-		n.queries.Service(key("db"), "", "new")
+		n.queries.Service(key("db"), "", "new", "")
 		n.run(time.Minute)
 		st.Equal(t, "in the end", formatEdges(n.report().Edges), "application:new>db 0/1")
 	})
@@ -135,21 +135,21 @@ func TestFullTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, st.New(t, 1).Nodes[0])
 		for i := range 100_000 {
-			n.queries.Service(st.Service("dev", "busy"), "", strconv.Itoa(i))
+			n.queries.Service(st.Service("dev", "busy"), "", strconv.Itoa(i), "")
 			if (i+1)%5000 == 0 {
 				n.report()
 			}
 		}
-		n.queries.Service(key("rare"), "", "first")
+		n.queries.Service(key("rare"), "", "first", "")
 		st.Equal(t, "without room", formatEdges(n.report().Edges), "others:>rare 0/1")
 		faketime.Pass(time.Hour)
 		n.run(time.Minute)
-		n.queries.Service(key("rare"), "", "second")
+		n.queries.Service(key("rare"), "", "second", "")
 		st.Equal(t, "after idle edges made room", formatEdges(n.report().Edges), "others:>rare 0/1, application:second>rare 0/1")
 		st.Equal(t, "lossy", n.report().Lossy, false)
 		st.Equal(t, "evicted", formatEdges(n.usage.Report(t.Context(), "dev", 1, auth.Viewer{}).Edges[:1]), "others:>busy 0/10000")
 		for i := range usage.MaxEdges { // overflow the stripes without draining them
-			n.queries.Service(st.Service("dev", "busy"), "", strconv.Itoa(i))
+			n.queries.Service(st.Service("dev", "busy"), "", strconv.Itoa(i), "")
 		}
 		st.Equal(t, "lossy after a flood", n.report().Lossy, true)
 	})
@@ -162,7 +162,7 @@ func TestConcurrentQueries(t *testing.T) {
 		for range 4 {
 			all.Go(func() {
 				for i := range 5000 {
-					n.queries.Service(key("db"), "", "web")
+					n.queries.Service(key("db"), "", "web", "")
 					if i%1000 == 0 {
 						n.report()
 					}
@@ -203,8 +203,8 @@ func TestCost(t *testing.T) {
 		}
 		client := netip.MustParseAddr("2001:db8::1")
 		st.Equal(t, "allocations of queries", testing.AllocsPerRun(100, func() {
-			n.queries.Service(key("db"), "10.1.0.1", "web")
-			n.queries.Config(st.Config("", "a"), "10.1.0.1", "web")
+			n.queries.Service(key("db"), "10.1.0.1", "web", "")
+			n.queries.Config(st.Config("", "a"), "10.1.0.1", "web", "")
 			n.queries.DNS(key("db"), client)
 		}), 0)
 	})
@@ -222,7 +222,7 @@ func BenchmarkQuery(b *testing.B) {
 			s := usage.New(usage.Options{Queries: q, Peers: peers.Alone(""), File: filepath.Join(b.TempDir(), "usage.bin")})
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				q.Service(key("orders"), ips[i%callers], "checkout")
+				q.Service(key("orders"), ips[i%callers], "checkout", "")
 				if i%6000 == 0 {
 					s.Report(b.Context(), "none", 1, auth.Viewer{})
 				}

@@ -2,9 +2,11 @@ package clients
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
@@ -26,34 +28,44 @@ type AnonymousClient struct {
 
 // Anonymous returns the senders on all nodes that currently send no valid credentials.
 func (s *Service) Anonymous(ctx context.Context, viewer auth.Viewer) AnonymousClients {
-	found := s.List(ctx, Filter{Denied: true}, 0, viewer)
+	found := s.List(ctx, Filter{Denied: true}, All, viewer)
 	out := AnonymousClients{Nodes: found.Nodes, Dropped: found.Truncated}
 	for _, c := range found.Clients {
-		byAgent := map[string]int{} // positions in out.Clients
-		for _, d := range c.Denials {
+		for i := range c.Denials {
+			d := &c.Denials[i]
 			if d.User != "" {
 				continue
 			}
-			at, known := byAgent[d.Agent]
-			if !known {
-				at, byAgent[d.Agent] = len(out.Clients), len(out.Clients)
-				out.Clients = append(out.Clients, AnonymousClient{App: c.App, IP: c.IP, Agent: d.Agent})
-			}
-			a := &out.Clients[at]
-			a.Seen = max(a.Seen, d.At)
+			a := AnonymousClient{App: c.App, IP: c.IP, Agent: d.Agent, Seen: d.At}
 			if r, ok := d.registeredService(); ok {
-				a.Registers = append(a.Registers, r)
+				a.Registers = []auth.Resource{r}
 			} else {
-				a.Examples = append(a.Examples, d)
+				a.Examples = []Denial{*d}
 			}
+			out.Clients = append(out.Clients, a)
 		}
 	}
+	out.Clients = inventory.Merge(out.Clients, func(a *AnonymousClient) inventory.Row {
+		return inventory.Row{Client: inventory.Identity{IP: a.IP, App: a.App}, Session: a.Agent}
+	}, (*AnonymousClient).add)
 	return out
+}
+
+func (a *AnonymousClient) add(x *AnonymousClient) {
+	a.Seen = max(a.Seen, x.Seen)
+	for _, r := range x.Registers {
+		if !slices.Contains(a.Registers, r) {
+			a.Registers = append(a.Registers, r)
+		}
+	}
+	if len(a.Examples) < maxExamples {
+		a.Examples = append(a.Examples, x.Examples...)
+	}
 }
 
 // registeredService returns the service of a denied registration or heartbeat.
 func (d *Denial) registeredService() (auth.Resource, bool) {
 	namespace, rest, _ := strings.Cut(d.Resource, ":")
 	group, name, isService := strings.Cut(rest, ":"+auth.Discovery+"/")
-	return auth.Resource{Namespace: namespace, Group: group, Kind: auth.Discovery, Name: name}, isService && name != "*" && d.Action == string(auth.Write)
+	return auth.Resource{Namespace: namespace, Group: group, Kind: auth.Discovery, Name: name}, isService && name != "*" && d.Endpoint == "" && d.Action == string(auth.Write)
 }

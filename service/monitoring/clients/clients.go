@@ -1,6 +1,6 @@
-// Package clients provides the console's client list. A client is an application at an IP address,
-// together with its instances, subscriptions, config listeners and config reads on all connections
-// and nodes.
+// Package clients provides the console's client list. A client is an [inventory.Identity],
+// together with its instances, subscriptions, config listeners, config reads and denials on all
+// connections and nodes.
 //
 // The package also counts the requests of each client, and limits their rate; see [Limiter].
 package clients
@@ -8,12 +8,12 @@ package clients
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/governance/intention"
@@ -62,32 +62,22 @@ func New(o Options) *Service {
 	if o.Denials != nil {
 		o.Denials.connections = o.Connections
 	}
-	s.clientsQuery = peers.NewQuery(o.Peers, rpcClients, s.respondToPeer)
+	s.clientsQuery = peers.NewQuery(o.Peers, rpcClients, s.respondToPeer).WithTimeout(fullListTimeout)
 	s.usersQuery = peers.NewQuery(o.Peers, rpcUsers, func(q usersRequest) Users { return s.localUsers(q.Key, o.Auth.Viewer(q.User)) })
 	s.loudestQuery = peers.NewQuery(o.Peers, rpcLoudest, func(struct{}) []LoudClient { return o.Limiter.loudest(time.Now()) })
 	return s
 }
 
-// States of a client and of its instances, subscriptions and configs. A client or config can also
-// have the state listeners.Behind, listeners.Missing or listeners.Gray.
-const (
-	stateDenied    = "denied"    // the client lacks a permission, or an intention denies one of its subscriptions
-	stateEmpty     = "empty"     // a subscribed or requested service has no serving instance
-	stateUnhealthy = "unhealthy" // a registered instance is unhealthy
-	stateDisabled  = "off"       // a registered instance is disabled, has weight 0, or is excluded by a rollout
-	stateOK        = "ok"
-	stateReads     = "reads" // the client reads configs without listening for changes
-)
-
-// stateRank returns the sort key of a state. Worse states have lower keys.
-func stateRank(state string) int {
-	return slices.Index([]string{stateDenied, listeners.Behind, listeners.Missing, stateUnhealthy, stateEmpty, stateDisabled, listeners.Gray, stateOK, stateReads}, state)
-}
-
 // Client is an application at an IP address.
 type Client struct {
-	Name       string   `json:"name,omitempty"` // display name: a service at its address, or its application
-	App        string   `json:"app"`            // "" if the client reports none
+	Name     string `json:"name,omitempty"`     // display name: its account, a service that it registers, or its application
+	Inferred bool   `json:"inferred,omitempty"` // Name is neither the client's account nor the name that it reports
+	Account  string `json:"account,omitempty"`  // the user or token that it logs in with
+	// Sender is set if the record holds only requests without valid credentials. It tells apart their
+	// senders at one address.
+	Sender string `json:"sender,omitempty"`
+
+	App        string   `json:"app"` // "" if the client reports none
 	IP         string   `json:"ip"`
 	Service    string   `json:"serviceName"` // one of the services that it registers
 	Agent      string   `json:"agent"`
@@ -102,15 +92,19 @@ type Client struct {
 	Outdated bool     `json:"outdated,omitempty"` // it has not fetched a change to a config
 	Denials  []Denial `json:"denials,omitempty"`  // all denials and would-be denials that the viewer can see
 
-	Denial     *Denial `json:"denial,omitempty"`     // the latest real denial
-	Hidden     bool    `json:"hidden,omitempty"`     // peer RPC only: the client has only denials that the viewer cannot see
-	Within     bool    `json:"within,omitempty"`     // peer RPC only: the client uses the requested namespace
-	Persistent bool    `json:"persistent,omitempty"` // peer RPC only: this partial record has only persistent instances
-	Detail     *Detail `json:"detail,omitempty"`
+	Denial *Denial `json:"denial,omitempty"` // the latest real denial
+	Hidden bool    `json:"hidden,omitempty"` // peer RPC only: the client has only denials that the viewer cannot see
+	Within bool    `json:"within,omitempty"` // peer RPC only: the client uses the requested namespace
+	Detail *Detail `json:"detail,omitempty"`
 
-	shared       sharedUses
-	onlyObserved bool // the client is known only from its would-be denials
+	// Unattributed marks a partial record that has only instances whose sender is unknown, such as
+	// persistent instances. It is only for the peer RPC.
+	Unattributed bool `json:"persistent,omitempty"`
+
+	shared sharedUses
 }
+
+func (c *Client) identity() inventory.Identity { return inventory.Identify(c.IP, c.App, c.Account) }
 
 // Detail lists a client's connections, instances, subscriptions and configs.
 type Detail struct {
@@ -140,18 +134,20 @@ type Use struct {
 }
 
 func (c *Client) escalateState(state string) {
-	if state != c.State && stateRank(state) < stateRank(c.State) {
+	if state != c.State && inventory.Rank(state) < inventory.Rank(c.State) {
 		c.State = state
 	}
 }
 
 func (c *Client) matches(text service.Search) bool {
-	return text.Match(c.IP) || text.Match(c.App) || text.Match(c.Service)
+	return text.Match(c.IP) || text.Match(c.App) || text.Match(c.Account) || text.Match(c.Service) ||
+		(c.Sender != "" && text.Match(c.senderName()))
 }
 
 // mergeFrom adds x, another partial record of the same client, to c.
 func (c *Client) mergeFrom(x *Client) {
-	c.escalateState(x.State)
+	c.App = cmp.Or(c.App, x.App)
+	c.Unattributed = c.Unattributed && x.Unattributed
 	c.mergeDenial(x.Denial)
 	c.Denials = append(c.Denials, x.Denials...)
 	c.Outdated = c.Outdated || x.Outdated
@@ -171,94 +167,111 @@ func (c *Client) mergeFrom(x *Client) {
 	}
 }
 
+// compareClients sorts the worst state first. Among healthy providers, it has the order of naming.Roll.
 func compareClients(a, b *Client) int {
-	return cmp.Or(stateRank(a.State)-stateRank(b.State), cmp.Compare(cmp.Or(a.App, a.Service), cmp.Or(b.App, b.Service)), service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.App, b.App))
-}
-
-// clientIdentity is the map key of a client.
-type clientIdentity struct {
-	ip, app    string
-	persistent bool // separates persistent instances from a denial at the same address
-}
-
-// newClientIdentity returns a client's identity. It treats the placeholders that SDKs send for a missing
-// application name as empty.
-func newClientIdentity(ip, app string) clientIdentity {
-	if app == "unknown" || app == "-" {
-		app = ""
+	if order := inventory.Rank(a.State) - inventory.Rank(b.State); order != 0 {
+		return order
 	}
-	return clientIdentity{ip: ip, app: app}
+	if order := cmp.Compare(cmp.Or(a.Service, a.Account, a.App), cmp.Or(b.Service, b.Account, b.App)); order != 0 {
+		return order
+	}
+	return cmp.Or(service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.Account, b.Account), cmp.Compare(a.App, b.App), cmp.Compare(a.Sender, b.Sender))
 }
 
-// mergeParts combines partial records into sorted clients. SDKs send their application name only in
-// some requests, so an unnamed part is assigned to the application at its address if there is
-// exactly one.
+// mergeParts combines partial records into sorted clients.
 func mergeParts(parts []*Client) []*Client {
 	// The first part determines the service and the agent, so the order must not depend on this node.
-	slices.SortStableFunc(parts, func(a, b *Client) int { return slices.Compare(a.Nodes, b.Nodes) })
-	all, apps := map[clientIdentity]*Client{}, map[string][]*Client{}
-	for _, p := range parts {
-		if known := all[clientIdentity{ip: p.IP, app: p.App}]; known != nil {
-			known.mergeFrom(p)
-			continue
-		}
-		all[clientIdentity{ip: p.IP, app: p.App}] = p
-		if p.App != "" {
-			apps[p.IP] = append(apps[p.IP], p)
-		}
-	}
-	for ip, named := range apps {
-		if unnamed := all[clientIdentity{ip: ip}]; unnamed != nil && len(named) == 1 {
-			named[0].mergeFrom(unnamed)
-			delete(all, clientIdentity{ip: ip})
-		}
-	}
-	return slices.SortedFunc(maps.Values(all), compareClients)
+	slices.SortStableFunc(parts, func(a, b *Client) int { return cmp.Or(slices.Compare(a.Nodes, b.Nodes), cmp.Compare(a.App, b.App)) })
+	all := inventory.Merge(parts, func(p **Client) inventory.Row {
+		return inventory.Row{Client: (*p).identity(), Session: (*p).Sender, State: (*p).State}
+	}, func(into, from **Client) { (*into).mergeFrom(*from) })
+	slices.SortFunc(all, compareClients)
+	return all
 }
 
-// setNames sets the display names of clients. A client with no other name is named after the service
-// of its only instance. Several instances can belong to unrelated applications on one host, so they
-// provide no name. A denied client that registers nothing is named only after its application.
+// setNames sets the display names of clients. A client without an account is named after the service
+// that it registers, if that is the only one at its address. It is never named after the service of
+// another client.
 func (s *Service) setNames(viewer auth.Viewer, clients ...*Client) {
 	name := s.o.Usage.Namer(viewer)
 	for _, c := range clients {
-		if (c.Denial != nil && c.Registers == 0) || c.onlyObserved { // a service at the same address may be unrelated
-			c.Name = c.App
-			continue
+		switch {
+		case c.Sender != "":
+			c.Name = cmp.Or(c.App, c.senderName())
+		case c.Account != "" || c.Registers == 0:
+			c.Name = c.identity().Name()
+		default:
+			c.Name = name(c.IP, c.App)
+			if c.Name == "" && c.Registers == 1 {
+				c.Name = c.Service
+			}
 		}
-		c.Name = name(c.IP, c.App)
-		if c.Name == "" && c.Registers == 1 {
-			c.Name = c.Service
-		}
+		c.Inferred = c.Name != c.identity().Name()
+		c.Within, c.Unattributed = false, false // the fields are only for peers, so omit them from the response
 	}
 }
 
-// One returns a client with its details. The name is an IP address or a registry client ID. Among
-// the clients at an address, app selects one. If app is empty, One returns the unnamed client or,
-// if there is none, the client in the worst state.
-func (s *Service) One(ctx context.Context, name, app string, viewer auth.Viewer) (*Client, []peers.Answer, error) {
-	f := s.collectClients(ctx, clientsRequest{Only: name}, 0, viewer)
-	if len(f.Clients) > 0 && f.Clients[0].IP != name { // name is a client ID, which not every node can resolve
+// senderName infers the name of a sender without valid credentials: the account that it fails to log in
+// with, or the only service that it tries to register. It returns "" if there is neither.
+func (c *Client) senderName() string {
+	var services []string
+	for i := range c.Denials {
+		d := &c.Denials[i]
+		if d.Login != "" {
+			return d.Login
+		}
+		if r, ok := d.registeredService(); ok {
+			services = append(services, r.Name)
+		}
+	}
+	if services = slices.Compact(services); len(services) != 1 {
+		return ""
+	}
+	return services[0]
+}
+
+// Selector selects one client.
+type Selector struct {
+	Name string // an IP address or a registry client ID
+
+	// The following fields choose among the clients at an address. Empty fields prefer a client without
+	// that property, and then the client in the worst state.
+	App, Account, Sender string
+}
+
+// find returns the selected client, or nil.
+func (x *Selector) find(all []*Client) *Client {
+	app := inventory.AppName(x.App)
+	for _, matches := range []func(*Client) bool{
+		func(c *Client) bool {
+			return slices.ContainsFunc(c.Detail.Connections, func(conn Connection) bool { return conn.ID == x.Name })
+		},
+		func(c *Client) bool { return c.App == app && c.Account == x.Account && c.Sender == x.Sender },
+		func(c *Client) bool {
+			return (app == "" || c.App == app) && (x.Account == "" || c.Account == x.Account) && x.Sender == ""
+		},
+	} {
+		if at := slices.IndexFunc(all, matches); at >= 0 {
+			return all[at]
+		}
+	}
+	return nil
+}
+
+// One returns a client with its details.
+func (s *Service) One(ctx context.Context, selected Selector, viewer auth.Viewer) (*Client, []peers.Answer, error) {
+	f := s.collectClients(ctx, clientsRequest{Only: selected.Name}, 0, viewer)
+	if len(f.Clients) > 0 && f.Clients[0].IP != selected.Name { // the name is a client ID, which not every node can resolve
 		f = s.collectClients(ctx, clientsRequest{Only: f.Clients[0].IP}, 0, viewer)
 	}
-	app = newClientIdentity("", app).app
-	if !slices.ContainsFunc(f.Clients, func(c *Client) bool { return app == "" || c.App == app }) {
-		f.Clients = append(f.Clients, f.scripts...)
-	}
-	at := slices.IndexFunc(f.Clients, func(c *Client) bool {
-		return slices.ContainsFunc(c.Detail.Connections, func(x Connection) bool { return x.ID == name })
-	})
-	if at < 0 {
-		at = slices.IndexFunc(f.Clients, func(c *Client) bool { return c.App == app })
-	}
-	if at < 0 && (app != "" || len(f.Clients) == 0) {
+	c := selected.find(slices.Concat(f.Clients, f.senders))
+	if c == nil {
 		if err := f.Nodes.NotFound("the client"); err != nil {
 			return nil, nil, err
 		}
 		return nil, nil, service.Errorf(service.NotFound, "client not found; it may have stopped or changed its address, so look for it under Clients in the console").
 			Because("client_missing")
 	}
-	c := f.Clients[max(at, 0)] // without a match, the first client, which is in the worst state
 	s.normalizeDetail(c, viewer)
 	s.setNames(viewer, c)
 	return c, f.Nodes, nil
@@ -269,26 +282,19 @@ func (s *Service) One(ctx context.Context, name, app string, viewer auth.Viewer)
 func (s *Service) normalizeDetail(c *Client, viewer auth.Viewer) {
 	d := c.Detail
 	slices.SortFunc(d.Connections, func(a, b Connection) int { return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Node, b.Node)) })
-	d.Connections = slices.CompactFunc(d.Connections, func(a, b Connection) bool { return a.ID == b.ID && !a.Movable })
-	useState := func(u Use) string { return u.State }
-	useName := func(a, b Use) int {
-		return cmp.Or(cmp.Compare(a.Service, b.Service), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Namespace, b.Namespace),
-			service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.Port, b.Port))
-	}
-	d.Instances = dedupeByWorstState(d.Instances, useState, useName)
-	d.Subscriptions = dedupeByWorstState(d.Subscriptions, useState, useName)
-	d.Lookups = slices.DeleteFunc(dedupeByWorstState(d.Lookups, useState, useName), func(u Use) bool { return slices.Contains(d.Subscriptions, u) })
-	d.Configs = dedupeByWorstState(d.Configs, func(r listeners.Row) string { return listenerState(&r.Line) }, func(a, b listeners.Row) int {
-		return cmp.Or(cmp.Compare(a.DataID, b.DataID), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Namespace, b.Namespace))
+	d.Connections = inventory.Merge(d.Connections, func(x *Connection) inventory.Row { return inventory.Row{Session: x.ID} }, nil)
+	d.Instances, d.Subscriptions = mergeUses(d.Instances), mergeUses(d.Subscriptions)
+	d.Lookups = slices.DeleteFunc(mergeUses(d.Lookups), func(u Use) bool { return slices.Contains(d.Subscriptions, u) })
+	d.Configs = inventory.MergeSorted(d.Configs, func(r *listeners.Row) inventory.Row {
+		return inventory.Row{Subject: inventory.Subject{Namespace: r.Namespace, Group: r.Group, Name: r.DataID}, Version: r.MD5, State: listenerState(&r.Line)}
 	})
-	c.Within = false // the field is only for peers, so omit it from the response
 	c.Registers = len(d.Instances)
 	c.Subscribes = len(d.Subscriptions)
 	c.Listens, c.Reads = 0, 0
 	lines := make([]listeners.Line, len(d.Configs))
 	for i := range d.Configs {
 		lines[i] = d.Configs[i].Line
-		if lines[i].State == stateReads {
+		if lines[i].State == inventory.Reads {
 			c.Reads++
 		} else {
 			c.Listens++
@@ -299,19 +305,18 @@ func (s *Service) normalizeDetail(c *Client, viewer auth.Viewer) {
 	}
 }
 
-func dedupeByWorstState[T any](all []T, state func(T) string, name func(a, b T) int) []T {
-	worse := func(a, b T) int { return stateRank(state(a)) - stateRank(state(b)) }
-	slices.SortStableFunc(all, func(a, b T) int { return cmp.Or(name(a, b), worse(a, b)) })
-	all = slices.CompactFunc(all, func(a, b T) bool { return name(a, b) == 0 })
-	slices.SortStableFunc(all, worse)
-	return all
+func mergeUses(all []Use) []Use {
+	slices.SortStableFunc(all, func(a, b Use) int { return cmp.Or(service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.Port, b.Port)) })
+	return inventory.MergeSorted(all, func(u *Use) inventory.Row {
+		return inventory.Row{Subject: inventory.Subject{Namespace: u.Namespace, Group: u.Group, Name: u.Service, Part: naming.Address(u.IP, u.Port)}, State: u.State}
+	})
 }
 
-// listenerState returns the client state that a listener implies: stateOK if the listener is
+// listenerState returns the client state that a listener implies: inventory.OK if the listener is
 // current or its missing config is optional, and otherwise the listener's own state.
 func listenerState(l *listeners.Line) string {
 	if l.State == listeners.Current || l.Optional {
-		return stateOK
+		return inventory.OK
 	}
 	return l.State
 }

@@ -40,16 +40,16 @@ func startCluster(t *testing.T) (*st.Cluster, *clients.Service) {
 	c.Start()
 	a, b, cart := c.Nodes[0], c.Nodes[1], st.Config("prod", "cart.yaml")
 	a.Publish(cart, "1")
-	a.Listen(cart, "10.1.0.1") // the same client subscribes on the other node
+	a.Listen(cart, "10.1.0.1").Client().Account = "shop" // the same client subscribes on the other node
 	a.Publish(cart, "2")
 	b.Naming.Connect("c1", "10.1.0.1")
-	st.Must(t, b.Naming.Follow("c1", naming.Subscriber{Key: st.Service("prod", "stock"), IP: "10.1.0.1", App: "cart"}))
+	st.Must(t, b.Naming.Follow("c1", naming.Subscriber{Key: st.Service("prod", "stock"), IP: "10.1.0.1", App: "cart", By: naming.Caller{User: "shop"}}))
 	b.Listen(st.Config("production", "cart.yaml"), "10.1.0.2")
 	b.Listen(cart, "10.1.0.3")
 	b.Listen(st.Config("prod", "cart"), "10.1.0.3")
-	queries[0].Config(cart, "10.1.0.3", "unknown")
-	queries[0].Config(cart, "10.1.0.4", "report")
-	queries[1].Config(cart, "10.1.0.4", "report")
+	queries[0].Config(cart, "10.1.0.3", "unknown", "")
+	queries[0].Config(cart, "10.1.0.4", "report", "")
+	queries[1].Config(cart, "10.1.0.4", "report", "")
 	return c, all[0]
 }
 
@@ -68,10 +68,10 @@ func TestOneRowForEachApplicationAndAddress(t *testing.T) {
 		st.Equal(t, "a stranger", list("", "", outsideUser), "")
 
 		for _, name := range []string{"10.1.0.1", "c1"} {
-			one, _, err := s.One(t.Context(), name, "", auth.Viewer{})
+			one, _, err := s.One(t.Context(), clients.Selector{Name: name}, auth.Viewer{})
 			st.Must(t, err)
 			st.Equal(t, name, fmt.Sprint(one.App, one.Nodes, one.Listens, one.Detail.Subscriptions), "cart[10.0.0.0:8848 10.0.0.1:8848] 1 [{prod G stock  0 empty}]")
-			_, _, err = s.One(t.Context(), name, "", outsideUser)
+			_, _, err = s.One(t.Context(), clients.Selector{Name: name}, outsideUser)
 			st.Refused(t, name, err, service.NotFound)
 		}
 	})
@@ -89,6 +89,20 @@ func TestSharedHostIsNotNamedAfterOneOfItsServices(t *testing.T) {
 	})
 }
 
+func TestAccountsOnOneHostArePagedAndSearched(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startCluster(t)
+		for i, account := range []string{"ann", "bob", "cid"} {
+			c.Nodes[0].Register(st.Service("dev", "s"), fmt.Sprint("10.2.0.", min(i, 1)), func(r *naming.Registration) { r.By, r.Port = account, uint16(80+i) })
+		}
+		first := s.List(t.Context(), clients.Filter{Namespace: "dev"}, 0, auth.Viewer{})
+		st.Equal(t, "total", len(first.Clients)+first.More, 3)
+		found := s.List(t.Context(), clients.Filter{Text: "ann"}, 0, auth.Viewer{}).Clients
+		st.Equal(t, "found", st.Join(found, func(c *clients.Client) string { return c.Name + "@" + c.IP }), "ann@10.2.0.0")
+	})
+}
+
 // A restarted application can connect to another node, while its former node remembers its read.
 func TestConfigCountsOnceAcrossNodes(t *testing.T) {
 	t.Parallel()
@@ -98,11 +112,36 @@ func TestConfigCountsOnceAcrossNodes(t *testing.T) {
 		for _, n := range c.Nodes {
 			n.Listen(cart, "10.1.0.5").Client().Transport = "grpc"
 		}
-		c.Nodes[0].Listen(cart, "10.1.0.4").Client().Transport = "grpc" // both nodes have recorded a read from this address
+		report := c.Nodes[0].Listen(cart, "10.1.0.4").Client() // both nodes have recorded a read of this client
+		report.Transport, report.App = "grpc", "report"
 		for _, ip := range []string{"10.1.0.4", "10.1.0.5"} {
 			counts := st.Join(s.List(t.Context(), clients.Filter{Text: ip}, math.MaxInt, auth.Viewer{}).Clients, func(c *clients.Client) string { return fmt.Sprint(c.Listens, c.Reads) })
 			st.Equal(t, "listened and read configs of "+ip, counts, "1 0")
 		}
+	})
+}
+
+func TestAnonymousSenderHasAllItsServices(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, denials := st.New(t, 1), clients.NewDenials()
+		n := c.Nodes[0]
+		used := usage.New(usage.Options{Queries: usage.NewQueries(), Peers: n.Peers, File: filepath.Join(t.TempDir(), "usage")})
+		s := clients.New(clients.Options{Usage: used, Peers: n.Peers, Auth: c.Auth, Denials: denials, Connections: func() []nodes.Client { return nil }})
+		c.Start()
+		sender := clients.Sender{Host: "10.0.0.9", IP: "10.1.0.1", App: "unknown", Agent: "sdk"}
+		for i := range 20 {
+			r := auth.Resource{Group: "G", Kind: auth.Discovery, Name: fmt.Sprint("providers:a.B:", i)}
+			for _, action := range []auth.Action{auth.Read, auth.Write} {
+				denials.Record(&clients.Attempt{Sender: sender, Resource: r, Action: action, Observed: true, Polls: true}, clients.NoCredentials)
+			}
+		}
+		denials.Record(&clients.Attempt{Sender: sender, User: *c.User("r", "dev:*:*").User, Resource: auth.Resource{Kind: auth.Config}, Action: auth.Read}, clients.MissingPermission)
+		got := s.Anonymous(t.Context(), auth.Viewer{})
+		st.Equal(t, "senders", st.Join(got.Clients, func(a clients.AnonymousClient) string {
+			return fmt.Sprint(a.App, "@", a.IP, " ", len(a.Registers), len(a.Examples), " ", a.Registers[0])
+		}), "@10.1.0.1 20 8 :G:discovery/providers:a.B:0")
+		st.Equal(t, "dropped", got.Dropped, false)
 	})
 }
 

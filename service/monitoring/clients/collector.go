@@ -8,10 +8,10 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/governance/usage"
-	"github.com/pharos-registry/pharos/service/internal/overlap"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
@@ -33,15 +33,22 @@ type collector struct {
 	namespace string // "" means all
 	onlyIP    string // IP address to collect details for; "" collects all clients without details
 
-	parts    map[clientIdentity]*Client
+	parts    map[partKey]*Client
 	conns    map[string]*nodes.Client // gRPC connections, keyed by both ID and socket address
 	services map[naming.Key]*serviceState
+}
+
+// partKey identifies a partial record.
+type partKey struct {
+	inventory.Identity
+
+	sender string // see Client.Sender
 }
 
 func (s *Service) newCollector(q *clientsRequest, viewer auth.Viewer) *collector {
 	c := &collector{
 		Options: s.o, viewer: viewer, namespace: q.Namespace, onlyIP: q.Only,
-		parts: map[clientIdentity]*Client{}, conns: map[string]*nodes.Client{}, services: map[naming.Key]*serviceState{},
+		parts: map[partKey]*Client{}, conns: map[string]*nodes.Client{}, services: map[naming.Key]*serviceState{},
 	}
 	all := s.o.Connections()
 	for i := range all {
@@ -74,7 +81,7 @@ func (s *Service) localClients(q *clientsRequest, roll naming.Roll) (parts []*Cl
 		ids = c.Naming.ClientsAt(c.onlyIP, c.viewer)
 	default:
 		for id := range c.parts { // an address that already has a record must not be omitted
-			roll.Also = append(roll.Also, id.ip)
+			roll.Also = append(roll.Also, id.IP)
 		}
 		ids, omitted = c.Naming.Roll(&roll)
 	}
@@ -91,26 +98,39 @@ func (c *collector) seesService(k naming.Key) bool { return c.viewer.Sees(k.Reso
 func (c *collector) seesConfig(k config.Key) bool { return c.viewer.Sees(config.Resource(k)) }
 
 // partFor returns the partial record of a client, creating it if necessary.
-func (c *collector) partFor(id clientIdentity) *Client {
-	p := c.parts[id]
+func (c *collector) partFor(id inventory.Identity) *Client { return c.partOfSender(id, "") }
+
+// partOfSender is like partFor, for a record with the given Client.Sender.
+func (c *collector) partOfSender(id inventory.Identity, sender string) *Client {
+	p := c.parts[partKey{id, sender}]
 	if p == nil {
-		p = &Client{IP: id.ip, App: id.app, State: stateReads, Nodes: []string{c.Peers.Self()}}
+		p = &Client{IP: id.IP, App: id.App, Account: id.Account, Sender: sender, State: inventory.Reads, Nodes: []string{c.Peers.Self()}}
 		if c.onlyIP != "" {
 			p.Detail = &Detail{Connections: []Connection{}, Instances: []Use{}, Subscriptions: []Use{}, Configs: []listeners.Row{}}
 		}
-		c.parts[id] = p
+		c.parts[partKey{id, sender}] = p
 	}
 	return p
 }
 
-// namingPart returns the partial record for a naming client. The record's Persistent flag stays set
-// only while all of its naming clients are persistent. Persistent instances never share a record
-// with a denial.
-func (c *collector) namingPart(id clientIdentity, persistent bool) *Client {
-	id.persistent = persistent && c.parts[id] != nil && c.parts[id].Denial != nil
-	isNew := c.parts[id] == nil
+// namingPart returns the partial record for a naming client. The record's Unattributed flag stays set
+// only while the sender of none of its naming clients is known.
+func (c *collector) namingPart(info *naming.ClientInfo, subscribed []naming.Subscriber) *Client {
+	id, known := c.Naming.Registrant(info.ID)
+	var agent string
+	if conn := c.conns[info.ID]; conn != nil {
+		id, agent, known = conn.Identity, conn.Version, true
+	}
+	for i := range subscribed {
+		x := &subscribed[i]
+		id.App, id.Account, agent = cmp.Or(id.App, inventory.AppName(x.App)), cmp.Or(id.Account, x.Account), cmp.Or(agent, x.Agent)
+		known = true
+	}
+	id.IP = info.IP
+	isNew := c.parts[partKey{Identity: id}] == nil
 	p := c.partFor(id)
-	p.Persistent = persistent && (isNew || p.Persistent)
+	p.Unattributed = !known && (isNew || p.Unattributed)
+	p.Agent = cmp.Or(agent, p.Agent)
 	return p
 }
 
@@ -130,18 +150,7 @@ func (c *collector) addNamingClient(id string) {
 	}
 	subscribed, _ := c.Naming.Subscribed(id)
 	subscribed = slices.DeleteFunc(subscribed, func(x naming.Subscriber) bool { return !c.seesService(x.Key) })
-	// Use the application and agent of the gRPC connection, or else of the first subscription that has them.
-	// newClientIdentity serves only to turn a placeholder application name into "".
-	var app, agent string
-	if conn := c.conns[id]; conn != nil {
-		app, agent = newClientIdentity("", conn.App).app, conn.Version
-	}
-	for i := range subscribed {
-		app = cmp.Or(app, newClientIdentity("", subscribed[i].App).app)
-		agent = cmp.Or(agent, subscribed[i].Agent)
-	}
-	p := c.namingPart(newClientIdentity(info.IP, app), !info.Ephemeral)
-	p.Agent = cmp.Or(agent, p.Agent)
+	p := c.namingPart(&info, subscribed)
 	p.Seen = max(p.Seen, info.Updated)
 	if p.Detail != nil {
 		p.Detail.Connections = append(p.Detail.Connections, Connection{id, c.Peers.Self(), info.Connected})
@@ -151,7 +160,7 @@ func (c *collector) addNamingClient(id string) {
 		u := Use{Namespace: k.Namespace, Group: k.Group, Service: k.Service, State: c.serviceStateOf(k).stateFor(id)}
 		c.recordActivity(p, k.Namespace, u.State)
 		if !info.Connected { // an HTTP subscription, which another node may count too
-			p.shared.Subscribed = append(p.shared.Subscribed, overlap.ID(id, k.Namespace, k.Group, k.Service, subscribed[i].Clusters))
+			p.shared.Subscribed = append(p.shared.Subscribed, inventory.ID(id, k.Namespace, k.Group, k.Service, subscribed[i].Clusters))
 		}
 		p.Subscribes++
 		if p.Detail != nil {
@@ -174,9 +183,9 @@ func (c *collector) addInstances(p *Client, id string) {
 		if !seesAll && !c.seesService(*k) {
 			return
 		}
-		state := stateOK
+		state := inventory.OK
 		if !allServing {
-			state = cmp.Or(c.serviceStateOf(*k).faults[naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}], stateOK)
+			state = cmp.Or(c.serviceStateOf(*k).faults[naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}], inventory.OK)
 		}
 		c.recordActivity(p, k.Namespace, state)
 		if p.Service == "" {
@@ -213,11 +222,11 @@ func (c *collector) addMisdirectedLookups() {
 		if !hasNamesake[l.Key.Service] {
 			continue
 		}
-		p := c.partFor(newClientIdentity(l.IP, l.App))
-		c.recordActivity(p, l.Key.Namespace, stateEmpty)
+		p := c.partFor(inventory.Identify(l.IP, l.App, l.Account))
+		c.recordActivity(p, l.Key.Namespace, inventory.Empty)
 		p.Seen = max(p.Seen, l.Last)
 		if p.Detail != nil {
-			p.Detail.Lookups = append(p.Detail.Lookups, Use{Namespace: l.Key.Namespace, Group: l.Key.Group, Service: l.Key.Service, State: stateEmpty})
+			p.Detail.Lookups = append(p.Detail.Lookups, Use{Namespace: l.Key.Namespace, Group: l.Key.Group, Service: l.Key.Service, State: inventory.Empty})
 		}
 	}
 }
@@ -232,11 +241,11 @@ type serviceState struct {
 func (s *serviceState) stateFor(subscriber string) string {
 	switch {
 	case s.denied[subscriber]:
-		return stateDenied
+		return inventory.Denied
 	case s.hasNoServing:
-		return stateEmpty
+		return inventory.Empty
 	default:
-		return stateOK
+		return inventory.OK
 	}
 }
 
@@ -250,9 +259,9 @@ func (c *collector) serviceStateOf(k naming.Key) *serviceState {
 	for _, in := range v.Served().Instances {
 		switch at := (naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}); {
 		case !in.Healthy:
-			o.faults[at] = stateUnhealthy
+			o.faults[at] = inventory.Unhealthy
 		case !in.Serving():
-			o.faults[at] = stateDisabled
+			o.faults[at] = inventory.Disabled
 		}
 	}
 	if c.Intentions.Covers(k) {
@@ -265,7 +274,7 @@ func (c *collector) serviceStateOf(k naming.Key) *serviceState {
 // addConfigs adds config listeners and clients that have recently read a config.
 func (c *collector) addConfigs() {
 	type pair struct {
-		client clientIdentity
+		client inventory.Identity
 		config config.Key
 	}
 	listened, now := map[pair]bool{}, time.Now()
@@ -275,7 +284,10 @@ func (c *collector) addConfigs() {
 		if !c.includesIP(l.IP) {
 			continue
 		}
-		id := newClientIdentity(l.IP, l.App)
+		id := l.Identity()
+		if conn := c.conns[l.Address]; conn != nil && !l.Polls() { // the client may have logged in after it began to listen
+			id.Account = cmp.Or(conn.Identity.Account, id.Account)
+		}
 		p := c.addListener(id, l)
 		p.Seen = max(p.Seen, c.lastSeen(l, now))
 		p.Within = p.Within || (l.Troubled() && c.Listeners.Wants(l, config.Namespace(c.namespace), c.viewer))
@@ -287,9 +299,10 @@ func (c *collector) addConfigs() {
 	}
 	reads, _ := c.Usage.ReadsHere(now.Add(-readerTTL), func(r *usage.Read) bool { return c.includesIP(r.IP) })
 	for _, r := range reads {
-		if id := newClientIdentity(r.IP, r.App); !listened[pair{id, r.Key}] && c.seesConfig(r.Key) {
+		if id := inventory.Identify(r.IP, r.App, r.Account); !listened[pair{id, r.Key}] && c.seesConfig(r.Key) {
 			p := c.addListener(id, &listeners.Line{
-				Namespace: service.NamespaceID(r.Key.Tenant), Group: r.Key.Group, DataID: r.Key.DataID, IP: r.IP, App: id.app, Node: c.Peers.Self(), State: stateReads, Since: r.Last,
+				Namespace: service.NamespaceID(r.Key.Tenant), Group: r.Key.Group, DataID: r.Key.DataID, IP: r.IP, App: id.App, Account: id.Account,
+				Node: c.Peers.Self(), State: inventory.Reads, Since: r.Last,
 			})
 			p.Reads++
 			p.Seen = max(p.Seen, r.Last)
@@ -298,7 +311,7 @@ func (c *collector) addConfigs() {
 	}
 }
 
-func (c *collector) addListener(id clientIdentity, l *listeners.Line) *Client {
+func (c *collector) addListener(id inventory.Identity, l *listeners.Line) *Client {
 	p := c.partFor(id)
 	c.recordActivity(p, l.Namespace, listenerState(l))
 	p.Outdated = p.Outdated || l.State == listeners.Behind

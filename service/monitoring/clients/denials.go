@@ -12,282 +12,275 @@ import (
 	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
-// Limits on the denials that a node stores. A denial beyond a limit is not recorded.
+// Limits on the denials that a node stores. No limit applies to a socket address, because a whole fleet
+// can be behind one proxy.
 const (
-	denialTTL             = 10 * time.Minute
-	maxDenials            = 10_000
-	maxDenialsPerHost     = 256 // so that one host cannot use up maxDenials
-	maxDenialStringLength = 256 // bytes of each string that a client supplies
-	hostBuckets           = 4096
-	sweepInterval         = 10 * time.Second
+	maxDenials  = 10_000 // real denials
+	maxObserved = 20_000 // would-be denials
+
+	// The following limits apply to one account of a sender. Beyond the first two, the node reports that it has
+	// dropped denials. Beyond the others it does not, because the sender is listed, and its fix does not
+	// depend on the resources.
+	maxMissingPermissions = 256
+	maxRegistrations      = 1024 // services that it registers without valid credentials
+	maxSingleRequests     = 64   // other requests without valid credentials that last a day
+	maxExamples           = 8    // the remaining requests without valid credentials
+
+	filterBuckets = 4096
+	sweepInterval = 10 * time.Second
 )
-
-// Limits on the would-be denials that a node stores. They have no limit per host, because a whole
-// fleet can be behind one proxy. Instead, the node reports that it has dropped some.
-const (
-	// ObservedTTL is how long the would-be denial of a single HTTP request is retained, so that a daily
-	// job stays listed.
-	ObservedTTL = 24 * time.Hour
-	// PollTTL is the time without a poll or heartbeat after which an HTTP client counts as stopped.
-	PollTTL = time.Minute
-
-	maxObserved          = 20_000
-	maxObservedPerSender = 256
-	maxExamples          = 8 // per unauthenticated sender, whose fix does not depend on the resources
-)
-
-// Reason says why a request was denied.
-type Reason string
-
-// Values of Reason. All except MissingPermission mean that authentication failed.
-const (
-	MissingPermission Reason = "missing_permission"
-	NoCredentials     Reason = "no_credentials"
-	RejectedToken     Reason = "rejected_token"
-	RejectedPassword  Reason = "rejected_password"
-	PublicPassword    Reason = "public_password"
-)
-
-// Sender identifies the source of a request.
-type Sender struct {
-	Host           string // IP address of the socket
-	Connection     string // gRPC only: address of the socket, with its port
-	IP, App, Agent string // HTTP only: as the client reports them
-}
-
-func (s *Sender) mapStrings(fn func(string) string) Sender {
-	return Sender{fn(s.Host), fn(s.Connection), fn(s.IP), fn(s.App), fn(s.Agent)}
-}
-
-// Attempt is a client's request for access to a resource. It contains no credentials.
-type Attempt struct {
-	Sender
-
-	Resource auth.Resource
-	Action   auth.Action
-	Observed bool // the request was allowed, because it needed no login
-	Polls    bool // a running client repeats the request within PollTTL
-}
-
-func mapResource(r *auth.Resource, fn func(string) string) auth.Resource {
-	return auth.Resource{Fixed: fn(r.Fixed), Namespace: fn(r.Namespace), Group: fn(r.Group), Kind: r.Kind, Name: fn(r.Name)}
-}
-
-func truncate(s string) string { return s[:min(len(s), maxDenialStringLength)] }
-
-// truncated returns a copy of a whose strings are limited to maxDenialStringLength.
-func (a *Attempt) truncated() Attempt {
-	out := *a
-	out.Sender, out.Resource = a.mapStrings(truncate), mapResource(&a.Resource, truncate)
-	return out
-}
-
-type deniedAttempt struct {
-	Attempt
-
-	user        string // empty if authentication failed
-	reason      Reason
-	firstDenied time.Time
-	lastDenied  time.Time
-}
-
-// isFor reports whether e records the same access as a. A real denial matches in any namespace, so
-// that a client that corrects its namespace clears it.
-func (e *deniedAttempt) isFor(a *Attempt) bool {
-	r := e.Resource
-	if !e.Observed {
-		r.Namespace = a.Resource.Namespace
-	}
-	return r == a.Resource && e.Action == a.Action
-}
-
-// isObservedPoll reports whether e is a would-be denial that only its expiry removes. Other requests
-// must not, because they may come from another application behind the same proxy.
-func (e *deniedAttempt) isObservedPoll() bool { return e.Observed && e.Polls }
 
 // senderDenials holds the denials of one Sender.
 type senderDenials struct {
-	sender   Sender // the map key, which owns its strings
-	entries  []deniedAttempt
-	lastPoll time.Time // of the latest unauthenticated poll or heartbeat
-}
-
-func (s *senderDenials) isExpired(e *deniedAttempt, now time.Time) bool {
-	age := now.Sub(e.lastDenied)
-	switch {
-	case !e.Observed:
-		return age >= denialTTL
-	case e.Connection != "": // lasts as long as the connection, because an idle client sends no requests
-		return false
-	case e.Polls:
-		return age >= PollTTL
-	}
-	// The other requests of a client that has stopped, or now logs in, expire with its polls.
-	stopped := s.lastPoll.Add(PollTTL)
-	return age >= ObservedTTL || (e.user == "" && e.lastDenied.Before(stopped) && !now.Before(stopped))
+	sender  Sender // owns its strings
+	entries []deniedAttempt
+	polls   bool // the sender has listened, subscribed or sent heartbeats
 }
 
 // Denials remembers the client requests that this node has denied, or would deny if it enforced
 // authentication.
 type Denials struct {
-	seed        maphash.Seed
-	started     time.Time
-	connections func() []nodes.Client // set by New; lists the open gRPC connections
-	total       atomic.Int32
-	byHost      [hostBuckets]atomic.Int32 // entry counts, indexed by the hash of the host
-	lastSweep   atomic.Int64              // in Unix ns
+	seed         maphash.Seed
+	connections  func() []nodes.Client // set by New; lists the open gRPC connections
+	total        atomic.Int32
+	byHost, byIP [filterBuckets]atomic.Int32 // entry counts, by the hash of Sender.Host and of Sender.IP
+	lastSweep    atomic.Int64                // in Unix ns
 
-	mu           sync.Mutex // guards the following fields
-	senders      map[Sender]*senderDenials
-	observed     int // number of would-be denials in total
-	deniedByHost [hostBuckets]int32
-	droppedUntil time.Time // a would-be denial that was not recorded may matter until this time
+	mu       sync.Mutex                // guards the following fields
+	senders  map[Sender]*senderDenials // by Sender.key
+	observed int                       // number of would-be denials in total
+	period   recordingPeriod
+	unsaved  bool // an entry that lasts a day was added or removed since the last save
+}
+
+// recordingPeriod says how complete the recorded denials are. Its times are in Unix ms.
+type recordingPeriod struct {
+	Since        int64
+	DroppedUntil int64 // a denial that was not recorded may matter until this time
 }
 
 // NewDenials returns an empty Denials.
 func NewDenials() *Denials {
-	return &Denials{seed: maphash.MakeSeed(), started: time.Now(), senders: map[Sender]*senderDenials{}}
+	return &Denials{seed: maphash.MakeSeed(), period: recordingPeriod{Since: time.Now().UnixMilli()}, senders: map[Sender]*senderDenials{}}
 }
 
-func (d *Denials) bucket(host string) uint64 { return maphash.String(d.seed, host) % hostBuckets }
+func (d *Denials) bucket(address string) uint64 {
+	return maphash.String(d.seed, address) % filterBuckets
+}
 
 // Any reports whether any denial is recorded. It does not lock, and d may be nil.
 func (d *Denials) Any() bool { return d != nil && d.total.Load() > 0 }
 
-// MayHave reports whether a denial might be recorded for host. False positives are possible,
+// MayHave reports whether a denial might be recorded for a Sender.Host. False positives are possible,
 // because hosts share buckets. MayHave does not lock.
 func (d *Denials) MayHave(host string) bool { return d.byHost[d.bucket(host)].Load() > 0 }
 
-// Record remembers that an attempt was denied, or would have been. user is empty if authentication
-// failed. A repeated attempt allocates nothing, because an open server records most of its requests.
-func (d *Denials) Record(attempt *Attempt, user string, reason Reason) {
-	a, now := attempt.truncated(), time.Now()
-	d.sweep(now)
+// MayHaveIP is like MayHave, but for a Sender.IP, which tells apart the clients behind a proxy.
+func (d *Denials) MayHaveIP(ip string) bool { return d.byIP[d.bucket(truncate(ip))].Load() > 0 }
+
+// Record remembers that an attempt was denied, or would have been. It may modify a. A repeated attempt
+// allocates nothing, because an open server records most of its requests.
+func (d *Denials) Record(a *Attempt, reason Reason) {
+	a.normalize()
+	now := time.Now().UnixNano()
+	d.sweepIfDue(now)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	s := d.senders[a.Sender]
+	if a.User != "" { // the sender now logs in
+		d.clear(a, func(e *deniedAttempt) bool { return e.User == "" && e.isClearedBy(a) })
+	}
+	d.record(a, reason, now)
+}
+
+// record adds a denial at the time now, in Unix ns. It returns the entry that represents the denial, or
+// nil if it was dropped. The caller must hold d.mu.
+func (d *Denials) record(a *Attempt, reason Reason, now int64) *deniedAttempt {
+	s := d.senders[a.key()]
 	if s == nil {
-		s = &senderDenials{sender: a.mapStrings(strings.Clone)} // the strings share memory with the request
+		s = &senderDenials{sender: a.clone()} // the strings share memory with the request
 	}
-	if a.Polls && user == "" {
-		s.lastPoll = now
-	}
+	s.polls = s.polls || a.Polls
 	for i := range s.entries {
-		if e := &s.entries[i]; e.isFor(&a) && e.Observed == a.Observed && (e.user == user || !e.isObservedPoll()) && !s.isExpired(e, now) {
-			if e.user != user || e.Resource != a.Resource {
-				e.user, e.Resource = strings.Clone(user), mapResource(&a.Resource, strings.Clone)
-			}
-			e.reason, e.lastDenied, e.Polls = reason, now, e.Polls || a.Polls
-			return
+		if e := &s.entries[i]; e.isFor(a) && e.User == a.User && e.Observed == a.Observed && !e.isExpired(now) {
+			d.update(e, a, reason, now)
+			return e
 		}
 	}
-	d.remove(s, func(e *deniedAttempt) bool { return s.isExpired(e, now) })
-	if !d.makeRoom(s, &a, user, now) {
+	added := deniedAttempt{Attempt: *a, Reason: reason, First: now, Last: now, Count: 1}
+	if standIn, fits := d.findRoom(s, &added); !fits {
+		return standIn
+	}
+	d.remove(s, func(e *deniedAttempt) bool { return e.isExpired(now) })
+	added.Sender = s.sender
+	added.cloneStrings()
+	s.entries = append(s.entries, added)
+	d.senders[s.sender.key()] = s
+	d.count(&added, 1)
+	return &s.entries[len(s.entries)-1]
+}
+
+// update records that e was denied again.
+func (d *Denials) update(e *deniedAttempt, a *Attempt, reason Reason, now int64) {
+	if e.Resource.Namespace != a.Resource.Namespace || e.Login != a.Login {
+		e.Resource.Namespace, e.Login = strings.Clone(a.Resource.Namespace), strings.Clone(a.Login)
+	}
+	if a.Polls && !e.Polls && !e.StandsIn { // a registration is followed by heartbeats
+		d.unsaved = d.unsaved || e.lastsADay()
+		e.Polls = true
+	}
+	e.Reason = reason
+	e.repeat(now)
+}
+
+// entryClass groups the entries of a sender that share a limit.
+type entryClass struct {
+	user     string
+	observed bool
+	limit    int
+}
+
+func (e *deniedAttempt) class() entryClass {
+	switch {
+	case e.User != "":
+		return entryClass{e.User, e.Observed, maxMissingPermissions}
+	case e.registers():
+		return entryClass{e.User, e.Observed, maxRegistrations}
+	case e.lastsADay():
+		return entryClass{e.User, e.Observed, maxSingleRequests}
+	}
+	return entryClass{e.User, e.Observed, maxExamples}
+}
+
+// findRoom reports whether s has room for the entry added. If not, it extends the life of the entry that
+// stands in for added or, if there can be none, notes that a denial was dropped. The caller must hold d.mu.
+func (d *Denials) findRoom(s *senderDenials, added *deniedAttempt) (standIn *deniedAttempt, fits bool) {
+	used, capacity := int(d.total.Load())-d.observed, maxDenials
+	if added.Observed {
+		used, capacity = d.observed, maxObserved
+	}
+	class, isExample := added.class(), added.User == "" && !added.registers()
+	limit := class.limit
+	switch { // the second half of the capacity is for senders that are not listed yet
+	case used < capacity/2:
+	case isExample:
+		limit = 1
+	case added.User != "":
+		limit = maxExamples
+	}
+	similar := 0
+	for i := range s.entries {
+		if e := &s.entries[i]; e.class() == class && !e.isExpired(added.Last) {
+			similar++
+			standIn = e
+		}
+	}
+	isFirstOfConnection := added.Connection != "" && len(s.entries) == 0 // the number of connections is already limited
+	if isFirstOfConnection || (similar < limit && used < capacity) {
+		return nil, true
+	}
+	if isExample && standIn != nil {
+		standIn.StandsIn, standIn.Last = standIn.lastsADay(), max(standIn.Last, added.Last)
+		return standIn, false
+	}
+	d.period.DroppedUntil = max(d.period.DroppedUntil, time.Unix(0, added.Last).Add(added.ttl()).UnixMilli())
+	return nil, false
+}
+
+// count adds n to the counts of entries like e. The caller must hold d.mu.
+func (d *Denials) count(e *deniedAttempt, n int32) {
+	d.total.Add(n)
+	d.byHost[d.bucket(e.Host)].Add(n)
+	d.byIP[d.bucket(e.IP)].Add(n)
+	if e.Observed {
+		d.observed += int(n)
+	}
+	d.unsaved = d.unsaved || e.lastsADay()
+}
+
+// remove deletes the matching entries of s, which may be nil. The caller must hold d.mu.
+func (d *Denials) remove(s *senderDenials, matches func(*deniedAttempt) bool) {
+	if s == nil {
 		return
 	}
-	stored := Attempt{s.sender, mapResource(&a.Resource, strings.Clone), a.Action, a.Observed, a.Polls}
-	s.entries = append(s.entries, deniedAttempt{stored, strings.Clone(user), reason, now, now})
-	d.senders[s.sender] = s
-	d.count(&stored, 1)
-}
-
-// makeRoom reports whether a new entry for a fits. The caller must hold d.mu.
-func (d *Denials) makeRoom(s *senderDenials, a *Attempt, user string, now time.Time) bool {
-	if !a.Observed {
-		return int(d.total.Load())-d.observed < maxDenials && d.deniedByHost[d.bucket(a.Host)] < maxDenialsPerHost
-	}
-	if a.Connection != "" && len(s.entries) == 0 { // the number of connections is already limited
-		return true
-	}
-	isExample := func(e deniedAttempt) bool { return e.Observed && e.user == "" }
-	if at := slices.IndexFunc(s.entries, isExample); at >= 0 && user == "" && (len(s.entries) >= maxExamples || d.observed >= maxObserved/2) {
-		// The sender is already listed. Replace an old example, so that the sender stays listed.
-		oldest := s.entries[at].Attempt
-		if now.Sub(s.entries[at].lastDenied) < sweepInterval {
-			return false
-		}
-		d.remove(s, func(e *deniedAttempt) bool { return e.Attempt == oldest })
-		return true
-	}
-	if d.observed < maxObserved && len(s.entries) < maxObservedPerSender {
-		return true
-	}
-	ttl := ObservedTTL
-	if a.Polls {
-		ttl = PollTTL
-	}
-	if until := now.Add(ttl); until.After(d.droppedUntil) {
-		d.droppedUntil = until
-	}
-	return false
-}
-
-// count adds n to the counts of entries like a. The caller must hold d.mu.
-func (d *Denials) count(a *Attempt, n int32) {
-	bucket := d.bucket(a.Host)
-	d.total.Add(n)
-	d.byHost[bucket].Add(n)
-	if a.Observed {
-		d.observed += int(n)
-	} else {
-		d.deniedByHost[bucket] += n
-	}
-}
-
-// remove deletes the matching entries of s. The caller must hold d.mu.
-func (d *Denials) remove(s *senderDenials, matches func(*deniedAttempt) bool) {
 	for i := len(s.entries) - 1; i >= 0; i-- {
 		if matches(&s.entries[i]) {
-			d.count(&s.entries[i].Attempt, -1)
+			d.count(&s.entries[i], -1)
 			s.entries = slices.Delete(s.entries, i, i+1)
 		}
 	}
 	if len(s.entries) == 0 {
-		delete(d.senders, s.sender)
+		delete(d.senders, s.sender.key())
 	}
 }
 
-// Clear forgets the denial of an attempt that has now passed the permission check.
-func (d *Denials) Clear(attempt *Attempt) {
-	a := attempt.truncated()
-	d.sweep(time.Now())
+// clear deletes the matching entries of the sender of a, including those of its earlier connections.
+// The caller must hold d.mu.
+func (d *Denials) clear(a *Attempt, matches func(*deniedAttempt) bool) {
+	d.remove(d.senders[a.key()], matches)
+	if a.Connection != "" {
+		d.remove(d.senders[a.withoutConnection()], matches)
+	}
+}
+
+// Clear forgets the denial of an attempt that has now passed the permission check. It may modify a.
+func (d *Denials) Clear(a *Attempt) {
+	a.normalize()
+	d.sweepIfDue(time.Now().UnixNano())
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if s := d.senders[a.Sender]; s != nil {
-		d.remove(s, func(e *deniedAttempt) bool { return e.isFor(&a) && !e.isObservedPoll() })
-	}
+	d.clear(a, func(e *deniedAttempt) bool { return e.isClearedBy(a) })
 }
 
 // ClearAnonymousReads forgets the would-be denials of a sender's unauthenticated reads.
 func (d *Denials) ClearAnonymousReads(sender *Sender) {
+	a := Attempt{Sender: *sender}
+	a.normalize()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if s := d.senders[sender.mapStrings(truncate)]; s != nil {
-		d.remove(s, func(e *deniedAttempt) bool { return e.Observed && !e.Polls && e.user == "" && e.Action == auth.Read })
+	d.clear(&a, func(e *deniedAttempt) bool { return e.Observed && !e.Polls && e.User == "" && e.Action == auth.Read })
+}
+
+func (d *Denials) sweepIfDue(now int64) {
+	last := d.lastSweep.Load()
+	if d.Any() && time.Duration(now-last).Abs() >= sweepInterval && d.lastSweep.CompareAndSwap(last, now) {
+		d.sweep(now)
 	}
 }
 
-// sweep removes the expired entries and the entries of closed connections, at most once per
-// sweepInterval.
-func (d *Denials) sweep(now time.Time) {
-	last := d.lastSweep.Load()
-	if !d.Any() || time.Duration(now.UnixNano()-last).Abs() < sweepInterval || !d.lastSweep.CompareAndSwap(last, now.UnixNano()) {
-		return
-	}
-	open := map[string]bool{}
+// sweep removes the expired entries and the entries of closed connections. A connection that has sent
+// only single requests belonged to a job, whose would-be denials remain.
+func (d *Denials) sweep(now int64) {
+	opened := map[string]int64{} // by socket address, in Unix ns
 	if d.connections != nil {
 		all := d.connections()
 		for i := range all {
-			open[all[i].Remote] = true
+			opened[all[i].Remote] = all[i].Created.UnixNano()
 		}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	var jobs []deniedAttempt
 	for _, s := range d.senders {
+		since, isOpen := opened[s.sender.Connection]
 		d.remove(s, func(e *deniedAttempt) bool {
-			// A connection that is newer than the list is not in it.
-			return s.isExpired(e, now) || (e.Connection != "" && !open[e.Connection] && e.lastDenied.Before(now))
+			// A new connection can reuse the port, and a connection that is newer than the list is not in it.
+			closed := e.Connection != "" && (e.Last < since || (!isOpen && e.Last <= now))
+			if closed && !s.polls && e.lastsADay() && e.User == "" {
+				jobs = append(jobs, *e)
+			}
+			return closed || e.isExpired(now)
 		})
+	}
+	for i := range jobs {
+		d.restore(&jobs[i])
+	}
+}
+
+// restore adds an earlier entry, whose connection has closed if it had one. The caller must hold d.mu.
+func (d *Denials) restore(old *deniedAttempt) {
+	old.Sender = old.withoutConnection()
+	if e := d.record(&old.Attempt, old.Reason, old.Last); e != nil {
+		e.StandsIn = e.StandsIn || old.StandsIn
 	}
 }
 
@@ -296,8 +289,12 @@ func (d *Denials) recent(observed bool) (all []deniedAttempt) {
 	if !d.Any() {
 		return nil
 	}
-	now := time.Now()
-	d.sweep(now)
+	now := time.Now().UnixNano()
+	if observed { // otherwise a job that has just ended would be missing
+		d.sweep(now)
+	} else {
+		d.sweepIfDue(now)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !observed && int(d.total.Load()) == d.observed {
@@ -305,7 +302,7 @@ func (d *Denials) recent(observed bool) (all []deniedAttempt) {
 	}
 	for _, s := range d.senders {
 		for i := range s.entries {
-			if e := &s.entries[i]; e.Observed == observed && !s.isExpired(e, now) {
+			if e := &s.entries[i]; e.Observed == observed && !e.isExpired(now) {
 				all = append(all, *e)
 			}
 		}
@@ -313,13 +310,13 @@ func (d *Denials) recent(observed bool) (all []deniedAttempt) {
 	return all
 }
 
-// coverage returns when the recording began, in Unix ms, and whether a would-be denial that may still
-// matter was dropped.
+// coverage returns when the recording began, in Unix ms, and whether a denial that may still matter was
+// dropped.
 func (d *Denials) coverage() (since int64, dropped bool) {
 	if d == nil {
 		return 0, false
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.started.UnixMilli(), time.Now().Before(d.droppedUntil)
+	return d.period.Since, time.Now().UnixMilli() < d.period.DroppedUntil
 }

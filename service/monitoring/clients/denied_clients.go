@@ -5,11 +5,13 @@ import (
 	"context"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
@@ -24,17 +26,33 @@ type Denial struct {
 	Reason   Reason `json:"reason,omitempty"`
 	Observed bool   `json:"observed,omitempty"` // the request was allowed, because it needed no login
 	Agent    string `json:"agent,omitempty"`    // tells apart the senders at one address
+	Endpoint string `json:"endpoint,omitempty"` // the path of a management call
+	Login    string `json:"login,omitempty"`    // the existing account whose password was rejected; only for administrators
 
 	// These fields are set if the client sent a namespace's display name instead of its ID.
 	NamespaceName string `json:"namespaceName,omitempty"`
 	NamespaceID   string `json:"namespaceId,omitempty"`
 
-	since int64 // when this node first denied the request, in Unix ms
+	since   int64 // when this node first denied the request, in Unix ms
+	ongoing bool  // see deniedAttempt.isOngoing
 }
 
 // Describe returns what the client lacks, as a short English phrase.
 func (d *Denial) Describe() string {
+	text := d.describeCredentials()
+	switch {
+	case d.Login != "":
+		text += " as " + d.Login
+	case d.Endpoint != "" && d.User == "":
+		text += " for " + d.Endpoint
+	}
+	return text
+}
+
+func (d *Denial) describeCredentials() string {
 	switch d.Reason {
+	case FailedLogin:
+		return "failed login"
 	case NoCredentials:
 		return "no credentials"
 	case RejectedToken:
@@ -52,35 +70,6 @@ func (d *Denial) Describe() string {
 		return "not authenticated"
 	}
 	return d.User + " lacks " + d.Resource + "=" + d.Action
-}
-
-// minDenialWindow is how long a denial that does not repeat is reported as a problem.
-const minDenialWindow = time.Minute
-
-// isOngoing reports whether d is still reported as a problem. After its last occurrence, a denial
-// is reported for as long as it had been repeating, and at least for minDenialWindow.
-func (d *Denial) isOngoing() bool {
-	return time.Since(time.UnixMilli(d.At)) < max(minDenialWindow, time.Duration(d.At-d.since)*time.Millisecond)
-}
-
-// separateDenials prevents a denial from being attributed to the persistent instances at the same
-// address, which send no requests. If the viewer can see a denial or other nonpersistent activity
-// at a denied address, separateDenials drops the records of the persistent instances there.
-// Otherwise it drops the record of the hidden denial. It then clears all Persistent flags.
-func separateDenials(parts []*Client) []*Client {
-	denied, active := map[string]bool{}, sendingAddresses(parts)
-	for _, p := range parts {
-		if p.Denial != nil {
-			denied[p.IP] = true
-		}
-	}
-	parts = slices.DeleteFunc(parts, func(p *Client) bool {
-		return (p.Persistent && denied[p.IP] && active[p.IP]) || (p.Hidden && !active[p.IP])
-	})
-	for _, p := range parts {
-		p.Persistent = false
-	}
-	return parts
 }
 
 // mergeDenial retains the latest denial, but prefers one whose resource the viewer can see.
@@ -126,7 +115,7 @@ func compareDenials(a, b Denial) int {
 		return -1
 	}
 	return cmp.Or(cmp.Compare(a.User, b.User), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Resource, b.Resource),
-		cmp.Compare(a.Action, b.Action), cmp.Compare(a.Agent, b.Agent))
+		cmp.Compare(a.Action, b.Action), cmp.Compare(a.Agent, b.Agent), cmp.Compare(a.Endpoint, b.Endpoint), cmp.Compare(a.Login, b.Login))
 }
 
 // normalizeDenials sorts c.Denials, and retains only the latest of equal denials.
@@ -139,9 +128,9 @@ func (c *Client) normalizeDenials() {
 type describedDenial struct {
 	Denial
 
-	client    clientIdentity
-	namespace string // the ID of the namespace that the client intends to use
-	agent     string // of the gRPC connection
+	client    inventory.Identity
+	sender    string // see Client.Sender
+	namespace string // the ID of the namespace that the client intends to use; "" if the resource has none
 }
 
 // describeDenials returns either the would-be denials or the real ones. It omits those whose
@@ -150,37 +139,51 @@ func (c *collector) describeDenials(observed bool, namespaceIDs map[string]strin
 	all := c.Denials.recent(observed)
 	for i := range all {
 		e := &all[i]
-		id, agent, ok := c.identifySender(e)
-		if !ok || !c.includesIP(id.ip) || c.isResolved(e) {
-			continue
+		if id, ok := c.identifySender(e); ok && c.includesIP(id.IP) && !c.isResolved(e) {
+			out = append(out, c.describeDenial(e, id, namespaceIDs))
 		}
-		d := Denial{Action: string(e.Action), At: e.lastDenied.UnixMilli(), Observed: observed, since: e.firstDenied.UnixMilli()}
-		target := e.Resource // the resource that the viewer must be able to see
-		if target.Kind == auth.Discovery {
-			target.Kind = auth.Naming
-		}
-		intended, misnamed := namespaceIDs[target.Namespace] // the client may have sent a display name as the ID
-		if misnamed {
-			target.Namespace = intended
-		}
-		if c.viewer.Sees(target) {
-			d.User, d.Resource, d.Reason, d.Agent = e.user, PermissionName(e.Resource), e.reason, cmp.Or(agent, e.Agent)
-			if misnamed {
-				d.NamespaceName, d.NamespaceID = e.Resource.Namespace, intended
-			}
-		}
-		out = append(out, describedDenial{d, id, service.NamespaceID(target.Namespace), agent})
 	}
 	return out
+}
+
+func (c *collector) describeDenial(e *deniedAttempt, id inventory.Identity, namespaceIDs map[string]string) describedDenial {
+	const nsPerMs = int64(time.Millisecond)
+	d := describedDenial{client: id}
+	d.Denial = Denial{Action: string(e.Action), At: e.Last / nsPerMs, Observed: e.Observed, since: e.First / nsPerMs, ongoing: e.isOngoing()}
+	target := e.Resource // the resource that the viewer must be able to see
+	if target.Kind == auth.Discovery {
+		target.Kind = auth.Naming
+	}
+	intended, misnamed := namespaceIDs[target.Namespace] // the client may have sent a display name as the ID
+	if misnamed {
+		target.Namespace = intended
+	}
+	if target.Fixed == "" {
+		d.namespace = service.NamespaceID(target.Namespace)
+	}
+	isAdmin := c.viewer.Admin() // others must not learn from a login which accounts exist
+	if isAdmin || (!e.isLogin() && c.viewer.Sees(target)) {
+		d.User, d.Resource, d.Reason, d.Agent, d.Endpoint = e.User, PermissionName(e.Resource), e.Reason, e.Agent, e.Endpoint
+		if misnamed {
+			d.NamespaceName, d.NamespaceID = e.Resource.Namespace, intended
+		}
+	}
+	if isAdmin {
+		d.Login = e.Login
+	}
+	if id.Account == "" {
+		d.sender = strconv.FormatUint(inventory.ID(e.Agent, d.Login), 36)
+	}
+	return d
 }
 
 // isResolved reports whether the account of a denial now has the permission. The would-be denial of
 // an HTTP request is also resolved if its account was deleted, because it can no longer recur.
 func (c *collector) isResolved(e *deniedAttempt) bool {
-	if e.user == "" {
+	if e.User == "" {
 		return false
 	}
-	return c.Auth.Authorize(e.user, e.Resource, e.Action) == nil || (e.Observed && e.Connection == "" && !c.Auth.Exists(e.user))
+	return c.Auth.Authorize(e.User, e.Resource, e.Action) == nil || (e.Observed && e.Connection == "" && !c.Auth.Exists(e.User))
 }
 
 // PermissionName returns r as Denial.Resource spells it.
@@ -197,19 +200,25 @@ func (c *collector) addDenials(namespaceIDs map[string]string) {
 	all := c.describeDenials(false, namespaceIDs)
 	for i := range all {
 		d := &all[i]
-		known := c.parts[d.client] != nil
-		p := c.partFor(d.client)
+		known := c.parts[partKey{d.client, d.sender}] != nil
+		p := c.partOfSender(d.client, d.sender)
 		if d.Resource != "" {
-			c.recordActivity(p, d.namespace, stateDenied)
-			p.Denials = append(p.Denials, d.Denial)
+			c.recordDenial(p, d, inventory.Denied)
 		} else {
 			p.Hidden = p.Hidden || !known // a record that exists only for this denial is hidden too
-			p.escalateState(stateDenied)
+			p.escalateState(inventory.Denied)
 		}
 		p.mergeDenial(&d.Denial)
 		p.Seen = max(p.Seen, d.At)
-		p.Agent = cmp.Or(p.Agent, d.agent)
+		p.Agent = cmp.Or(p.Agent, d.Agent)
 	}
+}
+
+// recordDenial adds a visible denial to p. A denial outside the namespaces, such as a failed login, is
+// listed in each of them.
+func (c *collector) recordDenial(p *Client, d *describedDenial, state string) {
+	c.recordActivity(p, cmp.Or(d.namespace, c.namespace), state)
+	p.Denials = append(p.Denials, d.Denial)
 }
 
 // DenialsAt returns the denials and would-be denials of the clients at an IP address, on all nodes.
@@ -223,16 +232,18 @@ func (s *Service) DenialsAt(ctx context.Context, ip string, viewer auth.Viewer) 
 
 // identifySender identifies the client that made an attempt. It reports false if the client's
 // connection has closed.
-func (c *collector) identifySender(a *deniedAttempt) (id clientIdentity, agent string, ok bool) {
-	if a.Connection == "" {
-		if _, err := netip.ParseAddr(a.IP); err != nil {
-			return newClientIdentity(a.Host, a.App), "", true
+func (c *collector) identifySender(e *deniedAttempt) (id inventory.Identity, ok bool) {
+	if e.Connection == "" {
+		if _, err := netip.ParseAddr(e.IP); err != nil {
+			return inventory.Identify(e.Host, e.App, e.User), true
 		}
-		return newClientIdentity(a.IP, a.App), "", true
+		return inventory.Identify(e.IP, e.App, e.User), true
 	}
-	conn := c.conns[a.Connection]
-	if conn == nil || a.lastDenied.Before(conn.Created) { // a new connection can reuse the port
-		return clientIdentity{}, "", false
+	conn := c.conns[e.Connection]
+	if conn == nil || e.Last < conn.Created.UnixNano() { // a new connection can reuse the port
+		return id, false
 	}
-	return newClientIdentity(conn.IP, conn.App), conn.Version, true
+	id = conn.Identity
+	id.Account = cmp.Or(e.User, id.Account)
+	return id, true
 }

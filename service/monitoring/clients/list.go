@@ -3,7 +3,9 @@ package clients
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -12,11 +14,21 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
+// Limits on the wait for the other nodes.
+const (
+	detailTimeout   = time.Second      // for the clients at one address
+	pageTimeout     = 3 * time.Second  // for a page, which a user is waiting for
+	fullListTimeout = 15 * time.Second // for all clients
+)
+
+// All is the number of clients that requests the full list.
+const All = math.MaxInt32
+
 // Filter selects clients. The zero value selects all. If both Denied and Outdated are set, a client
 // must meet either condition.
 type Filter struct {
 	Namespace string `json:"namespace,omitempty"` // a namespace that the client uses; "" means all
-	Text      string `json:"text,omitempty"`      // matches the address, application or service
+	Text      string `json:"text,omitempty"`      // matches the address, account, application or service
 	Denied    bool   `json:"denied,omitempty"`    // the client is denied, or would be
 	Outdated  bool   `json:"outdated,omitempty"`
 }
@@ -45,7 +57,7 @@ type clientsResponse struct {
 
 	Observed []*Client `json:"observed,omitempty"` // see observedClients
 	Since    int64     `json:"since,omitempty"`    // when the node began to record would-be denials, in Unix ms
-	Dropped  bool      `json:"dropped,omitempty"`  // some would-be denials are missing
+	Dropped  bool      `json:"dropped,omitempty"`  // some denials are missing
 }
 
 func (s *Service) respondToPeer(q clientsRequest) clientsResponse {
@@ -81,7 +93,7 @@ type Found struct {
 	// denials. It is 0 if a node runs a release that does not record them.
 	ObservedSince int64
 
-	scripts []*Client // clients that are known only from would-be denials, unless they are in Clients
+	senders []*Client // see attachObserved; empty if they are in Clients
 }
 
 // collectClients queries all nodes and merges the results. Of this node's plain addresses, whose
@@ -93,7 +105,7 @@ func (s *Service) collectClients(ctx context.Context, q clientsRequest, n int, v
 	var dropped bool
 	observed := s.observedClients(&q, viewer)
 	f.ObservedSince, dropped = s.o.Denials.coverage()
-	responses, nodes := s.clientsQuery.Others(ctx, q)
+	responses, nodes := s.queryOthers(ctx, q, n)
 	f.Nodes = nodes
 	for _, r := range responses {
 		more := r.Value
@@ -120,20 +132,30 @@ func (s *Service) collectClients(ctx context.Context, q clientsRequest, n int, v
 	if roll.Text.Blank() && !q.hasCondition() { // otherwise the omitted clients are not selected
 		f.More = more
 	}
-	sending := sendingAddresses(parts)
-	f.Clients = slices.DeleteFunc(mergeParts(separateDenials(parts)), func(c *Client) bool { return c.Hidden })
-	f.scripts = attachObserved(f.Clients, observed, sending, q.Denied)
-	for _, c := range f.scripts {
-		c.onlyObserved = true
-	}
-	for _, c := range slices.Concat(f.Clients, f.scripts) {
+	f.Clients = slices.DeleteFunc(mergeParts(parts), func(c *Client) bool { return c.Hidden })
+	f.senders = attachObserved(f.Clients, observed, q.Denied)
+	for _, c := range slices.Concat(f.Clients, f.senders) {
 		c.normalizeDenials()
 	}
 	if q.Denied {
-		f.Clients, f.scripts = append(f.Clients, f.scripts...), nil
+		f.Clients, f.senders = append(f.Clients, f.senders...), nil
 		slices.SortStableFunc(f.Clients, compareClients)
 	}
 	return f
+}
+
+// queryOthers sends q to the other nodes, and waits as long as the size of the list justifies.
+func (s *Service) queryOthers(ctx context.Context, q clientsRequest, n int) ([]peers.Response[clientsResponse], peers.Statuses) {
+	timeout := pageTimeout
+	switch {
+	case q.Only != "":
+		timeout = detailTimeout
+	case n >= All:
+		timeout = fullListTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return s.clientsQuery.Others(ctx, q)
 }
 
 // List returns the clients that filter selects. Each client includes its visible activity in every
@@ -146,9 +168,6 @@ func (s *Service) List(ctx context.Context, filter Filter, n int, viewer auth.Vi
 	f := s.collectClients(ctx, clientsRequest{Filter: filter}, n, viewer)
 	search := service.SearchFor(filter.Text)
 	f.Clients = slices.DeleteFunc(f.Clients, func(c *Client) bool { return !c.Within || !c.matches(search) || !filter.meetsCondition(c) })
-	for _, c := range f.Clients {
-		c.Within = false // the field is only for peers, so omit it from the response
-	}
 	s.setNames(viewer, f.Clients...)
 	return f
 }

@@ -6,9 +6,10 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 )
 
-// observedClients returns a partial record for each client of this node with would-be denials that
+// observedClients returns a partial record for each sender with would-be denials on this node that
 // the viewer can see. These records stay apart from the others, because a would-be denial changes
 // neither a client's state nor its name.
 func (s *Service) observedClients(q *clientsRequest, viewer auth.Viewer) []*Client {
@@ -19,10 +20,9 @@ func (s *Service) observedClients(q *clientsRequest, viewer auth.Viewer) []*Clie
 	all := c.describeDenials(true, nil)
 	for i := range all {
 		if d := &all[i]; d.Resource != "" {
-			p := c.partFor(d.client)
-			p.State = stateOK
-			c.recordActivity(p, d.namespace, stateOK)
-			p.Denials = append(p.Denials, d.Denial)
+			p := c.partOfSender(d.client, d.sender)
+			p.State = inventory.OK
+			c.recordDenial(p, d, inventory.OK)
 			p.Seen = max(p.Seen, d.At)
 			p.Agent = cmp.Or(p.Agent, d.Agent)
 		}
@@ -30,43 +30,42 @@ func (s *Service) observedClients(q *clientsRequest, viewer auth.Viewer) []*Clie
 	return slices.Collect(maps.Values(c.parts))
 }
 
-// sendingAddresses returns the addresses that have more than persistent instances, which send no
-// requests.
-func sendingAddresses(parts []*Client) map[string]bool {
-	sending := map[string]bool{}
-	for _, p := range parts {
-		if !p.Hidden && !p.Persistent {
-			sending[p.IP] = true
-		}
-	}
-	return sending
-}
-
-// attachObserved adds would-be denials to the clients that they belong to, by the rule of
-// mergeParts. It returns the records that belong to no client, such as those of scripts. If
-// extendScope is set, a would-be denial in the requested namespace counts as a use of that namespace.
-func attachObserved(clients, observed []*Client, sending map[string]bool, extendScope bool) (others []*Client) {
-	byAddress := map[string][]*Client{}
+// attachObserved adds would-be denials to the clients that they belong to. It returns the records of
+// the senders that are listed separately: those that belong to no client, such as scripts, and those
+// without valid credentials.
+//
+// listsSenders means that the caller lists the returned records. Their denials are then not attached
+// as well, and a would-be denial in the requested namespace counts as a use of that namespace.
+func attachObserved(clients, observed []*Client, listsSenders bool) (senders []*Client) {
+	byIdentity := map[inventory.Identity]*Client{}
 	for _, c := range clients {
-		if sending[c.IP] {
-			byAddress[c.IP] = append(byAddress[c.IP], c)
-		}
-	}
-	for _, o := range observed {
-		candidates := byAddress[o.IP]
-		at := slices.IndexFunc(candidates, func(c *Client) bool { return c.App == o.App })
-		if len(candidates) == 1 && (o.App == "" || candidates[0].App == "") {
-			at = 0
-		}
-		if at < 0 {
-			others = append(others, o)
+		if c.Sender != "" || c.Unattributed {
 			continue
 		}
-		c := candidates[at]
-		c.Denials = append(c.Denials, o.Denials...)
-		c.Within = c.Within || (extendScope && o.Within)
+		byIdentity[c.identity()] = c
+		if login := (inventory.Identity{IP: c.IP, Account: c.Account}); c.Account != "" && byIdentity[login] == nil {
+			byIdentity[login] = c // a request can lack the application name
+		}
 	}
-	return mergeParts(others)
+	for _, o := range mergeParts(observed) {
+		c := byIdentity[o.identity()]
+		switch {
+		case c != nil && o.Sender == "":
+			c.Denials = append(c.Denials, o.Denials...)
+			c.Within = c.Within || (listsSenders && o.Within)
+			continue
+		case c != nil && !listsSenders && c.mayHaveSent(o):
+			c.Denials = append(c.Denials, o.Denials...)
+		}
+		senders = append(senders, o)
+	}
+	return senders
+}
+
+// mayHaveSent reports whether the requests of a sender with the identity of c can be those of c. Unnamed
+// clients at one address differ only in their user agents.
+func (c *Client) mayHaveSent(sender *Client) bool {
+	return c.App != "" || c.Agent == "" || c.Agent == sender.Agent
 }
 
 // MissingPermissions returns this node's clients that log in, but would be denied for a missing
@@ -74,7 +73,7 @@ func attachObserved(clients, observed []*Client, sending map[string]bool, extend
 func (s *Service) MissingPermissions(viewer auth.Viewer) (all []DeniedClient) {
 	for _, c := range s.observedClients(&clientsRequest{}, viewer) {
 		if i := slices.IndexFunc(c.Denials, func(d Denial) bool { return d.Reason == MissingPermission }); i >= 0 {
-			all = append(all, DeniedClient{c.IP, c.App, c.Denials[i].since, &c.Denials[i]})
+			all = append(all, DeniedClient{c.IP, c.App, c.Account, c.Denials[i].since, &c.Denials[i]})
 		}
 	}
 	return all

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 )
@@ -26,9 +27,10 @@ type Problems struct {
 
 // DeniedClient is a client whose requests lack a permission.
 type DeniedClient struct {
-	IP    string `json:"ip"`
-	App   string `json:"app,omitempty"`
-	Since int64  `json:"since"` // time of the first denial, in Unix ms
+	IP      string `json:"ip"`
+	App     string `json:"app,omitempty"`
+	Account string `json:"account,omitempty"`
+	Since   int64  `json:"since"` // time of the first denial, in Unix ms
 
 	Denial *Denial `json:"-"` // the latest denial
 }
@@ -67,8 +69,8 @@ func (s *Service) DeniedClients(namespace string, viewer auth.Viewer) (all []Den
 	c := s.newCollector(&clientsRequest{Namespace: namespace}, viewer)
 	c.addDenials(nil)
 	for _, p := range c.parts {
-		if p.Within && p.Denial.isOngoing() {
-			all = append(all, DeniedClient{p.IP, p.App, p.Denial.since, p.Denial})
+		if p.Within && p.Denial.ongoing {
+			all = append(all, DeniedClient{p.IP, p.App, p.Account, p.Denial.since, p.Denial})
 		}
 	}
 	return all
@@ -96,10 +98,10 @@ func groupByConfig(lines []listeners.Line, visible func(*listeners.Line) bool) (
 }
 
 // listenerID returns an ID for a listener. An HTTP client may use another connection and node for
-// each poll, so it is identified by IP address and application instead of by connection.
+// each poll, so it is identified by its inventory.Identity instead of by connection.
 func listenerID(l *listeners.Line) string {
 	if l.Polls() {
-		return l.IP + " " + newClientIdentity(l.IP, l.App).app
+		return l.IP + " " + inventory.AppName(l.App) + l.Account
 	}
 	return cmp.Or(l.Address, l.IP)
 }

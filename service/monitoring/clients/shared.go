@@ -3,20 +3,20 @@ package clients
 import (
 	"slices"
 
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/internal/overlap"
 )
 
 // sharedUses identifies the uses in a client's counts that another node may count too, because a
 // load balancer can send each HTTP request or gRPC connection to another node.
 type sharedUses struct {
-	Subscribed overlap.IDs `json:"subscribedIds,omitempty"` // HTTP subscriptions
-	Listened   overlap.IDs `json:"listenedIds,omitempty"`   // configs listened to
-	Read       overlap.IDs `json:"readIds,omitempty"`       // configs read without listening
+	Subscribed inventory.IDs `json:"subscribedIds,omitempty"` // HTTP subscriptions
+	Listened   inventory.IDs `json:"listenedIds,omitempty"`   // configs listened to
+	Read       inventory.IDs `json:"readIds,omitempty"`       // configs read without listening
 }
 
-func configID(k config.Key) uint64 { return overlap.ID(k.Tenant, k.Group, k.DataID) }
+func configID(k config.Key) uint64 { return inventory.ID(k.Tenant, k.Group, k.DataID) }
 
 // mergeCounts adds the counts of x, another partial record of the same client, to c.
 func (c *Client) mergeCounts(x *Client) {
@@ -49,7 +49,7 @@ func forPeer(clients []*Client, total int) peers.Rows[peerClient] {
 	for i, c := range clients {
 		out.Rows[i].Client = *c
 		ids += len(c.shared.Subscribed) + len(c.shared.Listened) + len(c.shared.Read)
-		if ids <= overlap.MaxIDs {
+		if ids <= inventory.MaxIDs {
 			out.Rows[i].sharedUses = c.shared
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/listeners"
@@ -19,13 +20,17 @@ const maxUsers = 1000
 
 // User is a client that listens to a config or has read it.
 type User struct {
-	Name    string `json:"name,omitempty"` // display name: the only service at its address, or its application
-	App     string `json:"app"`
-	IP      string `json:"ip"`
-	Listens bool   `json:"listens"`
-	Read    int64  `json:"lastRead"` // time of the last read, in Unix ms; 0 if no read is recorded
-	Reads   int64  `json:"reads"`    // number of recorded reads
+	Name     string `json:"name,omitempty"`     // display name: its account, the only service at its address, or its application
+	Inferred bool   `json:"inferred,omitempty"` // Name is that of the service at its address
+	Account  string `json:"account,omitempty"`
+	App      string `json:"app"`
+	IP       string `json:"ip"`
+	Listens  bool   `json:"listens"`
+	Read     int64  `json:"lastRead"` // time of the last read, in Unix ms; 0 if no read is recorded
+	Reads    int64  `json:"reads"`    // number of recorded reads
 }
+
+func (u *User) identity() inventory.Identity { return inventory.Identify(u.IP, u.App, u.Account) }
 
 // Users lists the clients that use a config, and the clients that probably intend to use it.
 type Users struct {
@@ -55,10 +60,12 @@ func (s *Service) UsersOf(ctx context.Context, k config.Key, viewer auth.Viewer)
 	u.normalize(maxUsers)
 	name := s.o.Usage.Namer(viewer)
 	for i := range u.Items {
-		u.Items[i].Name = name(u.Items[i].IP, u.Items[i].App)
+		x := &u.Items[i]
+		x.Name, x.Inferred = x.identity().DisplayName(name)
 	}
 	for i := range u.Misses {
-		u.Misses[i].Name = name(u.Misses[i].IP, u.Misses[i].App)
+		x := &u.Misses[i]
+		x.Name, x.Inferred = x.Identity().DisplayName(name)
 	}
 	return u
 }
@@ -69,11 +76,11 @@ func (s *Service) localUsers(k config.Key, viewer auth.Viewer) (u Users) {
 	}
 	lines := s.o.Listeners.Here(k)
 	for i := range lines {
-		u.Items = append(u.Items, User{App: lines[i].App, IP: lines[i].IP, Listens: true})
+		u.Items = append(u.Items, User{App: inventory.AppName(lines[i].App), Account: lines[i].Account, IP: lines[i].IP, Listens: true})
 	}
 	reads, full := s.o.Usage.ReadsHere(time.Time{}, func(r *usage.Read) bool { return r.Key == k })
 	for _, r := range reads {
-		u.Items = append(u.Items, User{App: r.App, IP: r.IP, Read: r.Last, Reads: r.Count})
+		u.Items = append(u.Items, User{App: inventory.AppName(r.App), Account: r.Account, IP: r.IP, Read: r.Last, Reads: r.Count})
 	}
 	u.Misses = s.o.Listeners.MissesHere(k, viewer)
 	u.Truncated = full
@@ -84,26 +91,18 @@ func (s *Service) localUsers(k config.Key, viewer auth.Viewer) (u Users) {
 // normalize merges the rows of each client, sorts both lists, and truncates each to at most limit
 // rows.
 func (u *Users) normalize(limit int) {
-	items := []User{}
-	index := map[clientIdentity]int{} // each client's position in items
-	for _, x := range u.Items {
-		id := newClientIdentity(x.IP, x.App)
-		i, ok := index[id]
-		if !ok {
-			i = len(items)
-			index[id] = i
-			items = append(items, User{App: id.app, IP: id.ip})
-		}
-		merged := &items[i]
-		merged.Listens = merged.Listens || x.Listens
-		merged.Read = max(merged.Read, x.Read)
-		merged.Reads += x.Reads
+	items := inventory.Merge(append([]User{}, u.Items...), func(x *User) inventory.Row { return inventory.Row{Client: x.identity()} }, func(into, x *User) {
+		into.App = cmp.Or(into.App, x.App)
+		into.Listens = into.Listens || x.Listens
+		into.Read = max(into.Read, x.Read)
+		into.Reads += x.Reads
+	})
+	listens := map[inventory.Identity]bool{}
+	for i := range items {
+		listens[items[i].identity()] = items[i].Listens
 	}
 	// A client that also listens to the correct name is not missing the config.
-	misses := slices.DeleteFunc(append([]listeners.Row{}, u.Misses...), func(r listeners.Row) bool {
-		i, ok := index[newClientIdentity(r.IP, r.App)]
-		return ok && items[i].Listens
-	})
+	misses := slices.DeleteFunc(append([]listeners.Row{}, u.Misses...), func(r listeners.Row) bool { return listens[r.Identity()] })
 	slices.SortFunc(items, compareUsers)
 	slices.SortFunc(misses, func(a, b listeners.Row) int { return listeners.Compare(a.Line, b.Line) })
 	u.Items = items[:min(len(items), limit)]
@@ -114,7 +113,7 @@ func (u *Users) normalize(limit int) {
 func compareUsers(a, b User) int {
 	switch {
 	case a.Listens == b.Listens:
-		return cmp.Or(cmp.Compare(b.Read, a.Read), cmp.Compare(a.App, b.App), service.CompareAddresses(a.IP, b.IP))
+		return cmp.Or(cmp.Compare(b.Read, a.Read), cmp.Compare(a.App, b.App), service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.Account, b.Account))
 	case a.Listens:
 		return 1
 	default:

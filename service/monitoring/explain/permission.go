@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ func (s *Service) checkAccess(ctx context.Context, e *builder, c *Client, r auth
 	if allowed && c.IP != "" && s.o.Denials != nil {
 		denials, nodes := s.o.Denials(ctx, c.IP, viewer)
 		e.addMissingNodes(nodes)
-		allowed = e.addDenialSteps(denials, r)
+		allowed = e.addDenialSteps(denials, c.User, r)
 	}
 	switch {
 	case !allowed:
@@ -73,14 +74,14 @@ func (s *Service) checkAccount(e *builder, user string, r auth.Resource) bool {
 }
 
 // addDenialSteps adds a step for each account that was denied read access to r, or would have been.
-// It reports false if a request was really denied.
-func (b *builder) addDenialSteps(denials []clients.Denial, r auth.Resource) (allowed bool) {
+// It reports false if a request was really denied. If user is not empty, it ignores the other senders.
+func (b *builder) addDenialSteps(denials []clients.Denial, user string, r auth.Resource) (allowed bool) {
 	allowed = true
 	var steps []Step
 	for i := range denials {
 		d := &denials[i]
 		switch {
-		case !deniesRead(d, r):
+		case !deniesRead(d, r), user != "" && user != cmp.Or(d.User, d.Login):
 		case !d.Observed:
 			allowed = false
 			steps = append(steps, Step{outcomeNo, "denied", b.sprintf("permission"), b.sprintf("a recent request from this address was denied: %s", b.describeDenial(d))})
@@ -96,7 +97,7 @@ func (b *builder) addDenialSteps(denials []clients.Denial, r auth.Resource) (all
 // deniesRead reports whether d applies to a read of r. A long poll that fails authentication is
 // recorded before its configs are known, so it applies to every config.
 func deniesRead(d *clients.Denial, r auth.Resource) bool {
-	if d.Action != string(auth.Read) {
+	if d.Action != string(auth.Read) || d.Endpoint != "" {
 		return false
 	}
 	if r.Kind == auth.Config && d.User == "" && strings.HasSuffix(d.Resource, ":"+auth.Config+"/*") {

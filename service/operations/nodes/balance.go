@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 )
 
 // Client is a gRPC connection from an SDK.
@@ -21,6 +22,8 @@ type Client struct {
 	Labels  map[string]string
 	Created time.Time
 	Active  time.Time // time of the last activity
+
+	Identity inventory.Identity // includes the account and the application name that its requests report
 }
 
 // Clients gives access to this node's gRPC connections from SDKs.

@@ -39,7 +39,7 @@ export interface CatalogEntry extends CatalogEntryVersion, ServiceRef {
 }
 
 export interface Party {
-  kind: 'service' | 'config' | 'application' | 'client' | 'others';
+  kind: 'service' | 'config' | 'application' | 'account' | 'client' | 'others';
   namespaceId?: string;
   groupName?: string;
   name: string;

@@ -268,6 +268,8 @@ export const listRecycle = (namespaceId: string, q: string, cursor: string) => g
 
 export interface Listener {
   name?: string;
+  inferred?: boolean;
+  account?: string;
   address: string;
   ip: string;
   app: string;

@@ -13,19 +13,37 @@ export interface Denial {
   resource: string;
   action: string;
   at: number;
-  /** missing_permission, no_credentials, rejected_token, rejected_password or public_password. */
+  /** missing_permission, no_credentials, rejected_token, rejected_password, public_password or failed_login. */
   reason?: string;
   /** The request was allowed, because it needed no login. */
   observed?: boolean;
   agent?: string;
+  /** The path of a management call. */
+  endpoint?: string;
+  /** The existing account whose password was rejected. */
+  login?: string;
   /** Set if the client sent a namespace's display name instead of its ID. */
   namespaceName?: string;
   namespaceId?: string;
 }
 
+/** Identifies a client among those at its address. */
+export interface ClientIdentity {
+  ip: string;
+  app: string;
+  /** The user or token that the client logs in with. */
+  account?: string;
+  /** Set for a row that has only requests without valid credentials. */
+  sender?: string;
+}
+
 /** A client: one application at one IP address. */
 export interface Client {
   name?: string;
+  /** The name is neither the client's account nor the name that it reports. */
+  inferred?: boolean;
+  account?: string;
+  sender?: string;
   app: string;
   ip: string;
   /** One of the services that the client registers. */
@@ -70,6 +88,8 @@ export interface ClientFull extends Client {
 
 export interface User {
   name?: string;
+  inferred?: boolean;
+  account?: string;
   app: string;
   ip: string;
   listens: boolean;
@@ -114,10 +134,10 @@ export const fleetQuery = (namespaceId: string, q: string, only: string, pageNo:
     }),
 });
 
-/** The query for one client, selected by address and application or by client ID. */
-export const clientQuery = (client: string, app: string) => ({
-  queryKey: ['client', client, app],
-  queryFn: () => get<ClientFull>(`${ext}/fleet/client`, { client, app }),
+/** The query for one client. Instead of an address, ip can be a client ID. */
+export const clientQuery = ({ ip, app, account = '', sender = '' }: ClientIdentity) => ({
+  queryKey: ['client', ip, app, account, sender],
+  queryFn: () => get<ClientFull>(`${ext}/fleet/client`, { client: ip, app, account, sender }),
 });
 
 export const loudestQuery = {

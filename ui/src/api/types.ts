@@ -66,6 +66,7 @@ export interface Subscriber {
   address?: string;
   agent: string;
   appName: string;
+  account?: string;
 }
 
 export interface UserRow {

@@ -28,6 +28,14 @@ func (s *Set[T]) Add(credential T) {
 	}
 }
 
+// Last returns the credential that was added last, or the zero value if the set is empty.
+func (s *Set[T]) Last() (credential T) {
+	if all := s.entries.Load(); all != nil {
+		return (*all)[len(*all)-1]
+	}
+	return credential
+}
+
 // Revoked reports whether any credential in the set is no longer valid, or the set has exceeded its
 // limit.
 func (s *Set[T]) Revoked(valid func(credential T) bool) bool {

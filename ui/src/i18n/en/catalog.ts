@@ -58,7 +58,7 @@ export const catalog = {
     caller: 'Caller',
     via: 'Via',
     ways: { subscription: 'subscription', listener: 'listener', query: 'query', dns: 'DNS' },
-    kinds: { config: 'config', application: 'application', client: 'client' },
+    kinds: { config: 'config', application: 'application', account: 'account', client: 'client' },
     others: 'Other callers',
     clients: 'Clients',
     queries: 'Queries',

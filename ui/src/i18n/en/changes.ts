@@ -56,7 +56,7 @@ export const changes = {
       relations: {
         service: (time: string) => `This service changed ${time} earlier: `,
         config: (time: string) => `This config changed ${time} earlier: `,
-        listened: (time: string) => `A config that it listens to changed ${time} earlier: `,
+        listened: (time: string) => `A config that is used from its address changed ${time} earlier: `,
         dependency: (time: string) => `A dependency changed ${time} earlier: `,
       },
       instances: (count: string) => `Serving instances in all namespaces: ${count}`,

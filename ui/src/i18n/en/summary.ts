@@ -34,6 +34,7 @@ export const summary = {
     undenied: 'Never denied',
     unasked: 'No lookup since the intention changed',
     some: (denied: number, all: number) => `${n.format(denied)} of ${n.format(all)} clients`,
+    unnamed: 'sends no application name',
     someDenied: 'some callers denied',
     none: 'No callers',
     noneText: 'Clients appear here when they subscribe to this service, poll it or resolve it through DNS.',

@@ -56,7 +56,7 @@ export const catalog: Pick<Dictionary, 'catalog' | 'usage'> = {
     caller: '调用方',
     via: '方式',
     ways: { subscription: '订阅', listener: '监听', query: '查询', dns: 'DNS' },
-    kinds: { config: '配置', application: '应用', client: '客户端' },
+    kinds: { config: '配置', application: '应用', account: '账号', client: '客户端' },
     others: '其他调用方',
     clients: '当前客户端',
     queries: '查询次数',

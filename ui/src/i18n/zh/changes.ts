@@ -56,7 +56,7 @@ export const changes: Pick<Dictionary, 'changes'> = {
       relations: {
         service: (time) => `此前 ${time}，该服务有变更：`,
         config: (time) => `此前 ${time}，该配置有变更：`,
-        listened: (time) => `此前 ${time}，它监听的配置有变更：`,
+        listened: (time) => `此前 ${time}，其所在地址使用的配置有变更：`,
         dependency: (time) => `此前 ${time}，它依赖的服务有变更：`,
       },
       instances: (count) => `所有命名空间的可用实例：${count}`,

@@ -33,6 +33,7 @@ export const summary: Pick<Dictionary, 'summary' | 'callers'> = {
     undenied: '未被拒绝过',
     unasked: '调用授权变更后尚未查询',
     some: (denied, all) => `${all} 个客户端中的 ${denied} 个`,
+    unnamed: '未发送应用名',
     someDenied: '有调用方被拒绝',
     none: '没有调用方',
     noneText: '订阅、轮询或通过 DNS 查询此服务的调用方会显示在这里。',

@@ -15,6 +15,7 @@ import { Blank, Loaded, Strip, UnlessDenied } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
+import { appOf } from '../explain/parts';
 import { Covered, InTopology, Period, useDays, Uses } from '../services/dependencies';
 import { PartyName, useServiceRef, usePolling } from '../services/catalogparts';
 import { Fold } from '../services/fold';
@@ -98,10 +99,13 @@ function Clients({ row, mode }: { row: CallerRow; mode: Mode | undefined }) {
 function Name({ row }: { row: CallerRow }) {
   const t = useT();
   const apps = [...new Set(row.clients.map((one) => one.app))].filter((app) => app && app !== row.from.name && app !== 'unknown').slice(0, 3);
+  const unnamed = row.denied > 0 && row.clients.some((one) => one.denied && !appOf({ app: one.app ?? '' }));
   return (
     <div className="py-1">
       <PartyName party={row.from} note={row.inferred && t.topology.inferred} />
-      <div className="text-xs wrap-anywhere text-fg-3">{[row.via.map((way) => t.usage.ways[way]).join(', '), ...apps].join(' · ')}</div>
+      <div className="text-xs wrap-anywhere text-fg-3">
+        {[row.via.map((way) => t.usage.ways[way]).join(', '), ...apps, ...(unnamed ? [t.callers.unnamed] : [])].join(' · ')}
+      </div>
     </div>
   );
 }
@@ -175,7 +179,12 @@ function Subscribers() {
                     title: t.instances.address,
                     cell: (row) => <span className="font-mono text-xs">{row.port ? `${row.ip}:${row.port}` : row.ip}</span>,
                   },
-                  { key: 'app', title: t.configs.app, width: '30%', cell: (row) => row.appName || '–' },
+                  {
+                    key: 'app',
+                    title: t.configs.app,
+                    width: '30%',
+                    cell: (row) => [row.account, appOf({ app: row.appName })].filter(Boolean).join(' · ') || '–',
+                  },
                   { key: 'agent', title: 'SDK', width: '34%', cell: (row) => <span className="wrap-anywhere">{row.agent || '–'}</span> },
                 ]}
               />

@@ -7,10 +7,13 @@ import { ApplicationAdvice } from '../access/applicationlink';
 type Words = ReturnType<typeof useT>['why']['denial'];
 
 /** Says what a client lacks. */
-function describe(words: Words, { user, action, resource, reason }: Denial) {
+function describe(words: Words, { user, action, resource, reason, login, endpoint }: Denial) {
   const reasons: Record<string, string | undefined> = words.reasons;
-  return user ? words.lacks(user, words.permission(action, resource)) : (reasons[reason ?? ''] ?? words.unauthenticated);
+  if (user) return words.lacks(user, words.permission(action, resource));
+  return [reasons[reason ?? ''] ?? words.unauthenticated, login, endpoint].filter(Boolean).join(' · ');
 }
+
+const isLogin = (denial: Denial) => denial.resource === 'login';
 
 /** Returns a client's would-be denials. */
 export const observedOf = (client: Client) => client.denials?.filter((one) => one.observed) ?? [];
@@ -31,8 +34,9 @@ export function ObservedDenials({ denials }: { denials: Denial[] }) {
       <p className="font-medium">{words.wouldBeTitle}</p>
       <ul className="flex flex-col gap-1 text-sm text-fg-2">
         {denials.map((one) => (
-          <li key={[one.user, one.reason, one.resource, one.action, one.agent].join(' ')}>
-            {[describe(words, one), !one.user && words.permission(one.action, one.resource), one.agent].filter(Boolean).join(' · ')} · <Time at={one.at} />
+          <li key={[one.user, one.reason, one.resource, one.action, one.agent, one.login, one.endpoint].join(' ')}>
+            {[describe(words, one), !one.user && !isLogin(one) && words.permission(one.action, one.resource), one.agent].filter(Boolean).join(' · ')} ·{' '}
+            <Time at={one.at} />
           </li>
         ))}
       </ul>
@@ -46,7 +50,9 @@ export function DenialLine({ denial }: { denial: Denial }) {
   if (!denial.resource) return null;
   return (
     <span className="line-clamp-3 text-xs wrap-anywhere text-fg-2">
-      {denial.user || denial.reason === 'public_password' ? describe(words, denial) : words.unauthenticated}
+      {denial.user || denial.login || denial.endpoint || denial.reason === 'public_password' || isLogin(denial)
+        ? describe(words, denial)
+        : words.unauthenticated}
     </span>
   );
 }
@@ -70,8 +76,8 @@ export function DenialAnswer({ denial }: { denial: Denial }) {
       </div>
       <Facts
         items={[
-          resource !== '' && [words.account, user || words.unauthenticated],
-          resource !== '' && [words.missing, words.permission(action, resource)],
+          resource !== '' && [words.account, user || (denial.login ? describe(words, denial) : words.unauthenticated)],
+          resource !== '' && !isLogin(denial) && [words.missing, words.permission(action, resource)],
           [words.last, <Time key="at" at={denial.at} />],
         ]}
       />

@@ -10,7 +10,7 @@ import { buttonLink, linkLook } from '../../ui/link';
 import { Loaded } from '../../ui/states';
 import { ConfigAnswer, ServiceAnswer } from './answers';
 import { DenialAnswer, DenialLine, ObservedLine } from './denial';
-import { addressOf, clientName, StateOf } from './parts';
+import { addressOf, clientName, clientSearch, StateOf } from './parts';
 
 /**
  * A button that opens a diagnosis. A healthy row has no button, but an open dialog stays when its row recovers.
@@ -127,7 +127,7 @@ function Answers({ client }: { client: ClientFull }) {
           {answer}
         </section>
       ))}
-      <Link to="/ns/$ns/clients/$name" params={{ ns, name: client.ip }} search={client.app ? { app: client.app } : {}} className={`${buttonLink()} self-start`}>
+      <Link to="/ns/$ns/clients/$name" params={{ ns, name: client.ip }} search={clientSearch(client)} className={`${buttonLink()} self-start`}>
         {wrong.length > maxAnswers ? t.why.more(wrong.length - maxAnswers) : t.why.openClient}
       </Link>
     </>
@@ -135,7 +135,7 @@ function Answers({ client }: { client: ClientFull }) {
 }
 
 function ClientAnswers({ client }: { client: Client }) {
-  const query = useQuery({ ...clientQuery(client.ip, client.app), refetchInterval: 5000 });
+  const query = useQuery({ ...clientQuery(client), refetchInterval: 5000 });
   return (
     <Loaded query={query} rows={3}>
       {(full) => <Answers client={full} />}
@@ -144,6 +144,7 @@ function ClientAnswers({ client }: { client: Client }) {
 }
 
 export function ClientState({ client }: { client: Client }) {
+  if (client.sender && !client.denial) return <ObservedLine client={client} />; // nothing else is known about it
   return (
     <>
       <Asked row={client}>

@@ -1,6 +1,6 @@
 import { Link } from '@tanstack/react-router';
 import type { Near } from '../../api/config';
-import type { ClientConfig, ClientState } from '../../api/fleet';
+import type { ClientConfig, ClientIdentity, ClientState } from '../../api/fleet';
 import { useNamespaceNames } from '../../app/namespace';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
@@ -30,16 +30,24 @@ export function StateOf({ row }: { row: { state: keyof typeof levels; optional?:
   return <State level={row.optional ? 'unknown' : (levels[row.state] ?? 'unknown')}>{useT().why.states[row.state] ?? row.state}</State>;
 }
 
-type Named = { ip: string; app: string; name?: string };
+type Named = ClientIdentity & { name?: string; inferred?: boolean };
+
+/** Returns a key that is unique in a list of clients. */
+export const clientKey = ({ ip, app, account, sender }: ClientIdentity) => JSON.stringify([ip, app, account, sender]);
+
+/** Returns the URL search parameters that select a client among those at its address. */
+export const clientSearch = (client: ClientIdentity) =>
+  Object.fromEntries(Object.entries({ app: appOf(client), account: client.account, sender: client.sender }).filter(([, value]) => value));
 
 /** The name that the server gives a client. */
-export const clientName = (client: Named) => client.name || appOf(client);
+export const clientName = (client: Named) => client.name || client.account || appOf(client);
 
 /**
  * Links to a client by name, above its address and any differing application name. A client without a name is shown by
  * address.
  */
 export function ClientLink({ client }: { client: Named }) {
+  const t = useT();
   const name = clientName(client);
   const { ns } = usePath();
   const app = appOf(client);
@@ -48,13 +56,14 @@ export function ClientLink({ client }: { client: Named }) {
       <Link
         to="/ns/$ns/clients/$name"
         params={{ ns, name: client.ip }}
-        search={app ? { app } : {}}
+        search={clientSearch(client)}
         className={`${linkLook} ${name ? 'font-medium' : 'font-mono text-xs'}`}
       >
         {name || client.ip}
       </Link>
       {name && (
         <span className="block text-xs text-fg-2">
+          {client.inferred && `${t.topology.inferred} · `}
           {app && app !== name && `${app} · `}
           <span className="font-mono">{client.ip}</span>
         </span>

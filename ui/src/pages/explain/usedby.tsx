@@ -10,7 +10,7 @@ import { Pager } from '../../ui/pager';
 import { Loaded } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { ClientLink } from './parts';
+import { clientKey, ClientLink } from './parts';
 
 /** Loads the clients that use the current config, and those that probably intend to. */
 export function useUsers() {
@@ -32,7 +32,7 @@ export function UsedBy() {
             {items.length === 0 && <p className="text-fg-2">{t.why.unused}</p>}
             <ul className="flex flex-col gap-2 empty:hidden">
               {items.slice(0, few).map((user) => (
-                <li key={`${user.ip} ${user.app}`} className="flex items-start justify-between gap-3">
+                <li key={clientKey(user)} className="flex items-start justify-between gap-3">
                   <ClientLink client={user} />
                   <span className="text-right text-xs text-fg-2">
                     {user.listens ? t.why.listens : t.why.states.reads}
@@ -74,7 +74,7 @@ export function Readers({ users, truncated }: { users: User[]; truncated: boolea
       <Table
         label={t.why.readers}
         rows={users.slice((page - 1) * size, page * size)}
-        rowKey={(user) => `${user.ip} ${user.app}`}
+        rowKey={clientKey}
         columns={[
           { key: 'client', title: t.listeners.client, cell: (user) => <ClientLink client={user} /> },
           { key: 'reads', title: t.why.reads, width: '7rem', wide: true, align: 'end', cell: (user) => number(user.reads) },

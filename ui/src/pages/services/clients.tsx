@@ -21,7 +21,7 @@ import { Time } from '../../ui/time';
 import { Partial } from '../configs/listenerstab';
 import { DenialAnswer, ObservedDenials, observedOf } from '../explain/denial';
 import { Listeners } from '../explain/listeners';
-import { addressOf, ClientLink, ConfigCell, levels } from '../explain/parts';
+import { addressOf, clientKey, ClientLink, ConfigCell, levels } from '../explain/parts';
 import { ClientState, ListenerState, UseState } from '../explain/explain';
 import { Loudest } from './loudest';
 import { MoveDialog } from './moveclient';
@@ -38,6 +38,8 @@ function Clients() {
   const only = search.state === 'denied' || search.state === 'outdated' ? search.state : '';
   const query = useQuery({ ...fleetQuery(within(ns, search), search.q ?? '', only, page, size), placeholderData: keepPreviousData, refetchInterval: 10_000 });
   const many = (query.data?.nodes.length ?? 0) > 1;
+  const complete = query.data && !query.data.truncated && query.data.nodes.every((node) => node.ok);
+  const noneDenied = only === 'denied' && !search.q && me.admin && complete;
   const columns: Column<Client>[] = [
     { key: 'client', title: t.listeners.client, cell: (row) => <ClientLink client={row} /> },
     { key: 'state', title: t.common.state, width: '22%', narrow: '48%', cell: (row) => <ClientState client={row} /> },
@@ -66,7 +68,7 @@ function Clients() {
     <>
       <div className="mb-4 flex flex-col gap-2 empty:hidden">
         <Partial nodes={query.data?.nodes} />
-        {query.data?.truncated && <Strip>{t.why.tooMany}</Strip>}
+        {query.data?.truncated && <Strip>{only === 'denied' ? t.why.denial.dropped : t.why.tooMany}</Strip>}
       </div>
       <Card flush>
         <div className="flex flex-wrap items-center gap-2 gutter border-b border-line py-3">
@@ -90,14 +92,14 @@ function Clients() {
         <Listing
           label={t.nav.clients}
           query={query}
-          needs={may(me, ns, 'naming', 'r') ? 'naming' : 'config'}
-          rowKey={(row) => `${row.ip} ${row.app}`}
+          {...(noneDenied ? {} : { needs: may(me, ns, 'naming', 'r') ? 'naming' : 'config' })}
+          rowKey={clientKey}
           columns={columns}
-          filtered={Boolean(search.q || only)}
+          filtered={Boolean(search.q || only) && !noneDenied}
           elsewhere={<LookEverywhere />}
           onClear={() => change({ q: undefined, state: undefined, page: undefined })}
           empty={
-            <Blank icon={Cable} title={t.clients.none} text={t.why.noClients}>
+            <Blank icon={Cable} title={noneDenied ? t.why.denial.none : t.clients.none} text={noneDenied ? t.why.denial.noneText : t.why.noClients}>
               <LookEverywhere />
             </Blank>
           }
@@ -185,13 +187,13 @@ function Body({ client }: { client: ClientFull }) {
   return (
     <>
       <PageHead
-        title={[...new Set([client.name, client.app, client.ip])].filter(Boolean).join(' · ')}
+        title={[...new Set([client.inferred ? `${client.name} (${t.topology.inferred})` : client.name, client.app, client.ip])].filter(Boolean).join(' · ')}
         crumbs={
           <Link to="/ns/$ns/clients" params={{ ns }} className={linkLook}>
             {t.nav.clients}
           </Link>
         }
-        badges={<Badge level={levels[client.state]}>{t.why.states[client.state]}</Badge>}
+        badges={(client.denial || !client.sender) && <Badge level={levels[client.state]}>{t.why.states[client.state]}</Badge>}
       />
       <div className="flex flex-col gap-4">
         <Partial nodes={client.answered} />
@@ -241,7 +243,10 @@ export function ClientPage() {
   const t = useT();
   const { name } = usePath();
   const [search] = useAddress();
-  const query = useQuery({ ...clientQuery(name, search.app ?? ''), refetchInterval: 10_000 });
+  const query = useQuery({
+    ...clientQuery({ ip: name, app: search.app ?? '', account: search.account ?? '', sender: search.sender ?? '' }),
+    refetchInterval: 10_000,
+  });
   return (
     <Loaded query={query} title={t.listeners.client}>
       {(client) => <Body client={client} />}

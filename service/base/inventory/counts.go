@@ -1,7 +1,4 @@
-// Package overlap finds the items that several nodes have counted. A Nacos 1.x client behind a load
-// balancer is known to every node that it has polled. Each node therefore reports the IDs of such
-// items next to its count, and the node that adds the counts subtracts the repeats.
-package overlap
+package inventory
 
 import (
 	"encoding/base64"
@@ -25,7 +22,11 @@ func ID(parts ...string) uint64 {
 	return h.Sum64()
 }
 
-// IDs is a set of IDs in any order. It may contain duplicates.
+// IDs identifies the rows behind a count, in any order. It may contain duplicates.
+//
+// A list of counts does not send its rows to the merging node. But a Nacos 1.x client behind a load balancer
+// is counted by every node that it has polled. Each node therefore reports the IDs of such rows next to its
+// count, and the node that adds the counts subtracts the repeats.
 type IDs []uint64
 
 // Merge adds more to s, and returns the number of distinct IDs that both sets contained. It reorders

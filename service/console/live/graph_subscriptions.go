@@ -1,4 +1,4 @@
-package governance
+package live
 
 import (
 	"cmp"
@@ -8,9 +8,42 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/naming"
 )
+
+// rpcSubscriptions is the peer RPC that returns a node's current subscriptions.
+const rpcSubscriptions = "uses"
+
+// Subscriptions builds dependency graphs from the current subscriptions of all nodes.
+type Subscriptions struct {
+	naming *naming.Service
+	query  *peers.Query[subscriptionsQuery, subscriptionsResponse]
+}
+
+// NewSubscriptions returns a node's Subscriptions. Call it before the node serves requests.
+func NewSubscriptions(n *naming.Service, nodes *peers.Nodes, users *auth.Service) *Subscriptions {
+	s := &Subscriptions{naming: n}
+	s.query = peers.NewQuery(nodes, rpcSubscriptions, func(q subscriptionsQuery) subscriptionsResponse {
+		return s.subscriptionsForPeer(&q, users.Viewer(q.User))
+	})
+	return s
+}
+
+// NodeOfService returns the graph node of a service.
+func NodeOfService(k naming.Key) GraphNode {
+	return GraphNode{Kind: ServiceNode, Group: k.Group, Name: k.Service}
+}
+
+// ParseNodeID parses a graph node ID of the form kind:name. For a service, the name has the form
+// group@@service.
+func ParseNodeID(id string) GraphNode {
+	kind, name, _ := strings.Cut(id, ":")
+	n := GraphNode{Kind: kind, Name: name}
+	if kind == ServiceNode {
+		n.Group, n.Name, _ = strings.Cut(name, "@@")
+	}
+	return n
+}
 
 // maxSubscriptionRows limits the pairs of caller and service that one cluster node contributes.
 const maxSubscriptionRows = 100_000
@@ -19,9 +52,9 @@ const maxSubscriptionRows = 100_000
 // count once per node.
 const maxPollerIDs = 200_000
 
-// topologyFilter selects the subscriptions that each cluster node contributes to the dependency
+// SubscriptionFilter selects the subscriptions that each cluster node contributes to the dependency
 // graph.
-type topologyFilter struct {
+type SubscriptionFilter struct {
 	Namespace string `json:"namespace,omitempty"`
 	ByAddress bool   `json:"byAddress,omitempty"`
 	Focus     string `json:"focus,omitempty"` // ID of a graph node
@@ -29,9 +62,9 @@ type topologyFilter struct {
 
 // subscriptionsQuery requests a peer's current subscriptions.
 type subscriptionsQuery struct {
-	User     *string        `json:"user,omitempty"` // the user whose permissions apply; nil means unrestricted
-	Topology topologyFilter `json:"topology"`
-	Packed   bool           `json:"packed,omitempty"` // always true; without it, the previous release returns fewer rows
+	User     *string            `json:"user,omitempty"` // the user whose permissions apply; nil means unrestricted
+	Topology SubscriptionFilter `json:"topology"`
+	Packed   bool               `json:"packed,omitempty"` // always true; without it, the previous release returns fewer rows
 }
 
 // subscriptionCount is a subscription and the number of times it occurs.
@@ -52,26 +85,26 @@ type subscriptionsResponse struct {
 	Pollers map[int][]string `json:"pollers,omitempty"` // by index in Edges
 }
 
-func (u *subscriptionCount) caller() live.GraphNode {
+func (u *subscriptionCount) caller() GraphNode {
 	switch {
 	case u.Service != naming.Key{}:
-		return serviceNode(u.Service)
+		return NodeOfService(u.Service)
 	case u.App != "":
-		return live.GraphNode{Kind: live.ApplicationNode, Name: u.App}
+		return GraphNode{Kind: ApplicationNode, Name: u.App}
 	default:
-		return live.GraphNode{Kind: live.ClientNode, Name: u.IP}
+		return GraphNode{Kind: ClientNode, Name: u.IP}
 	}
 }
 
-// focusRank returns 0 for an edge that starts or ends at the focus node, and 1 for any other edge.
-func focusRank(focus, from, to live.GraphNode) int {
-	if from == focus || to == focus || (focus.Kind == live.GroupNode && (from.Group == focus.Name || to.Group == focus.Name)) {
+// FocusRank returns 0 for an edge that starts or ends at the focus node, and 1 for any other edge.
+func FocusRank(focus, from, to GraphNode) int {
+	if from == focus || to == focus || (focus.Kind == GroupNode && (from.Group == focus.Name || to.Group == focus.Name)) {
 		return 0
 	}
 	return 1
 }
 
-func compareNodes(a, b live.GraphNode) int {
+func compareNodes(a, b GraphNode) int {
 	return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.Group, b.Group), strings.Compare(a.Kind, b.Kind))
 }
 
@@ -79,14 +112,14 @@ func compareNodes(a, b live.GraphNode) int {
 // the subscriptions of the graph's focus. A graph of services also needs the other subscriptions, because
 // a dependency chain can pass through clients of several servers. A graph of addresses has no such
 // chains, so it is limited to the service or the client in focus.
-func (h *handlers) localSubscriptions(f *topologyFilter, who auth.Viewer, limit int) (out peers.Rows[subscriptionCount]) {
-	focus := parseNodeID(f.Focus)
-	oneService, oneClient := f.ByAddress && focus.Kind == live.ServiceNode, f.ByAddress && focus.Kind == live.ClientNode
+func (s *Subscriptions) localSubscriptions(f *SubscriptionFilter, who auth.Viewer, limit int) (out peers.Rows[subscriptionCount]) {
+	focus := ParseNodeID(f.Focus)
+	oneService, oneClient := f.ByAddress && focus.Kind == ServiceNode, f.ByAddress && focus.Kind == ClientNode
 	isVisible := func(k naming.Key) bool {
-		return k.Namespace == f.Namespace && (!oneService || serviceNode(k) == focus) && who.Sees(k.Resource())
+		return k.Namespace == f.Namespace && (!oneService || NodeOfService(k) == focus) && who.Sees(k.Resource())
 	}
 	indexes := map[naming.Use]int{}
-	h.Naming.EachUse(isVisible, f.ByAddress, func(u naming.Use, poller string) {
+	s.naming.EachUse(isVisible, f.ByAddress, func(u naming.Use, poller string) {
 		if oneClient && u.IP != focus.Name {
 			return
 		}
@@ -104,15 +137,15 @@ func (h *handlers) localSubscriptions(f *topologyFilter, who auth.Viewer, limit 
 	out.Total = len(out.Rows)
 	if out.Total > limit {
 		out.Rows = service.Window(out.Rows, 0, limit, func(a, b subscriptionCount) int {
-			fromA, toA, fromB, toB := a.caller(), serviceNode(a.To), b.caller(), serviceNode(b.To)
-			return cmp.Or(focusRank(focus, fromA, toA)-focusRank(focus, fromB, toB), b.Count-a.Count, compareNodes(toA, toB), compareNodes(fromA, fromB))
+			fromA, toA, fromB, toB := a.caller(), NodeOfService(a.To), b.caller(), NodeOfService(b.To)
+			return cmp.Or(FocusRank(focus, fromA, toA)-FocusRank(focus, fromB, toB), b.Count-a.Count, compareNodes(toA, toB), compareNodes(fromA, fromB))
 		})
 	}
 	return out
 }
 
-func (h *handlers) subscriptionsForPeer(q *subscriptionsQuery, who auth.Viewer) (out subscriptionsResponse) {
-	all, indexes := h.localSubscriptions(&q.Topology, who, maxSubscriptionRows), map[naming.Use]int{}
+func (s *Subscriptions) subscriptionsForPeer(q *subscriptionsQuery, who auth.Viewer) (out subscriptionsResponse) {
+	all, indexes := s.localSubscriptions(&q.Topology, who, maxSubscriptionRows), map[naming.Use]int{}
 	indexOf := func(end naming.Use) int {
 		i, known := indexes[end]
 		if !known {
@@ -136,14 +169,20 @@ func (h *handlers) subscriptionsForPeer(q *subscriptionsQuery, who auth.Viewer) 
 	return out
 }
 
-// subscriptionGraph builds a graph from the current subscriptions of all nodes, and records in view
-// how complete the graph is.
-func (h *handlers) subscriptionGraph(ctx context.Context, f topologyFilter, who auth.Viewer, view *topologyView) *live.Graph {
+// SubscriptionGraph is a dependency graph with its completeness.
+type SubscriptionGraph struct {
+	Graph     *Graph
+	Truncated bool // a node has omitted subscriptions
+	Nodes     peers.Statuses
+}
+
+// Graph builds a graph from the subscriptions that the viewer may see.
+func (s *Subscriptions) Graph(ctx context.Context, f SubscriptionFilter, who auth.Viewer) (view SubscriptionGraph) {
 	type polledUse struct {
 		use    naming.Use
 		poller string
 	}
-	g, counted := live.NewGraph(), map[polledUse]bool{}
+	g, counted := NewGraph(), map[polledUse]bool{}
 	addEdge := func(u *subscriptionCount) {
 		for _, id := range u.Pollers {
 			if counted[polledUse{u.Use, id}] {
@@ -151,7 +190,7 @@ func (h *handlers) subscriptionGraph(ctx context.Context, f topologyFilter, who 
 			}
 			counted[polledUse{u.Use, id}] = true
 		}
-		g.Add(u.caller(), serviceNode(u.To), u.Count, u.Inferred)
+		g.Add(u.caller(), NodeOfService(u.To), u.Count, u.Inferred)
 	}
 	add := func(r subscriptionsResponse) {
 		view.Truncated = view.Truncated || r.Total > len(r.Rows.Rows)+len(r.Edges)
@@ -166,11 +205,11 @@ func (h *handlers) subscriptionGraph(ctx context.Context, f topologyFilter, who 
 			}
 		}
 	}
-	add(subscriptionsResponse{Rows: h.localSubscriptions(&f, who, maxSubscriptionRows)})
-	responses, nodes := h.subscriptions.Others(ctx, subscriptionsQuery{who.User, f, true})
-	view.Answered = nodes
+	add(subscriptionsResponse{Rows: s.localSubscriptions(&f, who, maxSubscriptionRows)})
+	responses, nodes := s.query.Others(ctx, subscriptionsQuery{who.User, f, true})
+	view.Graph, view.Nodes = g, nodes
 	for i := range responses {
 		add(responses[i].Value)
 	}
-	return g
+	return view
 }
