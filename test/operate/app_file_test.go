@@ -1,6 +1,10 @@
 package operate
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/support/server"
+)
 
 func TestApplicationFile(t *testing.T) {
 	t.Parallel()
@@ -58,5 +62,38 @@ $ pharos changes | grep -c 'config/old'
 $ pharos api /v1/auth/audit > audit.json; grep -o 'applications/apply' audit.json | wc -l | tr -d ' '; grep -c pharos_app_ audit.json || true
 3
 0
+`)
+}
+
+func TestExportTellsApartTheClientsOfOneHost(t *testing.T) {
+	t.Parallel()
+	d := newWorkspace(t, server.Start(t, server.Options{Settings: map[string]string{"pharos.auth.mode": "observe", "pharos.auth.admin.password": password}}))
+	d.runTranscript(`$ echo "$PASSWORD" | pharos login --user nacos 2>/dev/null
+$ curl -s -A Nacos-Java-Client:v1.4.6 localhost:8848/nacos/v1/ns/instance -d 'serviceName=pay&ip=10.0.0.1&port=80'
+ok
+$ curl -s -o /dev/null -A Java -H 'Client-AppName: nacos' 'localhost:8848/nacos/v1/cs/configs?group=G&dataId=own'
+$ curl -s -o /dev/null -A job 'localhost:8848/nacos/v1/cs/configs?group=G&dataId=report'
+$ pharos app export --observed | tee apps.yaml | grep -v 'This\|this\|These\|Add a line'
+applications:
+  app-nacos:
+    # New, for the clients named "nacos", at 127.0.0.1.
+    permissions:
+  pay:
+    # New, for the clients named "pay", at 127.0.0.1.
+    permissions:
+  # - 127.0.0.1, "job", last seen …, uses '…:G:config/report=r'
+$ pharos app apply apps.yaml -y &>/dev/null
+$ export TOKEN=$(sed -n s/^pay=//p pharos-passwords.txt | xargs -I{} curl -s localhost:8848/nacos/v1/auth/login -d 'username=pay&password={}' | grep -o '"accessToken":"[^"]*' | cut -d'"' -f4)
+$ curl -s -o /dev/null "localhost:8848/nacos/v1/cs/configs/listener?accessToken=$TOKEN" -H 'Long-Pulling-Timeout: 30000' -d 'Listening-Configs=pay%02G%02old%02prod%01'
+$ curl -s -o /dev/null "localhost:8848/nacos/v1/ns/service/list?pageNo=1&pageSize=9&groupName=G&accessToken=$TOKEN"
+$ curl -s "localhost:8848/nacos/v1/cs/configs?accessToken=$TOKEN" -d 'group=G&dataId=limits&content=1'
+true
+$ pharos app export --observed --nacos | grep '^      '
+      - ':*:config/*=r' # new, for 1.x long polls on Nacos
+      - ':G:discovery/*=r' # new, for a list of services
+      - ':G:naming/*=r' # new, for Nacos
+      - 'prod:*:config/*=r' # new, for listening on Nacos
+      - 'prod:G:config/pay=r' # new
+      # - ':G:config/limits=w' # config write
 `)
 }
