@@ -224,7 +224,8 @@ func (c *Client) senderName() string {
 			services = append(services, r.Name)
 		}
 	}
-	if services = slices.Compact(services); len(services) != 1 {
+	services = slices.Compact(services)
+	if len(services) != 1 {
 		return ""
 	}
 	return services[0]
