@@ -13,7 +13,7 @@ import (
 
 // The comments that enclose the passwords of one apply.
 const (
-	passwordsStart = "# New applications on "
+	passwordsStart = "# New applications on " //nolint:gosec // not a secret
 	passwordsEnd   = "# Applied."
 )
 
@@ -52,7 +52,7 @@ func (p passwordFile) add(names []string) (_ map[string]string, err error) {
 		case unfinished[name] != "":
 			passwords[name] = unfinished[name]
 		case lines[name] > 0:
-			cause := fmt.Sprintf("%s already has a password from another apply; remove this line, or choose another file with --passwords", name)
+			cause := name + " already has a password from another apply; remove this line, or choose another file with --passwords"
 			return nil, textfile.Fault{File: p.path, Line: lines[name], Cause: cause}
 		default:
 			passwords[name] = auth.NewApplicationPassword()

@@ -42,11 +42,11 @@ func (p clientListPage) describe() (lines []string) {
 		if c.Inferred {
 			line += "?"
 		}
-		line += " " + c.State
+		parts := []string{line + " " + c.State}
 		for _, d := range c.Denials {
-			line += ", " + d.Describe()
+			parts = append(parts, d.Describe())
 		}
-		lines = append(lines, line)
+		lines = append(lines, strings.Join(parts, ", "))
 	}
 	slices.Sort(lines)
 	return lines

@@ -159,19 +159,11 @@ func (c *ApplicationChange) rows() int {
 // writeGroup stores changes in one transaction. If the database rejects a row, it stores them one by one,
 // and so stops at the application that has the row.
 func (b *ApplicationBatch) writeGroup(ctx context.Context, changes []ApplicationChange, passwords map[string]string, written func()) error {
-	var batch persistence.AccountBatch
-	for i := range changes {
-		c := &changes[i]
-		if c.Create {
-			if err := b.prepareUser(ctx, &batch, c.Name, passwords[c.Name]); err != nil {
-				return err
-			}
-		}
-		for _, op := range b.Ops(c) {
-			batch.Add(op)
-		}
+	batch, err := b.prepareGroup(ctx, changes, passwords)
+	if err != nil {
+		return err
 	}
-	_, err := b.s.o.Write(ctx, batch)
+	_, err = b.s.o.Write(ctx, batch)
 	if errors.Is(err, persistence.ErrUnsupported) { // see revokeTokens
 		batch.Revocations = nil
 		_, err = b.s.o.Write(ctx, batch)
@@ -197,6 +189,22 @@ func (b *ApplicationBatch) writeGroup(ctx context.Context, changes []Application
 		written()
 	}
 	return nil
+}
+
+// prepareGroup returns the transaction that stores changes.
+func (b *ApplicationBatch) prepareGroup(ctx context.Context, changes []ApplicationChange, passwords map[string]string) (batch persistence.AccountBatch, _ error) {
+	for i := range changes {
+		c := &changes[i]
+		if c.Create {
+			if err := b.prepareUser(ctx, &batch, c.Name, passwords[c.Name]); err != nil {
+				return batch, err
+			}
+		}
+		for _, op := range b.Ops(c) {
+			batch.Add(op)
+		}
+	}
+	return batch, nil
 }
 
 // prepareUser adds the user of a new application to batch. It sets the mark now, so that an interruption

@@ -1,8 +1,8 @@
 package auth
 
 import (
-	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -18,13 +18,13 @@ func (s *recordService) usesOf(t *testing.T, name string) (all []string) {
 	t.Helper()
 	accounts, _ := s.Uses(t.Context())
 	for _, u := range accounts[name].Uses {
-		text := u.Permission().String()
+		words := []string{u.Permission().String()}
 		for i, at := range []int64{u.Allowed, u.Observed, u.Denied} {
 			if at != 0 {
-				text += []string{" allowed", " observed", " denied"}[i]
+				words = append(words, []string{"allowed", "observed", "denied"}[i])
 			}
 		}
-		all = append(all, text)
+		all = append(all, strings.Join(words, " "))
 	}
 	return all
 }
@@ -98,7 +98,7 @@ func TestUsesAreBoundedAndDenialsDisplaceNothing(t *testing.T) {
 	s.createApp(t, "gateway", readDev)
 	s.NoteRequest("gateway", configIn("dev", "first"), Read, Channel{}, Allowed)
 	for i := range 3 * maxUses {
-		s.NoteRequest("gateway", configIn("prod", fmt.Sprint(i)), Read, Channel{}, Denied)
+		s.NoteRequest("gateway", configIn("prod", strconv.Itoa(i)), Read, Channel{}, Denied)
 	}
 	count := func() (n int, dropped bool) {
 		s.storeUses(t.Context())
@@ -109,7 +109,7 @@ func TestUsesAreBoundedAndDenialsDisplaceNothing(t *testing.T) {
 		t.Errorf("after many denials: %d uses, dropped %v", n, dropped)
 	}
 	for i := range 3 * maxUses {
-		s.NoteRequest("gateway", configIn("dev", fmt.Sprint(i)), Read, Channel{}, Allowed)
+		s.NoteRequest("gateway", configIn("dev", strconv.Itoa(i)), Read, Channel{}, Allowed)
 	}
 	if n, dropped := count(); n != maxUses+maxDeniedUses || !dropped || !slices.Contains(s.usesOf(t, "gateway"), "dev:G:config/first=r allowed") {
 		t.Errorf("after many reads: %d uses, dropped %v", n, dropped)

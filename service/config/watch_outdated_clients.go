@@ -48,21 +48,25 @@ type trackedLag struct {
 }
 
 // clientTraits holds the properties that a client retains when it reconnects.
-type clientTraits struct{ host, transport, ip, app, agent, tag string }
+type clientTraits struct{ host, transport, ip, app, agent, tag, account string }
 
 func traitsOf(c *Client) clientTraits {
-	return clientTraits{hostOf(c.Address), c.Transport, c.IP, c.App, c.Agent, c.Tag}
+	traits := clientTraits{host: hostOf(c.Address), transport: c.Transport, ip: c.IP, app: c.App, agent: c.Agent, tag: c.Tag}
+	if c.Transport == "" { // a connection can fetch a config before it has shown its account in a listen request
+		traits.account = c.Account
+	}
+	return traits
 }
 
 // hostKey identifies a host. A proxy reuses each connection for the long polls of many hosts, so the
 // connection's address alone does not identify them.
-type hostKey struct{ peer, ip, app string }
+type hostKey struct{ peer, ip, app, account string }
 
 func hostKeyOf(c *Client) hostKey {
 	if c.Transport != "" { // not long polling
 		return hostKey{peer: hostOf(c.Address)}
 	}
-	return hostKey{hostOf(c.Address), c.IP, c.App}
+	return hostKey{hostOf(c.Address), c.IP, c.App, c.Account}
 }
 
 func hostOf(address string) string {

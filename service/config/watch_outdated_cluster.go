@@ -21,9 +21,9 @@ const (
 
 // poller identifies a long-polling client on all nodes. Its connection does not, because a load
 // balancer can send each poll to another node.
-type poller struct{ IP, App, Agent, Tag string }
+type poller struct{ IP, App, Agent, Tag, Account string }
 
-func pollerOf(c *Client) poller { return poller{c.IP, c.App, c.Agent, c.Tag} }
+func pollerOf(c *Client) poller { return poller{c.IP, c.App, c.Agent, c.Tag, c.Account} }
 
 // pollersRequest requests the state of some clients of one config.
 type pollersRequest struct {
@@ -115,7 +115,7 @@ func (r lagReconciler) outdatedPollers() map[Key]map[poller][]rankedLag {
 			if all[k] == nil {
 				all[k] = map[poller][]rankedLag{}
 			}
-			p := poller{traits.ip, traits.app, traits.agent, traits.tag}
+			p := poller{traits.ip, traits.app, traits.agent, traits.tag, traits.account}
 			for e := similar.Front(); e != nil; e = e.Next() {
 				x, _ := e.Value.(*trackedLag)
 				rank := lagRank{Polled: x.polled, Since: x.Since.UnixNano(), Node: r.nodes.Self()}
@@ -134,7 +134,10 @@ func (r lagReconciler) localStates(requests []pollersRequest) [][]pollerState {
 		waiting, watchers := map[poller]*string{}, r.cache.WatchersOf(q.Key)
 		for j := range watchers {
 			if c := watchers[j].Client; c != nil && c.Transport == "" {
-				waiting[pollerOf(c)] = &watchers[j].MD5
+				p := pollerOf(c)
+				waiting[p] = &watchers[j].MD5
+				p.Account = "" // the previous release sends no account
+				waiting[p] = cmp.Or(waiting[p], &watchers[j].MD5)
 			}
 		}
 		out[i] = make([]pollerState, len(q.Pollers))

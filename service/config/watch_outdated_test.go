@@ -133,6 +133,17 @@ func TestLongPollersShareTheConnectionsOfAProxy(t *testing.T) {
 	}
 }
 
+func TestNeighborWithAnotherAccountDoesNotClearAnOutdatedPoller(t *testing.T) {
+	l := newLags()
+	as := func(account string) Client { return Client{Address: "127.0.0.1:1", IP: "127.0.0.2", Account: account} }
+	l.Told(as("billing"), Key{}, "old")
+	l.Told(as("orders"), Key{}, "old")
+	l.Caught(as("orders"), Key{})
+	if got := l.Of(Key{}); len(got) != 1 || got[0].Client.Account != "billing" {
+		t.Errorf("outdated clients: %v, want only billing", got)
+	}
+}
+
 // A scan made each operation hundreds of times slower. The fastest of many short runs does not
 // depend on the machine's load.
 func TestFullLagTableStaysFast(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strconv"
 	"sync"
 	"time"
 
@@ -73,7 +74,7 @@ func (a *fleetApp) work(ctx context.Context) {
 		return
 	}
 	service := "DEFAULT_GROUP@@" + a.name
-	instance := []string{"serviceName", service, "ip", a.host, "port", fmt.Sprint(a.port)}
+	instance := []string{"serviceName", service, "ip", a.host, "port", strconv.Itoa(a.port)}
 	if !a.isRegistered {
 		a.mustSend(ctx, http.MethodGet, "/v1/cs/configs", "group", "DEFAULT_GROUP", "dataId", a.name)
 		a.mustSend(ctx, http.MethodPost, "/v1/ns/instance", instance...)

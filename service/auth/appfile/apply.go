@@ -67,7 +67,7 @@ func NewPlan(ctx context.Context, s *auth.Service, applications []auth.Applicati
 		}
 	}
 	p.Digest = hex.EncodeToString(digest.Sum(nil))
-	if p.err != nil || len(p.Changes) == 0 {
+	if len(p.Problems) > 0 || len(p.Changes) == 0 {
 		return p, nil
 	}
 	p.err = s.CheckAccessChange(ctx, access)

@@ -1,8 +1,8 @@
 package appfile
 
 import (
-	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -112,7 +112,8 @@ func TestTextOfClientsStaysText(t *testing.T) {
 func TestUnusedPermissionsAreDroppedOnlyOnCompleteData(t *testing.T) {
 	const permissions = "prod:*:config/a*=rw prod:*:config/old=r prod:*:discovery/*=r"
 	uses := []auth.Use{
-		{Resource: config("a1"), Action: auth.Read, Allowed: 1}, {Resource: discovery("pay"), Action: auth.Read, Allowed: 1},
+		{Resource: config("a1"), Action: auth.Read, Allowed: 1},
+		{Resource: discovery("pay"), Action: auth.Read, Allowed: 1},
 		{Resource: config("old"), Action: auth.Read, Denied: 1},
 	}
 	const marked = `
@@ -158,7 +159,7 @@ func TestPermissionsForNacos(t *testing.T) {
 func TestExportStaysWithinTheLimitOfPermissions(t *testing.T) {
 	var uses []auth.Use
 	for i := range maxPermissions {
-		uses = append(uses, observed(config(fmt.Sprint(i)), auth.Read))
+		uses = append(uses, observed(config(strconv.Itoa(i)), auth.Read))
 	}
 	text, file := export(t, ordersFacts("z:*:*=r", uses...), Options{Observed: true})
 	if got := file.Applications[0].Permissions; len(got) != maxPermissions || got[len(got)-1].Resource != "z:*:*" || strings.Count(text, "exceeds the limit") != 1 {
@@ -169,7 +170,14 @@ func TestExportStaysWithinTheLimitOfPermissions(t *testing.T) {
 func TestProposedNames(t *testing.T) {
 	f := ordersFacts("")
 	f.clients.Items = []Client{
-		{App: "orders", IP: "10.0.0.1"}, {App: "Orders"}, {App: "ann"}, {App: "a b"}, {App: "a-b"}, {App: "null"}, {App: "007"}, {App: "订单"},
+		{App: "orders", IP: "10.0.0.1"},
+		{App: "Orders"},
+		{App: "ann"},
+		{App: "a b"},
+		{App: "a-b"},
+		{App: "null"},
+		{App: "007"},
+		{App: "订单"},
 		{App: "pay", Registers: []auth.Resource{discovery("ignored")}},
 		{Registers: []auth.Resource{discovery("stock"), discovery("cart"), discovery("providers:Stock::")}},
 		{IP: "10.0.0.9", Agent: "curl", Examples: []auth.Permission{{Resource: "prod:G:config/report", Action: "r"}}},

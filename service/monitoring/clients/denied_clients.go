@@ -148,8 +148,7 @@ func (c *collector) describeDenials(observed bool, namespaceIDs map[string]strin
 
 func (c *collector) describeDenial(e *deniedAttempt, id inventory.Identity, namespaceIDs map[string]string) describedDenial {
 	const nsPerMs = int64(time.Millisecond)
-	d := describedDenial{client: id}
-	d.Denial = Denial{Action: string(e.Action), At: e.Last / nsPerMs, Observed: e.Observed, since: e.First / nsPerMs, ongoing: e.isOngoing()}
+	d := describedDenial{client: id, Action: string(e.Action), At: e.Last / nsPerMs, Observed: e.Observed, since: e.First / nsPerMs, ongoing: e.isOngoing()}
 	target := e.Resource // the resource that the viewer must be able to see
 	if target.Kind == auth.Discovery {
 		target.Kind = auth.Naming
