@@ -1,19 +1,16 @@
 package middleware
 
 import (
-	"strings"
-
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
 // channel returns how q arrived, for the record of what its account uses.
 func (q *Request) channel() auth.Channel {
-	agent := q.Header("User-Agent")
 	return auth.Channel{
 		Management: q.access.Class == Management,
 		LongPoll:   q.access.Each && q.access.Class == Client && q.access.Resource == ConfigResource,
-		Console:    q.Header(consoleHeader) == "1" || (strings.HasPrefix(agent, "Mozilla/") && !strings.Contains(agent, "PowerShell/")),
+		Console:    q.Header(consoleHeader) == "1" || q.isBrowser(),
 	}
 }
 

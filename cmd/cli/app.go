@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"flag"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -170,13 +171,26 @@ func withAppHint(c *Call, err error) error {
 	case e.Key == "rotation_open":
 		return Exitf(ExitConflict, `%s (run "pharos app rotate %s" with --finish or --cancel)`, e.Msg, c.Args[0])
 	case e.Key == auth.KeyAccessInUse && c.command.Name == "user password":
-		return Exitf(ExitConflict, `%s (add --force; or, to change it without an outage, make the user an application with "pharos app create %s --from-user" if necessary, and run "pharos app rotate %[2]s")`, e.Msg, c.Args[0])
+		return withRotationHint(c.Args[0], e)
 	case e.Key == "password_in_use":
 		return Exitf(ExitConflict, "%s, or add --force to cut the clients off", e.Msg)
 	case e.Param("reason") == "missing" && c.command.Name != "app create": // not ErrNotFound, which would make set create the application
 		return Exitf(ExitNotFound, `%s; run "pharos app list" to list applications, or "pharos app create" to create one`, e.Msg)
 	}
 	return err
+}
+
+// withRotationHint says how to change the password of a user whose clients a new one would cut off.
+func withRotationHint(name string, refusal *client.Error) error {
+	var accounts []struct{ Kind string }
+	if json.Unmarshal([]byte(refusal.Param("clients")), &accounts) != nil || len(accounts) == 0 {
+		return refusal
+	}
+	convert := fmt.Sprintf(`"pharos app create %s --from-user", and then `, name)
+	if accounts[0].Kind == "application" {
+		convert = ""
+	}
+	return Exitf(ExitConflict, `%s (add --force; or, to avoid an outage, run %s"pharos app rotate %s")`, refusal.Msg, convert, name)
 }
 
 func getApp(ctx context.Context, c *Call) error {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/base/inventory"
 )
 
 // listedListener is a row of "config listeners". Only an outdated listener has a HeldVersion.
@@ -40,7 +41,7 @@ func listConfigListeners(ctx context.Context, c *Call) error {
 	})
 	return Table(c, rows, "CLIENT\tACCOUNT\tAPP\tVERSION\tSTATE", func(l listedListener) []any {
 		_, wasLookedUp := held[l.MD5]
-		return []any{l.IP, cmp.Or(l.Account, "-"), cmp.Or(l.App, "-"), l.describeVersion(wasLookedUp), listenerState(l.RolloutListener)}
+		return []any{l.IP, cmp.Or(l.Account, "-"), cmp.Or(inventory.AppName(l.App), "-"), l.describeVersion(wasLookedUp), listenerState(l.RolloutListener)}
 	})
 }
 

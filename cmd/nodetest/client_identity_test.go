@@ -205,6 +205,33 @@ func TestJobStaysListedWithoutItsNeighborAndAcrossARestart(t *testing.T) {
 	})
 }
 
+func TestJobLeavesTheListWhenItLogsInAtAnotherNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l, admin := startObserving(t, 3)
+		nightly := addAccount(t, l.Nodes[0], admin, "nightly", ":*:*", "r")
+		read := func(m *nodetest.Member, agent, dataID, token string) {
+			callFromSharedHost(m, http.MethodGet, "/v1/cs/configs", query("group", "g", "dataId", dataID), agent, token)
+		}
+		read(l.Nodes[0], "job/1", "report", "")
+		read(l.Nodes[0], "job/1", "another script", "")
+		read(l.Nodes[0], "neighbor/1", "report", "")
+		time.Sleep(5 * time.Second)
+		read(l.Nodes[1], "job/1", "report", nightly)
+		time.Sleep(15 * time.Second)
+		var listed []string
+		for _, c := range fullClientList(t, l.Nodes[2], admin, "denied", "true").PageItems {
+			for _, d := range c.Denials {
+				if c.IP == sharedHost {
+					listed = append(listed, d.Agent+" "+d.Resource)
+				}
+			}
+		}
+		slices.Sort(listed)
+		st.Equal(t, "denials", listed, []string{"job/1 public:g:config/another script", "neighbor/1 public:g:config/report"})
+	})
+}
+
 func TestFullClientListIsOnePage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -53,7 +53,13 @@ func (h *applicationFileHandlers) anonymousClients(q *middleware.Request) appfil
 	for _, c := range found.Clients {
 		client := appfile.Client{App: c.App, IP: c.IP, Agent: c.Agent, Registers: c.Registers, Seen: c.Seen}
 		for _, d := range c.Examples {
-			if d.Resource != "" {
+			switch {
+			case d.Resource == "": // hidden from the caller
+			case d.IsLogin():
+				client.Failures = append(client.Failures, d.Describe())
+			case d.IsLongPoll():
+				client.LongPolls = true
+			default:
 				client.Examples = append(client.Examples, auth.Permission{Resource: d.Resource, Action: d.Action})
 			}
 		}

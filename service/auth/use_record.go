@@ -210,3 +210,36 @@ func (s *Service) removeExpiredUses(ctx context.Context) {
 		}
 	}
 }
+
+// LoggedInRequests tells which requests clients have sent with a password, to any node. It knows the last
+// client of each account, as stored.
+type LoggedInRequests map[Source]map[string][]Use // by client and account
+
+// LoggedInRequests reads the stored uses. It performs no I/O.
+func (s *Service) LoggedInRequests() LoggedInRequests {
+	all := LoggedInRequests{}
+	for _, key := range s.storedUses.keys() {
+		a := s.storedUses.get(key)
+		if a == nil || a.Client.Address == "" {
+			continue
+		}
+		if all[a.Client] == nil {
+			all[a.Client] = map[string][]Use{}
+		}
+		all[a.Client][key] = a.Uses
+	}
+	return all
+}
+
+// Include reports whether a client has requested action on r after the given time. Unless account is empty,
+// only that account's requests count.
+func (l LoggedInRequests) Include(from Source, account string, r Resource, action Action, after time.Time) bool {
+	r.Namespace = canonicalNamespace(r.Namespace)
+	matches := func(u Use) bool { return u.Resource == r && u.Action == action && u.Last() > after.UnixMilli() }
+	for name, uses := range l[Source{Address: sourceText(from.Address), Client: sourceText(from.Client)}] {
+		if (account == "" || account == name) && slices.ContainsFunc(uses, matches) {
+			return true
+		}
+	}
+	return false
+}

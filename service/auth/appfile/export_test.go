@@ -156,6 +156,21 @@ func TestPermissionsForNacos(t *testing.T) {
 	expectPermissions(t, ordersFacts("", poll), Options{Nacos: true}, "") // only --observed grants a use
 }
 
+func TestDroppingUnusedPermissionsUndoesThoseForNacos(t *testing.T) {
+	poll := auth.Use{Resource: config("own"), Action: auth.Read, LongPoll: true, Allowed: 1}
+	registration := auth.Use{Resource: discovery("orders"), Action: auth.Write, Allowed: 1}
+	const forNacos = ":*:config/*=r prod:*:config/*=r prod:G:config/own=r prod:G:discovery/orders=w prod:G:naming/orders=w"
+	expectPermissions(t, ordersFacts(forNacos, poll, registration), Options{Observed: true, DropUnused: true}, `
+- 'prod:G:config/own=r'
+- 'prod:G:discovery/orders=w'`)
+	expectPermissions(t, ordersFacts(forNacos, poll, registration), Options{Observed: true, DropUnused: true, Nacos: true}, `
+- ':*:config/*=r' # for 1.x long polls on Nacos
+- 'prod:*:config/*=r' # for listening on Nacos
+- 'prod:G:config/own=r'
+- 'prod:G:discovery/orders=w'
+- 'prod:G:naming/orders=w' # for Nacos`)
+}
+
 func TestExportStaysWithinTheLimitOfPermissions(t *testing.T) {
 	var uses []auth.Use
 	for i := range maxPermissions {
@@ -181,6 +196,7 @@ func TestProposedNames(t *testing.T) {
 		{App: "pay", Registers: []auth.Resource{discovery("ignored")}},
 		{Registers: []auth.Resource{discovery("stock"), discovery("cart"), discovery("providers:Stock::")}},
 		{IP: "10.0.0.9", Agent: "curl", Examples: []auth.Permission{{Resource: "prod:G:config/report", Action: "r"}}},
+		{IP: "10.0.0.1", Agent: "Java/25", LongPolls: true, Failures: []string{"failed login as orders"}},
 	}
 	text, file := export(t, f, Options{Observed: true})
 	var names []string
@@ -192,6 +208,7 @@ func TestProposedNames(t *testing.T) {
 	}
 	for _, want := range []string{
 		`"orders" still have no valid credentials, at 10.0.0.1.`, `# - 10.0.0.9, "curl", last seen 1970-01-01, uses 'prod:G:config/report=r'`,
+		"probably part of it.\n  # - 10.0.0.1, \"Java/25\", last seen 1970-01-01, failed login as orders\n  # These clients have no",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %s in:\n%s", want, text)

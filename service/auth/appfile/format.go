@@ -13,9 +13,10 @@ import (
 
 // document is an application file with its comments.
 type document struct {
-	warnings []string
-	entries  map[string]*entry // by application name
-	clients  []string          // describes the clients for which no application was proposed
+	warnings  []string
+	entries   map[string]*entry // by application name
+	clients   []string          // describes the clients for which no application was proposed
+	listeners []string          // the same for those that are probably part of a proposed application
 }
 
 // entry is one application of a document.
@@ -54,6 +55,10 @@ func (d *document) String() string {
 				writeComments(&b, "      ", "- "+formatPermission(p)+" # "+e.withheld[p])
 			}
 		}
+	}
+	if len(d.listeners) > 0 {
+		writeComments(&b, "  ", "These clients listen to configs at the address of an application above, so they are probably part of it.")
+		writeComments(&b, "  ", d.listeners...)
 	}
 	if len(d.clients) > 0 {
 		writeComments(&b, "  ", "These clients have no credentials, report no name and register no service.",

@@ -30,13 +30,21 @@ func covers(p auth.Permission, u *auth.Use) bool {
 // wasServed reports whether the server has ever let a request through.
 func wasServed(u *auth.Use) bool { return max(u.Allowed, u.Observed) > 0 }
 
+// hasNarrowest reports whether the application has the narrowest permission for u, and that is not p.
+func (e *entry) hasNarrowest(u *auth.Use, p auth.Permission) bool {
+	narrowest := u.Permission()
+	_, hasAction := e.granted[narrowest]
+	_, hasBoth := e.granted[auth.Permission{Resource: narrowest.Resource, Action: auth.ReadWrite}]
+	return narrowest.Resource != p.Resource && (hasAction || hasBoth)
+}
+
 // markUnused marks the permissions that no served request needed, or removes them if drop is true. For the
-// action rw, it does so for each half.
+// action rw, it does so for each half. A request that has its narrowest permission needs no wider one.
 func (e *entry) markUnused(uses []auth.Use, drop bool) {
 	for _, p := range slices.SortedFunc(maps.Keys(e.granted), comparePermissions) {
 		var reads, writes bool
 		for i := range uses {
-			if u := &uses[i]; wasServed(u) && covers(p, u) {
+			if u := &uses[i]; wasServed(u) && covers(p, u) && !e.hasNarrowest(u, p) {
 				reads, writes = reads || u.Action == auth.Read, writes || u.Action != auth.Read
 			}
 		}

@@ -24,24 +24,15 @@ type Client struct {
 	App, IP, Agent string // App is empty if the client reports no name
 	Registers      []auth.Resource
 	Examples       []auth.Permission // what some of its other requests need
+	LongPolls      bool              // it listens to configs as a 1.x SDK does
+	Failures       []string          // describes its failed logins
 	Seen           int64             // Unix milliseconds
 }
 
 // proposeApplications adds an application for each name that clients report or, failing that, for each
 // service that they register. It grants nothing, because anybody can send any name.
 func (d *document) proposeApplications(clients []Client, reserve func(name string) bool) {
-	byName := map[string][]*Client{}
-	for i := range clients {
-		names := clients[i].names()
-		for _, name := range names {
-			byName[name] = append(byName[name], &clients[i])
-		}
-		if len(names) == 0 {
-			d.clients = append(d.clients, clients[i].describe())
-		}
-	}
-	slices.Sort(d.clients)
-	d.clients = slices.Compact(d.clients)
+	byName := d.groupByName(clients)
 
 	// A valid name goes first, so that no other name is mapped to it.
 	var valid, others []string
@@ -66,6 +57,30 @@ func (d *document) proposeApplications(clients []Client, reserve func(name strin
 		}
 		assigned[name], d.entries[name].notes = true, append(d.entries[name].notes, note)
 	}
+}
+
+// groupByName returns the clients by their names, and lists the others in the document.
+func (d *document) groupByName(clients []Client) map[string][]*Client {
+	byName, hasNamedClient := map[string][]*Client{}, map[string]bool{}
+	var unnamed []*Client
+	for i := range clients {
+		c, names := &clients[i], clients[i].names()
+		for _, name := range names {
+			byName[name], hasNamedClient[c.IP] = append(byName[name], c), true
+		}
+		if len(names) == 0 {
+			unnamed = append(unnamed, c)
+		}
+	}
+	for _, c := range unnamed {
+		if c.LongPolls && hasNamedClient[c.IP] { // the config client of the Java SDK 1.x has a user agent of its own
+			d.listeners = append(d.listeners, c.describe())
+		} else {
+			d.clients = append(d.clients, c.describe())
+		}
+	}
+	d.clients, d.listeners = slices.Compact(slices.Sorted(slices.Values(d.clients))), slices.Compact(slices.Sorted(slices.Values(d.listeners)))
+	return byName
 }
 
 // chooseName returns the first application name for a reported name that isUsable accepts, or "".
@@ -127,7 +142,7 @@ func (c *Client) describe() string {
 	if len(needs) > 0 {
 		line += ", uses " + abbreviate(needs)
 	}
-	return line
+	return strings.Join(append([]string{line}, c.Failures...), ", ")
 }
 
 func listAddresses(clients []*Client) string {

@@ -58,9 +58,19 @@ func (a *AnonymousClient) add(x *AnonymousClient) {
 			a.Registers = append(a.Registers, r)
 		}
 	}
-	if len(a.Examples) < maxExamples {
-		a.Examples = append(a.Examples, x.Examples...)
+	for _, d := range x.Examples {
+		if len(a.Examples) < maxExamples || d.IsLogin() || d.IsLongPoll() { // these tell what the client is
+			a.Examples = append(a.Examples, d)
+		}
 	}
+}
+
+// IsLogin reports whether d is a failed login.
+func (d *Denial) IsLogin() bool { return d.Resource == loginResource }
+
+// IsLongPoll reports whether d is a long poll without valid credentials, whose configs are not checked.
+func (d *Denial) IsLongPoll() bool {
+	return d.User == "" && d.Endpoint == "" && d.Action == string(auth.Read) && strings.HasSuffix(d.Resource, ":*:"+auth.Config+"/*")
 }
 
 // registeredService returns the service of a denied registration or heartbeat.

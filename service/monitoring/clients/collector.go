@@ -36,6 +36,7 @@ type collector struct {
 	parts    map[partKey]*Client
 	conns    map[string]*nodes.Client // gRPC connections, keyed by both ID and socket address
 	services map[naming.Key]*serviceState
+	loggedIn auth.LoggedInRequests // read when it is first needed
 }
 
 // partKey identifies a partial record.

@@ -139,7 +139,7 @@ func (c *collector) describeDenials(observed bool, namespaceIDs map[string]strin
 	all := c.Denials.recent(observed)
 	for i := range all {
 		e := &all[i]
-		if id, ok := c.identifySender(e); ok && c.includesIP(id.IP) && !c.isResolved(e) {
+		if id, ok := c.identifySender(e); ok && c.includesIP(id.IP) && !c.isResolved(e) && !c.wasRepeatedWithLogin(e, id) {
 			out = append(out, c.describeDenial(e, id, namespaceIDs))
 		}
 	}
@@ -183,6 +183,18 @@ func (c *collector) isResolved(e *deniedAttempt) bool {
 		return false
 	}
 	return c.Auth.Authorize(e.User, e.Resource, e.Action) == nil || (e.Observed && e.Connection == "" && !c.Auth.Exists(e.User))
+}
+
+// wasRepeatedWithLogin reports whether the sender of a single request without credentials has since sent it
+// to some node with a password. Only the node that gets such a request removes its own entry.
+func (c *collector) wasRepeatedWithLogin(e *deniedAttempt, id inventory.Identity) bool {
+	if e.User != "" || e.Connection != "" || e.StandsIn || !e.lastsADay() {
+		return false
+	}
+	if c.loggedIn == nil {
+		c.loggedIn = c.Auth.LoggedInRequests()
+	}
+	return c.loggedIn.Include(auth.Source{Address: id.IP, Client: e.Agent}, id.App, e.Resource, e.Action, time.Unix(0, e.Last))
 }
 
 // PermissionName returns r as Denial.Resource spells it.
