@@ -77,12 +77,14 @@ func TestBalanceAndMove(t *testing.T) {
 			servicetest.Equal(t, "move", redirected(), []string{x.id + " " + x.want})
 		}
 		c.Nodes[0].Register(servicetest.Service("dev", "orders"), "10.1.0.1")
+		_, err := s.Move(ctx, "z", "")
+		servicetest.Refused(t, "unknown client", err, service.NotFound)
 		c.Nodes[2].Stop()
 		for name, x := range map[string]struct {
 			id, target string
 			code       service.Code
 		}{
-			"unknown client":  {"z", "", service.NotFound},
+			"of a lost node":  {"l", "", service.Unavailable},
 			"HTTP client":     {"10.1.0.1:80#true", "", service.BadParam},
 			"to its own node": {"a", "10.0.0.0:8848", service.BadParam},
 			"to a lost node":  {"a", "10.0.0.2:8848", service.BadParam},
