@@ -129,7 +129,7 @@ var examples = map[string]string{
 	"app edit":         "pharos app edit orders",
 	"app diff":         "pharos app diff orders orders.yaml",
 	"app export":       "pharos app export > applications.yaml\npharos app export --observed > applications.yaml",
-	"app apply":        "pharos app apply applications.yaml --dry-run\npharos app apply applications.yaml --passwords ~/passwords.txt",
+	"app apply":        "pharos app apply applications.yaml --passwords ~/passwords.txt --dry-run",
 	"app rotate":       "pharos app rotate orders\npharos app rotate orders --finish",
 	"app delete":       "pharos app delete orders",
 	"user list":        "pharos user list",
