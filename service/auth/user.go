@@ -239,6 +239,19 @@ func (s *Service) advanceCutoff(ctx context.Context, name string) error {
 // AdminRole; see [Service.AppointAdmin].
 func (s *Service) AddRole(ctx context.Context, role, user string) error {
 	s.Fresh(ctx, 0) // the checks below use local data
+	if err := s.checkAssignment(role, user); err != nil {
+		return err
+	}
+	err := s.commit(ctx, persistence.AddRole{Role: role, User: user})
+	if errors.Is(err, persistence.ErrExists) {
+		return service.Errorf(service.BadParam, "user '%s' already bound to the role '%s'!", user, role).
+			Because("role_assigned", "name", user, "role", role).At("username")
+	}
+	return translateDBError(err)
+}
+
+// checkAssignment returns an error if AddRole cannot assign role to user.
+func (s *Service) checkAssignment(role, user string) error {
 	switch {
 	case role == AdminRole:
 		return service.Errorf(service.BadParam, "role '%s' is not permitted to create!", AdminRole).Because("reserved", "name", AdminRole).At("role")
@@ -247,12 +260,7 @@ func (s *Service) AddRole(ctx context.Context, role, user string) error {
 	case !s.mayHaveRoles(user), Person(user) != user && s.hashOf(user) == "": // a named token has a scope instead of roles
 		return service.Errorf(service.BadParam, "user '%s' not found!", user).Because("user_missing", "name", user).At("username")
 	}
-	err := s.commit(ctx, persistence.AddRole{Role: role, User: user})
-	if errors.Is(err, persistence.ErrExists) {
-		return service.Errorf(service.BadParam, "user '%s' already bound to the role '%s'!", user, role).
-			Because("role_assigned", "name", user, "role", role).At("username")
-	}
-	return translateDBError(err)
+	return nil
 }
 
 // mayHaveRoles reports whether user exists, or is a possible name of an external user or group.

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -21,7 +22,7 @@ type RoleChange struct {
 // that both sets of roles allow is never denied. If a write fails, it undoes the earlier ones.
 func (s *Service) ChangeRoles(ctx context.Context, viewer Viewer, c RoleChange) error {
 	s.Fresh(ctx, 0) // the checks below use local data
-	if err := c.check(viewer); err != nil {
+	if err := s.checkRoleChange(viewer, &c); err != nil {
 		return err
 	}
 	ops := s.roleOps(&c)
@@ -42,7 +43,7 @@ func (s *Service) ChangeRoles(ctx context.Context, viewer Viewer, c RoleChange) 
 	return nil
 }
 
-func (c *RoleChange) check(viewer Viewer) error {
+func (s *Service) checkRoleChange(viewer Viewer, c *RoleChange) error {
 	if max(len(c.Add), len(c.Remove)) > maxRolesPerChange {
 		return service.Errorf(service.BadParam, "each list is limited to %d roles; send the remaining roles in another request", maxRolesPerChange).
 			Because("too_many_items", "limit", maxRolesPerChange)
@@ -51,7 +52,7 @@ func (c *RoleChange) check(viewer Viewer) error {
 		if slices.Contains(c.Remove, role) {
 			return service.Errorf(service.BadParam, "role %.60q cannot be both added and removed", role).Because("listed_twice")
 		}
-		if err := viewer.MayStaff(role); err != nil {
+		if err := cmp.Or(viewer.MayStaff(role), s.checkAssignment(role, c.User)); err != nil {
 			return err
 		}
 	}
