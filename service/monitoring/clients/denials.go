@@ -2,7 +2,6 @@ package clients
 
 import (
 	"hash/maphash"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -29,13 +28,6 @@ const (
 	filterBuckets = 4096
 	sweepInterval = 10 * time.Second
 )
-
-// senderDenials holds the denials of one Sender.
-type senderDenials struct {
-	sender  Sender // owns its strings
-	entries []deniedAttempt
-	polls   bool // the sender has listened, subscribed or sent heartbeats
-}
 
 // Denials remembers the client requests that this node has denied, or would deny if it enforced
 // authentication.
@@ -100,11 +92,12 @@ func (d *Denials) record(a *Attempt, reason Reason, now int64) *deniedAttempt {
 		s = &senderDenials{sender: a.clone()} // the strings share memory with the request
 	}
 	s.polls = s.polls || a.Polls
-	for i := range s.entries {
-		if e := &s.entries[i]; e.isFor(a) && e.User == a.User && e.Observed == a.Observed && !e.isExpired(now) {
-			d.update(e, a, reason, now)
-			return e
-		}
+	isSame := func(e *deniedAttempt) bool {
+		return e.isFor(a) && e.User == a.User && e.Observed == a.Observed && !e.isExpired(now)
+	}
+	if e := s.find(a.Resource.Name, isSame); e != nil {
+		d.update(s, e, a, reason, now)
+		return e
 	}
 	added := deniedAttempt{Attempt: *a, Reason: reason, First: now, Last: now, Count: 1}
 	if standIn, fits := d.findRoom(s, &added); !fits {
@@ -113,20 +106,19 @@ func (d *Denials) record(a *Attempt, reason Reason, now int64) *deniedAttempt {
 	d.remove(s, func(e *deniedAttempt) bool { return e.isExpired(now) })
 	added.Sender = s.sender
 	added.cloneStrings()
-	s.entries = append(s.entries, added)
 	d.senders[s.sender.key()] = s
 	d.count(&added, 1)
-	return &s.entries[len(s.entries)-1]
+	return s.add(&added)
 }
 
-// update records that e was denied again.
-func (d *Denials) update(e *deniedAttempt, a *Attempt, reason Reason, now int64) {
+// update records that e, an entry of s, was denied again.
+func (d *Denials) update(s *senderDenials, e *deniedAttempt, a *Attempt, reason Reason, now int64) {
 	if e.Resource.Namespace != a.Resource.Namespace || e.Login != a.Login {
 		e.Resource.Namespace, e.Login = strings.Clone(a.Resource.Namespace), strings.Clone(a.Login)
 	}
 	if a.Polls && !e.Polls && !e.StandsIn { // a registration is followed by heartbeats
 		d.unsaved = d.unsaved || e.lastsADay()
-		e.Polls = true
+		e.Polls, s.counts = true, nil // the entry may change its class
 	}
 	e.Reason = reason
 	e.repeat(now)
@@ -167,13 +159,7 @@ func (d *Denials) findRoom(s *senderDenials, added *deniedAttempt) (standIn *den
 	case added.User != "":
 		limit = maxExamples
 	}
-	similar := 0
-	for i := range s.entries {
-		if e := &s.entries[i]; e.class() == class && !e.isExpired(added.Last) {
-			similar++
-			standIn = e
-		}
-	}
+	similar, standIn := s.countSimilar(class, added.Last)
 	isFirstOfConnection := added.Connection != "" && len(s.entries) == 0 // the number of connections is already limited
 	if isFirstOfConnection || (similar < limit && used < capacity) {
 		return nil, true
@@ -205,7 +191,7 @@ func (d *Denials) remove(s *senderDenials, matches func(*deniedAttempt) bool) {
 	for i := len(s.entries) - 1; i >= 0; i-- {
 		if matches(&s.entries[i]) {
 			d.count(&s.entries[i], -1)
-			s.entries = slices.Delete(s.entries, i, i+1)
+			s.delete(i)
 		}
 	}
 	if len(s.entries) == 0 {
@@ -213,12 +199,17 @@ func (d *Denials) remove(s *senderDenials, matches func(*deniedAttempt) bool) {
 	}
 }
 
-// clear deletes the matching entries of the sender of a, including those of its earlier connections.
-// The caller must hold d.mu.
+// clear deletes the matching entries for the resource of a from its sender, including those of its earlier
+// connections. The caller must hold d.mu.
 func (d *Denials) clear(a *Attempt, matches func(*deniedAttempt) bool) {
-	d.remove(d.senders[a.key()], matches)
+	clearSender := func(s *senderDenials) {
+		if s.find(a.Resource.Name, matches) != nil {
+			d.remove(s, matches)
+		}
+	}
+	clearSender(d.senders[a.key()])
 	if a.Connection != "" {
-		d.remove(d.senders[a.withoutConnection()], matches)
+		clearSender(d.senders[a.withoutConnection()])
 	}
 }
 
@@ -237,7 +228,7 @@ func (d *Denials) ClearAnonymousReads(sender *Sender) {
 	a.normalize()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.clear(&a, func(e *deniedAttempt) bool { return e.Observed && !e.Polls && e.User == "" && e.Action == auth.Read })
+	d.remove(d.senders[a.key()], func(e *deniedAttempt) bool { return e.Observed && !e.Polls && e.User == "" && e.Action == auth.Read })
 }
 
 func (d *Denials) sweepIfDue(now int64) {
