@@ -71,7 +71,7 @@ test('the readers of a leaked password are listed, and the password is replaced 
   await page.getByLabel('Value contains').fill(leaked);
   await page.keyboard.press('Enter');
   await page.getByText('11 matches in 6 configs across 3 namespaces').waitFor();
-  await page.getByRole('list', { name: 'Used by' }).getByText('127.0.0.1').waitFor();
+  await page.getByRole('list', { name: 'Used by' }).getByRole('listitem').filter({ hasText: /^nacos.*127\.0\.0\.1/ }).waitFor();
   await page.getByLabel('Replace with').fill(fresh);
   await inspect(page);
   await press(page, 'Review 11 changes');

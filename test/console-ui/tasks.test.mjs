@@ -122,7 +122,7 @@ test('2: find a leaked password and its readers, and replace it on one page, inc
   await find(page, 'Find and replace');
   await page.getByLabel('Value contains').fill(leaked);
   await page.keyboard.press('Enter');
-  for (const reader of ['web', 'batch']) await page.getByRole('list', { name: 'Used by' }).getByText(reader).first().waitFor();
+  for (const reader of ['web · 127.0.2.1', 'batch · 127.0.2.2']) await page.getByRole('list', { name: 'Used by' }).getByText(reader).first().waitFor();
   await page.getByLabel('Replace with').fill('n3w-secret');
   await press(page, 'Review 3 changes');
   await finish(dialog, 'Replace and submit');
@@ -199,12 +199,13 @@ test('6: find out on one page why a client lacks the new value', { skip }, async
     await dialog.getByText(answer).waitFor();
   };
   await follow(page.getByRole('main'), /^Clients\s*\d/);
-  await ask(/^cart.*Outdated/, 'was notified by');
+  await ask(/^li cart · 127\.0\.2\.3.*Outdated/, 'was notified by');
+  await dialog.getByText('li · cart · 127.0.2.3').waitFor();
   await press(dialog, 'Push again');
   await page.getByText(/1 client notified again/).waitFor();
   on.cart.signal('SIGCONT');
   await holds(on.cart, 'cart.yaml', /items: 20/);
-  for (const [name, answer] of [[/^batch.*In a rollout/, 'This client is in a rollout and receives'], [/^typo.*Config not found/, 'different suffix'], [/^lost.*Config not found/, 'This client uses the namespace production, which does not exist']]) {
+  for (const [name, answer] of [[/^li batch.*In a rollout/, 'This client is in a rollout and receives'], [/^li typo.*Config not found/, 'different suffix'], [/^nacos lost.*Config not found/, 'This client uses the namespace production, which does not exist']]) {
     await dialog.press('Escape');
     await ask(name, answer);
   }

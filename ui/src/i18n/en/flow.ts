@@ -103,6 +103,7 @@ export const flow = {
     usedBy: 'Used by',
     uses: 'Uses',
     inferred: 'inferred',
+    inferredCaller: 'The caller is inferred from its address.',
     more: (count: number) => `and ${n.format(count)} more`,
     focus: 'Focus',
     focusOn: (name: string) => `Focus on ${name}`,

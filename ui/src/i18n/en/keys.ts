@@ -36,6 +36,8 @@ export const byKey = {
     others: 'Others',
     listens: (count: number) => s(count, 'listener', 'listeners'),
     read: 'last used',
+    showAddresses: 'Show addresses',
+    addressesIncomplete: 'Some client addresses may be missing.',
     fixed: 'This match is not in a key’s value. Change it in the editor.',
     problems: {
       rights: 'You do not have permission to change this config.',

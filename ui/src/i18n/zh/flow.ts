@@ -94,6 +94,7 @@ export const flow: Pick<Dictionary, 'bulk' | 'activity' | 'topology'> = {
     usedBy: '被使用',
     uses: '使用',
     inferred: '推断',
+    inferredCaller: '调用方根据其地址推断得出。',
     more: (count) => `还有 ${count} 个`,
     focus: '聚焦',
     focusOn: (name) => `聚焦 ${name}`,

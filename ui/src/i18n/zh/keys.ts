@@ -33,6 +33,8 @@ export const byKey: Pick<Dictionary, 'byKey'> = {
     others: '其他',
     listens: (count) => `${count} 个客户端正在监听`,
     read: '最近使用于',
+    showAddresses: '显示地址',
+    addressesIncomplete: '部分客户端地址可能未列出。',
     fixed: '此处不是配置项的值，请在编辑器中修改。',
     problems: {
       rights: '您无权修改此配置。',

@@ -10,7 +10,7 @@ import { buttonLink, linkLook } from '../../ui/link';
 import { Loaded } from '../../ui/states';
 import { ConfigAnswer, ServiceAnswer } from './answers';
 import { DenialAnswer, DenialLine, ObservedLine } from './denial';
-import { addressOf, clientName, clientSearch, StateOf } from './parts';
+import { addressOf, clientLabel, clientSearch, StateOf } from './parts';
 
 /**
  * A button that opens a diagnosis. A healthy row has no button, but an open dialog stays when its row recovers.
@@ -59,7 +59,7 @@ export function ListenerState({ row }: { row: ClientConfig }) {
   const leftOut = rollouts?.some((one) => one.groupName === row.groupName && one.dataId === row.dataId);
   return (
     <Asked row={row}>
-      <Why about={joined(clientName(row), row.ip, row.dataId)} healthy={row.state === 'current' && !leftOut}>
+      <Why about={joined(clientLabel(row), row.dataId)} healthy={row.state === 'current' && !leftOut}>
         <ConfigAnswer row={row} />
       </Why>
     </Asked>
@@ -148,7 +148,7 @@ export function ClientState({ client }: { client: Client }) {
   return (
     <>
       <Asked row={client}>
-        <Why about={joined(clientName(client), client.ip)} healthy={client.state === 'ok'}>
+        <Why about={clientLabel(client)} healthy={client.state === 'ok'}>
           <ClientAnswers client={client} />
         </Why>
       </Asked>

@@ -40,22 +40,25 @@ export const clientSearch = (client: ClientIdentity) =>
   Object.fromEntries(Object.entries({ app: appOf(client), account: client.account, sender: client.sender }).filter(([, value]) => value));
 
 /** The name that the server gives a client. */
-export const clientName = (client: Named) => client.name || client.account || appOf(client);
+const clientName = (client: Named) => client.name || client.account || appOf(client);
+
+/** Describes a client in one line. The application name and the address tell apart the clients that share an account. */
+export const clientLabel = (client: Named) => [...new Set([clientName(client), appOf(client), client.ip])].filter(Boolean).join(' · ');
 
 /**
  * Links to a client by name, above its address and any differing application name. A client without a name is shown by
- * address.
+ * address. ns defaults to the namespace of the current page.
  */
-export function ClientLink({ client }: { client: Named }) {
+export function ClientLink({ client, ns }: { client: Named; ns?: string }) {
   const t = useT();
   const name = clientName(client);
-  const { ns } = usePath();
+  const path = usePath();
   const app = appOf(client);
   return (
     <span className="block min-w-24 wrap-anywhere">
       <Link
         to="/ns/$ns/clients/$name"
-        params={{ ns, name: client.ip }}
+        params={{ ns: ns ?? path.ns, name: client.ip }}
         search={clientSearch(client)}
         className={`${linkLook} ${name ? 'font-medium' : 'font-mono text-xs'}`}
       >

@@ -1,12 +1,11 @@
-import { useState } from 'react';
 import type { Match } from '../../api/keys';
 import { useNamespaceNames } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { Checkbox } from '../../ui/choice';
-import { ConfigLink, linkLook, ServiceLink } from '../../ui/link';
+import { ConfigLink } from '../../ui/link';
 import { Card } from '../../ui/page';
-import { Time } from '../../ui/time';
 import { configOf, CopyName, grouped, NamespaceName, Snippet } from './parts';
+import { Users } from './users';
 
 export const idOf = (match: Match, hit: number) => `${configOf(match)} ${match.grayName} ${hit}`;
 
@@ -16,48 +15,6 @@ export const openHits = (matches: Match[]) => matches.flatMap((match) => match.h
 interface Choice {
   chosen: ReadonlySet<string>;
   onChoose: (ids: string[], on: boolean) => void;
-}
-
-const firstUsers = 4;
-
-function Users({ usedBy }: Pick<Match, 'usedBy'>) {
-  const t = useT();
-  const [all, setAll] = useState(false);
-  if (!usedBy.total) return <p className="text-xs text-fg-3">{t.byKey.unused}</p>;
-  const rows = all ? usedBy.rows : usedBy.rows.slice(0, firstUsers);
-  return (
-    <ul aria-label={t.byKey.usedBy} className="flex flex-col gap-0.5 text-xs">
-      {rows.map(({ from, clients, lastSeen }) => (
-        <li key={JSON.stringify(from)} className="wrap-anywhere">
-          {from.kind === 'service' ? (
-            <ServiceLink ns={from.namespaceId!} group={from.groupName!} service={from.name} className="underline" />
-          ) : (
-            <span className="font-medium">{from.name || t.byKey.others}</span>
-          )}{' '}
-          <span className="text-fg-2">
-            {clients ? (
-              t.byKey.listens(clients)
-            ) : (
-              <>
-                {t.byKey.read} <Time at={lastSeen} />
-              </>
-            )}
-          </span>
-        </li>
-      ))}
-      {rows.length < usedBy.total && (
-        <li>
-          {all ? (
-            t.configs.andMore(usedBy.total - rows.length)
-          ) : (
-            <button type="button" onClick={() => setAll(true)} className={`${linkLook} min-h-6`}>
-              {t.configs.andMore(usedBy.total - rows.length)}
-            </button>
-          )}
-        </li>
-      )}
-    </ul>
-  );
 }
 
 function Hits({ match, alone, chosen, onChoose }: { match: Match; alone: boolean } & Choice) {
@@ -93,9 +50,13 @@ function Hits({ match, alone, chosen, onChoose }: { match: Match; alone: boolean
   });
 }
 
+// The number of configs whose clients load without a click. Each config needs a request to all nodes.
+const maxPreloaded = 20;
+
 /** Lists the matches by namespace and config, with the clients that use each config. */
 export function Matches({ items, ...choice }: { items: Match[] } & Choice) {
   const t = useT();
+  const preloaded = [...new Set(items.filter((match) => match.usedBy.total).map(configOf))].slice(0, maxPreloaded);
   return grouped(items, (match) => match.namespaceId).map(([ns, matches]) => {
     const open = openHits(matches);
     const count = open.filter((id) => choice.chosen.has(id)).length;
@@ -116,7 +77,7 @@ export function Matches({ items, ...choice }: { items: Match[] } & Choice) {
       >
         <ul className="divide-y divide-line">
           {grouped(matches, configOf).map(([name, copies]) => {
-            const { groupName, dataId, usedBy } = copies[0]!;
+            const { groupName, dataId } = copies[0]!;
             const line = copies.find((copy) => !copy.grayName)?.hits[0]?.line;
             return (
               <li key={name} className="gutter grid gap-x-6 gap-y-2 py-2.5 md:grid-cols-[minmax(0,1fr)_minmax(0,2fr)_minmax(0,1fr)]">
@@ -133,7 +94,7 @@ export function Matches({ items, ...choice }: { items: Match[] } & Choice) {
                   <span aria-hidden className="text-xs leading-5 text-fg-3">
                     {t.byKey.usedBy}
                   </span>
-                  <Users usedBy={usedBy} />
+                  <Users match={copies[0]!} preload={preloaded.includes(name)} />
                 </div>
               </li>
             );

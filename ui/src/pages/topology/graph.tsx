@@ -311,6 +311,7 @@ export function Graph({
                   {[
                     edge.denied && t.intentions.denied[edge.denied],
                     t.topology.edge(edge.subscribers),
+                    edge.inferred && t.topology.inferredCaller,
                     edge.lastSeen && t.usage.seen(edge.queries ?? 0, relative(edge.lastSeen)),
                   ]
                     .filter(Boolean)
