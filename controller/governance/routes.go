@@ -55,7 +55,7 @@ const safeParams = `
 func Routes(d Deps) []middleware.Route {
 	const get, put, del = http.MethodGet, http.MethodPut, http.MethodDelete
 	const base = "/v3/admin/governance"
-	a := &handlers{d, callers.New(d.Naming, d.Usage, d.Gate, d.Peers), live.NewSubscriptions(d.Naming, d.Peers, d.Auth)}
+	a := &handlers{d, callers.New(d.Naming, d.Usage, d.Gate, d.Peers), live.NewSubscriptions(d.Naming, d.Peers, d.Auth, d.Usage.MayRegister)}
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	each := middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, slices.Concat(

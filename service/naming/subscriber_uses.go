@@ -22,12 +22,14 @@ type Use struct {
 const maxOwnServices = 8
 
 // EachUse calls fn for each subscriber that Uses counts. poller is the client ID of an HTTP
-// subscriber, which is the same on every node that it polls, and "" for a connection.
-func (s *Service) EachUse(isVisible func(Key) bool, byAddress bool, fn func(u Use, poller string)) {
+// subscriber, which is the same on every node that it polls, and "" for a connection. A subscriber that
+// logs in is inferred to be the service at its IP only if mayRegister accepts its account for that service.
+func (s *Service) EachUse(isVisible func(Key) bool, mayRegister func(account string, k Key) bool, byAddress bool, fn func(u Use, poller string)) {
 	type pair struct {
-		c   *client
-		to  *Key
-		app string
+		c       *client
+		to      *Key
+		app     string
+		account string
 	}
 	var subs []pair
 	s.eachEntryIn(s.index.subscribed, func(e *entry) {
@@ -41,7 +43,7 @@ func (s *Service) EachUse(isVisible func(Key) bool, byAddress bool, fn func(u Us
 			if !seen[b.client] { // a client may subscribe with several cluster lists
 				seen[b.client] = true
 				o := b.options.Value()
-				subs = append(subs, pair{b.client, &e.key, cmp.Or(inventory.AppName(o.app), o.caller.User)})
+				subs = append(subs, pair{b.client, &e.key, inventory.AppName(o.app), o.caller.User})
 			}
 		}
 	})
@@ -74,7 +76,11 @@ func (s *Service) EachUse(isVisible func(Key) bool, byAddress bool, fn func(u Us
 		if soleService == nil {
 			soleService = s.soleServiceByIP(isVisible)
 		}
-		fn(useWithoutService(*p.to, soleService[p.c.ip], cmp.Or(id.app, p.app), p.c.ip), poller)
+		sole := soleService[p.c.ip]
+		if sole != (Key{}) && p.account != "" && !mayRegister(p.account, sole) {
+			sole = Key{}
+		}
+		fn(useWithoutService(*p.to, sole, cmp.Or(id.app, p.app, p.account), p.c.ip), poller)
 	}
 }
 

@@ -72,9 +72,31 @@ func TestUses(t *testing.T) {
 	})
 }
 
-// countUses counts the subscribers of s per dependency.
+// A subscriber that logs in is not mistaken for a neighbor whose service it may not register.
+func TestUsesOfAccountsAtOneAddress(t *testing.T) {
+	withFakeTime(t, naming.Options{}, func(w fixture) {
+		t, s := w.t, w.s
+		register(t, s, reg("stock", "10.0.0.7", 80))
+		for _, account := range []string{"stock", "job"} {
+			s.Connect(account, "10.0.0.7")
+			if err := s.Follow(account, naming.Subscriber{Key: keyOf("price"), By: naming.Caller{User: account}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		want := map[naming.Use]int{
+			{To: keyOf("price"), Service: keyOf("stock"), Inferred: true}: 1,
+			{To: keyOf("price"), App: "job"}:                              1,
+		}
+		if d := cmp.Diff(want, countUses(s, func(naming.Key) bool { return true }, false)); d != "" {
+			t.Errorf("-want +got\n%s", d)
+		}
+	})
+}
+
+// countUses counts the subscribers of s per dependency. An account may register only the service of its name.
 func countUses(s *naming.Service, isVisible func(naming.Key) bool, byAddress bool) map[naming.Use]int {
 	out := map[naming.Use]int{}
-	s.EachUse(isVisible, byAddress, func(u naming.Use, _ string) { out[u]++ })
+	ownsService := func(account string, k naming.Key) bool { return account == k.Service }
+	s.EachUse(isVisible, ownsService, byAddress, func(u naming.Use, _ string) { out[u]++ })
 	return out
 }

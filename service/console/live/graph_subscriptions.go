@@ -16,13 +16,15 @@ const rpcSubscriptions = "uses"
 
 // Subscriptions builds dependency graphs from the current subscriptions of all nodes.
 type Subscriptions struct {
-	naming *naming.Service
-	query  *peers.Query[subscriptionsQuery, subscriptionsResponse]
+	naming      *naming.Service
+	mayRegister func(account string, k naming.Key) bool
+	query       *peers.Query[subscriptionsQuery, subscriptionsResponse]
 }
 
-// NewSubscriptions returns a node's Subscriptions. Call it before the node serves requests.
-func NewSubscriptions(n *naming.Service, nodes *peers.Nodes, users *auth.Service) *Subscriptions {
-	s := &Subscriptions{naming: n}
+// NewSubscriptions returns a node's Subscriptions. Call it before the node serves requests. mayRegister
+// reports whether an account has the permission to register a service.
+func NewSubscriptions(n *naming.Service, nodes *peers.Nodes, users *auth.Service, mayRegister func(account string, k naming.Key) bool) *Subscriptions {
+	s := &Subscriptions{naming: n, mayRegister: mayRegister}
 	s.query = peers.NewQuery(nodes, rpcSubscriptions, func(q subscriptionsQuery) subscriptionsResponse {
 		return s.subscriptionsForPeer(&q, users.Viewer(q.User))
 	})
@@ -119,7 +121,7 @@ func (s *Subscriptions) localSubscriptions(f *SubscriptionFilter, who auth.Viewe
 		return k.Namespace == f.Namespace && (!oneService || NodeOfService(k) == focus) && who.Sees(k.Resource())
 	}
 	indexes := map[naming.Use]int{}
-	s.naming.EachUse(isVisible, f.ByAddress, func(u naming.Use, poller string) {
+	s.naming.EachUse(isVisible, s.mayRegister, f.ByAddress, func(u naming.Use, poller string) {
 		if oneClient && u.IP != focus.Name {
 			return
 		}

@@ -87,6 +87,12 @@ func (c *callerResolver) appendCaller(b []byte, from sender) (_ []byte, inferred
 	return append(append(b, name...), '\n'), false
 }
 
+// MayRegister reports whether an account has the permission to register a service. A caller that logs in is
+// inferred to be the service at its address only if it has.
+func (s *Service) MayRegister(account string, k naming.Key) bool {
+	return s.o.MayRegister == nil || s.o.MayRegister(account, k)
+}
+
 // PartyAt returns the Party for the caller with the given address, application and account. It is meant for
 // callers that have registered no instances themselves.
 func (s *Service) PartyAt(ip, app, account string) Party {
