@@ -110,7 +110,7 @@ type Line struct {
 	Since     int64  `json:"since"` // Unix ms at which the client fell behind or, if it is up to date, its version was published
 
 	Account  string        `json:"account,omitempty"`  // the user or token that the client logs in with
-	Inferred bool          `json:"inferred,omitempty"` // Name is that of the service at the client's address
+	Inferred bool          `json:"inferred,omitempty"` // Name is the service that is registered at the client's address
 	Name     string        `json:"name,omitempty"`     // display name of the client; set by SetNames
 	Labels   config.Labels `json:"labels,omitempty"`   // connection labels
 	// Optional marks a missing config as unneeded, because the client gets another Spring Cloud

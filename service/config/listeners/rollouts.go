@@ -81,7 +81,7 @@ func (s *Service) Candidates(ctx context.Context, k config.Key, n int, target []
 	})
 	seen := map[string]bool{}
 	for deadline := time.Now().Add(maxPollGap); ; {
-		lines, _ := s.ConnectedOf(ctx, k) // any listeners will do, so those of a missing node are not needed
+		lines, _ := s.ConnectedOf(ctx, k) // a canary needs only some of the listeners, so a node may be missing
 		lines = slices.DeleteFunc(lines, func(l Line) bool { return seen[service.CanonicalIP(l.IP)] })
 		for i := range lines {
 			seen[service.CanonicalIP(lines[i].IP)] = true

@@ -199,8 +199,8 @@ func (d *Denials) remove(s *senderDenials, matches func(*deniedAttempt) bool) {
 	}
 }
 
-// clear deletes the matching entries for the resource of a from its sender, including those of its earlier
-// connections. The caller must hold d.mu.
+// clear deletes the matching entries that have the sender and the resource of a, including the entries
+// from that sender's earlier connections. The caller must hold d.mu.
 func (d *Denials) clear(a *Attempt, matches func(*deniedAttempt) bool) {
 	clearSender := func(s *senderDenials) {
 		if s.find(a.Resource.Name, matches) != nil {

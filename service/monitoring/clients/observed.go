@@ -62,7 +62,7 @@ func attachObserved(clients, observed []*Client, listsSenders bool) (senders []*
 	return senders
 }
 
-// mayHaveSent reports whether the requests of a sender with the identity of c can be those of c. Unnamed
+// mayHaveSent reports whether sender, which has the same identity as c, can be the same process. Unnamed
 // clients at one address differ only in their user agents.
 func (c *Client) mayHaveSent(sender *Client) bool {
 	return c.App != "" || c.Agent == "" || c.Agent == sender.Agent

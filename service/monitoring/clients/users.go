@@ -21,7 +21,7 @@ const maxUsers = 1000
 // User is a client that listens to a config or has read it.
 type User struct {
 	Name     string `json:"name,omitempty"`     // display name: its account, the only service at its address, or its application
-	Inferred bool   `json:"inferred,omitempty"` // Name is that of the service at its address
+	Inferred bool   `json:"inferred,omitempty"` // Name is the service that is registered at the client's address
 	Account  string `json:"account,omitempty"`
 	App      string `json:"app"`
 	IP       string `json:"ip"`

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pharos-registry/pharos/service/base/inventory"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
@@ -18,10 +19,14 @@ func withoutStalePolls(it *config.Item, lines []Line) []Line {
 	if !slices.ContainsFunc(lines, func(l Line) bool { return l.State == Behind && l.Polls() }) {
 		return lines
 	}
-	clientOf := func(l *Line) [5]string { return [5]string{l.IP, l.App, l.Account, l.Agent, l.Tag} }
+	type poller struct {
+		inventory.Identity
+		agent, tag string
+	}
+	clientOf := func(l *Line) poller { return poller{l.Identity(), l.Agent, l.Tag} }
 	settledBefore := time.Now().Add(-settleTime).UnixMilli()
-	currentOn := map[[5]string][]string{}  // by client, the nodes on which it polls with the current content
-	latestOutdated := map[[5]string]Line{} // by client, its latest poll that became outdated within settleTime
+	currentOn := map[poller][]string{}  // by client, the nodes on which it polls with the current content
+	latestOutdated := map[poller]Line{} // by client, its latest poll that became outdated within settleTime
 	for i := range lines {
 		l := &lines[i]
 		client := clientOf(l)
