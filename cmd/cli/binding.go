@@ -138,7 +138,22 @@ type flagValue struct {
 	name string
 }
 
-func (v flagValue) Set(text string) error { return v.set.Set(v.name, text) }
+// Set rejects a second value that would replace the first, unless the flag collects its values.
+func (v flagValue) Set(text string) error {
+	wasGiven, previous := false, v.String()
+	v.set.Visit(func(f *flag.Flag) { wasGiven = wasGiven || f.Name == v.name })
+	if err := v.set.Set(v.name, text); err != nil {
+		return err
+	}
+	f := v.set.Lookup(v.name)
+	if _, collects := f.Value.(*repeatedFlag); collects || !wasGiven || v.String() == previous {
+		return nil
+	}
+	if strings.Contains(f.Usage, "comma") && !strings.Contains(f.Usage, "command") {
+		return errors.New("the flag already has another value; give it once, and separate the values with commas")
+	}
+	return errors.New("the flag already has another value; give it once")
+}
 
 // Type returns the value placeholder shown in the help if the usage string does not name one.
 func (v flagValue) Type() string {

@@ -125,6 +125,24 @@ func TestSpellings(t *testing.T) {
 	}
 }
 
+func TestRepeatedFlagDropsNoValue(t *testing.T) {
+	for line, want := range map[string]string{
+		"user create ann --role a --role b":           `"--role" flag: the flag already has another value; give it once, and separate the values with commas;`,
+		"-n dev config delete a --namespace prod":     "already has another value; give it once;",
+		"config delete a -n= -n prod":                 "already has another value",
+		"config apply d --dry-run --dry-run=false":    "already has another value",
+		"config set a -f one -f two":                  "already has another value",
+		"-n dev config delete a -n dev -y --yes":      `config delete ["a"] namespace=dev yes=true`,
+		"config get a --timeout 60s --timeout 1m":     `config get ["a"] timeout=1m0s`,
+		"api /v1/x -f a=1 -f b=2 -H a:1 --header b:2": `api ["/v1/x"] header=a:1 b:2 raw-field=a=1 b=2`,
+	} {
+		got := describeParse(strings.Fields(line)...)
+		if got != want && (!strings.HasPrefix(got, "2 ") || !strings.Contains(got, want)) {
+			t.Errorf("%s\nis   %s\nwant %s", line, got, want)
+		}
+	}
+}
+
 func TestSuggestionsNeverHaveTheOppositeEffect(t *testing.T) {
 	for line, want := range map[string]string{
 		"undrain": "", "config unset": "", "config reset": "", "config xport": "", "config let": "", "instance unable": "",
