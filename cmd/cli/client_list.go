@@ -18,8 +18,6 @@ import (
 	"github.com/pharos-registry/pharos/service/monitoring/clients"
 )
 
-const clientPageSize = 500 // the maximum of a server that cannot return all clients at once
-
 func clientCommands() []*Command {
 	return []*Command{{
 		Name: "client list", Args: "[TEXT]", Run: listClients,
@@ -32,7 +30,7 @@ func clientCommands() []*Command {
 	}}
 }
 
-// clientList is the console's client list, or one page of it.
+// clientList is the console's client list.
 type clientList struct {
 	PageItems      []*clients.Client
 	PagesAvailable int
@@ -42,31 +40,19 @@ type clientList struct {
 	Restricted     bool
 }
 
-// fetchClients returns all clients. If the server returns pages, a node is missing if it was for any page.
-func fetchClients(ctx context.Context, c *Call) (all clientList, _ error) {
+// fetchClients returns all clients that the command line selects.
+func fetchClients(ctx context.Context, c *Call) (clientList, error) {
 	params := url.Values{
-		"q": {c.Arg(0)}, "all": {"true"}, "pageSize": {strconv.Itoa(clientPageSize)},
+		"q": {c.Arg(0)}, "all": {"true"},
 		"denied": {strconv.FormatBool(Flag[bool](c, "denied"))}, "outdated": {strconv.FormatBool(Flag[bool](c, "outdated"))},
 	}
 	if c.flagGiven("namespace") && !Flag[bool](c, allNamespacesFlagName) {
 		if err := checkNamespaceInUse(ctx, c, c.Namespace); err != nil { // otherwise a typo would look like success
-			return all, err
+			return clientList{}, err
 		}
 		params.Set("namespaceId", cmp.Or(c.Namespace, publicNamespace))
 	}
-	for pageNo := 1; ; pageNo++ {
-		params.Set("pageNo", strconv.Itoa(pageNo))
-		page, err := client.Do[clientList](ctx, c.Client, http.MethodGet, "/v3/console/ext/fleet", params)
-		if err != nil {
-			return all, err
-		}
-		page.PageItems, page.Nodes = append(all.PageItems, page.PageItems...), append(all.Nodes, page.Nodes...)
-		page.Truncated = page.Truncated || all.Truncated
-		all = page
-		if pageNo >= page.PagesAvailable {
-			return all, nil
-		}
-	}
+	return client.Do[clientList](ctx, c.Client, http.MethodGet, "/v3/console/ext/fleet", params)
 }
 
 func listClients(ctx context.Context, c *Call) error {
@@ -185,6 +171,8 @@ func (l *clientList) checkComplete(denied bool) error {
 		return fmt.Errorf("the list is incomplete, because node %s did not respond in time; try again, or add TEXT to search for specific clients", l.Nodes[at].Address)
 	}
 	switch {
+	case l.PagesAvailable > 1:
+		return errors.New("the list is incomplete, because the server runs a release that returns only one page; upgrade the server, or add TEXT to search for specific clients")
 	case denied && l.ObservedSince == 0:
 		return errors.New("the list is incomplete, because a node runs a release that records no would-be denials; upgrade all nodes first")
 	case l.Truncated && denied:

@@ -13,6 +13,7 @@ func TestIncompleteClientListIsAnError(t *testing.T) {
 		"node b is down":                 {ObservedSince: 1, Nodes: []peers.Answer{{Address: "b", Error: "node is down"}}},
 		"node b did not respond in time": {ObservedSince: 1, Nodes: []peers.Answer{{Address: "a", OK: true}, {Address: "b"}}},
 		"upgrade all nodes":              {},
+		"only one page":                  {ObservedSince: 1, PagesAvailable: 2},
 		"reached its limit":              {ObservedSince: 1, Truncated: true},
 	} {
 		if err := list.checkComplete(true); err == nil || !strings.Contains(err.Error(), want) {

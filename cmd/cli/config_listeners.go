@@ -27,6 +27,9 @@ func listConfigListeners(ctx context.Context, c *Call) error {
 	if x.Partial {
 		c.Notef(partialNote)
 	}
+	if len(x.Clients) == 0 {
+		c.Notef(`No client listens to this config. Denied clients are not listed; to find them, run "pharos client list --denied%s".`, serverFlags(c))
+	}
 	var held map[string]client.HeldVersion
 	if slices.ContainsFunc(x.Clients, isOutdated) {
 		if held, err = c.Client.HeldVersions(ctx, k); err != nil { // the states are useful even if the history is unavailable

@@ -20,8 +20,9 @@ a b c
 $ pharos config search ''
 pharos: …
 exit status 2
-$ pharos config listeners a -o json
+$ pharos config listeners a -o json 2>notes; cat notes
 []
+No client listens to this config. … run "pharos client list --denied".
 $ pharos config listeners typo
 pharos: …not found…
 exit status 3

@@ -107,8 +107,8 @@ func newDocument(f *facts, o Options) *document {
 	return d
 }
 
-// finish marks the permissions that are not among the stored ones, and withholds those of them that exceed
-// the limit of an application.
+// finish marks each granted permission that is missing from stored as new. If the application would have
+// more than maxPermissions, finish moves the excess new permissions to e.withheld.
 func (e *entry) finish(stored []auth.Permission) {
 	var added []auth.Permission
 	for p := range e.granted {
