@@ -161,12 +161,13 @@ func TestDoctorReportsClientsUsingAdminPassword(t *testing.T) {
 	f.addMember("carl", "shop")
 	for agent, login := range map[string][2]string{
 		"Nacos-Java-Client:v2.5.1": {"bob", testPassword}, "Mozilla/5.0": {"bob", testPassword}, "pharos login": {"bob", testPassword},
+		"pharos app export": {"bob", testPassword}, "pharos config set": {"bob", testPassword}, "pharos agent": {"bob", testPassword},
 		"of carl": {"carl", testPassword}, "with a token": {"bob", f.createToken("bob", "root")},
 	} {
 		w := f.call(http.MethodPost, "/nacos/v1/auth/users/login?"+form("username", login[0], "password", login[1]).Encode(), func(r *http.Request) { r.Header.Set("User-Agent", agent) })
 		st.Equal(t, "the login of "+agent, w.Code, http.StatusOK)
 	}
-	const finding = "password: Nacos-Java-Client:v2.5.1 at 192.0.2.1 as bob."
+	const finding = "password: Nacos-Java-Client:v2.5.1 at 192.0.2.1 as bob, pharos agent at 192.0.2.1 as bob."
 	if _, report := f.sendAs("ann", request{line: "GET /v3/admin/core/doctor"}); !strings.Contains(report, finding) {
 		t.Errorf("the report lacks %q: %s", finding, report)
 	}

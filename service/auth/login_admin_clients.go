@@ -28,13 +28,20 @@ type adminLogin struct {
 }
 
 // NotePassword records a successful password login for the report of [Service.Holders], which ignores
-// non-administrators, browsers and interactive Pharos commands. It also calls [Service.NoteClient].
+// non-administrators, browsers and the command line. It also calls [Service.NoteClient].
 func (s *Service) NotePassword(user, address, agent string) {
 	s.NoteClient(user, agent)
-	if !s.IsAdmin(user) || Person(user) != user || isInteractive(agent) {
+	if !s.IsAdmin(user) || Person(user) != user || isInteractive(agent) || isOperatorCommand(agent) {
 		return
 	}
 	s.adminClients.record(adminClient{user, address, agent[:min(len(agent), maxAdminClientAgentBytes)]}, adminLogin{time.Now(), s.hashOf(user)})
+}
+
+// isOperatorCommand reports whether a User-Agent identifies a pharos command. The agent and replication are
+// applications, because they keep running with a stored password.
+func isOperatorCommand(agent string) bool {
+	command, isPharos := strings.CutPrefix(agent, "pharos ")
+	return isPharos && command != "agent" && command != "migrate or replicate"
 }
 
 // record stores a login. It skips a repeat with the same password hash within a minute, and skips

@@ -140,5 +140,5 @@ func TestSecuredCluster(t *testing.T) {
 
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
-	awaitFindings(t, first, "node_down no_quorum admin_password_held no_backups no_receiver", "Start the node", admin...)
+	awaitFindings(t, first, "node_down no_quorum no_backups no_receiver", "Start the node", admin...)
 }
