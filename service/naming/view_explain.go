@@ -38,3 +38,14 @@ func (v *View) Omissions(clusters string, healthyOnly bool, consumer string, lab
 	mark(final, Listed)
 	return reasons, final.protected
 }
+
+// HasInstanceIn reports whether any instance is in one of the comma-separated clusters. A blank list means
+// all clusters.
+func (v *View) HasInstanceIn(clusters string) bool {
+	for _, in := range v.Instances {
+		if inClusters(clusters, in.Cluster) {
+			return true
+		}
+	}
+	return false
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
@@ -158,7 +159,7 @@ func (c *collector) addNamingClient(id string) {
 	}
 	for i := range subscribed {
 		k := subscribed[i].Key
-		u := Use{Namespace: k.Namespace, Group: k.Group, Service: k.Service, State: c.serviceStateOf(k).stateFor(id)}
+		u := Use{Namespace: k.Namespace, Group: k.Group, Service: k.Service, State: c.serviceStateOf(k).stateFor(id, subscribed[i].Clusters)}
 		c.recordActivity(p, k.Namespace, u.State)
 		if !info.Connected { // an HTTP subscription, which another node may count too
 			p.shared.Subscribed = append(p.shared.Subscribed, inventory.ID(id, k.Namespace, k.Group, k.Service, subscribed[i].Clusters))
@@ -200,8 +201,8 @@ func (c *collector) addInstances(p *Client, id string) {
 }
 
 // addMisdirectedLookups adds the clients that recently looked up a service without instances, while
-// a service of that name has instances in another group or namespace. Other lookups are omitted,
-// because frameworks routinely probe for services that do not exist.
+// a service whose name differs only in group, namespace or letter case has instances. Other lookups
+// are omitted, because frameworks routinely probe for services that do not exist.
 func (c *collector) addMisdirectedLookups() {
 	since := time.Now().Add(-lookupTTL).UnixMilli()
 	missed := c.Usage.LookupsHere(func(l *usage.Lookup) bool { return l.Last >= since && c.includesIP(l.IP) })
@@ -209,18 +210,19 @@ func (c *collector) addMisdirectedLookups() {
 	if len(missed) == 0 {
 		return
 	}
-	hasNamesake := map[string]bool{} // by service name
+	hasNamesake := map[string]bool{} // by lowercase service name
 	for _, l := range missed {
-		hasNamesake[l.Key.Service] = false
+		hasNamesake[strings.ToLower(l.Key.Service)] = false
 	}
 	for _, v := range c.Naming.Shown(func(k naming.Key) bool {
-		_, sought := hasNamesake[k.Service]
+		_, sought := hasNamesake[strings.ToLower(k.Service)]
 		return sought && c.seesService(k)
 	}) {
-		hasNamesake[v.Key.Service] = hasNamesake[v.Key.Service] || len(v.Instances) > 0
+		name := strings.ToLower(v.Key.Service)
+		hasNamesake[name] = hasNamesake[name] || len(v.Instances) > 0
 	}
 	for _, l := range missed {
-		if !hasNamesake[l.Key.Service] {
+		if !hasNamesake[strings.ToLower(l.Key.Service)] {
 			continue
 		}
 		p := c.partFor(inventory.Identify(l.IP, l.App, l.Account))
@@ -234,16 +236,17 @@ func (c *collector) addMisdirectedLookups() {
 
 // serviceState holds the facts about a service that determine the states of its clients.
 type serviceState struct {
+	view         *naming.View
 	hasNoServing bool
 	faults       map[naming.At]string // states of the instances that get no traffic
 	denied       map[string]bool      // whether an intention denies a subscriber, keyed by subscriber ID
 }
 
-func (s *serviceState) stateFor(subscriber string) string {
+func (s *serviceState) stateFor(subscriber, clusters string) string {
 	switch {
 	case s.denied[subscriber]:
 		return inventory.Denied
-	case s.hasNoServing:
+	case s.hasNoServing, !s.view.HasInstanceIn(clusters):
 		return inventory.Empty
 	default:
 		return inventory.OK
@@ -256,7 +259,7 @@ func (c *collector) serviceStateOf(k naming.Key) *serviceState {
 		return o
 	}
 	v := c.Naming.View(k)
-	o := &serviceState{v.Serving() == 0, map[naming.At]string{}, map[string]bool{}}
+	o := &serviceState{v, v.Serving() == 0, map[naming.At]string{}, map[string]bool{}}
 	for _, in := range v.Served().Instances {
 		switch at := (naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}); {
 		case !in.Healthy:
