@@ -87,4 +87,5 @@ func (n *Node) buildStatus() {
 	})
 	n.env.loops = append(n.env.loops, n.auth.guard.Denials().Load(filepath.Join(n.env.settings.Data.Dir, denialsFile), n.env.log))
 	n.alarms.service.WatchRejectedTokens(n.operations.clientList.RejectedTokenClients)
+	n.alarms.service.WatchDeniedProviders(n.operations.clientList.ServicesOfDeniedProviders)
 }

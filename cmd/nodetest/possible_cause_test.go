@@ -37,7 +37,7 @@ func TestOutageNamesItsPossibleCause(t *testing.T) {
 			instance = " /v1/ns/instance?ip=127.0.0.7&port=80&namespaceId=" + productionID + "&serviceName="
 			cause    = "GET /v3/admin/governance/alarm/cause?serviceName=orders&namespaceId=" + productionID
 			canary   = "POST /v3/console/ext/config/publish?groupName=G&expect=any&content=2&namespaceId=" + productionID + "&dataId="
-			summary  = "nacos started a rollout of config G/application-dev.yml (beta)"
+			summary  = "nacos started a rollout of config G/application-dev.yml (beta) (link to the service inferred from an address)"
 		)
 		sendAs(t, a, admin, "POST /v1/console/namespaces?namespaceName=Production&namespaceDesc=x&customNamespaceId="+productionID,
 			"POST /v1/auth/users?username=bob&password=the-one-of-bob", "POST /v1/auth/roles?role=team&username=bob",

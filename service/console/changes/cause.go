@@ -40,6 +40,7 @@ type suspect struct {
 	op       *operation
 	event    *Event // the event of op that is related to the problem
 	relation string // how the event is related to the problem; see suspectsOf
+	inferred bool   // only an address shows the relation
 	remedy   bool   // the event restored capacity or took back a change
 }
 
@@ -175,7 +176,7 @@ func (f *causeFinder) describe(x suspect, all []suspect, undone bool, hidden fun
 	if slices.ContainsFunc(op.events, hidden) {
 		op = &operation{events: []*Event{x.event}}
 	}
-	c := &alarm.PossibleCause{Change: op.change(), Relation: x.relation, Undone: undone}
+	c := &alarm.PossibleCause{Change: op.change(), Relation: x.relation, Inferred: x.inferred, Undone: undone}
 	if i := slices.Index(c.Subjects, alarm.ChangeSubject(subject)); i > 0 { // a summary names only the first subjects
 		c.Subjects[0], c.Subjects[i] = c.Subjects[i], c.Subjects[0]
 	}

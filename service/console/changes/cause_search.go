@@ -97,7 +97,8 @@ func (s *Service) suspectsOf(o onset, p *usage.Providers, changes []recentChange
 		if (mayFollowOnset && x.isRemedy()) || !x.affects(o.subject, p.Addresses) {
 			continue
 		}
-		related = append(related, suspect{x.op, x.event, x.relation, x.isRemedy()})
+		x.inferred, x.remedy = target != o.subject && !p.Certain[usage.Party(target)], x.isRemedy()
+		related = append(related, x.suspect)
 		if len(related) == maxSuspects {
 			break
 		}

@@ -24,6 +24,14 @@ type Providers struct {
 	Service   naming.Key     `json:"service"`
 	Addresses []string       `json:"addresses"`
 	Uses      map[Party]bool `json:"-"` // the configs and services that the instances use
+	Certain   map[Party]bool `json:"-"` // the elements of Uses that rest on more than an address
+}
+
+// target is a config or a service that the instances of a service use.
+type target struct {
+	Party
+
+	Certain bool `json:"certain,omitempty"` // see Providers.Certain
 }
 
 // ProvidersOf returns the providers of each service, without checking permissions.
@@ -34,15 +42,16 @@ type Providers struct {
 func (s *Service) ProvidersOf(ctx context.Context, services []naming.Key) []Providers {
 	all := make([]Providers, len(services))
 	for i, k := range services {
-		all[i] = Providers{Service: k, Uses: map[Party]bool{}}
+		all[i] = Providers{Service: k, Uses: map[Party]bool{}, Certain: map[Party]bool{}}
 	}
 	for i, addresses := range gather(ctx, s.addressesQuery, services) {
 		slices.Sort(addresses)
 		all[i].Addresses = slices.Compact(addresses)
 	}
 	for i, targets := range gather(ctx, s.targetsQuery, all) {
-		for _, p := range targets {
-			all[i].Uses[p] = true
+		for _, x := range targets {
+			all[i].Uses[x.Party] = true
+			all[i].Certain[x.Party] = all[i].Certain[x.Party] || x.Certain
 		}
 	}
 	return all
@@ -83,9 +92,9 @@ func (s *Service) localAddresses(services []naming.Key) [][]string {
 
 // localTargets returns, for each element of providers, the configs and services that its instances use
 // according to this node's table.
-func (s *Service) localTargets(providers []Providers) [][]Party {
-	byCaller := map[Party][]int{} // the indexes of the providers that each caller may stand for
-	targets := make([]map[Party]bool, len(providers))
+func (s *Service) localTargets(providers []Providers) [][]target {
+	byCaller := map[Party][]int{}                     // the indexes of the providers that each caller may stand for
+	targets := make([]map[Party]bool, len(providers)) // whether each target is certain
 	for i, p := range providers {
 		targets[i] = map[Party]bool{}
 		callers := append(dubboOwners(s.o.Naming, p.Service), OfService(p.Service), Party{Kind: KindApplication, Name: p.Service.Service}, Party{Kind: KindAccount, Name: p.Service.Service})
@@ -99,21 +108,32 @@ func (s *Service) localTargets(providers []Providers) [][]Party {
 	for _, u := range s.usesBy(byCaller) {
 		for _, i := range byCaller[u.from] {
 			if !targets[i][u.to] && s.mayBelongTo(&u, providers[i].Service) {
-				targets[i][u.to] = true
+				targets[i][u.to] = u.isCertainlyBy(providers[i].Service)
 			}
 		}
 	}
-	all := make([][]Party, len(providers))
+	all := make([][]target, len(providers))
 	for i := range all {
-		all[i] = slices.Collect(maps.Keys(targets[i]))
+		for p, certain := range targets[i] {
+			all[i] = append(all[i], target{p, certain})
+		}
 	}
 	return all
 }
 
 // use is an edge or a config read.
 type use struct {
-	from, to Party
-	app      string // set only for a read
+	from, to     Party
+	app, account string // set only for a read
+	inferred     bool   // see Seen.Inferred
+}
+
+// isCertainlyBy reports whether more than an address shows that an instance of k is the caller of u.
+func (u *use) isCertainlyBy(k naming.Key) bool {
+	if u.from.Kind == KindClient {
+		return u.app == k.Service || u.account == k.Service
+	}
+	return !u.inferred
 }
 
 // usesBy returns this node's recent edges and config reads of the given callers.
@@ -123,13 +143,13 @@ func (s *Service) usesBy(callers map[Party][]int) (all []use) {
 		s.refresh(now)
 		for key, seen := range s.table.named {
 			if _, from, to := parseKey(key); seen.Last >= start.UnixMilli() && callers[from] != nil {
-				all = append(all, use{from: from, to: to})
+				all = append(all, use{from: from, to: to, inferred: seen.Inferred})
 			}
 		}
 	})
 	reads, _ := s.ReadsHere(start, func(r *Read) bool { return callers[Party{Kind: KindClient, Name: r.IP}] != nil })
 	for _, r := range reads {
-		all = append(all, use{Party{Kind: KindClient, Name: r.IP}, OfConfig(r.Key), r.App})
+		all = append(all, use{from: Party{Kind: KindClient, Name: r.IP}, to: OfConfig(r.Key), app: r.App, account: r.Account})
 	}
 	return all
 }

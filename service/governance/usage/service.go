@@ -50,7 +50,7 @@ type Service struct {
 
 	edgesQuery     *peers.Query[edgesRequest, edgesResponse]
 	addressesQuery *peers.Query[[]naming.Key, [][]string]
-	targetsQuery   *peers.Query[[]Providers, [][]Party]
+	targetsQuery   *peers.Query[[]Providers, [][]target]
 
 	mu             sync.Mutex // guards the following fields
 	table          table

@@ -12,9 +12,6 @@ import (
 	"github.com/pharos-registry/pharos/service/operations/nodes"
 )
 
-// downWithoutHeartbeat is the parameter "cause" of a ServiceDown whose instances never sent a heartbeat.
-const downWithoutHeartbeat = "no_heartbeat"
-
 func serviceSubject(k naming.Key) service.Subject {
 	return service.Subject{Kind: subjectService, Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 }
@@ -47,7 +44,13 @@ func (s *Service) ServiceFindings(scope naming.Scope) []Finding {
 	if s.o.Incomplete != nil && s.o.Incomplete() {
 		return nil
 	}
-	return slices.DeleteFunc(s.availabilityFindings(), func(f Finding) bool {
+	all, denied := s.availabilityFindings(), s.alarmsAfterDenial()
+	for i := range all {
+		if denied[all[i].Cause] { // another node may have seen the denial
+			all[i].Params = deniedParams
+		}
+	}
+	return slices.DeleteFunc(all, func(f Finding) bool {
 		return (scope.Namespace != "" && f.Subject.Namespace != scope.Namespace) || !scope.Who.Sees(f.resource())
 	})
 }

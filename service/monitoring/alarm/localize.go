@@ -82,10 +82,15 @@ func (f *Finding) Parameters(language string) map[string]string {
 }
 
 func (l localizer) describeOutageCause(cause string) string {
-	if cause != downWithoutHeartbeat {
+	switch cause {
+	case downWithoutHeartbeat:
+		return l.choose(", because its instances never sent a heartbeat", "，因为其实例从未发送心跳")
+	case downAfterDenial:
+		return l.choose(", possibly because a login or registration of its application was denied (see `pharos client list --denied`)",
+			"，可能是因为其应用的登录或注册被拒绝（见 `pharos client list --denied`）")
+	default:
 		return ""
 	}
-	return l.choose(", because its instances never sent a heartbeat", "，因为其实例从未发送心跳")
 }
 
 func (l localizer) guardAction(action string) string {

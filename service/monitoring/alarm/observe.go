@@ -109,6 +109,7 @@ func (s *Service) observe(statuses map[string]*nodeStatus) *observation {
 		for _, f := range slices.Concat(st.Findings, st.Watched) {
 			obs.add(f)
 		}
+		obs.noteDenials(st.Denied)
 		obs.addQueueLags(st.Node.Distro)
 	}
 	if s.o.Members != nil {

@@ -18,6 +18,7 @@ type PossibleCause struct {
 	// Relation is "service" or "config" for a change to the subject itself, "listened" for a config
 	// that the service uses, or "dependency" for a service that it calls.
 	Relation string `json:"relation"`
+	Inferred bool   `json:"inferred,omitempty"` // only an address links the service to the config or the dependency
 	UndoLink string `json:"undoLink,omitempty"` // like Link; empty if the change cannot be undone
 
 	UndoCommand string `json:"undoCommand,omitempty"` // the command line that previews the undo or ends a drain, if any
@@ -35,6 +36,16 @@ func (c *PossibleCause) edited(edit func(*PossibleCause)) *PossibleCause {
 		edit(&out.Others[i])
 	}
 	return &out
+}
+
+// withoutInferred returns the candidates of c that are not inferred, or nil if there are none.
+func (c *PossibleCause) withoutInferred() *PossibleCause {
+	known := slices.DeleteFunc(append([]PossibleCause{*c}, c.Others...), func(x PossibleCause) bool { return x.Inferred })
+	if len(known) == 0 {
+		return nil
+	}
+	known[0].Others = known[1:]
+	return &known[0]
 }
 
 // CauseFinder returns a new PossibleCause, or nil, for each problem. A problem whose Since is 0 has
@@ -59,13 +70,20 @@ func (s *Service) findCauses(ctx context.Context, problems []Finding, l localize
 	if s.o.Causes == nil || len(selected) == 0 {
 		return causes
 	}
+	denied := s.alarmsAfterDenial()
 	for i, c := range s.o.Causes(ctx, selected, viewer, r) {
+		if c != nil && denied[selected[i].Cause] { // the denial is the better explanation
+			c = c.withoutInferred()
+		}
 		if c == nil {
 			continue
 		}
 		causes[indexes[i]] = c.edited(func(c *PossibleCause) {
 			c.Note, c.Subjects = "", c.Subjects[:min(len(c.Subjects), maxChangeSubjects)]
 			c.Summary = l.changeSummary(&c.Change, c.verb(), "")
+			if c.Inferred {
+				c.Summary += l.choose(" (link to the service inferred from an address)", "（与该服务的关联根据地址推断）")
+			}
 		})
 	}
 	return causes

@@ -77,6 +77,7 @@ type Service struct {
 	futureSilences  sync.Map                     // silence ID → time.Time; see cappedSilences
 	positions       tables.Table[changeProgress] // change history positions of subscribed receivers
 	findingSources  []func() []Finding
+	deniedProviders func() map[naming.Key]bool     // may be nil
 	deletedServices sync.Map                       // maps a naming.Key to the time an operator last deleted the service, in Unix ms
 	lastNames       atomic.Pointer[namespaceNames] // used while the database is down
 	deferred        mailQueue
@@ -182,6 +183,7 @@ type nodeStatus struct {
 	Node          nodes.State         `json:",omitzero"`
 	Findings      []Finding           `json:",omitempty"` // findings that only this node can detect
 	Watched       []Finding           `json:",omitempty"` // findings from Watch; separate because build 66254ba does not know their conditions
+	Denied        []naming.Key        `json:",omitempty"` // see downAndDenied
 	Entries       []*entry            `json:",omitempty"`
 	Deliveries    map[string]Delivery `json:",omitempty"`
 
@@ -195,7 +197,7 @@ func (s *Service) localStatus(q statusRequest) *nodeStatus {
 	if q.Findings {
 		st.Node = s.o.Self()
 		st.Findings = append(s.outdatedConfigFindings(), s.certificateFindings()...)
-		st.Watched = s.watchedFindings()
+		st.Watched, st.Denied = s.watchedFindings(), s.downAndDenied()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
