@@ -28,7 +28,7 @@ func listConfigListeners(ctx context.Context, c *Call) error {
 		c.Notef(partialNote)
 	}
 	if len(x.Clients) == 0 {
-		c.Notef(`No client listens to this config. Denied clients are not listed; to find them, run "pharos client list --denied%s".`, serverFlags(c))
+		c.Notef(`No client listens to this config. Denied clients are not listed; to find them, run "%s".`, "pharos client list --denied"+serverFlags(c))
 	}
 	var held map[string]client.HeldVersion
 	if slices.ContainsFunc(x.Clients, isOutdated) {
