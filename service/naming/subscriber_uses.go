@@ -21,17 +21,16 @@ type Use struct {
 // link every service to every other.
 const maxOwnServices = 8
 
-// EachUse calls fn for each subscriber that Uses counts. poller is the client ID of an HTTP
-// subscriber, which is the same on every node that it polls, and "" for a connection. A subscriber that
-// logs in is inferred to be the service at its IP only if mayRegister accepts its account for that service.
-func (s *Service) EachUse(isVisible func(Key) bool, mayRegister func(account string, k Key) bool, byAddress bool, fn func(u Use, poller string)) {
-	type pair struct {
-		c       *client
-		to      *Key
-		app     string
-		account string
-	}
-	var subs []pair
+// usedService is a client's subscription to a service.
+type usedService struct {
+	c       *client
+	to      *Key
+	app     string
+	account string
+}
+
+// usedServices returns the subscriptions to the visible services.
+func (s *Service) usedServices(isVisible func(Key) bool) (subs []usedService) {
 	s.eachEntryIn(s.index.subscribed, func(e *entry) {
 		if !isVisible(e.key) {
 			return
@@ -43,17 +42,24 @@ func (s *Service) EachUse(isVisible func(Key) bool, mayRegister func(account str
 			if !seen[b.client] { // a client may subscribe with several cluster lists
 				seen[b.client] = true
 				o := b.options.Value()
-				subs = append(subs, pair{b.client, &e.key, inventory.AppName(o.app), o.caller.User})
+				subs = append(subs, usedService{b.client, &e.key, inventory.AppName(o.app), o.caller.User})
 			}
 		}
 	})
+	return subs
+}
+
+// EachUse calls fn for each subscriber that Uses counts. poller is the client ID of an HTTP
+// subscriber, which is the same on every node that it polls, and "" for a connection. A subscriber that
+// logs in is inferred to be the service at its IP only if mayRegister accepts its account for that service.
+func (s *Service) EachUse(isVisible func(Key) bool, mayRegister func(account string, k Key) bool, byAddress bool, fn func(u Use, poller string)) {
 	type identity struct {
 		own []*Key
 		app string
 	}
 	identities := map[*client]identity{}
 	var soleService map[string]Key // built lazily
-	for _, p := range subs {
+	for _, p := range s.usedServices(isVisible) {
 		poller := ""
 		if !p.c.connected {
 			poller = p.c.id
