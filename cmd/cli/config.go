@@ -351,7 +351,7 @@ func exportTree(ctx context.Context, c *Call) (fileTree, error) {
 	masked := fileTree{}
 	for name, content := range t {
 		if !isSelfPublished(name) {
-			masked[name] = m.Hide(content).Shown
+			masked[name] = m.Hide(name, content).Shown
 		}
 	}
 	if skipped := len(t) - len(masked); skipped > 0 {

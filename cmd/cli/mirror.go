@@ -286,7 +286,7 @@ func (m *gitMirror) readConfigs(ctx context.Context) error {
 		case row != nil && known.MD5 != "" && row.MD5 == known.MD5 && known.Content == file:
 			// The cached config matches both the server's digest and the branch's file.
 			now[name] = known
-		case row != nil && row.MD5 == textutil.MD5(file) && masker.Hide(file).Shown == file:
+		case row != nil && row.MD5 == textutil.MD5(file) && masker.Hide(name, file).Shown == file:
 			// The file is the config. Only the server can tell how much of a file with secrets this user may see.
 			row.Content = file
 			now[name] = *row
@@ -299,7 +299,7 @@ func (m *gitMirror) readConfigs(ctx context.Context) error {
 		return err
 	}
 	for i := range read {
-		read[i].Content = m.secrets.hide(read[i].Content)
+		read[i].Content = m.secrets.hide(unknown[i].DataID, read[i].Content)
 		now[pathOf(unknown[i])] = read[i]
 	}
 	m.configs = now

@@ -53,7 +53,7 @@ func (m *gitMirror) publishedContent(ctx context.Context, e client.ChangeEntry) 
 		return current.Content, nil
 	}
 	content, err := m.changeHistory.Content(ctx, e)
-	return m.secrets.hide(content), err
+	return m.secrets.hide(e.DataID, content), err
 }
 
 // nextBatch returns the leading entries that can share a commit, at most mirrorBacklog of them.

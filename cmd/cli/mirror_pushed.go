@@ -48,7 +48,7 @@ func (m *gitMirror) publishPushed(ctx context.Context, pending []client.ChangeEn
 		if want == base || want == now.Content || textutil.MD5(want) == now.MD5 || (publishedByMirror && noteNamesCommit(last[name].Note, b.tip)) {
 			continue
 		}
-		changedOnServer := !m.hasContent(&now, base) || (last[name] != nil && !publishedByMirror && !m.keepsSecrets(want))
+		changedOnServer := !m.hasContent(&now, base) || (last[name] != nil && !publishedByMirror && !m.keepsSecrets(name, want))
 		faults = append(faults, fileErrors(name, m.checkPublishable(name, changedOnServer))...)
 		c := client.Change{Expect: cmp.Or(now.MD5, client.Absent), Content: want, Type: inferType(name), Remove: want == ""}
 		c.Group, c.DataID, _ = strings.Cut(name, "/")

@@ -17,7 +17,7 @@ func (m *gitMirror) checkPlainSecrets() error {
 		files = b.files
 	}
 	for _, name := range sortedKeys(files, fileTree{}) {
-		if !m.secrets.masker.IsMasked(files[name]) {
+		if !m.secrets.masker.IsMasked(name, files[name]) {
 			return Usagef("the branch has secrets in plain text, for example in %s; add --secrets to keep committing them, "+
 				"or --masked to replace them with masks", name)
 		}
@@ -28,8 +28,8 @@ func (m *gitMirror) checkPlainSecrets() error {
 
 // keepsSecrets reports whether a file leaves all secrets to the server, so that a rotation cannot conflict
 // with it.
-func (m *gitMirror) keepsSecrets(file string) bool {
-	return m.secrets.masker != nil && mask.Holds(file) && m.secrets.masker.IsMasked(file)
+func (m *gitMirror) keepsSecrets(name, file string) bool {
+	return m.secrets.masker != nil && mask.Holds(file) && m.secrets.masker.IsMasked(name, file)
 }
 
 // hasContent reports whether a config, as the mirror has read it, differs from a file at most in its masked
@@ -38,6 +38,6 @@ func (m *gitMirror) hasContent(x *client.Config, file string) bool {
 	if x.Content == file || m.secrets.masker == nil {
 		return x.Content == file
 	}
-	filled, _ := m.secrets.masker.Fill(x.Type, x.DataID, m.secrets.hide(file), x.Content) // empty after an error
+	filled, _ := m.secrets.masker.Fill(x.Type, x.DataID, m.secrets.hide(x.DataID, file), x.Content) // empty after an error
 	return filled != "" && filled == x.Content
 }

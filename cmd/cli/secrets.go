@@ -64,17 +64,18 @@ func newDiffer(ctx context.Context, c *Call) (differ, error) {
 	return differ{m}, err
 }
 
-func (d differ) hide(text string) string {
+func (d differ) hide(name, text string) string {
 	if d.masker == nil {
 		return text
 	}
-	return d.masker.Hide(text).Shown
+	return d.masker.Hide(name, text).Shown
 }
 
 // between returns the unified diff of two labeled texts, in which a changed secret is a changed line.
+// Each label ends with the data ID.
 func (d differ) between(beforeLabel, afterLabel, before, after string) string {
 	if d.masker != nil && before != after {
-		hiddenBefore, hiddenAfter := d.masker.Hide(before), d.masker.Hide(after)
+		hiddenBefore, hiddenAfter := d.masker.Hide(beforeLabel, before), d.masker.Hide(afterLabel, after)
 		after = hiddenAfter.Shown
 		if before != "" {
 			after = hiddenAfter.MarkChanges(hiddenBefore)

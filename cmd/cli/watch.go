@@ -126,7 +126,7 @@ func (w *watcher) print(state string) error {
 	case format == "yaml":
 		return w.c.Printf("---\n%s", cmp.Or(state, "null\n"))
 	case w.printedCount == 0:
-		return w.c.Printf("%s\n", escapeControls(strings.TrimSuffix(w.differ.hide(state), "\n")))
+		return w.c.Printf("%s\n", escapeControls(strings.TrimSuffix(w.differ.hide(w.c.Arg(0), state), "\n")))
 	}
 	return w.c.Printf("# %s\n%s", time.Now().Format(time.RFC3339), escapeControls(w.differ.diff(cmp.Or(w.c.Arg(0), "list"), w.lastOutput, state)))
 }

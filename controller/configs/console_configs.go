@@ -174,7 +174,7 @@ func (a *consoleReadAPI) getConfig(q *middleware.Request) (any, error) {
 	view.Masks, view.Reveal = []hiddenAt{}, viewer.MayReveal(k)
 	view.Created = r.Created.UnixMilli() // the Nacos-compatible views report the modification time instead
 	if viewer.Hides(k) {
-		t := viewer.Text(r.Content)
+		t := viewer.Text(k, r.Content)
 		view.Content, view.Masks = t.Shown, maskPositions(t)
 	} else {
 		view.Content = viewer.Show(k, r.Content) // records the access to any secrets for the audit log

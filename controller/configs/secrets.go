@@ -73,7 +73,7 @@ func (a *consoleWriteAPI) reveal(q *middleware.Request) (any, error) {
 		return a.writeResult(q, k, nil, a.Config.Overtaken(q.Context(), k, gray))
 	}
 	paths := []string{}
-	for _, p := range a.Masker.Hide(string(c.Content)).Places {
+	for _, p := range a.Masker.Hide(k.DataID, string(c.Content)).Places {
 		if (path == "" || p.Path == path) && (line == 0 || p.Line == line) {
 			out.Values = append(out.Values, revealed{p.Line, p.Path, p.Value})
 			paths = append(paths, p.Path)

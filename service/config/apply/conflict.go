@@ -36,7 +36,7 @@ func (s *Service) values(c *comparison, text string) map[string]keypaths.Value {
 	if text == "" {
 		return nil
 	}
-	return s.masker.Values(keypaths.Format(c.kind, c.key.DataID), text)
+	return s.masker.Values(c.key.DataID, keypaths.Format(c.kind, c.key.DataID), text)
 }
 
 // conflictingKeys returns the labels, by key, of the values that differ on the server from both the record and
@@ -45,13 +45,13 @@ func (s *Service) conflictingKeys(last *record, c *comparison) map[string]string
 	if c.current == c.resolved || config.Digest(c.current) == last.MD5 {
 		return nil
 	}
-	recorded, hidden := last.digests(), s.masker.Hide(c.current).Shown
+	recorded, hidden := last.digests(), s.masker.Hide(c.key.DataID, c.current).Shown
 	server, wanted := s.values(c, c.current), s.values(c, c.resolved)
 	if c.resolved == "" {
 		wanted = map[string]keypaths.Value{}
 	}
 	if !last.Keyed || server == nil || wanted == nil {
-		if mask.Holds(c.file) && s.masker.IsMasked(c.file) && recorded[valueDigest(wholeText, hidden)] {
+		if mask.Holds(c.file) && s.masker.IsMasked(c.key.DataID, c.file) && recorded[valueDigest(wholeText, hidden)] {
 			return nil
 		}
 		return map[string]string{wholeText: "the content"}

@@ -311,7 +311,7 @@ func (a Actor) maskEffect(k config.Key, e *service.Effect, secrets []string) {
 		e.Before, e.After = a.Secrets.ShowAny(k, e.Before), a.Secrets.ShowAny(k, e.After)
 		return
 	}
-	before, after := a.Secrets.Text(textutil.Deref(e.Before)), a.Secrets.Text(textutil.Deref(e.After))
+	before, after := a.Secrets.Text(k, textutil.Deref(e.Before)), a.Secrets.Text(k, textutil.Deref(e.After))
 	e.SecretsDiffer = !slices.EqualFunc(before.Places, after.Places, func(x, y mask.Place) bool { return x.Value == y.Value })
 	if e.Before != nil {
 		after.Shown = after.MarkChanges(before)

@@ -109,7 +109,7 @@ func (a Actor) maskChange(k config.Key, c *Change) {
 		c.Before.Content, c.After.Content = a.Secrets.Show(k, c.Before.Content), a.Secrets.Show(k, c.After.Content)
 		return
 	}
-	before, after := a.Secrets.Text(c.Before.Content), a.Secrets.Text(c.After.Content)
+	before, after := a.Secrets.Text(k, c.Before.Content), a.Secrets.Text(k, c.After.Content)
 	c.Before.Content, c.After.Content = before.Shown, after.Shown
 	c.SecretsDiffer = !slices.EqualFunc(before.Places, after.Places, func(x, y mask.Place) bool { return x.Value == y.Value })
 }

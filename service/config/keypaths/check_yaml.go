@@ -131,7 +131,7 @@ func findMisplacedTab(text string) *Fault {
 		default:
 			s.scanScalar(n.start, n.start+len(n.name), stylePlain)
 		}
-		if n.isScalar() && n.from < n.to {
+		if n.IsScalar() && n.from < n.to {
 			s.scanScalar(n.from, n.to, n.style)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // Content is the content of a config. It is parsed at most once, when a method first needs its
 // structure. It is not safe for concurrent use.
 type Content struct {
-	format, text string
+	name, format, text string
 
 	hasTree, hasYAML bool
 	tree             *tree
@@ -22,15 +22,18 @@ type Content struct {
 
 // NewContent returns the Content of a config with the given type and data ID.
 func NewContent(kind, name, text string) *Content {
-	return &Content{format: syntaxOf(kind, name), text: text}
+	return &Content{name: name, format: syntaxOf(kind, name), text: text}
 }
 
 // Text returns the content as a string.
 func (c *Content) Text() string { return c.text }
 
-// YAML reads the content as YAML, whatever its format, and returns the root of each document. The nodes
+// Name returns the data ID.
+func (c *Content) Name() string { return c.name }
+
+// yamlRoots reads the content as YAML, whatever its format, and returns the root of each document. The nodes
 // may be shared, so the caller must not modify them.
-func (c *Content) YAML() ([]*yaml.Node, error) {
+func (c *Content) yamlRoots() ([]*yaml.Node, error) {
 	if !c.hasYAML {
 		c.roots, c.yamlErr = decodeYAML(c.text)
 		c.hasYAML = true

@@ -21,7 +21,7 @@ type Difference struct {
 // treePair holds the parsed source and target of a key copy. Both have the same format.
 type treePair struct {
 	source, target           *tree
-	sourceNodes, targetNodes map[string]*node     // nodes of the source and the target, by ID
+	sourceNodes, targetNodes map[string]*Node     // nodes of the source and the target, by ID
 	lists                    map[string]listMatch // how the items of each list correspond, by list ID
 	exact                    map[string]bool      // relaxed paths that have several spellings in one text; those spellings stay distinct
 }
@@ -52,7 +52,7 @@ func parsePair(format, source, target string) (*treePair, error) {
 func (t *tree) documentSignature() (all []string) {
 	several := false
 	for _, n := range t.nodes {
-		if root := n.parent == nil && !n.isScalar(); root || profileKey.MatchString(n.path) {
+		if root := n.parent == nil && !n.IsScalar(); root || profileKey.MatchString(n.path) {
 			all = append(all, n.path+"="+n.value)
 			several = several || (root && n.path != "") // only the first document's root has an empty path
 		}
@@ -64,15 +64,15 @@ func (t *tree) documentSignature() (all []string) {
 }
 
 // isLeaf reports whether the node is copied as one value.
-func (n *node) isLeaf() bool { return len(n.members) == 0 || n.copyWhole }
+func (n *Node) isLeaf() bool { return len(n.members) == 0 || n.copyWhole }
 
 // containsPinned reports whether the node or any of its descendants is pinned.
-func (n *node) containsPinned() bool {
-	return n.pinned || slices.ContainsFunc(n.members, (*node).containsPinned)
+func (n *Node) containsPinned() bool {
+	return n.pinned || slices.ContainsFunc(n.members, (*Node).containsPinned)
 }
 
 // canonical returns a string that is equal for two nodes if clients read the same value from them.
-func (n *node) canonical() string {
+func (n *Node) canonical() string {
 	switch {
 	case n.style >= styleObject:
 		members := make([]string, len(n.members))
@@ -88,7 +88,7 @@ func (n *node) canonical() string {
 	return n.tag + " " + n.value
 }
 
-func leafValues(nodes map[string]*node) map[string]string {
+func leafValues(nodes map[string]*Node) map[string]string {
 	all := map[string]string{}
 	for id, n := range nodes {
 		if n.isLeaf() {
@@ -154,13 +154,13 @@ func (t *tree) profilesByDocument() map[string]string {
 // findDestination returns the target node that receives a source leaf, or nil if the leaf cannot be
 // copied. It also returns the chain of source nodes to create under that node, which is empty if
 // the target has the key.
-func (p *treePair) findDestination(leaf *node) (at *node, missing []*node) {
+func (p *treePair) findDestination(leaf *Node) (at *Node, missing []*Node) {
 	n := leaf // after the loop, the leaf or its nearest ancestor that the target has, or nil
 	for ; n != nil && p.targetNodes[n.id] == nil; n = n.parent {
 		missing = slices.Insert(missing, 0, n)
 	}
 	if leaf.style == styleProperty && n == nil && !leaf.pinned {
-		return &node{style: styleProperty}, missing // properties have no root node, so use a placeholder
+		return &Node{style: styleProperty}, missing // properties have no root node, so use a placeholder
 	}
 	if n == nil || leaf.containsPinned() {
 		return nil, nil
@@ -195,20 +195,20 @@ func Copy(format, source, target string, paths []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	byPath := map[string]*node{}
+	byPath := map[string]*Node{}
 	for _, n := range p.source.nodes {
 		if p.sourceNodes[n.id] == n && n.isLeaf() {
 			byPath[n.path] = n
 		}
 	}
-	var chosen []*node
+	var chosen []*Node
 	for _, path := range paths {
 		if byPath[path] == nil {
 			return "", fmt.Errorf("%s: %w", path, ErrUnsafe)
 		}
 		chosen = append(chosen, byPath[path])
 	}
-	slices.SortFunc(chosen, func(a, b *node) int { return cmp.Compare(a.from, b.from) })
+	slices.SortFunc(chosen, func(a, b *Node) int { return cmp.Compare(a.from, b.from) })
 	original := p.target
 	for _, n := range chosen {
 		if !p.addItems(n) || !p.copyLeaf(n) {
@@ -223,9 +223,9 @@ func Copy(format, source, target string, paths []string) (string, error) {
 
 // isCopied reports whether a target node is one of the chosen source leaves, is in the same list as
 // one, or is an empty container that receives one.
-func isCopied(chosen []*node, n *node) bool {
+func isCopied(chosen []*Node, n *Node) bool {
 	path := relaxedPath(settingPath(n.path))
-	return slices.ContainsFunc(chosen, func(c *node) bool {
+	return slices.ContainsFunc(chosen, func(c *Node) bool {
 		copied := relaxedPath(settingPath(c.path))
 		return copied == path || strings.HasPrefix(copied, path+".")
 	})
@@ -233,7 +233,7 @@ func isCopied(chosen []*node, n *node) bool {
 
 // addItems creates the enclosing list items of n that the target lacks, by copying their identity
 // keys (id, name or resource). It returns false if such a key cannot be copied.
-func (p *treePair) addItems(n *node) bool {
+func (p *treePair) addItems(n *Node) bool {
 	if n.parent == nil || p.targetNodes[n.id] != nil {
 		return true
 	}
@@ -246,7 +246,7 @@ func (p *treePair) addItems(n *node) bool {
 
 // copyLeaf copies one source leaf into the target and reparses the target. It returns false if the
 // leaf has no destination or any other value changed.
-func (p *treePair) copyLeaf(leaf *node) bool {
+func (p *treePair) copyLeaf(leaf *Node) bool {
 	if leaf == nil {
 		return false
 	}

@@ -35,7 +35,7 @@ type Hit struct {
 	Path     string // empty in a comment, or if the text has no keys
 	Fixed    bool   // not replaceable, because the match is neither a scalar value nor in a comment
 
-	node *node
+	node *Node
 	at   occurrence // offsets in node's value, or in the text if node is nil
 }
 
@@ -110,11 +110,11 @@ func (q Query) find(t *tree, text string, limit int) []Hit {
 	return hits[:min(len(hits), limit)]
 }
 
-func (q Query) findInNode(t *tree, n *node, limit int) (hits []Hit) {
+func (q Query) findInNode(t *tree, n *Node, limit int) (hits []Hit) {
 	if limit <= 0 {
 		return nil
 	}
-	h := Hit{From: n.from, To: n.to, Path: n.path, Fixed: !n.isScalar(), node: n}
+	h := Hit{From: n.from, To: n.to, Path: n.path, Fixed: !n.IsScalar(), node: n}
 	raw := t.text[n.from:n.to]
 	if q.Match == MatchValue || q.Value == "" {
 		if !strings.Contains(n.value, q.Value) {
@@ -143,7 +143,7 @@ func (q Query) findInNode(t *tree, n *node, limit int) (hits []Hit) {
 //
 // If a string occurs equally often in the value and in the raw text, as is or else escaped, its i-th
 // occurrence in the value is taken to be its i-th occurrence in the raw text.
-func (t *tree) locate(n *node, all []occurrence) (places [][2]int) {
+func (t *tree) locate(n *Node, all []occurrence) (places [][2]int) {
 	raw := t.text[n.from:n.to]
 	var part, spelled string // the current occurrence's string in the value, and its spelling in raw
 	var inValue, inRaw []int // the offsets of part in the value, and of spelled in raw

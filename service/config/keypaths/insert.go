@@ -25,7 +25,7 @@ func (t *tree) eol() string {
 
 // inlineValue formats a source node on one line, for insertion into the target. Set inFlow if the
 // destination is inside brackets.
-func (p *treePair) inlineValue(n *node, inFlow bool) string {
+func (p *treePair) inlineValue(n *Node, inFlow bool) string {
 	raw := p.source.text[n.from:n.to]
 	switch oneLine := n.style != styleBlock && !strings.ContainsAny(raw, "\r\n"); {
 	case n.style >= styleObject:
@@ -47,7 +47,7 @@ func (p *treePair) inlineValue(n *node, inFlow bool) string {
 	return raw
 }
 
-func (n *node) formatFlow(members []string) string {
+func (n *Node) formatFlow(members []string) string {
 	if n.style == styleObject {
 		return "{" + strings.Join(members, ", ") + "}"
 	}
@@ -56,7 +56,7 @@ func (n *node) formatFlow(members []string) string {
 
 // overwrite returns the splice that replaces targetNode with sourceNode, which is a scalar or a
 // whole list.
-func (p *treePair) overwrite(targetNode, sourceNode *node) splice {
+func (p *treePair) overwrite(targetNode, sourceNode *Node) splice {
 	s, t := p.source, p.target
 	if sourceNode.copyWhole && t.format == "json" {
 		raw := s.text[sourceNode.from:sourceNode.to]
@@ -100,7 +100,7 @@ func reindent(raw, from, to, eol string) string {
 // insertionIndex returns the index at which a source member is inserted into a target container. A
 // list item that is matched by identity goes before the next of its source siblings that the target
 // has, because the order of routes and rules matters. Any other member goes last.
-func (p *treePair) insertionIndex(container, member *node) int {
+func (p *treePair) insertionIndex(container, member *Node) int {
 	if container.style == styleList && p.lists[container.id].key != "" {
 		siblings := member.parent.members
 		for _, next := range siblings[slices.Index(siblings, member)+1:] {
@@ -114,7 +114,7 @@ func (p *treePair) insertionIndex(container, member *node) int {
 
 // insertMember returns the splice that adds the chain of missing nodes to a container, at the given
 // member index.
-func (t *tree) insertMember(container *node, index int, missing []*node, value string) splice {
+func (t *tree) insertMember(container *Node, index int, missing []*Node, value string) splice {
 	eol, end := t.eol(), len(t.text)
 	switch {
 	case container.flow:
@@ -153,7 +153,7 @@ func (t *tree) insertMember(container *node, index int, missing []*node, value s
 
 // insertInFlow is insertMember for a container that is written in brackets. raw is the value, which it wraps
 // in the keys and brackets of the missing nodes, from the innermost node outward.
-func (t *tree) insertInFlow(container *node, index int, missing []*node, raw string) splice {
+func (t *tree) insertInFlow(container *Node, index int, missing []*Node, raw string) splice {
 	for i, n := range slices.Backward(missing) {
 		brackets := "[]"
 		if n.name != "" {

@@ -56,7 +56,7 @@ func (p *treePair) matchNodes() {
 		p.sourceNodes = p.assignIDs(p.source)
 		p.targetNodes = p.assignIDs(p.target)
 		pending = false
-		for _, nodes := range []map[string]*node{p.sourceNodes, p.targetNodes} {
+		for _, nodes := range []map[string]*Node{p.sourceNodes, p.targetNodes} {
 			for id, n := range nodes {
 				if _, done := p.lists[id]; n.style == styleList && !done {
 					p.lists[id] = matchLists(p.sourceNodes[id].items(), p.targetNodes[id].items())
@@ -72,8 +72,8 @@ func (p *treePair) matchNodes() {
 
 // assignIDs sets the id, copyWhole and pinned fields of a tree's nodes, and returns the nodes by
 // ID. If two nodes have the same ID, the later one wins.
-func (p *treePair) assignIDs(t *tree) map[string]*node {
-	all := make(map[string]*node, len(t.nodes))
+func (p *treePair) assignIDs(t *tree) map[string]*Node {
+	all := make(map[string]*Node, len(t.nodes))
 	for _, n := range t.nodes {
 		n.id = p.idOf(n)
 		if n.id == "" {
@@ -90,7 +90,7 @@ func (p *treePair) assignIDs(t *tree) map[string]*node {
 // the node's path, which is relaxed except in JSON. A list item that is matched by identity has the number
 // of its identity, as in [#2], instead of its index. A key that has several spellings in one text also has
 // "~" and its exact path, so that the spellings stay distinct.
-func (p *treePair) idOf(n *node) string {
+func (p *treePair) idOf(n *Node) string {
 	prefix, name := "$", n.path
 	if n.parent != nil {
 		prefix, name = n.parent.id, n.path[len(n.parent.path):]
@@ -115,7 +115,7 @@ func (p *treePair) idOf(n *node) string {
 	return prefix + relaxedPath(name)
 }
 
-func (n *node) items() []*node {
+func (n *Node) items() []*Node {
 	if n == nil || n.style != styleList {
 		return nil
 	}
@@ -123,15 +123,15 @@ func (n *node) items() []*node {
 }
 
 // member returns the scalar that an object has under a key, or nil.
-func (n *node) member(key string) *node {
+func (n *Node) member(key string) *Node {
 	path := joinPath(n.path, key)
-	if i := slices.IndexFunc(n.members, func(m *node) bool { return m.path == path && m.isScalar() }); i >= 0 {
+	if i := slices.IndexFunc(n.members, func(m *Node) bool { return m.path == path && m.IsScalar() }); i >= 0 {
 		return n.members[i]
 	}
 	return nil
 }
 
-func (n *node) identity(key string) string {
+func (n *Node) identity(key string) string {
 	if m := n.member(key); m != nil {
 		return m.value
 	}
@@ -141,7 +141,7 @@ func (n *node) identity(key string) string {
 // matchLists matches the items of two lists by the first of id, name and resource that every item
 // has and that is unique within each list. Without such a key it matches items by position, or
 // treats the list as one value if the items have shifted.
-func matchLists(source, target []*node) listMatch {
+func matchLists(source, target []*Node) listMatch {
 	for _, key := range identityKeys() {
 		if numbers := map[string]int{}; numberItems(numbers, source, key) && numberItems(numbers, target, key) {
 			return listMatch{key: key, numbers: numbers}
@@ -152,7 +152,7 @@ func matchLists(source, target []*node) listMatch {
 
 // numberItems assigns a number to each new value that the items have under key. It reports whether
 // every item has a nonempty value that is unique among items.
-func numberItems(numbers map[string]int, items []*node, key string) bool {
+func numberItems(numbers map[string]int, items []*Node, key string) bool {
 	seen := map[string]bool{}
 	for _, item := range items {
 		value := item.identity(key)
@@ -170,7 +170,7 @@ func numberItems(numbers map[string]int, items []*node, key string) bool {
 // itemSignature is the content of a list item and its identity, which may be empty or not unique.
 type itemSignature struct{ content, identity string }
 
-func summarizeItems(items []*node) []itemSignature {
+func summarizeItems(items []*Node) []itemSignature {
 	all := make([]itemSignature, len(items))
 	for i, item := range items {
 		all[i].content = item.canonical()
@@ -219,14 +219,14 @@ func (p *treePair) pinShiftedProperties() {
 }
 
 // propertyLists groups keys such as routes[0].id by the ID of their list, and then by index.
-func propertyLists(t *tree) map[string]map[int][]*node {
-	lists := map[string]map[int][]*node{}
+func propertyLists(t *tree) map[string]map[int][]*Node {
+	lists := map[string]map[int][]*Node{}
 	for _, n := range t.nodes {
 		for _, m := range listIndex.FindAllStringIndex(n.id, maxDepth) {
 			name := n.id[:m[0]]
 			i, _ := strconv.Atoi(n.id[m[0]+1 : m[1]-1]) // an index that overflows is harmless, because items are read consecutively from 0
 			if lists[name] == nil {
-				lists[name] = map[int][]*node{}
+				lists[name] = map[int][]*Node{}
 			}
 			lists[name][i] = append(lists[name][i], n)
 		}
@@ -234,7 +234,7 @@ func propertyLists(t *tree) map[string]map[int][]*node {
 	return lists
 }
 
-func propertySummaries(name string, items map[int][]*node) (all []itemSignature) {
+func propertySummaries(name string, items map[int][]*Node) (all []itemSignature) {
 	for i := 0; items[i] != nil; i++ {
 		var content, identity []string
 		for _, n := range items[i] {

@@ -79,6 +79,9 @@ var (
 	accountField = regexp.MustCompile(`(?:host|hostname|server|addr|address|endpoint|port|url|uri|dsn|database|user|username|account|clientid|appid)$`)
 )
 
+// NamesAccount reports whether a key holds the address or the user that a password belongs to.
+func NamesAccount(key string) bool { return accountField.MatchString(relaxedPath(key)) }
+
 // name returns the identity of an item whose other fields may have changed: its name or ID, or else
 // its address and user. It returns "" if the item has no such field.
 func (p *part) name() string {

@@ -96,7 +96,7 @@ func selectHits(hits []Hit, chosen []int) (groups [][]Hit) {
 // hasSameValues reports whether other has the nodes of t, and whether clients read the same values
 // from both. Types are ignored, because a replacement can turn a number into a string.
 func (t *tree) hasSameValues(other *tree) bool {
-	same := func(a, b *node) bool { return a != nil && b != nil && a.path == b.path && a.value == b.value }
+	same := func(a, b *Node) bool { return a != nil && b != nil && a.path == b.path && a.value == b.value }
 	return other != nil && slices.EqualFunc(t.nodes, other.nodes, same) && changesOnly(t, other, func(a, b leaf) bool { return same(a.node, b.node) })
 }
 
@@ -124,7 +124,7 @@ func (t *tree) spliceForHits(hits []Hit, q Query, replacement string) (splice, b
 
 // rewrite replaces occurrences in n.value, and returns the smallest change to the text. It returns
 // false if a URL field cannot hold the replacement or the value grows too large.
-func (t *tree) rewrite(n *node, all []occurrence, old, replacement string) (splice, bool) {
+func (t *tree) rewrite(n *Node, all []occurrence, old, replacement string) (splice, bool) {
 	places := t.locate(n, all)
 	var value, raw strings.Builder // the new decoded value, and its source text if places is known
 	inValue, inText := 0, n.from   // the offsets up to which n.value and t.text have been copied
@@ -155,7 +155,7 @@ func (t *tree) rewrite(n *node, all []occurrence, old, replacement string) (spli
 
 // formatValue returns the source text for a node's value. It preserves the node's style if that
 // style can represent the value, and otherwise uses double quotes.
-func (t *tree) formatValue(n *node) string {
+func (t *tree) formatValue(n *Node) string {
 	raw := t.escape(n.style, n.value)
 	switch n.style {
 	case styleProperty:
@@ -195,7 +195,7 @@ func printsAsTyped(raw string) bool {
 }
 
 // decodesToValue reports whether raw, written at the position of n, would be parsed as n.value.
-func (t *tree) decodesToValue(n *node, raw string) bool {
+func (t *tree) decodesToValue(n *Node, raw string) bool {
 	switch {
 	case n.style == styleBlock || n.style == styleCDATA:
 		return true // only reparsing the whole text can verify these

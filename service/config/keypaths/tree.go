@@ -36,21 +36,22 @@ const (
 	styleList
 )
 
-// node is a scalar, alias, object or list, with its byte offsets in the text.
-type node struct {
+// Node is a scalar, alias, object or list, with its byte offsets in the text.
+type Node struct {
 	path             string
 	name             string // the key as written, including quotes
 	key              string // the decoded key
 	start            int    // offset of the key, or of the value if there is no key
 	from, to         int    // byte range of the value
+	prefixLength     int    // bytes of a YAML anchor and tag before from
 	style            style
 	tag              string // the value's YAML type tag, such as !!str
 	value            string // the decoded value
 	missingSeparator string // the separator to insert before a new value, if the key is not followed by one
 
-	parent      *node
-	anchor      *node // the value that an alias refers to
-	members     []*node
+	parent      *Node
+	anchor      *Node // the value that an alias refers to
+	members     []*Node
 	flow        bool // the members are written in brackets
 	column      int  // indentation of the members, unless flow is set
 	hasMergeKey bool // the mapping has a YAML merge key (<<)
@@ -60,14 +61,13 @@ type node struct {
 	copyWhole bool   // the node is a list that is copied as one value
 }
 
-func (n *node) isScalar() bool { return n.style < styleAlias }
-
 // tree holds the nodes of a text in source order. It records their offsets, so that
 // one value can be edited without reformatting the rest.
 type tree struct {
 	format, text string
 	uncommented  string // for JSON, the text with spaces instead of comments
-	nodes        []*node
+	nodes        []*Node
+	maxNodes     int
 }
 
 // parseTree returns the tree of a text, or nil if the text cannot be parsed into keys.
@@ -77,11 +77,15 @@ func (c *Content) parse() *tree {
 	if len(c.text) > MaxText {
 		return nil
 	}
-	t, ok := &tree{format: c.format, text: c.text}, false
+	return c.parseAs(c.format, 2*MaxKeys)
+}
+
+func (c *Content) parseAs(format string, maxNodes int) *tree {
+	t, ok := &tree{format: format, text: c.text, maxNodes: maxNodes}, false
 	begin := len(c.text) - len(strings.TrimPrefix(c.text, bom))
-	switch c.format {
+	switch format {
 	case "yaml":
-		roots, err := c.YAML()
+		roots, err := c.yamlRoots()
 		ok = err == nil && t.readYAML(roots, begin)
 	case "json":
 		ok = t.parseJSON(begin)
@@ -101,7 +105,7 @@ func parseAsRead(format, text string) *tree {
 	if format != "properties" || !losesFirstKey(text) {
 		return parseTree(format, text)
 	}
-	t := &tree{format: format, text: text}
+	t := &tree{format: format, text: text, maxNodes: 2 * MaxKeys}
 	if len(text) > MaxText || !t.parseProperties(0) {
 		return nil
 	}
@@ -109,12 +113,12 @@ func parseAsRead(format, text string) *tree {
 }
 
 // add appends a node. It returns false if there are too many nodes or the path is too long.
-func (t *tree) add(n *node) bool {
+func (t *tree) add(n *Node) bool {
 	t.nodes = append(t.nodes, n)
 	if n.parent != nil {
 		n.parent.members = append(n.parent.members, n)
 	}
-	return len(t.nodes) <= 2*MaxKeys && len(n.path) <= maxPathBytes
+	return len(t.nodes) <= t.maxNodes && len(n.path) <= maxPathBytes
 }
 
 // skip returns the offset of the first byte, starting at offset, that is not in chars.
@@ -133,7 +137,7 @@ func (t *tree) indexAny(offset int, chars string) int {
 
 func (t *tree) lineStart(at int) int { return strings.LastIndexAny(t.text[:at], "\r\n") + 1 }
 
-func nextItemPath(parent *node) string {
+func nextItemPath(parent *Node) string {
 	return parent.path + "[" + strconv.Itoa(len(parent.members)) + "]"
 }
 
@@ -154,12 +158,12 @@ func (t *tree) parseJSON(begin int) bool {
 		from := t.skipUncommented(begin+int(in.InputOffset()), spaces+",:")
 		token, _ := in.Token() // the text was validated above
 		return token, from, begin + int(in.InputOffset())
-	}, &node{}, 0)
+	}, &Node{}, 0)
 }
 
 // parseJSONValue reads one value into n, and adds n and its descendants to the tree. next returns the next
 // token with its byte range. parseJSONValue returns false if a limit is exceeded.
-func (t *tree) parseJSONValue(next func() (token json.Token, from, to int), n *node, depth int) bool {
+func (t *tree) parseJSONValue(next func() (token json.Token, from, to int), n *Node, depth int) bool {
 	var token json.Token
 	token, n.from, n.to = next()
 	if n.name == "" {
@@ -183,7 +187,7 @@ func (t *tree) parseJSONValue(next func() (token json.Token, from, to int), n *n
 	}
 	// Read members until the closing bracket follows.
 	for end := n.to; !strings.ContainsRune("]}", rune(t.uncommented[t.skipUncommented(end, spaces)])); {
-		m := &node{parent: n, path: nextItemPath(n)}
+		m := &Node{parent: n, path: nextItemPath(n)}
 		if n.style == styleObject {
 			key, from, to := next()
 			name, _ := key.(string)
@@ -203,7 +207,7 @@ func (t *tree) parseJSONValue(next func() (token json.Token, from, to int), n *n
 
 func (t *tree) parseProperties(begin int) bool {
 	for e := range properties.Entries(t.text[begin:]) {
-		n := &node{
+		n := &Node{
 			path: properties.Join(e.RawKey), name: e.RawKey, start: begin + e.Start, from: begin + e.ValueStart, to: begin + e.End,
 			style: styleProperty, tag: strTag, key: properties.Unescape(e.RawKey), value: properties.Unescape(e.RawValue),
 		}
@@ -255,12 +259,12 @@ func (t *tree) addCharData(path string, from, to int) bool {
 	raw := strings.Trim(t.text[from:to], spaces)
 	if strings.HasPrefix(raw, opens) && strings.HasSuffix(raw, closes) {
 		from, to = from+len(opens), to-len(closes)
-		return t.add(&node{path: path, start: from, from: from, to: to, style: styleCDATA, tag: strTag, value: t.text[from:to]})
+		return t.add(&Node{path: path, start: from, from: from, to: to, style: styleCDATA, tag: strTag, value: t.text[from:to]})
 	}
 	from = t.skip(from, spaces)
 	return raw == "" || t.addMarkup(path, from, from+len(raw))
 }
 
 func (t *tree) addMarkup(path string, from, to int) bool {
-	return t.add(&node{path: path, start: from, from: from, to: to, style: styleMarkup, tag: strTag, value: html.UnescapeString(t.text[from:to])})
+	return t.add(&Node{path: path, start: from, from: from, to: to, style: styleMarkup, tag: strTag, value: html.UnescapeString(t.text[from:to])})
 }

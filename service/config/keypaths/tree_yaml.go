@@ -15,15 +15,15 @@ type yamlReader struct {
 
 	at, line, column int // the cursor; it only moves forward
 	aliased          map[*yaml.Node]bool
-	anchors          map[*yaml.Node]*node
+	anchors          map[*yaml.Node]*Node
 }
 
 // readYAML adds the nodes of the text's documents. begin is the offset after any byte order mark.
 func (t *tree) readYAML(documents []*yaml.Node, begin int) bool {
-	r := &yamlReader{tree: t, at: begin, line: 1, column: 1, aliased: map[*yaml.Node]bool{}, anchors: map[*yaml.Node]*node{}}
-	t.nodes = make([]*node, 0, min(strings.Count(t.text, "\n")+1, MaxKeys))
+	r := &yamlReader{tree: t, at: begin, line: 1, column: 1, aliased: map[*yaml.Node]bool{}, anchors: map[*yaml.Node]*Node{}}
+	t.nodes = make([]*Node, 0, min(strings.Count(t.text, "\n")+1, MaxKeys))
 	for i, y := range documents {
-		root := &node{}
+		root := &Node{}
 		if i > 0 {
 			root.path = "#" + strconv.Itoa(i+1)
 		}
@@ -31,7 +31,7 @@ func (t *tree) readYAML(documents []*yaml.Node, begin int) bool {
 			continue
 		}
 		r.collectAliases(y)
-		if !r.read(y, root, 0) || root.isScalar() {
+		if !r.read(y, root, 0) || root.IsScalar() {
 			return false
 		}
 	}
@@ -79,9 +79,15 @@ func (r *yamlReader) skipTrivia(offset int, chars, prefixes string) int {
 	return offset
 }
 
+// skipPrefix moves n.from past an anchor and a tag.
+func (r *yamlReader) skipPrefix(n *Node) {
+	from := r.skipTrivia(n.from, spaces, "&!")
+	n.from, n.prefixLength = from, from-n.from
+}
+
 // read fills n from y, and adds n and its descendants to the tree. It returns false if a limit is exceeded,
 // or if a node is unsupported or cannot be located in the text.
-func (r *yamlReader) read(y *yaml.Node, n *node, depth int) bool {
+func (r *yamlReader) read(y *yaml.Node, n *Node, depth int) bool {
 	n.from = r.seek(y)
 	if n.name == "" {
 		n.start = n.from
@@ -108,8 +114,8 @@ func (r *yamlReader) read(y *yaml.Node, n *node, depth int) bool {
 	}
 }
 
-func (r *yamlReader) readMembers(y *yaml.Node, n *node, depth int) bool {
-	n.from = r.skipTrivia(n.from, spaces, "&!")
+func (r *yamlReader) readMembers(y *yaml.Node, n *Node, depth int) bool {
+	r.skipPrefix(n)
 	n.style = styleList
 	n.flow = y.Style&yaml.FlowStyle != 0
 	n.to = n.from + 1 // extended below, past each member and any closing bracket
@@ -118,18 +124,18 @@ func (r *yamlReader) readMembers(y *yaml.Node, n *node, depth int) bool {
 	if y.Kind == yaml.MappingNode {
 		n.style, count = styleObject, count/2
 	}
-	if count > 2*MaxKeys {
+	if count > r.maxNodes {
 		return false
 	}
-	members := make([]node, count) // one allocation for all
-	n.members = make([]*node, 0, count)
+	members := make([]Node, count) // one allocation for all
+	n.members = make([]*Node, 0, count)
 	for i := 0; i < len(y.Content); i++ {
 		m := &members[len(n.members)]
 		m.parent = n
 		if n.style == styleList {
 			m.path = nextItemPath(n)
 		} else {
-			key, k := y.Content[i], &node{}
+			key, k := y.Content[i], &Node{}
 			k.from = r.seek(key)
 			if key.Kind != yaml.ScalarNode || !r.readScalar(key, k) || k.from == k.to {
 				return false
@@ -157,7 +163,7 @@ func (r *yamlReader) readMembers(y *yaml.Node, n *node, depth int) bool {
 
 // readScalar sets the value, style and byte range of n. It returns false if it cannot locate the
 // scalar in the text.
-func (r *yamlReader) readScalar(y *yaml.Node, n *node) bool {
+func (r *yamlReader) readScalar(y *yaml.Node, n *Node) bool {
 	n.tag, n.value = y.ShortTag(), y.Value
 	if y.Value == "" && y.Style&^yaml.TaggedStyle == 0 { // the value is omitted, as in "key:"
 		n.to = n.from
@@ -169,7 +175,7 @@ func (r *yamlReader) readScalar(y *yaml.Node, n *node) bool {
 		n.to = n.from + len(y.Value)
 		return true
 	}
-	n.from = r.skipTrivia(n.from, spaces, "&!")
+	r.skipPrefix(n)
 	if n.from == len(r.text) {
 		return false
 	}
@@ -198,7 +204,7 @@ func (r *yamlReader) readScalar(y *yaml.Node, n *node) bool {
 
 // scanQuoted sets n.to to the end of a quoted scalar, and reports whether it found the closing
 // quote.
-func (r *yamlReader) scanQuoted(n *node, quote byte) bool {
+func (r *yamlReader) scanQuoted(n *Node, quote byte) bool {
 	for at := n.from + 1; r.text[n.from] == quote && at < len(r.text); at++ {
 		switch {
 		case quote == '"' && r.text[at] == '\\', quote == '\'' && strings.HasPrefix(r.text[at:], "''"):

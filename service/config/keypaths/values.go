@@ -19,7 +19,7 @@ const (
 // leaf is a scalar, or an empty object or list, under the path at which an application reads it.
 // With aliases, one node can be several leaves.
 type leaf struct {
-	node   *node
+	node   *Node
 	path   string
 	label  string // the path, without any names that are part of a secret
 	secret bool
@@ -61,7 +61,7 @@ func (w *walker) overlapsSecret(from, to int) bool {
 }
 
 // visit counts a step, and reports whether it is within the limits.
-func (w *walker) visit(n *node, depth int) bool {
+func (w *walker) visit(n *Node, depth int) bool {
 	w.visits++
 	return n != nil && depth <= maxDepth && w.visits <= maxVisits && len(w.leaves) < MaxKeys
 }
@@ -91,7 +91,7 @@ func (w *walker) walk(at leaf, depth int) bool {
 	return ok
 }
 
-func (w *walker) child(parent leaf, n *node, index int) leaf {
+func (w *walker) child(parent leaf, n *Node, index int) leaf {
 	if n.parent != nil && n.parent.style == styleList {
 		suffix := "[" + strconv.Itoa(index) + "]"
 		return leaf{node: n, path: parent.path + suffix, label: parent.label + suffix, secret: parent.secret}
@@ -108,20 +108,20 @@ func (w *walker) child(parent leaf, n *node, index int) leaf {
 		l.label = joinPath(parent.label, hiddenName)
 	}
 	l.secret = true
-	l.exempt = showValue && n.isScalar() && !n.pinned // a secret may be an alias of a pinned value
+	l.exempt = showValue && n.IsScalar() && !n.pinned // a secret may be an alias of a pinned value
 	return l
 }
 
 // entries returns the members of an object that take effect. The last of duplicate keys wins, and
 // the object's own keys win over merged keys. For the value of a merge key, n may also be an alias,
 // or a list in which the first object wins.
-func (w *walker) entries(n *node, depth int) ([]*node, bool) {
+func (w *walker) entries(n *Node, depth int) ([]*Node, bool) {
 	if !w.visit(n, depth) {
 		return nil, false
 	} else if n.style == styleAlias {
 		return w.entries(n.anchor, depth+1)
 	}
-	var merged, own []*node
+	var merged, own []*Node
 	for _, m := range slices.Backward(n.members) {
 		if n.style == styleObject && (m.name != "<<" || w.keepAliases) {
 			own = append(own, m)
@@ -134,12 +134,12 @@ func (w *walker) entries(n *node, depth int) ([]*node, bool) {
 		merged = append(merged, more...)
 	}
 	slices.Reverse(own)
-	all, last := slices.Concat(merged, own), map[string]*node{}
+	all, last := slices.Concat(merged, own), map[string]*Node{}
 	for _, m := range all {
 		last[m.key] = m
 	}
 	w.visits += len(all)
-	return slices.DeleteFunc(all, func(m *node) bool { return last[m.key] != m }), true
+	return slices.DeleteFunc(all, func(m *Node) bool { return last[m.key] != m }), true
 }
 
 // documents returns the leaves of each document, in source order. The result can include empty documents. It
@@ -219,7 +219,7 @@ func settingPath(path string) string {
 func groupLeaves(leaves []leaf, document int, relaxed bool) map[string]setting {
 	all := map[string]setting{}
 	for _, l := range leaves {
-		if l.path == "" && !l.node.isScalar() { // an empty document has no values
+		if l.path == "" && !l.node.IsScalar() { // an empty document has no values
 			continue
 		} else if relaxed {
 			l.path = relaxedPath(l.path)

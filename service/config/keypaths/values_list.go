@@ -60,7 +60,7 @@ func (report leafDiffer) compareByIdentity(a, b []leafSet, depth int) bool {
 		order := func(ids []string) leaf {
 			ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return x[id] == nil || y[id] == nil })
 			list := strings.TrimSuffix(a[0]["."+key].label, "[0]."+key)
-			return leaf{node: &node{tag: "order", value: strings.Join(ids, ", ")}, label: list + "[*]." + key}
+			return leaf{node: &Node{tag: "order", value: strings.Join(ids, ", ")}, label: list + "[*]." + key}
 		}
 		if before, after := order(oldIDs), order(newIDs); before.value() != after.value() {
 			report(before, after)
@@ -133,7 +133,7 @@ func byIdentity(items []leafSet, key string) (byID map[string]leafSet, ids []str
 func encodeItems(items []leafSet) []string {
 	encoded := make([]string, len(items))
 	byValue := map[typedValue]int{} // the number of each distinct value, starting at 1
-	byNode := map[*node]int{}       // caches the number of each node's value
+	byNode := map[*Node]int{}       // caches the number of each node's value
 	for i, item := range items {
 		var b []byte
 		for _, path := range slices.Sorted(maps.Keys(item)) {

@@ -105,7 +105,7 @@ func TestRemovedKeys(t *testing.T) {
 		{"invalid before", "yaml", "a: b: c", "d: 1", ""},
 		{"invalid after", "yaml", "d: 1", "a: b: c", ""},
 	} {
-		keys := keypaths.Secrets{Spans: mask.Viewer{}.Spans}.RemovedKeys(c.format, c.before, c.after)
+		keys := keypaths.Secrets{Spans: mask.Viewer{}.SpansFor("")}.RemovedKeys(c.format, c.before, c.after)
 		if got := strings.Join(keys, ", "); got != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}

@@ -20,7 +20,7 @@ func Keys(masker mask.Viewer, typ, name string, before, after merge.Content) []s
 	if merge.Encrypted(name, before, after) {
 		return nil
 	}
-	return keypaths.Secrets{Spans: masker.Spans}.RemovedKeys(keypaths.Format(typ, name), before.Text, after.Text)
+	return keypaths.Secrets{Spans: masker.SpansFor(name)}.RemovedKeys(keypaths.Format(typ, name), before.Text, after.Text)
 }
 
 // Report names removed keys and the Java clients that had them. Both lists are text of limited length.

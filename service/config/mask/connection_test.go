@@ -19,7 +19,7 @@ func masked(input string) string       { return markedSecret.ReplaceAllString(in
 // checkMarked checks that exactly the marked parts of input are hidden.
 func checkMarked(t *testing.T, m *Masker, input string) {
 	t.Helper()
-	if got := m.Hide(withoutMarks(input)).Shown; got != masked(input) {
+	if got := m.Hide("", withoutMarks(input)).Shown; got != masked(input) {
 		t.Errorf("Hide(%q)\n got %q\nwant %q", withoutMarks(input), got, masked(input))
 	}
 }
@@ -184,7 +184,7 @@ func FuzzURLPassword(f *testing.F) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			shown := m.Hide(string(text)).Shown
+			shown := m.Hide("", string(text)).Shown
 			if err := format.unmarshal([]byte(shown), new(document)); err != nil || strings.Contains(shown, "QzQ") {
 				t.Errorf("Hide(%q) = %q, parse error %v", text, shown, err)
 			}

@@ -20,9 +20,10 @@ type FillError struct {
 func (e *FillError) Error() string { return e.cause }
 
 const (
-	setItFirst     = "; set a new secret on the server first, and then use the mask"
+	setItFirst     = `; set the secret with "pharos config set-secret NAME KEY" first, and then use the mask`
 	causeMissing   = "matches no secret of the config on the server" + setItFirst
-	causeAmbiguous = "matches several secrets of the config on the server; give each item a distinct name there, or set a new secret on the server first"
+	causeAmbiguous = "matches several secrets of the config on the server; give each item a distinct name there, or replace the mask with its value"
+	causeSwitched  = "could stand for the active secret or for the commented one, because lines were commented in and out; make this change with the secrets shown"
 	causeSyntax    = "has other quotes or another indentation than the secret on the server; write this value as a masked export does"
 	causeDrops     = "also hides the keys that follow it in this {…} on the server, and they would be lost; add new keys before it, and leave the rest of the line unchanged"
 	causeExposed   = "would move a secret to a place where it is not masked" + setItFirst
@@ -49,9 +50,9 @@ type maskedText struct {
 type filler struct {
 	*Masker
 
-	format, current string
-	file, shown     maskedText // shown is the current content with its secrets masked
-	secrets         []span     // of the current content
+	name, format, current string
+	file, shown           maskedText // shown is the current content with its secrets masked
+	secrets               []span     // of the current content
 
 	fileScalars, currentScalars []keypaths.Place            // set by findScalar
 	currentByID                 map[string][]keypaths.Place // set by findScalar
@@ -69,34 +70,59 @@ func (m *Masker) Fill(kind, name, file, current string) (string, error) {
 	if !Holds(file) {
 		return file, nil
 	}
-	format, whole := cmp.Or(keypaths.Format(kind, name), "json"), *m
-	whole.splitsObjects = false
-	content, err := m.ByKey().fill(format, file, current)
-	if err == nil {
-		return content, nil
+	if m.findWholeConfig(name, current) != nil && strings.TrimSpace(file) == Token { // an editor may have added a newline
+		return current, nil
 	}
-	if content, wholeErr := whole.fill(format, file, current); wholeErr == nil { // the console masks whole blocks
-		return content, nil
+	var err error
+	for _, f := range m.fillers(kind, name, file, current) {
+		content, fillErr := f.fill()
+		if fillErr == nil {
+			return content, nil
+		}
+		err = cmp.Or(err, fillErr)
 	}
 	// In a file with a syntax error, the places of the masks are unknown.
-	if faults := keypaths.Check(kind, name, file); len(faults) > 0 && len(keypaths.Check(kind, name, m.Hide(current).Shown)) == 0 {
+	if faults := keypaths.Check(kind, name, file); len(faults) > 0 && len(keypaths.Check(kind, name, m.Hide(name, current).Shown)) == 0 {
 		return "", &FillError{max(faults[0].Line, 1), faults[0].Cause}
 	}
 	return "", err
 }
 
-func (m *Masker) fill(format, file, current string) (string, error) {
-	f := filler{Masker: m, format: format, current: current}
-	f.secrets = mergeSpans(current, append(m.findSecrets(current), tokenSpans(current)...))
-	shown := replaceSpans(current, f.secrets).Shown
-	if file == shown {
-		return current, nil
+// fillers returns a filler for each way in which the file can have been masked. The first has about as many
+// masks as the file.
+func (m *Masker) fillers(kind, name, file, current string) (all []*filler) {
+	for _, keysOnly := range []bool{false, true} {
+		for _, splitsObjects := range []bool{true, false} { // the console masks whole blocks
+			f := &filler{Masker: new(*m), name: name, format: cmp.Or(keypaths.Format(kind, name), "json"), current: current}
+			f.keysOnly, f.splitsObjects = keysOnly, splitsObjects
+			f.secrets = mergeSpans(current, append(f.findSecrets(name, current), tokenSpans(current)...))
+			f.file.text, f.shown.text = file, replaceSpans(current, f.secrets).Shown
+			if f.shown.text == file {
+				return []*filler{f}
+			}
+			if !slices.ContainsFunc(all, func(other *filler) bool { return other.shown.text == f.shown.text }) {
+				all = append(all, f)
+			}
+		}
 	}
-	f.file, f.shown = m.findSlots(file), m.findSlots(shown)
+	masks := strings.Count(file, Token)
+	distance := func(f *filler) int { return max(len(f.secrets)-masks, masks-len(f.secrets)) }
+	slices.SortStableFunc(all, func(a, b *filler) int { return distance(a) - distance(b) })
+	return all
+}
+
+func (f *filler) fill() (string, error) {
+	if f.file.text == f.shown.text {
+		return f.current, nil
+	}
+	f.file, f.shown = f.findSlots(f.file.text), f.findSlots(f.shown.text)
 	for i, s := range f.secrets {
 		f.shown.slots[i].secret = s
 	}
 	f.assignPlaces()
+	if at := findSwitchedMask(f.file.text, f.shown.text); at >= 0 {
+		return "", f.errorAt(&f.file.slots[slices.IndexFunc(f.file.slots, func(s slot) bool { return s.at >= at })], causeSwitched)
+	}
 	return f.replaceAll()
 }
 
@@ -124,8 +150,8 @@ func placeAt(places []keypaths.Place, at int) keypaths.Place {
 	return keypaths.Place{}
 }
 
-func (m *Masker) findSlots(text string) maskedText {
-	t := maskedText{text: text, byID: map[string][]*slot{}, secrets: m.findSecrets(text)}
+func (f *filler) findSlots(text string) maskedText {
+	t := maskedText{text: text, byID: map[string][]*slot{}, secrets: f.findSecrets(f.name, text)}
 	for _, token := range tokenSpans(text) {
 		s := slot{at: token.from, from: token.from, to: token.to}
 		if s.from > 0 && s.to < len(text) && text[s.from-1] == text[s.to] && strings.ContainsAny(text[s.to:s.to+1], `"'`) {
@@ -167,6 +193,9 @@ func (f *filler) replaceAll() (string, error) {
 	}
 	var b strings.Builder
 	var secrets []moved
+	all := new(*f.Masker) // a secret must stay hidden under all rules
+	all.keysOnly = false
+	guarded := all.findSecrets(f.name, f.current)
 	at := 0
 	for i := range f.file.slots {
 		s := &f.file.slots[i]
@@ -178,16 +207,16 @@ func (f *filler) replaceAll() (string, error) {
 			return "", f.errorAt(s, cause)
 		}
 		b.WriteString(f.file.text[at:max(at, r.from)])
-		first := sort.Search(len(f.secrets), func(i int) bool { return f.secrets[i].to > r.source[0] })
-		for j := first; j < len(f.secrets) && f.secrets[j].from < r.source[1]; j++ {
+		first := sort.Search(len(guarded), func(i int) bool { return guarded[i].to > r.source[0] })
+		for j := first; j < len(guarded) && guarded[j].from < r.source[1]; j++ {
 			shift := b.Len() - r.source[0]
-			secrets = append(secrets, moved{s, max(f.secrets[j].from, r.source[0]) + shift, min(f.secrets[j].to, r.source[1]) + shift})
+			secrets = append(secrets, moved{s, max(guarded[j].from, r.source[0]) + shift, min(guarded[j].to, r.source[1]) + shift})
 		}
 		b.WriteString(f.current[r.source[0]:r.source[1]])
 		at = r.to
 	}
 	result := b.String() + f.file.text[at:]
-	hidden := f.findSecrets(result)
+	hidden := all.findSecrets(f.name, result)
 	for _, x := range secrets {
 		if x.from < x.to && spanAt(hidden, x.from).to < x.to && !Holds(result[x.from:x.to]) {
 			return "", f.errorAt(x.slot, causeExposed)

@@ -61,7 +61,7 @@ func TestFill(t *testing.T) {
 		{title: "a key before a mask in a flow mapping", name: "a.yml", current: "db: {password: x, port: 1}\n", file: "db: {ssl: true, password: §}\n", want: "db: {ssl: true, password: x, port: 1}\n"},
 		{title: "a key after a mask in a flow mapping", name: "a.yml", current: "db: {password: x, port: 1}\n", file: "db: {password: §, ssl: true}\n", wantError: "would be lost"},
 		{title: "all keys of a flow mapping", name: "a.yml", current: "db: {password: x, port: 1}\n", file: "db: {password: §, port: 2}\n", want: "db: {password: x, port: 2}\n"},
-		{title: "a new config", name: "a.yml", file: "password: §\n", wantError: "set a new secret on the server first"},
+		{title: "a new config", name: "a.yml", file: "password: §\n", wantError: "pharos config set-secret"},
 		{title: "text added to a mask", name: "a.properties", current: "password=x\n", file: "password=§(new)\n", wantError: "matches no secret"},
 		{title: "a secret moved into view", name: "a.yml", current: "url: mysql://u:x@a\n", file: "url: see § here\n", wantError: "not masked"},
 		{title: "content that is already masked", name: "a.yml", current: "password: '§'\n", file: "password: §\n", want: "password: '§'\n"},
@@ -79,14 +79,14 @@ func TestFill(t *testing.T) {
 func TestByKeyKeepsSettingsEditable(t *testing.T) {
 	m := newDefaultMasker(t).ByKey()
 	for current, want := range map[string]string{
-		"sa-token:\n  # in seconds\n  timeout: 30\n  is-log: true\n  header: 'A'\n  jwt-secret-key: x\n  # password: y\nport: 80\n": "sa-token:\n  # in seconds\n  timeout: 30\n  is-log: true\n  header: '§'\n  jwt-secret-key: §\n  # password: §\nport: 80\n",
+		"sa-token:\n  # in seconds\n  timeout: 30\n  is-log: true\n  header: 'A'\n  jwt-secret-key: x\n  # password: y\nport: 80\n": "sa-token:\n  # in seconds\n  timeout: 30\n  is-log: true\n  header: 'A'\n  jwt-secret-key: §\n  # password: §\nport: 80\n",
 
 		"credentials:\n  user: u\n  password: x\n  hosts:\n  - a\n": "credentials:\n  user: §\n  password: §\n  hosts:\n  - §\n",
-		"sa-token:\n  token-name: A\n  is-concurrent: true\n":       "sa-token:\n  token-name: §\n  is-concurrent: true\n",
+		"sa-token:\n  token-name: A\n  is-concurrent: true\n":       "sa-token:\n  token-name: A\n  is-concurrent: true\n",
 		"tokens:\n  opensesame: admin\n":                            "tokens:\n  §\n", // these keys may be secrets
 		"tokens:\n  timeout: 5\n  x7Gk29q1: admin\n":                "tokens:\n  §\n",
 	} {
-		shown := m.Hide(current).Shown
+		shown := m.Hide("", current).Shown
 		if shown != strings.ReplaceAll(want, "§", mask.Token) {
 			t.Errorf("got %q, want %q", shown, want)
 		}
@@ -171,7 +171,7 @@ func TestFillKeepsEverySecretOrFails(t *testing.T) {
 					edited = slices.Insert(edited, r.IntN(len(edited)), account{"new", randomPassword(r), randomPassword(r), 0})
 				}
 				want := format.write(edited)
-				got, err := m.Fill("", format.name, m.Hide(want).Shown, format.write(stored))
+				got, err := m.Fill("", format.name, m.Hide("", want).Shown, format.write(stored))
 				_, rejected := errors.AsType[*mask.FillError](err)
 				switch {
 				case rejected && (addsAccount || flat):
@@ -191,7 +191,7 @@ func FuzzFill(f *testing.F) {
 	m := newDefaultMasker(f).ByKey()
 	f.Fuzz(func(t *testing.T, name, current string) {
 		const line = "# an edit\n"
-		if got, err := m.Fill("", name, line+m.Hide(current).Shown, current); err == nil && got != line+current && !mask.Holds(current) {
+		if got, err := m.Fill("", name, line+m.Hide("", current).Shown, current); err == nil && got != line+current && !mask.Holds(current) {
 			t.Errorf("got %q", got)
 		}
 	})
@@ -203,7 +203,7 @@ func BenchmarkFill(b *testing.B) {
 		fmt.Fprintf(&settings, "max-pool-size%d: value-%[1]d\nurl%[1]d: http://host/%[1]d?a=b\n", i)
 	}
 	m, current := newDefaultMasker(b), "db:\n  password: x\n  pool: 1\n"+settings.String()
-	file := m.Hide(current).Shown + "a: 1\n"
+	file := m.Hide("", current).Shown + "a: 1\n"
 	for b.Loop() {
 		if _, err := m.Fill("", "a.yaml", file, current); err != nil {
 			b.Fatal(err)

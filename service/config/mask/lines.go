@@ -21,6 +21,8 @@ type lineScanner struct {
 	spans            []span
 	names            map[int]string // caches blockName
 	lastSearchedLine int            // the last line that hideSiblingValues has searched
+	searchesBack     bool           // a value entry can precede the entry that names it
+	firstUnsearched  int            // the first line that hideEarlierValues has not searched
 }
 
 // line describes one line of a text, excluding its newline.
@@ -35,9 +37,9 @@ type line struct {
 }
 
 // findInLines finds the secrets in any line-based format: properties, YAML, TOML, INI, invalid
-// JSON, scripts and prose.
-func (m *Masker) findInLines(text string) []span {
-	l := lineScanner{masker: m, text: text, lines: splitLines(text)}
+// JSON, scripts and prose. See lineScanner for searchesBack.
+func (m *Masker) findInLines(text string, searchesBack bool) []span {
+	l := lineScanner{masker: m, text: text, lines: splitLines(text), searchesBack: searchesBack}
 	for i := 0; i < len(l.lines); i++ {
 		last := l.scanLine(i)
 		for ; ; i++ { // skip the hidden lines, but still count their brackets
@@ -137,6 +139,9 @@ func (l *lineScanner) hideSiblingValues(i, at int, path string) {
 			return // findInMarkup hides the values and keeps the tag intact
 		}
 	}
+	if l.searchesBack {
+		l.hideEarlierValues(i, at, path)
+	}
 	if rest := l.text[n.from+at : n.to]; valueEntry.MatchString(rest) {
 		l.hide(i, n.from+at, i, path)
 	}
@@ -156,6 +161,22 @@ func (l *lineScanner) hideSiblingValues(i, at int, path string) {
 			j = l.hide(j, from, l.lastValueLine(j, from), path)
 		}
 	}
+}
+
+// hideEarlierValues hides the value entries of the same block that precede offset at in line i.
+func (l *lineScanner) hideEarlierValues(i, at int, path string) {
+	n := &l.lines[i]
+	if before := valueEntry.FindStringIndex(l.text[n.from : n.from+at]); before != nil {
+		l.hide(i, n.from+before[1], i, path)
+	}
+	for j, starts := i-1, n.dashed; j >= max(l.firstUnsearched, n.parent+1) && !starts; j-- {
+		earlier := &l.lines[j]
+		if at := valueEntry.FindStringIndex(l.text[earlier.from:earlier.to]); at != nil {
+			l.hide(j, earlier.from+at[1], l.lastValueLine(j, earlier.from+at[1]), path)
+		}
+		starts = earlier.dashed && earlier.column <= n.column
+	}
+	l.firstUnsearched = i
 }
 
 // escapedKey matches a key that contains a numeric escape or a redundant backslash, and its

@@ -1,6 +1,8 @@
-// Package mask replaces the secrets in a config with a token. It finds them by key name, and
-// inside URLs, connection strings and command lines. If the format of a config is uncertain, the
-// package reads it in every possible format, and prefers hiding too much to showing part of a secret.
+// Package mask replaces the secrets in a config with a token. It finds them in three ways; see [Basis]. If
+// the format of a config is uncertain, the package reads it in every possible format, and prefers hiding too
+// much to showing part of a secret.
+//
+// A name argument is the config's data ID, which may follow its group and a slash.
 package mask
 
 import (
@@ -84,6 +86,9 @@ type Masker struct {
 	recent *textutil.Memo[[]span] // the secrets of recent texts; shared with the copies of the Masker
 
 	onRequest, splitsObjects bool
+	// keysOnly masks everything that is found FromKey, and nothing else. Trees that version 0.9.0 exported
+	// have these masks.
+	keysOnly bool
 }
 
 // OnRequest returns a copy of m whose viewers mask secrets only if they are [Viewer.Forced].
@@ -142,12 +147,23 @@ func New(keys []string) (*Masker, error) {
 	}, nil
 }
 
+// Basis says how a secret was recognized.
+type Basis uint8
+
+// Values of Basis, from the most to the least certain.
+const (
+	FromKey     Basis = iota // a keyword in its key, or its place in a URL, connection string or command line
+	FromContext              // the data ID, its whole key path, or another secret that refers to it or has its key
+	FromLook                 // a known token format, or a long random value
+)
+
 // Place is a secret and its location.
 type Place struct {
 	Line int    // 1-based line in the masked text
 	Path string // the secret's key path, as far as it is known
 	// Value is the secret.
 	Value string
+	Basis Basis
 }
 
 // Text is a masked text and the secrets that were removed from it.
@@ -184,50 +200,66 @@ type span struct {
 	from, to int
 	path     string
 	quote    string // the quote to put around the token, if any
+	basis    Basis
 }
 
 // Hide replaces each secret in text with Token.
-func (m *Masker) Hide(text string) Text { return m.HideIn(keypaths.NewContent("", "", text)) }
+func (m *Masker) Hide(name, text string) Text { return m.HideIn(keypaths.NewContent("", name, text)) }
 
 // HideIn is like Hide, but shares the parse of content with its other readers.
 func (m *Masker) HideIn(content *keypaths.Content) Text {
-	if !m.mayHaveSecrets(content.Text()) {
+	spans := m.findInContent(content)
+	if len(spans) == 0 {
 		return Text{Shown: content.Text()}
 	}
-	return replaceSpans(content.Text(), m.findInContent(content))
+	return replaceSpans(content.Text(), spans)
+}
+
+// Unmasked returns the secrets of text that are not replaced by a Token.
+func (m *Masker) Unmasked(name, text string) []Place {
+	return slices.DeleteFunc(m.Hide(name, text).Places, func(p Place) bool { return Holds(p.Value) })
 }
 
 // IsMasked reports whether a Token stands for each secret of text.
-func (m *Masker) IsMasked(text string) bool {
-	return !slices.ContainsFunc(m.Hide(text).Places, func(p Place) bool { return !Holds(p.Value) })
-}
+func (m *Masker) IsMasked(name, text string) bool { return len(m.Unmasked(name, text)) == 0 }
 
 // Spans returns the byte ranges of the secrets in text, in order.
-func (m *Masker) Spans(text string) [][2]int { return m.SpansOf(keypaths.NewContent("", "", text)) }
+func (m *Masker) Spans(name, text string) [][2]int {
+	return m.SpansOf(keypaths.NewContent("", name, text))
+}
+
+// SpansFor returns Spans for the versions of one config.
+func (m *Masker) SpansFor(name string) func(text string) [][2]int {
+	return func(text string) [][2]int { return m.Spans(name, text) }
+}
 
 // SpansOf is like Spans, but does not parse content again that was already searched.
 func (m *Masker) SpansOf(content *keypaths.Content) (all [][2]int) {
-	if m.mayHaveSecrets(content.Text()) {
-		for _, s := range m.findInContent(content) {
-			all = append(all, [2]int{s.from, s.to})
-		}
+	for _, s := range m.findInContent(content) {
+		all = append(all, [2]int{s.from, s.to})
 	}
 	return all
 }
 
-// findSecrets returns the sorted, disjoint spans of the secrets in text. A valid JSON object or
-// array is read only as JSON, and any other text in all other formats.
-func (m *Masker) findSecrets(text string) []span {
-	return m.findInContent(keypaths.NewContent("", "", text))
+// findSecrets returns the sorted, disjoint spans of the secrets in text.
+func (m *Masker) findSecrets(name, text string) []span {
+	return m.findInContent(keypaths.NewContent("", name, text))
 }
 
 // findInContent is findSecrets for content that may already be parsed.
 func (m *Masker) findInContent(content *keypaths.Content) []span {
-	const spanBytes = 48
-	key := textutil.NewMemoKey(strconv.FormatBool(m.splitsObjects), content.Text())
+	const spanBytes = 56
+	text := content.Text()
+	if whole := m.findWholeConfig(content.Name(), text); whole != nil {
+		return whole
+	}
+	if !m.mayHaveSecrets(text) && !valueNameWord.MatchString(text) && len(findByLook(text)) == 0 {
+		return nil
+	}
+	key := textutil.NewMemoKey(strconv.FormatBool(m.splitsObjects)+strconv.FormatBool(m.keysOnly), text)
 	spans, ok := m.recent.Get(key)
 	if !ok {
-		spans = m.scan(content)
+		spans = m.scan(newDocument(content))
 		size := cap(spans) * spanBytes
 		for i := range spans {
 			spans[i].path = strings.Clone(spans[i].path) // it may be a part of the text
@@ -238,27 +270,46 @@ func (m *Masker) findInContent(content *keypaths.Content) []span {
 	return slices.Clone(spans)
 }
 
-func (m *Masker) scan(content *keypaths.Content) []span {
-	text := content.Text()
-	spans, ok := m.findInJSON(text)
-	if !ok {
-		passwords, rest := m.findInConnections(text, false)
-		spans = append(m.findInLines(rest), m.findInMarkup(rest)...)
-		spans = m.withoutOptions(text, append(spans, m.findInYAML(content, spans)...))
-		passwords = slices.Concat(passwords, m.findInArguments(text), findHTTPCredentials(text))
-		spans = append(spans, withPaths(text, passwords)...)
-		spans = append(spans, m.findInProperties(text)...)
-		if m.splitsObjects {
-			return m.splitObjects(text, mergeSpans(text, spans))
-		}
+func (m *Masker) scan(d *document) []span {
+	byKey := m.findByKey(d)
+	if m.keysOnly {
+		return byKey
 	}
-	return mergeSpans(text, spans)
+	spans := m.withoutHarmless(d.text, slices.Clone(byKey))
+	spans = addDisjoint(d.text, spans, m.withoutHarmless(d.text, m.findByContext(d, byKey)))
+	return addDisjoint(d.text, spans, withEnclosingKeys(d.text, findByLook(d.text)))
 }
 
-// mayHaveSecrets returns false if text certainly has no secrets. Most texts need only this cheap
-// check.
+// findByKey returns the sorted, disjoint spans of the secrets whose basis is FromKey. A valid JSON object or
+// array is read only as JSON, and any other text in all other formats.
+func (m *Masker) findByKey(d *document) []span {
+	text := d.text
+	switch {
+	case !m.mayHaveSecrets(text):
+		return nil
+	case d.isJSON:
+		return mergeSpans(text, m.findInJSON(d))
+	}
+	passwords, rest := m.findInConnections(text, false)
+	spans := append(m.findInLines(rest, false), m.findInMarkup(rest)...)
+	spans = m.withoutOptions(text, append(spans, m.findInYAML(d, spans)...))
+	passwords = slices.Concat(passwords, m.findInArguments(text), findHTTPCredentials(text))
+	spans = mergeSpans(text, slices.Concat(spans, withPaths(text, passwords), m.findInProperties(text)))
+	if m.splitsObjects {
+		return m.splitObjects(text, spans)
+	}
+	return spans
+}
+
+// mayHaveSecrets returns false if findByKey certainly finds nothing in text.
 func (m *Masker) mayHaveSecrets(text string) bool {
 	return m.hasSecretWord(text) || strings.ContainsAny(text, `@\`) || strings.Contains(text, pemHeader) || hasHTTPScheme(text) || mayHaveBotURL(text)
+}
+
+// addDisjoint adds more to the sorted spans, except for the parts that these already hide.
+func addDisjoint(text string, spans, more []span) []span {
+	more = slices.DeleteFunc(mergeSpans(text, more), func(s span) bool { return spanAt(spans, s.from).to >= s.to })
+	return mergeSpans(text, append(spans, more...))
 }
 
 // mergeSpans sorts spans, trims white space from their ends, drops empty spans and merges
@@ -295,7 +346,7 @@ func replaceSpans(text string, spans []span) Text {
 		b.WriteString(text[at:s.from])
 		line += strings.Count(text[at:s.from], "\n")
 		b.WriteString(s.quote + Token + s.quote)
-		out.Places = append(out.Places, Place{line, s.path, text[s.from:s.to]})
+		out.Places = append(out.Places, Place{line, s.path, text[s.from:s.to], s.basis})
 		at = s.to
 	}
 	b.WriteString(text[at:])

@@ -66,7 +66,7 @@ func TestHide(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got := newTestMasker(t).Hide(c.text)
+			got := newTestMasker(t).Hide("", c.text)
 			if d := cmp.Diff(c.want, got.Shown); d != "" {
 				t.Errorf("-want +got\n%s", d)
 			}
@@ -149,7 +149,7 @@ func TestNothingLeaks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			if got := newTestMasker(t).Hide(text); strings.Contains(got.Shown, "LEAK") || len(got.Places) == 0 {
+			if got := newTestMasker(t).Hide("", text); strings.Contains(got.Shown, "LEAK") || len(got.Places) == 0 {
 				t.Errorf("%q is shown as %q", text, got.Shown)
 			}
 		})
@@ -164,7 +164,7 @@ func TestNeighborsStayVisible(t *testing.T) {
 		"name: token-service\nSEEN: 1\nb: SEEN\n", "spring.application.name=token-service\nSEEN=1\n", "a:\n- token: x\n  SEEN: 1\n- b: SEEN\n",
 		"db {\n  password = x\n  SEEN = 1\n}\n", "passwords=[\n'a',\n]\nSEEN=1\n", "password=it's\nSEEN=1\n",
 	} {
-		got := newTestMasker(t).Hide(text).Shown
+		got := newTestMasker(t).Hide("", text).Shown
 		if strings.Count(got, "SEEN") != strings.Count(text, "SEEN") || (!strings.Contains(got, Token) && strings.Contains(text, "x")) {
 			t.Errorf("%q is shown as %q", text, got)
 		}
@@ -184,7 +184,7 @@ func TestKeywords(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := m.Hide("kennwort: a\nmy_密码词: b\npassword: c\n").Shown; got != "kennwort: ___MASKED___\nmy_密码词: ___MASKED___\npassword: c\n" {
+	if got := m.Hide("", "kennwort: a\nmy_密码词: b\npassword: c\n").Shown; got != "kennwort: ___MASKED___\nmy_密码词: ___MASKED___\npassword: c\n" {
 		t.Error(got)
 	}
 }
@@ -200,7 +200,7 @@ func FuzzHide(f *testing.F) {
 	}
 	m := newTestMasker(f)
 	f.Fuzz(func(t *testing.T, text string) {
-		got := m.Hide(text)
+		got := m.Hide("", text)
 		if n := strings.Count(got.Shown, Token) - strings.Count(text, Token); !Holds(text) && n != len(got.Places) {
 			t.Errorf("%d tokens for %d secrets", n, len(got.Places))
 		}
@@ -238,7 +238,7 @@ func FuzzWritten(f *testing.F) {
 			return // the secret cannot be marshaled
 		}
 		for _, text := range []string{string(y), string(j)} {
-			if got := m.Hide(text).Shown; strings.Contains(got, sign) || !strings.Contains(got, "host") {
+			if got := m.Hide("", text).Shown; strings.Contains(got, sign) || !strings.Contains(got, "host") {
 				t.Errorf("%q is shown as %q", text, got)
 			}
 		}
@@ -253,6 +253,6 @@ func BenchmarkHide(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		m.Hide(text.String())
+		m.Hide("", text.String())
 	}
 }

@@ -36,8 +36,8 @@ func (m *Masker) splitObjects(text string, spans []span) (split []span) {
 			split = append(split, s)
 			continue
 		}
-		for _, inner := range m.findSecrets(text[lineStart:s.to]) { // these include the secrets in comments
-			split = append(split, span{lineStart + inner.from, lineStart + inner.to, s.path + "." + inner.path, inner.quote})
+		for _, inner := range m.findByKey(newDocument(keypaths.NewContent("", "", text[lineStart:s.to]))) { // these include the secrets in comments
+			split = append(split, span{from: lineStart + inner.from, to: lineStart + inner.to, path: s.path + "." + inner.path, quote: inner.quote})
 		}
 		split = append(split, m.settingSpans(text, places[first:end])...)
 	}
@@ -69,11 +69,7 @@ func (m *Masker) settingSpans(text string, places []keypaths.Place) (spans []spa
 		if p.Value == "" || p.Value == "true" || p.Value == "false" || m.isOption(p.Key, p.Value) {
 			continue
 		}
-		s := span{from: p.From, to: p.To, path: p.Key}
-		if quote := text[p.From : p.From+1]; quote == `"` || quote == "'" {
-			s.quote = quote
-		}
-		spans = append(spans, s)
+		spans = append(spans, valueSpan(text, p.From, p.To, p.Key))
 	}
 	return spans
 }

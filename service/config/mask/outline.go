@@ -92,6 +92,28 @@ func (l *lineScanner) parentName(i int) string {
 	return cmp.Or(l.blockName(n.parent), n.section)
 }
 
+// entry is a line with a key and a separator.
+type entry struct {
+	key, value string
+	from       int // offset of the value in the text
+	commented  bool
+}
+
+// entryAt reads line i as an entry of any line-based format, which may be commented out.
+func (l *lineScanner) entryAt(i int) (e entry, ok bool) {
+	n := &l.lines[i]
+	t := strings.TrimLeft(l.text[n.from:n.to], " \t\ufeff")
+	e.commented = strings.IndexAny(t, "#;!") == 0 || strings.HasPrefix(t, "//")
+	t = strings.TrimPrefix(strings.TrimLeft(t, " \t#;!/-\"'"), "export ")
+	end := max(0, strings.IndexAny(t, ":= \t\"'"))
+	rest := strings.TrimLeft(t[end:], " \t\"'")
+	if end == 0 || strings.IndexAny(rest, ":=") != 0 {
+		return e, false
+	}
+	e.key, e.value, e.from = t[:end], strings.TrimSpace(rest[1:]), n.to-len(rest)+1
+	return e, true
+}
+
 // leadingKey matches the key at the start of a line.
 var leadingKey = regexp.MustCompile(`^[\s#-]*["'<]?([\pL\pN_.\[\]-]+)["']?[ \t]*(?:[=>]|:(?:[^/]|$))`)
 

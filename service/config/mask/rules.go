@@ -23,6 +23,7 @@ type nameRules struct {
 	CryptoWords  *regexp.Regexp // words that make a key secret if they occur in its name or its parent's name
 	SecretKinds  *regexp.Regexp // words that make a key secret if they directly precede "key", as in master-key
 	PublicKinds  *regexp.Regexp // words that directly precede "key" in a name that is never secret
+	ValueNames   *regexp.Regexp // the end of a path, without case and separators, whose single value is secret
 	OptionNames  *regexp.Regexp // the last words of an option's name
 	OptionValues *regexp.Regexp // the value of an option
 	BotURLs      *regexp.Regexp // the URL of a WeCom, Feishu or Slack bot, with its secret as group 1; see mayHaveBotURL

@@ -58,7 +58,7 @@ func (v Viewer) Show(k config.Key, content string) string {
 	if content == "" || (!v.Masks() && !v.forced) {
 		return content
 	}
-	t := v.Text(content)
+	t := v.Text(k, content)
 	if v.Hides(k) {
 		return t.Shown
 	}
@@ -84,7 +84,9 @@ func (v Viewer) ShowAny(k config.Key, content *string) *string {
 
 // Text masks content regardless of the user's permissions, and returns the locations of its
 // secrets.
-func (v Viewer) Text(content string) Text { return v.maskerOrDefault().Hide(content) }
+func (v Viewer) Text(k config.Key, content string) Text {
+	return v.maskerOrDefault().Hide(k.DataID, content)
+}
 
 //nolint:gochecknoglobals // immutable, and expensive to compile
 var defaultMasker = sync.OnceValue(func() *Masker {
@@ -92,8 +94,10 @@ var defaultMasker = sync.OnceValue(func() *Masker {
 	return m
 })
 
-// Spans returns the byte ranges of the secrets in content, regardless of the user's permissions.
-func (v Viewer) Spans(content string) [][2]int { return v.maskerOrDefault().Spans(content) }
+// SpansFor is like [Masker.SpansFor], regardless of the user's permissions.
+func (v Viewer) SpansFor(name string) func(text string) [][2]int {
+	return v.maskerOrDefault().SpansFor(name)
+}
 
 func (v Viewer) maskerOrDefault() *Masker {
 	if v.masker == nil {
@@ -106,15 +110,15 @@ func (v Viewer) maskerOrDefault() *Masker {
 // values for every user. The keys of a secret object can be secrets too, as in a map of tokens. If
 // the object is masked for this user, the result therefore names only options and keywords.
 func (v Viewer) ChangedValues(k config.Key, format, before, after string) *service.ValueChanges {
-	return v.maskerOrDefault().keySecrets(v.Hides(k)).ChangedValues(format, before, after)
+	return v.maskerOrDefault().keySecrets(k.DataID, v.Hides(k)).ChangedValues(format, before, after)
 }
 
 // Values returns the values of a config as [keypaths.Secrets.Values] does. Their labels contain no secret.
-func (m *Masker) Values(format, text string) map[string]keypaths.Value {
-	return m.keySecrets(true).Values(format, text)
+func (m *Masker) Values(name, format, text string) map[string]keypaths.Value {
+	return m.keySecrets(name, true).Values(format, text)
 }
 
-func (m *Masker) keySecrets(masked bool) keypaths.Secrets {
+func (m *Masker) keySecrets(name string, masked bool) keypaths.Secrets {
 	shows := func(path, key, value string) (showName, showValue bool) {
 		if !isWordName(key) {
 			return false, false
@@ -122,14 +126,14 @@ func (m *Masker) keySecrets(masked bool) keypaths.Secrets {
 		option := m.isOption(path, value)
 		return !masked || option || m.keyword.FindString(key) == key, option
 	}
-	return keypaths.Secrets{Spans: m.Spans, Shows: shows}
+	return keypaths.Secrets{Spans: m.SpansFor(name), Shows: shows}
 }
 
 // Finds reports whether content contains the search text in a part that the user may see. A search
 // must not reveal a secret.
 func (v Viewer) Finds(k config.Key, content, text []byte) bool {
 	return bytes.Contains(content, text) &&
-		(!v.Masks() || v.MayReveal(k) || strings.Contains(v.masker.Hide(string(content)).Shown, string(text)))
+		(!v.Masks() || v.MayReveal(k) || strings.Contains(v.masker.Hide(k.DataID, string(content)).Shown, string(text)))
 }
 
 // MayCopy returns nil if the user may copy a config, which requires read permission. If masking is
@@ -140,7 +144,7 @@ func (v Viewer) MayCopy(ctx context.Context, configs *config.Service, k config.K
 		return err
 	}
 	c, err := configs.Text(ctx, k, "")
-	if err != nil || c == nil || len(v.masker.Hide(string(c.Content)).Places) == 0 {
+	if err != nil || c == nil || len(v.masker.Hide(k.DataID, string(c.Content)).Places) == 0 {
 		return err
 	}
 	return authorize(config.Secrets(k), auth.Read)

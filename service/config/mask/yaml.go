@@ -1,126 +1,62 @@
 package mask
 
 import (
-	"cmp"
+	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/pharos-registry/pharos/service/config/keypaths"
 )
 
-// maxYAMLBytes is the size of the largest text that is parsed as YAML. Only the other scanners
-// search larger texts.
-const maxYAMLBytes = 1 << 20
-
 // findInYAML finds the YAML secrets that the line scanner misses: values behind an alias, values
 // whose name entry comes later, and values under keys with unusual syntax.
-func (m *Masker) findInYAML(content *keypaths.Content, known []span) []span {
-	text := content.Text()
-	if len(text) > maxYAMLBytes {
-		return nil
+func (m *Masker) findInYAML(d *document, known []span) []span {
+	s := yamlScanner{masker: m, document: d, knownSpans: mergeSpans(d.text, known), seen: map[*keypaths.Node]bool{}}
+	for _, root := range d.roots {
+		s.walk(root, "", false)
 	}
-	roots, err := content.YAML()
-	if err != nil {
-		return nil // not YAML; rely on the line scanner
-	}
-	w := yamlScanner{masker: m, text: text, roots: roots, lines: lineOffsets(text), knownSpans: mergeSpans(text, known), seen: map[*yaml.Node]bool{}}
-	for _, root := range roots {
-		w.walk(root, "", false)
-	}
-	return w.spans
-}
-
-// lineOffsets returns the offset at which each line starts.
-func lineOffsets(text string) []int {
-	out := make([]int, 1, strings.Count(text, "\n")+2)
-	for line := range strings.Lines(text) {
-		if strings.HasSuffix(line, "\n") {
-			out = append(out, out[len(out)-1]+len(line))
-		}
-	}
-	return out
+	return s.spans
 }
 
 type yamlScanner struct {
+	*document
+
 	masker     *Masker
-	text       string
-	roots      []*yaml.Node
-	lines      []int
 	knownSpans []span
-	starts     []int // start offsets of all nodes, sorted; nil until they are needed
-	seen       map[*yaml.Node]bool
+	starts     []int // start offsets of all keys and values, sorted; nil until they are needed
+	seen       map[*keypaths.Node]bool
 	spans      []span
 }
 
 // recordStarts records the start offsets of nodes and their descendants.
-func (s *yamlScanner) recordStarts(nodes []*yaml.Node) {
+func (s *yamlScanner) recordStarts(nodes []*keypaths.Node) {
 	for _, n := range nodes {
-		s.starts = append(s.starts, s.offset(n))
-		s.recordStarts(n.Content)
+		s.starts = append(s.starts, n.Start(), n.ValueStart())
+		s.recordStarts(n.Members())
 	}
 }
 
-// offset returns the byte offset at which n starts.
-func (s *yamlScanner) offset(n *yaml.Node) int {
-	if n.Line < 1 || n.Line > len(s.lines) {
-		return len(s.text)
+func (s *yamlScanner) walk(n *keypaths.Node, path string, hidden bool) {
+	if n.IsScalar() && hidden && n.Value() != "" && !n.IsNull() {
+		s.hide(n, path)
 	}
-	at := s.lines[n.Line-1]
-	for c := 1; c < n.Column && at < len(s.text) && s.text[at] != '\n'; c++ {
-		_, size := utf8.DecodeRuneInString(s.text[at:])
-		at += size
+	if anchor := n.Anchor(); hidden && anchor != nil && !s.seen[anchor] { // visit once, because an alias can be cyclic
+		s.seen[anchor] = true
+		s.walk(anchor, path, true)
 	}
-	return at
-}
-
-func (s *yamlScanner) walk(n *yaml.Node, path string, hidden bool) {
-	switch n.Kind {
-	case yaml.ScalarNode:
-		if hidden && n.Value != "" && n.ShortTag() != "!!null" {
-			s.hide(n, path)
+	namesSecret := s.masker.namesSecret(n)
+	for _, member := range n.Members() {
+		isHidden := hidden || s.masker.isSecret(path, member.Key()) || (namesSecret && isValueKey(member.Key()))
+		if isHidden || !member.IsScalar() {
+			s.walk(member, childPath(path, member), isHidden)
 		}
-	case yaml.AliasNode:
-		if hidden && n.Alias != nil && !s.seen[n.Alias] { // visit once, because an alias can be cyclic
-			s.seen[n.Alias] = true
-			s.walk(n.Alias, path, true)
-		}
-	case yaml.MappingNode:
-		s.walkMapping(n, path, hidden)
-	default:
-		for _, c := range n.Content {
-			s.walk(c, path, hidden)
-		}
-	}
-}
-
-func (s *yamlScanner) walkMapping(n *yaml.Node, path string, hidden bool) {
-	namesSecret := false
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		k, v := n.Content[i], n.Content[i+1]
-		namesSecret = namesSecret || (isNameKey(k.Value) && v.Kind == yaml.ScalarNode && s.masker.isSecret("", v.Value))
-	}
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		k, v := n.Content[i], n.Content[i+1]
-		isHidden := hidden || s.masker.isSecret(path, k.Value) || (namesSecret && isValueKey(k.Value))
-		if !isHidden && v.Kind == yaml.ScalarNode {
-			continue
-		}
-		childPath := k.Value
-		if path != "" {
-			childPath = path + "." + childPath
-		}
-		s.walk(v, childPath, isHidden)
 	}
 }
 
 // hide hides everything from n up to the next node, unless the other scanners already cover n.
-func (s *yamlScanner) hide(n *yaml.Node, path string) {
-	from := s.offset(n)
-	i, _ := slices.BinarySearchFunc(s.knownSpans, from+1, func(s span, at int) int { return cmp.Compare(s.from, at) })
-	if i > 0 && from < s.knownSpans[i-1].to {
+func (s *yamlScanner) hide(n *keypaths.Node, path string) {
+	from := n.ValueStart()
+	if spanAt(s.knownSpans, from).to > 0 {
 		return
 	}
 	if s.starts == nil {
@@ -134,5 +70,31 @@ func (s *yamlScanner) hide(n *yaml.Node, path string) {
 	if cut := strings.LastIndexByte(s.text[from:to], '\n'); cut >= 0 { // the next node is on a later line
 		to = from + cut
 	}
-	s.spans = append(s.spans, span{from: from, to: to, path: path})
+	_, end := n.Range()
+	s.spans = append(s.spans, span{from: from, to: max(to, end), path: path})
+}
+
+var (
+	alias  = regexp.MustCompile(`(?:^|[\s\[{,:])\*[\w-]`)
+	anchor = regexp.MustCompile(`[:\[{,-][ \t]+(?:!\S*[ \t]+)?(&[\w-])`)
+)
+
+// findInUnparsed finds what findInYAML and findInJSON might find if the text could be parsed. Without a tree,
+// it hides every value that could belong to a secret name, and every anchored value if a secret has an alias.
+func (m *Masker) findInUnparsed(text string, known []span) (spans []span) {
+	if strings.Contains(text, "&") && slices.ContainsFunc(known, func(s span) bool { return alias.MatchString(text[s.from:s.to]) }) {
+		l := lineScanner{masker: m, text: text, lines: splitLines(text)}
+		for i := 0; i < len(l.lines); i++ {
+			if at := anchor.FindStringSubmatchIndex(text[l.lines[i].from:l.lines[i].to]); at != nil {
+				from := l.lines[i].from + at[2]
+				i = l.hide(i, from, l.lastValueLine(i, from), "anchor")
+			}
+		}
+		spans = l.spans
+	}
+	if mayHaveNameEntry(text) && valueEntry.MatchString(text) {
+		_, rest := m.findInConnections(text, false)
+		spans = append(spans, m.withoutOptions(text, m.findInLines(rest, true))...)
+	}
+	return spans
 }

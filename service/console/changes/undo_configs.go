@@ -168,16 +168,16 @@ func (s *Service) conflictError(x Subject, c *merge.ConflictError) error {
 		changed, advice = "lacks a change that was made to the current version since the rollout started", "start a new rollout from the current version"
 	}
 	return service.Errorf(service.Conflict, "%s %s, and %s, so nothing was written; %s", x, changed, c.Reason, advice).
-		Keyed("undo_conflict", "subject", x.String(), "line", strconv.Itoa(c.Current.From+1), "current", s.quoteExcerpt(c.Current), "restored", s.quoteExcerpt(c.Other))
+		Keyed("undo_conflict", "subject", x.String(), "line", strconv.Itoa(c.Current.From+1), "current", s.quoteExcerpt(x.Name, c.Current), "restored", s.quoteExcerpt(x.Name, c.Other))
 }
 
 // quoteExcerpt returns the first lines of an excerpt. Secrets are masked for every caller, because errors
 // end up in terminals and logs.
-func (s *Service) quoteExcerpt(x merge.Excerpt) string {
+func (s *Service) quoteExcerpt(name string, x merge.Excerpt) string {
 	from, to := lineOffset(x.Text, x.From), lineOffset(x.Text, min(x.To, x.From+maxConflictLines))
 	var secrets [][2]int
 	if s.o.Masker != nil {
-		secrets = s.o.Masker.Spans(x.Text)
+		secrets = s.o.Masker.Spans(name, x.Text)
 	}
 	var b strings.Builder
 	for _, span := range secrets {

@@ -236,7 +236,7 @@ func (c Configs) keyChanges(ctx context.Context, secrets mask.Viewer, left, righ
 		return out
 	}
 	if secrets.Hides(*left.Key) || secrets.Hides(*right.Key) {
-		b, f := secrets.Text(before), secrets.Text(after)
+		b, f := secrets.Text(*left.Key, before), secrets.Text(*right.Key, after)
 		before, after, out.Masked = b.Shown, f.Shown, len(b.Places)+len(f.Places) > 0
 	}
 	d, err := keypaths.Compare(format, before, after)

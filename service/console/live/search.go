@@ -174,11 +174,11 @@ func configHit(x config.Found) Hit {
 func (m *Monitor) searchContent(f *hitCollector, x config.Found, gray string, content []byte) {
 	line, text, ok := findLine(content, f.Text)
 	if ok && m.o.Masker.Restricts() { // search hides secrets from all users
-		line, text, ok = findLine([]byte(m.o.Masker.Hide(string(content)).Shown), f.Text)
+		line, text, ok = findLine([]byte(m.o.Masker.Hide(x.Key.DataID, string(content)).Shown), f.Text)
 	}
 	snippet := text
 	if ok && !m.o.Masker.Restricts() {
-		snippet = redactSnippet(string(content), line, text)
+		snippet = redactSnippet(x.Key.DataID, string(content), line, text)
 	}
 	if ok {
 		h := configHit(x)
@@ -193,7 +193,7 @@ func (m *Monitor) searchContent(f *hitCollector, x config.Found, gray string, co
 // redactSnippet returns the snippet for a line, cut off where a secret begins. When masking is
 // disabled, users can search for a secret, but a search for the secret's key must not display the
 // secret.
-func redactSnippet(content string, line int, snippet string) string {
+func redactSnippet(name, content string, line int, snippet string) string {
 	from, text := 0, "" // the offset and text of the requested line
 	for l := range strings.Lines(content) {
 		from += len(text)
@@ -203,7 +203,7 @@ func redactSnippet(content string, line int, snippet string) string {
 			break
 		}
 	}
-	for _, s := range (mask.Viewer{}).Spans(content) {
+	for _, s := range (mask.Viewer{}).SpansFor(name)(content) {
 		if s[0] < from+len(text) && from < s[1] { // the secret overlaps the line
 			before := []rune(strings.TrimLeft(content[from:max(from, s[0])], " \t"))
 			// Keep the end of the text before the secret, so that it fits in a snippet with the token.

@@ -78,7 +78,7 @@ func (s *Service) readContents(ctx context.Context, actor *bulk.Actor, t *Transf
 	}
 	x = copyContents{source: string(source.Content), target: string(target.Content), format: keypaths.Format(target.Type, t.Target.DataID), typ: target.Type}
 	hides := func(c Copy, content string) bool {
-		return isMaskedFor(actor, c.key()) && len(s.masker.Spans(content)) > 0
+		return isMaskedFor(actor, c.key()) && len(s.masker.Spans(c.DataID, content)) > 0
 	}
 	switch {
 	case x.format == "" || x.format != keypaths.Format(source.Type, t.Source.DataID):
@@ -95,25 +95,25 @@ func (s *Service) Compare(ctx context.Context, actor *bulk.Actor, t *Transfer) (
 	x, err := s.readContents(ctx, actor, t)
 	out := &Compared{Keys: []Key{}, Locked: x.lockReason}
 	if x.lockReason == lockedSecrets {
-		out.WithoutSecrets = s.differingKeys(x.format, s.masker.Hide(x.source).Shown, s.masker.Hide(x.target).Shown, true)
+		out.WithoutSecrets = s.differingKeys(t, x.format, s.masker.Hide(t.Source.DataID, x.source).Shown, s.masker.Hide(t.Target.DataID, x.target).Shown, true)
 	}
 	if err != nil || x.lockReason != "" {
 		return out, err
 	}
 	out.SourceMD5, out.TargetMD5 = config.Digest(x.source), config.Digest(x.target)
-	if list := s.differingKeys(x.format, x.source, x.target, false); list != nil {
+	if list := s.differingKeys(t, x.format, x.source, x.target, false); list != nil {
 		out.Keys, out.Total = list.Keys, list.Total
 	} else {
 		out.Locked = lockedFormat
-		out.Keys, out.Total = s.differingValues(x)
+		out.Keys, out.Total = s.differingValues(t, x)
 	}
 	return out, nil
 }
 
 // differingValues compares the effective values of two texts whose documents cannot be paired. No
 // key is offered for copying.
-func (s *Service) differingValues(x copyContents) (keys []Key, total int) {
-	values := cmp.Or(keypaths.ChangedValues(x.format, x.target, x.source, s.masker.Spans), &service.ValueChanges{})
+func (s *Service) differingValues(t *Transfer, x copyContents) (keys []Key, total int) {
+	values := cmp.Or(keypaths.ChangedValues(x.format, x.target, x.source, s.masker.SpansFor(t.Target.DataID)), &service.ValueChanges{})
 	keys = make([]Key, len(values.Keys))
 	for i, v := range values.Keys {
 		keys[i] = Key{Path: v.Key, Fixed: true, Profile: v.Profile}
@@ -129,13 +129,13 @@ func (s *Service) differingValues(x copyContents) (keys []Key, total int) {
 
 // differingKeys compares two texts, and returns nil if their keys cannot be matched. If readOnly is
 // set, no key is offered for copying.
-func (s *Service) differingKeys(format, source, target string, readOnly bool) *keyList {
+func (s *Service) differingKeys(t *Transfer, format, source, target string, readOnly bool) *keyList {
 	all, err := keypaths.Differences(format, source, target)
 	if err != nil {
 		return nil
 	}
 	out := &keyList{Keys: []Key{}, Total: len(all)}
-	sourceValue, targetValue := s.valueFormatter(source), s.valueFormatter(target)
+	sourceValue, targetValue := s.valueFormatter(t.Source.DataID, source), s.valueFormatter(t.Target.DataID, target)
 	const maxDifferences = 1000
 	for _, d := range all[:min(len(all), maxDifferences)] {
 		out.Keys = append(out.Keys, Key{d.Path, sourceValue(d.Source), targetValue(d.Target), d.Fixed || readOnly, d.Profile})
@@ -143,8 +143,8 @@ func (s *Service) differingKeys(format, source, target string, readOnly bool) *k
 	return out
 }
 
-func (s *Service) valueFormatter(text string) func(*span) *string {
-	secrets := s.masker.Spans(text)
+func (s *Service) valueFormatter(name, text string) func(*span) *string {
+	secrets := s.masker.Spans(name, text)
 	return func(at *span) *string {
 		if at == nil {
 			return nil
@@ -187,7 +187,7 @@ func (s *Service) PreviewCopy(ctx context.Context, actor *bulk.Actor, t *Transfe
 		return nil, err
 	}
 	if actor.Secrets.Masks() {
-		before, after = s.masker.Hide(before).Shown, s.masker.Hide(after).Shown
+		before, after = s.masker.Hide(t.Target.DataID, before).Shown, s.masker.Hide(t.Target.DataID, after).Shown
 	}
 	return &Copied{before, after}, nil
 }

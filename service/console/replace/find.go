@@ -158,7 +158,7 @@ func (s *search) searchConfig(k config.Key, gray, content string) {
 	s.Searched++
 	shown := mask.Text{Shown: content}
 	if isMaskedFor(s.actor, k) {
-		shown = s.masker.Hide(content)
+		shown = s.masker.Hide(k.DataID, content)
 	}
 	text := shown.Shown
 	if text != content {

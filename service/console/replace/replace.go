@@ -136,7 +136,7 @@ func (s *Service) planReplacement(ctx context.Context, actor *bulk.Actor, r *Rep
 				Because("replacement_too_large", "mib", maxTotalBytes>>20).At("selection")
 		}
 		if !p.Secret && len(c.edits) > 0 {
-			secrets := s.masker.Spans(c.before)
+			secrets := s.masker.Spans(c.DataID, c.before)
 			p.Secret = slices.ContainsFunc(c.edits, func(e keypaths.Edit) bool { return overlaps(secrets, e.From, e.To) })
 		}
 		job.CountChecked()
@@ -222,7 +222,7 @@ func (s *Service) addLines(c *Change, q keypaths.Query, secret bool) {
 	if len(c.edits) == 0 {
 		return
 	}
-	hiddenBefore, hiddenAfter := s.masker.Spans(c.before), s.masker.Spans(c.after)
+	hiddenBefore, hiddenAfter := s.masker.Spans(c.DataID, c.before), s.masker.Spans(c.DataID, c.after)
 	if secret {
 		var oldSpans, newSpans []span
 		for _, e := range c.edits {

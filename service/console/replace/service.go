@@ -92,7 +92,7 @@ func (s *Service) lockReason(actor *bulk.Actor, k config.Key, content string) st
 	switch {
 	case !actor.Viewer.Allows(config.Resource(k), auth.Propose):
 		return lockedPermission
-	case isMaskedFor(actor, k) && len(s.masker.Spans(content)) > 0:
+	case isMaskedFor(actor, k) && len(s.masker.Spans(k.DataID, content)) > 0:
 		return lockedSecrets
 	}
 	return ""
