@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config/mask"
 )
 
 func configCommands() []*Command {
@@ -133,7 +134,7 @@ func openConfig(ctx context.Context, c *Call) (*document, error) {
 		if err != nil {
 			return nil, err
 		}
-		current.Content = m.Hide(current.Content).Shown
+		current.Content = m.Hide(c.Args[0], current.Content).Shown
 	}
 	publish := func(ctx context.Context, text string) writeFunc {
 		next.Content = text
@@ -349,10 +350,16 @@ func exportTree(ctx context.Context, c *Call) (fileTree, error) {
 		return nil, err
 	}
 	masked := fileTree{}
+	var byLook secretList
 	for name, content := range t {
 		if !isSelfPublished(name) {
-			masked[name] = m.Hide(name, content).Shown
+			hidden := m.Hide(name, content)
+			masked[name] = hidden.Shown
+			byLook.add(name, slices.DeleteFunc(hidden.Places, func(p mask.Place) bool { return p.Basis != mask.FromLook }))
 		}
+	}
+	for _, note := range byLook.describe("Masked in namespace " + cmp.Or(c.Namespace, publicNamespace) + " only because the values look like secrets") {
+		c.Notef("%s", note)
 	}
 	if skipped := len(t) - len(masked); skipped > 0 {
 		c.Notef("Skipped %s in namespace %s that applications publish by themselves (MCP servers or Dubbo metadata).",

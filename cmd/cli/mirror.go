@@ -47,7 +47,8 @@ type gitMirror struct {
 	skipped       map[string]bool          // paths already reported as skipped
 	rejection     string                   // why the last round did not publish the pushed changes
 
-	checkedTip string // the last tip that passed checkPlainSecrets
+	checkedTip     string   // the last tip that passed checkPlainSecrets
+	exposedSecrets []string // names the secrets that checkedTip has in plain text
 }
 
 func runMirror(ctx context.Context, c *Call) error {
@@ -368,6 +369,9 @@ func (m *gitMirror) reconcile(ctx context.Context, pending []client.ChangeEntry)
 	message := "Sync with namespace " + b.namespace
 	if m.rejection != "" {
 		message = "Revert unpublished changes\n\n" + m.rejection
+	}
+	if m.exposedSecrets != nil {
+		message += "\n\n" + strings.Join(m.exposedSecrets, "\n")
 	}
 	return b.commit(ctx, mirrorCommitter, time.Now(), message, "", files)
 }

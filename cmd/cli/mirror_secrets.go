@@ -1,12 +1,15 @@
 package cli
 
 import (
+	"slices"
+
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service/config/mask"
 )
 
 // checkPlainSecrets fails if the mirror would replace the secrets on the branch with masks, and no flag asks
-// for that. The branch may be someone's backup.
+// for that. The branch may be someone's backup. A branch whose keys with secret names are masked is no
+// backup, so its other secrets are only reported.
 func (m *gitMirror) checkPlainSecrets() error {
 	b := m.branch
 	if m.secrets.masker == nil || m.c.isOn("masked") || b.tip == m.checkedTip {
@@ -16,11 +19,18 @@ func (m *gitMirror) checkPlainSecrets() error {
 	if b.lastMirrorCommit == "" {
 		files = b.files
 	}
+	var exposed secretList
 	for _, name := range sortedKeys(files, fileTree{}) {
-		if !m.secrets.masker.IsMasked(name, files[name]) {
+		places := m.secrets.masker.Unmasked(name, files[name])
+		exposed.add(name, places)
+		if slices.ContainsFunc(places, func(p mask.Place) bool { return p.Basis == mask.FromKey }) {
 			return Usagef("the branch has secrets in plain text, for example in %s; add --secrets to keep committing them, "+
 				"or --masked to replace them with masks", name)
 		}
+	}
+	m.exposedSecrets = exposed.describe("Warning: these values are now masked, but earlier commits contain them, so rotate them")
+	for _, line := range m.exposedSecrets {
+		m.c.Notef("%s", line)
 	}
 	m.checkedTip = b.tip
 	return nil

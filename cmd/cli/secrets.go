@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -50,6 +51,27 @@ func serverMasker(ctx context.Context, c *Call) (*mask.Masker, error) {
 		c.masker = m.ByKey()
 	}
 	return c.masker, nil
+}
+
+// secretList names secrets by file and key, one file per line.
+type secretList []string
+
+func (l *secretList) add(file string, places []mask.Place) {
+	var keys []string
+	for _, p := range places {
+		keys = append(keys, cmp.Or(p.Path, fmt.Sprint("line ", p.Line)))
+	}
+	if len(keys) > 0 {
+		*l = append(*l, "  "+file+": "+strings.Join(slices.Compact(keys), ", "))
+	}
+}
+
+// describe returns the lines of the sorted list under a heading, or nil if the list is empty.
+func (l *secretList) describe(heading string) []string {
+	if len(*l) == 0 {
+		return nil
+	}
+	return append([]string{heading + ":"}, slices.Sorted(slices.Values(*l))...)
 }
 
 // differ formats diffs. The zero value shows secrets.

@@ -94,3 +94,29 @@ $ pharos config mirror r.git --once --accept-loss $(git -C r.git rev-parse main)
 Pushed …; new config changes: 1.
 a`)
 }
+
+func TestMirrorNamesTheSecretsInItsHistory(t *testing.T) {
+	t.Parallel()
+	newWorkspace(t).runTranscript(`$ git init -q --bare r.git; printf hunter2 | pharos config set db.password - -g G
+config "db.password" published
+$ printf 'map: Zq8xKv3LmW7pRt2YbN5cJh9D\nallow-credentials: true\n' | pharos config set a.yml - -g G
+config "a.yml" published
+$ pharos config mirror r.git --once --secrets
+Pushed …; new config changes: 2.
+$ pharos config mirror r.git --once --two-way
+Warning: these values are now masked, but earlier commits contain them, so rotate them:
+  G/a.yml: map
+  G/db.password: db.password
+Pushed …; new config changes: 0.
+$ pharos config mirror r.git --once --two-way; git -C r.git show main:G/a.yml main:G/db.password; echo; git -C r.git log -1 | grep -c G/
+map: ___MASKED___
+allow-credentials: true
+___MASKED___
+2
+$ pharos config export conf --masked
+Masked in namespace public only because the values look like secrets:
+  G/a.yml: map
+configs exported to "conf"
+$ pharos config apply conf -y >/dev/null 2>&1; pharos config get G/db.password
+hunter2`)
+}

@@ -31,9 +31,9 @@ func (c *Content) Text() string { return c.text }
 // Name returns the data ID.
 func (c *Content) Name() string { return c.name }
 
-// yamlRoots reads the content as YAML, whatever its format, and returns the root of each document. The nodes
+// YAML reads the content as YAML, whatever its format, and returns the root of each document. The nodes
 // may be shared, so the caller must not modify them.
-func (c *Content) yamlRoots() ([]*yaml.Node, error) {
+func (c *Content) YAML() ([]*yaml.Node, error) {
 	if !c.hasYAML {
 		c.roots, c.yamlErr = decodeYAML(c.text)
 		c.hasYAML = true

@@ -85,7 +85,7 @@ func (c *Content) parseAs(format string, maxNodes int) *tree {
 	begin := len(c.text) - len(strings.TrimPrefix(c.text, bom))
 	switch format {
 	case "yaml":
-		roots, err := c.yamlRoots()
+		roots, err := c.YAML()
 		ok = err == nil && t.readYAML(roots, begin)
 	case "json":
 		ok = t.parseJSON(begin)
