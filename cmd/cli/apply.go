@@ -16,11 +16,13 @@ import (
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/config/stray"
 )
 
 func applyFlags(f *flag.FlagSet) {
-	f.String("git", "", "read DIR from this Git `revision` instead of the working tree, and name the commit in the note")
+	f.String("git", "", "read DIR from this Git `revision` instead of the working tree, and reject it if a later commit was applied")
+	f.Bool(allowOlderFlagName, false, "with --git, replace what a later commit applied; conflicts still require --force")
 	f.Bool("prune", false, "delete configs that have no matching file")
 	f.Bool("dry-run", false, "print and validate the plan without applying it; exit code 7 if there are changes")
 	f.Bool("force", false, "overwrite the changes that were made on the server since the last apply, and publish content that has failed in a rollout")
@@ -44,6 +46,7 @@ type applyPlan struct {
 	lines, updateLines int // the length of all steps with their diffs, and of the updates; see addStep
 
 	unchanged []client.Change // the configs that match their files
+	exposed   secretList      // the secrets that files have in plain text, and their configs do not have yet
 	ignored   int             // how many of Kept match an ignore rule; --prune preserves these too
 }
 
@@ -146,10 +149,31 @@ func newPlan(ctx context.Context, c *Call, source *treeSource, want fileTree, ke
 		}
 		if s.Action != "" {
 			s.change.Content = file // the server fills the masks itself
+			if c.flagGiven("git") {
+				p.exposed.add(name, newPlainSecrets(masker, s.change.DataID, file, current.Content))
+			}
 			p.addStep(c, &s, func() string { return d.diff(name, current.Content, content) })
 		}
 	}
 	return p, nil
+}
+
+// newPlainSecrets returns the secrets that a file does not mask, and that are no secrets of the current content.
+func newPlainSecrets(m *mask.Masker, dataID, file, current string) []mask.Place {
+	published := map[string]bool{}
+	for _, p := range m.Hide(dataID, current).Places {
+		published[p.Value] = true
+	}
+	return slices.DeleteFunc(m.Unmasked(dataID, file), func(p mask.Place) bool { return published[p.Value] })
+}
+
+// warnOfPlainSecrets names the new secrets that a commit has in plain text.
+func (p *applyPlan) warnOfPlainSecrets(c *Call) {
+	heading := "Warning: the commit has new secrets for namespace " + cmp.Or(c.Namespace, publicNamespace) +
+		` in plain text; rotate them with "pharos config set-secret NAME KEY", and commit ` + mask.Token + " instead"
+	for _, line := range p.exposed.describe(heading) {
+		c.Notef("%s", line)
+	}
 }
 
 // sortedKeys returns the sorted union of the keys of a and b.

@@ -26,6 +26,9 @@ type applyJob struct {
 }
 
 func apply(ctx context.Context, c *Call) error {
+	if c.isOn(allowOlderFlagName) && !c.flagGiven("git") {
+		return Usagef("--%s requires --git", allowOlderFlagName)
+	}
 	jobs, err := planJobs(ctx, c)
 	if err != nil {
 		return err
@@ -45,6 +48,7 @@ func apply(ctx context.Context, c *Call) error {
 	}
 	for _, j := range jobs {
 		warnAboutContent(j.c, j.changes()...)
+		j.warnOfPlainSecrets(j.c)
 	}
 	switch {
 	case Flag[bool](c, "dry-run") && len(changed) > 0:
@@ -58,6 +62,10 @@ func apply(ctx context.Context, c *Call) error {
 	}
 	for _, j := range jobs {
 		if err := reportChangeRequest(c, j.write(ctx)); err != nil {
+			return j.inNamespace(err)
+		}
+		// Recording comes last, because any record ends the first apply of a namespace, which has no conflicts.
+		if err := j.recordUnchanged(ctx); err != nil {
 			return j.inNamespace(err)
 		}
 	}
@@ -97,10 +105,7 @@ func planJobs(ctx context.Context, c *Call) (jobs []*applyJob, _ error) {
 		return nil, fmt.Errorf("%w in the subdirectories of %s; with --all-namespaces, the path of a config is NAMESPACE/GROUP/NAME", errNoConfigFiles, c.Args[0])
 	}
 	if failures == nil && c.flagGiven("git") {
-		note := commitNote(ctx, c.Args[0], Flag[string](c, "git"), Flag[string](c, "note"))
-		for _, j := range jobs {
-			j.options.Note = note
-		}
+		failures = attachCommit(ctx, c, jobs)
 	}
 	return jobs, failures
 }
@@ -145,7 +150,7 @@ func (j *applyJob) inNamespace(err error) error {
 func (j *applyJob) check(ctx context.Context) (err error) {
 	c, changes := j.c, j.changes()
 	j.Preview, err = guardPreview(ctx, c, func(opts client.Consent) error {
-		opts.Note, opts.Track, opts.Force = j.options.Note, j.options.Track, j.options.Force
+		opts.Note, opts.Track, opts.Force, opts.Source = j.options.Note, j.options.Track, j.options.Force, j.options.Source
 		_, err := c.Client.Apply(ctx, c.Namespace, changes, opts)
 		return err
 	})
@@ -158,6 +163,9 @@ func (j *applyJob) check(ctx context.Context) (err error) {
 // withConflictHint says how to resolve the conflicts that err reports, if any.
 func withConflictHint(c *Call, err error) error {
 	e, ok := errors.AsType[*client.Error](err)
+	if ok && e.Key == "older_commit" {
+		return fmt.Errorf("%w; apply the latest commit, or a new one from \"git revert\"; to apply this commit anyway, add --%s", err, allowOlderFlagName)
+	}
 	if !ok || e.Key != "changed_elsewhere" {
 		return err
 	}
@@ -184,7 +192,6 @@ func printJobs(c *Call, jobs []*applyJob) error {
 
 func (j *applyJob) write(ctx context.Context) error {
 	c := j.c
-	j.recordUnchanged(ctx)
 	if len(j.Steps) == 0 {
 		return nil
 	}
@@ -202,18 +209,24 @@ func (j *applyJob) write(ctx context.Context) error {
 	return withConflictHint(c, err)
 }
 
-// recordUnchanged has the server record the configs that match their files. A failure does not stop the
-// apply, because it changes no config.
-func (j *applyJob) recordUnchanged(ctx context.Context) {
+// recordUnchanged has the server record the configs that match their files. A failure is only a warning, unless
+// it leaves the commit unrecorded.
+func (j *applyJob) recordUnchanged(ctx context.Context) error {
 	c := j.c
 	for rest, first := j.unchanged, true; len(rest) > 0 || (first && c.isOn("prune")); first = false {
 		batch := rest[:min(len(rest), config.MaxSteps)]
 		rest = rest[len(batch):]
-		if err := c.Client.RecordUnchanged(ctx, c.Namespace, batch, c.isOn("prune") && c.Group == ""); err != nil {
-			if !errors.Is(err, client.ErrDenied) && ctx.Err() == nil {
-				c.Notef("Warning: failed to record the unchanged configs, so run the command again: %v", err)
-			}
-			return
+		err := c.Client.RecordUnchanged(ctx, c.Namespace, batch, c.isOn("prune") && c.Group == "", j.options.Source)
+		switch {
+		case err == nil:
+			continue
+		case errors.Is(err, client.ErrDenied):
+		case j.options.Source != nil || ctx.Err() != nil:
+			return fmt.Errorf("failed to record the unchanged configs: %w", err)
+		default:
+			c.Notef("Warning: failed to record the unchanged configs, so run the command again: %v", err)
 		}
+		break
 	}
+	return nil
 }

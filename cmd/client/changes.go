@@ -28,6 +28,8 @@ type Consent struct {
 	Track     bool // makes Apply record its result, and reject changes that undo what was changed since the last record
 	Force     bool // overrides the rejection of a write that is known to do harm
 
+	Source *Source // with Track, makes Apply reject changes that replace what a later commit wrote
+
 	// DryRun previews the write instead of applying it; the call then returns a *DryRunError. It
 	// takes precedence over Propose.
 	DryRun bool
@@ -66,6 +68,34 @@ type Change struct {
 	Remove  bool   `json:"remove,omitempty"`
 }
 
+// Commit is a Git commit.
+type Commit struct {
+	ID   string `json:"id"`
+	Time int64  `json:"time"` // the committer's time, in Unix milliseconds
+}
+
+// Source is the commit that changes come from.
+type Source struct {
+	Commit
+
+	// Known says whether each of the AppliedCommits is an "ancestor" or a "descendant" of this commit, or "unrelated".
+	Known      map[string]string `json:"known,omitempty"`
+	AllowOlder bool              `json:"allowOlder,omitempty"` // replace what the later commits in Known wrote
+}
+
+func (s *Source) addTo(params url.Values) url.Values {
+	if s != nil {
+		b, _ := json.Marshal(s) // strings, numbers and booleans cannot fail
+		params.Set("commit", string(b))
+	}
+	return params
+}
+
+// AppliedCommits returns each commit that was the last to be applied to some config of a namespace.
+func (c *Client) AppliedCommits(ctx context.Context, namespace string) ([]Commit, error) {
+	return Do[[]Commit](ctx, c, http.MethodGet, extPath+"/config/apply/commits", url.Values{"namespaceId": {namespace}})
+}
+
 // Apply has the server validate all changes and then apply them, even if the caller disconnects. It
 // returns descriptions of the changes that were rejected after validation.
 func (c *Client) Apply(ctx context.Context, namespace string, changes []Change, consent Consent) (skipped []string, err error) {
@@ -75,19 +105,19 @@ func (c *Client) Apply(ctx context.Context, namespace string, changes []Change, 
 // Check validates changes without writing them. It returns the error that Apply would return,
 // except that a required approval or confirmation is not an error.
 func (c *Client) Check(ctx context.Context, namespace string, changes []Change, consent Consent) error {
-	_, err := c.sendChanges(ctx, "/config/apply/check", namespace, changes, Consent{Unchecked: consent.Unchecked, Track: consent.Track, Force: consent.Force})
+	_, err := c.sendChanges(ctx, "/config/apply/check", namespace, changes, Consent{Unchecked: consent.Unchecked, Track: consent.Track, Force: consent.Force, Source: consent.Source})
 	return err
 }
 
 // RecordUnchanged records configs that have the MD5 in Expect, as if Apply had written them with Track.
 // With prune, it also forgets the configs that no longer exist.
-func (c *Client) RecordUnchanged(ctx context.Context, namespace string, configs []Change, prune bool) error {
+func (c *Client) RecordUnchanged(ctx context.Context, namespace string, configs []Change, prune bool, source *Source) error {
 	b, err := json.Marshal(configs)
 	if err != nil {
 		return err
 	}
 	params := url.Values{"namespaceId": {namespace}, "content": {string(b)}, "prune": {strconv.FormatBool(prune)}}
-	_, err = Do[any](ctx, c, http.MethodPost, extPath+"/config/apply/unchanged", params, asJob)
+	_, err = Do[any](ctx, c, http.MethodPost, extPath+"/config/apply/unchanged", source.addTo(params), asJob)
 	return err
 }
 
@@ -106,7 +136,7 @@ func (c *Client) sendChanges(ctx context.Context, path, namespace string, change
 	params := consent.addTo(url.Values{"namespaceId": {namespace}, "content": {content}, "skipCheck": {strconv.FormatBool(consent.Unchecked)}})
 	params.Set("track", strconv.FormatBool(consent.Track))
 	params.Set("force", strconv.FormatBool(consent.Force))
-	out, err := Do[struct{ Skipped []string }](ctx, c, http.MethodPost, extPath+path, params, asJob)
+	out, err := Do[struct{ Skipped []string }](ctx, c, http.MethodPost, extPath+path, consent.Source.addTo(params), asJob)
 	return out.Skipped, err
 }
 

@@ -45,6 +45,7 @@ func ApplyRoutes(d Deps, applier *config.Applier, files *apply.Service) []middle
 		{Method: http.MethodPost, Path: "/config/apply", Access: writeEach, MaxBody: maxApplyBody, Proposes: true, Action: "apply", Progress: middleware.OnRequest, Do: a.oneCompressedAtATime(a.apply)},
 		{Method: http.MethodPost, Path: "/config/apply/check", Access: readEach, MaxBody: maxApplyBody, Progress: middleware.OnRequest, Do: a.oneCompressedAtATime(a.check)},
 		{Method: http.MethodPost, Path: "/config/apply/unchanged", Access: writeEach, MaxBody: maxApplyBody, Progress: middleware.OnRequest, Do: a.oneCompressedAtATime(a.recordUnchanged)},
+		{Method: http.MethodGet, Path: "/config/apply/commits", Access: readEach, Do: a.commits},
 	}))
 }
 
@@ -112,10 +113,25 @@ func (a *changeSetAPI) parseSteps(f *form.Form, tenant string) (all []config.Ste
 	return all
 }
 
+func parseSource(f *form.Form) *apply.Source {
+	source, err := apply.ParseSource(f.Text("commit"))
+	f.Keep(err)
+	return source
+}
+
+// commits lists the recorded commits of a namespace for a user who can read any of its configs.
+func (a *changeSetAPI) commits(q *middleware.Request) (any, error) {
+	tenant := form.Tenant(q)
+	if some, _ := q.Viewer().SeesIn(service.NamespaceID(tenant), auth.Config); !some {
+		return []apply.Commit{}, nil
+	}
+	return a.files.Commits(q.Context(), tenant)
+}
+
 func (a *changeSetAPI) parseChangeSet(q *middleware.Request) (*config.ChangeSet, error) {
 	f := form.Of(q)
 	set := &config.ChangeSet{Tenant: form.Tenant(q), By: form.Signed(q), Unchecked: f.Flag("skipCheck", false)}
-	set.Resolver = a.files.Resolver(apply.Options{Track: f.Flag("track", false), Force: f.Flag("force", false)})
+	set.Resolver = a.files.Resolver(apply.Options{Track: f.Flag("track", false), Force: f.Flag("force", false), Source: parseSource(&f)})
 	set.Steps = a.parseSteps(&f, set.Tenant)
 	return set, f.Err
 }
@@ -123,7 +139,7 @@ func (a *changeSetAPI) parseChangeSet(q *middleware.Request) (*config.ChangeSet,
 // recordUnchanged records the configs that already match their files.
 func (a *changeSetAPI) recordUnchanged(q *middleware.Request) (any, error) {
 	f, tenant := form.Of(q), form.Tenant(q)
-	steps, prune := a.parseSteps(&f, tenant), f.Flag("prune", false)
+	steps, prune, source := a.parseSteps(&f, tenant), f.Flag("prune", false), parseSource(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -132,7 +148,7 @@ func (a *changeSetAPI) recordUnchanged(q *middleware.Request) (any, error) {
 		versions[i] = apply.Version{Group: steps[i].Group, DataID: steps[i].DataID, MD5: steps[i].Expect}
 	}
 	mayChange := func(k config.Key) bool { return q.Viewer().Allows(config.Resource(k), auth.Propose) }
-	return true, a.files.Record(q.Context(), tenant, versions, prune, mayChange)
+	return true, a.files.Record(q.Context(), &apply.Unchanged{Tenant: tenant, Configs: versions, Prune: prune, Source: source}, mayChange)
 }
 
 // check performs a dry run. It requires only read permission, which is all that a pull request's CI

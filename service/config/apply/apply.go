@@ -1,5 +1,5 @@
 // Package apply publishes config files. It replaces their masks with the current secrets, records what
-// each apply wrote, and rejects an apply that would undo a change that was made elsewhere.
+// each apply wrote, and rejects an apply that would undo a change that was made elsewhere, or by a later commit.
 package apply
 
 import (
@@ -18,26 +18,33 @@ type Service struct {
 	configs *config.Service
 	masker  *mask.Masker
 	records tables.Table[record]
+	commits tables.Table[commitRecord]
 	current func(context.Context) error // may be nil
 }
 
 // New loads the records of earlier applies.
 func New(ctx context.Context, store records.Store, configs *config.Service, masker *mask.Masker) (*Service, error) {
 	kind := records.Kind{Name: recordKind, Plural: "applied configs", Of: records.OfNamespace, Total: maxRecords, Bookkeeping: true}
-	records, err := records.Open(ctx, store, kind, records.Hooks[record]{})
-	s := &Service{configs: configs, masker: masker, records: records, current: store.Current}
-	configs.Finish(recordKind, config.Finisher{After: s.recordWritten, Divide: divideWritten})
-	return s, err
+	contents, err := records.Open(ctx, store, kind, records.Hooks[record]{})
+	kind.Name, kind.Plural = commitsKind, "records of applied commits"
+	commits, commitsErr := records.Open(ctx, store, kind, records.Hooks[commitRecord]{})
+	s := &Service{configs: configs, masker: masker, records: contents, commits: commits, current: store.Current}
+	configs.Finish(recordKind, config.Finisher{Before: s.recordCommit, After: s.recordWritten, Locks: commitLocks, Divide: divideWritten})
+	return s, errors.Join(err, commitsErr)
 }
 
 // Options selects how a change set treats the records of earlier applies.
 type Options struct {
 	Track bool // check for conflicts, and record the result
 	Force bool // with Track, overwrite conflicting changes
+
+	Source *Source // with Track, the commit that the files come from; may be nil
 }
 
 // Resolver returns the resolver for one change set.
-func (s *Service) Resolver(o Options) config.StepResolver { return &resolver{s: s, options: o} }
+func (s *Service) Resolver(o Options) config.StepResolver {
+	return &resolver{s: s, options: o, written: written{Source: o.Source}}
+}
 
 type resolver struct {
 	s       *Service
@@ -45,6 +52,7 @@ type resolver struct {
 
 	written   written
 	conflicts conflictList
+	isApplied bool // the namespace has records; set at the first step
 }
 
 // Resolve implements [config.StepResolver].
@@ -66,17 +74,27 @@ func (r *resolver) Resolve(ctx context.Context, k config.Key, step *config.Step,
 	if !step.Remove {
 		c.resolved, digest = step.Content, config.Digest(step.Content)
 	}
-	r.written.Tenant = k.Tenant
+	if len(r.written.Configs) == 0 {
+		r.written.Tenant, r.isApplied = k.Tenant, r.s.isApplied(k.Tenant)
+	}
 	r.written.Configs = append(r.written.Configs, Version{k.Group, k.DataID, digest})
-	if last := r.s.records.Read(recordKey(k)).Value; last != nil && !r.options.Force {
-		r.conflicts.add(ctx, r.s, &c, r.s.conflictingKeys(last, &c))
+	if c.last = r.s.records.Read(recordKey(k)).Value; r.isApplied && !r.options.Force {
+		r.conflicts.add(ctx, r.s, &c, r.s.conflictingKeys(&c))
 	}
 	return nil
 }
 
 // Finish implements [config.StepResolver].
 func (r *resolver) Finish(set *config.Set) error {
-	if err := r.conflicts.err(); err != nil || !r.options.Track {
+	if !r.options.Track {
+		return nil
+	}
+	if source := r.options.Source; source != nil { // recordCommit decides; this check is for dry runs and proposals
+		if err := r.s.commits.Read(commitsKey(set.Tenant)).Value.check(source, namesOf(r.written.Configs)); err != nil {
+			return err
+		}
+	}
+	if err := r.conflicts.err(); err != nil {
 		return err
 	}
 	err := set.Add(recordKind, r.written)

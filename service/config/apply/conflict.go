@@ -23,10 +23,14 @@ const (
 	maxSearchedVersions = 20
 )
 
+// maxSearchedSecrets limits the lines that keepsText considers as new secrets.
+const maxSearchedSecrets = 100
+
 // comparison holds the texts of one config. A text is empty if the config is absent.
 type comparison struct {
 	key            config.Key
 	kind           string
+	last           *record // nil if no apply has recorded the config
 	current        string
 	file, resolved string // before and after its masks are replaced
 }
@@ -41,7 +45,9 @@ func (s *Service) values(c *comparison, text string) map[string]keypaths.Value {
 
 // conflictingKeys returns the labels, by key, of the values that differ on the server from both the record and
 // the file. A change of only a secret is no conflict where the file has a mask, which keeps that secret.
-func (s *Service) conflictingKeys(last *record, c *comparison) map[string]string {
+// Without a record, every value that the file does not keep conflicts.
+func (s *Service) conflictingKeys(c *comparison) map[string]string {
+	last := cmp.Or(c.last, &record{MD5: config.Digest(""), Keyed: true})
 	if c.current == c.resolved || config.Digest(c.current) == last.MD5 {
 		return nil
 	}
@@ -51,7 +57,7 @@ func (s *Service) conflictingKeys(last *record, c *comparison) map[string]string
 		wanted = map[string]keypaths.Value{}
 	}
 	if !last.Keyed || server == nil || wanted == nil {
-		if mask.Holds(c.file) && s.masker.IsMasked(c.key.DataID, c.file) && recorded[valueDigest(wholeText, hidden)] {
+		if s.keepsText(c, recorded, hidden) {
 			return nil
 		}
 		return map[string]string{wholeText: "the content"}
@@ -71,6 +77,44 @@ func (s *Service) conflictingKeys(last *record, c *comparison) map[string]string
 	return conflicts
 }
 
+// keepsText reports whether the file loses no change of a config that has no keys to compare. hidden is the
+// masked current content.
+func (s *Service) keepsText(c *comparison, recorded map[string]bool, hidden string) bool {
+	if c.last == nil {
+		return containsLines(c.resolved, c.current)
+	}
+	if !mask.Holds(c.file) || !s.masker.IsMasked(c.key.DataID, c.file) {
+		return false
+	}
+	at, tried := 0, 0
+	for line := range strings.Lines(hidden) { // the server may have added one line with a secret, which the file masks
+		if tried < maxSearchedSecrets && mask.Holds(line) && containsLines(c.file, line) {
+			if rest := hidden[:at] + hidden[at+len(line):]; recorded[valueDigest(wholeText, rest)] {
+				return true
+			}
+			tried++
+		}
+		at += len(line)
+	}
+	return recorded[valueDigest(wholeText, hidden)]
+}
+
+// containsLines reports whether text has the lines of part that are not blank, in their order.
+func containsLines(text, part string) bool {
+	rest := strings.Split(text, "\n")
+	for line := range strings.Lines(part) {
+		if line = strings.TrimSpace(line); line == "" {
+			continue
+		}
+		i := slices.IndexFunc(rest, func(other string) bool { return strings.TrimSpace(other) == line })
+		if i < 0 {
+			return false
+		}
+		rest = rest[i+1:]
+	}
+	return true
+}
+
 // conflictList describes the first conflicts of a change set, and counts all.
 type conflictList struct {
 	names, descriptions []string
@@ -84,7 +128,11 @@ func (l *conflictList) add(ctx context.Context, s *Service, c *comparison, keys 
 	l.count++
 	if l.count <= maxListedConfigs {
 		name := c.key.Group + "/" + c.key.DataID
-		l.names, l.descriptions = append(l.names, name), append(l.descriptions, name+": "+s.describe(ctx, c, keys))
+		l.names = append(l.names, name)
+		if c.last == nil {
+			name += " (never applied from a file)"
+		}
+		l.descriptions = append(l.descriptions, name+": "+s.describe(ctx, c, keys))
 	}
 }
 

@@ -77,6 +77,16 @@ func recordKey(k config.Key) records.Key {
 	return records.Key{Namespace: service.NamespaceID(k.Tenant), Name: k.Group + "/" + k.DataID}
 }
 
+// isApplied reports whether an apply has left a record in a namespace.
+func (s *Service) isApplied(tenant string) bool {
+	for name := range s.records.Records {
+		if name.Namespace == service.NamespaceID(tenant) {
+			return true
+		}
+	}
+	return false
+}
+
 // Version names the content that a file gives to a config.
 type Version struct {
 	Group  string `json:"groupName"`
@@ -92,6 +102,7 @@ func (v Version) key(tenant string) config.Key {
 type written struct {
 	Tenant  string
 	Configs []Version
+	Source  *Source `json:",omitempty"`
 }
 
 func (s *Service) recordWritten(ctx context.Context, data []byte, _ *config.Applied) error {
@@ -112,21 +123,37 @@ func divideWritten(data []byte, part config.Part) ([]byte, error) {
 	return json.Marshal(w)
 }
 
-// Record notes that configs already match their files, as if apply had written them. Otherwise a change
-// that was brought into Git would still conflict with the next change of that key. With prune, Record also
-// forgets the configs that no longer exist. It skips the configs that isAllowed rejects.
-func (s *Service) Record(ctx context.Context, tenant string, unchanged []Version, prune bool, isAllowed func(config.Key) bool) error {
+// Unchanged lists the configs that already match their files.
+type Unchanged struct {
+	Tenant  string
+	Configs []Version
+	Prune   bool    // the files are the whole namespace
+	Source  *Source // the commit of the files; may be nil
+}
+
+// Record records configs that already match their files, as if apply had written them. Otherwise a change
+// that was brought into Git would still conflict with the next change of that key. With Prune, Record also
+// forgets the content of configs that no longer exist. It skips the configs that isAllowed rejects.
+func (s *Service) Record(ctx context.Context, u *Unchanged, isAllowed func(config.Key) bool) error {
 	for name := range s.records.Records {
 		group, dataID, _ := strings.Cut(name.Name, "/")
-		if prune && name.Namespace == service.NamespaceID(tenant) && s.configs.MD5(config.Key{Tenant: tenant, Group: group, DataID: dataID}, "") == "" {
-			unchanged = append(unchanged, Version{group, dataID, config.ExpectAbsent})
+		if u.Prune && name.Namespace == service.NamespaceID(u.Tenant) && s.configs.MD5(config.Key{Tenant: u.Tenant, Group: group, DataID: dataID}, "") == "" {
+			u.Configs = append(u.Configs, Version{group, dataID, config.ExpectAbsent})
 		}
 	}
-	return s.recordAll(ctx, tenant, slices.DeleteFunc(unchanged, func(v Version) bool {
-		k := v.key(tenant)
-		last := s.records.Read(recordKey(k)).Value
-		return (last != nil && last.MD5 == v.MD5) || !isAllowed(k)
+	u.Configs = slices.DeleteFunc(u.Configs, func(v Version) bool { return !isAllowed(v.key(u.Tenant)) })
+	err := s.recordAll(ctx, u.Tenant, slices.DeleteFunc(slices.Clone(u.Configs), func(v Version) bool {
+		last := s.records.Read(recordKey(v.key(u.Tenant))).Value
+		return last != nil && last.MD5 == v.MD5
 	}))
+	if err != nil || u.Source == nil {
+		return err
+	}
+	names := namesOf(u.Configs)
+	if u.Prune && isAllowed(config.Key{Tenant: u.Tenant, Group: everyName, DataID: everyName}) {
+		names = append(names, everyName)
+	}
+	return s.recordUnchangedCommit(ctx, u, names)
 }
 
 func (s *Service) recordAll(ctx context.Context, tenant string, versions []Version) error {

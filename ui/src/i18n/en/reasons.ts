@@ -33,6 +33,7 @@ export const reasons = {
     backup: 'The backup or restore failed.',
     invalid_content: 'The content failed the syntax check.',
     changed_elsewhere: 'Nothing was written, because this would undo other changes.',
+    older_commit: 'Nothing was written, because a later commit has been applied.',
     review_failed: 'The change request could not be applied completely.',
     tokens_in_use: 'Deleting this user would revoke tokens that may be in use.',
     access_in_use: 'Nothing was changed, because this access is still needed.',

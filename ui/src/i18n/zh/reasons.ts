@@ -30,6 +30,7 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     backup: '备份或恢复失败。',
     invalid_content: '配置内容未通过语法检查。',
     changed_elsewhere: '此操作会撤销其他变更，因此未写入任何内容。',
+    older_commit: '已应用过更新的提交，因此未写入任何内容。',
     review_failed: '变更申请未能全部生效。',
     tokens_in_use: '删除此用户会吊销可能仍在使用的令牌。',
     access_in_use: '仍有使用方需要这些权限，未做任何更改。',
