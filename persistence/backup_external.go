@@ -127,12 +127,26 @@ func dumpTable(ctx context.Context, from querier, to *txn, table string, sourceC
 	// stored tenant IDs are converted to namespaces.
 	hasCompat := from.layout.publicTenantID != "" && slices.Contains(cols, "data_id")
 	rows := from.layout.dumpSource(table, hasCompat)
+	hasNotes := table == "his_config_info" && from.layout.hasNotesTable()
+	if hasNotes {
+		rows = strings.Replace(rows, table, table+" h LEFT JOIN "+historyNotesTable+" ON "+isNoteOfRow, 1)
+	}
 	if table == "his_config_info" && from.layout.isHistoryByTime() { // renumber the rows, because the image is ordered by ID
 		cols = slices.DeleteFunc(cols, func(c string) bool { return c == "nid" })
 		rows += " ORDER BY " + from.layout.oldestFirst()
 	}
+	selected := cols
+	if hasNotes {
+		selected = append(slices.Clip(cols), "info")
+		if !slices.Contains(cols, "ext_info") {
+			cols = append(cols, "ext_info")
+		}
+	}
 	insert := insertInto(table, cols, 1) + ignoreRepeatedRows(table)
-	return from.eachRawRow(ctx, cols, rows, func(row []any) error {
+	return from.eachRawRow(ctx, selected, rows, func(row []any) error {
+		if note := row[len(row)-1]; hasNotes && note != nil {
+			row[slices.Index(cols, "ext_info")] = note
+		}
 		for i, col := range cols {
 			s, _ := row[i].(string)
 			switch {
@@ -148,7 +162,7 @@ func dumpTable(ctx context.Context, from querier, to *txn, table string, sourceC
 				row[i] = TagRule(s).String()
 			}
 		}
-		_, err := to.exec(insert, row...)
+		_, err := to.exec(insert, row[:len(cols)]...)
 		return err
 	})
 }

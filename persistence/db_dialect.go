@@ -77,7 +77,7 @@ var (
 		},
 		insertSelect: "INSERT INTO",
 		tagsQuery:    "(SELECT string_agg(t.tag_name, ',' ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = c.id)",
-		ddlReplacer: strings.NewReplacer("mediumblob", "bytea", "mediumtext", "text", "username(191)", "username",
+		ddlReplacer: strings.NewReplacer("mediumblob", "bytea", "mediumtext", "text", " datetime ", " timestamp ", "username(191)", "username",
 			" ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin", "", " ENGINE=InnoDB DEFAULT CHARSET=utf8 COLLATE=utf8_bin", ""),
 		keyedTablesQuery: "SELECT c.relname FROM pg_index i JOIN pg_class c ON c.oid = i.indrelid WHERE i.indisunique AND i.indnatts >= 3 AND pg_table_is_visible(c.oid)",
 		valueAdvice: "PostgreSQL cannot store NUL characters or characters outside the database encoding; use a UTF8 database, " +

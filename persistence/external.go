@@ -234,6 +234,7 @@ func (e *externalDB) diagnose(ctx context.Context, c *primaryHost, err error) er
 	switch class := dbhost.ClassOf(err); {
 	case errors.Is(err, errDumpLoading): // already diagnosed
 	case class == dbhost.NoTable, class == dbhost.NoColumn:
+		c.layout.forgetNotesIfDropped(err)
 		if class == dbhost.NoColumn && !c.wrongColumns.Swap(true) {
 			e.requestProbe()
 		}

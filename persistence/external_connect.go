@@ -34,6 +34,7 @@ func (e *externalDB) start(ctx context.Context, o ExternalOptions) error {
 	if err := e.saveZone(ctx); err != nil {
 		return err
 	}
+	e.ensureNotesTable(ctx)
 	e.recordGeneration(ctx)
 	return nil
 }
@@ -86,6 +87,7 @@ func (e *externalDB) probe(ctx context.Context) bool {
 		e.db.notifyRestored()
 	}
 	e.syncHistoryIDs(ctx)
+	e.ensureNotesTable(ctx)
 	// Pharos never writes to a foreign database, so it is not probed for writes.
 	return e.foreign || (c.checkNoDump() == nil &&
 		c.ProbeWrites(ctx, "SELECT id FROM config_info WHERE 1 = 0 FOR UPDATE", "SELECT nid FROM his_config_info WHERE 1 = 0 FOR UPDATE"))
@@ -206,7 +208,7 @@ func (e *externalDB) logConnected(s *dataSource, lay *layout) {
 		without = append(without, "config rollouts other than beta and tag")
 	}
 	if !lay.hasHistoryExt {
-		without = append(without, "config rollout history", "config history details")
+		without = append(without, "config rollout history", "config attributes in the history")
 	}
 	e.db.log.Info("connected to external database", "kind", lay.name, "database", s.name, "public_namespace", lay.publicTenantID, "without", strings.Join(without, ", "))
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // maxPharosTables is the number of Pharos tables that can exist in an external database.
-const maxPharosTables = 9
+const maxPharosTables = 10
 
 // pharosTables tracks which Pharos tables exist in an external database. They are created on first
 // use.
@@ -237,7 +237,7 @@ func (e *externalDB) ensurePharosTable(ctx context.Context, c *primaryHost, tabl
 	switch {
 	case isPermissionDenied(err):
 		o.denied[table] = true
-		e.db.log.Warn("database user lacks permission to create a Pharos table; writes that need the table will fail", "table", table,
+		e.db.log.Warn("database user lacks permission to create a Pharos table; its data cannot be stored", "table", table,
 			"grant", "CREATE", "error", err)
 		return fmt.Errorf("%w: %w", ErrUnsupported, err)
 	case err != nil:

@@ -142,7 +142,7 @@ func testWithoutCreatePrivilege(t *testing.T, s *mariadb.Server) {
 	sealed.EncryptedDataKey = "key"
 	wantRejection(t, db, sealed, persistence.ErrUnsupported)
 	mustApply(t, db, publish("plain", "text"))
-	if n := strings.Count(out.String(), "lacks permission to create"); n != 2 {
+	if n := strings.Count(out.String(), "lacks permission to create"); n != 3 { // once for each table
 		t.Errorf("said %d times:\n%s", n, out.String())
 	}
 	s.Create("nacos")

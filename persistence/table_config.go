@@ -38,7 +38,7 @@ type Writer struct {
 	SrcUser *string   // nil is stored as NULL
 	SrcIP   string    // client address of the request
 	Time    time.Time // time of the request
-	Note    string    `json:",omitempty"` // reason for the change; stored only if the history table has ext_info
+	Note    string    `json:",omitempty"` // reason for the change
 	// Message is a change note from an application, stored under the key that Nacos 3.3 reads.
 	Message string `json:",omitempty"`
 }

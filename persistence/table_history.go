@@ -49,7 +49,7 @@ func (t *txn) addHistory(h historyRow) error {
 		return nil // without publish_type, the row would look like a change to the main version
 	}
 	query, values, args := t.historyInsert(&h)
-	return t.insertHistory(h.id, h.writer.Time, query+values, args...)
+	return t.insertHistory(h.id, h.writer.Time, t.layout.noteToStore(h.extInfo, h.writer), query+values, args...)
 }
 
 // addHistoryRows is addHistory for several rows, with as few statements as the database allows.
@@ -65,7 +65,9 @@ func (t *txn) addHistoryRows(rows []historyRow) (err error) {
 			_, _, more := t.historyInsert(&rows[i])
 			args = append(args, more...)
 		}
-		err = t.insertHistory(rows[0].id, rows[0].writer.Time, query+values+strings.Repeat(","+values, n-1), args...)
+		err = t.withNotes(rows[:n], func() error {
+			return t.insertHistory(rows[0].id, rows[0].writer.Time, "", query+values+strings.Repeat(","+values, n-1), args...)
+		})
 		rows = rows[n:]
 	}
 	return err
@@ -129,7 +131,7 @@ func (t *txn) copyToHistory(old *storedConfig, writer Writer, op string) error {
 		q += ", publish_type, gray_name, ext_info"
 		sel, args = sel+", 'formal', '', ?", append(args, withNote(old.extInfo(), writer))
 	}
-	return t.insertHistory(old.id, writer.Time, q+sel+" FROM config_info WHERE id = ?", append(args, old.id)...)
+	return t.insertHistory(old.id, writer.Time, t.layout.noteToStore(old.extInfo(), writer), q+sel+" FROM config_info WHERE id = ?", append(args, old.id)...)
 }
 
 // extInfo returns the ext_info value for the history row of a new config.

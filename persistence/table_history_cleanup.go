@@ -87,8 +87,15 @@ type HistoryCleaner struct {
 	checked int64 // the configs of the rows up to this NID have been trimmed
 }
 
-// Run deletes the rows that are older than before, and then the rows that exceed c.Keep.
+// Run deletes the rows that are older than before, and then the rows that exceed c.Keep, and their notes.
 func (c *HistoryCleaner) Run(ctx context.Context, before time.Time) error {
+	if err := c.purgeRows(ctx, before); err != nil {
+		return err
+	}
+	return c.purgeNotes(OnPrimary(ctx))
+}
+
+func (c *HistoryCleaner) purgeRows(ctx context.Context, before time.Time) error {
 	if err := c.purge(ctx, PurgeHistory{Before: before}); err != nil || c.Keep <= 0 {
 		return err
 	}

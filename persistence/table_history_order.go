@@ -73,28 +73,36 @@ func (l *layout) edgeOfGroup(pick string) string {
 }
 
 // insertHistory runs the INSERT of one history row that has the given id column and time. It passes the
-// row's NID to a tracked write, and uses the NID to detect ID blocks; see historyIDs.
-func (t *txn) insertHistory(configID int64, at time.Time, query string, args ...any) error {
-	ids := t.layout.historyIDs
+// row's NID to a tracked write, and uses the NID to detect ID blocks; see historyIDs. note is a result of noteToStore.
+func (t *txn) insertHistory(configID int64, at time.Time, note, query string, args ...any) (err error) {
+	var nid int64
 	w, isTracked := t.Statement.Context.Value(trackedWriteKey{}).(*trackedWrite)
-	if isTracked && t.layout.dialect == postgresDialect {
-		_, err := t.queryRow(query+" RETURNING nid", args, &w.historyID)
+	switch ids := t.layout.historyIDs; {
+	case ids != nil:
+		highest, at := ids.highest.Load(), t.layout.truncateTime(at)
+		if nid, err = t.insertForNID(configID, at, query, args); err == nil && nid != 0 {
+			err = t.keepOrder(nid, highest, at)
+		}
+	case t.layout.dialect == postgresDialect && (isTracked || note != ""):
+		_, err = t.queryRow(query+" RETURNING nid", args, &nid)
+	default:
+		_, err = t.exec(query, args...)
 		return err
 	}
-	if ids == nil {
-		_, err := t.exec(query, args...)
-		return err
-	}
-	highest := ids.highest.Load()
-	at = t.layout.truncateTime(at)
-	nid, err := t.insertForNID(configID, at, query, args)
 	if isTracked {
 		w.historyID = nid
 	}
+	if err != nil || note == "" {
+		return err
+	}
+	return t.addNotes(map[int64]string{nid: note})
+}
+
+// keepOrder makes a new history row the last of its config. highest is the highest ID known before its INSERT.
+func (t *txn) keepOrder(nid, highest int64, at time.Time) error {
+	ids := t.layout.historyIDs
 	// An ID far below the highest known ID shows that the database allocates IDs in blocks.
 	switch {
-	case err != nil || nid == 0:
-		return err
 	case nid > highest:
 		ids.highest.CompareAndSwap(highest, nid)
 	case nid <= highest-minIDBlock && !ids.inBlocks.Load():

@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"slices"
@@ -17,7 +18,7 @@ const isMainVersionRow = "COALESCE(publish_type, '') <> 'gray'"
 
 // historyCols returns the columns that scanHistory reads.
 func (l *layout) historyCols(content bool) string {
-	body, key, ext := "'', "+l.digestColumn("h"), "''", "'formal', NULL, NULL"
+	body, key, ext := "'', "+l.digestColumn("h"), "''", "'formal', NULL"
 	if content {
 		body = "h.content, h.md5"
 	}
@@ -25,10 +26,10 @@ func (l *layout) historyCols(content bool) string {
 		key = "h.encrypted_data_key"
 	}
 	if l.hasHistoryExt {
-		ext = "h.publish_type, h.gray_name, h.ext_info"
+		ext = "h.publish_type, h.gray_name"
 	}
 	return "COALESCE(h.id, 0), h.nid, h.data_id, h.group_id, h.tenant_id, h.app_name, " + body + ", " + key +
-		", h.src_user, h.src_ip, h.op_type, " + ext + ", h.gmt_create, h.gmt_modified"
+		", h.src_user, h.src_ip, h.op_type, " + ext + ", " + l.extInfoColumn() + ", h.gmt_create, h.gmt_modified"
 }
 
 // scanHistory scans the columns of historyCols. The caller must pass the rows to completeHistory.
@@ -41,7 +42,7 @@ func (q querier) scanHistory(r *sql.Rows, h *History) error {
 	}
 	h.normalize()
 	if h.ID == importedRowID { // check in every layout, because backups preserve the ID
-		h.ID, h.ExtInfo = 0, extInfo("note", ArrivalNote+"another server")
+		h.ID, h.ExtInfo = 0, cmp.Or(h.ExtInfo, extInfo("note", ArrivalNote+"another server"))
 	}
 	h.Tenant = q.layout.namespaceOf(h.Tenant)
 	return nil
@@ -175,7 +176,7 @@ func (d *DB) RemovedAt(ctx context.Context, k ConfigKey) (at time.Time, err erro
 }
 
 // HistoryLacksAttributes reports whether the history table is known to have the layout of Nacos
-// before 2.5, which records neither notes nor a config's type, tags and description.
+// before 2.5, in which only a change with a note records a config's type, tags and description.
 func (d *DB) HistoryLacksAttributes() bool {
 	s, err := d.querier(liveOnly)
 	return err == nil && !s.layout.hasHistoryExt

@@ -227,7 +227,7 @@ func planTree(ctx context.Context, c *Call, dir string) (*applyPlan, error) {
 		return nil, err
 	}
 	want := source.configs()
-	if err := checkNamespaceExists(ctx, c, c.Namespace); err != nil {
+	if err := checkNamespaceInUse(ctx, c, c.Namespace); err != nil {
 		return nil, errors.Join(source.faults.Err(), err)
 	}
 	warnOfHold(ctx, c)

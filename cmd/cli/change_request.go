@@ -249,7 +249,7 @@ func removeApprovalPolicy(ctx context.Context, c *Call) error {
 }
 
 func setApprovalPolicy(ctx context.Context, c *Call) error {
-	if err := checkNamespaceExists(ctx, c, c.Args[0]); err != nil {
+	if err := checkNamespaceInUse(ctx, c, c.Args[0]); err != nil {
 		return err
 	}
 	list := func(name string) []string {

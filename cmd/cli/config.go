@@ -368,13 +368,17 @@ func exportTree(ctx context.Context, c *Call) (fileTree, error) {
 	return masked, nil
 }
 
-// exportAllNamespaces creates dir, with a subdirectory for each namespace that the user may read.
+// exportAllNamespaces creates dir, with a subdirectory for each namespace that the user may read. If the server
+// cannot list some namespace, it saves the others and fails.
 func exportAllNamespaces(ctx context.Context, c *Call, dir string) error {
-	return createDir(dir, func(temp string) error {
+	var omitted int64
+	err := createDir(dir, func(temp string) error {
 		trees, err := findInAllNamespaces(ctx, c, func(ctx context.Context, c *Call) ([]fileTree, error) {
 			t, err := exportTree(ctx, c)
 			if errors.Is(err, client.ErrDenied) {
 				c.Notef("Warning: skipped namespace %q: %v", c.Namespace, err)
+			} else if err != nil {
+				omitted++
 			}
 			return []fileTree{t}, err
 		})
@@ -388,6 +392,10 @@ func exportAllNamespaces(ctx context.Context, c *Call, dir string) error {
 		}
 		return err
 	})
+	if err == nil && omitted > 0 {
+		return fmt.Errorf("the export in %s is incomplete: it lacks %s that the server cannot list; see the warnings", dir, pluralize(omitted, "namespace"))
+	}
+	return err
 }
 
 func importConfigs(ctx context.Context, c *Call) error {

@@ -107,16 +107,26 @@ func appendUnknownNamespaces(ctx context.Context, c *Call, all []client.Namespac
 		Params map[string]string
 	}
 	type incident struct{ Problems []problem }
-	overview, err := client.Do[struct{ Incidents []incident }](ctx, c.Client, http.MethodGet, "/v3/console/ext/overview", nil)
+	type summary struct {
+		Incidents         []incident
+		OmittedNamespaces []string
+	}
+	overview, err := client.Do[summary](ctx, c.Client, http.MethodGet, "/v3/console/ext/overview", nil)
 	if _, isRejected := errors.AsType[*client.Error](err); err != nil && (!isRejected || errors.Is(err, client.ErrUnavailable)) {
 		return nil, fmt.Errorf("cannot list all namespaces: %w", err)
 	}
+	ids := overview.OmittedNamespaces
 	for _, x := range overview.Incidents {
 		for _, p := range x.Problems {
-			id := p.Params["namespaceId"]
-			if p.Kind == alarm.UnknownNamespace && !slices.ContainsFunc(all, func(n client.Namespace) bool { return cmp.Or(n.ID, publicNamespace) == id }) {
-				all = append(all, client.Namespace{ID: id})
+			if p.Kind == alarm.UnknownNamespace {
+				ids = append(ids, p.Params["namespaceId"])
 			}
+		}
+	}
+	slices.Sort(ids)
+	for _, id := range ids {
+		if !slices.ContainsFunc(all, func(n client.Namespace) bool { return cmp.Or(n.ID, publicNamespace) == id }) {
+			all = append(all, client.Namespace{ID: id})
 		}
 	}
 	return all, nil

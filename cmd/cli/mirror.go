@@ -139,7 +139,7 @@ func (m *gitMirror) sync(ctx context.Context) (err error) {
 // change made between the reads appears in the history, which takes precedence.
 func (m *gitMirror) syncRound(ctx context.Context) error {
 	b := m.branch
-	if err := checkNamespaceExists(ctx, m.c, m.c.Namespace); err != nil {
+	if err := checkNamespaceInUse(ctx, m.c, m.c.Namespace); err != nil {
 		return err
 	}
 	if err := b.fetch(ctx); err != nil {

@@ -45,9 +45,9 @@ func listNamespaces(ctx context.Context, c *Call) error {
 	return Table(c, rows, "ID\tNAME\tCONFIGS\tDESCRIPTION", func(n client.Namespace) []any { return []any{n.ID, n.Name, n.Configs, n.Desc} })
 }
 
-// checkNamespaceExists returns an error for an unknown namespace, so that a typo does not look like
-// an empty namespace. It uses the namespace list, which requires no namespace permission.
-func checkNamespaceExists(ctx context.Context, c *Call, id string) error {
+// findCreatedNamespace is the first step of checkNamespaceInUse. It uses the namespace list, which requires no
+// namespace permission.
+func findCreatedNamespace(ctx context.Context, c *Call, id string) error {
 	if isPublic(id) {
 		return nil
 	}
@@ -66,8 +66,8 @@ func checkNamespaceExists(ctx context.Context, c *Call, id string) error {
 }
 
 // checkNamespaceInUse returns an error for a namespace that was never created and has no configs or
-// services. If the user lacks permission to check, it returns nil and leaves the command to report
-// the denial. A failed login is returned as an error.
+// services, so that a typo does not look like an empty namespace. If the user lacks permission to check,
+// it returns nil and leaves the command to report the denial. A failed login is returned as an error.
 func checkNamespaceInUse(ctx context.Context, c *Call, id string) error {
 	if isPublic(id) {
 		return nil
@@ -75,7 +75,7 @@ func checkNamespaceInUse(ctx context.Context, c *Call, id string) error {
 	if _, _, err := c.Client.Token(ctx); err != nil { // stop, so that a failed login is not attempted twice
 		return err
 	}
-	missing := checkNamespaceExists(ctx, c, id)
+	missing := findCreatedNamespace(ctx, c, id)
 	if errors.Is(missing, client.ErrDenied) {
 		return nil
 	} else if !errors.Is(missing, client.ErrNotFound) {

@@ -19,6 +19,7 @@ import (
 func newNamespaces(store *dataStore, c *clusterPart, registry *naming.Service, configs *config.Service, objectives *sla.Service) *namespace.Service {
 	// A service counts if it has instances, or a definition that outlives them.
 	countServices := func(id string) int { return registry.Sum(naming.Scope{Namespace: id}).Kept }
+	configs.CountServicesWith(countServices)
 	namespaces := namespace.New(store.mainDB, store.writer(store.mainDB), store.readBarrier(store.mainDB), countServices)
 	if store.mainDB == store.embeddedDB {
 		namespaces.Keep(store.embeddedDB, configs.CountOf)

@@ -139,11 +139,31 @@ func (a *Applier) checkRequest(ctx context.Context, c *ChangeSet, authorize Perm
 		}
 		seen[k] = true
 	}
-	err := cmp.Or(a.catchUp(ctx), a.s.checkNamespaceExists(ctx, c.Tenant))
+	err := cmp.Or(a.catchUp(ctx), a.s.checkNamespaceInUse(ctx, c.Tenant))
 	if errors.Is(err, ErrNoNamespace) {
 		return service.Errorf(service.NamespaceMissing, "namespace %s does not exist; create it first", c.Tenant).Because("namespace_missing")
 	}
 	return err
+}
+
+// CountServicesWith registers the function that counts the services of a namespace. Call it before the node
+// serves requests.
+func (s *Service) CountServicesWith(count func(tenant string) int) { s.countServices = count }
+
+// checkNamespaceInUse returns ErrNoNamespace for a namespace that was never created, and has neither configs
+// nor services.
+func (s *Service) checkNamespaceInUse(ctx context.Context, tenant string) error {
+	missing := s.checkNamespaceExists(ctx, tenant)
+	if !errors.Is(missing, ErrNoNamespace) {
+		return missing
+	}
+	if s.countServices != nil && s.countServices(tenant) > 0 {
+		return nil
+	}
+	if n, err := s.db.CountOf(ctx, tenant); n > 0 || err != nil {
+		return service.Stored(err)
+	}
+	return missing
 }
 
 // checkStep verifies a step's precondition, and returns the config, or nil if it does not exist. It

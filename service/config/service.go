@@ -86,6 +86,8 @@ type Service struct {
 	checkers  []Checker
 	valid     textutil.Memo[struct{}] // the contents that have recently passed the checks
 
+	countServices func(tenant string) int // may be nil
+
 	bulkWrites *semaphore.Weighted // limits the connections that change sets use
 
 	searchLimiter *searchLimiter

@@ -34,6 +34,9 @@ type Glance struct {
 	OmittedIncidents int        `json:"omittedIncidents"`
 	Trends           Trends     `json:"trends"`
 
+	// OmittedNamespaces lists the never-created namespaces whose incidents are omitted.
+	OmittedNamespaces []string `json:"omittedNamespaces,omitempty"`
+
 	MoreChanges bool `json:"moreChanges,omitempty"` // older changes may exist, even if Changes is empty
 }
 
@@ -110,6 +113,7 @@ func (m *Monitor) Glance(ctx context.Context, viewer auth.Viewer, ns, language s
 	o.Problems = problemsWithin(o.Problems, viewer.Namespaces())
 	o.Asked, o.Trends = e.nodes, m.clusterTrends(in, e)
 	o.Incidents, o.OmittedIncidents = groupIncidents(o.Problems, affected)
+	o.OmittedNamespaces = omittedNamespaces(o.Problems, o.Incidents)
 	m.addCauses(ctx, o.Incidents, language, viewer.Within(nil)) // a cause can be in another namespace
 	if m.o.Naming != nil {
 		m.addNaming(in, &o, e)

@@ -24,6 +24,24 @@ func (m *Monitor) unknownNamespaceFindings(viewer auth.Viewer, created []namespa
 	return all
 }
 
+// omittedNamespaces returns the IDs of the unknown namespaces among problems that have no incident.
+func omittedNamespaces(problems []Problem, incidents []Incident) (ids []string) {
+	isListed := map[string]bool{}
+	for i := range incidents {
+		for j := range incidents[i].Problems {
+			if p := &incidents[i].Problems[j]; p.Kind == alarm.UnknownNamespace {
+				isListed[p.Params["namespaceId"]] = true
+			}
+		}
+	}
+	for i := range problems {
+		if p := &problems[i]; p.Kind == alarm.UnknownNamespace && !isListed[p.Params["namespaceId"]] {
+			ids = append(ids, p.Params["namespaceId"])
+		}
+	}
+	return ids
+}
+
 // unknownNamespaces counts the configs and services that the viewer may see in each namespace that was
 // never created.
 func (m *Monitor) unknownNamespaces(viewer auth.Viewer, created []namespace.Namespace) map[string]namespaceUsage {

@@ -279,7 +279,7 @@ export const admin = {
     protectText: (id: string) => `Users must type ${id} to publish, delete or import in this namespace.`,
     requireNote: 'Require a note',
     noteRequired: 'note required',
-    noteText: 'Every change needs a note, which appears under Changes. With the tables of Nacos before 2.5, only the audit log has it.',
+    noteText: 'Every change needs a note, which appears under Changes.',
     color: 'Environment color',
     noColor: 'None',
     colors: { red: 'Red', orange: 'Orange', yellow: 'Yellow', green: 'Green', teal: 'Teal', blue: 'Blue', purple: 'Purple', gray: 'Gray' },

@@ -276,7 +276,7 @@ export const admin: Pick<
     protectText: (id) => `在此发布、删除或导入时必须输入 ${id}。`,
     requireNote: '必须填写说明',
     noteRequired: '必须填写说明',
-    noteText: '每次变更都要说明原因，并显示在“变更”页面。使用 Nacos 2.5 之前的表结构时，说明只记录在审计日志中。',
+    noteText: '每次变更都要说明原因，并显示在“变更”页面。',
     color: '环境颜色',
     noColor: '无',
     colors: { red: '红色', orange: '橙色', yellow: '黄色', green: '绿色', teal: '青色', blue: '蓝色', purple: '紫色', gray: '灰色' },
