@@ -59,7 +59,7 @@ func TestSecretsAndSettings(t *testing.T) {
 		"url: mysql://u:«x»@a\n#url: mysql://b\n",
 		// Names are compared without case and separators.
 		"wx:\n  api-v3-key: «x»\n  API_V3_KEY: «y»\n  pay.key: «z»\n",
-		"redis.auth=«x»\nsalt=«x»\npsw=«x»\nappcode=«x»\nauth-code=«x»\nsecreKey=«x»\naes-key-value=«x»\nclient-passcode=«x»\nbasic.auth.user.info=«u:p»\n",
+		"redis.auth=«x»\nsalt=«x»\npsw=«x»\nappcode=«x»\nauth-code=«x»\nsecreKey=«x»\nsiging-key=«x»\naes-key-value=«x»\nclient-passcode=«x»\nbasic.auth.user.info=«u:p»\n",
 		"[redis]\nauth = \"«x»\"\nhost = \"h\"\n",
 		"auth:\n  url: http://h/login\n  client-auth: need\ngroups.web: 1\nroutes:\n  auth: /auth/**\n",
 		"filters:\n- AddRequestHeader=X-Api-Key, «hunter2»\n- AddRequestHeader=X-Env, prod\n",

@@ -22,7 +22,7 @@ var (
 		`LTAI\w{12}|AKID\w{20}|AIza[\w-]{30}|(?:npm|hf)_[A-Za-z0-9]{30}|whsec_|SEC[0-9a-f]{32}|pharos_(?:app_|login_)?[A-Z2-7]{20})`)
 	// embeddedToken matches the secrets that contain dots or are part of a URL: a JWT, a SendGrid key, a signature
 	// parameter, the key of a Sentry DSN, and the token of a Telegram or Discord bot. One group captures it.
-	embeddedToken = regexp.MustCompile(`\b(eyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]*|SG\.[\w-]{16,}\.[\w-]{16,})|[?&;](?i:sig|sign|signature|x-amz-signature)=([\w%+/=.-]{8,})|` +
+	embeddedToken = regexp.MustCompile(`\b(eyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]*|SG\.[\w-]{16,}\.[\w-]{16,})|[?&;](?:X-Amz-)?(?:[Ss]ig|SIG)(?i:n|nature)?=([\w%+/=.-]{8,})|` +
 		`://(\w+)@[\w.-]*sentry|telegram\.org/bot([\w:-]+)|/api/webhooks/\d+/([\w-]+)`)
 
 	pemBody = regexp.MustCompile(`^[ A-Z]+-----(?:[A-Za-z0-9+/=\s]|\\[nr]?)*-----END`)
@@ -58,9 +58,12 @@ func findByLook(text string) (spans []span) {
 func isTokenByte(c byte) bool { return isWordByte(c) || strings.IndexByte("+/-!@#$^*~", c) >= 0 }
 
 func findEmbeddedTokens(text string) (spans []span) {
+	if !mayHaveEmbeddedToken(text) {
+		return nil
+	}
 	offset := 0
 	for line := range strings.Lines(text) {
-		if strings.Contains(line, "eyJ") || strings.Contains(line, "SG.") || strings.Contains(line, "//") {
+		if mayHaveEmbeddedToken(line) {
 			for _, at := range embeddedToken.FindAllStringSubmatchIndex(line, -1) {
 				for i := 2; i < len(at); i += 2 {
 					if at[i] >= 0 && !Holds(line[at[i]:at[i+1]]) {

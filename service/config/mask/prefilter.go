@@ -40,6 +40,16 @@ func mayHaveBotURL(t string) bool {
 		(strings.Contains(t, "hook/") || strings.Contains(t, `hook\/`) || strings.Contains(t, "hooks.slack.com"))
 }
 
+// mayHaveEmbeddedToken is the prefilter for embeddedToken.
+func mayHaveEmbeddedToken(t string) bool {
+	for _, part := range [...]string{"eyJ", "SG.", "sig", "Sig", "SIG", "sentry", "telegram.org", "/webhooks/"} {
+		if strings.Contains(t, part) {
+			return true
+		}
+	}
+	return false
+}
+
 // mayHaveNameEntry is the prefilter for Masker.nameEntry and suffixReference.
 func mayHaveNameEntry(t string) bool {
 	for i := range len(t) {
