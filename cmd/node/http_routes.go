@@ -83,7 +83,7 @@ func (n *Node) routes() [][]middleware.Route {
 		all = append(all, system.MCPRoutes(n.governance.mcp, n.naming.intentions, n.masker))
 	}
 	return append(all, approvals.Routes(approvals.Deps{
-		ChangeRequests: n.governance.changeRequests, Gate: n.config.approvalGate, Namespaces: n.operations.namespaces, Masker: n.masker,
+		ChangeRequests: n.governance.changeRequests, Gate: n.config.approvalGate, Namespaces: n.operations.namespaces, Masker: n.masker.ByKey(),
 		Doctor: n.operations.diagnosisDeps.Doctor,
 	}, all))
 }

@@ -71,6 +71,7 @@ type configsPage struct {
 	dialect.Page[configRow]
 	Facets map[string][]lists.Facet `json:"facets,omitempty"`
 	Nodes  []peers.Answer           `json:"nodes"`
+	Masked bool                     `json:"masked"` // an export of these configs has masks instead of secrets
 }
 
 func (a *consoleReadAPI) listConfigs(q *middleware.Request) (any, error) {
@@ -86,17 +87,19 @@ func (a *consoleReadAPI) listConfigs(q *middleware.Request) (any, error) {
 		query.Tenant = &tenant
 	}
 	query.From, query.To = dialect.Window(math.MaxInt, pageNo, size)
-	p, err := a.catalog().Page(q.Context(), q.Viewer(), form.Secrets(q, a.Masker), &query)
+	secrets := form.Secrets(q, a.Masker)
+	p, err := a.catalog().Page(q.Context(), q.Viewer(), secrets, &query)
 	if err != nil {
 		return nil, err
 	}
-	rows := []configRow{}
+	rows, masked := []configRow{}, query.Tenant != nil && secrets.Hides(config.Key{Tenant: *query.Tenant})
 	for _, x := range p.Rows {
+		masked = masked || secrets.Hides(*x.Key)
 		row := newConfigRow(x, p.Listeners)
 		row.May = q.Rights(config.Resource(*x.Key))
 		rows = append(rows, row)
 	}
-	return configsPage{Page: dialect.NewPage(p.Total, pageNo, size, rows), Facets: p.Facets, Nodes: p.Nodes}, nil
+	return configsPage{Page: dialect.NewPage(p.Total, pageNo, size, rows), Facets: p.Facets, Nodes: p.Nodes, Masked: masked}, nil
 }
 
 // configOne is the console's detail view of one config, with its canary versions and listener

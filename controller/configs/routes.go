@@ -48,7 +48,7 @@ type Deps struct {
 
 // safeParams lists the parameters of this package's routes whose values may be logged.
 const safeParams = `
-	all appName baseMd5 beta betaIps changeMessage changedAfter clone configTags config_tags connections delType desc effect
+	all appName baseMd5 beta betaIps changeMessage changedAfter choices clone configTags config_tags connections delType desc effect
 	expect expectBetaIps expectGray export exportV2 facets force from grayMatchRuleExp grayName grayPriority grayRuleExp grayType
 	grayVersion guard healthPort id ids import ip kind labels left line Listening-Configs logLevel logName maxAggrCount maxAggrSize maxSize
 	md5 name nid path policy prune query quota right schema search seconds show skipCheck state tag tags targetNamespaceId to track type types
@@ -77,7 +77,7 @@ func markUnmasked(rows []middleware.Route) []middleware.Route {
 func (d Deps) prepareRoutes(check func(*middleware.Request) error, rows []middleware.Route) []middleware.Route {
 	for i := range rows {
 		if rows[i].Method == http.MethodPost {
-			rows[i].MaxBody = d.Config.MaxBody()
+			rows[i].MaxBody = cmp.Or(rows[i].MaxBody, d.Config.MaxBody())
 		}
 		rows[i].Module = middleware.Config
 		if check != nil && !d.NoParamCheck {
@@ -279,6 +279,7 @@ func v3APIRoutes(d Deps) []middleware.Route {
 // ConsoleRoutes returns the config routes of the Pharos console. guards may be nil.
 func ConsoleRoutes(d Deps, guards *rollout.Configs, files *apply.Service) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
+	d.Masker = d.Masker.ByKey() // the editor needs the settings of a secret block
 	b, e, ar := &consoleReadAPI{d}, &consoleWriteAPI{d, guards, files}, &archiveAPI{d}
 	reveal := middleware.Manage(middleware.Read, middleware.RevealResource)
 	rows := []middleware.Route{
@@ -288,6 +289,7 @@ func ConsoleRoutes(d Deps, guards *rollout.Configs, files *apply.Service) []midd
 		{Method: del, Path: "/config", Access: write, Proposes: true, Action: "delete", Do: e.remove},
 		{Method: post, Path: "/config/reveal", Access: reveal, Audited: true, Do: e.reveal},
 		{Method: post, Path: "/config/publish", Access: write, Proposes: true, Action: "publish", Do: e.publish},
+		{Method: post, Path: "/config/merge", Access: read, MaxBody: 2 * d.Config.MaxBody(), Do: e.mergeEdit},
 		{Method: post, Path: "/config/restore", Access: write, Proposes: true, Action: "restore", Do: e.restore},
 		{Method: post, Path: "/config/gray/promote", Access: write, Proposes: true, Action: "promote", Do: e.promote},
 		{Method: post, Path: "/config/gray/widen", Access: write, Proposes: true, Action: "rollout-update", Do: e.updateRollout},

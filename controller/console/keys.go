@@ -143,10 +143,10 @@ func (h *keyHandlers) copyKeys(q *middleware.Request) (any, error) {
 	return h.keys.Copy(q.Context(), form.Actor(q, h.masker), t)
 }
 
-// maxCheckBody allows four percent-encoded texts.
-const maxCheckBody = 4*3*keypaths.MaxText + 4096
+// maxCheckBody allows two percent-encoded texts.
+const maxCheckBody = 2*3*keypaths.MaxText + 4096
 
-// rewriteCheck is the result of comparing the values of rewritten content with its sources.
+// rewriteCheck is the result of comparing the values of rewritten content with its source.
 type rewriteCheck struct {
 	Valid     bool     `json:"valid"`   // the content has no syntax error
 	Checked   bool     `json:"checked"` // all texts could be parsed into keys
@@ -156,10 +156,9 @@ type rewriteCheck struct {
 func checkRewrite(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	format, base, content := keypaths.Format(f.Text("type"), f.Text("dataId")), f.Text("baseContent"), f.Text("content")
-	current, other := cmp.Or(f.Text("currentContent"), base), cmp.Or(f.Text("editedContent"), base)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	keys, err := keypaths.MergeConflicts(format, base, current, other, content)
+	keys, err := keypaths.MergeConflicts(format, base, base, base, content)
 	return rewriteCheck{len(keypaths.Check(format, "", content)) == 0, err == nil, append([]string{}, keys...)}, nil
 }

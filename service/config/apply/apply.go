@@ -3,6 +3,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -130,13 +131,17 @@ func (s *Service) FillPublish(ctx context.Context, p *config.Publish, expect str
 		expect = digest
 	}
 	p.Content, err = s.fill(p.Key, typeOf(main), p.Content, current)
+	if err != nil && expect != "" && expect != config.ExpectAny && expect != cmp.Or(digest, config.ExpectAbsent) { // the masks belong to another version
+		return "", s.configs.Overtaken(ctx, p.Key, config.GrayName(p.Tag, p.BetaIPs))
+	}
 	return expect, err
 }
 
 func (s *Service) fill(k config.Key, kind, file, current string) (string, error) {
 	content, err := s.masker.Fill(kind, k.DataID, file, current)
 	if e, ok := errors.AsType[*mask.FillError](err); ok {
-		return "", service.Errorf(service.BadParam, "%s/%s:%d: %s; nothing was written", k.Group, k.DataID, e.Line, e.Error()).Keyed("masked")
+		return "", service.Errorf(service.BadParam, "%s/%s:%d: %s; nothing was written", k.Group, k.DataID, e.Line, e.Error()).
+			Keyed("masked").Because("mask_unresolved", "line", e.Line, "name", k.DataID)
 	}
 	return content, mask.Reject(content)
 }

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxLines limits the lines of a text that is merged.
+	// maxLines limits the lines of a text that is merged without a user's review.
 	maxLines = 100_000
 	// diffBudget limits the lines that are compared again because a diff was too coarse.
 	diffBudget = 4 * maxLines
@@ -101,20 +101,42 @@ func Config(kind, name string, base, current, other Content) (Content, *Conflict
 // current text. Changes to adjacent lines do not conflict. The line ending style and the final
 // newline are merged separately from the lines.
 func Lines(base, current, other string) (string, *ConflictError) {
-	texts := []string{base, current, other}
-	if slices.ContainsFunc(texts, func(s string) bool { return strings.Count(s, "\n") > maxLines }) {
+	if slices.ContainsFunc([]string{base, current, other}, isTooLong) {
 		return "", &ConflictError{Reason: fmt.Sprintf("content with more than %d lines cannot be merged", maxLines)}
 	}
-	uniform := !slices.ContainsFunc(texts, hasMixedEndings)
-	b, c, o := splitLines(base, uniform), splitLines(current, uniform), splitLines(other, uniform)
-	m := merger{base: b.lines, current: side{lines: c.lines}, other: side{lines: o.lines}}
-	m.current.hunks, m.other.hunks = diff(b.lines, c.lines), diff(b.lines, o.lines)
-	lines, conflict := m.merge()
-	if conflict != nil {
-		conflict.Current.Text, conflict.Other.Text = current, other
-		return "", conflict
+	text, conflicts := Resolve(base, current, other, nil)
+	if len(conflicts) == 0 {
+		return text, nil
 	}
-	return document{lines, Value(b.crlf, c.crlf, o.crlf), Value(b.finalNewline, c.finalNewline, o.finalNewline)}.String(), nil
+	c := conflicts[0]
+	return "", &ConflictError{
+		Reason:  fmt.Sprintf("both changes affect line %d", c.currentFrom+1),
+		Current: Excerpt{current, c.currentFrom, c.currentFrom + len(c.Current)},
+		Other:   Excerpt{other, c.otherFrom, c.otherFrom + len(c.Other)},
+	}
+}
+
+func isTooLong(text string) bool { return strings.Count(text, "\n") > maxLines }
+
+// Conflict has the lines of both sides in a region that they changed differently.
+type Conflict struct {
+	Current, Other []string
+
+	currentFrom, otherFrom int // the zero-based number of the first line
+}
+
+// Choice selects the sides of a [Conflict] that a merge keeps.
+type Choice struct{ Current, Other bool }
+
+// Resolve is like [Lines], but returns all conflicts, and applies the choices to them in order. The text
+// omits the lines of a conflict that has no choice.
+func Resolve(base, current, other string, choices []Choice) (string, []Conflict) {
+	uniform := !slices.ContainsFunc([]string{base, current, other}, hasMixedEndings)
+	b, c, o := splitLines(base, uniform), splitLines(current, uniform), splitLines(other, uniform)
+	m := merger{base: b.lines, current: side{lines: c.lines}, other: side{lines: o.lines}, choices: choices}
+	m.current.hunks, m.other.hunks = diff(b.lines, c.lines), diff(b.lines, o.lines)
+	text := document{m.merge(), Value(b.crlf, c.crlf, o.crlf), Value(b.finalNewline, c.finalNewline, o.finalNewline)}.String()
+	return text, m.conflicts
 }
 
 // Value performs a three-way merge of a single value. It returns the other value if that differs
@@ -254,6 +276,8 @@ func (s *side) pop() hunk {
 type merger struct {
 	base           []string
 	current, other side
+	choices        []Choice
+	conflicts      []Conflict
 }
 
 // nextSide returns the side whose next hunk comes first, and the opposite side.
@@ -270,7 +294,7 @@ func (m *merger) nextSide() (first, second *side) {
 }
 
 // merge applies the hunks of both sides to the base, in order, and returns the resulting lines.
-func (m *merger) merge() (out []string, _ *ConflictError) {
+func (m *merger) merge() (out []string) {
 	done := 0 // number of base lines processed
 	for len(m.current.hunks)+len(m.other.hunks) > 0 {
 		first, second := m.nextSide()
@@ -287,12 +311,28 @@ func (m *merger) merge() (out []string, _ *ConflictError) {
 		// current text and o of the other text. It is a conflict unless both have the same lines there.
 		done = m.extend(max(done, second.pop().End))
 		c.To, o.To = done+m.current.offset, done+m.other.offset
-		if !slices.Equal(m.current.lines[c.From:c.To], m.other.lines[o.From:o.To]) {
-			return nil, &ConflictError{Reason: fmt.Sprintf("both changes affect line %d", c.From+1), Current: c, Other: o}
-		}
-		out = append(out, m.current.lines[c.From:c.To]...)
+		out = append(out, m.choose(Conflict{m.current.lines[c.From:c.To], m.other.lines[o.From:o.To], c.From, o.From})...)
 	}
-	return append(out, m.base[done:]...), nil
+	return append(out, m.base[done:]...)
+}
+
+// choose returns the merged lines of a region that both sides changed, and records it if the sides differ.
+func (m *merger) choose(c Conflict) (lines []string) {
+	if slices.Equal(c.Current, c.Other) {
+		return c.Current
+	}
+	var choice Choice
+	if len(m.conflicts) < len(m.choices) {
+		choice = m.choices[len(m.conflicts)]
+	}
+	m.conflicts = append(m.conflicts, c)
+	if choice.Current {
+		lines = append(lines, c.Current...)
+	}
+	if choice.Other {
+		lines = append(lines, c.Other...)
+	}
+	return lines
 }
 
 // extend consumes the hunks that overlap a region of the base, and returns the region's new end.
