@@ -55,7 +55,7 @@ function poll(dataId, content, ip, signal) {
   }).then((answer) => answer.text());
 }
 
-test('a secret is masked until revealed, revealing it is audited, and content without the secret is rejected', { skip }, async () => {
+test('a secret is masked until revealed, revealing it is audited, and a mask without a secret is rejected', { skip }, async () => {
   const page = await enter('/ns/public/configs/DEFAULT_GROUP/vault.yaml', 'nacos');
   await page.getByText('1 secret is hidden.').waitFor();
   await page.locator('.cm-content').getByText(mask).waitFor();
@@ -72,11 +72,6 @@ test('a secret is masked until revealed, revealing it is audited, and content wi
   await page.goto(at('/changes?show=audit'));
   await page.getByRole('row', { name: /config\/reveal/ }).first().waitFor();
 
-  await page.goto(at('/ns/public/configs/DEFAULT_GROUP/vault.yaml/edit'));
-  await page.getByText('To edit the content, reveal them or choose to enter new values').waitFor();
-  await write(page, `db:\n  user: other\n  password: ${mask}\n`);
-  await page.keyboard.press('ControlOrMeta+s');
-  await page.getByText(`Replace each ${mask} placeholder`).first().waitFor();
   const refused = await ext('POST', 'config/publish', on.to.token, { ...named('vault.yaml'), content: `password: ${mask}\n`, expect: 'any' });
   assert.deepEqual([refused.status, (await refused.json()).error.key], [400, 'masked']);
   assert.equal(await on.to.get('v1/cs/configs', { dataId: 'vault.yaml', group: 'DEFAULT_GROUP' }), vault);

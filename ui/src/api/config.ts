@@ -44,6 +44,8 @@ export type FacetName = 'groupName' | 'type' | 'appName' | 'tags';
 
 export interface ConfigPage extends Page<ConfigRow> {
   facets?: Record<FacetName, Facet[]>;
+  /** True if an export of these configs has masks instead of secrets. */
+  masked?: boolean;
 }
 
 interface ConfigQuery {
@@ -132,7 +134,7 @@ export interface Hidden {
   path: string;
 }
 
-/** The server's placeholder for a masked secret. The server rejects content that contains it. */
+/** The server's placeholder for a masked secret. In a publish, it stands for the config's current value at that place. */
 export const maskToken = '___MASKED___';
 
 export interface Version {
@@ -225,6 +227,34 @@ export async function revealWhole(c: ConfigName, known: ConfigFull): Promise<Con
   }
   return getFull(c, false);
 }
+
+export type Choice = 'theirs' | 'mine' | 'both';
+
+interface Edit {
+  type: string;
+  baseMd5: string;
+  baseContent: string;
+  content: string;
+  /** The MD5 of the version to merge with. */
+  expect: string;
+  choices?: string;
+  /** If false, the server fills the masks for a user who may reveal the secrets. */
+  masked: boolean;
+}
+
+export interface MergedEdit {
+  current: string;
+  /** The current content, with a mark on the mask of each changed secret. */
+  theirs: string;
+  /** The result, or null while a conflict has no choice. */
+  content: string | null;
+  conflicts: { theirs: string[]; mine: string[] }[];
+  /** The keys whose merged value neither side intended. */
+  keys: string[];
+}
+
+/** Combines an unpublished edit with the current version. It writes nothing. */
+export const mergeEdit = (c: ConfigName, edit: Edit) => post<MergedEdit>(`${root}/config/merge`, { ...named(c), ...edit });
 
 interface Publication {
   content: string;

@@ -105,14 +105,12 @@ export const replaceIn = (namespaceId: string, r: Replacement): Write => ({
 export const compareKeys = (transfer: Transfer) => get<Compared>(`${root}/compare`, { ...transfer });
 export const copyKeys = (chosen: ChosenKeys): Write => ({ method: 'POST', path: `${root}/copy`, params: { ...chosen } });
 
-/** Formatted or merged content, and the texts that it was made from. */
+/** Formatted content, and the text that it was made from. */
 export interface Rewrite {
   type: string;
   dataId: string;
   content: string;
   baseContent: string;
-  currentContent?: string;
-  editedContent?: string;
 }
 
 /** Returns the keys whose values the rewrite changed unintentionally. */

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { restoreEndings, withLF } from './endings';
-import { merge3, settle } from './merge3';
 
 test.each([
   ['a\nb\n', 'a\nx\nb\n', 'a\nx\nb\n'],
@@ -11,9 +10,4 @@ test.each([
 ])('an edit of %j keeps its line endings', (original, edited, want) => {
   expect(restoreEndings(original, edited)).toBe(want);
   expect(restoreEndings(original, withLF(original))).toBe(original);
-});
-
-test('a merge of CRLF texts keeps CRLF', () => {
-  const base = 'a\r\nb\r\nc\r\n';
-  expect(settle(merge3(base, 'A\r\nb\r\nc\r\n', restoreEndings(base, 'a\nb\nC\n')), [])).toBe('A\r\nb\r\nC\r\n');
 });

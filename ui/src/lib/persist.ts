@@ -11,11 +11,13 @@ export function recall<T>(key: string, otherwise: T): T {
   }
 }
 
-export function remember(key: string, value: unknown): void {
+/** Stores a value. It returns false if storage is unavailable or full. */
+export function remember(key: string, value: unknown): boolean {
   try {
     localStorage.setItem(prefix + key, JSON.stringify(value));
+    return true;
   } catch {
-    // Storage is unavailable. Only a convenience is lost.
+    return false;
   }
 }
 

@@ -18,7 +18,11 @@ test.each([
   ['token: https://hooks.slack.com/services/T/B/x', ['https://hooks.slack.com/services/T/B/x']],
   ['password: # later', []],
   ['tokens: [a, b]', []],
-  ['passwordless-login: true', ['true']],
+  ['passwordless-login: true', []],
+  ['password: "FALSE"\r\ntoken: true # old: x1', ['true # old: x1']],
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: these are Spring placeholders.
+  ['password: ${DB_PASSWORD}\ntoken: ${T:abc}', ['${T:abc}']],
+  ['redis:\n  auth: a1\nauth:\n  mode: open\nsms.APP_CODE=c2\nauthor: me', ['a1', 'c2']],
 ])('the secrets of %j', (text, secrets) => {
   expect(found(text)).toEqual(secrets);
 });

@@ -21,6 +21,12 @@ function isSecretName(path: string): boolean {
   return !matches('publicKinds', kind) && (matches('secretKinds', kind) || /apiv3$/i.test(stem) || words.some((word) => matches('cryptoWords', word)));
 }
 
+// Such a name is secret only if it has a single value, because it also occurs as a section, as "auth" does.
+const isValueName = (path: string) => matches('valueNames', path.toLowerCase().replace(/[^\p{L}\p{N}]/gu, ''));
+
+// Matches a boolean, and a placeholder without a default.
+const noSecret = /^(["']?)(?:true|false|\$\{[\w.[\]-]+\})\1$/i;
+
 function isOption(path: string, text: string): boolean {
   const value = text.split(' #')[0].trim();
   return matches('optionValues', value) && !isSecretName(text) && /\p{L}$/u.test(path) && matches('optionNames', wordsOf(path).join(' '));
@@ -36,7 +42,8 @@ export function secretsIn(text: string): { from: number; to: number }[] {
   const found: { from: number; to: number }[] = [];
   const check = (path: string, match: RegExpExecArray) => {
     const [from, to] = match.indices!.groups!.value;
-    if (isSecretName(path) && !isOption(path, match.groups!.value)) found.push({ from, to });
+    const { value } = match.groups!;
+    if ((isSecretName(path) || isValueName(path)) && !noSecret.test(value.trim()) && !isOption(path, value)) found.push({ from, to });
   };
   const parents: { column: number; path: string }[] = [];
   for (const match of text.matchAll(inLine)) {

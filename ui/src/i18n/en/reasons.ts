@@ -243,6 +243,8 @@ export const reasons = {
     version_missing: () => 'This version is no longer in the config history.',
     no_read_permission: () => 'You do not have permission to read a config that this operation needs.',
     no_write_permission: (p) => `You do not have permission to write ${p.name}.`,
+    mask_unresolved: (p) =>
+      `The mask in line ${p.line} of ${p.name} matches no unique secret at that place. Undo your change around it, or replace it with a value.`,
     masking_disabled: () => 'Secret masking is disabled, so there is nothing to reveal.',
     not_repairable: () => 'Only valid, unencrypted YAML, properties and JSON can be repaired. Restart the clients instead.',
     hold_expired: () => 'The hold expired during the write-back. Restore the remaining configs under Changes.',

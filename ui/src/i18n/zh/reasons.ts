@@ -228,6 +228,7 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     version_missing: () => '配置历史中已没有该版本。',
     no_read_permission: () => '您没有读取此操作所需配置的权限。',
     no_write_permission: (p) => `您没有写入 ${p.name} 的权限。`,
+    mask_unresolved: (p) => `${p.name} 第 ${p.line} 行的掩码无法唯一对应该位置的敏感值。请撤销对它周围内容的修改，或把它替换为实际的值。`,
     masking_disabled: () => '敏感信息隐藏功能已关闭，没有需要显示的内容。',
     not_repairable: () => '只能修复有效且未加密的 YAML、properties 和 JSON 配置。请改为重启客户端。',
     hold_expired: () => '回写期间保留期已结束。请在“变更”中恢复其余配置。',

@@ -5,7 +5,6 @@ import { useMemo, useRef, useState } from 'react';
 import { configKeys, convergenceQuery, exportAddress, getFull, listenerInterval, type ConfigFull } from '../../api/config';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
-import { follow } from '../../lib/save';
 import { secretsIn } from '../../lib/secrets';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
@@ -25,6 +24,7 @@ import { DeleteConfigs } from './delete';
 import { Samples } from '../samples/samples';
 import { UsedBy } from '../explain/usedby';
 import { CompareWith } from './comparewith';
+import { useExport } from './export';
 import { GrayTab, RolloutStrip } from './gray';
 import { HistoryTab } from './history';
 import { ListenersTab } from './listenerstab';
@@ -149,6 +149,7 @@ function Actions({ config, line, onClone, onDelete }: { config: ConfigFull; line
   const t = useT();
   const { ns, group, name } = usePath();
   const writes = config.may !== 'r';
+  const exporting = useExport(Boolean(config.masks?.length) && !config.reveal);
   const [comparing, setComparing] = useState(false);
   return (
     <>
@@ -157,7 +158,7 @@ function Actions({ config, line, onClone, onDelete }: { config: ConfigFull; line
         <MenuItem icon={Copy} onSelect={onClone}>
           {t.configs.clone}
         </MenuItem>
-        <MenuItem icon={Download} onSelect={() => follow(exportAddress({ namespaceId: ns, ids: config.id }))}>
+        <MenuItem icon={Download} onSelect={() => exporting.start(exportAddress({ namespaceId: ns, ids: config.id }))}>
           {t.configs.export}
         </MenuItem>
         <MenuLine />
@@ -168,6 +169,7 @@ function Actions({ config, line, onClone, onDelete }: { config: ConfigFull; line
       <Button icon={GitCompareArrows} onClick={() => setComparing(true)}>
         {t.compare.with}
       </Button>
+      {exporting.dialog}
       {comparing && <CompareWith config={{ ns, group, dataId: name }} onClose={() => setComparing(false)} />}
       {writes ? (
         <Link

@@ -7,7 +7,6 @@ import { isEverywhere, LookEverywhere } from '../../app/everywhere';
 import { useAddress, usePath } from '../../app/query';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
-import { follow } from '../../lib/save';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import { Button } from '../../ui/button';
@@ -18,6 +17,7 @@ import { Blank } from '../../ui/states';
 import { CloneDialog } from './clone';
 import { configColumns } from './columns';
 import { DeleteConfigs } from './delete';
+import { useExport } from './export';
 import { ConfigFilter, filterNames, isFiltered } from './filter';
 import { LabelDialog } from './label';
 import { Preview } from './preview';
@@ -39,6 +39,7 @@ export function ConfigsPage() {
     refetchInterval: ({ state }) => live && Boolean(state.data?.pageItems?.some((row) => row.behind > 0)) && listenerInterval,
   });
   const selection = useSelection(ns, search, query.data);
+  const exporting = useExport(query.data?.masked);
   const [cloning, setCloning] = useState<Chosen>();
   const [labelling, setLabelling] = useState<Chosen>();
   const [deleting, setDeleting] = useState<Chosen>();
@@ -74,7 +75,11 @@ export function ConfigsPage() {
           <>
             {deletedLink(t.nav.places.recycle)}
             {!everywhere && (
-              <Button icon={Download} onClick={() => follow(exportAddress(filtered ? { namespaceId: ns, query: true, ...matching(q) } : { namespaceId: ns }))}>
+              <Button
+                icon={Download}
+                why={query.isPending && t.states.loading}
+                onClick={() => exporting.start(exportAddress(filtered ? { namespaceId: ns, query: true, ...matching(q) } : { namespaceId: ns }))}
+              >
                 {filtered ? t.configs.exportFound(query.data?.totalCount ?? 0) : t.configs.exportAll}
               </Button>
             )}
@@ -121,7 +126,17 @@ export function ConfigsPage() {
           }
         />
       </Card>
-      <SelectionBar ns={ns} search={search} filtered={filtered} selection={selection} onClone={setCloning} onLabel={setLabelling} onDelete={setDeleting} />
+      <SelectionBar
+        ns={ns}
+        search={search}
+        filtered={filtered}
+        selection={selection}
+        onExport={exporting.start}
+        onClone={setCloning}
+        onLabel={setLabelling}
+        onDelete={setDeleting}
+      />
+      {exporting.dialog}
       {cloning && <CloneDialog ns={nsOf(cloning)} chosen={cloning} onClose={() => setCloning(undefined)} />}
       {labelling && (
         <LabelDialog

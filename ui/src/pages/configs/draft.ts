@@ -21,16 +21,15 @@ export interface Draft {
   at: number;
 }
 
-const limit = 2_000_000; // characters of both versions; browser storage holds about five million in total
-
 /**
  * Returns the editor's state for a resumed draft. If the content was published again in the meantime, the base is the
  * draft's own, so that the review merges the two versions.
  */
 export function resume(draft: Draft, now: Base): { base: Base; written: Written } {
   const { from } = draft;
-  const base = draft.base === now.md5 ? now : { ...now, md5: draft.base, content: from.content };
-  return { base, written: mergeFields(from, draft, now) };
+  const known = now.exists ? now : { ...now, ...from };
+  const base = draft.base === now.md5 ? now : { ...known, exists: draft.base !== '', md5: draft.base, content: from.content };
+  return { base, written: mergeFields(from, draft, known) };
 }
 
 /** A stored draft with its key. */
@@ -39,42 +38,52 @@ export interface Offer {
   draft: Draft;
 }
 
-// An existing config has one key. Each new config gets its own key, which starts with this one.
+// Each visit to the editor gets its own key, which starts with this one, so that it cannot overwrite earlier edits.
 const keyOf = ({ ns, group, dataId }: ConfigName, fresh: boolean) => ownKey(fresh ? `new draft.${ns}/` : `draft.${ns}/${group}/${dataId}`);
 
-function findOffers(name: ConfigName, fresh: boolean): Offer[] {
-  const keys = fresh ? keysFrom(keyOf(name, true)) : [keyOf(name, false)];
-  return keys.flatMap((key) => {
-    const draft = recall<Draft | null>(key, null);
-    return draft ? [{ key, draft }] : [];
-  });
+/** Returns the stored drafts of a config, newest first. With fresh, it returns those of the namespace's new configs. */
+export function findOffers(name: ConfigName, fresh: boolean): Offer[] {
+  return keysFrom(keyOf(name, fresh))
+    .flatMap((key) => {
+      const draft = recall<Draft | null>(key, null);
+      return draft && (fresh || draft.dataId === name.dataId) ? [{ key, draft }] : [];
+    })
+    .sort((a, b) => b.draft.at - a.draft.at);
 }
 
 /** Stores edits while they exist, and lists the drafts of earlier visits. fresh means that the config is new. */
 export function useDrafts(name: ConfigName, fresh: boolean, edits: Omit<Draft, 'at'> | undefined) {
   const [offers, setOffers] = useState(() => findOffers(name, fresh));
-  const key = useRef(keyOf(name, fresh) + (fresh ? Date.now() : ''));
+  const [failed, setFailed] = useState(false);
+  const key = useRef(`${keyOf(name, fresh)}#${Date.now()}`);
   const state = useRef<'unsaved' | 'saved' | 'ended'>('unsaved');
+  const save = () => {
+    if (!edits || state.current === 'ended') return;
+    setFailed(!remember(key.current, { ...edits, at: Date.now() }));
+    state.current = 'saved';
+  };
   const text = edits && JSON.stringify(edits);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: text changes whenever the edits that save stores do.
   useEffect(() => {
     if (text === undefined) {
       if (state.current === 'saved') forget(key.current);
       return undefined;
     }
-    const timer = setTimeout(() => {
-      if (state.current === 'ended' || text.length > limit) return;
-      remember(key.current, { ...JSON.parse(text), at: Date.now() });
-      state.current = 'saved';
-    }, 500);
+    const timer = setTimeout(save, 500);
     return () => clearTimeout(timer);
   }, [text]);
   return {
     offers,
-    /** Continues a draft. The edits that it replaces stay stored if they belong to another new config. */
+    /** True if the browser could not store the edits. */
+    failed: failed && edits !== undefined,
+    /** Stores the edits immediately. */
+    save,
+    /** Continues a draft. The edits that it replaces are offered instead. */
     take: (offer: Offer) => {
+      save();
       key.current = offer.key;
       state.current = 'saved';
-      setOffers([]);
+      setOffers(findOffers(name, fresh).filter((one) => one.key !== offer.key));
     },
     discard: (offer: Offer) => {
       forget(offer.key);

@@ -1,10 +1,11 @@
 import { useQuery } from '@tanstack/react-query';
 import { useEffect, useRef, useState } from 'react';
-import { configKeys, getFull, revealWhole, type ConfigFull } from '../../api/config';
-import { useAction } from '../../app/mutate';
+import { configKeys, getFull } from '../../api/config';
+import { ApiError } from '../../api/errors';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { Loaded } from '../../ui/states';
+import { findOffers } from './draft';
 import { useMayReveal } from './secrets';
 import { EditForm } from './editform';
 import { baseOf, type Base } from './edittypes';
@@ -17,21 +18,17 @@ export function EditConfigPage() {
   const { ns, group, name } = usePath();
   const at = { ns, group, dataId: name };
   const of = `${ns}/${group}/${name}`;
-  const [whole, setWhole] = useState('');
-  const clear = whole === of; // the user has revealed the secrets
-  const query = useQuery({ queryKey: [...configKeys.full(at), clear], queryFn: () => getFull(at, !clear), refetchOnMount: 'always' });
-  const asked = query.isFetchedAfterMount ? query : { ...query, data: undefined };
-  const first = useRef<{ of: string; clear: boolean; config: ConfigFull }>(undefined);
-  if (asked.data && (first.current?.of !== of || first.current.clear !== clear)) first.current = { of, clear, config: asked.data };
+  const query = useQuery({ queryKey: configKeys.full(at), queryFn: () => getFull(at), refetchOnMount: 'always' });
+  const deleted = query.error instanceof ApiError && query.error.missing;
+  const now = query.isFetchedAfterMount && !deleted ? query.data : undefined;
+  const first = useRef<{ of: string; base: Base }>(undefined);
+  // A deleted config opens only if it has unpublished edits.
+  if (first.current?.of !== of && (now || (deleted && findOffers(at, false).length))) first.current = { of, base: now ? baseOf(now) : blank };
   const mayNot = useMayReveal();
-  const uncover = useAction({ run: (known: ConfigFull) => revealWhole(at, known), then: () => setWhole(of) });
-  const secrets = (now: ConfigFull) =>
-    now.masks?.length ? { count: now.masks.length, why: mayNot(now), busy: uncover.isPending, onReveal: () => uncover.mutate(now) } : undefined;
+  const secrets = now?.masks?.length ? { count: now.masks.length, why: mayNot(now) } : undefined;
   return (
-    <Loaded query={asked} title={name}>
-      {(now) => (
-        <EditForm key={`${of} ${clear}`} name={at} base={baseOf(first.current?.config ?? now)} latest={baseOf(now)} secrets={secrets(now)} revealed={clear} />
-      )}
+    <Loaded query={{ ...query, data: first.current?.of === of ? first.current.base : undefined }} title={name}>
+      {(base) => <EditForm key={of} name={at} base={base} latest={now ? baseOf(now) : blank} secrets={secrets} />}
     </Loaded>
   );
 }

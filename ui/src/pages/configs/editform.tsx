@@ -1,9 +1,11 @@
 import { useBlocker, useNavigate } from '@tanstack/react-router';
 import { AlignLeft, Eye, EyeOff, LockKeyhole, Maximize2, Minimize2, Search, Send, WrapText } from 'lucide-react';
 import { useEffect, useMemo, useRef, useState } from 'react';
-import { getFull, maskToken, type ConfigName } from '../../api/config';
+import { configKeys, getFull, maskToken, mergeEdit, reveal, type ConfigName } from '../../api/config';
 import { ApiError } from '../../api/errors';
 import { checkRewrite } from '../../api/keys';
+import { client } from '../../app/client';
+import { useAction } from '../../app/mutate';
 import { useAddress } from '../../app/query';
 import { useServer } from '../../app/server';
 import { FormField, SelectField, TextField } from '../../form/fields';
@@ -44,9 +46,9 @@ const metadataOf = ({ type, desc, app, tags }: Omit<Written, 'content'>) => ({ t
 const tagList = (text: string) => itemsOf(text).join(',');
 
 // The form for the name and the metadata. A stored value is not checked, because it is sent only if the user changes it.
-function useFields(name: ConfigName, base: Base, fresh: boolean) {
+function useFields(name: ConfigName, base: Base, fresh: boolean, deleted: boolean) {
   const valuesOf = (version: Base): Fields => ({ dataId: name.dataId, group: name.group, ...metadataOf(version) });
-  // The publish itself reports a deletion, which the user then resolves in the merge dialog.
+  // The publish itself reports a deletion, which the review then shows.
   const read = () => getFull(name).then(baseOf, (error: unknown) => (error instanceof ApiError && error.missing ? base : Promise.reject(error)));
   const rules = ({ dataId, group, app, tags, desc }: Fields) => ({
     dataId: fresh && dataIdRule(dataId),
@@ -59,7 +61,7 @@ function useFields(name: ConfigName, base: Base, fresh: boolean) {
   const storedValues = (version: Base): Fields => valuesOf(version.tags === tagList(form.values.tags) ? { ...version, tags: form.values.tags } : version);
   const form: Form<Fields> = useForm({
     initial: valuesOf(base),
-    edit: base.exists && editing('config', read, storedValues),
+    edit: base.exists && !deleted && editing('config', read, storedValues),
     rules,
     params: { groupName: 'group', appName: 'app' },
   });
@@ -67,8 +69,12 @@ function useFields(name: ConfigName, base: Base, fresh: boolean) {
 }
 
 // unsaved is a function because a publish must lift the guard before the next render.
-function useLeaveGuard(unsaved: () => boolean) {
-  return useBlocker({ shouldBlockFn: unsaved, enableBeforeUnload: unsaved, withResolver: true });
+function useLeaveGuard(unsaved: () => boolean, save: () => void) {
+  const blocks = () => {
+    save();
+    return unsaved();
+  };
+  return useBlocker({ shouldBlockFn: blocks, enableBeforeUnload: blocks, withResolver: true });
 }
 
 interface Props {
@@ -76,14 +82,12 @@ interface Props {
   base: Base;
   latest: Base;
   fresh?: boolean;
-  /** The number of masked secrets and the control that reveals them. */
-  secrets?: { count: number; why: string | false; busy: boolean; onReveal: () => void } | undefined;
-  /** True if the user has revealed the secrets. */
-  revealed?: boolean;
+  /** The number of masked secrets, and the reason why the user cannot reveal them. */
+  secrets?: { count: number; why: string | false } | undefined;
 }
 
 /** The config editor form. The user always reviews the changes before they are published. */
-export function EditForm({ name, base: first, latest, fresh = false, secrets, revealed = false }: Props) {
+export function EditForm({ name, base: first, latest, fresh = false, secrets }: Props) {
   const t = useT();
   const has = useServer();
   const navigate = useNavigate();
@@ -93,7 +97,8 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
   const published = useRef(false);
   const [base, setBase] = useState(first);
   const [content, setContent] = useState(first.content);
-  const { form, problem } = useFields(name, base, fresh);
+  const deleted = !fresh && !latest.exists;
+  const { form, problem } = useFields(name, base, fresh, deleted);
   const { dataId, group } = form.values;
   const written: Written = { ...metadataOf(form.values), content };
   const typed = useRef('');
@@ -103,25 +108,43 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
   const [cursor, setCursor] = useState<[number, number]>([1, 1]);
   const [tall, setTall] = useState(false);
   const [reviewing, setReviewing] = useState(false);
-  const [hiding, setHiding] = useState(() => settings.get().secrets && !revealed);
-  const masked = Boolean(secrets);
+  const [hiding, setHiding] = useState(() => settings.get().secrets);
+  const [revealed, setRevealed] = useState(false);
+  const masked = base.content.includes(maskToken);
   const secret = useMemo(() => !masked && secretsIn(base.content).length > 0, [masked, base.content]);
   const dirty = content !== base.content || metadata.some((field) => field in form.changed);
   const size = encoder.encode(written.content).length;
-  const guard = useLeaveGuard(() => dirty && !published.current);
   const target = { ns: name.ns, group, dataId };
   const drafts = useDrafts(
     name,
     fresh,
     dirty ? { ...written, group, dataId, base: base.md5, from: { ...metadataOf(base), content: base.content } } : undefined,
   );
+  const guard = useLeaveGuard(() => dirty && !published.current, drafts.save);
+  const reload = () => void client.invalidateQueries({ queryKey: configKeys.full(name) });
+  const uncover = useAction({
+    run: async (edited: string) => {
+      await reveal(name, { md5: base.md5 });
+      return mergeEdit(name, { type: written.type, baseMd5: base.md5, baseContent: base.content, content: edited, expect: base.md5, masked: false });
+    },
+    then: (filled, edited) => {
+      setBase({ ...base, content: filled.current });
+      if (typed.current === edited) setContent(filled.content ?? edited); // otherwise the user typed meanwhile, and the masks stay
+      setRevealed(true);
+      setHiding(false);
+    },
+    fail: () => {
+      reload();
+      return false;
+    },
+  });
 
   const why =
     problem ||
     (!written.content.trim() && t.edit.empty) ||
     (size > has.limits.maxContent && t.edit.tooLarge(bytes(has.limits.maxContent))) ||
-    (!fresh && !dirty && t.edit.unchanged) ||
-    (written.content.includes(maskToken) && t.secrets.inContent);
+    (!fresh && !deleted && !dirty && t.edit.unchanged) ||
+    ((fresh || deleted) && written.content.includes(maskToken) && t.secrets.inContent);
   const review = () => (why ? complain(new Error(why)) : setReviewing(true));
   const tidy = async () => {
     const { type, content: baseContent } = written;
@@ -197,20 +220,31 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
             onDrop={() => drafts.discard(offer)}
           />
         ))}
-        {secrets && (
+        {secrets && (masked || !revealed) && (
           <Strip
             tone="info"
             icon={LockKeyhole}
             action={
-              <Button icon={Eye} why={secrets.why || (dirty && t.secrets.dirty)} busy={secrets.busy} onClick={secrets.onReveal}>
+              <Button
+                icon={Eye}
+                why={secrets.why || (latest.md5 !== base.md5 && t.secrets.mergeFirst)}
+                busy={uncover.isPending}
+                onClick={() => uncover.mutate(content)}
+              >
                 {t.secrets.revealToEdit}
               </Button>
             }
           >
-            {t.secrets.hidden(secrets.count)} {t.secrets.replace}
+            {t.secrets.hidden(secrets.count)} {t.secrets.kept}
           </Strip>
         )}
-        {latest.md5 !== base.md5 && own === undefined && (
+        {drafts.failed && <Strip>{t.edit.notSaved}</Strip>}
+        {deleted && (
+          <Strip>
+            {t.edit.deleted} {content.includes(maskToken) && t.secrets.deleted}
+          </Strip>
+        )}
+        {!deleted && latest.md5 !== base.md5 && own === undefined && (
           <Strip action={<Button onClick={() => setReviewing(true)}>{t.edit.viewMerge}</Button>}>{t.edit.published(latest.user)}</Strip>
         )}
       </div>
@@ -289,11 +323,13 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
           written={{ ...written, tags: tagList(written.tags) }}
           problems={problems}
           masks={!masked && hiding}
+          revealed={revealed}
           fresh={fresh}
           onClose={() => setReviewing(false)}
           onMerged={(merged, on) => {
             setBase(on);
             setContent(merged);
+            reload();
           }}
           onArrived={arrived}
           onDone={finish}
@@ -308,7 +344,7 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
         submit={t.edit.leave}
         onConfirm={() => guard.proceed?.()}
       >
-        <p>{t.edit.leaveText}</p>
+        <p>{drafts.failed ? t.edit.notSaved : t.edit.leaveText}</p>
       </Confirm>
     </>
   );

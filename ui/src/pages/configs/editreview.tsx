@@ -32,6 +32,8 @@ interface Props {
   problems: Problem[];
   /** True if secrets are masked in the editor. */
   masks: boolean;
+  /** True if the user has revealed the secrets that the server masks. */
+  revealed: boolean;
   /** True if the user is creating a config. */
   fresh: boolean;
   onClose: () => void;
@@ -77,19 +79,26 @@ function Scope({ scope, onChange }: { scope: ScopeName; onChange: (scope: ScopeN
 }
 
 /** The review dialog before a publish. It shows the changes, the affected clients and any concurrent publish. */
-export function Review({ name, base, latest, form, publisher, written, problems, masks, fresh, onClose, onMerged, onArrived, onDone, onProposed }: Props) {
+export function Review(props: Props) {
+  const { name, base, latest, form, publisher, written, problems, masks, revealed, fresh, onClose, onMerged, onArrived, onDone, onProposed } = props;
   const t = useT();
   const namespaceName = useNamespaceName(name.ns);
   const [current, setCurrent] = useState<Base | undefined>(latest.md5 !== base.md5 ? latest : undefined);
+  const deleted = current?.exists === false;
+  const exists = base.exists && !deleted;
   const [beta] = useState(latest.gray.find((gray) => gray.kind === 'beta')); // captured when the dialog opens
   const rollout = useForm({ initial: { scope: 'all' as ScopeName, ...targetValues(beta?.addresses) } });
-  const { scope } = rollout.values;
+  const scope = exists ? rollout.values.scope : 'all';
   const [some, automatic] = [scope !== 'all', scope === 'automatic'];
   const target = useTarget(name, rollout, beta?.addresses, some, automatic);
-  const unfit = some && (target.problem || (base.content === written.content && t.gray.sameContent));
+  const hasMasks = written.content.includes(maskToken);
+  // The server would fill the masks from the rollout that is replaced, not from the version that the user edited.
+  const unfit = some
+    ? target.problem || (base.content === written.content && t.gray.sameContent) || (beta !== undefined && hasMasks && t.secrets.inRollout)
+    : deleted && hasMasks && t.secrets.deleted;
   const warnings = problems.filter((problem) => problem.severity === 'warning').length;
   // The server retains a field that is omitted, so another user's change to that field survives.
-  const changed = (field: keyof Written) => (base.exists && !(field in form.changed) ? undefined : written[field]);
+  const changed = (field: keyof Written) => (exists && !(field in form.changed) ? undefined : written[field]);
   const write = some
     ? publish(name, { content: written.content, betaIps: target.list, ...target.guard.params, expect: beta?.md5 ?? 'absent', baseMd5: base.md5 })
     : publish(name, {
@@ -98,13 +107,13 @@ export function Review({ name, base, latest, form, publisher, written, problems,
         desc: changed('desc'),
         appName: changed('app'),
         tags: changed('tags'),
-        expect: base.exists ? base.md5 : 'absent',
+        expect: exists ? base.md5 : 'absent',
       });
   const onConflict = (error: unknown) => {
     const now = currentIn(error);
     if (!now || now.grayName) return false;
     const own = fresh && publisher.editedSince ? undefined : publisher.ownContent(now);
-    if (own === undefined) setCurrent(asBase(base, now));
+    if (own === undefined) setCurrent(now.md5 === base.md5 ? undefined : asBase(base, now));
     else onArrived({ ...asBase(base, now), content: own });
     return true;
   };
@@ -116,7 +125,7 @@ export function Review({ name, base, latest, form, publisher, written, problems,
   };
   const { preview, consent, action, effects, why } = usePreviewedWrite(
     name.ns,
-    current || unfit ? undefined : { ...write, unmasked: !base.content.includes(maskToken) },
+    current?.exists || unfit ? undefined : { ...write, unmasked: !base.content.includes(maskToken) },
     {
       form,
       consent: { offer: true },
@@ -154,18 +163,21 @@ export function Review({ name, base, latest, form, publisher, written, problems,
       </Dialog>
     );
   }
-  if (current) {
+  if (current?.exists) {
     return (
       <Merge
-        dataId={name.dataId}
+        key={current.md5}
+        name={name}
         base={base}
         theirs={current}
         mine={written.content}
         type={written.type}
         masks={masks}
+        revealed={revealed}
         onClose={onClose}
-        onMerged={(content) => {
-          onMerged(content, current);
+        onError={onConflict}
+        onMerged={(content, published) => {
+          onMerged(content, { ...current, content: published });
           setCurrent(undefined);
           form.prepare().catch(onFieldError); // merges the metadata
         }}
@@ -206,8 +218,9 @@ export function Review({ name, base, latest, form, publisher, written, problems,
           <PreviewPane preview={preview} idle={unfit} />
         </div>
         <div className="flex flex-col gap-4 text-sm lg:overflow-y-auto lg:p-1">
-          {base.exists && <Scope scope={scope} onChange={(next) => rollout.set('scope', next)} />}
+          {exists && <Scope scope={scope} onChange={(next) => rollout.set('scope', next)} />}
           <ul className="flex flex-col gap-2 empty:hidden">
+            {deleted && <Warning>{t.edit.deleted}</Warning>}
             {warnings > 0 && <Warning>{t.edit.warnings(warnings)}</Warning>}
             {some && beta && <Warning>{t.rollouts.replaces}</Warning>}
             {some && form.isEdited && <Warning>{t.rollouts.contentOnly}</Warning>}

@@ -80,7 +80,9 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
   const main = (uncover.data ?? config).content;
   const masked = content.includes(maskToken);
   const hides = !masked && !uncover.data;
-  const why = problem || (masked && t.secrets.inContent) || (!content.trim() && t.edit.empty) || (content === main && t.gray.sameContent);
+  // The server fills masks from the rollout that is replaced, whose secrets can differ from those of the stable version.
+  const fills = from ? !from.outdated : !existing;
+  const why = problem || (masked && !fills && t.secrets.inRollout) || (!content.trim() && t.edit.empty) || (content === main && t.gray.sameContent);
   const write = publish(at, {
     content,
     expect: existing?.md5 ?? 'absent',
@@ -128,12 +130,17 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
           {masked && (
             <Strip
               action={
-                <Button icon={Eye} why={mayNot(config)} busy={uncover.isPending} onClick={() => uncover.mutate()}>
+                <Button
+                  icon={Eye}
+                  why={mayNot(config) || (content !== initial.content && t.secrets.dirty)}
+                  busy={uncover.isPending}
+                  onClick={() => uncover.mutate()}
+                >
                   {t.secrets.revealToEdit}
                 </Button>
               }
             >
-              {t.secrets.replace}
+              {fills ? t.secrets.kept : t.secrets.replace}
             </Strip>
           )}
           <div className="h-[32dvh] min-h-48 shrink-0 overflow-hidden rounded-lg border border-line">

@@ -1,31 +1,34 @@
-import { useQuery } from '@tanstack/react-query';
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Eye, EyeOff } from 'lucide-react';
-import { useMemo, useState, type ComponentProps } from 'react';
-import { checkRewrite } from '../../api/keys';
+import { useEffect, useState, type ComponentProps } from 'react';
+import { maskToken, mergeEdit, type Choice, type ConfigName, type MergedEdit } from '../../api/config';
 import { withoutSecrets } from '../../app/finding';
 import { useT } from '../../i18n';
-import { merge3, settle, type Choice, type Piece } from '../../lib/merge3';
 import { settings } from '../../lib/settings';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { CodeDiff } from '../../ui/code/lazy';
 import { cx } from '../../ui/cx';
 import { Dialog } from '../../ui/dialog';
-import { Strip } from '../../ui/states';
+import { Failure, Skeleton, Strip } from '../../ui/states';
 import type { Base } from './edittypes';
 
 interface Props {
-  dataId: string;
+  name: ConfigName;
   base: Base;
   theirs: Base;
   mine: string;
   type: string;
   masks: boolean;
+  revealed: boolean;
   onClose: () => void;
-  onMerged: (content: string) => void;
+  /** Receives the error of a merge, which can report a newer version. */
+  onError: (error: unknown) => void;
+  /** Receives the merged content and the published content. */
+  onMerged: (content: string, published: string) => void;
 }
 
-type Conflict = Extract<Piece, { kind: 'conflict' }>;
+type Conflict = MergedEdit['conflicts'][number];
 
 function Side({ title, lines, on, onChoose }: { title: string; lines: string[]; on: boolean; onChoose: () => void }) {
   const t = useT();
@@ -88,30 +91,31 @@ function Changes({ title, ...diff }: { title: string } & ComponentProps<typeof C
   );
 }
 
-/** Merges a concurrent publish. Independent changes merge automatically, and the user resolves the conflicts. */
-export function Merge({ dataId, base, theirs, mine, type, masks, onClose, onMerged }: Props) {
+/** Shows the server's merge with a concurrent publish. The user resolves the conflicts. */
+export function Merge({ name, base, theirs, mine, type, masks, revealed, onClose, onError, onMerged }: Props) {
   const t = useT();
-  const pieces = useMemo(() => merge3(base.content, theirs.content, mine), [base.content, theirs.content, mine]);
-  const conflicts = pieces.filter((piece): piece is Conflict => piece.kind === 'conflict');
-  const [choices, setChoices] = useState<(Choice | undefined)[]>(() => conflicts.map(() => undefined));
-  const [hides, setHides] = useState(() => masks && settings.get().secrets);
-  const hasSecrets = masks && conflicts.some((piece) => [...piece.theirs, ...piece.mine].some((line) => withoutSecrets(line) !== line));
-  const merged = settle(pieces, choices);
-  const left = choices.filter((choice) => !choice).length;
-  const rewrite = { type, dataId, content: merged ?? '', baseContent: base.content, currentContent: theirs.content, editedContent: mine };
-  const verdict = useQuery({
-    queryKey: ['merge check', rewrite],
-    queryFn: () => checkRewrite(rewrite),
-    enabled: merged !== undefined,
+  const [choices, setChoices] = useState<(Choice | undefined)[]>([]);
+  const edit = { type, baseMd5: base.md5, baseContent: base.content, content: mine, expect: theirs.md5, choices: choices.join(','), masked: !revealed };
+  const query = useQuery({
+    queryKey: ['merge', name, edit],
+    queryFn: () => mergeEdit(name, edit),
+    placeholderData: keepPreviousData,
     staleTime: 'static',
     gcTime: 0,
     retry: false,
   });
-  const keys = verdict.data?.conflicts ?? [];
+  // biome-ignore lint/correctness/useExhaustiveDependencies: each error is handled once, not on every render.
+  useEffect(() => void onError(query.error), [query.error]);
+  const result = query.data;
+  const { conflicts = [], keys = [], content: merged = null } = result ?? {};
+  const [hides, setHides] = useState(() => masks && settings.get().secrets);
+  const hasSecrets = masks && conflicts.some((piece) => [...piece.theirs, ...piece.mine].some((line) => withoutSecrets(line) !== line));
+  const left = conflicts.filter((_, i) => !choices[i]).length;
   const [accepted, setAccepted] = useState(false);
   // After the user has chosen between lines, some keys are expected to differ from one side.
   const mustAccept = keys.length > 0 && !conflicts.length;
-  const why = (merged === undefined && t.merge.left(left)) || (verdict.isLoading && t.preview.loading) || (mustAccept && !accepted && t.merge.acceptFirst);
+  const why =
+    (left > 0 && t.merge.left(left)) || ((merged === null || query.isFetching) && t.preview.loading) || (mustAccept && !accepted && t.merge.acceptFirst);
   return (
     <Dialog
       open
@@ -119,18 +123,20 @@ export function Merge({ dataId, base, theirs, mine, type, masks, onClose, onMerg
       onClose={onClose}
       size="full"
       title={t.merge.title}
-      description={theirs.exists ? t.edit.published(theirs.user) : t.merge.gone}
+      description={t.edit.published(theirs.user)}
       footer={
         <>
           <Button onClick={onClose}>{t.edit.goOn}</Button>
-          <Button look="primary" why={why} onClick={() => merged !== undefined && onMerged(merged)}>
+          <Button look="primary" why={why} onClick={() => result && merged !== null && onMerged(merged, result.current)}>
             {t.merge.take}
           </Button>
         </>
       }
     >
+      {!result && (query.error ? <Failure error={query.error} onRetry={() => void query.refetch()} /> : <Skeleton rows={8} />)}
       {conflicts.length > 0 && <Strip tone="info">{t.merge.conflicts(conflicts.length)}</Strip>}
-      {!conflicts.length && !keys.length && !verdict.isLoading && <Strip tone="info">{t.merge.clean}</Strip>}
+      {result && !conflicts.length && !keys.length && <Strip tone="info">{t.merge.clean}</Strip>}
+      {result && result.theirs !== result.current && result.current.includes(maskToken) && <Strip tone="info">{t.merge.secrets}</Strip>}
       {hasSecrets && (
         <Button icon={hides ? Eye : EyeOff} className="self-start" onClick={() => setHides(!hides)}>
           {hides ? t.config.secretsShow : t.config.secretsHide}
@@ -143,42 +149,31 @@ export function Merge({ dataId, base, theirs, mine, type, masks, onClose, onMerg
           piece={piece}
           hides={hides}
           choice={choices[i]}
-          onChoose={(choice) => setChoices(choices.map((old, at) => (at === i ? choice : old)))}
+          onChoose={(choice) => setChoices(conflicts.map((_, at) => (at === i ? choice : choices[at])))}
         />
       ))}
       {keys.length > 0 && <Strip tone={mustAccept ? 'bad' : 'info'}>{t.merge.values(keys.join(', '))}</Strip>}
       {mustAccept && <Checkbox checked={accepted} onChange={setAccepted} label={t.merge.accept} />}
-      {theirs.exists && (
-        <Changes
-          title={t.merge.theirChanges}
-          masks={masks}
-          before={base.content}
-          after={theirs.content}
-          type={type}
-          beforeTitle={t.merge.base}
-          afterTitle={t.edit.publishedNow}
-        />
-      )}
-      {merged === undefined ? (
-        <Changes
-          title={t.merge.myChanges}
-          masks={masks}
-          before={base.content}
-          after={mine}
-          type={type}
-          beforeTitle={t.merge.base}
-          afterTitle={t.edit.unpublished}
-        />
-      ) : (
-        <Changes
-          title={t.merge.myChanges}
-          masks={masks}
-          before={theirs.content}
-          after={merged}
-          type={type}
-          beforeTitle={theirs.exists ? t.edit.publishedNow : t.history.nothing}
-          afterTitle={t.merge.result}
-        />
+      {result && (
+        <>
+          <Changes
+            title={t.merge.theirChanges}
+            masks={masks}
+            before={base.content}
+            after={result.theirs}
+            type={type}
+            beforeTitle={t.merge.base}
+            afterTitle={t.edit.publishedNow}
+          />
+          <Changes
+            title={t.merge.myChanges}
+            masks={masks}
+            type={type}
+            {...(merged === null
+              ? { before: base.content, after: mine, beforeTitle: t.merge.base, afterTitle: t.edit.unpublished }
+              : { before: result.current, after: merged, beforeTitle: t.edit.publishedNow, afterTitle: t.merge.result })}
+          />
+        </>
       )}
     </Dialog>
   );

@@ -5,7 +5,6 @@ import { isEverywhere } from '../../app/everywhere';
 import { useKept, type Search } from '../../app/query';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
-import { follow } from '../../lib/save';
 import { Button } from '../../ui/button';
 
 /** The target of a bulk action: the given configs, or all configs that match the list's filter. */
@@ -50,13 +49,14 @@ interface Props {
   search: Search;
   filtered: boolean;
   selection: ReturnType<typeof useSelection>;
+  onExport: (address: string) => void;
   onClone: (chosen: Chosen) => void;
   onLabel: (chosen: Chosen) => void;
   onDelete: (chosen: Chosen) => void;
 }
 
 /** The bulk actions for the selected configs. */
-export function SelectionBar({ ns, search, filtered, selection, onClone, onLabel, onDelete }: Props) {
+export function SelectionBar({ ns, search, filtered, selection, onExport, onClone, onLabel, onDelete }: Props) {
   const t = useT();
   const me = useMe();
   const { all, total, rows, onPage, whole } = selection;
@@ -64,7 +64,7 @@ export function SelectionBar({ ns, search, filtered, selection, onClone, onLabel
   // Computed on demand, because the filter depends on the current time.
   const chosen = (): Chosen => (all ? { all: total, filter: matching(configList(ns, search)) } : { rows });
   const save = () =>
-    follow(
+    onExport(
       exportAddress(
         all
           ? { namespaceId: ns, query: true, ...matching(configList(ns, search)) }

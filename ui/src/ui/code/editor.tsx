@@ -18,7 +18,7 @@ import { finding, highlightLine, lineStart } from './find';
 import { highlighting, languageOf } from './languages';
 import { look, quietChanges } from './look';
 import { phrases } from './phrases';
-import { hideSecrets } from './secrets';
+import { hideSecrets, wholeMasks } from './secrets';
 
 export interface EditorHandle {
   focus(): void;
@@ -136,7 +136,7 @@ export default function Editor({ value, type, label, readOnly, autoFocus, onChan
           highlightSelectionMatches(),
           finding,
           parts.current.found.of([]),
-          readOnly ? [EditorState.readOnly.of(true)] : highlightActiveLine(),
+          readOnly ? [EditorState.readOnly.of(true)] : [highlightActiveLine(), wholeMasks],
           EditorState.allowMultipleSelections.of(true),
           keymap.of([
             {

@@ -33,6 +33,7 @@ const theme = (size: number) =>
     '.cm-tooltip': { backgroundColor: 'var(--raised)', color: 'var(--fg)', border: '1px solid var(--line)', borderRadius: '8px' },
     '.cm-diagnostic': { padding: '4px 10px', fontFamily: 'var(--font-sans)', fontSize: '13px' },
     '.cm-secret': { backgroundColor: 'var(--sunken)', color: 'var(--fg-2)', borderRadius: '4px', padding: '0 4px' },
+    '.cm-mask': { outline: '1px dashed var(--line-strong)', borderRadius: '4px' },
     '.cm-foldPlaceholder': { backgroundColor: 'var(--sunken)', borderColor: 'var(--line)', color: 'var(--fg-2)' },
     '.cm-changedLine, .cm-insertedLine': { backgroundColor: 'var(--add) !important' },
     '.cm-deletedChunk': { backgroundColor: 'var(--remove) !important' },

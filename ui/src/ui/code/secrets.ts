@@ -1,5 +1,6 @@
 import { RangeSetBuilder, type Extension, type Text } from '@codemirror/state';
-import { Decoration, type EditorView, ViewPlugin, WidgetType, type DecorationSet, type ViewUpdate } from '@codemirror/view';
+import { Decoration, EditorView, MatchDecorator, ViewPlugin, WidgetType, type DecorationSet, type ViewUpdate } from '@codemirror/view';
+import { maskToken } from '../../api/config';
 import { secretsIn } from '../../lib/secrets';
 
 class Hidden extends WidgetType {
@@ -17,6 +18,10 @@ class Hidden extends WidgetType {
     element.textContent = '••••••••';
     element.title = this.text;
     return element;
+  }
+
+  override ignoreEvent(): boolean {
+    return false;
   }
 }
 
@@ -44,6 +49,46 @@ function hide(view: EditorView, widget: Hidden): DecorationSet {
   return builder.finish();
 }
 
+/**
+ * Selects the whole value if the user clicks a decoration, so that typing replaces the value. The second click of a
+ * double click keeps that selection, although the first one has uncovered the text.
+ */
+function selectOnClick(selector: string) {
+  let selected = false;
+  return function mousedown(this: { decorations: DecorationSet }, event: MouseEvent, view: EditorView): boolean {
+    if (event.detail === 2 && selected) return true;
+    selected = false;
+    const element = (event.target as Element).closest(selector);
+    if (!element || event.button !== 0 || event.shiftKey || view.state.readOnly) return false;
+    const at = view.posAtDOM(element);
+    this.decorations.between(at, at, (from, to) => {
+      const quotes = /^(["']).*\1$/.test(view.state.sliceDoc(from, to)) ? 1 : 0;
+      view.dispatch({ selection: { anchor: from + quotes, head: to - quotes } });
+      selected = true;
+      return false;
+    });
+    view.focus();
+    return selected;
+  };
+}
+
+const maskMatcher = new MatchDecorator({ regexp: new RegExp(maskToken, 'g'), decoration: Decoration.mark({ class: 'cm-mask' }) });
+
+/** Treats each of the server's masks as one character. A mask with a typo in it would be published as the secret. */
+export const wholeMasks = ViewPlugin.define(
+  (view) => ({
+    decorations: maskMatcher.createDeco(view),
+    update(update: ViewUpdate) {
+      this.decorations = maskMatcher.updateDeco(update, this.decorations);
+    },
+  }),
+  {
+    decorations: (plugin) => plugin.decorations,
+    provide: (plugin) => EditorView.atomicRanges.of((view) => view.plugin(plugin)?.decorations ?? Decoration.none),
+    eventHandlers: { mousedown: selectOnClick('.cm-mask') },
+  },
+);
+
 /** Displays dots over secret values. The document text is unchanged. */
 export function hideSecrets(text: string): Extension {
   const widget = new Hidden(text);
@@ -59,6 +104,6 @@ export function hideSecrets(text: string): Extension {
         if (update.docChanged || update.viewportChanged || update.selectionSet || update.focusChanged) this.decorations = hide(update.view, widget);
       }
     },
-    { decorations: (plugin) => plugin.decorations },
+    { decorations: (plugin) => plugin.decorations, eventHandlers: { mousedown: selectOnClick('.cm-secret') } },
   );
 }
