@@ -97,7 +97,7 @@ test('a user who may not reveal secrets edits other lines, also in a secret bloc
   await confirm(page);
   assert.equal(await stored('block.yaml'), content('correct-horse', 300));
 
-  await page.goto(at(editPath('block.yaml')));
+  await page.getByRole('link', { name: 'Edit', exact: true }).click(human);
   await typeOverMask(page, 'staple');
   await reviewAndPublish(page);
   assert.equal(await stored('block.yaml'), content('staple', 300));
