@@ -1,1 +1,1 @@
-import{ur as e}from"./vendor.js";import{Ws as i,es as n,yc as r}from"./app.js";import{t}from"./vendor-react.js";var a=t(),o=r(``);function s({value:r}){let t=i();return a.jsx(e,{to:`/keys`,onClick:()=>o.set(r),className:`${n} text-sm`,children:t.byKey.everywhere})}export{o as n,s as t};
+import{ur as e}from"./vendor.js";import{Gs as i,bc as n,ts as r}from"./app.js";import{t}from"./vendor-react.js";var a=t(),o=n(``);function s({value:n}){let t=i();return a.jsx(e,{to:`/keys`,onClick:()=>o.set(n),className:`${r} text-sm`,children:t.byKey.everywhere})}export{o as n,s as t};
