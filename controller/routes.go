@@ -17,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/governance/intention"
 	"github.com/pharos-registry/pharos/service/monitoring/clients"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
@@ -52,6 +53,7 @@ type Options struct {
 	Closing    <-chan struct{}    // closed when the long polls must end
 	Limiter    *clients.Limiter   // if nil, requests are neither counted nor limited
 	Audit      *audit.Log
+	Masker     *mask.Masker        // masks metadata in the audit log; if nil, the default keywords apply
 	Requests   *middleware.Metrics // request metrics; may be nil
 	Site       Site                // the web console; may be nil
 	Observer   middleware.Observer
@@ -135,7 +137,7 @@ func (a *API) middlewares() []middleware.Middleware {
 		delayOverLimit,
 		limits.Parse(),
 		perRoute(func(r *middleware.Route) middleware.Middleware { return r.Gate }),
-		middleware.Audit(o.Audit, o.Log),
+		middleware.Audit(o.Audit, o.Masker, o.Log),
 		middleware.Console(),
 		o.Guard.Authorize(),
 		o.Relay.ConfirmAccess(),

@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/mask"
 )
 
 // maxAuditValueBytes limits each client-supplied string in an audit record.
@@ -20,7 +21,7 @@ const maxAuditValueBytes = 256
 // Audit returns a middleware that writes audit records for administrative changes, console logins,
 // revealed secrets and denied requests. It must wrap Authorize. A failure to write a record is only
 // logged, so that the server keeps serving when its disk is full.
-func Audit(l *audit.Log, log *slog.Logger) Middleware {
+func Audit(l *audit.Log, m *mask.Masker, log *slog.Logger) Middleware {
 	write := func(r audit.Record) {
 		if err := l.Append(r); err != nil {
 			log.Error("failed to write the audit log", "error", err)
@@ -38,7 +39,7 @@ func Audit(l *audit.Log, log *slog.Logger) Middleware {
 			cause := responseError(v, err)
 			if denied := isDenial(cause); shouldAudit(r, q, denied) {
 				rec := newAuditRecord(q, cause, denied)
-				completeRecord(l, q, &rec)
+				completeRecord(l, m, q, &rec)
 				write(rec)
 			}
 			return v, err
@@ -77,20 +78,36 @@ func (g *Guard) Acting() Middleware {
 	}
 }
 
-// completeRecord fills in rec's before and after states from the request's writes, unless the
-// handler has set them. It also passes a successful non-client request that recorded no writes to
-// [audit.Log.Called], unless the route is marked Unrecorded.
-func completeRecord(l *audit.Log, q *Request, rec *audit.Record) {
+// completeRecord fills in rec's before and after states from the request's writes, unless the handler has
+// set them. It then masks and truncates rec's values. It also passes a successful non-client request that
+// recorded no writes to [audit.Log.Called], unless the route is marked Unrecorded.
+func completeRecord(l *audit.Log, m *mask.Masker, q *Request, rec *audit.Record) {
+	rec.Error = auditValue(m, "", rec.Error)
+	for name, value := range rec.Params {
+		rec.Params[name] = auditValue(m, name, value)
+	}
 	if q.act == nil {
 		return
 	}
 	before, after, wrote := q.act.Written()
 	if rec.Before+rec.After == "" {
-		rec.Before, rec.After = truncate(before), truncate(after)
+		rec.Before, rec.After = auditValue(m, "", before), auditValue(m, "", after)
 	}
 	if !wrote && rec.Outcome == audit.Done && q.Route.Access.Class != Client && !q.Route.Unrecorded {
 		l.Called(rec, q.act)
 	}
+}
+
+// maxMaskedBytes limits the work of masking a value, which an unauthenticated caller can send.
+const maxMaskedBytes = 8 << 10
+
+// auditValue masks the secrets in a value's metadata, and truncates the value. It masks first, because a
+// secret may not be recognized by its start alone. name is the parameter that has the value, or "".
+func auditValue(m *mask.Masker, name, value string) string {
+	if len(value) > maxMaskedBytes && mask.MayHaveMetadata(name, value) {
+		return audit.Redacted
+	}
+	return truncate(m.HideMetadata(name, value).Shown)
 }
 
 // shouldAudit reports whether a request gets an audit record.
@@ -182,6 +199,7 @@ func truncate(s string) string {
 	return strings.Clone(s)
 }
 
+// newAuditRecord returns a record that must pass through completeRecord before it is written.
 func newAuditRecord(q *Request, err error, denied bool) audit.Record {
 	r := audit.Record{
 		Time: q.Arrived, User: truncate(q.User), Address: q.Address(), Outcome: audit.Done,
@@ -190,20 +208,20 @@ func newAuditRecord(q *Request, err error, denied bool) audit.Record {
 	}
 	switch {
 	case denied:
-		r.Outcome, r.Error = audit.Denied, truncate(DenialText(err))
+		r.Outcome, r.Error = audit.Denied, DenialText(err)
 	case err != nil:
-		r.Outcome, r.Error = audit.Failed, truncate(errorText(err))
+		r.Outcome, r.Error = audit.Failed, errorText(err)
 	}
 	q.Params.Each(func(name, value string) {
 		if name == "content" {
 			value = "md5 " + config.Digest(value) + ", " + strconv.Itoa(len(value)) + " bytes"
 		}
 		if len(r.Params) < maxAuditParams {
-			r.Params[truncate(name)] = truncate(value)
+			r.Params[truncate(name)] = value
 		}
 	})
 	if name := passwordLoginOf(q).user; denied && q.User == "" && name != "" && !auth.IsNamed(name) {
-		r.Params["username"] = truncate(name) // the name is unverified, so it must not become r.User
+		r.Params["username"] = name // the name is unverified, so it must not become r.User
 	}
 	r.Redact(q.Route.Safe)
 	return r

@@ -42,6 +42,7 @@ func (n *Node) openAPI() (err error) {
 		BodyTime:    set.Limits.BodyTimeout,
 		Memory:      n.env.memory,
 		Off:         disabledModule(set.Server),
+		Masker:      n.masker,
 		HSTS:        n.tls.httpConfig != nil,
 		Ready:       n.cluster.checkModule,
 		Current:     n.cluster.awaitCurrent,
@@ -90,7 +91,7 @@ func (n *Node) routes() [][]middleware.Route {
 
 func (n *Node) accountRoutes() [][]middleware.Route {
 	d := accounts.Deps{
-		Auth: n.auth.service, Guard: n.auth.guard, Audit: n.auth.audit, Namespaces: n.operations.namespaces,
+		Auth: n.auth.service, Guard: n.auth.guard, Audit: n.auth.audit, Masker: n.masker, Namespaces: n.operations.namespaces,
 		Preferences: preference.New(n.store.mainDB, n.store.writer(n.store.mainDB)), Peers: n.cluster.allNodes,
 		Events: n.operations.monitor.Events, ContextPath: n.env.settings.Server.ContextPath, SetUp: n.auth.canCreateAdmin,
 		SafeParams: func(method, path string) []string { return n.api.SafeParams(method, path) },

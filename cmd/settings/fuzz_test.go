@@ -2,6 +2,7 @@ package settings
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -12,8 +13,8 @@ import (
 	"github.com/magiconair/properties"
 )
 
-// FuzzProperties checks that reading line by line finds the same entries as the
-// library does in the whole file, and that line numbers are those of the file.
+// FuzzProperties checks that parseProperties finds the same entries as an independent
+// library, and that line numbers are those of the file.
 func FuzzProperties(f *testing.F) {
 	for _, s := range []string{
 		"a=b\n# c\n! d\nkey with\\ space : v\n", "a=b\\\n  c\n", "a=\\\\\nb=c", "\\u00e9=\\t\\n", "a\r\nb\rc=d",
@@ -48,12 +49,20 @@ func FuzzProperties(f *testing.F) {
 		}
 		whole, err := (&properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}).LoadBytes([]byte(strings.TrimPrefix(string(raw), "\xef\xbb\xbf")))
 		if err != nil {
-			t.Fatalf("read by line, but not as a whole: %v", err)
+			t.Fatalf("only the library rejects the file: %v", err)
 		}
 		if diff := cmp.Diff(whole.Map(), got); diff != "" {
-			t.Errorf("(-whole +lines):\n%s", diff)
+			t.Errorf("(-library +got):\n%s", diff)
 		}
 	})
+}
+
+func TestPropertiesAreReadAsInJava(t *testing.T) {
+	got, err := parseProperties([]byte("a=x\\\r\n  y\r\n\u00a0# c\r\u00a0b : \\ud83d\\ude00\n\nc=z\\"))
+	want := []property{{key: "a", value: "xy", line: 1}, {key: "b", value: "😀", line: 4}, {key: "c", value: "z", line: 6}}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v and %v, want %v", got, err, want)
+	}
 }
 
 // FuzzYAML checks that any YAML file is either rejected in one line or flattened within the limit.

@@ -186,12 +186,12 @@ func TestInvalidValueErrors(t *testing.T) {
 			want: `conf/application.properties:1: invalid value for server.port: "${a}" (placeholders are circular or expand to too much text); expected an integer from 1001 to 64535`,
 		},
 		{
-			name: "broken escape", file: "a=b\nserver.port=\\u12\n",
-			want: `conf/application.properties: line 2: invalid syntax; expected key=value, with escapes such as \n or \u00e9`,
+			name: "value without a key", file: "db.password\n= a\n",
+			want: `conf/application.properties: line 2: the key is missing; expected key=value`,
 		},
 		{
-			name: "escaped surrogates", file: "db.password=a\\ud83d\\ude00\n",
-			want: `conf/application.properties: line 1: escapes from \ud800 to \udfff are not supported; write the character itself, and save the file as UTF-8`,
+			name: "broken escape", file: "a=b\nserver.port=\\u12\n",
+			want: `conf/application.properties: line 2: \u needs four hex digits; write a backslash as \\`,
 		},
 		{
 			name: "platform without a database", file: "spring.datasource.platform=mysql\ndb.num=2\ndb.url.0=jdbc:mysql://h/d\n",

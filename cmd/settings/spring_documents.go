@@ -1,10 +1,8 @@
 package settings
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strconv"
@@ -96,21 +94,19 @@ func normalizeYAMLSpaces(raw []byte) []byte {
 func decodeYAML(raw []byte) (docs [][]property, err error) {
 	// Maven replaces @name@ when it builds a project, and YAML does not allow it unquoted.
 	raw = regexp.MustCompile(`(?m)(: +)(@[\w.-]+@)`).ReplaceAll(raw, []byte("$1'$2'"))
-	d := yaml.NewDecoder(bytes.NewReader(raw))
+	roots, err := textfile.ParseYAML(string(raw))
+	if err != nil {
+		return nil, errors.New(oneLine(textfile.YAMLFault(string(raw), err).Error()))
+	}
 	f := yamlFlattener{budget: maxYAMLNodes}
-	for {
-		var root yaml.Node
-		if err := d.Decode(&root); errors.Is(err, io.EOF) {
-			return docs, nil
-		} else if err != nil {
-			return nil, errors.New(oneLine(textfile.YAMLFault(string(raw), err).Error()))
-		}
-		f.flatten("", &root)
+	for _, root := range roots {
+		f.flatten("", root)
 		if f.budget < 0 {
 			return nil, fmt.Errorf("the file is limited to %d YAML nodes, including aliases", maxYAMLNodes)
 		}
 		docs, f.props = append(docs, f.props), nil
 	}
+	return docs, nil
 }
 
 type yamlFlattener struct {

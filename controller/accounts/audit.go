@@ -21,14 +21,20 @@ type auditHandlers struct {
 	records *peers.Query[audit.Query, []audit.Record] // set only for the console's routes
 }
 
-// redact hides the parameters that the record's route does not declare safe. Records written by
-// earlier releases may contain such parameters.
+// redact hides the parameters that the record's route does not declare safe, and the secrets in
+// metadata. Records written by earlier releases may contain both.
 func (h *auditHandlers) redact(r *audit.Record) {
 	var safe []string
 	if h.SafeParams != nil {
 		safe = h.SafeParams(r.Method, r.Path)
 	}
 	r.Redact(safe)
+	for name, value := range r.Params {
+		r.Params[name] = h.Masker.HideMetadata(name, value).Shown
+	}
+	for _, value := range []*string{&r.Before, &r.After, &r.Error} {
+		*value = h.Masker.HideMetadata("", *value).Shown
+	}
 }
 
 // The default and maximum number of audit records in a response.

@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/console/preference"
 	"github.com/pharos-registry/pharos/service/namespace"
@@ -21,6 +22,7 @@ type Deps struct {
 	Auth        *auth.Service
 	Guard       *middleware.Guard
 	Audit       *audit.Log
+	Masker      *mask.Masker
 	Namespaces  *namespace.Service
 	Preferences *preference.Service
 	Peers       *peers.Nodes

@@ -46,6 +46,7 @@ func TestParsers(t *testing.T) {
 		need.Target(t, "integrations PRODUCTS=parsers")
 	}
 	t.Run("rewrites", testRewrites)
+	t.Run("yaml", testYAMLTable)
 	const seed = 1 // fixed, because every exception must occur
 	valid, samples := generateSamples(t, seed)
 	parsed := slices.Concat(parseRules(t, samples), parseConfigs(samples), replaceValues(t, valid))
@@ -73,6 +74,26 @@ func TestParsers(t *testing.T) {
 	for i, e := range exceptions {
 		if used[i] == 0 {
 			t.Errorf("remove the exception %q, which no text needs (%s)", e.pattern, e.reason)
+		}
+	}
+}
+
+// testYAMLTable verifies with Spring the table that the YAML checks of the server and the editor are tested with.
+func testYAMLTable(t *testing.T) {
+	var table []struct {
+		Name, Text string
+		Loads      bool
+	}
+	file, err := os.ReadFile("../../service/config/keypaths/testdata/spring_yaml.json")
+	st.Must(t, err)
+	st.Must(t, json.Unmarshal(file, &table))
+	texts := make([]pharosResult, len(table))
+	for i, row := range table {
+		texts[i] = pharosResult{Kind: "yaml", Text: row.Text}
+	}
+	for i, java := range runParsers(t, texts) {
+		if row := table[i]; row.Loads != (java.Error == "") {
+			t.Errorf("%s: the table has loads=%v, but Spring's error is %q", row.Name, row.Loads, java.Error)
 		}
 	}
 }
@@ -300,7 +321,7 @@ var exceptions = []exception{
 	except(`sentinel-system`+stricter+`/0/\w+ must be at (least -1|most 1)$`, "Sentinel ignores such a limit"),
 	except(`sentinel-param`+stricter+`/0/paramFlowItemList/0/(object is required|count must be at least 0)`, "Sentinel skips such an item"),
 	except(`sentinel-\w+`+stricter+`a key has two values`, "fastjson uses the first or the last value, depending on the field"),
-	except(`dubbo-\w+: Pharos rejects: invalid YAML: key \S+ is already defined`, "Dubbo silently drops the first value"),
+	except(`dubbo-\w+: Pharos rejects: invalid YAML: this key is already defined`, "Dubbo silently drops the first value"),
 	except(`dubbo-\w+`+stricter+`(/key|/scope|/configVersion|/\d/apiVersion|/configs/0/side) (is required|must be one of|must match|does not match)`,
 		"Dubbo's rule format defines these fields, although its parser does not check them"),
 	except(`dubbo-\w+`+stricter+`\S+/(name|key|subset|script) is required|dubbo-script`+stricter+`/script is required`, "without this field, the entry selects nothing"),

@@ -1,9 +1,12 @@
 package v3api
 
 import (
+	"encoding/json"
 	"net"
+	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"testing"
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
@@ -51,6 +54,37 @@ func TestAuditRecordsWhatChanged(t *testing.T) {
 
 	c.expectOK("PUT /v3/console/ext/login-policy?minLength=9&people=" + url.QueryEscape(`["nacos"]`))
 	c.expectAudit("", `"before":"{\"minLength\":0,`, `"after":"{\"minLength\":9,`)
+}
+
+func TestSecretsInMetadataAreMasked(t *testing.T) {
+	t.Parallel()
+	c := start(t, nil)
+	const secret, instance = "Lamp17", "?serviceName=orders&ip=127.0.0.31&port=7001&ephemeral=false"
+	metadata := "&metadata=" + url.QueryEscape(`{"zone":"east","user.password":"`+secret+`"}`)
+	c.expectOK("POST /v3/admin/ns/service?serviceName=orders&ephemeral=false" + metadata)
+	c.expectOK("PUT /v3/admin/ns/cluster?serviceName=orders&clusterName=DEFAULT&checkPort=7001&useInstancePort4Check=true&healthChecker=" +
+		url.QueryEscape(`{"type":"NONE"}`) + metadata)
+	c.expectOK("POST /v3/admin/ns/instance" + instance + metadata)
+	c.expectOK("PUT /v3/admin/ns/instance/partial" + instance + "&weight=2")
+	c.expect(http.StatusBadRequest, "PUT /v3/admin/ns/service?serviceName=orders&protectThreshold=0&metadata="+url.QueryEscape("password="+secret+"=x"))
+
+	history := c.expectOK("GET /v3/console/ext/timeline?name=orders")
+	var page struct {
+		Data struct{ Items []struct{ ID string } }
+	}
+	st.Must(t, json.Unmarshal([]byte(history), &page))
+	undo := "?ids=" + page.Data.Items[0].ID
+	for place, text := range map[string]string{
+		"change history": history,
+		"audit log":      c.expectOK("GET /v3/console/ext/audit"),
+		"preview":        c.expectOK("POST /v3/console/ext/timeline/undo/dry-run" + undo),
+	} {
+		if strings.Contains(text, secret) || !strings.Contains(text, "east") {
+			t.Errorf("the %s must have the metadata without its secret: %s", place, text)
+		}
+	}
+	c.expectOK("POST /v3/console/ext/timeline/undo" + undo)
+	c.expectOK("GET /v3/admin/ns/instance"+instance, `"weight":1`, secret)
 }
 
 func TestAuditRecordsNameInHeaders(t *testing.T) {

@@ -2,8 +2,6 @@ package textfile
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -100,33 +98,22 @@ func contextReader(ctx context.Context, text string) io.Reader {
 }
 
 func parseJSON(ctx context.Context, name, text string) ([]*yaml.Node, error) {
-	b, err := JSON(name, text)
-	if err != nil {
-		return nil, err
-	}
-	t := jsonTree{text: string(b), line: 1}
-	t.tokens = json.NewDecoder(contextReader(ctx, t.text))
-	t.tokens.UseNumber()
-	n, err := t.next()
+	n, err := JSONTree(ctx, name, text)
 	return []*yaml.Node{n}, err
 }
 
-func parseYAML(ctx context.Context, text string) ([]*yaml.Node, error) {
-	return decodeYAML(contextReader(ctx, text))
-}
-
-func decodeYAML(in io.Reader) (docs []*yaml.Node, err error) {
-	for d := yaml.NewDecoder(in); ; {
-		var doc yaml.Node // decoding into a Node does not expand aliases
-		switch err := d.Decode(&doc); {
-		case errors.Is(err, io.EOF):
-			return docs, nil
-		case err != nil:
-			return nil, err
-		case len(doc.Content) > 0 && !isNull(doc.Content[0]):
-			docs = append(docs, doc.Content[0])
+// parseYAML returns the root node of each non-empty document.
+func parseYAML(ctx context.Context, text string) (roots []*yaml.Node, _ error) {
+	docs, err := readYAML(text, func(s string) io.Reader { return contextReader(ctx, s) })
+	if err != nil {
+		return nil, err
+	}
+	for _, doc := range docs {
+		if len(doc.Content) > 0 && !isNull(doc.Content[0]) {
+			roots = append(roots, doc.Content[0])
 		}
 	}
+	return roots, nil
 }
 
 const indentationHint = "check the indentation, and quote any string that contains \": \""
@@ -149,12 +136,14 @@ var yamlHints = [][2]string{
 	{"unknown escape", `inside double quotes, write a backslash as \\`},
 	{"expected hexdecimal", `inside double quotes, write a backslash as \\`},
 	{"alphabetic or numeric", "quote any string that starts with * or &"},
+	{"unknown anchor", "an alias has no anchor; define the anchor earlier with &, or quote any string that starts with *"},
 	{"max depth", "the content is nested too deeply"},
 }
 
-// YAMLFault explains an error that the YAML parser returned for a text, and finds the faulty line.
+// YAMLFault explains an error that the YAML parser returned for a text, and finds the faulty line. The
+// result quotes nothing from the text, which may have secrets.
 func YAMLFault(text string, err error) Fault {
-	return explainYAML("", text, err, func(s string) io.Reader { return strings.NewReader(s) })
+	return explainYAML("", text, err, plainReader)
 }
 
 func yamlFault(ctx context.Context, name, text string, err error) error {
@@ -183,9 +172,6 @@ func explainYAML(name, text string, err error, newReader func(string) io.Reader)
 	if f.Cause == indentationHint && len(text) <= maxReparseBytes {
 		f.Line = misindentedLine(text, f.Line)
 	}
-	if strings.HasPrefix(f.Cause, "unknown anchor") {
-		f.Cause = truncate(f.Cause) + "; define the anchor earlier with &, or quote any string that starts with *"
-	}
 	if strings.ContainsAny(text, "\u00a0\u3000") {
 		f.Cause += "; also check for non-breaking or full-width spaces"
 	}
@@ -198,7 +184,7 @@ func explainYAML(name, text string, err error, newReader func(string) io.Reader)
 // it.
 func findErrorLine(text string, newReader func(string) io.Reader) int {
 	prefixError := func(end int) string {
-		_, err := decodeYAML(newReader("\n" + text[:end])) // the parser ignores the position of a block on the first line
+		_, err := readYAML("\n"+text[:end], newReader) // the parser ignores the position of a block on the first line
 		return fmt.Sprint(err)
 	}
 	var ends []int // the offset after each line

@@ -2,10 +2,13 @@ package textfile
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
+	"regexp"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
@@ -35,7 +38,7 @@ func JSON(name, text string) ([]byte, error) {
 	if !ok {
 		return b, nil
 	}
-	at, cause := max(int(e.Offset)-1, 0), e.Error()
+	at, cause := max(int(e.Offset)-1, 0), JSONCause(e)
 	switch {
 	case strings.Contains(cause, "unexpected end"):
 		at, cause = len(bytes.TrimRight(b, spaces)), "unexpected end of input; check for an unclosed bracket or quote"
@@ -46,15 +49,30 @@ func JSON(name, text string) ([]byte, error) {
 		at, cause = len(bytes.TrimRight(b[:at], spaces)), "unexpected line break inside a value; check for an unclosed quote"
 	case b[at] > '~':
 		last, _ := utf8.DecodeLastRune(b[:at+1])
-		cause = "unexpected character " + strconv.QuoteRune(last) + "; use ASCII quotes, commas and spaces"
+		cause = "unexpected character" + quotePunctuation(last) + "; use ASCII quotes, commas and spaces"
 	case b[at] == '#':
 		cause = "comments must start with //, not #"
 	case strings.Contains(cause, "after object key:value pair"), strings.Contains(cause, "after array element"):
-		cause = "a comma or a closing bracket is missing before " + strconv.QuoteRune(rune(b[at]))
+		cause = "a comma or a closing bracket is missing"
 	case b[at] == '\'', strings.Contains(cause, "beginning of object key"):
-		cause = "keys and strings must be in double quotes; found " + strconv.QuoteRune(rune(b[at]))
+		cause = "keys and strings must be in double quotes"
 	}
 	return nil, Fault{name, textutil.LineAt(text, at), "invalid JSON: " + cause}
+}
+
+// quotedJSONInput matches the input in a syntax error, unless it is a bracket or a separator. It also matches
+// the literal that the input resembles.
+var quotedJSONInput = regexp.MustCompile(` '(?:\\'|[^][{},:][^']*)'| in literal .*| [\x60"].*[\x60"]`)
+
+// JSONCause returns the message of a syntax error without the input that it quotes, which may be part of a secret.
+func JSONCause(e *json.SyntaxError) string { return quotedJSONInput.ReplaceAllString(e.Error(), "") }
+
+// quotePunctuation returns a space and the quoted character, or "" for a letter or a digit.
+func quotePunctuation(r rune) string {
+	if unicode.IsLetter(r) || unicode.IsNumber(r) {
+		return ""
+	}
+	return " " + strconv.QuoteRune(r)
 }
 
 // BlankJSONComments replaces the // and /* */ comments of JSON with spaces. Offsets and line numbers
@@ -141,8 +159,21 @@ func endOfString(b []byte, start int) int {
 	return i
 }
 
+// JSONTree parses what [JSON] accepts into YAML nodes, which preserve line numbers, the order of keys and the
+// spelling of numbers. Only strings have a style.
+func JSONTree(ctx context.Context, name, text string) (*yaml.Node, error) {
+	b, err := JSON(name, text)
+	if err != nil {
+		return nil, err
+	}
+	t := jsonTree{text: string(b), line: 1}
+	t.tokens = json.NewDecoder(contextReader(ctx, t.text))
+	t.tokens.UseNumber()
+	return t.next()
+}
+
 // jsonTree builds a yaml.Node tree from strict JSON. The YAML parser cannot be used, because it
-// rejects \/ and \u surrogate pairs.
+// rejects some JSON, such as long keys.
 type jsonTree struct {
 	tokens       *json.Decoder
 	text         string

@@ -79,7 +79,7 @@ var invalidFiles = [][2]string{
 	{"- name: a\n- name: b\n  on: true\n\tport: 1\n- name: c\n", "f:4: invalid YAML: indent with spaces"},
 	{"# a\n- name: a\n- labels:\n    a: b\n   port: 1\n- name: c\n", "f:5: invalid YAML: check the indentation"},
 	{"- name: 'a\n- name: b\n", "f:1: invalid YAML: a closing quote"},
-	{"- name: a\n- name: *b\n- name: c\n", "f:2: invalid YAML: unknown anchor 'b'"},
+	{"- name: a\n- name: *b\n- name: c\n", "f:2: invalid YAML: an alias has no anchor"},
 	{"name: a\n", "f:1: the file must be a list such as [a, b], not a mapping"},
 	{"- name: a\n  name: b\n-\n", "f:2: key name is already defined on line 1\nf:3: an item of the file is empty"},
 	{"- &a {prot: 1}\n- *a\n- weight: '0.5'\n", "weight\nf:3: weight must be a number, not \"0.5\"; remove the quotes"},

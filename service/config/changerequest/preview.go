@@ -55,7 +55,7 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 	if action == "restore" && len(all) == 1 && len(p.Effects) > 0 {
 		p.Effects[0].Warnings = append(p.Effects[0].Warnings, s.rollbackWarnings(ctx, all[0])...)
 	}
-	p.Effects = append(p.Effects, s.withInstanceEffects(actor.Viewer, others, instances)...)
+	p.Effects = append(p.Effects, maskMetadata(actor.Secrets, s.withInstanceEffects(actor.Viewer, others, instances))...)
 	if len(p.Effects) > 0 {
 		p.Namespace = cmp.Or(p.Effects[0].Namespace, namespace)
 	}

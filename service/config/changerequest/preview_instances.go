@@ -1,8 +1,10 @@
 package changerequest
 
 import (
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 )
 
@@ -16,4 +18,22 @@ func (s *Service) withInstanceEffects(viewer auth.Viewer, effects []service.Effe
 		return effects
 	}
 	return s.o.InstanceEffects(viewer, effects, plan)
+}
+
+// maskMetadata masks the secrets in the metadata of effects on instances, services and clusters.
+func maskMetadata(secrets mask.Viewer, effects []service.Effect) []service.Effect {
+	for i := range effects {
+		e := &effects[i]
+		if e.Kind == "config" {
+			continue
+		}
+		before, after := secrets.HideMetadataChange(textutil.Deref(e.Before), textutil.Deref(e.After))
+		if e.Before != nil {
+			e.Before = &before
+		}
+		if e.After != nil {
+			e.After = &after
+		}
+	}
+	return effects
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/pelletier/go-toml/v2/unstable"
 
 	"github.com/pharos-registry/pharos/persistence/textutil"
+	"github.com/pharos-registry/pharos/service/base/properties"
 	"github.com/pharos-registry/pharos/service/base/textfile"
-	"github.com/pharos-registry/pharos/service/config/internal/properties"
 )
 
 // Fault is a syntax error or warning in a config's content.
@@ -25,7 +25,7 @@ type Fault struct {
 // Check returns a one-element slice with the first syntax error in a config's content, or nil. It
 // parses YAML, JSON, properties, XML and TOML, as selected by kind, the config's type. If kind is
 // empty or "text", the extension of name selects the format. Check detects merge conflict markers
-// in any format.
+// in any format. A cause quotes no key or value, because either can be a secret.
 func Check(kind, name, text string) []Fault {
 	if losesFirstKey(text) && syntaxOf(kind, name) == "properties" {
 		return []Fault{{1, "Java reads the byte order mark as part of the first key, so applications will not find that key; save the file as UTF-8 without the mark"}}
@@ -40,10 +40,6 @@ func Check(kind, name, text string) []Fault {
 	if f == nil {
 		return nil
 	}
-	const maxCauseLength = 200 // a parser error may quote a whole line
-	if len(f.Cause) > maxCauseLength {
-		f.Cause = strings.ToValidUTF8(f.Cause[:maxCauseLength], "") + "…"
-	}
 	return []Fault{*f}
 }
 
@@ -51,8 +47,8 @@ func Check(kind, name, text string) []Fault {
 func Warnings(kind, name, text string) []Fault {
 	switch syntaxOf(kind, name) {
 	case "yaml":
-		if line := findTaggedScalar(text); line > 0 {
-			return []Fault{{line, "Spring reads an unquoted value that starts with ! as an unknown tag, and cannot load this config; quote the value"}}
+		if f := findUnknownTag(text); f != nil {
+			return []Fault{*f}
 		}
 	case "json":
 		bare := textfile.BlankJSONComments(text)
@@ -101,7 +97,7 @@ func findConflictMarker(text string) *Fault {
 func checkJSON(text string) *Fault {
 	text = textfile.BlankJSONComments(text)
 	if e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), new(json.RawMessage))); ok {
-		return &Fault{textutil.LineAt(strings.TrimRight(text, " \t\r\n"), int(e.Offset)-1), "invalid JSON: " + e.Error()}
+		return &Fault{textutil.LineAt(strings.TrimRight(text, " \t\r\n"), int(e.Offset)-1), "invalid JSON: " + textfile.JSONCause(e)}
 	}
 	return nil
 }
@@ -124,7 +120,7 @@ func checkXML(text string) *Fault {
 		_, element := token.(xml.StartElement)
 		rooted = rooted || element
 		if e, ok := errors.AsType[*xml.SyntaxError](err); ok {
-			return &Fault{e.Line, "invalid XML: " + e.Msg}
+			return &Fault{e.Line, xmlCause(e.Msg)}
 		}
 		if errors.Is(err, io.EOF) && !rooted {
 			return &Fault{1, "invalid XML: missing root element"}
@@ -143,7 +139,7 @@ func scanTOML(text string) (count int, _ *Fault) {
 	}
 	if e, ok := errors.AsType[*unstable.ParserError](p.Error()); ok {
 		// Highlight is a slice of the input, so its capacity gives its offset.
-		return count, &Fault{textutil.LineAt(text, cap(p.Data())-cap(e.Highlight)), "invalid TOML: " + e.Message}
+		return count, &Fault{textutil.LineAt(text, cap(p.Data())-cap(e.Highlight)), tomlCause(e.Message)}
 	}
 	return count, nil
 }
@@ -166,7 +162,7 @@ func checkTOML(text string) *Fault {
 	if err == nil {
 		return nil
 	}
-	f := &Fault{Cause: "invalid TOML: " + strings.TrimPrefix(err.Error(), "toml: ")}
+	f := &Fault{Cause: tomlCause(err.Error())}
 	if e, ok := errors.AsType[*toml.DecodeError](err); ok {
 		f.Line, _ = e.Position()
 	}

@@ -25,6 +25,9 @@ func TestCheck(t *testing.T) {
 		{"yaml", "a", "a: 1\nb: 2\na: 3\n", 3, "already defined on line 1"},
 		{"text", "a.json", "{\n\"a\": 1,\n}\n", 3, "invalid JSON"},
 		{"json", "a", "{\n\"a\": [\n", 2, "unexpected end"},
+		{"json", "a", "{\"a\": tx}", 1, "invalid JSON: invalid character"},
+		{"json", "a", "[1,]", 1, "invalid character ']' looking"},
+		{"json", "a", "['a']", 1, "invalid character looking"},
 		{"json", "a.yaml", "[1]", 0, ""},
 		{"", "a.properties", "# C:\\users\nname=\\u4e2d\npath=C:\\\\users\n", 0, ""},
 		{"", "a.properties", "a=1\npath=C:\\users\n", 2, "four hex digits"},
@@ -60,7 +63,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// The console's editor is tested with the same table.
+// The console's editor and Spring itself (in TestParsers) are tested with the same table.
 func TestYAMLCheckAgreesWithSpring(t *testing.T) {
 	var table []struct {
 		Name, Text string
@@ -77,13 +80,60 @@ func TestYAMLCheckAgreesWithSpring(t *testing.T) {
 	}
 }
 
-func TestTaggedScalarCausesAWarning(t *testing.T) {
+func TestUnknownTagCausesAWarning(t *testing.T) {
 	for text, want := range map[string]int{
 		"user: shop\npassword: !Lamp17 x\n": 1, "a: 1\n---\nb: [!x y]\n": 1,
+		"a: !foo {b: 1}\n": 1, "a: !Join [b]\n": 1, "a: !!org.example.Pool\n  size: 1\n": 0,
 		"rules:\n- !SHARDING\n  tables: {}\n": 0, "a: '!x'\nb: x!\nc: !!str 1\n": 0,
 	} {
 		if got := keypaths.Warnings("yaml", "", text); len(got) != want || strings.Contains(fmt.Sprint(got), "Lamp17") {
 			t.Errorf("%q: got %v, want %d warnings that quote no value", text, got, want)
+		}
+	}
+}
+
+func TestEscapedSurrogatesKeepValuesAndOffsets(t *testing.T) {
+	const pair = `\ud83d\uDE00`
+	want := [][2]string{ // as written, and decoded
+		{`"a` + pair + `b"`, "a😀b"}, {`'` + pair + `'`, pair}, {pair, pair}, {`"\\ud83d"`, `\ud83d`},
+		{`"\ue83d😀` + pair + `"`, "\ue83d😀😀"}, {`"\ud83d"`, "\ufffd"}, {"last", "last"},
+	}
+	text := "key: ["
+	for _, item := range want {
+		text += item[0] + ", "
+	}
+	text += "] # " + pair + "\n"
+	roots, ok := keypaths.NewContent("yaml", "", text).Roots("yaml")
+	if !ok {
+		t.Fatal(keypaths.Check("yaml", "", text))
+	}
+	var got [][2]string
+	for _, n := range roots[0].Members()[0].Members() {
+		from, to := n.Range()
+		got = append(got, [2]string{text[from:to], n.Value()})
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if faults := keypaths.Check("yaml", "", text+"b: 1\nc: *d\n"); len(faults) != 1 || faults[0].Line != 3 {
+		t.Errorf("with a later error: %v", faults)
+	}
+}
+
+func TestErrorsQuoteNoContent(t *testing.T) {
+	for kind, texts := range map[string][]string{
+		"yaml": {"password: *ZZ", "a: &ZZ 1\n---\nb: *ZZ", "tokens:\n  ZZ: a\n  ZZ: b", "tokens: {77.7: a, 77.70: b}", "a: !ZZ", `a: "\Z"`, "a: !ZZ!b c"},
+		"json": {`{"a": ZZ}`, `{"a": "\Z"}`, `{"a": "\uZZZZ"}`, `{"a": "b"Z"}`, `{"a": tZ}`, `{"a": 1Z}`, `{Z}`, `{"a": -Z}`, "{\"a\": \"\\uZZ`Z\"}"},
+		"xml":  {"<a>x&ZZ</a>", "<a>x&ZZ;</a>", "<a>x<ZZ>y</a>", "<a/></ZZ>", "<a>x</ZZ y</a>", "<a>x<77ZZ</a>", "<a>x<ZZ:b>y</b></a>"},
+		"toml": {
+			"a = ZZ", "a = 1Z", `a = "\Z"`, `a = "b"Z"`, "a = 77e777", "a = 777777777777777777777", "a = 0x77777777777777777", "a = 7777-77-77",
+			"[tokens]\nZZ = 1\nZZ = 2", "[ZZ]\n[ZZ]", "ZZ = 1\n[ZZ.a]", "ZZ = 1\n[[ZZ]]", "a = {ZZ = 1, ZZ = 2}", "\"Z\\nZ\" = 1\n\"Z\\nZ\" = 2",
+		},
+	} {
+		for _, text := range texts {
+			if got := keypaths.Check(kind, "", text); len(got) != 1 || strings.ContainsAny(got[0].Cause, "Z7") || strings.Contains(got[0].Cause, "U+") {
+				t.Errorf("%s %q: got %v, want an error that quotes nothing", kind, text, got)
+			}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package keypaths
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -24,29 +25,23 @@ func checkYAML(text string) *Fault {
 		f := textfile.YAMLFault(text, err)
 		return &Fault{f.Line, f.Cause}
 	}
-	return findMisplacedTab(text)
+	return cmp.Or(findEscapedApostrophe(text), findMisplacedTab(text))
 }
 
-// checkNode reports the first duplicate mapping key, alias to another document, or value that is only
-// a tag. Spring and Go reject duplicates, and other parsers disagree on which value wins. It adds to
+// checkNode reports the first alias to another document, or mapping entry that Spring cannot load. It adds to
 // anchors the anchored nodes that it visits.
 func checkNode(n *yaml.Node, anchors map[*yaml.Node]bool) *Fault {
 	if n.Anchor != "" {
 		anchors[n] = true
 	}
 	if n.Kind == yaml.AliasNode && !anchors[n.Alias] {
-		return &Fault{n.Line, fmt.Sprintf("invalid YAML: the anchor %q is in another document; repeat its value after the ---", n.Value)}
+		return &Fault{n.Line, "invalid YAML: the anchor of this alias is in another document; repeat its value after the ---"}
 	}
 	seen := map[mappingKey]*yaml.Node{}
 	for i, c := range n.Content {
-		if n.Kind == yaml.MappingNode && i%2 == 0 && c.Kind == yaml.ScalarNode && c.Value != "<<" {
-			key := resolveKey(c)
-			if first := seen[key]; first != nil {
-				return duplicateKeyFault(first, c)
-			}
-			seen[key] = c
-			if value := n.Content[i+1]; hasUnknownTag(value) && value.Value == "" {
-				return &Fault{value.Line, "invalid YAML: an unquoted value that starts with ! is a tag without a value; quote the value"}
+		if n.Kind == yaml.MappingNode && i%2 == 0 && c.Kind == yaml.ScalarNode {
+			if f := checkEntry(c, n.Content[i+1], seen); f != nil {
+				return f
 			}
 		}
 		if f := checkNode(c, anchors); f != nil {
@@ -56,15 +51,44 @@ func checkNode(n *yaml.Node, anchors map[*yaml.Node]bool) *Fault {
 	return nil
 }
 
+// checkEntry checks one entry of a mapping, and adds its key to the earlier keys in seen. Spring and Go reject
+// duplicate keys, and other parsers disagree on which value wins.
+func checkEntry(key, value *yaml.Node, seen map[mappingKey]*yaml.Node) *Fault {
+	resolved := resolveKey(key)
+	switch {
+	case key.Tag == "!!merge" && !isMergeable(value):
+		return &Fault{key.Line, "invalid YAML: << merges only a mapping or a list of mappings; change the value, or use an ordinary key"}
+	case key.Tag == "!!merge": // a mapping may have several
+		return nil
+	case key.Tag == "!!null":
+		return &Fault{key.Line, "invalid YAML: Spring cannot load a key that is null, ~ or empty; quote the key"}
+	case seen[resolved] != nil:
+		return duplicateKeyFault(seen[resolved], key)
+	case value.Kind == yaml.ScalarNode && hasUnknownTag(value) && value.Value == "":
+		return &Fault{value.Line, "invalid YAML: an unquoted value that starts with ! is a tag without a value; quote the value"}
+	}
+	seen[resolved] = key
+	return nil
+}
+
+// isMergeable reports whether n is a mapping or a list of mappings. Each may be an alias.
+func isMergeable(n *yaml.Node) bool {
+	isOther := func(n *yaml.Node) bool { return cmp.Or(n.Alias, n).Kind != yaml.MappingNode }
+	if list := cmp.Or(n.Alias, n); list.Kind == yaml.SequenceNode {
+		return !slices.ContainsFunc(list.Content, isOther)
+	}
+	return !isOther(n)
+}
+
 func duplicateKeyFault(first, second *yaml.Node) *Fault {
-	cause := fmt.Sprintf("invalid YAML: key %q is already defined on line %d", second.Value, first.Line)
+	cause := fmt.Sprintf("invalid YAML: this key is already defined on line %d", first.Line)
 	if first.Value != second.Value {
-		cause += fmt.Sprintf(", because Spring reads %q as the same key; quote both keys", first.Value)
+		cause += ", because Spring reads both spellings as the same key; quote both keys"
 	}
 	return &Fault{second.Line, cause}
 }
 
-// mappingKey is a key as YAML 1.1 resolves it. For example, 01 equals 1, but not "1".
+// mappingKey is a key as YAML 1.1 resolves it. For example, 01 equals 1 but not "1", and 1.10 equals 1.1.
 type mappingKey struct{ tag, value string }
 
 func resolveKey(n *yaml.Node) mappingKey {
@@ -81,35 +105,80 @@ func resolveKey(n *yaml.Node) mappingKey {
 			return mappingKey{n.Tag, strconv.FormatInt(number, 10)}
 		}
 	}
+	if n.Tag == "!!float" && strings.ContainsAny(n.Value, ".eE") { // only Go reads 08 or a very large integer as a float
+		if number, err := strconv.ParseFloat(strings.ReplaceAll(n.Value, "_", ""), 64); err == nil {
+			return mappingKey{n.Tag, strconv.FormatFloat(number, 'g', -1, 64)}
+		}
+	}
 	return mappingKey{n.Tag, n.Value}
 }
 
-// hasUnknownTag reports whether n is a scalar with a tag that YAML does not define, such as !secret.
+// hasUnknownTag reports whether n has a tag that YAML does not define, such as !secret. On a mapping or a list,
+// it ignores the tags that ShardingSphere requires, such as !SHARDING and !!org.example.DataSource.
 func hasUnknownTag(n *yaml.Node) bool {
-	return n.Kind == yaml.ScalarNode && n.Style&yaml.TaggedStyle != 0 &&
-		!slices.Contains([]string{"!!str", "!!int", "!!float", "!!bool", "!!null", "!!binary", "!!timestamp", "!!merge"}, n.Tag)
+	switch {
+	case n.Style&yaml.TaggedStyle == 0:
+		return false
+	case n.Kind != yaml.ScalarNode:
+		return !strings.HasPrefix(n.Tag, "!!") && n.Tag != strings.ToUpper(n.Tag)
+	}
+	return !slices.Contains([]string{"!!str", "!!int", "!!float", "!!bool", "!!null", "!!binary", "!!timestamp", "!!merge"}, n.Tag)
 }
 
-// findTaggedScalar returns the line of the first scalar with an unknown tag, or 0.
-// Other clients define such tags. Tagged mappings, as ShardingSphere uses them, are no typing error.
-func findTaggedScalar(text string) int {
+// findUnknownTag returns a warning about the first unknown tag, or nil. Other clients define such tags.
+func findUnknownTag(text string) *Fault {
 	if !strings.Contains(text, "!") {
-		return 0
-	}
-	var find func([]*yaml.Node) int
-	find = func(nodes []*yaml.Node) int {
-		for _, n := range nodes {
-			if hasUnknownTag(n) {
-				return n.Line
-			}
-			if line := find(n.Content); line > 0 {
-				return line
-			}
-		}
-		return 0
+		return nil
 	}
 	roots, _ := decodeYAML(text) // Check reports the error
-	return find(roots)
+	return findUnknownTagIn(roots)
+}
+
+func findUnknownTagIn(nodes []*yaml.Node) *Fault {
+	for _, n := range nodes {
+		switch {
+		case hasUnknownTag(n) && n.Kind == yaml.ScalarNode:
+			return &Fault{n.Line, "Spring reads an unquoted value that starts with ! as an unknown tag, and cannot load this config; quote the value"}
+		case hasUnknownTag(n):
+			return &Fault{n.Line, "this mapping or list has a tag that Spring cannot load; remove the word that starts with !, unless your client defines it"}
+		}
+		if f := findUnknownTagIn(n.Content); f != nil {
+			return f
+		}
+	}
+	return nil
+}
+
+// findEscapedApostrophe finds \' in double quotes. YAML has no such escape, and only the Go parser accepts it.
+func findEscapedApostrophe(text string) *Fault {
+	if !strings.Contains(text, `\'`) {
+		return nil
+	}
+	t := (&Content{text: text}).parseAs("yaml", maxWalkedNodes)
+	if t == nil {
+		return nil
+	}
+	for _, n := range t.nodes {
+		at := escapedApostrophe(text, n.start, n.start+len(n.name))
+		if at < 0 && n.style == styleDoubleQuoted {
+			at = escapedApostrophe(text, n.from, n.to)
+		}
+		if at >= 0 {
+			return &Fault{textutil.LineAt(text, at), `invalid YAML: Spring cannot read the escape \'; inside double quotes, write ' without a backslash`}
+		}
+	}
+	return nil
+}
+
+// escapedApostrophe returns the offset of the first \' in text[from:to] if that scalar is in double quotes, or -1.
+func escapedApostrophe(text string, from, to int) int {
+	if !strings.HasPrefix(text[from:to], `"`) {
+		return -1
+	}
+	if i := strings.Index(strings.ReplaceAll(text[from:to], `\\`, "  "), `\'`); i >= 0 {
+		return from + i
+	}
+	return -1
 }
 
 // findMisplacedTab finds a tab that YAML allows but SnakeYAML, Spring's parser, rejects. SnakeYAML

@@ -1,12 +1,12 @@
 package keypaths
 
 import (
-	"errors"
-	"io"
 	"strings"
 	"sync/atomic"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/service/base/textfile"
 )
 
 // Content is the content of a config. It is parsed at most once, when a method first needs its
@@ -31,9 +31,9 @@ func (c *Content) Text() string { return c.text }
 // Name returns the data ID.
 func (c *Content) Name() string { return c.name }
 
-// YAML reads the content as YAML, whatever its format, and returns the root of each document. The nodes
+// yamlRoots reads the content as YAML, whatever its format, and returns the root of each document. The nodes
 // may be shared, so the caller must not modify them.
-func (c *Content) YAML() ([]*yaml.Node, error) {
+func (c *Content) yamlRoots() ([]*yaml.Node, error) {
 	if !c.hasYAML {
 		c.roots, c.yamlErr = decodeYAML(c.text)
 		c.hasYAML = true
@@ -91,15 +91,9 @@ func decodeYAML(text string) ([]*yaml.Node, error) {
 // parseYAML returns the root node of each document in text. With an error, it returns the documents before
 // the error.
 func parseYAML(text string) (roots []*yaml.Node, _ error) {
-	in := yaml.NewDecoder(strings.NewReader(text))
-	for {
-		var doc yaml.Node
-		switch err := in.Decode(&doc); {
-		case errors.Is(err, io.EOF):
-			return roots, nil
-		case err != nil:
-			return roots, err
-		}
+	docs, err := textfile.ParseYAML(text)
+	for _, doc := range docs {
 		roots = append(roots, doc.Content...)
 	}
+	return roots, err
 }

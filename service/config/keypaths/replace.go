@@ -16,7 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/pharos-registry/pharos/service/config/internal/properties"
+	"github.com/pharos-registry/pharos/service/base/properties"
 )
 
 // ErrUnsafe means that a change was rejected because clients would not read exactly the requested

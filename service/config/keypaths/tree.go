@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pharos-registry/pharos/service/base/properties"
 	"github.com/pharos-registry/pharos/service/base/textfile"
-	"github.com/pharos-registry/pharos/service/config/internal/properties"
 )
 
 const (
@@ -85,7 +85,7 @@ func (c *Content) parseAs(format string, maxNodes int) *tree {
 	begin := len(c.text) - len(strings.TrimPrefix(c.text, bom))
 	switch format {
 	case "yaml":
-		roots, err := c.YAML()
+		roots, err := c.yamlRoots()
 		ok = err == nil && t.readYAML(roots, begin)
 	case "json":
 		ok = t.parseJSON(begin)

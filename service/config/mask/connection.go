@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/pharos-registry/pharos/service/config/internal/properties"
+	"github.com/pharos-registry/pharos/service/base/properties"
 )
 
 // maxCredentialsLength limits, in bytes, how far the scanner looks for the other end of a user name

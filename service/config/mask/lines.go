@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/pharos-registry/pharos/service/config/internal/properties"
+	"github.com/pharos-registry/pharos/service/base/properties"
 )
 
 // pemHeader starts a PEM block.

@@ -3,7 +3,7 @@ package mask
 import (
 	"strings"
 
-	"github.com/pharos-registry/pharos/service/config/internal/properties"
+	"github.com/pharos-registry/pharos/service/base/properties"
 )
 
 // findInProperties finds the secrets whose key is continued on another line or is followed by a form feed, as

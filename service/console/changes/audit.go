@@ -45,7 +45,8 @@ func (s *Service) auditEvent(e *Event) {
 	resource := s.resource(&e.Subject)
 	s.appendJobRecord(audit.Record{
 		User: e.User, Address: e.Address, Path: job, Resource: cmp.Or(resource.Fixed, resource.Kind),
-		Params: map[string]string{"subject": e.Subject.String()}, Before: string(e.Before), After: string(e.After),
+		Params: map[string]string{"subject": e.Subject.String()},
+		Before: s.o.Masker.HideMetadata("", string(e.Before)).Shown, After: s.o.Masker.HideMetadata("", string(e.After)).Shown,
 	})
 }
 

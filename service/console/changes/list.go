@@ -3,7 +3,9 @@ package changes
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -136,16 +138,32 @@ func (s *Service) List(ctx context.Context, q *Query, viewer auth.Viewer) (Page,
 	return p, nil
 }
 
-// listEntry returns a copy of e for a user's list, with a truncated config list and without
-// internal fields. A change to a role or permission is marked as undoable only for an
-// administrator.
+// listEntry returns a copy of e for a user's list, with a truncated config list, masked metadata and no
+// internal fields. A change to a role or permission is marked as undoable only for an administrator.
 func (s *Service) listEntry(e *Event, viewer auth.Viewer) *Event {
 	const maxListed = 20
 	short := *e
 	short.Configs = e.Configs[:min(len(e.Configs), maxListed)]
 	short.RoleNamespaces, short.Undoes, short.Seq = nil, nil, ""
 	short.Undoable = s.isUndoable(e) && (!isAccessChange(e) || viewer.Admin())
+	before, after := s.o.Masker.Viewer(nil, true).HideMetadataChange(string(e.Before), string(e.After))
+	short.Before, short.After = rawState(before), rawState(after)
+	short.Params = maps.Clone(e.Params)
+	for name, value := range short.Params {
+		short.Params[name] = s.o.Masker.HideMetadata(name, value).Shown
+	}
 	return &short
+}
+
+// rawState returns a masked state as JSON, or nil for the empty state of a subject that does not exist.
+func rawState(state string) json.RawMessage {
+	switch {
+	case state == "":
+		return nil
+	case !json.Valid([]byte(state)): // a state beyond the parser's limits is masked as plain text
+		return opaqueState()
+	}
+	return json.RawMessage(state)
 }
 
 // historyScan is the result of one scan of the config history.

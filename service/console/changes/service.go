@@ -35,7 +35,7 @@ type Options struct {
 	Audit   *audit.Log
 	Changed func(*Event) // called for each new event from any node; must not block
 	Log     *slog.Logger
-	Masker  *mask.Masker // masks secrets in undo conflicts; may be nil
+	Masker  *mask.Masker // masks secrets in undo conflicts and in metadata; may be nil
 
 	// The following fields are used to read the state of subjects, and to write it back in an undo.
 	DB         *persistence.DB             // the embedded database

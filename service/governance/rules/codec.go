@@ -1,10 +1,8 @@
 package rules
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"io"
 	"reflect"
 	"slices"
 	"strings"
@@ -17,19 +15,13 @@ import (
 
 var errLayout = errors.New("the change would break the config's YAML anchors or layout")
 
+// parseYAML returns the documents of content that are not empty. The caller may modify them.
 func parseYAML(content string) ([]*yaml.Node, error) {
-	var docs []*yaml.Node
-	for d := yaml.NewDecoder(strings.NewReader(content)); ; {
-		doc := &yaml.Node{}
-		switch err := d.Decode(doc); {
-		case errors.Is(err, io.EOF):
-			return docs, nil
-		case err != nil:
-			return nil, err
-		case doc.Content[0].Tag != "!!null":
-			docs = append(docs, doc)
-		}
+	docs, err := textfile.ParseYAML(content)
+	if err != nil {
+		return nil, textfile.YAMLFault(content, err)
 	}
+	return slices.DeleteFunc(docs, func(doc *yaml.Node) bool { return doc.Content[0].Tag == "!!null" }), nil
 }
 
 func printYAML(docs ...*yaml.Node) (string, error) {
@@ -134,9 +126,6 @@ func (k *Kind) lineOf(content, path string) int {
 		return line
 	}
 	n, err := k.parseTree(content)
-	if k.Format == formatJSON { // parseJSON does not record line numbers
-		n, err = textfile.Document(context.Background(), "", content)
-	}
 	if err != nil {
 		return 0
 	}

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 
 	"go.yaml.in/yaml/v3"
@@ -31,39 +32,21 @@ func parseJSON(content string) (*yaml.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	strict, err := textfile.JSON("", text)
+	n, err := textfile.JSONTree(context.Background(), "", text)
 	if err != nil {
 		return nil, err
 	}
-	d := json.NewDecoder(bytes.NewReader(strict))
-	d.UseNumber()
-	return nextJSON(d)
+	tagNumbers(n)
+	return n, nil
 }
 
-func nextJSON(d *json.Decoder) (*yaml.Node, error) {
-	token, err := d.Token()
-	if err != nil {
-		return nil, err
+func tagNumbers(n *yaml.Node) {
+	if n.Kind == yaml.ScalarNode && n.Style == 0 && n.Tag != "!!null" && n.Tag != "!!bool" {
+		n.Tag = jsonNumber
 	}
-	switch t := token.(type) {
-	case json.Number:
-		return &yaml.Node{Kind: yaml.ScalarNode, Tag: jsonNumber, Value: t.String()}, nil
-	case json.Delim:
-		n := &yaml.Node{Kind: yaml.SequenceNode}
-		if t == '{' {
-			n.Kind = yaml.MappingNode
-		}
-		for d.More() {
-			c, childErr := nextJSON(d)
-			if childErr != nil {
-				return nil, childErr
-			}
-			n.Content = append(n.Content, c)
-		}
-		_, err = d.Token()
-		return n, err
+	for _, c := range n.Content {
+		tagNumbers(c)
 	}
-	return scalarNode(token), nil
 }
 
 func printJSON(n *yaml.Node) (string, error) {

@@ -54,9 +54,9 @@ func (c *Catalog) kindByContent(content string) *Kind {
 	if len(content) > MaxBytes || !strings.Contains(content, "routes") {
 		return nil
 	}
-	parsed := keypaths.NewContent("yaml", "", content)
+	roots, _ := keypaths.NewContent("yaml", "", content).Roots("yaml") // invalid YAML defines no property
 	for _, k := range c.Kinds {
-		if k.Path != "" && definesProperty(parsed, k.Path) {
+		if k.Path != "" && definesProperty(roots, k.Path) {
 			return k
 		}
 	}

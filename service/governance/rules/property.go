@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -38,26 +37,10 @@ func (p property) descend() []property {
 // returns the nearest ancestor in the first document, because later documents usually belong to
 // profiles.
 func findProperty(content, path string) (property, error) {
-	docs, err := parseYAML(content)
-	roots := make([]*yaml.Node, len(docs))
-	for i, doc := range docs {
-		roots[i] = doc.Content[0]
-	}
-	p, findErr := findPropertyIn(roots, path)
-	return p, cmp.Or(findErr, err)
-}
-
-// definesProperty reports whether content is YAML that has the property at path.
-func definesProperty(content *keypaths.Content, path string) bool {
-	roots, _ := content.YAML() // any error is reported when the rule is read
-	roots = slices.DeleteFunc(slices.Clone(roots), func(n *yaml.Node) bool { return n.Tag == "!!null" })
-	p, _ := findPropertyIn(roots, path)
-	return p.missing == ""
-}
-
-func findPropertyIn(roots []*yaml.Node, path string) (property, error) {
 	best := property{value: scalarNode(nil), missing: path}
-	for i, root := range roots {
+	docs, err := parseYAML(content)
+	for i, doc := range docs {
+		root := doc.Content[0]
 		if root.Kind != yaml.MappingNode {
 			return best, errors.New("the config is not an application YAML file (its top level must be a mapping)")
 		}
@@ -70,7 +53,17 @@ func findPropertyIn(roots []*yaml.Node, path string) (property, error) {
 			}
 		}
 	}
-	return best, nil
+	return best, err
+}
+
+// definesProperty reports whether any of the YAML nodes has the property at path.
+func definesProperty(nodes []*keypaths.Node, path string) bool {
+	return slices.ContainsFunc(nodes, func(parent *keypaths.Node) bool {
+		return slices.ContainsFunc(parent.Members(), func(n *keypaths.Node) bool {
+			rest, isAncestor := strings.CutPrefix(path, n.Key()+".")
+			return n.Key() == path || (isAncestor && definesProperty([]*keypaths.Node{n}, rest))
+		})
+	})
 }
 
 // setProperty returns content with the property at path set to v. It rewrites or inserts only the

@@ -137,7 +137,9 @@ test.each([
 });
 
 // The server is tested with the same table.
-test.each(springYAML)('the editor shows an error for $name only if Spring rejects it', async ({ text, loads }) => {
+const editorYAML = springYAML.filter(({ serverOnly }) => !serverOnly);
+
+test.each(editorYAML)('the editor shows an error for $name only if Spring rejects it', async ({ text, loads }) => {
   const problems = await checkWithServer('yaml', text, async () => loads);
   expect(problems.some(({ severity }) => severity === 'error')).toBe(!loads);
 });

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/service/config/internal/properties"
+	"github.com/pharos-registry/pharos/service/base/properties"
 )
 
 // decode returns the decoded keys and values of text, alternating.
