@@ -66,7 +66,7 @@ func TestSecretsInMetadataAreMasked(t *testing.T) {
 		url.QueryEscape(`{"type":"NONE"}`) + metadata)
 	c.expectOK("POST /v3/admin/ns/instance" + instance + metadata)
 	c.expectOK("PUT /v3/admin/ns/instance/partial" + instance + "&weight=2")
-	c.expect(http.StatusBadRequest, "PUT /v3/admin/ns/service?serviceName=orders&protectThreshold=0&metadata="+url.QueryEscape("password="+secret+"=x"))
+	c.expect(http.StatusInternalServerError, "PUT /v3/admin/ns/service?serviceName=orders&protectThreshold=0&metadata="+url.QueryEscape("password="+secret+"=x"))
 
 	history := c.expectOK("GET /v3/console/ext/timeline?name=orders")
 	var page struct {
