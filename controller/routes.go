@@ -185,6 +185,18 @@ func (a *API) Routes() []*middleware.Route { return a.routes }
 // SafeParams returns the parameters whose values may be logged for a request.
 func (a *API) SafeParams(method, path string) []string { return a.safeParams(method, path) }
 
+// RedactRecord hides the parameters that an audit record's route does not declare safe, and the secrets in
+// metadata. Records written by earlier releases may contain both.
+func (a *API) RedactRecord(r *audit.Record) {
+	r.Redact(a.safeParams(r.Method, r.Path))
+	for name, value := range r.Params {
+		r.Params[name] = a.o.Masker.HideMetadata(name, value).Shown
+	}
+	for _, value := range []*string{&r.Before, &r.After, &r.Error} {
+		*value = a.o.Masker.HideMetadata("", *value).Shown
+	}
+}
+
 // expandMethod returns the HTTP methods to register for a route's method. GET includes HEAD, which
 // load balancers use; net/http omits the body.
 func expandMethod(m string) []string {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/base/audit"
+	"github.com/pharos-registry/pharos/service/config/mask"
 )
 
 // Buffer limits and the flush interval of the access log.
@@ -34,6 +35,7 @@ const (
 // overflows, lines are dropped, and a later line reports how many.
 type AccessLog struct {
 	out      io.Writer // guarded by writeMu
+	masker   *mask.Masker
 	flushNow chan struct{}
 
 	writeMu      sync.Mutex // held while writing to out; acquired before mu
@@ -43,9 +45,9 @@ type AccessLog struct {
 	droppedLines int
 }
 
-// NewAccessLog returns an access log that writes to out.
-func NewAccessLog(out io.Writer) *AccessLog {
-	return &AccessLog{out: out, flushNow: make(chan struct{}, 1)}
+// NewAccessLog returns an access log that writes to out. m masks metadata; if it is nil, the default keywords apply.
+func NewAccessLog(out io.Writer, m *mask.Masker) *AccessLog {
+	return &AccessLog{out: out, masker: m, flushNow: make(chan struct{}, 1)}
 }
 
 // Run flushes the buffer at least once per second until ctx is canceled. Call Flush afterward to
@@ -114,7 +116,7 @@ func (a *AccessLog) Wrap(h http.Handler, safeParams SafeParams) http.Handler {
 		began := time.Now()
 		// Format the request line first, because handlers may modify the URL.
 		requestBuf := [maxRequestLineBytes]byte{}
-		request := appendRequest(requestBuf[:0], r.Method, r.URL, r.Proto, safeParams(r.Method, r.URL.Path))
+		request := a.appendRequest(requestBuf[:0], r.Method, r.URL, r.Proto, safeParams(r.Method, r.URL.Path))
 		rec := &responseRecorder{ResponseWriter: w}
 		h.ServeHTTP(rec, r)
 		line := [2 * maxRequestLineBytes]byte{}
@@ -216,7 +218,7 @@ func appendHeader(b []byte, v string) []byte {
 
 // appendRequest appends the HTTP request line. It redacts parameters that are not in safeParams,
 // and truncates a long path or query.
-func appendRequest(b []byte, method string, u *url.URL, proto string, safeParams []string) []byte {
+func (a *AccessLog) appendRequest(b []byte, method string, u *url.URL, proto string, safeParams []string) []byte {
 	b = appendEscaped(b, method)
 	b = append(b, ' ')
 	b = appendEscaped(b, u.EscapedPath())
@@ -227,7 +229,7 @@ func appendRequest(b []byte, method string, u *url.URL, proto string, safeParams
 		}
 		b = append(b, sep)
 		sep = '&'
-		part = redactParam(part, safeParams)
+		part = a.redactParam(part, safeParams)
 		b = appendEscaped(b, part[:min(len(part), maxRequestLineBytes)])
 		if len(b) > maxRequestLineBytes-64 {
 			break
@@ -242,9 +244,12 @@ func appendRequest(b []byte, method string, u *url.URL, proto string, safeParams
 
 // redactParam redacts the value of a URL-encoded name=value pair, unless the name is in safeParams.
 // If the value is empty or the name does not look like a parameter name, it redacts the name too.
-func redactParam(pair string, safeParams []string) string {
+// In a safe value, it masks the secrets in metadata.
+func (a *AccessLog) redactParam(pair string, safeParams []string) string {
 	name, value, _ := strings.Cut(pair, "=")
 	switch {
+	case slices.Contains(safeParams, name) && mask.MayHaveMetadata(name, value):
+		return name + "=" + a.maskMetadata(name, value)
 	case slices.Contains(safeParams, name):
 		return pair
 	case value == "" || !audit.IsParamName(name):
@@ -252,6 +257,18 @@ func redactParam(pair string, safeParams []string) string {
 	default:
 		return name + "=" + audit.Redacted
 	}
+}
+
+// maskMetadata masks the secrets in a URL-encoded value. It redacts a value that it cannot examine.
+func (a *AccessLog) maskMetadata(name, encoded string) string {
+	value, err := url.QueryUnescape(encoded)
+	if err != nil || len(value) > maxMaskedBytes {
+		return audit.Redacted
+	}
+	if shown := a.masker.HideMetadata(name, value).Shown; shown != value {
+		return url.QueryEscape(shown)
+	}
+	return encoded
 }
 
 // appendEscaped appends client-supplied text. It escapes quotes, backslashes and all bytes that are

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"regexp"
 	"strings"
 	"testing"
@@ -66,7 +67,7 @@ func TestAccessLogLine(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			var out bytes.Buffer
-			log := middleware.NewAccessLog(&out)
+			log := middleware.NewAccessLog(&out, nil)
 			r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/x", http.NoBody)
 			r.URL.Path, r.URL.RawQuery, _ = strings.Cut(tt.target, "?")
 			r.RemoteAddr, r.Header = "127.0.0.1:1234", tt.header
@@ -79,9 +80,23 @@ func TestAccessLogLine(t *testing.T) {
 	}
 }
 
+func TestAccessLogMasksMetadata(t *testing.T) {
+	const metadata = `{"zone":"east","user.password":"Lamp17"}`
+	for _, query := range []url.Values{{"metadata": {metadata}}, {"beat": {`{"metadata":` + metadata + `}`}}} {
+		var out bytes.Buffer
+		log := middleware.NewAccessLog(&out, nil)
+		h := log.Wrap(http.NotFoundHandler(), func(string, string) []string { return []string{"metadata", "beat"} })
+		h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodPut, "/x?"+query.Encode(), http.NoBody))
+		log.Flush()
+		if got := out.String(); strings.Contains(got, "Lamp17") || !strings.Contains(got, "east") {
+			t.Errorf("logged %q, want the metadata without its secret", got)
+		}
+	}
+}
+
 func TestAccessLogHijackedConnection(t *testing.T) {
 	var out bytes.Buffer
-	log := middleware.NewAccessLog(&out)
+	log := middleware.NewAccessLog(&out, nil)
 	logged := make(chan struct{}) // The server does not wait for hijacked requests.
 	h := log.Wrap(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		conn, _, err := http.NewResponseController(w).Hijack()
@@ -134,7 +149,7 @@ func (d *fullDisk) Write(p []byte) (int, error) {
 func TestAccessLogFlushInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := make(chanWriter)
-		log := middleware.NewAccessLog(out)
+		log := middleware.NewAccessLog(out, nil)
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- log.Run(ctx) }()
@@ -153,7 +168,7 @@ func TestAccessLogFlushInterval(t *testing.T) {
 
 func TestAccessLogIsBounded(t *testing.T) {
 	out := &fullDisk{full: true}
-	log := middleware.NewAccessLog(out)
+	log := middleware.NewAccessLog(out, nil)
 	h := log.Wrap(http.NotFoundHandler(), middleware.SafeParamsOf("", nil))
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/x?"+strings.Repeat("a", 1000), http.NoBody)
 	for range 2000 {
@@ -168,7 +183,7 @@ func TestAccessLogIsBounded(t *testing.T) {
 }
 
 func BenchmarkAccessLog(b *testing.B) {
-	log := middleware.NewAccessLog(&bytes.Buffer{})
+	log := middleware.NewAccessLog(&bytes.Buffer{}, nil)
 	h := log.Wrap(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), middleware.SafeParamsOf("", nil))
 	w := httptest.NewRecorder()
 	r := httptest.NewRequestWithContext(b.Context(), http.MethodGet, "/nacos/v1/ns/instance/list?serviceName=a&namespaceId=public", http.NoBody)

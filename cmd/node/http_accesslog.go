@@ -23,7 +23,7 @@ func (n *Node) openAccessLog() error {
 	if err != nil {
 		return err
 	}
-	n.accessLog = middleware.NewAccessLog(f)
+	n.accessLog = middleware.NewAccessLog(f, n.masker)
 	n.env.loops = append(n.env.loops, n.accessLog.Run)
 	n.env.closers = append(n.env.closers, func() error {
 		n.accessLog.Flush() // includes requests that completed during shutdown

@@ -21,6 +21,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/system"
 	"github.com/pharos-registry/pharos/controller/traffic"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/console/lists"
 	"github.com/pharos-registry/pharos/service/console/preference"
 	"github.com/pharos-registry/pharos/service/console/replace"
@@ -91,10 +92,10 @@ func (n *Node) routes() [][]middleware.Route {
 
 func (n *Node) accountRoutes() [][]middleware.Route {
 	d := accounts.Deps{
-		Auth: n.auth.service, Guard: n.auth.guard, Audit: n.auth.audit, Masker: n.masker, Namespaces: n.operations.namespaces,
+		Auth: n.auth.service, Guard: n.auth.guard, Audit: n.auth.audit, Namespaces: n.operations.namespaces,
 		Preferences: preference.New(n.store.mainDB, n.store.writer(n.store.mainDB)), Peers: n.cluster.allNodes,
 		Events: n.operations.monitor.Events, ContextPath: n.env.settings.Server.ContextPath, SetUp: n.auth.canCreateAdmin,
-		SafeParams: func(method, path string) []string { return n.api.SafeParams(method, path) },
+		Redact: func(r *audit.Record) { n.api.RedactRecord(r) },
 	}
 	return [][]middleware.Route{
 		accounts.Routes(d),

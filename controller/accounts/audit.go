@@ -21,22 +21,6 @@ type auditHandlers struct {
 	records *peers.Query[audit.Query, []audit.Record] // set only for the console's routes
 }
 
-// redact hides the parameters that the record's route does not declare safe, and the secrets in
-// metadata. Records written by earlier releases may contain both.
-func (h *auditHandlers) redact(r *audit.Record) {
-	var safe []string
-	if h.SafeParams != nil {
-		safe = h.SafeParams(r.Method, r.Path)
-	}
-	r.Redact(safe)
-	for name, value := range r.Params {
-		r.Params[name] = h.Masker.HideMetadata(name, value).Shown
-	}
-	for _, value := range []*string{&r.Before, &r.After, &r.Error} {
-		*value = h.Masker.HideMetadata("", *value).Shown
-	}
-}
-
 // The default and maximum number of audit records in a response.
 const (
 	defaultAuditLimit = 100
@@ -49,7 +33,7 @@ func (h *auditHandlers) list(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := h.Audit.Find(query, h.redact)
+	found, err := h.Audit.Find(query, h.Redact)
 	if err != nil {
 		return nil, service.Wrap(service.Internal, err, "failed to read the audit log")
 	}
@@ -153,7 +137,7 @@ const queryAudit = "audit"
 // localRecords returns this node's matching audit records, redacted, for a peer's query.
 func (h *auditHandlers) localRecords(query audit.Query) []audit.Record {
 	query.Limit = min(max(query.Limit, 1), maxAuditLimit+maxSameTime)
-	found, _ := h.Audit.Find(query, h.redact) // read errors are not reported to peers
+	found, _ := h.Audit.Find(query, h.Redact) // read errors are not reported to peers
 	return found
 }
 
@@ -174,7 +158,7 @@ func (h *auditHandlers) listFromAllNodes(q *middleware.Request) (any, error) {
 	if !cursor.at.IsZero() {
 		query.To, query.Limit = cursor.at, query.Limit+cursor.returned
 	}
-	found, err := h.Audit.Find(query, h.redact)
+	found, err := h.Audit.Find(query, h.Redact)
 	others, nodes := h.records.Others(q.Context(), query) // this node's records were read above, with their error
 	found = audit.Newest(append(found, peers.Concat(others)...), query.Limit)
 	page := found[min(len(found), cursor.returned):]

@@ -11,7 +11,6 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/console/preference"
 	"github.com/pharos-registry/pharos/service/namespace"
@@ -22,7 +21,6 @@ type Deps struct {
 	Auth        *auth.Service
 	Guard       *middleware.Guard
 	Audit       *audit.Log
-	Masker      *mask.Masker
 	Namespaces  *namespace.Service
 	Preferences *preference.Service
 	Peers       *peers.Nodes
@@ -30,7 +28,7 @@ type Deps struct {
 
 	ContextPath string                         // "/nacos", or "" for the root
 	SetUp       func(*middleware.Request) bool // reports whether the caller may create the first administrator; see auth.SetupState
-	SafeParams  middleware.SafeParams          // used to redact audit records; nil hides all parameters
+	Redact      func(*audit.Record)            // removes secrets from an audit record that was read
 }
 
 // Access rules for the routes. Writes are marked Closed, so they require a login in every mode.
