@@ -118,7 +118,8 @@ func (t *txn) withNotes(rows []historyRow, insert func() error) error {
 		var nid int64
 		var k ConfigKey
 		err := r.Scan(&nid, stringScanner{&k.DataID}, stringScanner{&k.Group}, stringScanner{&k.Tenant})
-		if k.Tenant = t.layout.namespaceOf(k.Tenant); len(pending[k]) > 0 {
+		k.Tenant = t.layout.namespaceOf(k.Tenant)
+		if len(pending[k]) > 0 {
 			notes[nid], pending[k] = pending[k][0], pending[k][1:]
 		}
 		return err

@@ -79,7 +79,8 @@ func (r *resolver) Resolve(ctx context.Context, k config.Key, step *config.Step,
 		r.written.Tenant, r.isApplied = k.Tenant, r.s.isApplied(k.Tenant)
 	}
 	r.written.Configs = append(r.written.Configs, Version{k.Group, k.DataID, digest})
-	if c.last = r.s.records.Read(recordKey(k)).Value; r.isApplied && !r.options.Force {
+	c.last = r.s.records.Read(recordKey(k)).Value
+	if r.isApplied && !r.options.Force {
 		r.conflicts.add(ctx, r.s, &c, r.s.conflictingKeys(&c))
 	}
 	return nil

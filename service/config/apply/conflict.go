@@ -103,7 +103,8 @@ func (s *Service) keepsText(c *comparison, recorded map[string]bool, hidden stri
 func containsLines(text, part string) bool {
 	rest := strings.Split(text, "\n")
 	for line := range strings.Lines(part) {
-		if line = strings.TrimSpace(line); line == "" {
+		line = strings.TrimSpace(line)
+		if line == "" {
 			continue
 		}
 		i := slices.IndexFunc(rest, func(other string) bool { return strings.TrimSpace(other) == line })
