@@ -3,7 +3,9 @@ package service
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
 )
 
@@ -14,6 +16,29 @@ type Preview struct {
 	NamespaceName    string   `json:"namespaceName,omitempty"` // the display name, if it differs from the ID
 	RequiresApproval bool     `json:"requiresApproval"`        // the write must be submitted as a change request
 	Effects          []Effect `json:"effects"`                 // empty if the write would change nothing
+
+	// EarlierSecrets lists the secrets for which a restore or an undo needs a choice, even if the request has one.
+	EarlierSecrets []EarlierSecrets `json:"earlierSecrets,omitempty"`
+}
+
+// EarlierSecrets names the secrets of one config whose earlier values differ from the current ones.
+type EarlierSecrets struct {
+	Subject
+
+	Part           string   `json:"part,omitempty"` // the name of a rollout
+	Keys           []string `json:"keys"`
+	AccountChanges bool     `json:"accountChanges,omitempty"` // the address or user beside a secret changes too
+	CannotKeep     bool     `json:"cannotKeep,omitempty"`     // the earlier content has no matching place for a current secret
+}
+
+// String returns the name of the config and its first keys.
+func (e *EarlierSecrets) String() string {
+	const maxKeys = 10
+	keys := strings.Join(e.Keys[:min(len(e.Keys), maxKeys)], ", ")
+	if len(e.Keys) > maxKeys {
+		keys += fmt.Sprintf(" and %d more", len(e.Keys)-maxKeys)
+	}
+	return strings.TrimSpace(e.Group+"/"+e.Name+" "+e.Part) + " (" + keys + ")"
 }
 
 // Effect is the change to one subject, as its clients would see it.
@@ -99,6 +124,7 @@ type DryRun struct {
 	mu      sync.Mutex
 	effects []Effect
 	secrets []string
+	earlier []EarlierSecrets
 }
 
 // ErrDryRun is the cause of the error with which the shared writer rejects a write in a dry run.
@@ -130,6 +156,20 @@ func (d *DryRun) Effects() []Effect {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Clone(d.effects)
+}
+
+// AddEarlierSecrets records secrets for [Preview.EarlierSecrets].
+func (d *DryRun) AddEarlierSecrets(all []EarlierSecrets) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.earlier = append(d.earlier, all...)
+}
+
+// EarlierSecrets returns the recorded secrets in order.
+func (d *DryRun) EarlierSecrets() []EarlierSecrets {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.earlier)
 }
 
 // Conceal marks two values for masking, because the write replaces the secret oldValue by newValue.

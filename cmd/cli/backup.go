@@ -43,7 +43,7 @@ func backupCommands() []*Command {
 		{Name: "backup show", Args: "[NAME]", Summary: "Show a namespace or config as it was in a backup or at an earlier time", Flags: past, Run: showRestorePoint},
 		{
 			Name: "backup restore", Args: "[NAME]", Summary: "Restore a namespace, config or service from a backup", Run: restoreBackup,
-			Flags: combineFlags(past, yesFlag, changeRequestFlags, func(f *flag.FlagSet) {
+			Flags: combineFlags(past, yesFlag, changeRequestFlags, earlierSecretsFlags, func(f *flag.FlagSet) {
 				f.Bool("prune", false, "also delete items that were created after the restore point, except Dubbo metadata and MCP servers")
 				f.Bool("dry-run", false, "print the changes without restoring; exit code 7 if there are changes")
 			}),
@@ -233,7 +233,11 @@ func restoreBackup(ctx context.Context, c *Call) error {
 func confirmRestore(ctx context.Context, c *Call, write writeFunc) error {
 	p, err := optionalPreview(ctx, c, write)
 	if err = cmp.Or(err, appendPreview(c, p)); err != nil || Flag[bool](c, "dry-run") {
+		noteEarlierSecrets(c, p)
 		return cmp.Or(err, ErrFindings)
+	}
+	if err := checkEarlierSecrets(c, p); err != nil {
+		return err
 	}
 	if err := promptToConfirm(ctx, c, "Restore these items in namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
 		return err

@@ -32,7 +32,10 @@ func changeCommands() []*Command {
 				f.String("by", "", "show only changes made by the user or token with this `name`")
 			}),
 		},
-		{Name: "changes undo", Args: "ID...", Summary: "Undo changes by ID; fails if they conflict with later changes", Run: undoChanges, Flags: combineFlags(changeRequestFlags, dryRunFlag, yesFlag, forceAccessFlag)},
+		{
+			Name: "changes undo", Args: "ID...", Summary: "Undo changes by ID; fails if they conflict with later changes", Run: undoChanges,
+			Flags: combineFlags(changeRequestFlags, dryRunFlag, yesFlag, forceAccessFlag, earlierSecretsFlags),
+		},
 	}
 }
 
@@ -156,10 +159,10 @@ func confirmUndo(ctx context.Context, c *Call, write writeFunc) (*service.Previe
 	if _, terminal := stdinTerminal(c); !terminal || c.isOn("yes") || c.isOn("propose") {
 		p, err := optionalPreview(ctx, c, write)
 		noteWarnings(c, p)
-		return p, err
+		return p, cmp.Or(err, checkEarlierSecrets(c, p))
 	}
 	p, err := fetchPreview(c, write)
-	if err != nil {
+	if err = cmp.Or(err, checkEarlierSecrets(c, p)); err != nil {
 		return p, err
 	}
 	var deleted int64

@@ -11,7 +11,7 @@ func commands() []*Command {
 		profileCommands(),
 		completionCommands(),
 		configCommands(),
-		[]*Command{replaceCommand(), copyCommand()},
+		[]*Command{setSecretCommand(), replaceCommand(), copyCommand()},
 		changeCommands(),
 		changeRequestCommands(),
 		serviceCommands(),

@@ -33,7 +33,7 @@ func (cmd *Command) runWithChecks(ctx context.Context, c *Call) error {
 	if cmd.Offline {
 		return cmd.Run(ctx, c)
 	}
-	if err := extractGroup(c, cmd.Name); err != nil {
+	if err := cmp.Or(checkSecretsFlags(c), extractGroup(c, cmd.Name)); err != nil {
 		return err
 	}
 	if err := warnOfDisplayNames(ctx, c, namespaceInputs(c)...); err != nil {
@@ -53,7 +53,7 @@ func (cmd *Command) runWithChecks(ctx context.Context, c *Call) error {
 // isDestructive reports whether a command can delete or overwrite data, revoke access, or stop
 // traffic.
 func (cmd *Command) isDestructive() bool {
-	return slices.Contains(strings.Fields("delete set import password rotate revoke assign unassign logout reject withdraw lift undo rollback promote pause end "+
+	return slices.Contains(strings.Fields("delete set set-secret import password rotate revoke assign unassign logout reject withdraw lift undo rollback promote pause end "+
 		"disable weight drain silence unsilence mirror migrate replicate repair replace copy api"), cmd.verb())
 }
 
@@ -90,7 +90,7 @@ func extractGroup(c *Call, command string) error {
 	prefix := "" // the text that precedes GROUP/NAME in the argument
 	switch command {
 	case "config list", "config get", "config set", "config edit", "config diff", "config compare", "config watch", "config history", "config restore",
-		"config copy", "config listeners", "config repair", "rule get", "rule set", "rule edit", "rule diff", "rule delete", "rule watch", "change-request submit", "explain config", "backup show":
+		"config set-secret", "config copy", "config listeners", "config repair", "rule get", "rule set", "rule edit", "rule diff", "rule delete", "rule watch", "change-request submit", "explain config", "backup show":
 		// The argument of these commands always names a config.
 	default:
 		// The argument of a rollout command names a config only if it starts with configPrefix.

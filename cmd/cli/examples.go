@@ -34,8 +34,9 @@ var examples = map[string]string{
 	"config history": "pharos config history app.yaml\npharos config history app.yaml --diff --limit 3",
 	"config restore": "pharos config restore app.yaml --note 'The new limit was too low' --dry-run\npharos config restore app.yaml 12 --dry-run\npharos config restore -n prod --at 90m --dry-run  # all configs",
 
-	"config replace": "pharos config replace --old db1.example.com --new db2.example.com -A --dry-run\npharos config replace 'shop/*' --key spring.datasource.password --new-file password.txt -n prod --dry-run",
-	"config copy":    "pharos config copy app.yaml pool.size 'feature.*' --from-namespace stage -n prod --dry-run\npharos config copy app-prod.yaml pool --from app-dev.yaml --dry-run",
+	"config set-secret": "pharos config set-secret app.yaml spring.datasource.password -n prod --dry-run < password.txt\npharos config set-secret SEATA_GROUP/store.db.password --dry-run < password.txt",
+	"config replace":    "pharos config replace --old db1.example.com --new db2.example.com -A --dry-run\npharos config replace 'shop/*' --key spring.datasource.password --new-file password.txt -n prod --dry-run",
+	"config copy":       "pharos config copy app.yaml pool.size 'feature.*' --from-namespace stage -n prod --dry-run\npharos config copy app-prod.yaml pool --from app-dev.yaml --dry-run",
 
 	"config repair":    "pharos config repair app.yaml -n prod",
 	"config search":    "pharos config search db.example.com -A",

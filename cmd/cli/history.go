@@ -12,6 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config/mask"
 )
 
 func limitFlag(f *flag.FlagSet) {
@@ -165,7 +166,7 @@ func suggestRolloutUndo(ctx context.Context, c *Call) {
 }
 
 func restoreFlags(f *flag.FlagSet) {
-	combineFlags(yesFlag, changeRequestFlags, atFlag)(f)
+	combineFlags(yesFlag, changeRequestFlags, atFlag, earlierSecretsFlags)(f)
 	f.Bool("prune", false, "with --at, also delete configs that were created since then")
 	f.Bool("dry-run", false, "preview the restore without applying it; exit code 7 if there are changes")
 }
@@ -226,10 +227,24 @@ func restoreVersion(ctx context.Context, c *Call) error {
 		return Exitf(ExitConflict, "nothing was written, because the last change already restored earlier content, and version %s would reverse it; "+
 			`to restore this or an older version, find it with "pharos config history %s" and add VERSION`, v.Name, sameTarget(c))
 	}
-	if content == current.Content && (p == nil || !isInteractiveReview(c)) { // a printed preview includes this note
+	if err := checkEarlierSecrets(c, p); err != nil {
+		return err
+	}
+	if p != nil && len(p.EarlierSecrets) > 0 && c.isOn("keep-secrets") { // the result is not the content of the version
+		if !hasEffects(p) {
+			return c.reportSuccess(nil, "No changes.")
+		}
+		content = strings.ReplaceAll(*cmp.Or(p.Effects[0].After, &content), mask.NewToken, mask.Token)
+	}
+	return confirmVersion(ctx, c, &v, p, current.Content, content, write)
+}
+
+// confirmVersion shows the change from current to content, prompts for confirmation, and restores v.
+func confirmVersion(ctx context.Context, c *Call, v *client.Version, p *service.Preview, current, content string, write writeFunc) error {
+	if content == current && (p == nil || !isInteractiveReview(c)) { // a printed preview includes this note
 		c.Notef(hiddenSecretsNote)
 	}
-	diff, err := maskedDiff(ctx, c, pathOf(v.ConfigKey), current.Content, content)
+	diff, err := maskedDiff(ctx, c, pathOf(v.ConfigKey), current, content)
 	if err != nil {
 		return err
 	}

@@ -158,7 +158,10 @@ func consentFlags(f *flag.FlagSet) {
 }
 
 func writeOptions(c *Call) client.Consent {
-	return client.Consent{Confirm: flagOrZero[string](c, "confirm"), Note: flagOrZero[string](c, "note"), Propose: c.isOn("propose"), Unchecked: skipsValidation(c)}
+	return client.Consent{
+		Confirm: flagOrZero[string](c, "confirm"), Note: flagOrZero[string](c, "note"), Propose: c.isOn("propose"), Unchecked: skipsValidation(c),
+		Secrets: string(secretsChoice(c)),
+	}
 }
 
 func skipCheckFlag(f *flag.FlagSet) {

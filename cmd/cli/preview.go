@@ -88,6 +88,7 @@ func runDryRun(c *Call, write writeFunc) error {
 func reportPreview(c *Call, p *service.Preview) error {
 	c.Notef(dryRunNote)
 	noteStages(c, p.Effects)
+	noteEarlierSecrets(c, p)
 	err := c.Print(p, func() error { return c.Printf("%s", formatPreview(c, p)) })
 	if err != nil || len(p.Effects) == 0 || isRolloutCommand(c.command.Name) {
 		return err

@@ -25,7 +25,7 @@ func (cmd *Command) secretsFlag(f *flag.FlagSet) {
 	previews := f.Lookup("dry-run") != nil && slices.Contains([]string{"config", "rollout", "changes", "backup"}, group)
 	compares := slices.Contains([]string{"diff", "edit", "compare"}, cmd.verb()) ||
 		slices.Contains([]string{"config history", "config watch", "change-request get", "change-request approve"}, cmd.Name)
-	if (previews || compares) && cmd.Name != "config replace" { // a replacement lists only keys
+	if (previews || compares) && cmd.Name != "config replace" && cmd.Name != "config set-secret" { // these list only keys
 		f.Bool(secretsFlagName, false, "show secrets instead of masking them, if you may see them")
 	}
 }

@@ -30,6 +30,9 @@ type Consent struct {
 
 	Source *Source // with Track, makes Apply reject changes that replace what a later commit wrote
 
+	// Secrets is "keep" or "restore". A restore or an undo requires it if a secret would get an earlier value.
+	Secrets string
+
 	// DryRun previews the write instead of applying it; the call then returns a *DryRunError. It
 	// takes precedence over Propose.
 	DryRun bool
@@ -38,6 +41,9 @@ type Consent struct {
 func (c Consent) addTo(params url.Values) url.Values {
 	params.Set("confirm", c.Confirm)
 	params.Set("note", c.Note)
+	if c.Secrets != "" {
+		params.Set("secrets", c.Secrets)
+	}
 	if c.DryRun {
 		params.Set(dryRunParam, "true")
 	} else if c.Propose {

@@ -125,3 +125,26 @@ func (c *Client) Protections(ctx context.Context) (map[string]Protection, error)
 	}
 	return byID, err
 }
+
+// Secret is the value of one key of a config, or of the whole config if Key is empty.
+type Secret struct {
+	ConfigKey
+
+	Type       string // the type of a new config; optional
+	Key, Value string
+}
+
+// SecretSet is the result of SetSecret.
+type SecretSet struct {
+	Changed bool // false if the key already had the value
+	Masked  bool // the server recognizes the value as a secret
+}
+
+// SetSecret sets a secret, and creates its key or config if needed.
+func (c *Client) SetSecret(ctx context.Context, x Secret, consent Consent) (SecretSet, error) {
+	params := consent.addTo(x.params())
+	params.Set("type", x.Type)
+	params.Set("key", x.Key)
+	params.Set("secretValue", x.Value)
+	return Do[SecretSet](ctx, c, http.MethodPost, extPath+"/keys/secret", params)
+}

@@ -80,6 +80,7 @@ func (p *configPart) loadConfigs(ctx context.Context, deps *configDeps) error {
 		RetentionDays: set.RetentionDays, HistoryKeep: set.HistoryVersions,
 		SearchQueue: set.SearchQueue, SearchThreads: set.SearchThreads, SearchWait: set.SearchWait,
 		Identity: p.store.mainGenerationID, Pruning: p.store.recordRetention, HistoryStart: deps.tombstones.HistoryStart,
+		CompareSecrets: p.env.inputs.masker.CompareSecrets,
 	})
 	if p.store.mainDB == p.store.embeddedDB && p.cluster.raft != nil {
 		p.env.reloadHooks = append(p.env.reloadHooks, p.service.Load)

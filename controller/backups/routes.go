@@ -45,7 +45,7 @@ type CopyHolder interface {
 type handlers struct{ Deps }
 
 // safeParams are the parameters of this package's routes whose values may be logged.
-const safeParams = "at backup expect items kind name part prune"
+const safeParams = "at backup expect items kind name part prune secrets"
 
 // Routes returns the backup and restore routes. They require permission to manage backups, except
 // that namespace owners may list backups and restore their own namespaces.
@@ -150,7 +150,7 @@ func (h *handlers) listNamespaces(q *middleware.Request) (any, error) {
 func (h *handlers) parseRestoreRequest(q *middleware.Request) (*restore.Request, error) {
 	query, err := h.parseQuery(q)
 	f, in := form.Of(q), []string{query.Tenant}
-	r := restore.Request{Query: query, Prune: f.Flag("prune", false), Expect: q.Params.Get("expect"), By: form.Signed(q)}
+	r := restore.Request{Query: query, Prune: f.Flag("prune", false), Expect: q.Params.Get("expect"), Secrets: f.SecretsChoice(), By: form.Signed(q)}
 	return &r, cmp.Or(err, f.Err, h.Namespaces.Check(q.Context(), form.Consent(q), in, in))
 }
 

@@ -149,7 +149,7 @@ func (a *consoleWriteAPI) restore(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	nid, expect := f.Long("nid"), parseExpect(&f)
+	nid, expect, secrets := f.Long("nid"), parseExpect(&f), f.SecretsChoice()
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -157,7 +157,7 @@ func (a *consoleWriteAPI) restore(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	q.Before = a.Config.MD5(k, "")
-	out, err := a.Config.Restore(form.HistoryContext(q), k, nid, expect, form.Signed(q))
+	out, err := a.Config.Restore(form.HistoryContext(q), k, nid, expect, secrets, form.Signed(q))
 	return a.publishResult(q, k, out, err)
 }
 

@@ -51,7 +51,7 @@ const safeParams = `
 	all appName baseMd5 beta betaIps changeMessage changedAfter choices clone configTags config_tags connections delType desc effect
 	expect expectBetaIps expectGray export exportV2 facets force from grayMatchRuleExp grayName grayPriority grayRuleExp grayType
 	grayVersion guard healthPort id ids import ip kind labels left line Listening-Configs logLevel logName maxAggrCount maxAggrSize maxSize
-	md5 name nid path policy prune query quota right schema search seconds show skipCheck state tag tags targetNamespaceId to track type types
+	md5 name nid path policy prune query quota right schema search seconds secrets show skipCheck state tag tags targetNamespaceId to track type types
 	use user withStore`
 
 // Routes returns the Nacos-compatible config routes.

@@ -46,7 +46,7 @@ func (h *historyHandlers) list(q *middleware.Request) (any, error) {
 
 func (h *historyHandlers) undo(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	u := changes.Undoing{IDs: service.Items(f.FullText("ids")), By: form.Signed(q), Viewer: q.Viewer()}
+	u := changes.Undoing{IDs: service.Items(f.FullText("ids")), By: form.Signed(q), Viewer: q.Viewer(), Secrets: f.SecretsChoice()}
 	ctx := f.AccessContext(q)
 	if f.Err != nil {
 		return nil, f.Err

@@ -37,6 +37,7 @@ func KeyRoutes(keys *replace.Service, spaces *namespace.Service, masker *mask.Ma
 		{Method: post, Path: "/keys/find", Access: read, Do: a.find},
 		{Method: post, Path: "/keys/replace/preview", Access: read, MaxBody: maxBulkBody, Progress: middleware.OnRequest, Do: a.previewReplace},
 		{Method: post, Path: "/keys/replace", Access: write, MaxBody: maxBulkBody, Proposes: true, Action: "replace", Progress: middleware.OnRequest, Do: a.replace},
+		{Method: post, Path: "/keys/secret", Access: middleware.Manage(middleware.Write, middleware.ConfigResource), Proposes: true, Action: "publish", Do: a.setSecret},
 		{Method: get, Path: "/keys/compare", Access: read, Do: a.compare},
 		{Method: post, Path: "/keys/copy/preview", Access: read, MaxBody: maxBulkBody, Do: a.previewCopy},
 		{Method: post, Path: "/keys/copy", Access: write, MaxBody: maxBulkBody, Proposes: true, Action: "copy", Do: a.copyKeys},
@@ -98,6 +99,18 @@ func (h *keyHandlers) replace(q *middleware.Request) (any, error) {
 		q.Params.Set("note", "***") // the note may contain the value, and rejected requests are audited too
 	}
 	return out, err
+}
+
+func (h *keyHandlers) setSecret(q *middleware.Request) (any, error) {
+	f, who := form.Of(q), form.Actor(q, h.masker)
+	x := &replace.Secret{Config: f.ConfigKeyV3(), Type: f.Text("type"), Key: strings.TrimSpace(f.Text("key")), Value: f.Declared("secretValue", "String")}
+	if x.In(who.By.Note) {
+		defer q.Params.Set("note", "***") // rejected requests are audited too
+	}
+	if err := cmp.Or(f.Err, h.checkConfirmation(q)); err != nil {
+		return nil, err
+	}
+	return h.keys.SetSecret(q.Context(), who, x)
 }
 
 func parseKeyCopy(q *middleware.Request, f *form.Form) *replace.Transfer {

@@ -59,7 +59,7 @@ type pageHandlers struct{ Deps }
 const safeParams = `
 	account action addTags all app appName changedAfter client cluster clusterName denied desc enabled epoch force from health healthy host id ids
 	instance instances ip items key keys kind kinds match metadata name namespaces node outdated policy port prefer query range removeTags reset
-	selection sender seq series setAppName setDesc setTags setType sourceDataId sourceGroupName sourceMd5 sourceNamespaceId state
+	secrets selection sender seq series setAppName setDesc setTags setType sourceDataId sourceGroupName sourceMd5 sourceNamespaceId state
 	tags targetMd5 targetNamespaceId to topics type user value wait weight without`
 
 // Routes returns the routes for the overview, search, events and code samples.

@@ -39,7 +39,7 @@ func TestContentBeforeTheOldestUpdateIsAVersion(t *testing.T) {
 	kinds, created := listKinds(t, s, 10)
 	servicetest.Equal(t, "complete history", kinds, []string{"publish", "create"})
 	nid, _ := strconv.ParseInt(created.NID, 10, 64)
-	_, err = s.Restore(ctx, app, -nid, config.ExpectAny, config.Author{})
+	_, err = s.Restore(ctx, app, -nid, config.ExpectAny, config.SecretsUndecided, config.Author{})
 	servicetest.Refused(t, "the version before the creation", err, service.NotFound)
 
 	_, err = db.Apply(ctx, persistence.PurgeHistory{Before: time.Now().Add(time.Hour), Limit: 100})
@@ -57,7 +57,7 @@ func TestContentBeforeTheOldestUpdateIsAVersion(t *testing.T) {
 	text, err := s.Release(ctx, app, nid)
 	servicetest.Must(t, err)
 	servicetest.Equal(t, "content", text.Content, "a")
-	_, err = s.Restore(ctx, app, nid, config.ExpectAny, config.Author{})
+	_, err = s.Restore(ctx, app, nid, config.ExpectAny, config.SecretsUndecided, config.Author{})
 	servicetest.Must(t, err)
 	servicetest.Equal(t, "restored", s.MD5(app, ""), md5A)
 }

@@ -43,13 +43,13 @@ func TestUndoneRollbackKeepsLaterPublishes(t *testing.T) {
 				}
 				publish(t, s, p)
 			}
-			err := s.Revert(t.Context(), app.Tenant, rollback, config.Author{})
+			err := s.Revert(t.Context(), app.Tenant, rollback, s.NewSecretGuard(config.SecretsUndecided), config.Author{})
 			if want == conflict {
 				st.Equal(t, "conflict and rollout", []any{service.Is(err, service.Conflict), s.MD5(app, "beta")}, []any{true, ""})
 				return
 			}
 			st.Must(t, err)
-			st.Must(t, s.Revert(t.Context(), app.Tenant, rollback, config.Author{}))
+			st.Must(t, s.Revert(t.Context(), app.Tenant, rollback, s.NewSecretGuard(config.SecretsUndecided), config.Author{}))
 			_, err = s.Promote(t.Context(), app, "beta", "", config.ExpectAny, config.Author{})
 			st.Must(t, err)
 			got, err := s.Detail(t.Context(), app)

@@ -94,7 +94,7 @@ func TestReleases(t *testing.T) {
 	}
 
 	servicetest.Must(t, s.RemoveExpecting(ctx, app, config.ExpectAny, config.Author{}))
-	restored, err := s.Restore(ctx, app, 2, config.ExpectAbsent, config.Author{})
+	restored, err := s.Restore(ctx, app, 2, config.ExpectAbsent, config.SecretsUndecided, config.Author{})
 	servicetest.Must(t, err)
 	servicetest.Equal(t, "restored", []string{restored.MD5, s.Copy(app, "").Type}, []string{md5B, "yaml"})
 }

@@ -212,8 +212,8 @@ func lastPlanned(ctx context.Context, t versionRef) persistence.Op {
 
 // Revert undoes a change. It keeps later changes to other lines, to attributes and to a rollout's
 // target, and writes nothing if the change is already undone. If a later change conflicts, it
-// returns service.Conflict.
-func (s *Service) Revert(ctx context.Context, tenant string, m Made, author Author) error {
+// returns service.Conflict. ctx must plan a change set, which the caller applies only if guard has no error.
+func (s *Service) Revert(ctx context.Context, tenant string, m Made, guard *SecretGuard, author Author) error {
 	t := versionRef{m.key(tenant), m.Gray}
 	now, err := s.plannedState(ctx, t)
 	if err != nil {
@@ -242,7 +242,7 @@ func (s *Service) Revert(ctx context.Context, tenant string, m Made, author Auth
 	case now == nil:
 		return revertConflict(t, "it was deleted", merge.Content{}, next.content)
 	default:
-		if next, err = s.revertedState(ctx, h, m, now); err != nil || next.equal(now) {
+		if next, err = s.revertedState(ctx, h, m, now, guard); err != nil || next.equal(now) {
 			return err
 		}
 	}
@@ -289,7 +289,7 @@ func (s *Service) stateAfter(ctx context.Context, h *HistoryRow, t versionRef) (
 }
 
 // revertedState returns the state that results from undoing the update h on the state current.
-func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, current *versionState) (*versionState, error) {
+func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, current *versionState, guard *SecretGuard) (*versionState, error) {
 	t := versionRef{h.ConfigKey, m.Gray}
 	after, err := s.stateAfter(ctx, h, t)
 	if after == nil || err != nil {
@@ -324,6 +324,7 @@ func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, curr
 			return nil, err
 		}
 	}
+	next.content = guard.resolve(t, kind, current.content, next.content, guard.compare(t.key, kind, after.content, before.content).Changes)
 	if next.content != before.content && next.content != current.content {
 		err = s.CheckNamed(t.key, next.content.Text) // merged content can exceed the size limit
 	}

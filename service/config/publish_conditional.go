@@ -207,7 +207,7 @@ func (s *Service) Promote(ctx context.Context, k Key, name, canaryMD5, expect st
 
 // Restore publishes the content of the version nid as the main version. expect is the required
 // state of the main version: an MD5, ExpectAbsent or ExpectAny.
-func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, author Author) (*Published, error) {
+func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, secrets SecretsChoice, author Author) (*Published, error) {
 	h, baseline, err := s.versionRow(ctx, k, nid)
 	if err != nil {
 		return nil, err
@@ -228,6 +228,9 @@ func (s *Service) Restore(ctx context.Context, k Key, nid int64, expect string, 
 		p.Use = n.Use
 		p.Effect = n.Effect
 		p.Schema = n.Schema
+	}
+	if expect, err = s.keepSecrets(ctx, &p, expect, secrets); err != nil {
+		return nil, err
 	}
 	return s.PublishExpecting(ctx, p, expect)
 }

@@ -37,6 +37,9 @@ type Options struct {
 	// it is nil, all changes pass.
 	Gate Permit
 
+	// CompareSecrets finds the secrets that a restore or an undo would replace. If it is nil, no config has secrets.
+	CompareSecrets SecretComparer
+
 	// Places resolves the labels and zones of rollouts; FollowPlaces keeps them up to date.
 	Places Places
 

@@ -108,7 +108,7 @@ func undo(t *testing.T, configs *config.Service, r Result) []Result {
 	_, change, err := configs.MadeBy(ctx, history.Items[1].NID)
 	st.Must(t, err)
 	set := configs.NewSet("undo", k.Tenant, config.Author{})
-	if err = configs.Revert(set.Plan(ctx), k.Tenant, change, config.Author{}); service.Is(err, service.Conflict) {
+	if err = configs.Revert(set.Plan(ctx), k.Tenant, change, configs.NewSecretGuard(config.SecretsRestore), config.Author{}); service.Is(err, service.Conflict) {
 		return nil
 	}
 	st.Must(t, err)

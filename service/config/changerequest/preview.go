@@ -48,6 +48,7 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 		return nil, err
 	}
 	p := s.buildPreview(actor, action, namespace, all, run.Secrets())
+	p.EarlierSecrets = run.EarlierSecrets()
 	s.addRolloutWarnings(ctx, actor, p, all)
 	s.addLeftoverWarnings(ctx, actor, action, p, all)
 	others := mergeGuardEffects(p, run.Effects())

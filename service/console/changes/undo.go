@@ -25,6 +25,8 @@ type Undoing struct {
 	IDs    []string
 	By     config.Author // the author of the reverting writes
 	Viewer auth.Viewer
+	// Secrets is needed only for a secret that the undone changes did not set.
+	Secrets config.SecretsChoice
 	// May authorizes a write. It returns an error if the caller lacks write permission on the
 	// resource, or if the namespace's protection policy denies the write.
 	May func(auth.Resource) error

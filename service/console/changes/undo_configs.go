@@ -42,11 +42,11 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 		made[i] = c.made
 	}
 	ctx = s.o.Config.ReadAheadForRevert(ctx, set.Tenant, made)
-	job := config.JobOf(ctx)
+	job, guard := config.JobOf(ctx), s.o.Config.NewSecretGuard(u.Secrets)
 	job.Expect(len(changes))
 	for _, c := range changes {
 		job.CountChecked()
-		err := s.o.Config.Revert(set.Plan(ctx), c.subject.configKey().Tenant, c.made, u.By)
+		err := s.o.Config.Revert(set.Plan(ctx), c.subject.configKey().Tenant, c.made, guard, u.By)
 		if conflict, ok := errors.AsType[*merge.ConflictError](err); ok {
 			return nil, s.conflictError(c.subject, conflict)
 		}
@@ -56,6 +56,9 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 		if err != nil {
 			return nil, err
 		}
+	}
+	if err := guard.Err(ctx); err != nil {
+		return nil, err
 	}
 	ids := make([]string, len(u.IDs))
 	for i, id := range u.IDs {

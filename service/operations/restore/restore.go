@@ -30,6 +30,8 @@ type Request struct {
 	Prune  bool          // also delete items that were added later; see Entry.SelfPublished
 	Expect string        // Digest of the View that the user previewed; empty skips the check
 	By     config.Author // the author of the restore
+
+	Secrets config.SecretsChoice
 }
 
 // Restored is the result of a restore.
@@ -82,7 +84,7 @@ func (s *Service) restore(ctx context.Context, r *Request, chosen []Key) (Restor
 	if err != nil || len(p.Steps) == 0 {
 		return Restored{Skipped: append([]string{}, skipped...)}, err
 	}
-	set, conflicts, err := s.buildChangeSet(ctx, p, r.By)
+	set, conflicts, err := s.buildChangeSet(ctx, p, r.Secrets, r.By)
 	if err != nil {
 		return Restored{}, err
 	}
@@ -166,19 +168,19 @@ func (s *Service) resumeLegacyPlan(ctx context.Context, body []byte) (*config.Se
 		return nil, err
 	}
 	p.Steps = slices.DeleteFunc(p.Steps, func(st step) bool { return now[st.Key].digest != st.From })
-	set, _, err := s.buildChangeSet(ctx, &p, config.Author{})
+	set, _, err := s.buildChangeSet(ctx, &p, config.SecretsRestore, config.Author{})
 	return set, err
 }
 
 // buildChangeSet converts a plan to a change set. It also describes the steps that were skipped
 // because another request modified their item.
-func (s *Service) buildChangeSet(ctx context.Context, p *restorePlan, author config.Author) (set *config.Set, conflicts []string, _ error) {
+func (s *Service) buildChangeSet(ctx context.Context, p *restorePlan, secrets config.SecretsChoice, author config.Author) (set *config.Set, conflicts []string, _ error) {
 	set = s.o.Config.NewSet("restore", p.Tenant, author)
 	set.Lock = config.WholeNamespace
 	rest := restorePlan{Tenant: p.Tenant} // the non-config steps, which the finisher applies
 	descriptions := []string{}
 	ctx = s.o.Config.ReadAhead(ctx, p.configKeys())
-	job := config.JobOf(ctx)
+	job, guard := config.JobOf(ctx), s.o.Config.NewSecretGuard(secrets)
 	job.Expect(len(p.Steps))
 	for _, st := range p.Steps {
 		job.CountChecked()
@@ -192,6 +194,9 @@ func (s *Service) buildChangeSet(ctx context.Context, p *restorePlan, author con
 		}
 		op, err := persistence.Unmarshal(st.Op)
 		if err == nil {
+			op, err = guard.ResolveOp(ctx, op)
+		}
+		if err == nil {
 			_, err = config.GatedWriter(s.o.Config)(set.Plan(ctx), op)
 		}
 		if _, refused := errors.AsType[persistence.Refusal](err); refused {
@@ -200,8 +205,8 @@ func (s *Service) buildChangeSet(ctx context.Context, p *restorePlan, author con
 			return nil, nil, err
 		}
 	}
-	if len(rest.Steps) == 0 {
-		return set, conflicts, nil
+	if err := guard.Err(ctx); err != nil || len(rest.Steps) == 0 {
+		return set, conflicts, err
 	}
 	return set, conflicts, set.Add(extraKind, rest, descriptions...)
 }
