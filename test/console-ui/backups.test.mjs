@@ -67,6 +67,43 @@ test('the backup and restore pages are translated into Chinese, accessible, and 
   await done(page);
 });
 
+test('a restore asks about a rotated password, and preselects keeping it unless its user changes too', { skip }, async () => {
+  const stored = async (dataId) => (await fetch(`${on.server.local}v1/cs/configs?dataId=${dataId}&group=G`)).text();
+  for (const [dataId, user] of [['kept.yaml', 'app'], ['moved.yaml', 'other']]) {
+    await publish(dataId, 'user: app\npassword: leaked-17\npool: 5');
+    await publish(dataId, `user: ${user}\npassword: rotated-18\npool: 0`);
+  }
+  const page = await enter('/ns/public/configs/G/kept.yaml?tab=history');
+  const dialog = page.getByRole('dialog');
+  const question = dialog.getByRole('group', { name: 'These secrets have changed since' });
+  const open = async () => {
+    await page.getByRole('button', { name: /Created/ }).click();
+    await page.getByRole('button', { name: 'Restore this version' }).click();
+    await question.getByText('password', { exact: true }).waitFor();
+    assert.doesNotMatch(await dialog.innerText(), /leaked|rotated/);
+  };
+  const confirm = async () => {
+    await dialog.getByRole('button', { name: /^Restore/ }).click();
+    await page.getByText(/Restored the version from/).waitFor();
+  };
+  await open();
+  assert.ok(await question.getByRole('radio', { name: 'Keep the current secrets' }).isChecked());
+  await confirm();
+  assert.equal(await stored('kept.yaml'), 'user: app\npassword: rotated-18\npool: 5');
+
+  await visit(page, at('/ns/public/configs/G/moved.yaml?tab=history'));
+  await open();
+  await question.getByText('The address or user changes too').waitFor();
+  assert.equal(await question.getByRole('radio', { checked: true }).count(), 0);
+  assert.ok(await dialog.getByRole('button', { name: /^Restore/ }).isDisabled());
+  assert.deepEqual(await accessibility(page), []);
+  await page.screenshot({ path: '/tmp/restore-shot.png' });
+  await question.getByRole('radio', { name: 'Restore the earlier secrets' }).check();
+  await confirm();
+  assert.equal(await stored('moved.yaml'), 'user: app\npassword: leaked-17\npool: 5');
+  await done(page);
+});
+
 test('a link to a missing backup says that the backup is missing', { skip }, async () => {
   const page = await enter('/timemachine?backup=gone.zip', { allow: [/^404 GET .*timemachine/] });
   await page.getByText('The backup gone.zip does not exist or has been deleted.').waitFor();

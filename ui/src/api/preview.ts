@@ -66,12 +66,26 @@ export interface Effect {
   warnings?: Warning[];
 }
 
+/** The secrets of one config that a restore or an undo would give an earlier value. */
+export interface EarlierSecrets {
+  namespaceId?: string;
+  groupName?: string;
+  name: string;
+  part?: string;
+  keys: string[];
+  accountChanges?: boolean;
+  cannotKeep?: boolean;
+}
+
+export type SecretsChoice = 'keep' | 'restore';
+
 /** What a write would do, as computed by the server. */
 export interface Preview {
   action: string;
   namespaceId: string;
   requiresApproval: boolean;
   effects: Effect[];
+  earlierSecrets?: EarlierSecrets[];
 }
 
 const senders = { POST: post, PUT: put, DELETE: del };

@@ -1,13 +1,14 @@
 import { useQueries } from '@tanstack/react-query';
-import { useEffect, useRef, type ReactNode } from 'react';
+import { createElement, useEffect, useRef, useState, type ReactNode } from 'react';
 import { ApiError } from '../api/errors';
-import { dryRun, perform, type Preview, type Write } from '../api/preview';
+import { dryRun, perform, type Preview, type SecretsChoice, type Write } from '../api/preview';
 import type { Form } from '../form/form';
 import { useT } from '../i18n';
 import { errorText } from '../i18n/errors';
 import { spreadsFailure } from '../lib/audience';
 import { useDebounced } from '../lib/debounce';
 import { useConsent, type ConsentOptions } from './consent';
+import { defaultChoice, SecretsQuestion } from './earliersecrets';
 import { useFailureGate } from './failure';
 import { useAction, type Action } from './mutate';
 import { hasInvalidSyntax, useSyntaxGate, withEditorCheck } from './syntax';
@@ -23,17 +24,17 @@ export interface Previews {
   acceptance: ReactNode;
   /** The checkbox that accepts sending a failing version to more clients, if the writes do so. */
   override: ReactNode;
+  /** The question about secrets that would get an earlier value, if there are any. The writes must send its answer, secrets. */
+  secretsQuestion: ReactNode;
+  secrets: SecretsChoice | undefined;
   refetch: () => void;
 }
 
-/** Runs writes as dry runs, and again whenever they change. */
-export function usePreviews(writes: Write[]): Previews {
+function useDryRuns(writes: Write[]) {
   const t = useT();
-  const wanted = writes.length ? JSON.stringify(writes) : '';
-  const settled = useDebounced(wanted);
-  const results = useQueries({
+  return useQueries({
     // A preview must not change while the user reads it, so only refetch renews it.
-    queries: (JSON.parse(settled || '[]') as Write[]).map((write) => ({
+    queries: writes.map((write) => ({
       queryKey: ['dry run', write],
       queryFn: async () => withEditorCheck(t, await dryRun(write)),
       staleTime: 'static' as const,
@@ -42,8 +43,24 @@ export function usePreviews(writes: Write[]): Previews {
       networkMode: 'always' as const,
     })),
   });
-  const loading = settled !== wanted || results.some((one) => one.isPending || one.isFetching);
-  const error = loading ? undefined : results.find((one) => one.error)?.error;
+}
+
+/** Runs writes as dry runs, and again whenever they change. */
+export function usePreviews(writes: Write[]): Previews {
+  const t = useT();
+  const wanted = writes.length ? JSON.stringify(writes) : '';
+  const settled = useDebounced(wanted);
+  const asked = JSON.parse(settled || '[]') as Write[];
+  // A dry run without a choice shows the earlier secrets restored, so only keeping them needs a second one.
+  const plain = useDryRuns(asked);
+  const earlier = plain.flatMap((one) => one.data?.earlierSecrets ?? []);
+  const question = JSON.stringify(earlier);
+  const [answer, setAnswer] = useState<{ question: string; choice: SecretsChoice }>(); // an answer applies only to the secrets that it was given for
+  const choice = answer?.question === question ? answer.choice : defaultChoice(earlier);
+  const kept = useDryRuns(choice === 'keep' ? asked.map((write) => ({ ...write, params: { ...write.params, secrets: choice } })) : []);
+  const results = kept.length ? kept : plain;
+  const loading = settled !== wanted || [...plain, ...kept].some((one) => one.isPending || one.isFetching);
+  const error = loading ? undefined : [...plain, ...kept].find((one) => one.error)?.error;
   const shown = useRef<Preview[]>(undefined);
   if (!loading) shown.current = wanted && !error ? results.map((one) => one.data!) : undefined;
   const data = shown.current;
@@ -59,10 +76,12 @@ export function usePreviews(writes: Write[]): Previews {
         ? t.preview.loading
         : data.every((one) => !one.effects.length)
           ? t.preview.nothing
-          : syntax.why || failure.why,
+          : syntax.why || failure.why || (earlier.length > 0 && !choice && t.preview.earlierSecrets.choose),
     acceptance: syntax.field,
     override: failure.field,
-    refetch: () => results.forEach((one) => void one.refetch()),
+    secretsQuestion: earlier.length > 0 && createElement(SecretsQuestion, { all: earlier, choice, onChange: (next) => setAnswer({ question, choice: next }) }),
+    secrets: choice,
+    refetch: () => [...plain, ...kept].forEach((one) => void one.refetch()),
   };
 }
 
@@ -89,10 +108,10 @@ export function usePreviewedWrite<R = unknown, S = unknown>(
     ...rest,
     run: async () => {
       const submission = await form?.prepare();
-      return send(write!, consent.said, submission as S);
+      return send(write!, { ...consent.said, secrets: preview.secrets }, submission as S);
     },
     fail: (error) => {
-      if (error instanceof ApiError && (error.key === 'review_required' || error.key === 'rolled_back_gets_traffic')) preview.refetch();
+      if (error instanceof ApiError && ['review_required', 'rolled_back_gets_traffic', 'earlier_secrets'].includes(error.key ?? '')) preview.refetch();
       if (fail?.(error)) return true;
       form?.showError(error);
       return form !== undefined;

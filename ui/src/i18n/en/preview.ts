@@ -9,6 +9,15 @@ export const preview = {
     nothing: 'Nothing would change.',
     noNamespace: (id: string) =>
       `The namespace ${id} does not exist. Clients can read configs in it, but the console does not list the namespace until an administrator undoes its deletion in Changes or creates it.`,
+    earlierSecrets: {
+      title: 'These secrets have changed since',
+      keep: 'Keep the current secrets',
+      restore: 'Restore the earlier secrets',
+      choose: 'Choose which secrets to use',
+      accountChanges: 'The address or user changes too, so the current secret may not work.',
+      cannotKeep: 'The earlier content has no matching place for the current secret. To keep it, edit the config instead.',
+      more: (count: number) => s(count, 'more config', 'more configs'),
+    },
     global: 'Server-wide',
     changes: (count: number) => s(count, 'change', 'changes'),
     approval: 'Requires approval',

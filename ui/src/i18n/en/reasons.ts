@@ -84,6 +84,8 @@ export const reasons = {
     review_outdated: 'Nothing was published because a config changed after this change request was submitted. Edit and resubmit the request.',
     gray_outdated:
       'The config has changed since this rollout started, and promoting the rollout would revert that change. Apply the same change to the new version, or roll back and start a new rollout.',
+    earlier_secrets: 'Secrets would get an earlier value, so nothing was written. Preview the change again, and choose which secrets to use.',
+    cannot_keep_secrets: 'The earlier content has no matching place for a current secret. Edit the config instead, or restore the earlier secrets.',
     undo_conflict: 'A later change modified the same lines. Include that change in the undo, or edit the config.',
     changed_since: 'This item was changed again later. Include the later change in the undo, or edit the item directly.',
     not_undoable: 'This change cannot be undone automatically.',

@@ -76,6 +76,8 @@ export const reasons: Pick<Dictionary, 'genericKeys' | 'errorKeys' | 'fieldNames
     review_decided: '该变更申请已被处理。',
     review_outdated: '配置在提交后已被修改，未发布任何内容：请重新提交。',
     gray_outdated: '此灰度发布开始后，当前版本已被修改，全量会撤销那些修改。请在新版本中做同样的修改，或回滚灰度并重新开始。',
+    earlier_secrets: '敏感值将被改回此前的值，因此未写入任何内容。请重新预览，并选择使用哪些敏感值。',
+    cannot_keep_secrets: '此前的内容中没有与当前敏感值对应的位置。请改为编辑配置，或恢复为此前的敏感值。',
     undo_conflict: '此后的变更修改了相同的行。请一并撤销该变更，或直接编辑配置。',
     changed_since: '该对象此后又被修改过。请一并撤销此后的变更，或直接修改该对象。',
     not_undoable: '此变更无法自动撤销。',

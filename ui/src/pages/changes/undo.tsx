@@ -6,7 +6,7 @@ import { listChanges, maxUndo, previewOfUndo, undoChanges, type ChangeEvent } fr
 import { isChangeRequest, type ChangeRequest } from '../../api/changerequests';
 import { ApiError } from '../../api/errors';
 import type { Said } from '../../api/policy';
-import { perform } from '../../api/preview';
+import { perform, type SecretsChoice } from '../../api/preview';
 import { client } from '../../app/client';
 import { useConsent } from '../../app/consent';
 import { useAction } from '../../app/mutate';
@@ -64,8 +64,8 @@ function stepsIn(events: ChangeEvent[], said: Said): Step[] {
 
 const refused = (error: unknown, key: string) => error instanceof ApiError && error.key === key;
 
-async function take(step: Step, changedSince: (subject: string) => string): Promise<Outcome> {
-  const undo = (said: Said) => perform<{ skipped: string[] | null }>(undoChanges(step.events), said);
+async function take(step: Step, secrets: SecretsChoice | undefined, changedSince: (subject: string) => string): Promise<Outcome> {
+  const undo = (said: Said) => perform<{ skipped: string[] | null }>(undoChanges(step.events), { ...said, secrets });
   try {
     const answer = await undo(step.said).catch((error: unknown) => {
       // A change of intentions that touches no rules needs no change request.
@@ -218,7 +218,7 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
   const action = useAction({
     run: async () => {
       const all: Outcome[] = [];
-      for (const step of steps) all.push(await take(step, words.changedSince));
+      for (const step of steps) all.push(await take(step, preview.secrets, words.changedSince));
       return all;
     },
     then: (all) => {

@@ -99,7 +99,7 @@ export const isTemporary = (error: unknown) => Boolean(error) && (!(error instan
 
 /** Shows previews while they load, and the server's error if a dry run fails. */
 export function PreviewPane({
-  preview: { data, error, loading, acceptance, override, refetch },
+  preview: { data, error, loading, acceptance, override, secretsQuestion, refetch },
   idle,
 }: {
   preview: Previews /** The reason why there is nothing to preview yet. */;
@@ -128,6 +128,7 @@ export function PreviewPane({
   if (!data) return loading && <Skeleton rows={4} />;
   return (
     <div role="group" aria-label={t.preview.title} aria-busy={loading} className={cx('flex min-w-0 shrink-0 flex-col gap-3', loading && 'opacity-60')}>
+      {secretsQuestion}
       {acceptance}
       {override}
       {data.map((preview, i) => (
