@@ -69,7 +69,7 @@ func reportSecret(c *Call, x *client.Secret, err error, result *client.SecretSet
 		return err
 	}
 	if !result.Masked {
-		c.Notef("Warning: the key is not recognized as a secret, so its value is not masked; rename the key, or add a word of it to pharos.console.mask-keys.")
+		c.Notef("Warning: the key is not recognized as a secret, so its value is not masked; rename the key, or add a word of it to pharos.console.mask.keys.")
 	}
 	if !result.Changed {
 		return c.reportSuccess(nil, "No changes.")

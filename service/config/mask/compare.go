@@ -126,8 +126,8 @@ func (c *comparison) locateInKeys(v *version, wholeIDs map[string]bool) {
 		if len(spans) > 0 && spans[0].from < p.From && placeAt(v.places, spans[0].from).ID == "" { // the keys of a secret object can be secret
 			key = cmp.Or(spans[0].path, c.name)
 		}
-		parent := parentKey(p.Key)
-		beside := cmp.Or(accounts[parent], accounts[parentKey(parent)])
+		parent := enclosingKey(p.Key)
+		beside := cmp.Or(accounts[parent], accounts[enclosingKey(parent)])
 		if wholeIDs[p.ID] {
 			v.secrets = append(v.secrets, &locatedSecret{from: p.From, to: p.To, value: p.Value, key: key, place: p, whole: true, account: beside})
 			continue
@@ -197,7 +197,7 @@ func (v *version) accountAt(p keypaths.Place) string {
 	})
 }
 
-func parentKey(key string) string {
+func enclosingKey(key string) string {
 	number := numberSuffix.FindString(key)
 	key = strings.TrimSuffix(key, number)
 	return key[:max(strings.LastIndexByte(key, '.'), 0)] + number
@@ -208,7 +208,7 @@ func (v *version) accountsByParent() map[string]string {
 	lists := map[string][]string{}
 	for _, p := range v.places {
 		if keypaths.NamesAccount(numberSuffix.ReplaceAllString(p.Key, "")) {
-			lists[parentKey(p.Key)] = append(lists[parentKey(p.Key)], v.accountAt(p))
+			lists[enclosingKey(p.Key)] = append(lists[enclosingKey(p.Key)], v.accountAt(p))
 		}
 	}
 	all := map[string]string{}
