@@ -49,7 +49,7 @@ type secretSchedule struct {
 
 func TestSecretsChangeOnlyWhenSet(t *testing.T) {
 	t.Parallel()
-	f, counts := newMaskingNode(t), map[string]int{}
+	f, counts := newMaskingShop(t), map[string]int{}
 	for seed := range uint64(6) {
 		s := &secretSchedule{shopNode: f, name: fmt.Sprintf("seed%d.yaml", seed), rand: rand.New(rand.NewPCG(seed, 1)), counts: counts} //nolint:gosec // reproducible
 		s.start()

@@ -1,10 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/console/replace"
@@ -22,13 +25,14 @@ func restoreRequest(name, nid string, choice config.SecretsChoice) request {
 	return formRequest("POST /v3/console/ext/config/restore"+secretsQuery+name, "nid", nid, "expect", "any", "secrets", string(choice))
 }
 
-// newMaskingNode returns a node whose user carl may write the configs of shop, but not reveal their secrets.
-func newMaskingNode(t *testing.T) *shopNode {
+// newMaskingShop returns a node whose user carl may write the configs of shop, but not reveal their secrets.
+func newMaskingShop(t *testing.T) *shopNode {
 	t.Helper()
 	set := shopSettings(t.TempDir())
 	set.Console.Mask = true
 	f := openShopNode(t, set)
 	f.addMember("carl", "shop")
+	f.run(f.governance.changeRequests.Run)
 	return f
 }
 
@@ -41,7 +45,7 @@ func (s *shopNode) newestVersion(name string) string {
 
 func TestRestoreKeepsNewerSecrets(t *testing.T) {
 	t.Parallel()
-	f := newMaskingNode(t)
+	f := newMaskingShop(t)
 	const name = "db.properties"
 	f.mustSucceed("ann", configStep(name, "publish password=hush1;pool=5"), nil)
 	first := f.newestVersion(name)
@@ -79,18 +83,15 @@ func TestRestoreKeepsNewerSecrets(t *testing.T) {
 
 func TestKeepingSecretsLosesNoConcurrentRotation(t *testing.T) {
 	t.Parallel()
-	f := newMaskingNode(t)
+	f := newMaskingShop(t)
 	const name = "db.properties"
 	f.mustSucceed("ann", configStep(name, "publish password=hush1;pool=5"), nil)
 	first := f.newestVersion(name)
 	f.mustSucceed("ann", configStep(name, "publish password=hush2;pool=0"), nil)
-	rotated := false
-	f.interceptWrites(func(_ config.Key, write func() error) error {
-		if !rotated {
-			rotated = true
-			f.seedConfig("shop", name, "password=hush3\npool=0")
-		}
-		return write()
+	f.interceptWrites(func(k config.Key, write func() error) error {
+		const rotated = "password=hush3\npool=0"
+		_, err := f.store.mainDB.Apply(t.Context(), persistence.PublishConfig{ConfigKey: k, Time: time.Now(), Content: rotated, MD5: config.Digest(rotated), Keep: true})
+		return cmp.Or(err, write())
 	})
 	f.wantError("carl", restoreRequest(name, first, config.SecretsKeep), "conflict")
 	st.Equal(t, "the config", configState(f, name), "password=hush3;pool=0")
@@ -98,7 +99,7 @@ func TestKeepingSecretsLosesNoConcurrentRotation(t *testing.T) {
 
 func TestBackupRestoreComparesRolloutsWithMainVersion(t *testing.T) {
 	t.Parallel()
-	f := newMaskingNode(t)
+	f := newMaskingShop(t)
 	const name = "db.properties"
 	f.mustSucceed("ann", configStep(name, "publish password=hush1;pool=5"), nil)
 	f.mustSucceed("ann", configStep(name, "start share:10 password=hush1;pool=6"), nil)
@@ -115,7 +116,7 @@ func TestBackupRestoreComparesRolloutsWithMainVersion(t *testing.T) {
 
 func TestSetSecret(t *testing.T) {
 	t.Parallel()
-	f := newMaskingNode(t)
+	f := newMaskingShop(t)
 	f.mustSucceed("ann", configStep("a.properties", "publish password=${inner};inner=hush1"), nil)
 	f.wantError("carl", setSecretRequest("a.properties", "password", "hush2"), "permission to view") // inner would no longer be masked
 	f.wantError("carl", setSecretRequest("a.properties", "", "hush2"), "specify the key")
