@@ -13,7 +13,6 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/config"
 )
 
 // The exit statuses. Scripts rely on their numbers.
@@ -128,7 +127,7 @@ func overrideFlag(e *client.Error) (name, hint string) {
 		return "applications", "add --applications or --people"
 	case e.Key == "policy_last_admin":
 		return "new-admin", "add --new-admin USER"
-	case e.Key == config.KeyEarlierSecrets:
+	case e.Key == "earlier_secrets":
 		return "keep-secrets", earlierSecretsHint
 	case e.Key == "note_required":
 		return "note", "add --note"

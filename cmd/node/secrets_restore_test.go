@@ -52,10 +52,10 @@ func TestRestoreKeepsNewerSecrets(t *testing.T) {
 	f.mustSucceed("ann", configStep(name, "publish password=hush2;pool=0"), nil)
 
 	status, body := f.sendAs("carl", restoreRequest(name, first, ""))
-	if status != http.StatusConflict || strings.Contains(body, "hush") || !strings.Contains(body, config.KeyEarlierSecrets) || !strings.Contains(body, "G/db.properties (password)") {
+	if status != http.StatusConflict || strings.Contains(body, "hush") || !strings.Contains(body, "earlier_secrets") || !strings.Contains(body, "G/db.properties (password)") {
 		t.Errorf("without a choice: %d %s", status, body)
 	}
-	f.wantError("carl", restoreRequest(name, first, "").proposed(), config.KeyEarlierSecrets)
+	f.wantError("carl", restoreRequest(name, first, "").proposed(), "earlier_secrets")
 	f.wantError("carl", restoreRequest(name, first, "yes"), "keep or restore")
 	st.Equal(t, "the preview", f.preview("carl", restoreRequest(name, first, "")).EarlierSecrets[0].String(), "G/db.properties (password)")
 	st.Equal(t, "after the rejections", configState(f, name), "password=hush2;pool=0")

@@ -23,12 +23,6 @@ const (
 	SecretsRestore   SecretsChoice = "restore" // restore the secrets too
 )
 
-// Keys of the errors that [SecretGuard.Err] returns.
-const (
-	KeyEarlierSecrets = "earlier_secrets"
-	keyCannotKeep     = "cannot_keep_secrets"
-)
-
 // SecretChange is a secret that has different values in two versions of a config.
 type SecretChange struct {
 	Key               string // contains no secret
@@ -150,13 +144,13 @@ func (g *SecretGuard) Err(ctx context.Context) error {
 	case g.choice == SecretsKeep && len(stuck) > 0:
 		names := listSecrets(stuck)
 		return service.Errorf(service.Conflict, "nothing was written, because the earlier content has no matching place for these current secrets: %s; "+
-			"edit these configs instead, or restore the earlier secrets", names).Keyed(keyCannotKeep, "names", names)
+			"edit these configs instead, or restore the earlier secrets", names).Keyed("cannot_keep_secrets", "names", names)
 	case run != nil:
 		run.AddEarlierSecrets(g.found)
 	case g.choice == SecretsUndecided && len(g.found) > 0:
 		names := listSecrets(g.found)
 		return service.Errorf(service.Conflict, "nothing was written, because these secrets would get an earlier value: %s; "+
-			"choose whether to keep the current secrets or to restore the earlier ones", names).Keyed(KeyEarlierSecrets, "names", names)
+			"choose whether to keep the current secrets or to restore the earlier ones", names).Keyed("earlier_secrets", "names", names)
 	}
 	return nil
 }
