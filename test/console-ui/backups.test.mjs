@@ -97,7 +97,6 @@ test('a restore asks about a rotated password, and preselects keeping it unless 
   assert.equal(await question.getByRole('radio', { checked: true }).count(), 0);
   assert.ok(await dialog.getByRole('button', { name: /^Restore/ }).isDisabled());
   assert.deepEqual(await accessibility(page), []);
-  await page.screenshot({ path: '/tmp/restore-shot.png' });
   await question.getByRole('radio', { name: 'Restore the earlier secrets' }).check();
   await confirm();
   assert.equal(await stored('moved.yaml'), 'user: app\npassword: leaked-17\npool: 5');
