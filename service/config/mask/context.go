@@ -39,13 +39,17 @@ var (
 	keyedLine = regexp.MustCompile(`(?m)^[\s#/;-]*(?:export )?["']?[\pL\pN_.\[\]-]+["']?[ \t]*(?::|=[^=\r\n])|^\s*<\??\w`)
 )
 
-// findWholeConfig returns the span of the whole text if the data ID is its key, as in Seata's store.db.password.
+// findWholeConfig returns the span of the whole text if the data ID is its key, as in Seata's store.db.password,
+// or if the text is one word that looks like a password.
 func (m *Masker) findWholeConfig(name, text string) []span {
 	name = strings.TrimSuffix(path.Base(name), ".txt")
-	if m.keysOnly || (!m.isSecret("", name) && !isValueName(name)) {
-		return nil
-	}
 	value := strings.TrimSpace(text)
+	switch hasSecretName := m.isSecret("", name) || isValueName(name); {
+	case m.keysOnly || (!hasSecretName && !looksLikePassword(value)):
+		return nil
+	case !hasSecretName:
+		return mergeSpans(text, []span{{to: len(text), path: name, basis: FromLook}})
+	}
 	isBare := !keyedLine.MatchString(value)
 	switch {
 	case value == "" || (strings.IndexAny(value, "{[") == 0 && json.Valid([]byte(value))):

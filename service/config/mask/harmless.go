@@ -8,7 +8,7 @@ import (
 
 // noSecret matches a value that cannot be a secret under any name: nothing, a boolean, or a placeholder
 // whose default is nothing or a boolean.
-var noSecret = regexp.MustCompile(`^(?i:true|false|null|~|\[\]|\{\}|@[\w-]+(?:\.[\w-]+)+@|(?:\$\{[\w.\[\]-]+:?)+(?:true|false)?\}+)?$`)
+var noSecret = regexp.MustCompile(`^(?i:true|false|on|off|yes|no|null|~|\[\]|\{\}|@[\w-]+(?:\.[\w-]+)+@|(?:\$\{[\w.\[\]-]+:?)+(?:true|false)?\}+)?$`)
 
 // setting describes keys with secret names that only say where a secret is or how it is used. The name is
 // matched as lowercase words, separated by spaces.
@@ -25,7 +25,7 @@ var settings = []setting{
 	newSetting(`path|file|location|dir|uri|url|o?auth`, `(?:classpath\*?:|file:|\.{0,2}/|[A-Z]:[/\\])[\w./\\*-]*`),
 	newSetting(`milliseconds|count|size|strength|period`, `-?\d{1,10}(?:ms|[smhd])?`),
 	newSetting(`algorithm|encoder|encoding|class|class name`, `[A-Za-z][\w./-]{0,99}`),
-	newSetting(`o?auth`, `(?i:none|basic|digest|simple|plain|bearer|jwt|oauth2?|ldap|kerberos|nosasl|required|optional|need|want|yes|no|on|off|[01])`),
+	newSetting(`o?auth`, `(?i:none|basic|digest|simple|plain|bearer|jwt|oauth2?|ldap|kerberos|nosasl|required|optional|need|want|[01])`),
 }
 
 // isHarmless reports whether a value, as it is written with its quotes and its comment, holds no secret.

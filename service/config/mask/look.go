@@ -5,6 +5,8 @@ import (
 	"encoding/base64"
 	"regexp"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // The rules in this file find the secrets whose basis is FromLook.
@@ -122,18 +124,40 @@ func isPublic(key, before, value string) bool {
 	return err == nil
 }
 
+// looksLikePassword reports whether text is one word with letters, a digit and a symbol, or with digits and
+// letters of both cases that form no words.
+func looksLikePassword(text string) bool {
+	const minLength, maxLength, symbols = 8, 128, "!@#$%^&*?~+"
+	isForeign := func(r rune) bool {
+		return r >= utf8.RuneSelf || (!isWordByte(byte(r&unicode.MaxASCII)) && !strings.ContainsRune(symbols+"-", r))
+	}
+	if len(text) < minLength || len(text) > maxLength || strings.ContainsFunc(text, isForeign) || !strings.ContainsAny(text, "0123456789") {
+		return false
+	}
+	hasLower, hasUpper := strings.ToUpper(text) != text, strings.ToLower(text) != text
+	if strings.ContainsAny(text, symbols) {
+		return hasLower || hasUpper
+	}
+	return hasLower && hasUpper && isUnpronounceable(text)
+}
+
 func isHex(word string) bool { return strings.Trim(word, "0123456789abcdefABCDEF") == "" }
 
-// isRandom reports whether word is long, and consists neither of words nor of a number. In words, most
-// neighboring letters can be pronounced together.
+// isRandom reports whether word is long, and consists neither of words nor of a number.
 func isRandom(word string) bool {
-	const maxSeparatorShare = 6 // one byte in so many
 	switch {
 	case len(word) < minRandomLength || strings.Trim(word, "0123456789") == "":
 		return false
 	case isHex(word):
 		return len(word) >= minHexLength
 	}
+	return isUnpronounceable(word)
+}
+
+// isUnpronounceable reports whether word has few separators, and most of its neighboring bytes do not occur
+// together in words.
+func isUnpronounceable(word string) bool {
+	const maxSeparatorShare = 6 // one byte in so many
 	var separators, pairs, natural int
 	isMixed := strings.ToUpper(word) != word
 	for i := range len(word) {
