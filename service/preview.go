@@ -17,7 +17,7 @@ type Preview struct {
 	RequiresApproval bool     `json:"requiresApproval"`        // the write must be submitted as a change request
 	Effects          []Effect `json:"effects"`                 // empty if the write would change nothing
 
-	// EarlierSecrets lists the secrets for which a restore or an undo needs a choice, even if the request has one.
+	// EarlierSecrets lists the secrets for which a restore, an undo or an import needs a choice, even if the request has one.
 	EarlierSecrets []EarlierSecrets `json:"earlierSecrets,omitempty"`
 }
 

@@ -48,7 +48,7 @@ func configCommands() []*Command {
 			f.Bool(allNamespacesFlagName, false, "export each namespace that you may read to the directory DIR/NAMESPACE")
 			maskedFlag(f)
 		}},
-		{Name: "config import", Args: "FILE.zip", Summary: "Import configs from a ZIP archive", Run: importConfigs, Flags: combineFlags(changeRequestFlags, dryRunFlag, skipCheckFlag, forceFailedFlag, func(f *flag.FlagSet) {
+		{Name: "config import", Args: "FILE.zip", Summary: "Import configs from a ZIP archive", Run: importConfigs, Flags: combineFlags(changeRequestFlags, dryRunFlag, skipCheckFlag, forceFailedFlag, earlierSecretsFlags, func(f *flag.FlagSet) {
 			f.Bool("overwrite", false, "replace existing configs instead of skipping them")
 		})},
 		{Name: "config apply", Args: "DIR", Summary: "Update the configs of a namespace to match a directory or Git revision", Run: apply, Flags: combineFlags(applyFlags, longTimeoutFlag)},
@@ -422,6 +422,9 @@ func importConfigs(ctx context.Context, c *Call) error {
 	noteWarnings(c, p)
 	if hasWarning(p, "invalid_syntax") && !skipsValidation(c) {
 		return errors.New("nothing was imported, because the configs above have errors; correct them, or add --skip-check")
+	}
+	if err := checkEarlierSecrets(c, p); err != nil {
+		return err
 	}
 	err = write(writeOptions(c))
 	if c.reportSuccess(err, "%s imported", pluralize(int64(n.Written), "config")) != nil {

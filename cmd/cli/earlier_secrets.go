@@ -32,7 +32,7 @@ func checkSecretsFlags(c *Call) error {
 	return nil
 }
 
-// noteEarlierSecrets lists the secrets that a restore or an undo keeps or replaces. The preview may be nil.
+// noteEarlierSecrets lists the secrets that a write keeps or replaces. The preview may be nil.
 func noteEarlierSecrets(c *Call, p *service.Preview) {
 	if p == nil || len(p.EarlierSecrets) == 0 {
 		return

@@ -101,7 +101,7 @@ func showVersion(ctx context.Context, c *Call, all []client.Version) error {
 		return err
 	}
 	if Flag[bool](c, "diff") {
-		diff, err := maskedDiff(ctx, c, pathOf(v.ConfigKey), v.Previous, v.Content)
+		diff, err := maskedDiff(ctx, c, pathOf(v.ConfigKey), v.Previous, v.MarkedContent())
 		if err != nil {
 			return err
 		}
@@ -129,7 +129,7 @@ func showDiffs(ctx context.Context, c *Call, all []client.Version) error {
 		}
 		rows[i].Version = v
 		if _, _, lost := versionText(&full); lost == nil {
-			rows[i].Diff = d.diff(pathOf(v.ConfigKey), full.Previous, full.Content)
+			rows[i].Diff = d.diff(pathOf(v.ConfigKey), full.Previous, full.MarkedContent())
 		}
 		head := strings.Join([]string{v.Name, localTime(v.At), cmp.Or(v.User, "-"), changeLabel(&v), v.Note}, "  ")
 		fmt.Fprintf(&text, "# %s\n%s", strings.TrimSpace(Printable(head)), rows[i].Diff)

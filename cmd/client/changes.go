@@ -30,7 +30,7 @@ type Consent struct {
 
 	Source *Source // with Track, makes Apply reject changes that replace what a later commit wrote
 
-	// Secrets is "keep" or "restore". A restore or an undo requires it if a secret would get an earlier value.
+	// Secrets is "keep" or "restore". A restore, an undo or an import requires it if a secret would get an earlier value.
 	Secrets string
 
 	// DryRun previews the write instead of applying it; the call then returns a *DryRunError. It

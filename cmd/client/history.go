@@ -23,6 +23,16 @@ type Version struct {
 	Content     string `json:"content,omitempty"`  // omitted from list results
 	Previous    string `json:"previous,omitempty"` // the replaced content; omitted from list results
 	PreviousMD5 string `json:"previousMd5"`
+	Marked      string `json:"marked,omitempty"` // see MarkedContent
+}
+
+// MarkedContent returns Content for a diff with Previous. If the server has masked both, the result has a mark on
+// each secret that changed.
+func (v *Version) MarkedContent() string {
+	if v.Content == "" || v.Marked == "" {
+		return v.Content
+	}
+	return v.Marked
 }
 
 // Versions lists a config's versions, newest first. If the history lacks the config's creation, the

@@ -6,9 +6,9 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/apply"
@@ -21,12 +21,21 @@ import (
 // secretValues holds the password and the secret in the URL of a secretSchedule's config.
 type secretValues [2]string
 
-var scheduleSecret = regexp.MustCompile(`hush\d+`)
+var scheduleSecret = regexp.MustCompile(`(?m)^(password|url): .*(hush\d+).*\n`)
+
+// secretsIn returns the secrets of a schedule's content. A value is empty if its key is absent.
+func secretsIn(content string) (all secretValues) {
+	for _, m := range scheduleSecret.FindAllStringSubmatch(content, -1) {
+		all[map[string]int{"password": 0, "url": 1}[m[1]]] = m[2]
+	}
+	return all
+}
 
 // recordedChange is a change to the main version.
 type recordedChange struct {
 	event         *changes.Event
 	nid           string
+	at            time.Time
 	before, after secretValues
 }
 
@@ -53,14 +62,22 @@ func TestSecretsChangeOnlyWhenSet(t *testing.T) {
 	for seed := range uint64(6) {
 		s := &secretSchedule{shopNode: f, name: fmt.Sprintf("seed%d.yaml", seed), rand: rand.New(rand.NewPCG(seed, 1)), counts: counts} //nolint:gosec // reproducible
 		s.start()
-		operations := []func(){s.publish, s.rotate, s.rotate, s.restore, s.restoreBackup, s.undo, s.undo, s.rollOut, s.propose, s.decide, s.commit, s.applyOld}
-		for range 120 {
-			s.check(operations[s.rand.IntN(len(operations))])
+		restores := []func(){s.restore, s.restoreBackup, s.restoreTime, s.undo}
+		operations := append([]func(){
+			s.publish, s.rotate, s.rotate, s.rotate, s.undo, s.rollOut, s.rollOut, s.propose, s.decide, s.commit, s.applyOld, s.revertCommit, s.remove, s.dropKey,
+		}, restores...)
+		for range 160 {
+			if s.content() == "" {
+				s.check(restores[s.rand.IntN(len(restores))])
+			} else {
+				s.check(operations[s.rand.IntN(len(operations))])
+			}
 		}
 	}
 	for _, outcome := range []string{
 		"publish 200", "rotate 200", "restore 409", "restore keep 200", "backup 409", "backup keep 200", "undo 200", "undo 409", "undo of a rotation",
 		"promote 200", "promote 409", "approve 200", "resubmit 200", "apply 200", "apply old 409",
+		"time 409", "time keep 200", "revert 409", "delete 200", "drop 200", "deleted config returns", "dropped key returns",
 	} {
 		if counts[outcome] == 0 {
 			t.Errorf("no schedule has the outcome %q: %v", outcome, counts)
@@ -88,15 +105,20 @@ func (s *secretSchedule) content() string {
 
 // check performs an operation, and verifies and records its effect on the main version.
 func (s *secretSchedule) check(operation func()) {
-	before, secrets := s.content(), s.want
+	before := s.content()
 	operation()
 	after := s.content()
-	if got := scheduleSecret.FindAllString(after, -1); !slices.Equal(got, s.want[:]) {
-		s.t.Fatalf("%s has the secrets %v, want %v, after:\n%s", s.name, got, s.want, strings.Join(s.steps, "\n"))
+	for i, got := range secretsIn(after) {
+		if got != "" && got != s.want[i] {
+			s.t.Fatalf("%s has the secret %v, want %v, after:\n%s", s.name, got, s.want[i], strings.Join(s.steps, "\n"))
+		}
+		if got != "" && secretsIn(before)[i] == "" && len(s.changes) > 0 {
+			s.counts[map[bool]string{true: "deleted config returns", false: "dropped key returns"}[before == ""]]++
+		}
 	}
 	if after != before {
 		nid := s.newestVersion(s.name)
-		s.changes = append(s.changes, recordedChange{&changes.Event{ID: "config-" + nid}, nid, secrets, s.want})
+		s.changes = append(s.changes, recordedChange{&changes.Event{ID: "config-" + nid}, nid, time.Now(), secretsIn(before), secretsIn(after)})
 	}
 }
 
@@ -158,6 +180,20 @@ func (s *secretSchedule) restoreBackup() {
 		"name", s.name, "backup", s.backups[s.rand.IntN(len(s.backups))], "secrets", choice), nil)
 }
 
+func (s *secretSchedule) restoreTime() {
+	choice, at := string(s.choice()), s.changes[s.rand.IntN(len(s.changes))].at
+	s.send("time "+choice, "ann", formRequest("POST /v3/console/ext/timemachine/restore?namespaceId=shop&groupName=G",
+		"name", s.name, "at", fmt.Sprint(at.UnixMilli()), "secrets", choice), nil)
+}
+
+func (s *secretSchedule) remove() { s.send("delete", "carl", configStep(s.name, "delete"), nil) }
+
+// dropKey publishes the content without one of its secrets.
+func (s *secretSchedule) dropKey() {
+	line := regexp.MustCompile(`(?m)^` + []string{"password", "url"}[s.rand.IntN(2)] + `: .*\n`)
+	s.send("drop", "carl", formRequest("POST /v3/console/ext/config/publish"+secretsQuery+s.name, "expect", "any", "content", line.ReplaceAllString(s.edited(), "")), nil)
+}
+
 // undo reverts one of the recent changes, but never the creation.
 func (s *secretSchedule) undo() {
 	recent := s.changes[max(1, len(s.changes)-4):]
@@ -166,7 +202,7 @@ func (s *secretSchedule) undo() {
 		return
 	}
 	for i := range s.want {
-		if c.before[i] != c.after[i] && s.want[i] == c.after[i] {
+		if c.before[i] != "" && c.before[i] != c.after[i] && s.want[i] == c.after[i] {
 			s.want[i] = c.before[i]
 			s.counts["undo of a rotation"]++
 		}
@@ -205,6 +241,13 @@ func (s *secretSchedule) decide() {
 func (s *secretSchedule) commit() {
 	s.commits = append(s.commits, s.masker.Hide(s.name, s.content()).Shown+fmt.Sprintln("# commit", len(s.commits)))
 	s.apply("apply", len(s.commits)-1)
+}
+
+// revertCommit applies a new commit that has the first secrets in plain text again.
+func (s *secretSchedule) revertCommit() {
+	s.commit()
+	s.commits = append(s.commits, s.commits[0])
+	s.apply("revert", len(s.commits)-1)
 }
 
 func (s *secretSchedule) applyOld() { s.apply("apply old", s.rand.IntN(len(s.commits))) }

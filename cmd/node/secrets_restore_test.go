@@ -77,8 +77,49 @@ func TestRestoreKeepsNewerSecrets(t *testing.T) {
 	st.Equal(t, "undone, but for the secret", configState(f, name), "password=hush4;pool=5")
 
 	f.mustSucceed("ann", configStep(name, "delete"), nil)
-	f.mustSucceed("carl", restoreRequest(name, first, ""), nil)
-	st.Equal(t, "a deleted config", configState(f, name), "password=hush1;pool=5")
+	deletion := f.events("ann", "kinds=config&name="+name)[0]
+	f.wantError("carl", restoreRequest(name, first, ""), "earlier_secrets")
+	f.mustSucceed("carl", restoreRequest(name, f.newestVersion(name), ""), nil)
+	st.Equal(t, "the last version of a deleted config", configState(f, name), "password=hush4;pool=5")
+
+	f.mustSucceed("carl", setSecretRequest(name, "password", "hush5"), nil)
+	f.mustSucceed("ann", configStep(name, "delete"), nil)
+	f.wantError("carl", undoRequest(deletion), "earlier_secrets")
+	st.Equal(t, "the preview", *f.preview("carl", restoreRequest(name, first, config.SecretsKeep)).Effects[0].After, "password=___MASKED___\npool=5")
+	f.mustSucceed("carl", undoRequest(f.events("ann", "kinds=config&name="+name)[0]), nil)
+	st.Equal(t, "the last deletion is undone", configState(f, name), "password=hush5;pool=5")
+}
+
+func TestRestoreFindsEachSecretInItsLastVersion(t *testing.T) {
+	t.Parallel()
+	f := newMaskingShop(t)
+	const name = "db.properties"
+	f.mustSucceed("ann", configStep(name, "publish a.password=hush1;b.password=hush1;c.password=hush1;d.password=hush1"), nil)
+	first := f.newestVersion(name)
+	for _, content := range []string{
+		"a.password=hush2;b.password=hush2;c.password=hush2;d.password=hush2",
+		"a.password=hush3;b.password=longer-hush3;renamed.password=hush2;d.password=hush3",
+		"a.password=much-longer-hush4;d.password=hush1",
+	} {
+		f.mustSucceed("ann", configStep(name, "publish "+content), nil)
+	}
+	f.wantError("carl", restoreRequest(name, first, ""), "(a.password, b.password, c.password)")
+	f.mustSucceed("carl", restoreRequest(name, first, config.SecretsKeep), nil)
+	st.Equal(t, "kept", configState(f, name), "a.password=much-longer-hush4;b.password=longer-hush3;c.password=hush2;d.password=hush1")
+}
+
+func TestMaskedVersionMarksChangedSecrets(t *testing.T) {
+	t.Parallel()
+	f := newMaskingShop(t)
+	const name = "db.properties"
+	f.mustSucceed("ann", configStep(name, "publish password=hush1;token=hush1"), nil)
+	f.mustSucceed("carl", setSecretRequest(name, "password", "hush2"), nil)
+	rotation := f.newestVersion(name)
+	f.mustSucceed("carl", setSecretRequest(name, "token", "hush3"), nil)
+	var got config.ReleaseText
+	f.mustSucceed("carl", request{line: "GET /v3/console/ext/config/version" + secretsQuery + name + "&nid=" + rotation}, &got)
+	st.Equal(t, "the change", got.Marked, "password=___MASKED___(new)\ntoken=___MASKED___")
+	st.Equal(t, "the changes since", got.MarkedCurrent, "password=___MASKED___\ntoken=___MASKED___(new)")
 }
 
 func TestKeepingSecretsLosesNoConcurrentRotation(t *testing.T) {
@@ -121,6 +162,11 @@ func TestSetSecret(t *testing.T) {
 	f.wantError("carl", setSecretRequest("a.properties", "password", "hush2"), "permission to view") // inner would no longer be masked
 	f.wantError("carl", setSecretRequest("a.properties", "", "hush2"), "specify the key")
 	f.wantError("carl", setSecretRequest("plain", "password", "hush2"), "has no keys")
+	f.mustSucceed("ann", configStep("ty.properties", "publish db.password=hush1;cache.password=hush1;db.user=app"), nil)
+	f.wantError("carl", setSecretRequest("ty.properties", "password", "hush2"), "it has db.password, cache.password;")
+	for _, key := range []string{"user", "#1.password", "password"} {
+		f.mustSucceed("carl", setSecretRequest("ty.properties", key, "hush2"), nil)
+	}
 	withNote := setSecretRequest("a.properties", "token", "hush2")
 	withNote.line += "&note=now+hush2"
 	f.wantError("carl", withNote, "note_has_secret")

@@ -78,6 +78,12 @@ func (a *archiveAPI) exportFiltered(q *middleware.Request) (any, error) {
 func (a *archiveAPI) importFile(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	policy := parsePolicy(q, &f)
+	path := q.Gin.FullPath()
+	isOwn := strings.HasSuffix(path, "/dry-run") || strings.HasSuffix(path, "/propose") // Nacos does not have these variants of the endpoint
+	var secrets *config.SecretsChoice
+	if isOwn {
+		secrets = new(f.SecretsChoice())
+	}
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -88,11 +94,11 @@ func (a *archiveAPI) importFile(q *middleware.Request) (any, error) {
 	tenant := q.Params.Get("namespace")
 	t := a.Config.Touched()
 	out, err := a.Config.Import(q.Context(), config.Namespace(tenant), file, config.Importing{
-		Policy: policy, By: form.Author(q, "src_user"), May: t.Watch(form.PermitRequested(q, auth.Write)), Look: mask.Reject,
+		Policy: policy, By: form.Author(q, "src_user"), May: t.Watch(form.PermitRequested(q, auth.Write)), Look: mask.Reject, Secrets: secrets,
 	})
 	q.Before, q.After = t.Before(), t.After()
-	if path := q.Gin.FullPath(); isArchiveError(err) && (strings.HasSuffix(path, "/dry-run") || strings.HasSuffix(path, "/propose")) {
-		return nil, convertArchiveError(err) // Nacos does not have these variants of the endpoint
+	if isOwn && isArchiveError(err) {
+		return nil, convertArchiveError(err)
 	}
 	for i := 0; out != nil && i < len(out.Unrecognized); i++ {
 		out.Unrecognized[i] = config.Entry{Name: nacosItemName(out.Unrecognized[i])}

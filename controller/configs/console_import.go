@@ -60,7 +60,11 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 	if !ok {
 		return nil, service.Errorf(service.ParamMissing, "Required parameter 'file' is not present").Because("required").At("file")
 	}
-	ns := form.Tenant(q)
+	f := form.Of(q)
+	ns, secrets := form.Tenant(q), f.SecretsChoice()
+	if f.Err != nil {
+		return nil, f.Err
+	}
 	checkReadable := func(k config.Key) error {
 		if !q.Sees(config.Resource(k)) {
 			return service.Errorf(service.Forbidden, "no permission to read this config").Because("no_read_permission")
@@ -89,15 +93,15 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 		out.Unrecognized = append(out.Unrecognized, e.Name)
 	}
 	if a.Previews != nil {
-		a.addPreview(q, file, &out)
+		a.addPreview(q, file, secrets, &out)
 	}
 	return out, nil
 }
 
 // addPreview runs the import as a dry run, and adds its effects and warnings to the plan.
-func (a *consoleWriteAPI) addPreview(q *middleware.Request, file config.Source, plan *importPlan) {
+func (a *consoleWriteAPI) addPreview(q *middleware.Request, file config.Source, secrets config.SecretsChoice, plan *importPlan) {
 	actor := changerequest.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, a.Masker), Address: q.Address()}
-	p, err := a.Previews.PreviewImport(q.Context(), actor, form.Tenant(q), file, mask.Reject)
+	p, err := a.Previews.PreviewImport(q.Context(), actor, form.Tenant(q), file, secrets, mask.Reject)
 	if err != nil {
 		plan.PreviewError = err.Error()
 		if e, ok := errors.AsType[*service.Error](err); ok {
@@ -134,7 +138,7 @@ func (a *consoleWriteAPI) addDiffContent(q *middleware.Request, c *config.Planne
 // importFile imports an archive.
 func (a *consoleWriteAPI) importFile(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	policy := parsePolicy(q, &f)
+	policy, secrets := parsePolicy(q, &f), f.SecretsChoice()
 	if err := cmp.Or(f.Err, a.checkWritePolicy(q, form.Tenant(q))); err != nil {
 		return nil, err
 	}
@@ -144,7 +148,7 @@ func (a *consoleWriteAPI) importFile(q *middleware.Request) (any, error) {
 	}
 	t := a.Config.Touched()
 	out, err := a.Config.Import(q.Context(), form.Tenant(q), file, config.Importing{
-		Policy: policy, By: form.Signed(q), May: t.Watch(form.PermitRequested(q, auth.Write)), Look: mask.Reject,
+		Policy: policy, By: form.Signed(q), May: t.Watch(form.PermitRequested(q, auth.Write)), Look: mask.Reject, Secrets: &secrets,
 	})
 	q.Before, q.After = t.Before(), t.After()
 	switch {

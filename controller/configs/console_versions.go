@@ -1,9 +1,12 @@
 package configs
 
 import (
+	"cmp"
+
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
@@ -41,6 +44,16 @@ func (a *consoleReadAPI) getVersion(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	viewer := form.Secrets(q, a.Masker)
+	if viewer.Hides(k) {
+		current, err := a.Config.Text(q.Context(), k, "")
+		if err != nil {
+			return nil, err
+		}
+		if current != nil {
+			r.MarkedCurrent = viewer.Marked(k, r.Content, string(current.Content))
+		}
+		r.Marked = viewer.Marked(k, textutil.Deref(cmp.Or(r.Replaced, r.Stable)), cmp.Or(r.Content, textutil.Deref(r.Stable)))
+	}
 	r.Content, r.Replaced, r.Stable = viewer.Show(k, r.Content), viewer.ShowAny(k, r.Replaced), viewer.ShowAny(k, r.Stable)
 	return r, nil
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// SecretsChoice returns what a restore or an undo does with secrets that would get an earlier value.
+// SecretsChoice returns what a restore, an undo or an import does with secrets that would get an earlier value.
 func (f *Form) SecretsChoice() config.SecretsChoice {
 	choice := config.SecretsChoice(f.Text("secrets"))
 	if choice != config.SecretsUndecided && choice != config.SecretsKeep && choice != config.SecretsRestore {

@@ -254,6 +254,12 @@ type ReleaseText struct {
 	// rollout received it before the start and after the end.
 	Stable *string `json:"stable,omitempty"`
 
+	// Marked is the masked content that clients received after the change, with a mark on each secret that the change
+	// set. MarkedCurrent is the masked current version, with a mark on each secret that differs from Content. Each is
+	// empty if it would have no mark.
+	Marked        string `json:"marked,omitempty"`
+	MarkedCurrent string `json:"markedCurrent,omitempty"`
+
 	Attributes []service.AttributeChange `json:"attributes,omitempty"` // see Service.AttributesChangedBy
 }
 

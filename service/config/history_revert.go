@@ -234,7 +234,9 @@ func (s *Service) Revert(ctx context.Context, tenant string, m Made, guard *Secr
 		}
 	}
 	switch {
-	case removal && now == nil: // the version is still absent, so publish next below
+	case removal && now == nil && t.gray != "": // the rollout is still absent, so publish next below
+	case removal && now == nil: // the config may have been created and deleted again since
+		next.content, err = guard.resolve(ctx, mainWrite(t.key, textutil.Deref(next.configType), nil, next.content))
 	case removal && now.content == next.content && now.rule == next.rule: // already restored
 		return nil
 	case removal: // created again, with other content or another target
@@ -242,9 +244,10 @@ func (s *Service) Revert(ctx context.Context, tenant string, m Made, guard *Secr
 	case now == nil:
 		return revertConflict(t, "it was deleted", merge.Content{}, next.content)
 	default:
-		if next, err = s.revertedState(ctx, h, m, now, guard); err != nil || next.equal(now) {
-			return err
-		}
+		next, err = s.revertedState(ctx, h, m, now, guard)
+	}
+	if err != nil || (now != nil && next.equal(now)) {
+		return err
 	}
 	return s.publishState(ctx, t, now, next, author)
 }
@@ -324,8 +327,9 @@ func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, curr
 			return nil, err
 		}
 	}
-	next.content = guard.resolve(t, kind, current.content, next.content, guard.compare(t.key, kind, after.content, before.content).Changes)
-	if next.content != before.content && next.content != current.content {
+	undone := guard.compare(t.key, kind, after.content, before.content, nil).Changes
+	next.content, err = guard.resolve(ctx, &secretWrite{versionRef: t, kind: kind, current: current.content, next: next.content, undone: undone})
+	if err == nil && next.content != before.content && next.content != current.content {
 		err = s.CheckNamed(t.key, next.content.Text) // merged content can exceed the size limit
 	}
 	return &next, err

@@ -55,6 +55,8 @@ type Importing struct {
 	By     Author
 	May    Permit                     // the permission check, called for every config before the first write
 	Look   func(content string) error // a validation hook, called with each config's content before the first write; may be nil
+
+	Secrets *SecretsChoice // for secrets that would get an earlier value; if nil, secrets are not compared, as in Nacos
 }
 
 // Import publishes the configs of an archive to a namespace. If any config cannot be read, nothing
@@ -68,16 +70,18 @@ func (s *Service) Import(ctx context.Context, tenant string, file Source, opts I
 		return nil, err
 	}
 	defer a.close()
-	if err := a.check(ctx, tenant, &opts); err != nil {
+	secrets := s.newImportGuard(&opts)
+	if err := a.check(s.ReadAhead(ctx, a.keys(tenant)), tenant, &opts, secrets); err != nil {
 		return nil, err
 	}
-	keys := make([]Key, len(a.configs))
-	for i := range a.configs {
-		keys[i] = a.configs[i].key(tenant)
-	}
-	out, err := s.publishBatch(ctx, "import", keys, &opts, func(i int) (*Publish, error) {
+	keys := a.keys(tenant) // without the blank configs
+	out, err := s.publishBatch(ctx, "import", keys, &opts, func(ctx context.Context, i int) (*Publish, error) {
 		content, err := a.readContent(&a.configs[i])
-		return a.configs[i].toPublish(keys[i], content, opts.By), err
+		if err != nil {
+			return nil, err
+		}
+		p := a.configs[i].toPublish(keys[i], content, opts.By)
+		return p, secrets.resolve(ctx, p)
 	})
 	if err != nil {
 		return nil, err
@@ -86,9 +90,17 @@ func (s *Service) Import(ctx context.Context, tenant string, file Source, opts I
 	return out, nil
 }
 
+func (a *archive) keys(tenant string) []Key {
+	keys := make([]Key, len(a.configs))
+	for i := range a.configs {
+		keys[i] = a.configs[i].key(tenant)
+	}
+	return keys
+}
+
 // check authorizes every config in the archive, verifies that its content can be read, and passes
-// the content to opts.Look. It drops blank configs from the archive.
-func (a *archive) check(ctx context.Context, tenant string, opts *Importing) error {
+// the content to opts.Look and to secrets. It drops blank configs from the archive.
+func (a *archive) check(ctx context.Context, tenant string, opts *Importing, secrets *importGuard) error {
 	for i := range a.configs {
 		if err := opts.May(a.configs[i].key(tenant)); err != nil {
 			return err
@@ -96,13 +108,19 @@ func (a *archive) check(ctx context.Context, tenant string, opts *Importing) err
 	}
 	job := JobOf(ctx)
 	job.Expect(len(a.configs))
-	return a.forEachConfig(ctx, func(_ *archivedConfig, content string) error {
+	err := a.forEachConfig(ctx, func(m *archivedConfig, content string) error {
 		job.CountChecked()
-		if opts.Look == nil {
-			return nil
+		if opts.Look != nil {
+			if err := opts.Look(content); err != nil {
+				return err
+			}
 		}
-		return opts.Look(content)
+		return secrets.check(ctx, m.toPublish(m.key(tenant), content, opts.By))
 	})
+	if err != nil || secrets == nil {
+		return err
+	}
+	return secrets.guard.Err(ctx)
 }
 
 // Copied returns a clone request: a Publish of the content and all metadata of r under the key k.
@@ -170,7 +188,7 @@ func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, pol
 		}
 	}
 	sourceCtx := s.ReadAhead(ctx, sources)
-	return s.publishBatch(ctx, "clone", keys, &Importing{Policy: policy, By: author}, func(i int) (*Publish, error) {
+	return s.publishBatch(ctx, "clone", keys, &Importing{Policy: policy, By: author}, func(_ context.Context, i int) (*Publish, error) {
 		row, err := s.Detail(sourceCtx, sources[i])
 		if row == nil || err != nil {
 			return nil, err

@@ -15,10 +15,13 @@ type batchPublisher struct {
 	out    Imported
 }
 
-// publishBatch publishes the configs in keys. read returns the request for keys[i], or nil if the
-// source was removed. opts.Policy determines how existing configs are handled. Any error other than
+// batchReader returns the request for the config with index i, or nil if its source was removed.
+type batchReader func(ctx context.Context, i int) (*Publish, error)
+
+// publishBatch publishes the configs in keys.
+// opts.Policy determines how existing configs are handled. Any error other than
 // a conflict stops the batch, without rolling back earlier configs.
-func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opts *Importing, read func(i int) (*Publish, error)) (*Imported, error) {
+func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opts *Importing, read batchReader) (*Imported, error) {
 	if err := s.o.checkGate(ctx, keys...); err != nil {
 		return nil, err
 	}
@@ -44,13 +47,13 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opt
 	return nil, err
 }
 
-func (p *batchPublisher) publishAll(ctx context.Context, keys []Key, read func(i int) (*Publish, error)) error {
+func (p *batchPublisher) publishAll(ctx context.Context, keys []Key, read batchReader) error {
 	for i, k := range keys {
 		if len(p.out.Failed) > 0 { // a conflict has aborted the batch, so the remaining configs are skipped
 			p.out.SkippedData = append(p.out.SkippedData, Named{k.DataID, k.Group})
 			continue
 		}
-		x, err := read(i)
+		x, err := read(ctx, i)
 		if err == nil && x != nil && p.set.Full(len(x.Content)) {
 			err = p.flush(ctx)
 		}

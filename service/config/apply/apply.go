@@ -44,12 +44,13 @@ type Options struct {
 
 // Resolver returns the resolver for one change set.
 func (s *Service) Resolver(o Options) config.StepResolver {
-	return &resolver{s: s, options: o, written: written{Source: o.Source}}
+	return &resolver{s: s, options: o, written: written{Source: o.Source}, guard: s.configs.NewSecretGuard(config.SecretsUndecided)}
 }
 
 type resolver struct {
 	s       *Service
 	options Options
+	guard   *config.SecretGuard
 
 	written   written
 	conflicts conflictList
@@ -80,10 +81,34 @@ func (r *resolver) Resolve(ctx context.Context, k config.Key, step *config.Step,
 	}
 	r.written.Configs = append(r.written.Configs, Version{k.Group, k.DataID, digest})
 	c.last = r.s.records.Read(recordKey(k)).Value
-	if r.isApplied && !r.options.Force {
-		r.conflicts.add(ctx, r.s, &c, r.s.conflictingKeys(&c))
+	revived, err := r.compareSecrets(ctx, &c, current)
+	if err != nil || r.options.Force {
+		return err
 	}
+	var changed map[string]string
+	if r.isApplied {
+		changed = r.s.conflictingKeys(&c)
+	}
+	r.conflicts.add(ctx, r.s, &c, changed, revived)
 	return nil
+}
+
+// compareSecrets notes the secrets that the file rotates. It returns the keys of the secrets that the file gives
+// an earlier value, although no apply has set their last value.
+func (r *resolver) compareSecrets(ctx context.Context, c *comparison, current *config.Row) (revived []string, _ error) {
+	if c.resolved == "" {
+		return nil, nil
+	}
+	changed, earlier, err := r.guard.CompareFile(ctx, c.key, c.kind, current, c.resolved)
+	for _, x := range changed {
+		r.written.addRotation(c.key, valueDigest(x.Key, x.Restored))
+	}
+	for _, x := range earlier {
+		if !c.last.hasRotated(valueDigest(x.Key, x.Current)) {
+			revived = append(revived, x.Key)
+		}
+	}
+	return revived, err
 }
 
 // Finish implements [config.StepResolver].

@@ -122,8 +122,9 @@ type conflictList struct {
 	count               int
 }
 
-func (l *conflictList) add(ctx context.Context, s *Service, c *comparison, keys map[string]string) {
-	if len(keys) == 0 {
+// add adds the conflicts of one config: the result of conflictingKeys, and the secrets that would get an earlier value.
+func (l *conflictList) add(ctx context.Context, s *Service, c *comparison, keys map[string]string, revived []string) {
+	if len(keys)+len(revived) == 0 {
 		return
 	}
 	l.count++
@@ -133,8 +134,21 @@ func (l *conflictList) add(ctx context.Context, s *Service, c *comparison, keys 
 		if c.last == nil {
 			name += " (never applied from a file)"
 		}
-		l.descriptions = append(l.descriptions, name+": "+s.describe(ctx, c, keys))
+		l.descriptions = append(l.descriptions, name+": "+strings.Join(append(s.describe(ctx, c, keys), describeRevived(revived, keys)...), ", "))
 	}
+}
+
+// describeRevived describes the secrets that would get an earlier value, except for those that labels names.
+func describeRevived(keys []string, labels map[string]string) (parts []string) {
+	named := slices.Collect(maps.Values(labels))
+	keys = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(keys))), func(key string) bool { return slices.Contains(named, key) })
+	for _, key := range keys[:min(len(keys), maxListedKeys)] {
+		parts = append(parts, key+" was rotated on the server and the file has an earlier value")
+	}
+	if more := len(keys) - maxListedKeys; more > 0 {
+		parts = append(parts, fmt.Sprintf("and %d more secrets", more))
+	}
+	return parts
 }
 
 func (l *conflictList) err() error {
@@ -150,7 +164,7 @@ func (l *conflictList) err() error {
 }
 
 // describe says who changed each key, and when.
-func (s *Service) describe(ctx context.Context, c *comparison, labels map[string]string) string {
+func (s *Service) describe(ctx context.Context, c *comparison, labels map[string]string) []string {
 	_, versions, _ := s.configs.Releases(ctx, c.key, 1, maxSearchedVersions) // without them, the author is unknown
 	versions = slices.DeleteFunc(versions, func(v config.Release) bool { return v.Gray != "" })
 	keys := slices.Sorted(maps.Keys(labels))
@@ -172,7 +186,7 @@ func (s *Service) describe(ctx context.Context, c *comparison, labels map[string
 	if more := len(labels) - len(keys); more > 0 {
 		parts = append(parts, fmt.Sprintf("and %d more keys", more))
 	}
-	return strings.Join(parts, ", ")
+	return parts
 }
 
 // lastChanges returns the latest of versions that changed each key.

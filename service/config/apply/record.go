@@ -24,8 +24,9 @@ const (
 	maxRecords        = 200_000
 	concurrentRecords = 32 // lets Raft and the database batch the writes
 
-	digestSize = 6  // bytes of the digest of a key, and of a value
-	wholeText  = "" // the key under which the whole content is recorded
+	digestSize = 6    // bytes of the digest of a key, and of a value
+	maxRotated = 1000 // pairs in record.Rotated
+	wholeText  = ""   // the key under which the whole content is recorded
 )
 
 // record describes the content that apply last wrote to a config. It holds only digests, so that
@@ -36,6 +37,13 @@ type record struct {
 	// Values is a series of digest pairs: a key, and its value. A value with secrets also has a pair for
 	// its masked form.
 	Values []byte `json:"values"`
+	// Rotated has the digest pairs of the secrets that applies have changed, newest first.
+	Rotated []byte `json:"rotated,omitempty"`
+}
+
+// hasRotated reports whether an apply has set the secret with the given valueDigest. r may be nil.
+func (r *record) hasRotated(pair string) bool {
+	return r != nil && slices.ContainsFunc(slices.Collect(slices.Chunk(r.Rotated, 2*digestSize)), func(p []byte) bool { return string(p) == pair })
 }
 
 func keyDigest(key string) string {
@@ -103,6 +111,16 @@ type written struct {
 	Tenant  string
 	Configs []Version
 	Source  *Source `json:",omitempty"`
+
+	Rotated map[string][]byte `json:",omitempty"` // the additions to record.Rotated, by record name
+}
+
+func (w *written) addRotation(k config.Key, pair string) {
+	if w.Rotated == nil {
+		w.Rotated = map[string][]byte{}
+	}
+	name := recordKey(k).Name
+	w.Rotated[name] = append(w.Rotated[name], pair...)
 }
 
 func (s *Service) recordWritten(ctx context.Context, data []byte, _ *config.Applied) error {
@@ -110,7 +128,7 @@ func (s *Service) recordWritten(ctx context.Context, data []byte, _ *config.Appl
 	if err := json.Unmarshal(data, &w); err != nil {
 		return err
 	}
-	return s.recordAll(ctx, w.Tenant, w.Configs)
+	return s.recordAll(ctx, w.Tenant, w.Configs, w.Rotated)
 }
 
 // divideWritten returns the versions that one part of an apply writes.
@@ -120,6 +138,10 @@ func divideWritten(data []byte, part config.Part) ([]byte, error) {
 		return nil, err
 	}
 	w.Configs = slices.DeleteFunc(w.Configs, func(v Version) bool { return !part.Has(v.key(w.Tenant)) })
+	maps.DeleteFunc(w.Rotated, func(name string, _ []byte) bool {
+		group, dataID, _ := strings.Cut(name, "/")
+		return !part.Has(config.Key{Tenant: w.Tenant, Group: group, DataID: dataID})
+	})
 	return json.Marshal(w)
 }
 
@@ -145,7 +167,7 @@ func (s *Service) Record(ctx context.Context, u *Unchanged, isAllowed func(confi
 	err := s.recordAll(ctx, u.Tenant, slices.DeleteFunc(slices.Clone(u.Configs), func(v Version) bool {
 		last := s.records.Read(recordKey(v.key(u.Tenant))).Value
 		return last != nil && last.MD5 == v.MD5
-	}))
+	}), nil)
 	if err != nil || u.Source == nil {
 		return err
 	}
@@ -156,7 +178,7 @@ func (s *Service) Record(ctx context.Context, u *Unchanged, isAllowed func(confi
 	return s.recordUnchangedCommit(ctx, u, names)
 }
 
-func (s *Service) recordAll(ctx context.Context, tenant string, versions []Version) error {
+func (s *Service) recordAll(ctx context.Context, tenant string, versions []Version, rotated map[string][]byte) error {
 	if len(versions) == 0 {
 		return nil
 	}
@@ -177,18 +199,22 @@ func (s *Service) recordAll(ctx context.Context, tenant string, versions []Versi
 		if err != nil {
 			return cmp.Or(g.Wait(), err)
 		}
-		g.Go(func() error { return s.recordOne(ctx, k, versions[i].MD5, row, last) })
+		g.Go(func() error { return s.recordOne(ctx, k, versions[i].MD5, row, last, rotated[recordKey(k).Name]) })
 	}
 	return g.Wait()
 }
 
 // recordOne replaces the record last if row, which may be nil, has the given digest.
-func (s *Service) recordOne(ctx context.Context, k config.Key, digest string, row *config.Row, last records.Record[record]) error {
+func (s *Service) recordOne(ctx context.Context, k config.Key, digest string, row *config.Row, last records.Record[record], rotated []byte) error {
 	var next *record
 	switch {
 	case row == nil && digest == config.ExpectAbsent && last.Value != nil:
 	case row != nil && config.Digest(row.Content) == digest && (last.Value == nil || last.Value.MD5 != digest):
 		next = s.newRecord(k, typeOf(row), row.Content)
+		if last.Value != nil {
+			rotated = slices.Concat(rotated, last.Value.Rotated)
+		}
+		next.Rotated = rotated[:min(len(rotated), maxRotated*2*digestSize)]
 	default:
 		return nil
 	}

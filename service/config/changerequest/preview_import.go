@@ -12,7 +12,9 @@ import (
 // PreviewImport previews an import that overwrites existing configs. It omits the configs that the
 // actor may not read, so that it does not reveal whether they exist. The validate function checks
 // the content of each config.
-func (s *Service) PreviewImport(ctx context.Context, actor Actor, tenant string, file config.Source, validate func(content string) error) (*service.Preview, error) {
+func (s *Service) PreviewImport(ctx context.Context, actor Actor, tenant string, file config.Source, secrets config.SecretsChoice,
+	validate func(content string) error,
+) (*service.Preview, error) {
 	checkWritable := func(k config.Key) error {
 		if !actor.Viewer.Allows(config.Resource(k), auth.Propose) {
 			return service.Errorf(service.Forbidden, "no permission to write %s/%s", k.Group, k.DataID).
@@ -21,14 +23,16 @@ func (s *Service) PreviewImport(ctx context.Context, actor Actor, tenant string,
 		return nil
 	}
 	p, err := s.Preview(ctx, actor, "import", service.NamespaceID(tenant), func(ctx context.Context) error {
-		_, err := s.o.Configs.Import(ctx, tenant, file, config.Importing{Policy: config.Overwrite, May: checkWritable, Look: validate})
+		_, err := s.o.Configs.Import(ctx, tenant, file, config.Importing{Policy: config.Overwrite, May: checkWritable, Look: validate, Secrets: &secrets})
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	p.Effects = slices.DeleteFunc(p.Effects, func(e service.Effect) bool {
-		return !actor.Viewer.Sees(config.Resource(config.Key{Tenant: tenant, Group: e.Group, DataID: e.Name}))
-	})
+	isHidden := func(x service.Subject) bool {
+		return !actor.Viewer.Sees(config.Resource(config.Key{Tenant: tenant, Group: x.Group, DataID: x.Name}))
+	}
+	p.Effects = slices.DeleteFunc(p.Effects, func(e service.Effect) bool { return isHidden(e.Subject) })
+	p.EarlierSecrets = slices.DeleteFunc(p.EarlierSecrets, func(e service.EarlierSecrets) bool { return isHidden(e.Subject) })
 	return p, nil
 }

@@ -46,6 +46,26 @@ func Set(format, text, key, value string) (string, error) {
 	return text, nil
 }
 
+// Has reports whether Set would find key in text.
+func Has(format, text, key string) bool {
+	t := parseTree(format, text)
+	return t != nil && len(t.nodesAt(key)) > 0
+}
+
+// EndingWith returns the longer paths that end with key, and whose value contains part.
+func EndingWith(format, text, key, part string) (paths []string) {
+	t := parseTree(format, text)
+	if t == nil {
+		return nil
+	}
+	for _, n := range t.nodes {
+		if n.IsScalar() && strings.Contains(n.value, part) && strings.HasSuffix(relaxedPath(n.path), "."+relaxedPath(key)) {
+			paths = append(paths, n.path)
+		}
+	}
+	return paths
+}
+
 // samePath reports whether two paths name the same key.
 func (t *tree) samePath(a, b string) bool {
 	return a == b || (t.format != "json" && relaxedPath(a) == relaxedPath(b))

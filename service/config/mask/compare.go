@@ -17,13 +17,9 @@ func (m *Masker) IsOneSecret(name, text string) bool { return m.findWholeConfig(
 
 // CompareSecrets implements [config.SecretComparer]. A secret that only one version has is not a change, and
 // neither is a secret in a comment.
-func (m *Masker) CompareSecrets(kind, name, current, restored string) config.SecretComparison {
+func (m *Masker) CompareSecrets(kind, name, current, restored string, only [][2]int) config.SecretComparison {
 	if m.IsOneSecret(name, current) || m.IsOneSecret(name, restored) {
-		change := config.SecretChange{Key: name, Current: strings.TrimSpace(current), Restored: strings.TrimSpace(restored)}
-		if change.Current == change.Restored {
-			return config.SecretComparison{Kept: restored}
-		}
-		return config.SecretComparison{Changes: []config.SecretChange{change}, Kept: current}
+		return compareWhole(name, current, restored)
 	}
 	c := comparison{Masker: m.ByKey(), name: name, format: keypaths.Format(kind, name), current: version{text: current}, restored: version{text: restored}}
 	c.current.spans, c.restored.spans = c.findSecrets(name, current), c.findSecrets(name, restored)
@@ -32,13 +28,49 @@ func (m *Masker) CompareSecrets(kind, name, current, restored string) config.Sec
 	}
 	c.locate()
 	c.pair()
+	if only != nil {
+		c.restrict(only)
+	}
 	out := config.SecretComparison{Kept: c.keep()}
 	for _, p := range slices.Concat(c.pairs, c.unpaired) {
 		out.Changes = append(out.Changes, config.SecretChange{
 			Key: p.current.key, Current: p.current.value, Restored: p.restored.value, AccountChanges: p.moved || p.current.account != p.restored.account,
 		})
 	}
+	for _, s := range c.same {
+		out.Same = append(out.Same, [2]int{s.from, s.to})
+	}
+	for _, s := range c.unmatched {
+		shift := 0
+		if out.Kept != "" {
+			shift = c.shiftAt(s.from)
+		}
+		out.Unmatched = append(out.Unmatched, [2]int{s.from + shift, s.to + shift})
+	}
 	return out
+}
+
+// compareWhole compares two versions of a config that is one secret.
+func compareWhole(name, current, restored string) config.SecretComparison {
+	whole := [][2]int{{0, len(restored)}}
+	switch change := (config.SecretChange{Key: name, Current: strings.TrimSpace(current), Restored: strings.TrimSpace(restored)}); change.Current {
+	case "":
+		return config.SecretComparison{Kept: restored, Unmatched: whole}
+	case change.Restored:
+		return config.SecretComparison{Kept: restored, Same: whole}
+	default:
+		return config.SecretComparison{Changes: []config.SecretChange{change}, Kept: current}
+	}
+}
+
+// restrict drops the results for the restored secrets that touch none of the byte ranges.
+func (c *comparison) restrict(ranges [][2]int) {
+	isOutside := func(s *locatedSecret) bool {
+		return !slices.ContainsFunc(ranges, func(r [2]int) bool { return s.from <= r[1] && r[0] <= s.to })
+	}
+	isPairOutside := func(p secretPair) bool { return isOutside(p.restored) }
+	c.pairs, c.unpaired = slices.DeleteFunc(c.pairs, isPairOutside), slices.DeleteFunc(c.unpaired, isPairOutside)
+	c.same, c.unmatched = slices.DeleteFunc(c.same, isOutside), slices.DeleteFunc(c.unmatched, isOutside)
 }
 
 // locatedSecret is a secret at a place of one version.
@@ -73,6 +105,9 @@ type comparison struct {
 	current, restored version
 	pairs             []secretPair // the secrets whose values differ
 	unpaired          []secretPair // secrets that differ, but whose counterpart is uncertain
+
+	same, unmatched []*locatedSecret // the restored secrets that have the current value, and those without a counterpart
+	shifts          [][2]int         // for each replacement of keep: its end in the restored text, and how far that end has moved
 }
 
 // locate finds the places and the secrets of both versions.
@@ -231,10 +266,18 @@ func (c *comparison) pair() {
 		return compact(keyIndex.ReplaceAllString(s.key, "")) + " " + s.label
 	}
 	current, restored = c.pairBy(current, restored, c.format != "", byKey)
-	others := groupSecrets(restored, byKey)
-	for _, s := range current {
-		if theirs := others[byKey(s)]; len(theirs) > 0 {
-			c.unpaired = append(c.unpaired, secretPair{s, theirs[0], true})
+	theirs, own := groupSecrets(restored, byKey), groupSecrets(current, byKey)
+	for _, s := range restored {
+		group := own[byKey(s)]
+		if len(group) == 0 {
+			c.unmatched = append(c.unmatched, s)
+			continue
+		}
+		if s != theirs[byKey(s)][0] { // the group's first secret has already named each current secret
+			group = group[:1]
+		}
+		for _, x := range group {
+			c.unpaired = append(c.unpaired, secretPair{x, s, true})
 		}
 	}
 	slices.SortFunc(c.pairs, func(a, b secretPair) int { return a.restored.from - b.restored.from })
@@ -259,7 +302,9 @@ func (c *comparison) pairBy(current, restored []*locatedSecret, moved bool, by f
 			theirs := others[group]
 			for i := 0; i < min(len(own), len(theirs)) && (sameValue || len(own) == len(theirs)); i++ {
 				done[own[i]], done[theirs[i]] = true, true
-				if !sameValue {
+				if sameValue {
+					c.same = append(c.same, theirs[i])
+				} else {
 					c.pairs = append(c.pairs, secretPair{own[i], theirs[i], moved && (own[i].account == "" || own[i].account != theirs[i].account)})
 				}
 			}

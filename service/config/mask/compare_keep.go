@@ -2,6 +2,7 @@ package mask
 
 import (
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/pharos-registry/pharos/service/config/keypaths"
@@ -34,6 +35,7 @@ func (c *comparison) keep() string {
 		}
 		b.WriteString(c.current.text[r.source[0]:r.source[1]])
 		at = r.to
+		c.shifts = append(c.shifts, [2]int{at, b.Len() - at})
 	}
 	result := b.String() + c.restored.text[at:]
 	spans := c.findSecrets(c.name, result)
@@ -41,6 +43,14 @@ func (c *comparison) keep() string {
 		return ""
 	}
 	return result
+}
+
+// shiftAt returns how far keep has moved an offset of the restored text.
+func (c *comparison) shiftAt(offset int) int {
+	if i := sort.Search(len(c.shifts), func(i int) bool { return c.shifts[i][0] > offset }); i > 0 {
+		return c.shifts[i-1][1]
+	}
+	return 0
 }
 
 // replacementFor returns the edit of the restored text that keeps a secret. If nothing but secrets differs in

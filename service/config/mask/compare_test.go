@@ -48,7 +48,7 @@ func TestCompareSecrets(t *testing.T) {
 		{"broken now", "a.yml", "password: new-1\na: [\n", "password: old-1\na: 2\n", "password", "password: new-1\na: 2\n"},
 		{"whole config", "store.db.password", "new-1", "old-1", "store.db.password", "new-1"},
 	} {
-		got := m.CompareSecrets("", c.name, c.current, c.restored)
+		got := m.CompareSecrets("", c.name, c.current, c.restored, nil)
 		var keys []string
 		for _, x := range got.Changes {
 			keys = append(keys, x.Key+map[bool]string{true: "!"}[x.AccountChanges])

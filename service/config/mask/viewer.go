@@ -82,6 +82,19 @@ func (v Viewer) ShowAny(k config.Key, content *string) *string {
 	return &s
 }
 
+// Marked returns the masked text of after with NewToken for each secret that differs from before. It returns ""
+// if secrets are not hidden from this user, or if none differs.
+func (v Viewer) Marked(k config.Key, before, after string) string {
+	if before == "" || before == after || !v.Hides(k) {
+		return ""
+	}
+	t := v.Text(k, after)
+	if marked := t.MarkChanges(v.Text(k, before)); marked != t.Shown {
+		return marked
+	}
+	return ""
+}
+
 // Text masks content regardless of the user's permissions, and returns the locations of its
 // secrets.
 func (v Viewer) Text(k config.Key, content string) Text {

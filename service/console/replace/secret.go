@@ -77,6 +77,9 @@ func (s *Service) SetSecret(ctx context.Context, actor *bulk.Actor, x *Secret) (
 		return nil, err
 	}
 	old, shown := s.masker.Hide(k.DataID, before.Text), s.masker.Hide(k.DataID, p.Content).Shown
+	if err := x.checkWholePath(keypaths.Format(kind, k.DataID), before.Text, old.Shown); err != nil {
+		return nil, err
+	}
 	if isMaskedFor(actor, k) && exposes(old, shown, x) {
 		return nil, lockedError(lockedSecrets, copyOf(k))
 	}
@@ -88,6 +91,17 @@ func (s *Service) SetSecret(ctx context.Context, actor *bulk.Actor, x *Secret) (
 		run.Conceal("", x.Value)
 	}
 	return out, mapConflict(s.configs.Publish(ctx, p), copyOf(k))
+}
+
+// checkWholePath rejects a new key that is only the end of the path of a secret. shown is the masked content.
+func (x *Secret) checkWholePath(format, content, shown string) error {
+	const maxPaths = 10
+	paths := keypaths.EndingWith(format, shown, x.Key, mask.Token)
+	if x.Key == "" || len(paths) == 0 || keypaths.Has(format, content, x.Key) {
+		return nil
+	}
+	return service.Errorf(service.BadParam, "%s has no key %q, but it has %s; specify the whole path, or %q to add the key as written",
+		x.Config.DataID, x.Key, strings.Join(paths[:min(len(paths), maxPaths)], ", "), "#1."+x.Key)
 }
 
 func copyOf(k config.Key) Copy {

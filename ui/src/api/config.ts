@@ -1,7 +1,7 @@
 import { ApiError } from './errors';
 import { address, get, post, postFile, type Step } from './http';
 import type { Said } from './policy';
-import type { AttributeChange, Preview, Write } from './preview';
+import type { AttributeChange, Preview, Write, SecretsChoice } from './preview';
 import type { Cursor } from './session';
 import { everywhere, paging, type Answering, type ConfigDetail, type ImportResult, type Page } from './types';
 
@@ -167,12 +167,19 @@ interface VersionFull extends Version {
   previous: string | null;
   /** For the start or end of a rollout, the stable version at that time. */
   stable?: string;
+  /** The masked content after the change, with a mark on each secret that it set. Absent without such a secret. */
+  marked?: string;
+  /** The masked current version, with a mark on each secret that differs from content. Absent without such a secret. */
+  markedCurrent?: string;
   /** The attributes that a publish changed, if it left the content as it was. */
   attributes?: AttributeChange[];
 }
 
 /** Returns the content that clients received before and after a version. Outside a rollout, they receive the stable version. */
-export const receivedContent = ({ previous, content, stable = '' }: VersionFull) => ({ before: previous ?? stable, after: content || stable });
+export const receivedContent = ({ previous, content, marked, stable = '' }: VersionFull) => ({
+  before: previous ?? stable,
+  after: marked || content || stable,
+});
 
 export interface Current {
   /** The rollout name, if this is the state of a rollout. */
@@ -394,15 +401,21 @@ export interface ImportPlan {
   previewError?: string;
 }
 
-export function previewImport(ns: string, file: File, tell: (step: Step) => void): Promise<ImportPlan> {
+export function previewImport(ns: string, file: File, tell: (step: Step) => void, secrets?: SecretsChoice): Promise<ImportPlan> {
   const body = new FormData();
   body.set('file', file, file.name);
-  return postFile(`${root}/config/import/preview`, body, { namespaceId: ns, masked: true }, tell);
+  return postFile(`${root}/config/import/preview`, body, { namespaceId: ns, masked: true, secrets }, tell);
 }
 
 export type Policy = 'ABORT' | 'SKIP' | 'OVERWRITE';
 
-export function importConfigs(ns: string, policy: Policy, file: Blob, said: Said, tell: (step: Step) => void): Promise<ImportResult> {
+export function importConfigs(
+  ns: string,
+  policy: Policy,
+  file: Blob,
+  said: Said & { secrets: SecretsChoice | undefined },
+  tell: (step: Step) => void,
+): Promise<ImportResult> {
   const body = new FormData();
   body.set('policy', policy);
   body.set('file', file, 'import.zip');

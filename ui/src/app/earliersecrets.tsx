@@ -8,7 +8,7 @@ const maxListed = 20;
 export const defaultChoice = (all: EarlierSecrets[]): SecretsChoice | undefined =>
   all.length && !all.some((one) => one.accountChanges || one.cannotKeep) ? 'keep' : undefined;
 
-/** Asks what a restore or an undo does with the secrets that would get an earlier value. */
+/** Asks what a restore, an undo or an import does with the secrets that would get an earlier value. */
 export function SecretsQuestion({ all, choice, onChange }: { all: EarlierSecrets[]; choice?: SecretsChoice; onChange: (choice: SecretsChoice) => void }) {
   const words = useT().preview.earlierSecrets;
   const name = useId();

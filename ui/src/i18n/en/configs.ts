@@ -226,6 +226,7 @@ export const configs = {
     split: 'Side by side',
     unified: 'Unified',
     same: 'The content is identical.',
+    sameMasked: 'The visible text is the same. The masked secrets may differ.',
   },
   edit: {
     review: 'Review and publish',

@@ -239,6 +239,7 @@ export const configs: Pick<Dictionary, Part> = {
     split: '并排',
     unified: '合并',
     same: '内容相同。',
+    sameMasked: '可见的文本相同，被隐藏的敏感值可能不同。',
   },
   edit: {
     review: '检查并发布',

@@ -103,7 +103,8 @@ function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: 
   if (query.error) return <Failure error={query.error} onRetry={() => void query.refetch()} />;
   if (!query.data) return <Skeleton rows={8} />;
   const version = query.data;
-  const { before, after } = against === 'current' ? { before: version.content ?? '', after: config.content } : receivedContent(version);
+  const { before, after } =
+    against === 'current' ? { before: version.content ?? '', after: version.markedCurrent ?? config.content } : receivedContent(version);
   const restorable = version.content !== null && version.kind !== 'remove' && version.kind !== 'gray_remove';
   const undoable = version.kind !== 'baseline'; // a baseline is not a recorded change
   const mayNot = config.may === 'r' && t.configs.mayNot;

@@ -1,9 +1,12 @@
+import { useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
 import { FileUp, Upload } from 'lucide-react';
 import { useState } from 'react';
 import { importConfigs, previewImport, type ImportPlan, type PlanItem, type Policy } from '../../api/config';
 import type { Step } from '../../api/http';
+import type { SecretsChoice } from '../../api/preview';
 import { useConsent } from '../../app/consent';
+import { defaultChoice, SecretsQuestion } from '../../app/earliersecrets';
 import { useAction } from '../../app/mutate';
 import { useNamespaceName } from '../../app/namespace';
 import { usePath } from '../../app/query';
@@ -118,6 +121,34 @@ function Skipped({ files }: { files: ImportPlan['skipped'] }) {
   );
 }
 
+async function loadPlan(t: Dictionary, ns: string, file: File, tell: (step: Step) => void, secrets?: SecretsChoice): Promise<ImportPlan> {
+  const plan = await previewImport(ns, file, tell, secrets);
+  return plan.preview ? { ...plan, preview: await withEditorCheck(t, plan.preview) } : plan;
+}
+
+/** Asks about the secrets that the import would give an earlier value, and previews the import that keeps them. */
+function useSecrets(ns: string, file: File, plan: ImportPlan, policy: Policy) {
+  const t = useT();
+  const created = new Set(plan.items.filter((item) => item.state === 'new').map((item) => `${item.groupName}/${item.dataId}`));
+  const earlier = (plan.preview?.earlierSecrets ?? []).filter((one) => policy === 'OVERWRITE' || created.has(`${one.groupName}/${one.name}`));
+  const [answer, setAnswer] = useState<{ policy: Policy; choice: SecretsChoice }>(); // an answer applies only to the secrets that it was given for
+  const choice = answer?.policy === policy ? answer.choice : defaultChoice(earlier);
+  const kept = useQuery({
+    queryKey: ['import with current secrets', ns, file.name, file.lastModified],
+    queryFn: () => loadPlan(t, ns, file, () => undefined, 'keep'),
+    enabled: choice === 'keep',
+    staleTime: Infinity,
+    gcTime: 0,
+    retry: false,
+  });
+  return {
+    choice,
+    preview: (choice === 'keep' && kept.data?.preview) || plan.preview,
+    why: (earlier.length > 0 && !choice && t.preview.earlierSecrets.choose) || (choice === 'keep' && kept.isPending && t.preview.loading),
+    question: earlier.length > 0 && <SecretsQuestion all={earlier} choice={choice} onChange={(next) => setAnswer({ policy, choice: next })} />,
+  };
+}
+
 function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: () => void }) {
   const t = useT();
   const { ns } = usePath();
@@ -126,7 +157,7 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
   const consent = useConsent(ns, { changeRequests: true });
   const form = useForm({
     initial: { policy: 'SKIP' as Policy },
-    save: ({ values }) => importConfigs(ns, values.policy, file, consent.said, setStep),
+    save: ({ values }): ReturnType<typeof importConfigs> => importConfigs(ns, values.policy, file, { ...consent.said, secrets: secrets.choice }, setStep),
     done: (result) => t.transfer.result(result.succCount, result.skipCount, result.failData?.length ?? 0),
     stale: [
       ['configs', ns],
@@ -135,7 +166,11 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
     then: () => void navigate({ to: '/ns/$ns/configs', params: { ns } }),
   });
   const { policy } = form.values;
-  const preview = plan.preview && { ...plan.preview, effects: plan.preview.effects.filter((one) => policy === 'OVERWRITE' || one.action === 'create') };
+  const secrets = useSecrets(ns, file, plan, policy);
+  const preview = secrets.preview && {
+    ...secrets.preview,
+    effects: secrets.preview.effects.filter((one) => policy === 'OVERWRITE' || one.action === 'create'),
+  };
   const syntax = useSyntaxGate(Boolean(preview && hasInvalidSyntax(preview)));
   const blocked = plan.items.some((item) => !item.may);
   const stops = policy === 'ABORT' && plan.counts.new < plan.items.length;
@@ -143,7 +178,7 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
   const previewed = new Set(shownPreview?.effects.map((one) => `${one.groupName}/${one.name}`));
   const others = plan.items.filter((item) => !item.may || !previewed.has(`${item.groupName}/${item.dataId}`));
   const count = plan.counts.new + (policy === 'OVERWRITE' ? plan.items.length - plan.counts.new : 0);
-  const why = blocked ? t.transfer.refused : stops ? t.transfer.stops : (!count && t.transfer.nothingToDo) || syntax.why || consent.why;
+  const why = blocked ? t.transfer.refused : stops ? t.transfer.stops : (!count && t.transfer.nothingToDo) || syntax.why || secrets.why || consent.why;
   return (
     <div className="flex flex-col gap-4">
       {plan.skipped?.length > 0 && <Skipped files={plan.skipped} />}
@@ -171,6 +206,7 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
       <FormError form={form} />
       {plan.previewError && <Strip tone="bad">{blocked ? t.transfer.refused : plan.previewError}</Strip>}
       {syntax.field}
+      {secrets.question}
       <h2 className="text-sm font-semibold">{t.transfer.plan(plan.counts.new, plan.counts.different, plan.counts.same)}</h2>
       {shownPreview && (
         <div role="group" aria-label={t.preview.title}>
@@ -194,10 +230,7 @@ export function ImportPage() {
   const [file, setFile] = useState<File>();
   const [step, setStep] = useState<Step>();
   const action = useAction({
-    run: async (chosen: File) => {
-      const plan = await previewImport(ns, chosen, setStep);
-      return plan.preview ? { ...plan, preview: await withEditorCheck(t, plan.preview) } : plan;
-    },
+    run: (chosen: File) => loadPlan(t, ns, chosen, setStep),
     then: (_, chosen) => setFile(chosen),
     fail: () => true, // shown on the page, so that it disappears with the rejected file
   });

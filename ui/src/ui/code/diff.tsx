@@ -3,6 +3,7 @@ import { EditorState, type Extension } from '@codemirror/state';
 import { EditorView, lineNumbers } from '@codemirror/view';
 import { ChevronDown, ChevronUp, Eye, EyeOff } from 'lucide-react';
 import { useEffect, useMemo, useRef, useState } from 'react';
+import { maskToken } from '../../api/config';
 import { useT } from '../../i18n';
 import { countChanges } from '../../lib/hunks';
 import { recall, remember } from '../../lib/persist';
@@ -127,7 +128,7 @@ export default function Diff(props: Props) {
           ))}
         </div>
       </div>
-      {before === after && <p className="px-3 py-2 text-sm text-fg-2">{t.editor.same}</p>}
+      {before === after && <p className="px-3 py-2 text-sm text-fg-2">{after.includes(maskToken) ? t.editor.sameMasked : t.editor.same}</p>}
       <div ref={host} className="min-h-0 flex-1 overflow-auto [&_.cm-mergeView]:h-full [&_.cm-gutters]:border-r-0 [&_.cm-gutters]:bg-transparent!" />
     </div>
   );
