@@ -1,1 +1,1 @@
-import{ur as e}from"./vendor.js";import{Gs as i,bc as n,ts as r}from"./app.js";import{t}from"./vendor-react.js";var a=t(),o=n(``);function s({value:n}){let t=i();return a.jsx(e,{to:`/keys`,onClick:()=>o.set(n),className:`${r} text-sm`,children:t.byKey.everywhere})}export{o as n,s as t};
+import{ur as e}from"./vendor.js";import{Sc as i,qs as n,rs as r}from"./app.js";import{t}from"./vendor-react.js";var a=t(),o=i(``);function s({value:i}){let t=n();return a.jsx(e,{to:`/keys`,onClick:()=>o.set(i),className:`${r} text-sm`,children:t.byKey.everywhere})}export{o as n,s as t};

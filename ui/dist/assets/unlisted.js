@@ -1,1 +1,1 @@
-import{Gs as e,Ko as n}from"./app.js";import{t}from"./vendor-react.js";var r=t();function i({nodes:t=[],className:i}){let a=e(),o=t.filter(e=>!e.ok).map(e=>e.address);return o.length>0&&r.jsx(`div`,{className:i,children:r.jsx(n,{children:a.backups.unlisted(o.join(`, `))})})}export{i as t};
+import{Jo as e,qs as n}from"./app.js";import{t}from"./vendor-react.js";var r=t();function i({nodes:t=[],className:i}){let a=n(),o=t.filter(e=>!e.ok).map(e=>e.address);return o.length>0&&r.jsx(`div`,{className:i,children:r.jsx(e,{children:a.backups.unlisted(o.join(`, `))})})}export{i as t};
