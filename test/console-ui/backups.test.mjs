@@ -97,7 +97,6 @@ test('a restore asks about a rotated password, and preselects keeping it unless 
   assert.equal(await question.getByRole('radio', { checked: true }).count(), 0);
   assert.ok(await dialog.getByRole('button', { name: /^Restore/ }).isDisabled());
   assert.deepEqual(await accessibility(page), []);
-  await page.screenshot({ path: '/tmp/revive-restore.png' });
   await question.getByRole('radio', { name: 'Restore the earlier secrets' }).check();
   await confirm();
   assert.equal(await stored('moved.yaml'), 'user: app\npassword: leaked-17\npool: 5');
@@ -106,21 +105,22 @@ test('a restore asks about a rotated password, and preselects keeping it unless 
 
 test('the history shows a rotation, and an import of an earlier export asks about it', { skip }, async () => {
   await publish('imported.yaml', 'password: leaked-17\npool: 5');
-  const buffer = Buffer.from(await (await fetch(`${on.server.local}v1/cs/configs?exportV2=true&dataId=imported.yaml&group=G`)).arrayBuffer());
+  const page = await enter('/ns/public/configs');
+  const exported = await page.request.get(`${on.server.outside}v3/console/ext/config/export?namespaceId=public&dataId=imported.yaml&groupName=G`);
+  assert.equal(exported.status(), 200);
+  const buffer = await exported.body();
   await publish('imported.yaml', 'password: leaked-17\npool: 0');
   await publish('imported.yaml', 'password: rotated-18\npool: 0');
-  const page = await enter('/ns/public/configs/G/imported.yaml?tab=history');
+  await visit(page, at('/ns/public/configs/G/imported.yaml?tab=history'));
   await page.getByText('+1', { exact: true }).waitFor();
-  await page.screenshot({ path: '/tmp/revive-history.png' });
   assert.doesNotMatch(await page.locator('main').innerText(), /identical|leaked|rotated/);
 
   await visit(page, at('/ns/public/import'));
   await page.locator('input[type=file]').setInputFiles({ name: 'export.zip', mimeType: 'application/zip', buffer });
   await page.getByLabel('If a config exists').selectOption('OVERWRITE');
   assert.ok(await page.getByRole('radio', { name: 'Keep the current secrets' }).isChecked());
-  await page.waitForTimeout(1500); await page.screenshot({ path: '/tmp/revive-import.png' });
   await page.getByRole('button', { name: /^Import 1/ }).click();
-  await page.waitForURL(/configs$/);
+  await page.getByText(/1 config written/).waitFor();
   assert.equal(await (await fetch(`${on.server.local}v1/cs/configs?dataId=imported.yaml&group=G`)).text(), 'password: rotated-18\npool: 5');
   await done(page);
 });

@@ -32,7 +32,12 @@ func (m *Masker) CompareSecrets(kind, name, current, restored string, only [][2]
 		c.restrict(only)
 	}
 	out := config.SecretComparison{Kept: c.keep()}
+	listed := map[*locatedSecret]bool{} // a secret can have several uncertain counterparts
 	for _, p := range slices.Concat(c.pairs, c.unpaired) {
+		if listed[p.current] {
+			continue
+		}
+		listed[p.current] = true
 		out.Changes = append(out.Changes, config.SecretChange{
 			Key: p.current.key, Current: p.current.value, Restored: p.restored.value, AccountChanges: p.moved || p.current.account != p.restored.account,
 		})
