@@ -168,7 +168,8 @@ func (g *SecretGuard) resolveStored(ctx context.Context, t versionRef, kind stri
 		return restored, service.Stored(err)
 	}
 	w := mainWrite(t.key, kind, row, restored)
-	if w.gray = t.gray; t.gray != "" {
+	w.gray = t.gray
+	if t.gray != "" {
 		canary, err := g.s.db.Gray(ctx, t.key, t.gray)
 		if err != nil {
 			return restored, service.Stored(err)
