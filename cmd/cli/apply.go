@@ -170,7 +170,7 @@ func newPlainSecrets(m *mask.Masker, dataID, file, current string) []mask.Place 
 // warnOfPlainSecrets names the new secrets that a commit has in plain text.
 func (p *applyPlan) warnOfPlainSecrets(c *Call) {
 	heading := "Warning: the commit has new secrets for namespace " + cmp.Or(c.Namespace, publicNamespace) +
-		` in plain text; rotate them with "pharos config set-secret NAME KEY", and commit ` + mask.Token + " instead"
+		` in plain text; rotate them with "pharos config set-secret", and commit ` + mask.Token + " instead"
 	for _, line := range p.exposed.describe(heading) {
 		c.Notef("%s", line)
 	}

@@ -172,7 +172,7 @@ func TestDestructiveCommandsAcceptYes(t *testing.T) {
 }
 
 func TestEveryCommandHasValidExamples(t *testing.T) {
-	call, word := regexp.MustCompile(`pharos ([^|>)#]+)`), regexp.MustCompile(`'[^']*'|\S+`)
+	call, word := regexp.MustCompile(`pharos ([^|<>)#]+)`), regexp.MustCompile(`'[^']*'|\S+`)
 	for _, b := range newCommandTree(Process{}, nil)[1:] {
 		name := b.def.Name
 		if help := describeParse(strings.Fields(name + " -h")...); b.Short == "" || !strings.Contains(help, "Examples:") {

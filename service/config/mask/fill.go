@@ -20,7 +20,7 @@ type FillError struct {
 func (e *FillError) Error() string { return e.cause }
 
 const (
-	setItFirst     = `; set the secret with "pharos config set-secret NAME KEY" first, and then use the mask`
+	setItFirst     = `; set the secret with "pharos config set-secret" first, and then use the mask`
 	causeMissing   = "matches no secret of the config on the server" + setItFirst
 	causeAmbiguous = "matches several secrets of the config on the server; give each item a distinct name there, or replace the mask with its value"
 	causeSwitched  = "could stand for the active secret or for the commented one, because lines were commented in and out; make this change with the secrets shown"

@@ -121,7 +121,7 @@ export const configs = {
     exportTitle: 'This export will have masks',
     exportText: 'Each secret that you may not reveal is replaced with ___MASKED___. Import rejects such an archive, and it is not a backup.',
     exportUse:
-      'To publish the files on this server, unzip the archive and run “pharos config apply DIR”, which keeps the current secrets. For a complete export, ask a user who may reveal secrets.',
+      'To publish the files on this server, unzip the archive and apply the directory with “pharos config apply”, which keeps the current secrets. For a complete export, ask a user who may reveal secrets.',
     exportMasked: 'Export with masks',
     inContent: 'Replace each ___MASKED___ placeholder with a value',
     dirty: 'Discard your changes first, because revealing secrets reloads the content',

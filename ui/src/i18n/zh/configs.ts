@@ -138,7 +138,7 @@ export const configs: Pick<Dictionary, Part> = {
     inRollout: '正在进行的灰度可能使用不同的敏感值。请先显示敏感值、把每个掩码替换为实际的值，或回滚该灰度。',
     exportTitle: '导出内容将包含掩码',
     exportText: '您无权查看的敏感值都会替换为 ___MASKED___。这样的压缩包无法导入，也不能用作备份。',
-    exportUse: '要在本服务器上发布这些文件，请解压后运行“pharos config apply DIR”，当前的敏感值会保留。如需完整导出，请联系有权查看敏感值的用户。',
+    exportUse: '要在本服务器上发布这些文件，请解压后用“pharos config apply”应用该目录，当前的敏感值会保留。如需完整导出，请联系有权查看敏感值的用户。',
     exportMasked: '带掩码导出',
     inContent: '文本中仍有 ___MASKED___：请填入实际的值',
     dirty: '请先放弃您的修改：文本将重新加载',
