@@ -4,26 +4,33 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // Event is a change to the configs, accounts or namespaces that a node serves. Watchers must not
-// modify it.
+// modify it. The event of a write is sent to peers as JSON, so fields may only be added.
 type Event struct {
-	Kind   EventKind
-	Cause  Cause
-	Key    ConfigKey
-	Main   *ConfigInfo
-	Grays  []Gray
-	Tables []string // for AccountsChanged and NamespacesChanged
+	Kind   EventKind   `json:"kind"`
+	Cause  Cause       `json:"-"`
+	Key    ConfigKey   `json:"key"`
+	Main   *ConfigInfo `json:"main,omitempty"`
+	Grays  []Gray      `json:"grays,omitempty"`
+	Tables []string    `json:"-"` // for AccountsChanged and NamespacesChanged
 
-	HistoryID   int64  // see [Result]
-	ReplacedMD5 string // for MainChanged, the MD5 of the content in that history row, if the row is an update
+	// These fields describe a write to an external database.
+	HistoryID   int64     `json:"nid,omitempty"`      // see [Result]
+	ReplacedMD5 string    `json:"replaced,omitempty"` // the MD5 of the main version in that history row, if it is known
+	Time        time.Time `json:"time,omitzero"`
+	Superseded  bool      `json:"-"` // a peer's later write is already served, so caches must ignore the event
 }
+
+// Size returns the length of the event's content in bytes.
+func (e *Event) Size() int { return versions{Main: e.Main, Grays: e.Grays}.size() }
 
 // EventKind says which fields of an [Event] are set, and what they replace.
 type EventKind uint8
 
-// Kinds of events.
+// Kinds of events. Nodes exchange these values.
 const (
 	ConfigChanged     EventKind = iota // Main and Grays are the whole config; both are empty after a deletion
 	MainChanged                        // Main replaces the main version
@@ -87,10 +94,11 @@ func (f *feed) emitTables(names []string, cause Cause) {
 func (d *DB) emitCommit(op Op, res *Result) {
 	emit := func(e *Event) {
 		if t := d.tracker(); t != nil {
-			e.HistoryID, e.ReplacedMD5 = res.HistoryID, res.ReplacedMD5
-			t.commit(e, res.Time)
+			e.HistoryID, e.ReplacedMD5, e.Time = res.HistoryID, res.ReplacedMD5, res.Time
+			t.Commit(t.writeOf(e))
+		} else {
+			d.feed.emit(e)
 		}
-		d.feed.emit(e)
 	}
 	switch o := op.(type) {
 	case PublishConfig:

@@ -79,6 +79,7 @@ func (b ConfigBatch) run(tx *txn) (Result, error) {
 	for _, e := range entries {
 		one := Result{ID: e.id, N: 1, Time: tx.layout.truncateTime(b.Time)}
 		if e.isRemoval() {
+			one.ReplacedMD5 = e.old.md5
 			usage[tx.layout.capacityScope(e.key)]--
 		} else {
 			one = e.publish.result(tx, e.id, e.old)

@@ -18,9 +18,8 @@ import (
 type SyncScope struct {
 	// Keys lists configs to read. Each yields an event, even if it is unchanged.
 	Keys []ConfigKey
-	// Written lists the configs that peers have written. The ID is zero unless the writes changed
-	// only the main version.
-	Written map[ConfigKey]PublishedRow
+	// Written lists the configs that peers have written.
+	Written []ConfigKey
 	// Reported means that a peer asked for the sync, so that no event has the cause Found.
 	Reported bool
 
@@ -30,16 +29,6 @@ type SyncScope struct {
 
 	Tables        bool     // the accounts and namespaces
 	WrittenTables []string // like Tables, and names the tables that a peer has written
-}
-
-// PublishedRow identifies the row that a publish has written.
-type PublishedRow struct {
-	ID        int64  `json:"id,omitempty"`
-	MD5       string `json:"md5,omitempty"`
-	HistoryID int64  `json:"nid,omitempty"` // without an MD5, the write has not changed the content
-
-	// ReplacedMD5 is the MD5 of the previous content, which the history row holds.
-	ReplacedMD5 string `json:"replaced,omitempty"`
 }
 
 // HistoryTail is the result of reading the new history rows.
@@ -168,11 +157,14 @@ func (t *tracker) syncConfigs(ctx context.Context, s *SyncScope) error {
 	for _, k := range s.Keys {
 		keys[reconcile.Key(k)] = reconcile.Repeat
 	}
-	err := t.lookAtPublished(ctx, s.Written, keys)
-	var stamps *stampState
-	if err == nil {
-		stamps, err = t.scan(ctx, s, keys)
+	var written reconcile.Hint
+	if t.db.HistoryLacksAttributes() {
+		written = reconcile.Unlogged
 	}
+	for _, k := range s.Written {
+		keys[reconcile.Key(k)] |= written
+	}
+	stamps, err := t.scan(ctx, s, keys)
 	if err == nil {
 		err = t.Look(ctx, keys, s.Reported)
 	}
@@ -184,21 +176,6 @@ func (t *tracker) syncConfigs(ctx context.Context, s *SyncScope) error {
 		maps.DeleteFunc(t.touched, func(_ IDRange, lastEvent uint64) bool { return lastEvent <= stamps.events })
 	}
 	return err
-}
-
-// lookAtPublished applies the publishes of peers, and adds their other writes to rest.
-func (t *tracker) lookAtPublished(ctx context.Context, writes map[ConfigKey]PublishedRow, rest reconcile.Hints) error {
-	var hint reconcile.Hint
-	if t.db.HistoryLacksAttributes() {
-		hint = reconcile.Unlogged
-	}
-	reports := make(map[reconcile.Key]reconcile.Publish, len(writes))
-	for name, w := range writes {
-		k := reconcile.Key(name)
-		rest[k] |= hint
-		reports[k] = reconcile.Publish{Key: k, ID: w.ID, HistoryID: w.HistoryID, MD5: w.MD5, Logged: w.ReplacedMD5}
-	}
-	return t.ApplyPublishes(ctx, reports, rest)
 }
 
 func (t *tracker) requestAll() {

@@ -59,13 +59,7 @@ type exchangePeer struct {
 }
 
 func (p exchangePeer) call(ctx context.Context, q *exchangeRequest) (r exchangeResponse, _ error) {
-	body, err := json.Marshal(q)
-	if err == nil {
-		body, err = p.send(ctx, body)
-	}
-	if err == nil {
-		err = json.Unmarshal(body, &r)
-	}
+	err := callPeer(ctx, p.send, q, &r)
 	return r, err
 }
 

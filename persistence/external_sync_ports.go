@@ -3,8 +3,6 @@ package persistence
 import (
 	"context"
 	"errors"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
@@ -51,47 +49,6 @@ func (t trackedDatabase) Digests(ctx context.Context, keys []reconcile.Key) (map
 	})
 }
 
-// Published implements reconcile.Database with one statement.
-func (t trackedDatabase) Published(ctx context.Context, all []reconcile.Publish) (configs []reconcile.Config, _ error) {
-	q, err := t.db.querier(liveOnly)
-	if err != nil {
-		return nil, err
-	}
-	var anyOf predicate
-	for _, p := range all {
-		cond, args := publishedCondition(q.layout, p)
-		anyOf.conds = append(anyOf.conds, cond)
-		anyOf.args = append(anyOf.args, args...)
-	}
-	var bytesRead int
-	rows, err := q.mainVersions(ctx, "("+strings.Join(anyOf.conds, " OR ")+")", anyOf.args, &bytesRead)
-	if errors.Is(err, errBatchFull) { // the tracker then reads these configs in smaller batches
-		return nil, nil
-	}
-	for i := range rows {
-		configs = append(configs, versions{Main: new(rows[i])}.toConfig(rows[i].ConfigKey))
-	}
-	return configs, err
-}
-
-// publishedCondition selects the row of a published config, under the alias c.
-//
-// If the publish replaces content that this node serves, the config is selected only if the history has
-// that content, or if a cleanup has already deleted that part of the history. For a config that is not
-// selected, the tracker reads the config again with its history, and saves the replaced content.
-func publishedCondition(l *layout, p reconcile.Publish) (cond string, args []any) {
-	if p.Replaced == "" {
-		return "c.id = ?", []any{p.ID}
-	}
-	replacedRow := predicateOf(l.matchKey("h.", ConfigKey(p.Key))).
-		with(l.mainVersionRows()).
-		and("h.op_type <> 'I' AND h.md5 = ?", p.Replaced).
-		and(l.between("h.nid"), p.First, p.HistoryID)
-	isPreserved := "EXISTS (SELECT 1 FROM his_config_info h" + replacedRow.where() + ")"
-	const isCleanedUp = "NOT EXISTS (SELECT 1 FROM his_config_info WHERE nid = ?)"
-	return "c.id = ? AND (" + isPreserved + " OR " + isCleanedUp + ")", slices.Concat([]any{p.ID}, replacedRow.args, []any{p.HistoryID})
-}
-
 // Rows implements reconcile.Database.
 func (t trackedDatabase) Rows(ctx context.Context, keys []reconcile.Key, p reconcile.Position, verify bool) (map[reconcile.Key][]reconcile.Row, error) {
 	q, err := t.db.querier(liveOnly)
@@ -118,12 +75,15 @@ func (t trackedDatabase) CompareNames(ctx context.Context, found reconcile.Hints
 }
 
 // trackedNode implements reconcile.Node. The content of a change is a versions value, or the *Event of
-// a local write.
+// a write.
 type trackedNode struct{ *tracker }
 
 // eventOf converts a change to the event that the observers and the local copy receive.
 func eventOf(c *reconcile.Change) *Event {
 	if e, ok := c.Content.(*Event); ok {
+		if c.Superseded {
+			e.Superseded = true
+		}
 		return e
 	}
 	v, _ := c.Content.(versions)
@@ -135,7 +95,7 @@ func eventOf(c *reconcile.Change) *Event {
 	case reconcile.Main:
 		e.Kind = MainChanged
 	case reconcile.Metadata:
-		// Local metadata writes have returned above. The tracker itself changes metadata only to park a held
+		// Metadata writes have returned above. The tracker itself changes metadata only to park a held
 		// config, which gives it an ID that the database cannot assign to another row.
 		e.Kind, e.Main = MetadataChanged, &ConfigInfo{ID: parkedID(e.Key, "")}
 	case reconcile.Nothing:

@@ -54,8 +54,8 @@ func (t *tracker) write(ctx context.Context, op Op) (Result, error) {
 	return (&trackedWrite{tracker: t, isRetry: true}).apply(ctx, op)
 }
 
-// commit applies the event of a local write. The caller holds the config's write lock.
-func (t *tracker) commit(e *Event, at time.Time) {
+// writeOf converts the event of a write.
+func (t *tracker) writeOf(e *Event) *reconcile.Write {
 	c := reconcile.Change{Key: e.Key.retained(), Content: e}
 	written := versions{Main: e.Main}.summary()
 	switch e.Kind {
@@ -69,7 +69,10 @@ func (t *tracker) commit(e *Event, at time.Time) {
 		written.Canaries = []reconcile.Canary{{Name: g.Name, Rule: g.Rule, MD5: g.MD5}}
 	default: // c.Part stays reconcile.Whole
 	}
-	t.Commit(c, written, reconcile.Mark{NID: e.HistoryID, At: at.UnixMilli()})
+	return &reconcile.Write{
+		Change: c, Written: written, Row: reconcile.Mark{NID: e.HistoryID, At: e.Time.UnixMilli()},
+		Logged: e.ReplacedMD5, Unlogged: t.db.HistoryLacksAttributes(),
+	}
 }
 
 // isBehind reports whether a row, which may be nil, shows a change that is not applied or not recorded.

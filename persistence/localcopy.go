@@ -76,7 +76,7 @@ func (c *localCopy) close() error { return c.db.Close() }
 // addEvent queues an event and its records. If the queue is full, it drops the event and marks the config as
 // uncopied, but may still queue the records. It returns false if it queued nothing.
 func (c *localCopy) addEvent(e *Event, records []reconcile.Record) bool {
-	op := &localCopyEvent{event: e, key: e.Key, records: records, size: versions{Main: e.Main, Grays: e.Grays}.size() + queuedOverhead}
+	op := &localCopyEvent{event: e, key: e.Key, records: records, size: e.Size() + queuedOverhead}
 	defer c.wake.notify()
 	c.mu.Lock()
 	defer c.mu.Unlock()

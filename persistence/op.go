@@ -39,7 +39,7 @@ type Result struct {
 	Row       *ConfigInfo `json:"-"` // the row that PublishConfig wrote to an external database
 	HistoryID int64       `json:"-"` // the last history row that the op added to an external database, if known
 
-	ReplacedMD5 string `json:"-"` // the MD5 of the main version that PublishConfig copied to the history
+	ReplacedMD5 string `json:"-"` // the MD5 of the main version that PublishConfig or RemoveConfig copied to the history
 
 	Batch []*Result `json:"-"` // the result of each op of a ConfigBatch; nil for an op that it left out
 }

@@ -262,7 +262,7 @@ func (c RemoveConfig) run(tx *txn) (Result, error) {
 	if err := c.check(tx, old); err != nil {
 		return Result{}, err
 	}
-	return Result{ID: old.id, N: 1, Time: tx.layout.truncateTime(c.Time)}, tx.removeConfig(old, c.ConfigKey, c.Writer, c.Count, c.Grays)
+	return Result{ID: old.id, N: 1, Time: tx.layout.truncateTime(c.Time), ReplacedMD5: old.md5}, tx.removeConfig(old, c.ConfigKey, c.Writer, c.Count, c.Grays)
 }
 
 // check returns a Refusal if the locked row, which may be nil, does not meet the precondition.

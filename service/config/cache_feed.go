@@ -15,6 +15,9 @@ var errChanging = errors.New("the config kept changing while it was being read")
 
 // handleEvent applies a change in the database to the cache.
 func (s *Service) handleEvent(e *persistence.Event) {
+	if e.Superseded {
+		return
+	}
 	if e.Cause != persistence.Committed {
 		// The arguments are evaluated here, so countIfStale receives the item from before the event.
 		defer s.countIfStale(e.Key, s.cache.Get(e.Key))

@@ -3,7 +3,7 @@
 //
 // # Rules
 //
-//  1. A node serves what the primary stores, except during a hold, or while a restore has yet to
+//  1. A node serves what the primary stores, which a peer may have told it, except during a hold, or while a restore has yet to
 //     load the canary versions.
 //  2. A version that stops being served must be in the history. The node looks for an update or
 //     deletion row with that version's content, in the same snapshot as the config. If there is none,
@@ -34,8 +34,9 @@
 // seed fixes. Calls to those interfaces must therefore not depend on the order of a map.
 // persistence/external_sync_ports.go implements them.
 //
-// A served version is replaced by a look at the database (look.go), a peer's publish (poll.go), a
-// local write (write.go), or a peer's held version (peers.go). Each of these applies rule 2. A node
+// A served version is replaced by a look at the database (look.go), a local write (write.go), a peer's
+// write (report.go), a peer's held version (peers.go), or a peer's newer version during an outage
+// (outage.go). Each of these applies rule 2. A node
 // that was stopped also drops a held config without a record if a peer witnessed the deletion.
 //
 // Times of type int64 are Unix milliseconds.

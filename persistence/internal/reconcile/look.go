@@ -232,6 +232,7 @@ func (t *Tracker) apply(ctx context.Context, l *look, a *action) bool {
 		}
 	}
 	defer t.node.Lock(a.Key)()
+	defer t.lockEvents(a.Key)()
 	t.mu.Lock()
 	isCurrent := !l.overtaken[a.Key]
 	emit := isCurrent && t.applyLocked(l, a, &c)

@@ -166,6 +166,7 @@ func (t *Tracker) dropOverruled(ctx context.Context, keys Hints, uptime time.Dur
 // replace calls update with t.mu held, and carries out c if update returns true.
 func (t *Tracker) replace(c *Change, update func() bool) {
 	defer t.node.Lock(c.Key)()
+	defer t.lockEvents(c.Key)()
 	t.mu.Lock()
 	changed := update()
 	if changed {

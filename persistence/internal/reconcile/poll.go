@@ -13,57 +13,6 @@ const (
 	heldSampleSize = 20
 )
 
-// Publish is a peer's report that it has written a main version. If Replaced is set, the row counts only
-// if a history row from First to HistoryID has that content, or if a cleanup has deleted the row HistoryID.
-// This expresses rule 2 of the package documentation as a query condition, so that a report costs one query.
-type Publish struct {
-	Key           Key
-	ID, HistoryID int64
-	MD5           string
-	Logged        string // the MD5 in the row HistoryID, if known; the query need not look for that content
-
-	// The tracker sets these fields.
-	Replaced string // the MD5 of the served content, if the history must be searched for it
-	First    int64  // the first history row to search
-}
-
-// ApplyPublishes applies the publishes of peers, and removes each applied config from rest. The configs that remain
-// in rest need a look. The query may reach a lagging replica, so a row counts only if it matches the report and is
-// newer than the served version.
-func (t *Tracker) ApplyPublishes(ctx context.Context, reports map[Key]Publish, rest Hints) error {
-	l, end := t.beginLook(rest, true)
-	defer end()
-	var all []Publish
-	for _, k := range sortedKeys(reports) {
-		p, served := reports[k], t.Served(k)
-		if served.MD5 != p.MD5 && served.MD5 != p.Logged {
-			lastKnownRow := max(served.Since.NID, l.Position.End.NID)
-			p.Replaced = served.MD5
-			p.First = min(lastKnownRow+1, p.HistoryID)
-		}
-		// A config with canary versions needs a look, because the versions of a rollout change together.
-		if p.ID != 0 && p.HistoryID != 0 && len(served.Canaries) == 0 {
-			all = append(all, p)
-		}
-	}
-	for batch := range slices.Chunk(all, batchSize) {
-		configs, err := t.db.Published(ctx, batch)
-		if err != nil {
-			return err
-		}
-		for _, c := range configs {
-			p, served, v := reports[c.Key], t.Served(c.Key), &c.Stored
-			v.Since = Mark{NID: p.HistoryID, At: v.Modified}
-			isNewer := v.Modified > served.Modified || (v.Modified == served.Modified && p.HistoryID > served.Since.NID)
-			matchesReport := !c.Unreadable && v.ID == p.ID && v.MD5 == p.MD5
-			if isNewer && matchesReport && t.apply(ctx, l, &action{Config: &c}) {
-				delete(rest, c.Key)
-			}
-		}
-	}
-	return nil
-}
-
 // FollowHistory applies the configs of new history rows, makes the decisions that are due, and advances
 // to the given position. rewound means that the previous last row is gone. Without rows, it usually
 // reads nothing.
@@ -88,6 +37,9 @@ func (t *Tracker) FollowHistory(ctx context.Context, to Position, rows []Entry, 
 			to = t.state.Position
 		}
 		t.state.Advance(to, rows, unread)
+		for _, k := range t.state.settleLatest(rows, t.node.Now()) {
+			t.requestLook(k, 0)
+		}
 		t.seen = t.node.Now()
 	})
 	if due || len(rows)+len(unread) > 0 {

@@ -19,7 +19,7 @@ type RowReader interface {
 	Rows(ctx context.Context, keys []Key, p Position, verify bool) (map[Key][]Row, error)
 }
 
-// Database reads the external database. Only Published may reach a replica.
+// Database reads the primary of the external database.
 type Database interface {
 	RowReader
 
@@ -29,8 +29,6 @@ type Database interface {
 	Configs(ctx context.Context, keys []Key) ([]Config, error)
 	// Digests is like Configs, but reads only enough to compare content.
 	Digests(ctx context.Context, keys []Key) (map[Key]Version, error)
-	// Published returns the main versions that meet the condition of [Publish]. It may omit any.
-	Published(ctx context.Context, all []Publish) ([]Config, error)
 	// KeysOf returns the configs that have the given row IDs.
 	KeysOf(ctx context.Context, ids []int64) ([]Key, error)
 	// CompareNames adds the configs whose rows have appeared or vanished to found.
@@ -53,7 +51,7 @@ type Ledger interface {
 // tracker's mutex held, and must not block.
 type Node interface {
 	Now() time.Time
-	// Lock blocks the node's writes to a config.
+	// Lock blocks the node's writes to a config. A write holds that lock while it waits for the database.
 	Lock(k Key) (unlock func())
 	// Emit passes a change to the clients.
 	Emit(c Change)
@@ -91,6 +89,10 @@ type Change struct {
 	Content Content // may be nil after a deletion
 	Found   bool    // the content is new, and no peer has reported it
 	Records []Record
+
+	// Superseded marks a write of this node that a peer's later write has already replaced. Clients must not
+	// receive it.
+	Superseded bool
 }
 
 // Part is the part of a config that changes.

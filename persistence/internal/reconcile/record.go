@@ -19,6 +19,7 @@ type Record struct {
 	MayBePurged bool      `json:"mayBePurged,omitempty"` // the config had history rows
 	Keep        bool      `json:"keep,omitempty"`        // the change belongs to a hold or a restore
 	FromDump    bool      `json:"fromDump,omitempty"`    // a dump made the change, and may yet replace the history
+	Reported    bool      `json:"reported,omitempty"`    // a peer has reported the change, so the history probably has the content
 }
 
 // preserved implements rule 2 of the package documentation. It reports whether one of a config's history rows has
@@ -99,6 +100,9 @@ func (c *Config) isCleanedUp(served Version, h *History, end Mark) bool {
 func (r *Record) isNeeded(rows []Row) bool {
 	if r.Op == Insert { // needed unless a creation or a server's write of the main version follows the last deletion
 		return !slices.ContainsFunc(sinceDeletion(rows), func(row Row) bool { return row.Canary == "" && (row.Op == Insert || !row.Direct) })
+	}
+	if r.Reported && len(rows) == 0 { // the rows of the peer's write were purged, and the content with them
+		return false
 	}
 	// A purge does not excuse a record that must be kept, unless the record's content is empty too.
 	rows = slices.DeleteFunc(slices.Clone(rows), func(row Row) bool { return r.Keep && row.isPurge() && row.MD5 != r.MD5 })

@@ -171,22 +171,6 @@ func (c connection) Digests(ctx context.Context, _ []Key) (map[Key]Version, erro
 	return d.configs, err
 }
 
-func (c connection) Published(ctx context.Context, reports []Publish) (all []Config, _ error) {
-	d, err := c.read(ctx)
-	for _, p := range reports {
-		isLogged, hasContent := false, false
-		for _, r := range d.history {
-			isLogged = isLogged || r.NID == p.HistoryID
-			hasContent = hasContent || (r.key == p.Key && r.NID >= p.First && r.NID <= p.HistoryID && r.has("", p.Replaced))
-		}
-		if v := d.configs[p.Key]; v.ID == p.ID && (p.Replaced == "" || hasContent || !isLogged || c.sim.trustsReports) {
-			v.Canaries = nil
-			all = append(all, Config{Key: p.Key, Stored: v, Content: v})
-		}
-	}
-	return all, err
-}
-
 func (c connection) KeysOf(ctx context.Context, ids []int64) ([]Key, error) {
 	d, err := c.read(ctx)
 	return slices.DeleteFunc(slices.Clone(c.sim.keys), func(k Key) bool { return !slices.Contains(ids, d.configs[k].ID) }), err

@@ -90,7 +90,7 @@ func (p *process) changed(v Version, c Change) Version {
 }
 
 func (p *process) Emit(c Change) {
-	if p.isKilled {
+	if p.isKilled || c.Superseded {
 		return
 	}
 	old := p.clients[c.Key]
@@ -103,7 +103,7 @@ func (p *process) Emit(c Change) {
 		}
 	}
 	if c.Found {
-		p.report(Publish{Key: c.Key}, Repeat)
+		p.report(c.Key, nil)
 	}
 }
 
@@ -155,8 +155,20 @@ func (p *process) Contents(_ context.Context, keys []Key) ([]Config, error) {
 	return all, p.roundTrip()
 }
 
-// report tells the peers about a change, late or never.
-func (p *process) report(w Publish, h Hint) {
+func (p *process) List(_ context.Context, own *Checksums) (*Listing, error) {
+	return p.tracker.ListDifferences(own), p.roundTrip()
+}
+
+func (p *process) Served(_ context.Context, keys []Key) ([]Config, error) {
+	all := make([]Config, len(keys))
+	for i, k := range keys {
+		all[i] = Config{Key: k, Stored: p.configs[k], Content: p.configs[k]}
+	}
+	return all, p.roundTrip()
+}
+
+// report tells the peers about a change, late or never. w is nil for a change that the node has only found.
+func (p *process) report(k Key, w *Write) {
 	for _, peer := range p.sim.nodes {
 		if peer == p || !peer.tracker.IsFilled() || p.sim.oneIn(4) {
 			continue
@@ -165,8 +177,16 @@ func (p *process) report(w Publish, h Hint) {
 			for !p.sim.oneIn(4) {
 				p.sim.yield()
 			}
-			if rest := (Hints{w.Key: h}); peer.tracker.ApplyPublishes(ctx, map[Key]Publish{w.Key: w}, rest) == nil {
-				_ = peer.tracker.Look(ctx, rest, true)
+			if w == nil {
+				_ = peer.tracker.Look(ctx, Hints{k: Repeat}, true)
+				return
+			}
+			received := *w
+			if p.sim.trustsReports {
+				received.Logged = peer.tracker.Served(k).MD5
+			}
+			if !peer.tracker.ApplyReported(&received) {
+				_ = peer.tracker.Look(ctx, Hints{k: 0}, true)
 			}
 		})
 	}
@@ -206,22 +226,21 @@ func (p *process) tryWrite(ctx context.Context, r revision, isRetry bool) (needs
 	}
 	replaced := tx.configs[k].MD5
 	row := tx.write(k, r.canary, r.content, at)
-	v, w := tx.configs[k], Publish{Key: k}
+	v := tx.configs[k]
 	p.sim.db = tx
 	p.sim.logf("node %d writes %v in row %v", p.number, r, row)
 	if p.roundTrip() != nil { // the commit is not acknowledged
 		return false
 	}
-	if part == Main {
-		w = Publish{Key: k, ID: v.ID, MD5: v.MD5, HistoryID: row.NID, Logged: replaced}
-	}
 	if part == OneCanary {
 		v.Canaries = []Canary{{Name: beta, MD5: r.content}}
 	}
-	c := Change{Key: k, Part: part, Content: v}
-	p.tracker.Commit(c, v, row)
-	p.Emit(c)
-	p.report(w, 0)
+	w := Write{Change: Change{Key: k, Part: part, Content: v}, Written: v, Row: row}
+	if part != OneCanary {
+		w.Logged = replaced
+	}
+	p.tracker.Commit(new(w))
+	p.report(k, &w)
 	return false
 }
 

@@ -170,7 +170,7 @@ func (s *simulation) run(ctx context.Context, seed uint64) error {
 	events = append(events, s.writeByNacos, s.restart, s.scan)
 	hasSQL := seed%4 != 0
 	if hasSQL {
-		events = append(events, s.edit, s.edit, s.edit, s.edit, s.move, s.exchange)
+		events = append(events, s.edit, s.edit, s.edit, s.edit, s.move, s.exchange, s.adoptNewer)
 	}
 	events = append(events, [][]func(){{s.cleanUp}, {s.purge}, {s.deleteAll, s.accept}, {s.restore, s.accept}}[seed%4]...)
 	for range 60 {
@@ -233,6 +233,13 @@ func (s *simulation) accept() { s.anyNode().tracker.Accept() }
 
 func (s *simulation) write() {
 	s.spawn(func(ctx context.Context) { s.anyNode().write(ctx, s.anyRevision()) })
+}
+
+// adoptNewer does what a node does while it cannot reach the database. After a crash, that can add a duplicate record.
+func (s *simulation) adoptNewer() {
+	if p, peer := s.anyNode(), s.anyNode(); p != peer {
+		s.spawn(func(ctx context.Context) { _ = p.tracker.AdoptNewer(ctx, peer) })
+	}
 }
 
 func (s *simulation) exchange() {
@@ -314,6 +321,9 @@ func (s *simulation) cleanUp() {
 	last := s.db.lastNID
 	for _, p := range s.nodes {
 		last = min(last, p.checkpoint.Memory.Position.End.NID)
+		for _, r := range p.unsent { // the node has yet to look for this content
+			last = min(last, r.Position.End.NID)
+		}
 	}
 	s.logf("the history is deleted up to row %d", last)
 	s.deleteHistory(func(r historyRow) bool { return r.NID <= last && !r.Direct })

@@ -13,6 +13,7 @@ type Checkpoint struct {
 	Memory  *Memory   `json:"memory,omitempty"`
 	Journal []Entry   `json:"journal,omitempty"`
 	Losses  []Undone  `json:"losses,omitempty"`
+	Applied []Entry   `json:"applied,omitempty"` // the unread history rows whose effect the local copy has
 }
 
 // Checkpoint returns the state to store, or nil if the local copy is not yet a copy of this database.
@@ -23,7 +24,7 @@ func (t *Tracker) Checkpoint() *Checkpoint {
 	if !s.Trusted {
 		return nil
 	}
-	return &Checkpoint{t.seen, new(s.Memory), s.Journal(), s.Losses(t.node.Now())}
+	return &Checkpoint{t.seen, new(s.Memory), s.Journal(), s.Losses(t.node.Now()), s.unreadRows()}
 }
 
 // Load takes ownership of the data of the local copy at startup.
@@ -45,6 +46,9 @@ func (t *Tracker) Resume(o *Checkpoint, unsent []Key) {
 	t.seen, t.stoppedAt = o.Seen, o.Seen
 	for _, e := range o.Journal {
 		s.Remember(e.Key, e.Mark)
+	}
+	for _, e := range o.Applied {
+		s.setLatest(e.Key, latestRow{Mark: e.Mark, part: Nothing, applied: t.node.Now()})
 	}
 	s.AddLosses(o.Losses, t.node.Now())
 	if s.IsHolding() {

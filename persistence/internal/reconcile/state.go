@@ -118,15 +118,16 @@ type state struct {
 	Served map[Key]Version
 	Held   map[Key]holding // the served configs that the database lacks
 
-	waiting      map[Key]bool   // configs with verdictWait
-	journal      map[Key]Mark   // the last change of recently changed configs; NID 0 until it is read
-	undone       map[Key]Undone // the changes in the journal that something other than a server reverted
-	progress     time.Time      // when a restore last showed progress
-	running      bool           // the first comparison after startup has ended
-	reconnected  time.Time      // when the database last came back or failed over
-	floorChanged time.Time      // since when Floor is outdated
-	refilled     bool           // a dump has loaded during the hold
-	releasing    bool           // the hold is over, but some configs have yet to be deleted
+	waiting      map[Key]bool      // configs with verdictWait
+	journal      map[Key]Mark      // the last change of recently changed configs; NID 0 until it is read
+	latest       map[Key]latestRow // of the recently changed configs
+	undone       map[Key]Undone    // the changes in the journal that something other than a server reverted
+	progress     time.Time         // when a restore last showed progress
+	running      bool              // the first comparison after startup has ended
+	reconnected  time.Time         // when the database last came back or failed over
+	floorChanged time.Time         // since when Floor is outdated
+	refilled     bool              // a dump has loaded during the hold
+	releasing    bool              // the hold is over, but some configs have yet to be deleted
 }
 
 // holding qualifies a held config.
@@ -139,7 +140,7 @@ type holding struct {
 func newState(holdTime time.Duration) *state {
 	return &state{
 		HoldTime: holdTime, Served: map[Key]Version{}, Held: map[Key]holding{},
-		waiting: map[Key]bool{}, journal: map[Key]Mark{}, undone: map[Key]Undone{},
+		waiting: map[Key]bool{}, journal: map[Key]Mark{}, undone: map[Key]Undone{}, latest: map[Key]latestRow{},
 	}
 }
 

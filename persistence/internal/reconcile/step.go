@@ -214,5 +214,8 @@ func (s *state) Apply(a *action, now time.Time) {
 		}
 		stored.Since = cmp.Or(stored.Since, lastRow(a.Rows).Mark, served.Since)
 		s.Set(a.Key, stored)
+		if n := len(a.Rows); n > 0 {
+			s.setLatest(a.Key, latestRow{Mark: a.Rows[n-1].Mark, applied: now})
+		}
 	}
 }

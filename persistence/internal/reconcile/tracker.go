@@ -27,6 +27,8 @@ type Tracker struct {
 	started time.Time
 	filled  atomic.Bool
 
+	eventLocks [64]sync.Mutex // see lockEvents
+
 	mu          sync.Mutex // guards the following fields; never held during I/O
 	state       *state
 	looks       map[*look]struct{}    // the looks in progress
@@ -52,6 +54,14 @@ func (t *Tracker) locked(fn func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	fn()
+}
+
+// lockEvents makes the events of a config follow the order of its changes. The lock is taken after Node.Lock
+// and before t.mu, and is never held during I/O.
+func (t *Tracker) lockEvents(k Key) (unlock func()) {
+	mu := &t.eventLocks[k.hash()%uint64(len(t.eventLocks))]
+	mu.Lock()
+	return mu.Unlock
 }
 
 // Served returns the served version of a config.

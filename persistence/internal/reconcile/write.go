@@ -35,32 +35,70 @@ func (t *Tracker) CheckWrite(ctx context.Context, tx RowReader, k Key, canary, m
 	return !record.isNeeded(rows[k]), err
 }
 
-// Commit applies a local write that has added the given history row. written summarizes the changed
-// part. The caller holds the config's lock, and emits the change.
-func (t *Tracker) Commit(c Change, written Version, row Mark) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	v := t.state.Served[c.Key]
-	switch c.Part {
+// Write is a committed write of this node or of a peer.
+type Write struct {
+	Change
+
+	Written  Version // summarizes the changed part
+	Row      Mark    // the history row that the write has added; the ID is zero if it is unknown
+	Logged   string  // the MD5 of the main version that this row holds, if known
+	Unlogged bool    // the history cannot store canary versions
+}
+
+// canary returns the name of the canary version that w changes, or "".
+func (w *Write) canary() string {
+	if w.Part == OneCanary {
+		return w.Written.Canaries[0].Name
+	}
+	return ""
+}
+
+// appliedTo returns the result of w on the version v.
+func (w *Write) appliedTo(v Version) Version {
+	switch w.Part {
 	case Main:
-		written.Canaries, written.Own = v.Canaries, true
-		v = written
+		canaries := v.Canaries
+		v = w.Written
+		v.Canaries = canaries
 	case Whole:
-		v = written
+		v = w.Written
 	case OneCanary:
-		v.Canaries = WithCanary(v.Canaries, written.Canaries[0])
+		v.Canaries = WithCanary(v.Canaries, w.Written.Canaries[0])
 	default: // only metadata has changed
-		v.ID = cmp.Or(written.ID, v.ID)
+		v.ID = cmp.Or(w.Written.ID, v.ID)
 	}
-	if c.Part == Main || c.Part == Whole {
-		t.state.Remember(c.Key, Mark{At: row.At}) // no ID, which marks the history row as unread
-	} else { // the write does not know the whole row, so forget its hash and read it again
+	if w.Row.NID != 0 && w.Part != OneCanary { // Since describes only the main version
+		v.Since = w.Row
+	}
+	return v
+}
+
+// Commit applies and emits a local write. The caller holds the config's lock.
+func (t *Tracker) Commit(w *Write) {
+	defer t.lockEvents(w.Key)()
+	t.locked(func() {
+		last := t.state.latest[w.Key]
+		if w.Superseded = last.isReported && last.supersedes(w); w.Superseded {
+			t.requestLook(w.Key, 0)
+			return
+		}
+		if w.Part == Main || w.Part == Whole {
+			t.state.Remember(w.Key, Mark{At: w.Row.At}) // no ID, which marks the history row as unread
+		}
+		w.Written.Own = w.Part == Main
+		t.serve(w, false)
+	})
+	t.node.Emit(w.Change)
+}
+
+// serve makes the result of w the served version. t.mu must be held.
+func (t *Tracker) serve(w *Write, isReported bool) {
+	v := w.appliedTo(t.state.Served[w.Key])
+	if w.Part != Main && w.Part != Whole { // the write does not know the whole row, so forget its hash and read it again
 		v.Metadata = 0
-		t.requestLook(c.Key, 0)
+		t.requestLook(w.Key, 0)
 	}
-	if row.NID != 0 && c.Part != OneCanary { // Since describes only the main version
-		v.Since = row
-	}
-	t.state.Set(c.Key, v)
-	t.store(c)
+	t.state.Set(w.Key, v)
+	t.state.setLatest(w.Key, latestRow{Mark: w.Row, part: w.Part, canary: w.canary(), isReported: isReported, applied: t.node.Now()})
+	t.store(w.Change)
 }

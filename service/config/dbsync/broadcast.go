@@ -12,17 +12,14 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// Names of the peer calls.
-const (
-	rpcChanged = "shared.changed" // reports a node's writes
-	rpcApplied = "shared.applied" // returns once a peer that only queues reports has applied them
-)
+// rpcChanged is the peer call that reports a node's writes.
+const rpcChanged = "shared.changed"
 
 // reportTimeout limits one report. The changes of a failed report are part of the next one.
 const reportTimeout = 3 * time.Second
 
 // reportInterval is the least time between two reports for which no request waits. A single write is
-// reported immediately, and the writes of a burst share a call and a query on each peer.
+// reported immediately, and the writes of a burst share a call.
 const reportInterval = 15 * time.Millisecond
 
 // peerQueue holds the changes that have yet to be reported to one peer.
@@ -31,8 +28,6 @@ type peerQueue struct {
 	pending   changeBuffer
 	turn      chan struct{} // holds a token while a report is in flight; capacity 1
 	scheduled atomic.Bool   // a goroutine of broadcast is waiting for the turn
-
-	onlyQueues atomic.Bool // the peer runs the previous release, which responds to a report before it applies it
 }
 
 // acquireTurn waits until no report is in flight. It returns false if ctx is canceled first.
@@ -125,9 +120,8 @@ func (f *Follower) sendReport(ctx context.Context, q *peerQueue) error {
 	}
 	call, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	receipt, err := peer.Call[changeReport, reportReceipt](call, f.o.Peer, q.addr, rpcChanged, c)
+	_, err := peer.Call[changeReport, reportReceipt](call, f.o.Peer, q.addr, rpcChanged, c)
 	if err == nil {
-		q.onlyQueues.Store(!receipt.Confirmed)
 		return nil
 	}
 	q.pending.putBack(&c)
@@ -148,9 +142,5 @@ func (f *Follower) AwaitPeer(ctx context.Context, addr string) error {
 	if !q.acquireTurn(ctx) {
 		return ctx.Err()
 	}
-	err := f.sendReport(ctx, q)
-	if err == nil && q.onlyQueues.Load() {
-		_, err = f.o.Peer.Call(ctx, addr, rpcApplied, nil)
-	}
-	return err
+	return f.sendReport(ctx, q)
 }

@@ -51,8 +51,7 @@ func TestReportedPublishHidesNoCanaryEdit(t *testing.T) {
 	t.Parallel()
 	s, k := newCanarySite(t)
 	execSQL(t, s.raw, "UPDATE config_info_gray SET content = 'edited'")
-	report := map[config.Key]persistence.PublishedRow{k: {ID: 1, MD5: config.Digest("old")}}
-	st.Must(t, s.nodes[0].db.Sync(t.Context(), persistence.SyncScope{Written: report, Reported: true}))
+	st.Must(t, s.nodes[0].db.Sync(t.Context(), persistence.SyncScope{Written: []config.Key{k}, Reported: true}))
 	s.awaitRow("his_config_info WHERE src_user = '(SQL)' AND content = 'beta'")
 }
 

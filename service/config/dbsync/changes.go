@@ -16,6 +16,9 @@ const maxBufferedKeys = 10_000
 // maxRetriedKeys replaces maxBufferedKeys after a failure, so that each further attempt stays cheap.
 const maxRetriedKeys = 256
 
+// maxBufferedBytes limits the content in one report, so that the report fits in a frame even if JSON escapes it.
+const maxBufferedBytes = 5 << 20
+
 // changeReport lists the changes that one node reports to another. For compatibility between
 // versions, fields may only be added.
 type changeReport struct {
@@ -24,9 +27,9 @@ type changeReport struct {
 	Users   bool         `json:"users,omitempty"` // users, roles, permissions or token revocations changed
 	All     bool         `json:"all,omitempty"`   // there were too many changes to list
 
-	// Writes has an element for each of Configs. Its ID is zero unless all changes were publishes of the
-	// main version.
-	Writes []persistence.PublishedRow `json:"writes,omitempty"`
+	// Events holds the writes to some of Configs, with their content, oldest first. The receiver must read
+	// the other configs from the database.
+	Events []*persistence.Event `json:"events,omitempty"`
 
 	Tables []string `json:"tables,omitempty"` // the tables of accounts and namespaces that were written
 	Scan   uint64   `json:"scan,omitempty"`   // the node has scanned the configs, with this checksum
@@ -34,21 +37,13 @@ type changeReport struct {
 
 // reportReceipt is the response to a changeReport.
 type reportReceipt struct {
-	Confirmed bool `json:"confirmed"` // the changes are applied, or in the receiver's backlog
+	Confirmed bool `json:"confirmed"` // always true; without it, 0.9.0 makes a second call
 }
 
 func (c *changeReport) isEmpty() bool { return !c.hasChanges() && c.Scan == 0 }
 
 func (c *changeReport) hasChanges() bool {
 	return len(c.Configs) > 0 || c.Users || c.All || len(c.Tables) > 0
-}
-
-// write returns the element of Writes for Configs[i]. A report may have none.
-func (c *changeReport) write(i int) persistence.PublishedRow {
-	if i < len(c.Writes) {
-		return c.Writes[i]
-	}
-	return persistence.PublishedRow{}
 }
 
 // written returns the configs that the reporting node wrote itself.
@@ -67,7 +62,9 @@ func (c *changeReport) written() []config.Key {
 type changeBuffer struct {
 	mu           sync.Mutex          // guards the following fields
 	keys         map[config.Key]bool // true if the config was written, false if only found
-	writes       map[config.Key]persistence.PublishedRow
+	events       []*persistence.Event
+	bytes        int                 // the size of events
+	unsent       map[config.Key]bool // the configs with a change that events lacks
 	usersChanged bool
 	overflowed   bool
 	tables       []string
@@ -77,6 +74,10 @@ type changeBuffer struct {
 func (b *changeBuffer) add(c *changeReport) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.addLocked(c)
+}
+
+func (b *changeBuffer) addLocked(c *changeReport) {
 	b.usersChanged = b.usersChanged || c.Users
 	b.overflowed = b.overflowed || c.All
 	b.scan = cmp.Or(c.Scan, b.scan)
@@ -84,17 +85,9 @@ func (b *changeBuffer) add(c *changeReport) {
 		b.tables = slices.Compact(slices.Sorted(slices.Values(append(b.tables, c.Tables...))))
 	}
 	if b.keys == nil {
-		b.keys, b.writes = map[config.Key]bool{}, map[config.Key]persistence.PublishedRow{}
+		b.keys, b.unsent = map[config.Key]bool{}, map[config.Key]bool{}
 	}
-	for i, k := range c.Configs {
-		w := c.write(i)
-		// If either change was not a publish of the main version, the merged write has no ID; see Writes.
-		if earlier, ok := b.writes[k]; ok && (earlier.ID == 0 || w.ID == 0) {
-			w = cmp.Or(w, earlier)
-			w.ID = 0
-		}
-		b.writes[k] = w
-	}
+	b.addEvents(c)
 	for _, k := range c.Found {
 		if !b.keys[k] { // add the key, unless it is already marked as written
 			b.keys[k] = false
@@ -108,18 +101,49 @@ func (b *changeBuffer) add(c *changeReport) {
 	}
 	if b.overflowed {
 		clear(b.keys)
-		clear(b.writes)
+		clear(b.unsent)
+		b.events, b.bytes = nil, 0
 	}
 }
 
-// putBack adds the changes of a report that could not be sent or applied. It omits the written rows,
-// which later writes may have replaced.
+// addEvents adds the events of c as far as they fit. b.mu must be held.
+func (b *changeBuffer) addEvents(c *changeReport) {
+	const eventOverhead = 256
+	for _, k := range c.withoutEvents() {
+		b.unsent[k] = true
+	}
+	for _, e := range c.Events {
+		if size := e.Size() + eventOverhead; b.bytes+size <= maxBufferedBytes {
+			b.events, b.bytes = append(b.events, e), b.bytes+size
+		} else {
+			b.unsent[e.Key] = true
+		}
+	}
+}
+
+// withoutEvents returns the configs for which c has no event.
+func (c *changeReport) withoutEvents() []config.Key {
+	hasEvent := make(map[config.Key]bool, len(c.Events))
+	for _, e := range c.Events {
+		hasEvent[e.Key] = true
+	}
+	return slices.DeleteFunc(slices.Clone(c.Configs), func(k config.Key) bool { return hasEvent[k] })
+}
+
+// putBack adds the changes of a report that could not be sent or applied, ahead of the later changes.
 func (b *changeBuffer) putBack(c *changeReport) {
 	again := changeReport{Users: c.Users, Tables: c.Tables, All: c.All || len(c.Configs) > maxRetriedKeys}
 	if !again.All {
-		again.Configs, again.Found = c.Configs, c.Found
+		again.Configs, again.Found, again.Events = c.Configs, c.Found, c.Events
 	}
-	b.add(&again)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	later := b.events
+	b.events = nil
+	b.addLocked(&again)
+	if !b.overflowed {
+		b.events = append(b.events, later...)
+	}
 }
 
 func (b *changeBuffer) drain() changeReport {
@@ -127,13 +151,14 @@ func (b *changeBuffer) drain() changeReport {
 	defer b.mu.Unlock()
 	c := changeReport{Users: b.usersChanged, All: b.overflowed, Tables: b.tables, Scan: b.scan}
 	for k, written := range b.keys {
-		c.Writes = append(c.Writes, b.writes[k])
 		c.Configs = append(c.Configs, k)
 		if !written {
 			c.Found = append(c.Found, k)
 		}
 	}
-	b.keys, b.writes = nil, nil
+	c.Events = slices.DeleteFunc(b.events, func(e *persistence.Event) bool { return b.unsent[e.Key] })
+	b.keys, b.unsent = nil, nil
+	b.events, b.bytes = nil, 0
 	b.usersChanged, b.overflowed = false, false
 	b.tables = nil
 	b.scan = 0
@@ -142,13 +167,5 @@ func (b *changeBuffer) drain() changeReport {
 
 // scope returns the data that the node that receives c must read from the database.
 func (c *changeReport) scope() persistence.SyncScope {
-	s := persistence.SyncScope{Reported: true, Keys: c.Found, All: c.All, Tables: c.Users, WrittenTables: c.Tables}
-	s.Written = make(map[config.Key]persistence.PublishedRow, len(c.Configs))
-	for i, k := range c.Configs {
-		s.Written[k] = c.write(i)
-	}
-	for _, k := range c.Found {
-		delete(s.Written, k)
-	}
-	return s
+	return persistence.SyncScope{Reported: true, Keys: c.Found, Written: c.written(), All: c.All, Tables: c.Users, WrittenTables: c.Tables}
 }

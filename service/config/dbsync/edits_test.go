@@ -213,10 +213,14 @@ func TestVersionThatOnlyOneNodeServedIsRecorded(t *testing.T) {
 		}
 		s.nodes[0].publish(app, "first")
 		execSQL(t, s.raw, "UPDATE config_info SET content = 'edited'")
+		var written persistence.Event
+		s.nodes[1].db.Watch(func(e *persistence.Event) {
+			if e.Cause == persistence.Committed && e.Kind == persistence.MainChanged {
+				written = *e
+			}
+		})
 		s.nodes[1].publish(app, "second")
-		row := persistence.PublishedRow{MD5: config.Digest("second")}
-		st.Must(t, s.raw.QueryRowContext(t.Context(), "SELECT id, nid FROM his_config_info WHERE content = 'edited'").Scan(&row.ID, &row.HistoryID))
-		st.Must(t, s.nodes[0].db.Sync(t.Context(), persistence.SyncScope{Written: map[config.Key]persistence.PublishedRow{app: row}, Reported: true}))
+		st.Equal(t, "the report is applied", s.nodes[0].db.ApplyReported(&written), true)
 		s.awaitHistory(app, "I:first U:edited U*first")
 	})
 }

@@ -1,9 +1,9 @@
 // Package dbsync tells a node when to look at an external database that others also write to: the
 // other nodes of the cluster, a Nacos server that runs alongside, or a DBA.
 //
-// Each node reports the rows that it has changed to its peers. Polling finds the changes that were
-// not reported, and reveals servers outside the cluster that write configs. Both only call
-// [persistence.DB.Sync], which decides what a difference means.
+// Each node reports its writes to its peers, with their content. Polling finds the changes that were
+// not reported, and reveals servers outside the cluster that write configs. Both only pass what they
+// learn to package persistence, which decides what a difference means.
 package dbsync
 
 import (
@@ -86,6 +86,7 @@ func New(o Options) *Follower {
 	o.DB.ObserveAttempts(f.claims.begin)
 	if o.Peer != nil {
 		peer.Handle(o.Peer, rpcExchange, f.handleExchange)
+		peer.Handle(o.Peer, rpcCompare, f.handleComparison)
 		peer.Handle(o.Peer, rpcChanged, f.handleReport)
 		f.reports = o.Backlog.Add(f.CatchUp)
 	}
@@ -117,10 +118,8 @@ func (f *Follower) handleEvent(e *persistence.Event) {
 	case e.Cause == persistence.Found:
 		f.stats.found.Add(1)
 		c.Found = c.Configs
-	case e.Kind == persistence.MainChanged:
-		c.Writes = []persistence.PublishedRow{{ID: e.Main.ID, MD5: e.Main.MD5, HistoryID: e.HistoryID, ReplacedMD5: e.ReplacedMD5}}
-	case e.Kind == persistence.MetadataChanged:
-		c.Writes = []persistence.PublishedRow{{HistoryID: e.HistoryID}}
+	case e.Kind != persistence.HistoryChanged:
+		c.Events = []*persistence.Event{e}
 	}
 	f.report(&c)
 }

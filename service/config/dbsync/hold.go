@@ -10,8 +10,11 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// rpcExchange is the peer call that carries [persistence.DB.Exchange].
-const rpcExchange = "shared.exchange"
+// Names of the peer calls.
+const (
+	rpcExchange = "shared.exchange" // carries [persistence.DB.Exchange]
+	rpcCompare  = "shared.compare"  // carries [persistence.DB.AdoptNewer]
+)
 
 // joinTimeout limits how long a starting node waits for the held data of its peers.
 const joinTimeout = 30 * time.Second
@@ -27,6 +30,23 @@ func (f *Follower) handleExchange(ctx context.Context, request json.RawMessage) 
 // exchange shares holds and decisions with every reachable peer. In a hold, a node continues to serve data
 // that has vanished from the database. If scan is true, each peer first looks for changes.
 func (f *Follower) exchange(ctx context.Context, scan bool) {
+	f.withEachPeer(rpcExchange, func(call peerCall) error { return f.o.DB.Exchange(ctx, scan, call) })
+}
+
+func (f *Follower) handleComparison(ctx context.Context, request json.RawMessage) (json.RawMessage, error) {
+	return f.o.DB.AnswerComparison(ctx, request)
+}
+
+// adoptNewer gets the changes that this node has missed from its peers, if the database is unavailable.
+func (f *Follower) adoptNewer(ctx context.Context) {
+	f.withEachPeer(rpcCompare, func(call peerCall) error { return f.o.DB.AdoptNewer(ctx, call) })
+}
+
+// peerCall sends a request to one peer.
+type peerCall = func(ctx context.Context, request []byte) ([]byte, error)
+
+// withEachPeer runs fn for all reachable peers concurrently, with calls of the given name.
+func (f *Follower) withEachPeer(name string, fn func(peerCall) error) {
 	if f.o.Peer == nil {
 		return
 	}
@@ -34,22 +54,23 @@ func (f *Follower) exchange(ctx context.Context, scan bool) {
 	defer wg.Wait()
 	for _, addr := range f.o.Peers() {
 		wg.Go(func() {
-			if err := f.o.DB.Exchange(ctx, scan, func(ctx context.Context, request []byte) ([]byte, error) {
+			if err := fn(func(ctx context.Context, request []byte) ([]byte, error) {
 				ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 				defer cancel()
-				return peer.Call[json.RawMessage, json.RawMessage](ctx, f.o.Peer, addr, rpcExchange, request)
+				return peer.Call[json.RawMessage, json.RawMessage](ctx, f.o.Peer, addr, name, request)
 			}); err != nil {
-				f.o.Log.Debug("failed to compare held configs with peer; will retry", "peer", addr, "error", err)
+				f.o.Log.Debug("failed to compare data with peer; will retry", "peer", addr, "call", name, "error", err)
 			}
 		})
 	}
 }
 
-// Join adopts the data that the peers hold, and reads the changes that they could not report to this node
-// yet. Call it before the node serves clients. It never fails, because Run repeats both steps.
+// Join adopts the data that the peers hold, and gets the changes that they could not report to this node
+// yet. Call it before the node serves clients. It never fails, because Run repeats these steps.
 func (f *Follower) Join(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
+	f.adoptNewer(ctx)
 	f.exchange(ctx, true)
 	scan, cancelScan := context.WithTimeout(ctx, reportTimeout)
 	defer cancelScan()
@@ -60,6 +81,7 @@ func (f *Follower) Join(ctx context.Context) error {
 
 // shareHolds calls exchange until ctx is canceled: promptly if the size of this node's hold has changed or a
 // peer has a different hold, and otherwise once per scan interval. It waits while the hold is shrinking.
+// It also calls adoptNewer once per poll interval.
 func (f *Follower) shareHolds(ctx context.Context) {
 	tick := time.NewTicker(f.o.Poll)
 	defer tick.Stop()
@@ -71,6 +93,7 @@ func (f *Follower) shareHolds(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
+		f.adoptNewer(ctx)
 		m := f.o.DB.Missing()
 		isDue := time.Since(lastPeriodic) >= f.o.Scan
 		previous := size

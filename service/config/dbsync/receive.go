@@ -3,14 +3,17 @@ package dbsync
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/config"
 )
 
-// handleReport queues a peer's report of changed data, so that the reports of all peers can share a
-// query. It returns once the changes are applied or in the backlog.
+// handleReport serves the writes in a peer's report. It queues the changes that need the database, so that the
+// reports of all peers can share a query. It returns once the changes are applied or in the backlog.
 func (f *Follower) handleReport(ctx context.Context, c changeReport) (reportReceipt, error) {
 	f.claims.reported(&c)
+	f.applyEvents(&c)
 	if c.hasChanges() {
 		f.incoming.add(&c)
 		f.reports.Confirm(ctx)
@@ -20,6 +23,19 @@ func (f *Follower) handleReport(ctx context.Context, c changeReport) (reportRece
 		wake(f.peerScanned)
 	}
 	return reportReceipt{Confirmed: true}, nil
+}
+
+// applyEvents applies the events of c, and removes the configs that need nothing else.
+func (f *Follower) applyEvents(c *changeReport) {
+	isServed := make(map[config.Key]bool, len(c.Events))
+	for _, e := range c.Events {
+		if served, seen := isServed[e.Key]; served || !seen {
+			isServed[e.Key] = f.o.DB.ApplyReported(e)
+		}
+	}
+	listed := len(c.Configs)
+	c.Configs, c.Events = slices.DeleteFunc(c.Configs, func(k config.Key) bool { return isServed[k] }), nil
+	f.stats.reported.Add(int64(listed - len(c.Configs)))
 }
 
 // CatchUp returns nil once the reports so far have been applied, or reports are no longer applied.
