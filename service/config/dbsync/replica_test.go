@@ -101,10 +101,10 @@ func TestLaggingReplica(t *testing.T) {
 			}
 		}
 	})
-	t.Run("without lag, a publish takes six statements and one on each other node", func(t *testing.T) {
+	t.Run("without lag, a publish takes six statements and none on the other nodes", func(t *testing.T) {
 		proxy := &splitter{ports: [2]int{primary.Port, primary.Port}}
 		nodes, round := proxy.startNodes(t, quiet), 0
-		wait.Equal(t, "statements of five publishes", 5*(6+1), func() int64 { // retries if periodic work interferes
+		wait.Equal(t, "statements of five publishes", 5*6, func() int64 { // retries if periodic work interferes
 			before := proxy.statements.Load()
 			round++
 			for i := range 5 {
