@@ -102,12 +102,12 @@ func (d *dialect) ignoreDuplicates(column string) string {
 	return " ON CONFLICT DO NOTHING"
 }
 
-// deleteConfigsSQL returns the start of a statement that deletes configs by a list of IDs.
-func (d *dialect) deleteConfigsSQL() string {
+// deleteByPrimaryKeySQL returns the start of a statement that deletes rows by a list of primary keys.
+func (d *dialect) deleteByPrimaryKeySQL(table string) string {
 	if d == mysqlDialect { // only the syntax for several tables accepts an index hint
-		return "DELETE config_info FROM config_info" + d.byPrimaryKey
+		return "DELETE " + table + " FROM " + table + d.byPrimaryKey
 	}
-	return "DELETE FROM config_info"
+	return "DELETE FROM " + table
 }
 
 // purgeHistorySQL returns a statement that deletes the history rows that match cond, in the given

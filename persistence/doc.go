@@ -60,6 +60,8 @@
 //  2. a connection slot;
 //  3. the database's row locks, with the cluster's usage counter after the config's other rows.
 //
+// A [ConfigBatch] leaves out each config whose write lock or row lock is taken, instead of waiting.
+//
 // It holds the first two until the observers have returned. pharosTables.createMu is held while a
 // Pharos table is created, which happens before step 1. pharosTables.mu, readCache.mu,
 // and digestMemo.mu are leaf locks. dumpWatch.turn is never taken in a transaction. Nodes serialize

@@ -319,7 +319,8 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 	if err := e.admit(ctx, c, op); err != nil {
 		return Result{}, err
 	}
-	defer e.writeLocks.acquireFor(op)()
+	op, release := e.writeLocks.acquireFor(op)
+	defer release()
 	free, err := e.hosts.Acquire(ctx)
 	if err != nil {
 		return Result{}, err

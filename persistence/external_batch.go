@@ -13,12 +13,15 @@ import (
 // It writes the same rows as its ops would write one by one. It is never written to the Raft log.
 //
 // The batch leaves out each op that would be rejected, and each config that needs special care, such as a held
-// config or a duplicate row. The caller applies those ops separately, which also yields their errors. If the
-// batch fails with a [Refusal], the caller does that with all ops.
+// config or a duplicate row. It also leaves out each config that another writer has locked, because waiting
+// would delay the writers of all its other configs. The caller applies those ops separately, which also yields
+// their errors. If the batch fails with a [Refusal], the caller does that with all ops.
 type ConfigBatch struct {
 	Ops   []Op      // PublishConfig and RemoveConfig ops on different configs of one namespace
 	Time  time.Time // replaces the time of each op
 	Count *Quotas   // replaces the Count of each op
+
+	busy map[ConfigKey]bool // the configs whose write locks another writer on this node holds
 }
 
 func (ConfigBatch) code() opCode { return 0 }
@@ -95,16 +98,17 @@ func (b ConfigBatch) run(tx *txn) (Result, error) {
 
 // admit locks the configs, and returns an entry for each op that the batch can apply.
 func (b ConfigBatch) admit(tx *txn) (entries batchEntries, _ error) {
-	keys := keysOf(b)
-	rows, err := tx.lockConfigs(keys)
+	rows, err := tx.lockFreeConfigs(keysOf(b))
 	if err != nil {
 		return nil, err
 	}
 	for i, op := range b.Ops {
-		e := &batchEntry{index: i, key: keys[i], old: rows[keys[i]]}
-		if tx.needsOwnTransaction(e.key, e.old) {
+		k := keysOf(op)[0]
+		old, isFree := rows[k]
+		if !isFree || tx.needsOwnTransaction(k, old) {
 			continue
 		}
+		e := &batchEntry{index: i, key: k, old: old}
 		err := e.prepare(tx, op, b.Time)
 		if _, rejected := errors.AsType[Refusal](err); err != nil && !rejected {
 			return nil, err

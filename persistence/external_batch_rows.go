@@ -2,18 +2,21 @@ package persistence
 
 import (
 	"database/sql"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
 // This file holds the multi-row statements of a [ConfigBatch]. All keys of a call are in one namespace.
 
-// rowIDsOf is rowIDs for several configs under a stored tenant.
-func (t *txn) rowIDsOf(tenant, lock string, keys []ConfigKey) (map[ConfigKey][]int64, error) {
+// rowIDsOf is rowIDs for several configs under a stored tenant. It locks nothing.
+func (t *txn) rowIDsOf(tenant string, keys []ConfigKey) (map[ConfigKey][]int64, error) {
 	cond, args := t.layout.matchStoredKeys("", keys, func(string) string { return tenant })
 	ids := make(map[ConfigKey][]int64, len(keys))
-	return ids, t.querier().eachRow(t.Statement.Context, "SELECT id, data_id, group_id FROM config_info WHERE "+cond+servedFirst+lock, args, func(r *sql.Rows) error {
+	return ids, t.querier().eachRow(t.Statement.Context, "SELECT id, data_id, group_id FROM config_info WHERE "+cond+servedFirst, args, func(r *sql.Rows) error {
 		var id int64
 		k := ConfigKey{Tenant: keys[0].Tenant}
 		err := r.Scan(&id, &k.DataID, stringScanner{&k.Group})
@@ -22,21 +25,32 @@ func (t *txn) rowIDsOf(tenant, lock string, keys []ConfigKey) (map[ConfigKey][]i
 	})
 }
 
-// lockConfigs is lockConfigRow for several configs. It also reads their content.
-func (t *txn) lockConfigs(keys []ConfigKey) (map[ConfigKey]*storedConfig, error) {
-	earlyLock, lateLock := t.layout.rowLocks()
-	ids, err := t.rowIDsOf(t.layout.storedTenant(keys[0].Tenant), earlyLock, keys)
-	if err != nil || len(ids) == 0 {
+// lockFreeConfigs is lockConfigRow for several configs, but does not wait, and also reads their content. The result
+// holds nil for a config that does not exist, and omits a config whose row it could not lock.
+func (t *txn) lockFreeConfigs(keys []ConfigKey) (map[ConfigKey]*storedConfig, error) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	ids, err := t.rowIDsOf(t.layout.storedTenant(keys[0].Tenant), keys)
+	if err != nil {
 		return nil, err
 	}
-	var served []int64
-	keyOf := map[int64]ConfigKey{}
-	for k, all := range ids {
-		served, keyOf[all[0]] = append(served, all[0]), k
+	rows, keyOf := map[ConfigKey]*storedConfig{}, map[int64]ConfigKey{}
+	for _, k := range keys {
+		if len(ids[k]) == 0 {
+			rows[k] = nil
+		} else {
+			keyOf[ids[k][0]] = k
+		}
 	}
-	in, args := idPlaceholders(served)
-	rows := map[ConfigKey]*storedConfig{}
-	query := "SELECT " + t.layout.storedConfigCols() + ", c.content, c.app_name IS NULL FROM config_info c" + t.layout.byPrimaryKey + " WHERE c.id IN " + in + " ORDER BY c.id" + lateLock
+	locked, err := t.lockFreeRows(slices.Sorted(maps.Keys(keyOf)))
+	if err != nil || len(locked) == 0 {
+		return rows, err
+	}
+	// On MySQL, only a locking read sees the changes since the transaction's first query.
+	_, lock := t.layout.rowLocks()
+	in, args := idPlaceholders(locked)
+	query := "SELECT " + t.layout.storedConfigCols() + ", c.content, c.app_name IS NULL FROM config_info c" + t.layout.byPrimaryKey + " WHERE c.id IN " + in + " ORDER BY c.id" + lock
 	err = t.querier().eachRow(t.Statement.Context, query, args, func(r *sql.Rows) error {
 		c := &storedConfig{content: new("")}
 		err := r.Scan(append(c.scanTargets(), stringScanner{c.content}, &c.lacksAppName)...)
@@ -46,25 +60,39 @@ func (t *txn) lockConfigs(keys []ConfigKey) (map[ConfigKey]*storedConfig, error)
 		return err
 	})
 	for k, c := range rows {
-		if err == nil && !t.layout.hasConfigDataKey {
+		if err == nil && c != nil && !t.layout.hasConfigDataKey {
 			c.dataKey, err = t.dataKey(k)
 		}
 	}
 	return rows, err
 }
 
+// lockFreeRows locks those rows of config_info that no other transaction has locked, and returns their IDs. It locks
+// none before MySQL 8.0 and MariaDB 10.6, which lack SKIP LOCKED.
+func (t *txn) lockFreeRows(ids []int64) ([]int64, error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	cond, args := matchPrimaryKeys("id", ids)
+	locked, err := queryAll(t.Statement.Context, t.querier(), "SELECT id FROM config_info"+t.layout.byPrimaryKey+" WHERE "+cond+" FOR UPDATE SKIP LOCKED", args, scanID)
+	if dbhost.IsUnknownSyntax(err) {
+		return nil, nil
+	}
+	return locked, err
+}
+
 // writeBatchRows makes the changes of entries in all tables other than the history and the usage counters.
 func (t *txn) writeBatchRows(entries batchEntries) error {
 	tenant := t.layout.storedTenant(entries[0].key.Tenant)
-	if err := t.deleteByIDs(t.layout.deleteConfigsSQL(), entries.where((*batchEntry).isRemoval).ids()); err != nil {
+	if _, err := t.deleteByPrimaryKey("config_info", "id", entries.where((*batchEntry).isRemoval).ids()); err != nil {
 		return err
 	}
 	if err := t.updateConfigs(entries.where((*batchEntry).isUpdate)); err != nil {
 		return err
 	}
 	loseTags := entries.where(func(e *batchEntry) bool { return e.old != nil && e.old.tags != nil && (e.setTags || e.isRemoval()) })
-	if err := t.deleteByIDs(deleteTagsSQL, loseTags.ids()); err != nil {
-		return err
+	if isCurrent, err := t.deleteTags(loseTags.ids()); err != nil || !isCurrent {
+		return firstErr(err, ErrConflict)
 	}
 	if err := t.insertConfigs(tenant, entries.where((*batchEntry).isCreation)); err != nil {
 		return err
@@ -84,16 +112,42 @@ func (t *txn) writeBatchRows(entries batchEntries) error {
 	return t.writeCompatRows(entries)
 }
 
-const deleteTagsSQL = "DELETE FROM config_tags_relation"
-
-// deleteByIDs runs a DELETE, which lacks its WHERE clause, for the given config IDs.
-func (t *txn) deleteByIDs(statement string, ids []int64) error {
-	if len(ids) == 0 {
-		return nil
-	}
+// matchPrimaryKeys returns the condition of a locking statement for the rows with the given primary keys. Its test of
+// data_id is always true. Without a second column, MariaDB may scan and lock the whole table, despite an index hint.
+func matchPrimaryKeys(column string, ids []int64) (cond string, args []any) {
 	in, args := idPlaceholders(ids)
-	_, err := t.exec(statement+" WHERE id IN "+in, args...)
-	return err
+	return column + " IN " + in + " AND data_id IS NOT NULL", args
+}
+
+// deleteByPrimaryKey deletes the rows of a table whose primary key, the given column, is among ids. It locks no
+// other rows, and returns the number of deleted rows.
+func (t *txn) deleteByPrimaryKey(table, column string, ids []int64) (deleted int64, _ error) {
+	const maxIDs = 1024
+	for part := range slices.Chunk(ids, maxIDs) {
+		cond, args := matchPrimaryKeys(column, part)
+		n, err := t.exec(t.layout.deleteByPrimaryKeySQL(table)+" WHERE "+cond, args...)
+		if err != nil {
+			return 0, err
+		}
+		deleted += n
+	}
+	return deleted, nil
+}
+
+// deleteTags deletes the tags of the configs with the given IDs. A DELETE by config ID could scan the table, and
+// MySQL would then lock every tag. isCurrent is false if another transaction has replaced some of the tags since
+// this one began, in which case the new tags remain.
+func (t *txn) deleteTags(configIDs []int64) (isCurrent bool, _ error) {
+	if len(configIDs) == 0 {
+		return true, nil
+	}
+	in, args := idPlaceholders(configIDs)
+	nids, err := queryAll(t.Statement.Context, t.querier(), "SELECT nid FROM config_tags_relation WHERE id IN "+in, args, scanID)
+	if err != nil {
+		return false, err
+	}
+	deleted, err := t.deleteByPrimaryKey("config_tags_relation", "nid", nids)
+	return deleted == int64(len(nids)), err
 }
 
 // updateConfigs replaces the rows of entries with one statement.
@@ -135,7 +189,7 @@ func (t *txn) insertConfigs(tenant string, entries batchEntries) error {
 	if _, err := t.exec(t.layout.configInsert(len(entries)), args...); err != nil {
 		return err
 	}
-	ids, err := t.rowIDsOf(tenant, "", entries.keys())
+	ids, err := t.rowIDsOf(tenant, entries.keys())
 	if err != nil {
 		return err
 	}
@@ -161,7 +215,7 @@ func (t *txn) writeCompatRows(entries batchEntries) error {
 	if t.layout.publicTenantID == "" || entries[0].key.Tenant != "" {
 		return nil
 	}
-	byKey, err := t.rowIDsOf("", "", entries.keys())
+	byKey, err := t.rowIDsOf("", entries.keys())
 	if err != nil {
 		return err
 	}
@@ -173,10 +227,11 @@ func (t *txn) writeCompatRows(entries batchEntries) error {
 			copies = append(copies, &batchEntry{key: e.key, publish: new(e.publish.asCompatRow()), sealed: e.sealed})
 		}
 	}
-	for _, statement := range []string{t.layout.deleteConfigsSQL(), deleteTagsSQL} {
-		if err := t.deleteByIDs(statement, outdated); err != nil {
-			return err
-		}
+	if _, err := t.deleteByPrimaryKey("config_info", "id", outdated); err != nil {
+		return err
+	}
+	if isCurrent, err := t.deleteTags(outdated); err != nil || !isCurrent {
+		return firstErr(err, ErrConflict)
 	}
 	if err := t.insertConfigs("", copies); err != nil {
 		return err

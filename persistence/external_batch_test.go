@@ -14,6 +14,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/test/support/database"
+	"github.com/pharos-registry/pharos/test/support/mariadb"
 )
 
 // A batch, followed by the ops that it leaves out, has the results and writes the rows of separate ops.
@@ -173,4 +174,95 @@ func tableRows(t *testing.T, db *sql.DB, rest string, ignoredColumns []string) (
 		t.Fatalf("%s: %d rows, %v", rest, len(all), err)
 	}
 	return all
+}
+
+// writtenByBatch publishes the configs with a new tag in one batch, and returns the data IDs that it has not left out.
+func writtenByBatch(t *testing.T, db *persistence.DB, tag string, dataIDs ...string) (written string) {
+	t.Helper()
+	batch := persistence.ConfigBatch{Time: now}
+	for _, id := range dataIDs {
+		op := publish(id, tag)
+		op.Tags = &tag
+		batch.Ops = append(batch.Ops, op)
+	}
+	for i, res := range mustApply(t, db, batch).Batch {
+		if res != nil {
+			written += dataIDs[i]
+		}
+	}
+	return written
+}
+
+// lockRows runs a locking query in a transaction that stays open until the test ends.
+func lockRows(t *testing.T, db *sql.DB, query string, args ...any) {
+	t.Helper()
+	tx := must(db.BeginTx(t.Context(), nil))(t)
+	t.Cleanup(func() { _ = tx.Rollback() }) // the end of the test's context has rolled it back
+	must(tx.ExecContext(t.Context(), query, args...))(t)
+}
+
+func TestBatchLeavesOutLockedConfigs(t *testing.T) {
+	t.Parallel()
+	database.Each(t, func(t *testing.T, s database.Server) {
+		t.Helper()
+		db := openExternal(t, optionsFor(s, s.Create("nacos"), ""))
+		writtenByBatch(t, db, "old", "a", "b", "c", "d")
+		lockRows(t, s.DB("nacos"), fmt.Sprintf("SELECT id FROM config_info WHERE id = %d FOR UPDATE", must(db.Config(t.Context(), key("b")))(t).ID))
+		defer db.HoldWriters(key("c"))()
+		if got := writtenByBatch(t, db, "new", "a", "b", "c", "d", "e"); got != "ade" {
+			t.Errorf("the batch wrote %q, want ade", got)
+		}
+		if got := writtenByBatch(t, db, "new", "c"); got != "" {
+			t.Errorf("the batch wrote %q, want nothing", got)
+		}
+	})
+}
+
+func TestBatchWithoutSkipLockedLeavesOutExistingConfigs(t *testing.T) {
+	t.Parallel()
+	db := openExternal(t, optionsThrough(mariadb.Start(t), mariadb.Reject("SKIP LOCKED")))
+	writtenByBatch(t, db, "old", "a")
+	if got := writtenByBatch(t, db, "new", "a", "b", "c"); got != "bc" {
+		t.Errorf("the batch wrote %q, want bc", got)
+	}
+}
+
+func TestBatchLocksNoOtherConfigs(t *testing.T) {
+	t.Parallel()
+	s := mariadb.Start(t)
+	db, ids := openExternal(t, optionsFor(s, s.Create("nacos"), "")), strings.Split("abcdefghijklmnopqrstuvwxyz", "")
+	writtenByBatch(t, db, "old", ids...)
+	lockRows(t, s.DB("nacos"), "SELECT id FROM config_info WHERE id = ? FOR UPDATE", must(db.Config(t.Context(), key("m")))(t).ID)
+	if got := writtenByBatch(t, db, "new", ids...); len(got) != len(ids)-1 {
+		t.Errorf("the batch wrote %q", got)
+	}
+	removals := persistence.ConfigBatch{Time: now}
+	for _, id := range ids {
+		removals.Ops = append(removals.Ops, persistence.RemoveConfig{ConfigKey: key(id)})
+	}
+	for i, res := range mustApply(t, db, removals).Batch {
+		if isLeftOut := res == nil; isLeftOut != (ids[i] == "m") {
+			t.Errorf("removal of %s: left out %v", ids[i], isLeftOut)
+		}
+	}
+}
+
+// The optimizer prefers a table scan for most of the rows of a table. That scan would wait for the locked tag.
+func TestBatchLocksNoTagsOfOtherConfigs(t *testing.T) {
+	t.Parallel()
+	s := mariadb.Start(t)
+	db, ids := openExternal(t, optionsFor(s, s.Create("nacos"), "")), strings.Split("abcdefghijklmnopqrstuvwxyz", "")
+	writtenByBatch(t, db, "old", ids...)
+	var nid int64
+	if err := s.DB("nacos").QueryRowContext(t.Context(), "SELECT nid FROM config_tags_relation WHERE data_id = 'm'").Scan(&nid); err != nil {
+		t.Fatal(err)
+	}
+	lockRows(t, s.DB("nacos"), "SELECT nid FROM config_tags_relation WHERE nid = ? FOR UPDATE", nid)
+	others := slices.DeleteFunc(ids, func(id string) bool { return id == "m" })
+	if got := writtenByBatch(t, db, "new", others...); len(got) != len(others) {
+		t.Errorf("the batch wrote %q", got)
+	}
+	if got := *must(db.Config(t.Context(), key("a")))(t).Tags; got != "new" {
+		t.Errorf("tags %q, want new", got)
+	}
 }

@@ -87,7 +87,7 @@ func (m moveConfigs) run(tx *txn) (Result, error) {
 	if err != nil || len(entries) == 0 {
 		return Result{}, err
 	}
-	ids, err := tx.rowIDsOf(tenant, "", entries.keys())
+	ids, err := tx.rowIDsOf(tenant, entries.keys())
 	if err != nil {
 		return Result{}, err
 	}
@@ -111,7 +111,7 @@ func (m moveConfigs) run(tx *txn) (Result, error) {
 
 // load inserts the missing rows of config_info under a stored tenant, and returns an entry for each.
 func (m moveConfigs) load(tx *txn, tenant string) (entries batchEntries, _ error) {
-	existing, err := tx.rowIDsOf(tenant, "", m.keys)
+	existing, err := tx.rowIDsOf(tenant, m.keys)
 	if err != nil {
 		return nil, err
 	}
@@ -175,7 +175,7 @@ func (moveHistories) code() opCode { return 0 }
 
 func (m moveHistories) run(tx *txn) (Result, error) {
 	keys := m.histories.keys()
-	targetIDs, err := tx.rowIDsOf(tx.layout.storedTenant(keys[0].Tenant), "", keys)
+	targetIDs, err := tx.rowIDsOf(tx.layout.storedTenant(keys[0].Tenant), keys)
 	if err != nil {
 		return Result{}, err
 	}

@@ -26,7 +26,7 @@ type keyLock struct {
 // lockKey returns the key to lock. Ops on a single config inherit it by embedding ConfigKey.
 func (k ConfigKey) lockKey() ConfigKey { return k }
 
-// keysOf returns the configs that op names.
+// keysOf returns the configs that op names, except those that a batch leaves out as busy.
 func keysOf(op Op) []ConfigKey {
 	switch o := op.(type) {
 	case interface{ lockKey() ConfigKey }:
@@ -38,22 +38,42 @@ func keysOf(op Op) []ConfigKey {
 		for _, one := range o.Ops {
 			keys = append(keys, keysOf(one)...)
 		}
-		return keys
+		return slices.DeleteFunc(keys, func(k ConfigKey) bool { return o.busy[k] })
 	}
 	return nil
 }
 
-// acquireFor takes the locks of op. The writes to accounts and namespaces share the zero key, so that they
-// neither wait for config writes nor delay them.
-func (l *writeLocks) acquireFor(op Op) (release func()) {
+// acquireFor takes the locks of op, and returns the op to run under them. The writes to accounts and namespaces
+// share the zero key, so that they neither wait for config writes nor delay them.
+func (l *writeLocks) acquireFor(op Op) (_ Op, release func()) {
+	if b, ok := op.(ConfigBatch); ok {
+		b.busy, release = l.acquireFree(keysOf(b))
+		return b, release
+	}
 	if tablesOf(op) != nil {
-		return l.acquire(ConfigKey{})
+		return op, l.acquire(ConfigKey{})
 	}
 	if keys := keysOf(op); keys != nil {
-		return l.acquire(keys...)
+		return op, l.acquire(keys...)
 	}
 	l.all.Lock()
-	return l.all.Unlock
+	return op, l.all.Unlock
+}
+
+// acquireFree locks those keys that it can lock without waiting, and returns the others.
+func (l *writeLocks) acquireFree(keys []ConfigKey) (busy map[ConfigKey]bool, release func()) {
+	busy = map[ConfigKey]bool{}
+	var held []ConfigKey
+	l.all.RLock()
+	for _, k := range keys {
+		if l.addUser(k, 1).TryLock() {
+			held = append(held, k)
+		} else {
+			l.addUser(k, -1)
+			busy[k] = true
+		}
+	}
+	return busy, func() { l.release(held) }
 }
 
 // acquire locks the given keys. It sorts them, so that two callers cannot deadlock.
@@ -64,12 +84,14 @@ func (l *writeLocks) acquire(keys ...ConfigKey) (release func()) {
 	for _, k := range keys {
 		l.addUser(k, 1).Lock()
 	}
-	return func() {
-		for _, k := range keys {
-			l.addUser(k, -1).Unlock()
-		}
-		l.all.RUnlock()
+	return func() { l.release(keys) }
+}
+
+func (l *writeLocks) release(keys []ConfigKey) {
+	for _, k := range keys {
+		l.addUser(k, -1).Unlock()
 	}
+	l.all.RUnlock()
 }
 
 // addUser changes the user count of a key's lock, and returns the lock. A lock without users is dropped.

@@ -194,11 +194,7 @@ func (t *txn) removeOrphanedTags(ids ...int64) error {
 	if !t.layout.external {
 		return nil
 	}
-	in, args := idPlaceholders(ids)
-	found, err := t.queryRow("SELECT 1 FROM config_tags_relation WHERE id IN "+in+" LIMIT 1", args, new(int))
-	if found { // an unconditional DELETE would take a gap lock
-		err = t.deleteByIDs(deleteTagsSQL, ids)
-	}
+	_, err := t.deleteTags(ids)
 	return err
 }
 

@@ -28,6 +28,12 @@ func hasErrorNumber(err error, number uint16) bool {
 	return ok && m.Number == number
 }
 
+// IsUnknownSyntax reports whether a MySQL server does not support a statement. The transaction can continue.
+func IsUnknownSyntax(err error) bool {
+	const parseError, notSupportedYet = 1064, 1235 // ER_PARSE_ERROR, ER_NOT_SUPPORTED_YET
+	return hasErrorNumber(err, parseError) || hasErrorNumber(err, notSupportedYet)
+}
+
 // isRejectedByServer reports whether a MySQL server has rejected a statement for a lasting reason.
 func isRejectedByServer(err error) bool {
 	_, ok := errors.AsType[*mysql.MySQLError](err)
