@@ -46,10 +46,23 @@ func (s *Set) Apply(ctx context.Context) (*Applied, error) {
 	}
 	out, err := j.completeEntry(ctx, e, s)
 	if Transient(err) {
-		err = service.Wrap(service.Unavailable, errors.Join(err, service.ErrUnconfirmed), "the changes were accepted but are not fully applied yet; the server will complete them as soon as it can write again")
+		err = service.Wrap(service.Unavailable, &incompleteSetError{cause: err, outstanding: len(s.Writes) - s.countWritten()},
+			"the changes were accepted but are not fully applied yet; the server will complete them as soon as it can write again")
 	}
 	return out, err
 }
+
+// incompleteSetError is the failure of a set that stays in the journal.
+type incompleteSetError struct {
+	cause       error
+	outstanding int // the number of writes that the journal will retry
+}
+
+// Error implements error.
+func (e *incompleteSetError) Error() string { return e.cause.Error() }
+
+// Unwrap returns the cause and service.ErrUnconfirmed.
+func (e *incompleteSetError) Unwrap() []error { return []error{e.cause, service.ErrUnconfirmed} }
 
 // deriveExtras prepends the extras that the writes imply, so that their After hooks run last.
 func (s *Set) deriveExtras(ctx context.Context) error {

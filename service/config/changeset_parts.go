@@ -55,7 +55,7 @@ func (s *Set) ApplyInParts(ctx context.Context) (*Applied, error) {
 		case i == 0 && !errors.Is(err, service.ErrUnconfirmed):
 			return nil, err
 		default:
-			return nil, stoppedError(err, s.Name, s.countWritten(), len(s.Writes))
+			return nil, stoppedError(err, s.Name, s.countWritten(), len(s.Writes), runAgain)
 		}
 		parts[i] = nil
 		for _, w := range part.Writes {

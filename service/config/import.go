@@ -17,7 +17,7 @@ type Policy string
 const (
 	Abort     Policy = "ABORT" // stop at the conflict; earlier configs remain imported
 	Skip      Policy = "SKIP"
-	Overwrite Policy = "OVERWRITE"
+	Overwrite Policy = "OVERWRITE" // skip only a config that another request changes meanwhile
 )
 
 // Named identifies a config in an import result.

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
@@ -150,8 +151,8 @@ func (a *archive) read(entries []zipEntry) (err error) {
 		group, id, ok := strings.Cut(e.name, "/")
 		group, id = unescapeEntryName(group), unescapeEntryName(id)
 		if !ok || CheckKey(Key{Group: group, DataID: id}) != nil {
-			if !stray.System(e.name) {
-				a.unrecognized = append(a.unrecognized, misnamedEntry(e.name))
+			if err := a.skipMisnamed(e.name); err != nil {
+				return err
 			}
 			continue
 		}
@@ -163,6 +164,19 @@ func (a *archive) read(entries []zipEntry) (err error) {
 		err = a.applyMetadataV1(items, meta)
 	}
 	return firstError(err, a.checkConfigs())
+}
+
+// skipMisnamed lists a file whose path is not a valid GROUP/NAME as unrecognized. It returns an error instead if the
+// file is in the place of a config, and its name is not UTF-8.
+func (a *archive) skipMisnamed(file string) error {
+	if stray.System(file) {
+		return nil
+	}
+	if _, reason := a.filter.Why(file); reason == "" && strings.Count(file, "/") == 1 && !utf8.ValidString(file) {
+		return fileErrorf("name_encoding", file, "has a name that is not UTF-8; create the archive again with UTF-8 file names, such as with 7z a -mcu=on")
+	}
+	a.unrecognized = append(a.unrecognized, misnamedEntry(file))
+	return nil
 }
 
 // checkConfigs returns an error if the archive has no configs, or has a config twice.
@@ -248,7 +262,7 @@ func enclosingFolder(entries []zipEntry) string {
 	var (
 		top         string // the top-level folder that all entries so far share
 		nested      int    // the files in folders under top
-		direct      int    // the other files, except stray files and metadata
+		direct      int    // the other files, except stray files, metadata and a README
 		hasMetadata bool   // top directly contains a metadata file or an ignore file
 	)
 	for _, e := range entries {
@@ -262,7 +276,7 @@ func enclosingFolder(entries []zipEntry) string {
 			nested++
 		case rest == metadataFileV1, rest == metadataFileV2, rest == stray.IgnoreFile:
 			hasMetadata = true
-		case !isStray(rest):
+		case !isStray(rest) && !strings.HasPrefix(strings.ToUpper(rest), "README"):
 			direct++
 		}
 		top = first

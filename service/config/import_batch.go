@@ -32,32 +32,35 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opt
 	}
 	m := &batchPublisher{policy: opts.Policy, set: s.NewSet(name, "", opts.By)}
 	m.set.Halts, m.set.Anyway = true, true
-	job := JobOf(ctx)
-	job.Expect(len(keys))
+	JobOf(ctx).Expect(len(keys))
 	err := m.publishAll(s.ReadAhead(ctx, keys), keys, read)
 	switch {
 	case err == nil:
 		m.out.Skipped = len(m.out.SkippedData)
 		return &m.out, nil
-	case job == nil || IsDryRun(ctx): // Nacos clients get the plain error
+	case IsDryRun(ctx), m.out.Succeeded == 0 && !errors.Is(err, service.ErrUnconfirmed): // nothing was written
 		return nil, err
-	case m.out.Succeeded > 0 || errors.Is(err, service.ErrUnconfirmed):
-		return nil, stoppedError(err, name, m.out.Succeeded, len(keys))
+	case opts.Policy == Abort: // a second run would stop at the first config that this one has written
+		return nil, stoppedError(err, name, m.out.Succeeded, len(keys), "run it again with the policy SKIP")
 	}
-	return nil, err
+	return nil, stoppedError(err, name, m.out.Succeeded, len(keys), runAgain)
 }
 
 func (p *batchPublisher) publishAll(ctx context.Context, keys []Key, read batchReader) error {
 	for i, k := range keys {
 		if len(p.out.Failed) > 0 { // a conflict has aborted the batch, so the remaining configs are skipped
-			p.out.SkippedData = append(p.out.SkippedData, Named{k.DataID, k.Group})
+			p.skip(k)
 			continue
 		}
 		x, err := read(ctx, i)
-		if err == nil && x != nil && p.set.Full(len(x.Content)) {
+		if err == nil && x == nil {
+			p.skip(k)
+			continue
+		}
+		if err == nil && p.set.Full(len(x.Content)) {
 			err = p.flush(ctx)
 		}
-		if err == nil && x != nil {
+		if err == nil {
 			err = p.plan(ctx, k, x)
 		}
 		if err != nil {
@@ -88,9 +91,7 @@ func (p *batchPublisher) flush(ctx context.Context) error {
 	}
 	_, err := p.set.Apply(ctx)
 	for _, w := range p.set.Writes {
-		// With Overwrite, a conflict counts as success: the outcome is the same as if this write had
-		// succeeded, and the conflicting write had arrived just afterward.
-		if w.isWritten || (IsDryRun(ctx) && err == nil) || (p.policy == Overwrite && Overtook(w.Err)) {
+		if w.isWritten || (IsDryRun(ctx) && err == nil) {
 			p.out.Succeeded++
 		} else {
 			err = cmp.Or(err, p.recordConflict(w.Key, w.Err))
@@ -101,14 +102,21 @@ func (p *batchPublisher) flush(ctx context.Context) error {
 }
 
 // recordConflict records k as skipped or failed if err is a conflict. It returns any other error.
+//
+// With Overwrite, a conflict means that another request has changed the config since planning. The write is not
+// repeated, because that change may have rotated a secret, which the check of the import has not seen.
 func (p *batchPublisher) recordConflict(k Key, err error) error {
-	switch name := (Named{k.DataID, k.Group}); {
+	switch {
 	case !Overtook(err):
 		return err
-	case p.policy == Skip:
-		p.out.SkippedData = append(p.out.SkippedData, name)
+	case p.policy == Skip, p.policy == Overwrite:
+		p.skip(k)
 	default:
-		p.out.Failed = append(p.out.Failed, name)
+		p.out.Failed = append(p.out.Failed, Named{k.DataID, k.Group})
 	}
 	return nil
+}
+
+func (p *batchPublisher) skip(k Key) {
+	p.out.SkippedData = append(p.out.SkippedData, Named{k.DataID, k.Group})
 }

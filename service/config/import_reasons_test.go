@@ -21,6 +21,7 @@ func TestImportNamesTheCauseOfARejection(t *testing.T) {
 		"not a ZIP archive":                               []byte("\x1f\x8b\x08 a tar.gz file"),
 		"a.yaml: the file is not in a group folder":       archive(t, entry{"a.yaml", "1"}),
 		"dev/g/a: the path has more folders":              archive(t, entry{"conf/dev/g/a", "1"}, entry{"conf/prod/g/a", "1"}),
+		"g/?.yaml has a name that is not UTF-8":           archive(t, file, entry{"g/\xb6\xa9\xb5\xa5.yaml", "1"}),
 		"g/a: empty":                                      archive(t, entry{"g/a", " "}),
 		"g/a is in the archive more than once":            archive(t, file, entry{`g\a`, "2"}),
 		".meta.yml is in the archive more than once":      archive(t, file, entry{".meta.yml", ""}, entry{".meta.yml", ""}),
@@ -37,9 +38,16 @@ func TestImportNamesTheCauseOfARejection(t *testing.T) {
 }
 
 func TestImportIgnoresAReadmeBesideTheGroupFolders(t *testing.T) {
-	zip := archive(t, entry{"conf/README.md", "notes"}, entry{"conf/g/a", "1"}, entry{"conf/g/b", "2"})
-	got, err := importArchive(t.Context(), newService(t), zip, config.Skip, allowAll)
-	if err != nil || got.Succeeded != 2 || got.UnrecognizedCount != 1 {
-		t.Errorf("got %+v, %v", got, err)
+	const folder = "\xc5\xe4\xd6\xc3" // a name in GBK, which is harmless because no config gets it
+	for _, zip := range [][]byte{
+		archive(t, entry{"conf/README.md", "notes"}, entry{"conf/g/a", "1"}),
+		archive(t, entry{"conf/notes.md", "notes"}, entry{"conf/g/a", "1"}, entry{"conf/g/.DS_Store", "1"}),
+		archive(t, entry{folder + "/README.md", "notes"}, entry{folder + "/g/a", "1"}),
+	} {
+		s := newService(t)
+		got, err := importArchive(t.Context(), s, zip, config.Skip, allowAll)
+		if err != nil || got.Succeeded != 1 || got.UnrecognizedCount != 1 || s.MD5(config.Key{Group: "g", DataID: "a"}, "") == "" {
+			t.Errorf("got %+v, %v", got, err)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 
@@ -65,10 +66,23 @@ func (j *Job) Progress() Progress {
 	return Progress{Of: total, Checked: min(j.checked.Load(), total)}
 }
 
-// stoppedError describes a job that failed with cause before its last change set.
-func stoppedError(cause error, name string, written, total int) error {
-	reason := service.Text(cause)
-	msg := fmt.Sprintf("the %s stopped after writing %d of %d changes: %s; run it again to write the rest", name, written, total, reason)
+// runAgain is the usual advice of a stoppedError.
+const runAgain = "run it again"
+
+// stoppedError describes a job that failed with cause after it had begun to write. The server completes at most the
+// change set that has failed, so advice says how the caller can write the rest.
+func stoppedError(cause error, name string, written, total int, advice string) error {
+	reason, accepted := service.Text(cause), written
+	if set, ok := errors.AsType[*incompleteSetError](cause); ok {
+		reason, accepted = service.Text(set.cause), written+set.outstanding
+		if set.outstanding > 0 {
+			reason += fmt.Sprintf("; the server will retry %d more as soon as it can write again", set.outstanding)
+		}
+	}
+	msg := fmt.Sprintf("the %s stopped after writing %d of %d changes: %s", name, written, total, reason)
+	if accepted < total {
+		msg += "; " + advice + " to write the rest"
+	}
 	return service.Wrap(service.CodeOf(cause), cause, msg).
 		Keyed("job_stopped").Because("job_stopped", "written", written, "total", total, "cause", reason)
 }

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -28,19 +29,28 @@ func (s *Service) RemoveAll(ctx context.Context, ids []int64, author Author, aut
 		return cmp.Or(strings.Compare(a.Tenant, b.Tenant), strings.Compare(a.Group, b.Group), strings.Compare(a.DataID, b.DataID))
 	})
 	ctx = s.ReadAhead(ctx, keys)
-	for len(keys) > 0 {
-		set := s.NewSet("bulk", keys[0].Tenant, author)
+	for rest := keys; len(rest) > 0; {
+		set, removed := s.NewSet("bulk", rest[0].Tenant, author), len(keys)-len(rest)
 		set.Anyway = true
-		for ; len(keys) > 0 && keys[0].Tenant == set.Tenant && !set.Full(0); keys = keys[1:] {
-			if err := s.remove(set.Plan(ctx), keys[0], "", author); err != nil {
-				return err
-			}
+		for ; err == nil && len(rest) > 0 && rest[0].Tenant == set.Tenant && !set.Full(0); rest = rest[1:] {
+			err = s.remove(set.Plan(ctx), rest[0], "", author)
 		}
-		if err := s.applyRemovals(ctx, set); err != nil {
-			return err
+		if err == nil {
+			err = s.applyRemovals(ctx, set)
+		}
+		if err != nil {
+			return removalError(ctx, err, removed+set.countWritten(), len(keys))
 		}
 	}
 	return nil
+}
+
+// removalError returns the error of RemoveAll, which says how far it got unless nothing was removed.
+func removalError(ctx context.Context, cause error, removed, total int) error {
+	if IsDryRun(ctx) || (removed == 0 && !errors.Is(cause, service.ErrUnconfirmed)) {
+		return cause
+	}
+	return stoppedError(cause, "deletion", removed, total, runAgain)
 }
 
 // applyRemovals applies set, and then removes the configs that have changed since it was planned.
