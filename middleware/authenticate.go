@@ -25,10 +25,7 @@ func (g *Guard) authenticate(q *Request) (string, error) {
 	if q.lacksCredentials() {
 		return "", auth.ErrAnonymous // This is the common case in Observe mode.
 	}
-	token := BearerToken(q)
-	if token == "" {
-		token = paramOrHeader(q, "accessToken", "Accesstoken")
-	}
+	token := accessTokenOf(q)
 	var c auth.Credential
 	var err error
 	if token != "" {
@@ -41,6 +38,13 @@ func (g *Guard) authenticate(q *Request) (string, error) {
 		g.opts.Auth.NoteUse(c, q.Source())
 	}
 	return c.User, err
+}
+
+func accessTokenOf(q *Request) string {
+	if token := BearerToken(q); token != "" {
+		return token
+	}
+	return paramOrHeader(q, "accessToken", "Accesstoken")
 }
 
 // Source returns the address and the name that the caller reports.

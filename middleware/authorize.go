@@ -96,7 +96,9 @@ func (g *Guard) Authorize() Middleware {
 // admit checks a request and records the result. In an open mode, it returns nil even if the check
 // fails.
 func (g *Guard) admit(q *Request) error {
-	err := g.checkWithRefresh(q.Context(), q.mode, func() error { return g.checkRequest(q) })
+	err := g.checkWithRefresh(q.Context(), q.mode, func() error { return g.checkRequest(q) }, func() auth.Rejected {
+		return auth.Rejected{User: q.User, Token: accessTokenOf(q), Address: q.Address()}
+	})
 	if err == nil {
 		g.clearRouteDenial(q)
 		return nil
@@ -107,16 +109,16 @@ func (g *Guard) admit(q *Request) error {
 }
 
 // checkWithRefresh returns the result of check. In Enforce mode, a missing permission or an expired
-// token may be due to stale data, so it then refreshes the users and permissions and, if they
+// token may be due to stale data, so it then refreshes the caller's account and, if anything
 // changed, calls check again.
-func (g *Guard) checkWithRefresh(ctx context.Context, mode Mode, check func() error) error {
+func (g *Guard) checkWithRefresh(ctx context.Context, mode Mode, check func() error, caller func() auth.Rejected) error {
 	version := g.opts.Auth.Version()
 	err := check()
 	if err == nil || mode != Enforce {
 		return err
 	}
 	maybeStale := service.Is(err, service.Forbidden) || errors.Is(err, auth.ErrExpired) || errors.Is(err, auth.ErrPublicPassword)
-	if maybeStale && g.opts.Auth.Fresh(ctx, version) {
+	if maybeStale && g.opts.Auth.Recheck(ctx, version, caller()) {
 		return check()
 	}
 	return err

@@ -76,7 +76,7 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 			}
 		}
 		return g.checkPermission(user, c.Access, c.Resource, c.channel())
-	})
+	}, func() auth.Rejected { return auth.Rejected{User: user, Token: c.token(), Address: hostOf(c.Remote)} })
 	if err == nil {
 		if g.mayHaveDenied(c.Remote) {
 			a := c.newAttempt(mode, user)

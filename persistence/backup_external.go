@@ -200,12 +200,12 @@ func (q querier) commonColumns(ctx context.Context, table string, others []strin
 
 // eachRawRow calls fn with the values of each row, converted to the types of the embedded schema.
 // fn must not retain the slice.
-func (q querier) eachRawRow(ctx context.Context, cols []string, from string, fn func([]any) error) error {
+func (q querier) eachRawRow(ctx context.Context, cols []string, from string, fn func([]any) error, args ...any) error {
 	row, into := make([]any, len(cols)), make([]any, len(cols))
 	for i := range row {
 		into[i] = &row[i]
 	}
-	return q.run(ctx, "SELECT `"+strings.Join(cols, "`, `")+"` FROM "+from, nil, func(r *sql.Rows) error {
+	return q.run(ctx, "SELECT `"+strings.Join(cols, "`, `")+"` FROM "+from, args, func(r *sql.Rows) error {
 		if err := r.Scan(into...); err != nil {
 			return err
 		}

@@ -91,7 +91,7 @@ func (d *DB) Observe(fn func(Op, Result)) { d.observers = append(d.observers, fn
 func (d *DB) ObserveRestore(fn func()) { d.restoreObservers = append(d.restoreObservers, fn) }
 
 func (d *DB) notifyRestored() {
-	d.feed.emitTables([]string{usersTable, tenantsTable}, Reloaded)
+	d.feed.emitTables([]string{usersTable, tenantsTable}, Reloaded, nil)
 	for _, fn := range d.restoreObservers {
 		fn()
 	}

@@ -16,6 +16,7 @@ type Event struct {
 	Main   *ConfigInfo `json:"main,omitempty"`
 	Grays  []Gray      `json:"grays,omitempty"`
 	Tables []string    `json:"-"` // for AccountsChanged and NamespacesChanged
+	Edits  []Edit      `json:"-"` // the whole effect of a Committed write to Tables, if it is known
 
 	// These fields describe a write to an external database.
 	HistoryID   int64     `json:"nid,omitempty"`      // see [Result]
@@ -82,10 +83,10 @@ func (f *feed) emit(e *Event) {
 }
 
 // emitTables emits an event for each kind of data in the given small tables.
-func (f *feed) emitTables(names []string, cause Cause) {
+func (f *feed) emitTables(names []string, cause Cause, edits []Edit) {
 	for _, kind := range []EventKind{AccountsChanged, NamespacesChanged} {
 		if slices.ContainsFunc(smallTables, func(t smallTable) bool { return t.kind == kind && slices.Contains(names, t.name) }) {
-			f.emit(&Event{Kind: kind, Cause: cause, Tables: names})
+			f.emit(&Event{Kind: kind, Cause: cause, Tables: names, Edits: edits})
 		}
 	}
 }
@@ -129,9 +130,9 @@ func (d *DB) emitCommit(op Op, res *Result) {
 	default:
 		if tables := tablesOf(op); tables != nil {
 			if t := d.tracker(); t != nil {
-				t.requestTables(tables)
+				t.commitEdits(op, tables, res.Edits)
 			}
-			d.feed.emitTables(tables, Committed)
+			d.feed.emitTables(tables, Committed, res.Edits)
 		}
 	}
 }

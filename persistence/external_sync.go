@@ -91,8 +91,10 @@ type tracker struct {
 	cache  *localCopy  // nil without a local copy; nothing is then held or recorded
 	active atomic.Bool // Sync has been called; tools that only read and write never call it
 
-	wakeSync, wakeRecorder signal
-	tablesTurn, recordTurn turn
+	servesAccounts atomic.Bool // the accounts have been read, or the node has started from its local copy
+
+	wakeSync, wakeTables, wakeRecorder signal
+	tablesTurn, recordTurn             turn
 
 	mu        sync.Mutex // guards the following fields; a leaf lock
 	stamps    stampState
@@ -101,19 +103,21 @@ type tracker struct {
 	requested request
 }
 
-// request is the work that waits for the tracker's goroutine.
+// request is the work that waits for the tracker's goroutines.
 type request struct {
-	all, tables   bool
-	writtenTables []string
+	all                   bool
+	tables, writtenTables []string
 }
 
 func newTracker(d *DB, cache *localCopy, holdTime time.Duration) *tracker {
 	t := &tracker{
 		db: d, cache: cache, touched: map[IDRange]uint64{},
-		wakeSync: make(signal, 1), wakeRecorder: make(signal, 1), tablesTurn: make(turn, 1), recordTurn: make(turn, 1),
+		wakeSync: make(signal, 1), wakeTables: make(signal, 1), wakeRecorder: make(signal, 1),
+		tablesTurn: make(turn, 1), recordTurn: make(turn, 1),
 	}
 	t.Tracker = reconcile.NewTracker(trackedDatabase{t}, trackedNode{t}, d.log, holdTime)
 	d.ObserveRestore(t.Reconnected)
+	d.ObserveRestore(func() { t.requestLook(accountTables(), nil) }) // accounts do not wait for the comparison of all configs
 	return t
 }
 
@@ -183,24 +187,41 @@ func (t *tracker) requestAll() {
 	t.wakeSync.notify()
 }
 
-func (t *tracker) requestTables(written []string) {
+// requestTables schedules a look at tables that this node has written.
+func (t *tracker) requestTables(written []string) { t.requestLook(written, written) }
+
+func (t *tracker) requestLook(names, written []string) {
 	t.locked(func() {
-		t.requested.tables = true
-		t.requested.writtenTables = slices.Compact(slices.Sorted(slices.Values(append(t.requested.writtenTables, written...))))
+		r := &t.requested
+		r.tables = slices.Compact(slices.Sorted(slices.Values(append(r.tables, names...))))
+		r.writtenTables = slices.Compact(slices.Sorted(slices.Values(append(r.writtenTables, written...))))
 	})
-	t.wakeSync.notify()
+	t.wakeTables.notify()
 }
 
-// syncRequested does the requested work. If it fails, the next attempt compares everything.
-func (t *tracker) syncRequested(ctx context.Context) error {
+func (t *tracker) lookAtRequestedTables(ctx context.Context) error {
 	var r request
-	t.locked(func() { r, t.requested = t.requested, request{} })
+	t.locked(func() { r, t.requested = t.requested, request{all: t.requested.all} })
+	if !t.active.Load() || len(r.tables) == 0 {
+		return nil
+	}
+	err := t.lookAt(OnPrimary(ctx), r.tables, r.writtenTables)
+	if err != nil {
+		t.requestLook(r.tables, r.writtenTables)
+	}
+	return err
+}
+
+// syncRequested does the requested work on configs. If it fails, the next attempt compares everything.
+func (t *tracker) syncRequested(ctx context.Context) error {
+	var all bool
+	t.locked(func() { all, t.requested.all = t.requested.all, false })
 	if !t.active.Load() {
 		return nil
 	}
 	err := t.LookAtRequested(ctx)
-	if err == nil && (r.all || r.tables) {
-		err = t.sync(OnPrimary(ctx), &SyncScope{All: r.all, Tables: r.tables, WrittenTables: r.writtenTables})
+	if err == nil && all {
+		err = t.sync(OnPrimary(ctx), &SyncScope{All: true})
 	}
 	if err != nil {
 		t.requestAll()

@@ -86,11 +86,11 @@ func (p exchangePeer) Hold(ctx context.Context, q *reconcile.HoldRequest) (*reco
 	}
 	var changed []string
 	for _, x := range r.Tables {
-		if cols := columnsOfSmallTable(x.Table); cols != "" && cols == x.Columns && p.tracker.AdoptTable(x.Table, x.Rows, r.HeldSince) {
+		if table := smallTableNamed(x.Table); table.cols == x.Columns && table.fits(x.Rows) && p.tracker.AdoptTable(x.Table, x.Rows, r.HeldSince) {
 			changed = append(changed, x.Table)
 		}
 	}
-	p.tracker.db.feed.emitTables(changed, Reloaded)
+	p.tracker.db.feed.emitTables(changed, Reloaded, nil)
 	return &r.HoldPage, nil
 }
 

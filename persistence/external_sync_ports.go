@@ -141,9 +141,9 @@ func (t trackedNode) Store(c reconcile.Change) bool {
 }
 
 // StoreTable implements reconcile.Node.
-func (t trackedNode) StoreTable(name string, rows [][]string) {
+func (t trackedNode) StoreTable(name string, rows [][]string, edits []Edit) {
 	if t.cache != nil {
-		t.cache.addTable(localCopyTable{name, columnsOfSmallTable(name), rows})
+		t.cache.addTable(queuedTable{localCopyTable{name, smallTableNamed(name).cols, rows}, edits})
 	}
 }
 

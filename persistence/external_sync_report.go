@@ -3,6 +3,7 @@ package persistence
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
@@ -51,11 +52,13 @@ func (v versions) isIntact() bool {
 type comparisonRequest struct {
 	Checksums *reconcile.Checksums `json:"checksums,omitempty"`
 	Want      []ConfigKey          `json:"want,omitempty"`
+	Tables    map[string]uint64    `json:"tables,omitempty"` // the checksum of each small table
 }
 
 type comparisonResponse struct {
-	Listing  *reconcile.Listing `json:"listing,omitempty"`
-	Contents []versions         `json:"contents,omitempty"` // for the first configs of Want
+	Listing  *reconcile.Listing    `json:"listing,omitempty"`
+	Contents []versions            `json:"contents,omitempty"` // for the first configs of Want
+	Tables   []reconcile.TableCopy `json:"tables,omitempty"`   // the tables whose checksums differ
 }
 
 // AnswerComparison responds to a request of a peer's [DB.AdoptNewer], without reading the external database.
@@ -69,6 +72,7 @@ func (d *DB) AnswerComparison(ctx context.Context, request []byte) ([]byte, erro
 	if t == nil || t.cache == nil {
 		return json.Marshal(r)
 	}
+	r.Tables = t.DifferingTables(q.Tables)
 	if q.Checksums != nil {
 		r.Listing = t.ListDifferences(q.Checksums)
 		r.Listing.Unlogged = d.HistoryLacksAttributes()
@@ -94,7 +98,22 @@ func (d *DB) AdoptNewer(ctx context.Context, call func(ctx context.Context, requ
 	if t == nil || t.cache == nil || d.external.primary.Load() != nil {
 		return nil
 	}
-	return t.AdoptNewer(ctx, comparedPeer(call))
+	return errors.Join(t.adoptNewerTables(ctx, call), t.AdoptNewer(ctx, comparedPeer(call)))
+}
+
+func (t *tracker) adoptNewerTables(ctx context.Context, peer comparedPeer) error {
+	var r comparisonResponse
+	if err := callPeer(ctx, peer, &comparisonRequest{Tables: t.TableChecksums(smallTableNames())}, &r); err != nil {
+		return err
+	}
+	var changed []string
+	for i := range r.Tables {
+		if x := &r.Tables[i]; smallTableNamed(x.Name).fits(x.Rows) && t.AdoptNewerRows(x) {
+			changed = append(changed, x.Name)
+		}
+	}
+	t.db.feed.emitTables(changed, Reloaded, nil)
+	return nil
 }
 
 // comparedPeer implements reconcile.NewerPeer with requests to a peer's AnswerComparison.

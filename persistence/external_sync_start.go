@@ -41,6 +41,7 @@ func (t *tracker) databaseName() string {
 // database is already unavailable.
 func (t *tracker) start(ctx, run context.Context, done *sync.WaitGroup, outage error) {
 	defer done.Go(func() { t.work(run, t.wakeSync, "read changes", t.syncRequested) })
+	defer done.Go(func() { t.work(run, t.wakeTables, "read accounts and namespaces", t.lookAtRequestedTables) })
 	c := t.cache
 	if c == nil {
 		return
@@ -55,6 +56,7 @@ func (t *tracker) start(ctx, run context.Context, done *sync.WaitGroup, outage e
 	}
 	c.addOp(pruneOutbox{})
 	err = errors.Join(err, t.loadServed(ctx), t.loadOrigin(ctx))
+	t.servesAccounts.Store(outage != nil)
 	done.Go(func() { c.run(run, t) })
 	if outage == nil {
 		err = errors.Join(err, t.fill(OnPrimary(ctx)), c.flush(ctx, writeTimeout))

@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
@@ -19,54 +17,105 @@ const (
 	tenantsTable     = "tenant_info"
 )
 
-// smallTable is a table that is compared and copied as a whole.
+// smallTable is a table that a node keeps in memory, and compares as a whole.
 type smallTable struct {
 	name, cols string
+	keyColumns int       // the number of leading columns that identify a row
 	kind       EventKind // AccountsChanged or NamespacesChanged; otherwise, changes yield no event
 }
 
 //nolint:gochecknoglobals // a table
 var smallTables = []smallTable{
-	{tenantsTable, "id, kp, tenant_id, tenant_name, tenant_desc, create_source, gmt_create, gmt_modified", NamespacesChanged},
-	{usersTable, "username, password, enabled", AccountsChanged},
-	{rolesTable, "username, role", AccountsChanged},
-	{permissionsTable, "role, resource, action", AccountsChanged},
-	{revocationsTable, "username, issued_before", AccountsChanged},
-	{endedSessionsTable, "id, username, kept, issued_before, expires", AccountsChanged},
-	{name: preferencesTable, cols: "username, name, value"},
-	{policiesTable, "tenant_id, policy", NamespacesChanged},
+	{tenantsTable, "id, kp, tenant_id, tenant_name, tenant_desc, create_source, gmt_create, gmt_modified", 1, NamespacesChanged},
+	{usersTable, "username, password, enabled", 1, AccountsChanged},
+	{rolesTable, "username, role", 2, AccountsChanged},
+	{permissionsTable, "role, resource, action", 3, AccountsChanged},
+	{revocationsTable, "username, issued_before", 1, AccountsChanged},
+	{endedSessionsTable, "id, username, kept, issued_before, expires", 1, AccountsChanged},
+	{name: preferencesTable, cols: "username, name, value", keyColumns: 2},
+	{policiesTable, "tenant_id, policy", 1, NamespacesChanged},
 }
 
-// columnsOfSmallTable returns "" for an unknown table.
-func columnsOfSmallTable(name string) string {
+// smallTableNamed returns the zero value for an unknown table.
+func smallTableNamed(name string) smallTable {
 	if i := slices.IndexFunc(smallTables, func(t smallTable) bool { return t.name == name }); i >= 0 {
-		return smallTables[i].cols
+		return smallTables[i]
 	}
-	return ""
+	return smallTable{}
 }
 
-// lookAtTables applies the changes to the small tables. A node has written to the given tables.
+func smallTableNames() (names []string) {
+	for _, table := range smallTables {
+		names = append(names, table.name)
+	}
+	return names
+}
+
+func isInAccounts(name string) bool { return smallTableNamed(name).kind == AccountsChanged }
+
+func accountTables() []string {
+	return slices.DeleteFunc(smallTableNames(), func(name string) bool { return !isInAccounts(name) })
+}
+
+func (t smallTable) columns() []string { return strings.Split(t.cols, ", ") }
+
+// fits reports whether rows from a peer are sorted and have the columns of a known table.
+func (t smallTable) fits(rows [][]string) bool {
+	width := len(t.columns())
+	return t.name != "" && slices.IsSortedFunc(rows, slices.Compare) && !slices.ContainsFunc(rows, func(row []string) bool { return len(row) != width })
+}
+
+// lookAtTables applies the changes to all small tables. A node has written to the given tables.
 func (t *tracker) lookAtTables(ctx context.Context, writtenTables []string) error {
+	return t.lookAt(ctx, smallTableNames(), writtenTables)
+}
+
+// lookAt is lookAtTables for the named tables. The tables of the accounts are always read together.
+func (t *tracker) lookAt(ctx context.Context, names, writtenTables []string) error {
 	if writtenTables != nil {
 		ctx = OnPrimary(ctx)
 	}
 	return t.tablesTurn.run(ctx, func(ctx context.Context) error {
-		var tables []reconcile.Table
-		for _, table := range smallTables {
-			served := t.TableRows(table.name)
-			rows, err := t.db.readSmallTable(ctx, table, served)
-			if err != nil {
-				return err
-			}
-			tables = append(tables, reconcile.Table{
-				Name: table.name, Rows: rows, Emptied: len(served) > 0 && len(rows) == 0 && table.name != preferencesTable,
-				Written: slices.Contains(writtenTables, table.name), Essential: table.name == usersTable || table.name == rolesTable,
-			})
+		start, served := t.BeginRead(), t.Tables(smallTableNames())
+		stored, err := t.db.readSmallTables(ctx, names, served)
+		if err != nil {
+			return err
 		}
-		changed, err := t.ApplyTables(ctx, tables, func() error { return t.syncConfigs(OnPrimary(ctx), &SyncScope{Modified: true}) })
-		t.db.feed.emitTables(changed, Reloaded)
+		var tables []reconcile.Table
+		current := t.Tables(smallTableNames()) // a write may have emptied a table during the read
+		for _, name := range smallTableNames() {
+			if rows, isRead := stored[name]; isRead {
+				tables = append(tables, reconcile.Table{
+					Name: name, Rows: rows, Emptied: len(served[name]) > 0 && len(current[name]) > 0 && len(rows) == 0 && name != preferencesTable,
+					Written: slices.Contains(writtenTables, name), Essential: name == usersTable || name == rolesTable,
+				})
+			}
+		}
+		changed, err := t.ApplyTables(ctx, tables, start, func() error { return t.syncConfigs(OnPrimary(ctx), &SyncScope{Modified: true}) })
+		if _, hasAccounts := stored[usersTable]; err == nil && hasAccounts && !t.servesAccounts.Swap(true) {
+			changed = append(changed, usersTable)
+		}
+		t.db.feed.emitTables(changed, Reloaded, nil)
 		return err
 	})
+}
+
+// readSmallTables returns the rows of the named tables.
+func (d *DB) readSmallTables(ctx context.Context, names []string, served map[string][][]string) (_ map[string][][]string, err error) {
+	all := map[string][][]string{}
+	for _, name := range names {
+		if !isInAccounts(name) && err == nil {
+			all[name], err = d.readSmallTable(ctx, smallTableNamed(name), served[name])
+		}
+	}
+	if err != nil || !slices.ContainsFunc(names, isInAccounts) {
+		return all, err
+	}
+	accounts, err := d.readAccountTables(ctx)
+	for _, name := range accountTables() {
+		all[name] = accounts[name]
+	}
+	return all, err
 }
 
 func (t *tracker) lookAtHeldTables(ctx context.Context) error {
@@ -79,23 +128,26 @@ func (t *tracker) lookAtHeldTables(ctx context.Context) error {
 // readSmallTable returns the rows of a table. It confirms on the primary that they differ from served.
 func (d *DB) readSmallTable(ctx context.Context, table smallTable, served [][]string) ([][]string, error) {
 	q, err := d.querier(liveOnly)
-	if err != nil || (strings.HasPrefix(table.name, "pharos_") && !q.layout.hasPharosTable(table.name)) {
+	if err != nil || (q.layout.lacksPharosTable(table.name) && len(served) == 0) {
 		return nil, err
 	}
-	rows, err := readTableAsStrings(ctx, q, table.name, table.cols)
+	if existing, err := q.existingTables(ctx, []string{table.name}); err != nil || len(existing) == 0 { // a peer's write has created it
+		return nil, err
+	}
+	rows, err := table.read(ctx, q, "")
 	if err != nil || d.external == nil || ctx.Value(primaryKey{}) != nil || slices.EqualFunc(rows, served, slices.Equal) {
 		return rows, err
 	}
-	return readTableAsStrings(OnPrimary(ctx), q, table.name, table.cols)
+	return table.read(OnPrimary(ctx), q, "")
 }
 
-// nullMarker represents NULL in the result of readTableAsStrings.
+// nullMarker represents NULL in the result of smallTable.read.
 const nullMarker = "\x00"
 
-// readTableAsStrings returns all rows of a table as strings, with nullMarker for NULL. It sorts
+// read returns the rows that a clause selects as strings, with nullMarker for NULL. It sorts
 // them in Go, because collations differ between databases.
-func readTableAsStrings(ctx context.Context, s querier, table, cols string) (all [][]string, _ error) {
-	err := s.eachRawRow(ctx, strings.Split(cols, ", "), table, func(row []any) error {
+func (t smallTable) read(ctx context.Context, s querier, clause string, args ...any) (all [][]string, _ error) {
+	err := s.eachRawRow(ctx, t.columns(), t.name+clause, func(row []any) error {
 		texts := make([]string, len(row))
 		for i, v := range row {
 			texts[i] = nullMarker
@@ -105,7 +157,7 @@ func readTableAsStrings(ctx context.Context, s querier, table, cols string) (all
 		}
 		all = append(all, texts)
 		return nil
-	})
+	}, args...)
 	slices.SortFunc(all, slices.Compare)
 	return all, s.layout.translate(err)
 }
@@ -166,8 +218,7 @@ func (w writeBackTable) run(tx *txn) (Result, error) {
 			switch {
 			case row[i] == nullMarker, w.Table == tenantsTable && col == "id":
 			case strings.HasPrefix(col, "gmt_"):
-				ms, _ := strconv.ParseInt(row[i], 10, 64) // an invalid time becomes the epoch
-				cols, args = append(cols, col), append(args, tx.layout.tenantTimeValue(time.UnixMilli(ms)))
+				cols, args = append(cols, col), append(args, tx.layout.tenantTimeValue(millisOf(row[i])))
 			default:
 				cols, args = append(cols, col), append(args, row[i])
 			}

@@ -167,6 +167,9 @@ func (t *txn) checkMainExists(k ConfigKey) error {
 // runReinstating runs op, after storing the held config that op changes.
 func (d *DB) runReinstating(ctx context.Context, tx *txn, op Op) (res Result, _ error) {
 	if w, ok := ctx.Value(trackedWriteKey{}).(*trackedWrite); ok {
+		if tablesOf(op) != nil {
+			return w.tracker.runEditing(tx, op)
+		}
 		defer func() { res.HistoryID = w.historyID }()
 	}
 	t := d.tracker()

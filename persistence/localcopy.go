@@ -46,7 +46,7 @@ type localCopy struct {
 
 	mu       sync.Mutex // guards the following fields; acquired after the mutex of reconcile.Tracker
 	queue    localCopyBatch
-	tables   map[string]localCopyTable       // the queued tables
+	tables   map[string]queuedTable          // the queued tables
 	pending  map[ConfigKey][]*localCopyEvent // the events that are queued or being written, oldest first
 	bytes    int                             // the size of pending
 	uncopied map[ConfigKey]bool              // configs with an event that did not fit
@@ -61,7 +61,7 @@ func openLocalCopy(path string, src *DB) (*localCopy, error) {
 	src.external.digests.load(path + digestMemoSuffix)
 	return &localCopy{
 		db: db, src: src, wake: make(signal, 1), hurry: make(signal, 1),
-		tables: map[string]localCopyTable{}, pending: map[ConfigKey][]*localCopyEvent{}, uncopied: map[ConfigKey]bool{},
+		tables: map[string]queuedTable{}, pending: map[ConfigKey][]*localCopyEvent{}, uncopied: map[ConfigKey]bool{},
 	}, nil
 }
 
@@ -105,9 +105,12 @@ func (c *localCopy) addEvent(e *Event, records []reconcile.Record) bool {
 	return true
 }
 
-func (c *localCopy) addTable(table localCopyTable) {
+func (c *localCopy) addTable(table queuedTable) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if earlier, ok := c.tables[table.Table]; ok {
+		table.edits = earlier.editsWith(table.edits)
+	}
 	c.tables[table.Table] = table
 	c.wake.notify()
 }
@@ -219,7 +222,7 @@ func (c *localCopy) write(ctx context.Context, t *tracker) (err error) {
 	batch := slices.Clone(c.queue)
 	isComplete := len(c.uncopied) == 0
 	tables := c.tables
-	c.tables = map[string]localCopyTable{}
+	c.tables = map[string]queuedTable{}
 	done := c.written
 	c.written = nil
 	batch.eachEvent(func(e *localCopyEvent) { e.isTaken = true })
@@ -234,9 +237,11 @@ func (c *localCopy) write(ctx context.Context, t *tracker) (err error) {
 	c.mu.Lock()
 	if err == nil {
 		c.dequeue(queued)
-	} else { // queue the tables again, unless newer rows were queued meanwhile
+	} else { // queue the tables again as a whole, with the rows that were queued meanwhile
 		maps.Copy(tables, c.tables)
-		c.tables = tables
+		for name, table := range tables {
+			c.tables[name] = queuedTable{localCopyTable: table.localCopyTable}
+		}
 	}
 	c.mu.Unlock()
 	if err != nil {

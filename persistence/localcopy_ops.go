@@ -178,8 +178,12 @@ func (t localCopyTable) run(tx *txn) (Result, error) {
 	if _, err := tx.exec("DELETE FROM " + t.Table); err != nil {
 		return Result{}, err
 	}
+	return Result{N: int64(len(t.Rows))}, t.insert(tx, t.Rows)
+}
+
+func (t localCopyTable) insert(tx *txn, rows [][]string) error {
 	marks := "?" + strings.Repeat(",?", strings.Count(t.Columns, ","))
-	for _, row := range t.Rows {
+	for _, row := range rows {
 		args := make([]any, len(row))
 		for i, v := range row {
 			if v != nullMarker {
@@ -187,10 +191,46 @@ func (t localCopyTable) run(tx *txn) (Result, error) {
 			}
 		}
 		if _, err := tx.exec("INSERT INTO "+t.Table+" ("+t.Columns+") VALUES ("+marks+")"+ignoreRepeatedRows(t.Table), args...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// queuedTable brings a table up to date: with its edits if it has any, and otherwise as a whole.
+type queuedTable struct {
+	localCopyTable
+
+	edits []Edit
+}
+
+// editsWith returns the edits that replace those of t if later ones follow.
+func (t queuedTable) editsWith(later []Edit) []Edit {
+	const maxEdits = 10_000
+	if t.edits == nil || later == nil || len(t.edits) > maxEdits {
+		return nil
+	}
+	return append(t.edits, later...)
+}
+
+func (t queuedTable) run(tx *txn) (Result, error) {
+	if t.edits == nil {
+		return t.localCopyTable.run(tx)
+	}
+	columns := strings.Split(t.Columns, ", ")
+	for _, e := range t.edits {
+		args := make([]any, len(e.Key))
+		for i, v := range e.Key {
+			args[i] = v
+		}
+		if _, err := tx.exec("DELETE FROM "+t.Table+" WHERE "+strings.Join(columns[:len(e.Key)], " = ? AND ")+" = ?", args...); err != nil {
+			return Result{}, err
+		}
+		if err := t.insert(tx, e.Rows); err != nil {
 			return Result{}, err
 		}
 	}
-	return Result{N: int64(len(t.Rows))}, nil
+	return Result{}, nil
 }
 
 // firstParkedID is the lowest ID of a parked row. A restored database reuses IDs, so the local copy

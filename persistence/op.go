@@ -41,6 +41,8 @@ type Result struct {
 
 	ReplacedMD5 string `json:"-"` // the MD5 of the main version that PublishConfig or RemoveConfig copied to the history
 
+	Edits []Edit `json:"-"` // the whole effect of an op on the accounts or namespaces of an external database, if known
+
 	Batch []*Result `json:"-"` // the result of each op of a ConfigBatch; nil for an op that it left out
 }
 

@@ -1,6 +1,6 @@
 package persistence
 
-// AccountBatch creates users and changes permissions in one transaction, so that the nodes reload the
+// AccountBatch creates users and changes permissions in one transaction, so that the nodes update their
 // accounts only once. If one of its rows is rejected, the batch has no effect.
 type AccountBatch struct {
 	Revocations []RevokeTokens

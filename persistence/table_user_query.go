@@ -47,9 +47,11 @@ type disabledScanner struct{ disabled *bool }
 func (s disabledScanner) Scan(v any) error {
 	var text string
 	err := stringScanner{&text}.Scan(v)
-	*s.disabled = text == "0" || text == "false"
+	*s.disabled = meansDisabled(text)
 	return err
 }
+
+func meansDisabled(enabled string) bool { return enabled == "0" || enabled == "false" }
 
 // User returns a user, or nil if it does not exist.
 func (d *DB) User(ctx context.Context, name string) (*User, error) {

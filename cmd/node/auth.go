@@ -195,8 +195,8 @@ func (p *authPart) checkOpenAccess(found *doctor.Findings) {
 	}
 }
 
-// userRefreshInterval limits how often denied requests may trigger a reload of users and
-// permissions from an external database. It also limits the wait for Raft at such a reload.
+// userRefreshInterval limits how often denied requests may wait for Raft on a node with an
+// external database. It also limits that wait.
 const userRefreshInterval = 250 * time.Millisecond
 
 // userReadBarrier returns a function that brings the cached users up to date, or nil on a
@@ -211,7 +211,6 @@ func (p *authPart) userReadBarrier() func(context.Context) error {
 	return func(ctx context.Context) error {
 		now, previous := int64(time.Since(start)), last.Load()
 		if now-previous >= int64(userRefreshInterval) && last.CompareAndSwap(previous, now) {
-			p.service.Stale() // forces a reload
 			ctx, cancel := context.WithTimeout(ctx, userRefreshInterval)
 			defer cancel()
 			_ = p.cluster.awaitCurrent(ctx) // syncs tokens and groups; on failure, the SQL tables still apply

@@ -56,7 +56,7 @@ func (s *Service) applicationNames() []string {
 
 // requireApplication catches up with the other nodes, and returns an error unless name is an application.
 func (s *Service) requireApplication(ctx context.Context, name string) error {
-	s.Fresh(ctx, 0)
+	s.refreshAccount(ctx, name)
 	switch {
 	case !s.hasPassword(name):
 		return service.Errorf(service.NotFound, "application %.60q not found", name).Because("missing")
@@ -82,7 +82,7 @@ func (s *Service) CreateApplication(ctx context.Context, name string, permission
 // createApplication is CreateApplication with a last step, which receives the hash of the password. If
 // a step fails, it removes the new user, so that the request can be repeated.
 func (s *Service) createApplication(ctx context.Context, name string, permissions []Permission, lastStep func(hash string) error) (string, error) {
-	s.Fresh(ctx, 0) // the checks below use local data
+	s.refreshAccount(ctx, name) // the checks below use local data
 	if err := cmp.Or(s.requireUpgraded(), s.checkApplicationName(name), checkApplicationPermissions(permissions), s.checkOwnRole(name)); err != nil {
 		return "", err
 	}
@@ -166,7 +166,7 @@ func (s *Service) checkOwnRole(name string) error {
 // AdoptUser makes an existing user an application. The user keeps its password and roles, and gains
 // the given permissions.
 func (s *Service) AdoptUser(ctx context.Context, name string, permissions []Permission) error {
-	s.Fresh(ctx, 0) // the checks below use local data
+	s.refreshAccount(ctx, name) // the checks below use local data
 	if err := cmp.Or(s.requireUpgraded(), checkApplicationPermissions(permissions), s.checkOwnRole(name)); err != nil {
 		return err
 	}
@@ -222,7 +222,7 @@ func (s *Service) permissionOps(name string, wanted []Permission) (ops []persist
 
 // replacePermissions writes permissionOps.
 func (s *Service) replacePermissions(ctx context.Context, name string, wanted []Permission) error {
-	if err := s.Reload(ctx); err != nil {
+	if err := s.lookUpRole(ctx, ApplicationRole(name)); err != nil {
 		return translateDBError(err)
 	}
 	hadDuplicate, err := s.commitAll(ctx, s.permissionOps(name, wanted))
@@ -246,7 +246,7 @@ func permissionsWithout(all, except []Permission) (rest []Permission) {
 	return rest
 }
 
-// commitAll writes ops in order, and reloads the tables once. It skips a row that already exists, and
+// commitAll writes ops in order, and updates the snapshot once. It skips a row that already exists, and
 // reports whether it did.
 func (s *Service) commitAll(ctx context.Context, ops []persistence.Op) (hadDuplicate bool, err error) {
 	if len(ops) == 0 {

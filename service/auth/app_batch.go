@@ -51,7 +51,7 @@ type ApplicationBatch struct {
 // NewApplicationBatch starts a batch from the current accounts.
 func (s *Service) NewApplicationBatch(ctx context.Context) (*ApplicationBatch, error) {
 	s.Fresh(ctx, 0)
-	if err := s.Reload(ctx); err != nil { // Fresh is rate-limited on an external database
+	if err := s.Reload(ctx); err != nil { // Fresh does not query an external database
 		return nil, translateDBError(err)
 	}
 	b := &ApplicationBatch{s: s, accounts: map[string]string{}}

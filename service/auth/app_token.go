@@ -17,7 +17,7 @@ import (
 // the given ones. The token's secret becomes the password. narrowed reports whether the token's scope
 // had permissions that its creator lacks.
 func (s *Service) AdoptToken(ctx context.Context, name, creator, tokenName string, permissions []Permission) (narrowed bool, _ error) {
-	s.Fresh(ctx, 0) // the checks below use local data
+	s.refreshAccount(ctx, name) // the checks below use local data
 	if s.snapshots.namedTokens == nil {
 		return false, errNoRecords
 	}

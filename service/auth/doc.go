@@ -18,9 +18,10 @@
 //
 //   - A snapshot is immutable, and authorization performs no I/O. If the database is down, the last
 //     snapshot stays in use.
-//   - A change made on this node applies to the next request. The tables are also reloaded after
-//     [Service.Stale] and every 15 seconds. A caller that was denied can use [Service.Fresh] to catch
-//     up with other nodes.
+//   - A change made on this node applies to the next request. A snapshot is built from the rows that
+//     package persistence serves, and compiles only the permissions that have changed. An external
+//     database is read as a whole every 15 seconds, and when a lookup finds a difference.
+//   - A rejection causes no query beyond a rate-limited lookup of that account; see [Service.Recheck].
 //   - Access tokens are not stored. Revoking them raises the cutoff of the user, which is checked
 //     on every use, even if the token is cached.
 //   - A named token never has more permissions than its creator currently has.
@@ -38,7 +39,7 @@
 // changed. The lock order is Service.roleRemovalMu, tableLoader.mu, snapshotStore.mu. Of these, only
 // roleRemovalMu is held during database access. adminClients.mu is also acquired before
 // snapshotStore.mu. No other lock is acquired under loginThrottle.mu, sessionTracker.mu, useLog.mu,
-// requestLog.mu or accountLog.mu.
+// lookupQueue.mu, requestLog.mu or accountLog.mu.
 //
 // # Files
 //

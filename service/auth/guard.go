@@ -20,6 +20,13 @@ type AccessChange struct {
 	keepsTokens  bool   // the tokens of a removed user are transferred
 }
 
+func (c *AccessChange) onlyGrants() bool {
+	return c.revokedToken == "" && !slices.ContainsFunc(c.Ops, func(op persistence.Op) bool {
+		_, isGrant := op.(persistence.AddPermission)
+		return !isGrant
+	})
+}
+
 type (
 	forceKey   struct{}
 	warningKey struct{}
@@ -42,7 +49,7 @@ func WithWarnings(ctx context.Context, warn func(string)) context.Context {
 // while a node is missing. See WithForce and WithWarnings.
 func (s *Service) CheckAccessChange(ctx context.Context, c AccessChange) error {
 	warn, _ := ctx.Value(warningKey{}).(func(string))
-	if isForced(ctx) && warn == nil {
+	if (isForced(ctx) && warn == nil) || c.onlyGrants() {
 		return nil
 	}
 	x := s.assess(ctx, &c)
@@ -196,12 +203,18 @@ func (a *account) hasMoreThan(other *account) bool {
 	if (a.admin && !other.admin) || a.creator.hasMoreThan(other.creator) || slices.ContainsFunc(a.roles, func(role string) bool { return !slices.Contains(other.roles, role) }) {
 		return true
 	}
+	if slices.EqualFunc(a.rules, other.rules, isSameList) {
+		return false
+	}
 	kept := map[Permission]bool{}
 	for _, p := range slices.Concat(other.rules...) {
 		kept[Permission{p.resource, p.action}] = true
 	}
 	return a.findRule(func(p *rule) bool { return !kept[Permission{p.resource, p.action}] }) != nil
 }
+
+// isSameList reports whether two snapshots share a list of rules.
+func isSameList(a, b []rule) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 
 // principalNames returns the sorted names that have a row or a record, apart from tokens.
 func (s *snapshot) principalNames() (names []string) {

@@ -48,7 +48,7 @@ func (s *Service) Login(ctx context.Context, user, password, address string) (Se
 	hashes := s.hashesOf(user)
 	c, err := s.CheckPassword(ctx, user, password, address)
 	if err == nil {
-		s.syncCutoffs(ctx)
+		s.syncCutoffs(ctx, c.User)
 		// If the password has just changed, check it again. Otherwise the old password would get a token that the
 		// change does not revoke.
 		if s.hashesOf(user) != hashes {
@@ -137,7 +137,7 @@ func (s *Service) checkPassword(ctx context.Context, a passwordCheck) (Credentia
 	}
 	if s.admitPassword(c.User) != nil && a.mayWait { // another node may have just marked or enabled the account
 		blocking.Begin(ctx)
-		s.Fresh(ctx, 0)
+		s.recheckLogin(ctx, 0, c.User, a.address)
 		if c.password != 0 && !s.hashesOf(c.User).has(c.password) { // the password that matched has been replaced
 			return Credential{}, ErrAnonymous
 		}
@@ -184,7 +184,7 @@ func (s *Service) matchPassword(ctx context.Context, a passwordCheck) (Credentia
 		return Credential{}, err
 	}
 	c, err := s.verifyPassword(ctx, a, hashes, login)
-	if service.Is(err, service.Unauthorized) && a.mayWait && s.Fresh(ctx, version) {
+	if service.Is(err, service.Unauthorized) && a.mayWait && s.recheckLogin(ctx, version, a.user, a.address) {
 		// Another node may have just created the user or changed the password.
 		if newHashes := s.loginHashes(a.user, a.password); newHashes != hashes && newHashes.current != "" {
 			hashes = newHashes

@@ -140,7 +140,7 @@ func (s *Service) FinishDevice(ctx context.Context, ticket string) (_ Session, s
 	if err != nil {
 		return Session{}, false, err
 	}
-	s.syncCutoffs(ctx)
+	s.syncCutoffs(ctx, name)
 	session, err := s.issueToken(Credential{User: name})
 	session.TTL = min(session.TTL, maxSSOSessionTTL)
 	return session, false, err

@@ -60,7 +60,7 @@ func (s *Service) checkLogin(ctx context.Context, a passwordCheck) (Credential, 
 	}
 	if a.mayWait { // another node may have just changed the password
 		blocking.Begin(ctx)
-		s.Fresh(ctx, 0)
+		s.recheckLogin(ctx, 0, c.User, a.address)
 		if !s.isPasswordExpired(c.User) && s.hashesOf(c.User).has(c.password) {
 			return c, nil
 		}

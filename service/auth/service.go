@@ -85,7 +85,8 @@ type Service struct {
 	snapshots snapshotStore
 	tokens    service.Cache[string, Token] // verified tokens; expiry and revocation are checked on every use
 
-	tables tableLoader
+	tables                       tableLoader
+	knownLookups, unknownLookups lookupQueue // by whether the snapshot has the name
 
 	roleRemovalMu sync.Mutex                 // queues this node's removals of administrators
 	removals      tables.Table[removalLease] // nil without record storage
@@ -160,8 +161,8 @@ func (s *Service) Reload(ctx context.Context) error {
 func (s *Service) Refresh(ctx context.Context) error {
 	reported := s.tables.changes.Load()
 	err := s.tables.reloadIfStale(ctx)
-	if err != nil && ctx.Err() == nil { // the shared reload is too short for a slow database
-		err = s.tables.reload(ctx)
+	if err != nil && ctx.Err() == nil { // the shared reload is too short for a slow disk
+		err = s.tables.rebuild(ctx, false)
 	}
 	if err == nil && s.tables.loadedChanges.Load() < reported {
 		return persistence.ErrUnavailable
@@ -169,7 +170,7 @@ func (s *Service) Refresh(ctx context.Context) error {
 	return err
 }
 
-// Run reloads the tables, periodically and after Stale, and stores the last-used times of named
+// Run reloads the tables, periodically and after each change, and stores the last-used times of named
 // tokens and passwords, what accounts use, and the failed logins. It returns when ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
@@ -178,6 +179,7 @@ func (s *Service) Run(ctx context.Context) error {
 	loops.Go(func() { s.policy.StoreUsage(ctx) })
 	loops.Go(func() { s.maintainUses(ctx) })
 	loops.Go(func() { s.policy.Run(ctx, s.exchangeGuesses, s.reportLockout) })
+	loops.Go(func() { s.followChanges(ctx) })
 	tick := time.NewTicker(reloadInterval)
 	defer tick.Stop()
 	for {
@@ -186,19 +188,35 @@ func (s *Service) Run(ctx context.Context) error {
 			s.storeLastUsed(context.WithoutCancel(ctx)) // the expiry of a token may depend on its last use
 			return nil
 		case <-tick.C:
-			s.storeLastUsed(ctx)
-			s.storePasswordUses(ctx)
-			// Reload even if sync finds no change: an earlier reload may have seen an SQL edit that has since
-			// been undone.
-			_ = s.tables.sync(ctx) // the reload reports a failure
+		}
+		s.storeLastUsed(ctx)
+		s.storePasswordUses(ctx)
+		if s.tables.sync(ctx) != nil { // the failure may concern only the namespaces
+			s.logReloadFailure(ctx, s.Reload(ctx))
+			continue
+		}
+		s.logReloadFailure(ctx, s.tables.rebuild(ctx, true))
+		s.forgetDeletedAccounts()
+	}
+}
+
+// followChanges updates the snapshot after each change, so that no change waits for a read of a slow database.
+func (s *Service) followChanges(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
 		case <-s.tables.reloadRequested:
-			if !s.tables.isStale() { // a request has already caught up
-				continue
-			}
 		}
-		if err := s.Reload(ctx); err != nil && ctx.Err() == nil {
-			s.o.Log.Warn("failed to reload users and permissions; using cached data", "error", err)
+		if s.tables.isStale() { // otherwise, a request has already caught up
+			s.logReloadFailure(ctx, s.applyChanges(ctx))
 		}
+	}
+}
+
+func (s *Service) logReloadFailure(ctx context.Context, err error) {
+	if err != nil && ctx.Err() == nil {
+		s.o.Log.Warn("failed to reload users and permissions; using cached data", "error", err)
 	}
 }
 
@@ -213,7 +231,8 @@ const catchUpTimeout = time.Second
 // Fresh is a read barrier: it catches up with the writes of other nodes, and reports whether the
 // auth data has changed since version, a result of Version. If so, the caller should reevaluate a
 // denial. If catching up fails or Options.Current is nil, Fresh returns false and the current data
-// stays in use. A caller that needs only the barrier passes 0 and ignores the result.
+// stays in use. A caller that needs only the barrier passes 0 and ignores the result. Fresh does not
+// query an external database; see [Service.Recheck].
 func (s *Service) Fresh(ctx context.Context, version uint64) bool {
 	if s.o.Current == nil {
 		return false
@@ -237,10 +256,6 @@ func (s *Service) Close() error {
 	s.passwords.verified.StopAllGoroutines()
 	return nil
 }
-
-// Stale invalidates the cached auth tables, because they may have changed. It does not block; Run
-// performs the reload.
-func (s *Service) Stale() { s.tables.markStale() }
 
 // Settled reports whether initial setup is closed, so that the management APIs must deny
 // unauthenticated callers. It is true once an administrator has existed since startup, and while
@@ -337,7 +352,7 @@ func (s *snapshot) isAdmin(user string) bool {
 	return u != nil && u.admin
 }
 
-// commit writes an op and reloads the tables, so that the change applies to the next request.
+// commit writes an op and updates the snapshot, so that the change applies to the next request.
 func (s *Service) commit(ctx context.Context, op persistence.Op) error {
 	if _, err := s.o.Write(ctx, op); err != nil {
 		return err
@@ -352,8 +367,17 @@ func (s *Service) commit(ctx context.Context, op persistence.Op) error {
 	return nil
 }
 
+// applyChanges is like Reload, but does not look for changes in an external database.
+func (s *Service) applyChanges(ctx context.Context) error {
+	err := s.tables.rebuild(ctx, false)
+	if err == nil {
+		s.forgetDeletedAccounts()
+	}
+	return err
+}
+
 func (s *Service) reloadAfterWrite(ctx context.Context) {
-	if err := s.Reload(ctx); err != nil { // the write succeeded, and the next reload will include it
+	if err := s.applyChanges(ctx); err != nil { // the write succeeded, and the next reload will include it
 		s.o.Log.Warn("failed to reload users and permissions after a change; will retry", "error", err)
 	}
 }

@@ -177,7 +177,7 @@ func (k *signingKey) originTag(origin string) string {
 // OpenSession starts a console session for an authenticated user, and records the origin of the page
 // that logs in. text is the credential, and must be sent only to that user's browser.
 func (s *Service) OpenSession(user, origin string) (text string, c ConsoleSession, err error) {
-	s.syncCutoffs(context.Background())
+	s.syncSessionCutoffs(context.Background(), user)
 	if err := s.admitToConsole(user); err != nil {
 		return "", ConsoleSession{}, err
 	}

@@ -68,7 +68,7 @@ func (s *Service) EndSession(ctx context.Context, user, id string) error {
 // EndSessions revokes all console sessions of a user on all nodes, except the session current. If
 // that session is already revoked, it stays revoked.
 func (s *Service) EndSessions(ctx context.Context, user string, current ConsoleSession) error {
-	s.syncCutoffs(ctx)
+	s.syncSessionCutoffs(ctx, user)
 	at := nextCutoff(s.snapshots.Load().sessionCutoffOf(user))
 	return s.commitSessionRevocation(ctx, persistence.EndSession{
 		User: user, Before: at, Kept: current.ID, Since: time.Unix(current.generation(), 0),

@@ -25,6 +25,11 @@ type snapshot struct {
 	admins           []*account // the holders of AdminRole who can log in
 	publicUsers      []string   // the sorted names of the accounts with publicPassword
 
+	// The following fields let the next snapshot reuse what is unchanged.
+	rows             persistence.Accounts
+	rulesFingerprint uint64 // the sum of fingerprintOf for all roles
+	equalSpellings   map[spelling]bool
+
 	// The following fields are derived from records; see snapshotStore.
 	recordVersion  uint64                             // the value of snapshotStore.changes that this snapshot includes
 	recordAccounts map[string]*account                // accounts of named tokens and external users
@@ -85,15 +90,21 @@ func (s *snapshot) rulesOf(roles []string) [][]rule {
 	return rules
 }
 
-func newSnapshot(users []persistence.User, roles []persistence.Role, perms []persistence.Permission) *snapshot {
-	d := &snapshot{users: map[string]*account{}, roles: map[string][]rule{}, cutoffs: map[string]time.Time{}}
+// newSnapshot takes ownership of rules, which has the permissions of each role, and may be nil.
+func newSnapshot(users []persistence.User, roles []persistence.Role, rules map[string][]rule) *snapshot {
+	if rules == nil {
+		rules = map[string][]rule{}
+	}
+	d := &snapshot{users: make(map[string]*account, len(users)), roles: rules, cutoffs: map[string]time.Time{}}
 	for _, u := range users {
 		if first := d.users[u.Name]; u.Name != "" && (first == nil || !isUsableHash(first.passwordHash)) { // a table without a key can repeat a name
 			d.users[u.Name] = &account{name: u.Name, passwordHash: u.Password, stored: true, disabled: u.Disabled}
 		}
 	}
 	for _, r := range roles {
-		d.roles[r.Role] = nil
+		if d.roles[r.Role] == nil {
+			d.roles[r.Role] = nil // the role exists without permissions
+		}
 		d.hasProviderAdmin = d.hasProviderAdmin || (r.Role == AdminRole && hasExternalPrefix(r.User))
 		if r.User == "" { // the empty name stands for an unauthenticated caller
 			continue
@@ -105,9 +116,6 @@ func newSnapshot(users []persistence.User, roles []persistence.Role, perms []per
 		}
 		u.roles = append(u.roles, r.Role)
 		u.admin = u.admin || r.Role == AdminRole
-	}
-	for _, p := range perms {
-		d.roles[p.Role] = append(d.roles[p.Role], newRule(p.Role, p.Resource, p.Action))
 	}
 	for _, u := range d.users {
 		slices.Sort(u.roles)

@@ -2,79 +2,114 @@ package auth
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// readAccounts reads the users, roles and permissions into a new snapshot.
-func readAccounts(ctx context.Context, store *persistence.DB, methods loginMethods, public *publicHashCheck) (*snapshot, error) {
-	users, err := store.Users(ctx, persistence.Match{}, 1, wholeTablePageSize)
+// snapshotBuilder creates a snapshot from the accounts that a node serves.
+type snapshotBuilder struct {
+	store    *persistence.DB
+	methods  loginMethods
+	public   *publicHashCheck
+	previous *snapshot // supplies what has not changed
+	relink   bool      // ask the database again which spellings are equal
+}
+
+func (b *snapshotBuilder) build(ctx context.Context) (*snapshot, error) {
+	rows, err := b.store.Accounts(ctx)
 	if err != nil {
 		return nil, err
 	}
-	roles, err := store.Roles(ctx, persistence.Match{}, persistence.Match{}, 1, wholeTablePageSize)
-	if err != nil {
-		return nil, err
+	roles := rows.Roles()
+	rules, fingerprint := b.compileRules(rows)
+	d := newSnapshot(rows.Users(), roles, rules)
+	d.rows, d.rulesFingerprint, d.revokedSessions = rows, fingerprint, newRevokedSessions(rows.EndedSessions())
+	for _, c := range rows.Revocations() {
+		d.cutoffs[c.User] = c.Before
 	}
-	perms, err := store.Permissions(ctx, persistence.Match{}, 1, wholeTablePageSize)
-	if err != nil {
-		return nil, err
-	}
-	d := newSnapshot(users.Items, roles.Items, perms.Items)
-	if err := d.linkSpellings(ctx, store); err != nil {
-		return nil, err
-	}
-	d.markPublicPasswords(public, methods)
+	b.linkSpellings(ctx, d)
+	d.markPublicPasswords(b.public, b.methods)
 	var publicNames []*account
 	for _, name := range d.publicUsers {
 		publicNames = append(publicNames, d.users[name].roleSources()...)
 	}
-	d.hasAdminRole = slices.ContainsFunc(roles.Items, func(r persistence.Role) bool {
+	d.hasAdminRole = slices.ContainsFunc(roles, func(r persistence.Role) bool {
 		return r.Role == AdminRole && !slices.Contains(publicNames, d.users[r.User])
 	})
 	for _, u := range d.users {
 		if u.isSuspended() {
 			u.admin, u.rules = false, nil
 		}
-		if u.admin && methods.admits(u) {
+		if u.admin && b.methods.admits(u) {
 			d.admins = append(d.admins, u)
 		}
 	}
 	return d, nil
 }
 
+// compileRules returns the rules of each role that has any, and their fingerprint. It compiles only the roles
+// whose permissions have changed.
+func (b *snapshotBuilder) compileRules(rows persistence.Accounts) (map[string][]rule, uint64) {
+	roles, fingerprint := make(map[string][]rule), b.previous.rulesFingerprint
+	if b.previous.roles != nil {
+		roles = maps.Clone(b.previous.roles)
+	}
+	for role, permissions := range rows.PermissionsSince(b.previous.rows) {
+		rules := make([]rule, len(permissions))
+		for i, p := range permissions {
+			rules[i] = newRule(role, p.Resource, p.Action)
+		}
+		fingerprint += fingerprintOf(rules) - fingerprintOf(roles[role])
+		roles[role] = rules
+	}
+	maps.DeleteFunc(roles, func(_ string, rules []rule) bool { return len(rules) == 0 })
+	return roles, fingerprint
+}
+
+// spelling is the name of a local user, and a similar name that has roles but no row in the users table.
+type spelling struct{ user, other string }
+
 // linkSpellings gives each local user the roles that are stored under another spelling of the name,
 // such as "App" for "app". Nacos looks up a user's roles with SQL, so the collation of the roles
 // table decides which spellings are equal. The database is queried only for likely candidates.
-func (s *snapshot) linkSpellings(ctx context.Context, store *persistence.DB) error {
-	orphans := map[string]bool{} // the folded names that have roles but no row in the users table
-	for name, u := range s.users {
+func (b *snapshotBuilder) linkSpellings(ctx context.Context, d *snapshot) {
+	orphans := map[string][]string{} // by folded name
+	for name, u := range d.users {
 		if !u.stored && !hasExternalPrefix(name) {
-			orphans[foldName(name)] = true
+			orphans[foldName(name)] = append(orphans[foldName(name)], name)
 		}
 	}
 	if len(orphans) == 0 {
-		return nil
+		return
 	}
-	for name, u := range s.users {
-		if !u.stored || !orphans[foldName(name)] {
+	d.equalSpellings = map[spelling]bool{}
+	for name, u := range d.users {
+		if !u.stored {
 			continue
 		}
-		rows, err := store.Roles(ctx, persistence.Match{Text: name}, persistence.Match{}, 1, wholeTablePageSize)
-		if err != nil {
-			return err
-		}
-		for _, r := range rows.Items {
-			if other := s.users[r.User]; other != nil && !other.stored && !slices.Contains(u.spellings, other) {
-				u.spellings = append(u.spellings, other)
-				u.rules = append(u.rules, other.rules...)
-				u.admin = u.admin || other.admin
+		for _, otherName := range slices.Sorted(slices.Values(orphans[foldName(name)])) {
+			if other := d.users[otherName]; b.isEqual(ctx, d, spelling{name, otherName}) {
+				u.spellings, u.rules, u.admin = append(u.spellings, other), append(u.rules, other.rules...), u.admin || other.admin
 			}
 		}
 	}
-	return nil
+}
+
+// isEqual reports whether the database treats two names as equal, and stores the result in d. If the query
+// fails, the previous result stays, or the names count as different until the next reload.
+func (b *snapshotBuilder) isEqual(ctx context.Context, d *snapshot, s spelling) bool {
+	isEqual, isKnown := b.previous.equalSpellings[s]
+	if !isKnown || b.relink {
+		rows, err := b.store.Roles(persistence.OnPrimary(ctx), persistence.Match{Text: s.user}, persistence.Match{}, 1, wholeTablePageSize)
+		if err == nil {
+			isEqual = slices.ContainsFunc(rows.Items, func(r persistence.Role) bool { return r.User == s.other })
+		}
+	}
+	d.equalSpellings[s] = isEqual
+	return isEqual
 }
 
 // roleSources returns the accounts whose rows in the roles table apply to a.

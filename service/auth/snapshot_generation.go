@@ -12,20 +12,22 @@ const permissionBatchDelay = 250 * time.Millisecond
 // fingerprintSeed seeds snapshot fingerprints, which are never shared with another process.
 var fingerprintSeed = maphash.MakeSeed() //nolint:gochecknoglobals // read only
 
+func fingerprintOf(rules []rule) (sum uint64) {
+	for i := range rules {
+		sum += maphash.Comparable(fingerprintSeed, [3]string{rules[i].role, rules[i].resource, rules[i].action})
+	}
+	return sum
+}
+
 // setGeneration assigns the permission generation of s. The generation advances only if the
 // permissions differ from those in previous, which may be nil, so that a periodic reload does not
 // count as a change.
 func (s *snapshot) setGeneration(previous *snapshot) {
-	s.fingerprint, s.permissionGeneration = 0, 0
+	s.fingerprint, s.permissionGeneration = s.rulesFingerprint, 0
 	add := func(fact ...string) {
 		var key [4]string
 		copy(key[:], fact)
 		s.fingerprint += maphash.Comparable(fingerprintSeed, key) // a sum is independent of map order
-	}
-	for role, rules := range s.roles {
-		for i := range rules {
-			add("permission", role, rules[i].resource, rules[i].action)
-		}
 	}
 	for _, accounts := range []map[string]*account{s.users, s.recordAccounts} {
 		for name, u := range accounts {

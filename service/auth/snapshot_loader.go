@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -18,7 +17,7 @@ import (
 // wholeTablePageSize is a page size that covers a whole table.
 const wholeTablePageSize = 1 << 30
 
-// tableLoader reads the auth tables into snapshots. Reloads may run concurrently, and a reload never
+// tableLoader turns the auth tables into snapshots. Reloads may run concurrently, and a reload never
 // replaces the result of one that started later.
 type tableLoader struct {
 	store     *persistence.DB
@@ -61,69 +60,41 @@ func (l *tableLoader) isStale() bool {
 	return !l.loaded.Load() || l.changes.Load() != l.loadedChanges.Load()
 }
 
-// lacksTable reports whether a table that had rows in old appears to be empty in d.
-func lacksTable(d, old *snapshot) bool {
-	sizes := func(s *snapshot) []int {
-		rules := 0
-		for _, r := range s.roles {
-			rules += len(r)
-		}
-		return []int{len(s.users), len(s.admins), rules, len(s.cutoffs), len(s.revokedSessions.byID) + len(s.revokedSessions.byUser)}
+// reload looks for changes in an external database, and installs the result.
+func (l *tableLoader) reload(ctx context.Context) error {
+	// During an outage, the accounts that the node serves stay in use.
+	if err := l.store.SyncAccounts(ctx); err != nil && !errors.Is(err, persistence.ErrNoFallback) {
+		return err
 	}
-	return !slices.EqualFunc(sizes(d), sizes(old), func(now, before int) bool { return now > 0 || before == 0 })
+	return l.rebuild(ctx, true)
 }
 
-// reload reads all auth tables and installs the result.
-func (l *tableLoader) reload(ctx context.Context) error {
+// lookUp reloads the tables if the given rows of an external database have changed.
+func (l *tableLoader) lookUp(ctx context.Context, keys persistence.AccountKeys) error {
+	differs, err := l.store.LacksAccounts(ctx, keys)
+	switch {
+	case err != nil:
+		return err
+	case differs:
+		return l.reload(ctx)
+	}
+	return l.reloadIfStale(ctx)
+}
+
+// rebuild installs the accounts that the node serves, which needs no query to an external database. It reuses
+// what is unchanged in the current snapshot, except for the linked spellings if relink is true.
+func (l *tableLoader) rebuild(ctx context.Context, relink bool) error {
 	changes := l.changes.Load() // read first, so that every later reload also includes these changes
 	reload := l.reloadCount.Add(1)
-	ctx = persistence.OnPrimary(ctx) // a lagging replica must not bring back revoked access
 	if l.loaded.Load() {
-		ctx = persistence.WithoutFallback(ctx) // nor must an outage
+		ctx = persistence.WithoutFallback(ctx) // an outage must not bring back revoked access
 	}
-	d, err := l.readOnPrimary(ctx)
-	if errors.Is(err, persistence.ErrNoFallback) { // the database is unavailable, so the current snapshot stays
-		return nil
-	}
-	// A table that suddenly is empty may be in the middle of a restore from a dump. The sync lets the database
-	// layer hold such a table, which means that reads return its previous rows.
-	if l.store.Shared() && err == nil && lacksTable(d, l.snapshots.Load()) {
-		if err = l.sync(ctx); err == nil {
-			d, err = l.readOnPrimary(ctx)
-		}
-	}
+	b := snapshotBuilder{store: l.store, methods: l.methods, public: &l.public, previous: l.snapshots.current.Load(), relink: relink}
+	d, err := b.build(ctx)
 	if err == nil {
 		l.install(d, reload, changes)
 	}
 	return err
-}
-
-func (l *tableLoader) readOnPrimary(ctx context.Context) (d *snapshot, _ error) {
-	err := l.store.ReadOnPrimary(ctx, func(ctx context.Context) (err error) {
-		d, err = l.read(ctx)
-		return err
-	})
-	return d, err
-}
-
-func (l *tableLoader) read(ctx context.Context) (*snapshot, error) {
-	d, err := readAccounts(ctx, l.store, l.methods, &l.public)
-	if err != nil {
-		return nil, err
-	}
-	revocations, err := l.store.Revocations(ctx)
-	if err != nil {
-		return nil, err
-	}
-	ended, err := l.store.EndedSessions(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, c := range revocations {
-		d.cutoffs[c.User] = c.Before
-	}
-	d.revokedSessions = newRevokedSessions(ended)
-	return d, nil
 }
 
 // install makes d the current snapshot, unless a reload that started later has already installed
@@ -165,8 +136,8 @@ func (l *tableLoader) markStale() {
 	l.reloadRequested.Notify()
 }
 
-// reloadIfStale reloads the tables if the snapshot lacks a reported change. Many denied requests can
-// arrive together, so concurrent callers share one reload.
+// reloadIfStale rebuilds the snapshot if it lacks a reported change. Many denied requests can
+// arrive together, so concurrent callers share one rebuild.
 func (l *tableLoader) reloadIfStale(ctx context.Context) error {
 	changes := l.changes.Load()
 	if changes == l.loadedChanges.Load() {
@@ -175,7 +146,7 @@ func (l *tableLoader) reloadIfStale(ctx context.Context) error {
 	_, err, _ := l.catchUp.Do(strconv.FormatUint(changes, 10), func() (any, error) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), catchUpTimeout)
 		defer cancel()
-		return nil, l.reload(ctx)
+		return nil, l.rebuild(ctx, false)
 	})
 	return err
 }

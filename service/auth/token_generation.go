@@ -2,7 +2,6 @@ package auth
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
@@ -27,23 +26,24 @@ func nextCutoff(current int64) time.Time {
 	return time.Unix(max(time.Now().Unix(), generationAfter(current)), 0)
 }
 
-// syncCutoffs loads the cutoffs that other nodes have just stored. With an outdated cutoff, a login
-// would issue a revoked generation, and a revocation could miss the current one. If the storage is
+// syncCutoffs loads the token cutoffs of a user that other nodes have just stored. With an outdated cutoff, a
+// login would issue a revoked generation, and a revocation could miss the current one. If the storage is
 // unavailable, the last snapshot stays in use.
-func (s *Service) syncCutoffs(ctx context.Context) {
+func (s *Service) syncCutoffs(ctx context.Context, user string) {
+	s.syncRevocations(ctx, persistence.AccountKeys{Tokens: []string{user, ""}})
+}
+
+// syncSessionCutoffs is like syncCutoffs, and includes the cutoff of the user's sessions.
+func (s *Service) syncSessionCutoffs(ctx context.Context, user string) {
+	s.syncRevocations(ctx, persistence.AccountKeys{Tokens: []string{user, ""}, Sessions: []string{user}})
+}
+
+func (s *Service) syncRevocations(ctx context.Context, keys persistence.AccountKeys) {
 	ctx, cancel := context.WithTimeout(ctx, cutoffSyncTimeout)
 	defer cancel()
-	if !s.o.Store.Shared() {
+	if s.o.Store.Shared() {
+		_ = s.tables.lookUp(ctx, keys) // a peer's report can be lost
+	} else {
 		s.Fresh(ctx, 0)
-		return
-	}
-	// Fresh is rate-limited on an external database, so read the revocations directly, and reload if any
-	// of them is newer than the snapshot.
-	tokens, _ := s.o.Store.Revocations(ctx)
-	sessions, _ := s.o.Store.EndedSessions(ctx)
-	d := s.snapshots.Load()
-	if slices.ContainsFunc(tokens, func(r persistence.Revocation) bool { return r.Before.After(d.cutoffs[r.User]) }) ||
-		slices.ContainsFunc(sessions, func(r persistence.EndedSession) bool { return r.Before.After(d.revokedSessions.byUser[r.User].Before) }) {
-		_ = s.tables.reload(ctx)
 	}
 }

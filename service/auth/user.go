@@ -87,7 +87,7 @@ func checkUser(name, password string) error {
 // under all linked names. A user with AdminRole cannot be removed, and a missing user is not an
 // error.
 func (s *Service) RemoveUser(ctx context.Context, name string) error {
-	s.Fresh(ctx, 0) // the checks below use local data
+	s.refreshAccount(ctx, name) // the checks below use local data
 	d := s.snapshots.Load()
 	if unpadded := strings.TrimRight(name, " "); d.account(name) == nil && d.account(unpadded) != nil {
 		return nil // MySQL would apply the revocation to the user without the spaces
@@ -151,7 +151,7 @@ func (s *Service) changePassword(ctx context.Context, name, password string, che
 	if err := checkUser(name, password); err != nil {
 		return err
 	}
-	s.Fresh(ctx, 0) // the checks below use local data
+	s.refreshAccount(ctx, name) // the checks below use local data
 	switch u := s.snapshots.Load().users[name]; {
 	case u == nil || !u.stored:
 		return errUserMissing(name)
@@ -174,7 +174,7 @@ func (s *Service) changePassword(ctx context.Context, name, password string, che
 // ReplacePassword changes a local user's password after verifying the old one, which may have
 // expired. The verification counts as a login from address, and fails with service.Unauthorized.
 func (s *Service) ReplacePassword(ctx context.Context, name, old, password, address string) error {
-	s.Fresh(ctx, 0) // another node may have replaced the old password
+	s.recheckLogin(ctx, 0, name, address) // another node may have replaced the old password
 	if _, err := s.checkPassword(ctx, passwordCheck{user: name, password: old, address: address, mayWait: true, localOnly: true}); err != nil {
 		return err
 	}
@@ -231,14 +231,14 @@ func (s *Service) revokeTokens(ctx context.Context, name string) error {
 
 // advanceCutoff stores a new cutoff, which revokes all login tokens issued to the user so far.
 func (s *Service) advanceCutoff(ctx context.Context, name string) error {
-	s.syncCutoffs(ctx)
+	s.syncCutoffs(ctx, name)
 	return s.commit(ctx, persistence.RevokeTokens{User: name, Before: nextCutoff(s.snapshots.Load().cutoffOf(name))})
 }
 
 // AddRole assigns a role to a user, which implicitly creates the role. Like Nacos, it rejects
 // AdminRole; see [Service.AppointAdmin].
 func (s *Service) AddRole(ctx context.Context, role, user string) error {
-	s.Fresh(ctx, 0) // the checks below use local data
+	s.refreshAccount(ctx, user) // the checks below use local data
 	if err := s.checkAssignment(role, user); err != nil {
 		return err
 	}
@@ -286,6 +286,9 @@ func (s *Service) RemoveRole(ctx context.Context, role, user string) error {
 func (s *Service) AddPermission(ctx context.Context, role, resource, action string) error {
 	s.Fresh(ctx, 0) // the checks below use local data
 	if _, ok := s.snapshots.Load().roles[role]; !ok {
+		s.refreshRows(ctx, persistence.AccountKeys{Roles: []string{role}})
+	}
+	if _, ok := s.snapshots.Load().roles[role]; !ok {
 		return service.Errorf(service.BadParam, "role %s not found!", role).Because("role_missing", "name", role).At("role")
 	}
 	if strings.TrimSpace(resource) == "" {
@@ -296,12 +299,20 @@ func (s *Service) AddPermission(ctx context.Context, role, resource, action stri
 	}
 	err := s.commit(ctx, persistence.AddPermission{Role: role, Resource: resource, Action: action})
 	if errors.Is(err, persistence.ErrExists) {
-		if err = s.Reload(ctx); err == nil && !s.HasPermission(role, resource, action) {
+		if err = s.lookUpRole(ctx, role); err == nil && !s.HasPermission(role, resource, action) {
 			return service.Errorf(service.BadParam, "the database treats this permission as equal to an existing one that differs in case or trailing spaces; remove that permission first").
 				Because("differs_by_case").At("resource")
 		}
 	}
 	return translateDBError(err)
+}
+
+// lookUpRole brings the permissions of a role up to date.
+func (s *Service) lookUpRole(ctx context.Context, role string) error {
+	if !s.o.Store.Shared() {
+		return s.Reload(ctx)
+	}
+	return s.tables.lookUp(ctx, persistence.AccountKeys{Roles: []string{role}})
 }
 
 // RemovePermission revokes a permission from a role. A missing permission is not an error.

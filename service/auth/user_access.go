@@ -21,7 +21,7 @@ type RoleChange struct {
 // ChangeRoles applies a change that CheckAccessChange accepts. It adds before it removes, so a request
 // that both sets of roles allow is never denied. If a write fails, it undoes the earlier ones.
 func (s *Service) ChangeRoles(ctx context.Context, viewer Viewer, c RoleChange) error {
-	s.Fresh(ctx, 0) // the checks below use local data
+	s.refreshAccount(ctx, c.User) // the checks below use local data
 	if err := s.checkRoleChange(viewer, &c); err != nil {
 		return err
 	}

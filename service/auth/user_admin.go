@@ -132,6 +132,7 @@ func (s *Service) SetUpAdmin(ctx context.Context, user, password string, hasCode
 // allow reports whether the user exists.
 func (s *Service) setUpAdmin(ctx context.Context, user, password string, allow func(FirstAdmin, bool) error) (FirstAdmin, error) {
 	s.Fresh(ctx, 0)
+	s.refreshRows(ctx, persistence.AccountKeys{Users: []string{cmp.Or(user, AdminName)}, Roles: []string{AdminRole}})
 	admin := FirstAdmin{User: cmp.Or(user, s.SetupState().User), Password: cmp.Or(password, randomPassword())}
 	if err := cmp.Or(checkAdmin(admin.User, admin.Password), s.checkLocalName(admin.User)); err != nil {
 		return FirstAdmin{}, err

@@ -28,7 +28,8 @@ type InspectOptions struct {
 // nothing.
 func InspectAccounts(ctx context.Context, store *persistence.DB, o InspectOptions) (a Accounts, _ error) {
 	methods := loginMethods{ldap: o.LDAP, oidc: o.OIDC}
-	d, err := readAccounts(ctx, store, methods, &publicHashCheck{})
+	b := snapshotBuilder{store: store, methods: methods, public: &publicHashCheck{}, previous: &snapshot{}}
+	d, err := b.build(ctx)
 	if err != nil {
 		return a, err
 	}

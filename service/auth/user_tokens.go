@@ -32,7 +32,7 @@ type TransferredToken struct {
 // DeleteUser is RemoveUser for a deletion that CheckAccessChange accepts. With x.Transfer or x.Force, the
 // user may also be an administrator, except for the last one.
 func (s *Service) DeleteUser(ctx context.Context, x UserDeletion) (transferred []TransferredToken, err error) {
-	s.Fresh(ctx, 0) // the checks below use local data
+	s.refreshAccount(ctx, x.User) // the checks below use local data
 	d := s.snapshots.Load()
 	if err := d.checkRemovable(x.User); err != nil && !x.Transfer && !x.Force {
 		return nil, err

@@ -60,8 +60,9 @@ type Node interface {
 	// Store queues a change for the local copy, which first moves the content of c.Records to its
 	// outbox. It reports whether the records were accepted.
 	Store(c Change) bool
-	// StoreTable queues the rows of a table for the local copy.
-	StoreTable(name string, rows [][]string)
+	// StoreTable queues the rows of a table for the local copy. edits, if not nil, lead to them from the
+	// previous rows.
+	StoreTable(name string, rows [][]string, edits []Edit)
 	// Lacks reports whether the local copy needs the whole config.
 	Lacks(k Key) bool
 	// ParkedID returns the ID of a config while it is held. The database may reuse the former ID.

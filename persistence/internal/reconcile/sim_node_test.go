@@ -136,7 +136,7 @@ func (p *process) Schedule(task Task) {
 
 func (p *process) HeldContent(_ context.Context, k Key) Content { return p.configs[k] }
 func (p *process) ParkedID(k Key) int64                         { return 1<<52 + int64(slices.Index(p.sim.keys, k)) }
-func (*process) StoreTable(string, [][]string)                  {}
+func (*process) StoreTable(string, [][]string, []Edit)          {}
 func (*process) Lacks(Key) bool                                 { return false }
 
 func (p *process) Hold(ctx context.Context, q *HoldRequest) (*HoldPage, error) {

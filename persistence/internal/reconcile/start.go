@@ -14,6 +14,8 @@ type Checkpoint struct {
 	Journal []Entry   `json:"journal,omitempty"`
 	Losses  []Undone  `json:"losses,omitempty"`
 	Applied []Entry   `json:"applied,omitempty"` // the unread history rows whose effect the local copy has
+
+	Tables map[string]TableVersion `json:"tables,omitempty"`
 }
 
 // Checkpoint returns the state to store, or nil if the local copy is not yet a copy of this database.
@@ -24,7 +26,7 @@ func (t *Tracker) Checkpoint() *Checkpoint {
 	if !s.Trusted {
 		return nil
 	}
-	return &Checkpoint{t.seen, new(s.Memory), s.Journal(), s.Losses(t.node.Now()), s.unreadRows()}
+	return &Checkpoint{t.seen, new(s.Memory), s.Journal(), s.Losses(t.node.Now()), s.unreadRows(), t.savedVersions()}
 }
 
 // Load takes ownership of the data of the local copy at startup.
@@ -50,6 +52,7 @@ func (t *Tracker) Resume(o *Checkpoint, unsent []Key) {
 	for _, e := range o.Applied {
 		s.setLatest(e.Key, latestRow{Mark: e.Mark, part: Nothing, applied: t.node.Now()})
 	}
+	t.resumeVersions(o)
 	s.AddLosses(o.Losses, t.node.Now())
 	if s.IsHolding() {
 		t.stoppedAt = s.HeldSince.Add(-time.Minute) // only a peer that ran before the hold can overrule it
@@ -85,7 +88,7 @@ func (t *Tracker) Recopy(lacks func(iter.Seq[Key])) {
 	lacks(maps.Keys(t.state.Served))
 	clear(t.unsentCount)
 	for _, name := range slices.Sorted(maps.Keys(t.tables)) {
-		t.node.StoreTable(name, t.tables[name])
+		t.node.StoreTable(name, t.tables[name], nil)
 	}
 	t.node.Schedule(SaveCheckpoint)
 }

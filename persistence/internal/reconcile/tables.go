@@ -6,11 +6,15 @@ import (
 	"strings"
 )
 
-// TableRows returns the served rows of a table of accounts or namespaces.
-func (t *Tracker) TableRows(name string) [][]string {
+// Tables returns the served rows of tables of accounts or namespaces. The rows are sorted and immutable.
+func (t *Tracker) Tables(names []string) map[string][][]string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.tables[name]
+	all := make(map[string][][]string, len(names))
+	for _, name := range names {
+		all[name] = t.tables[name]
+	}
+	return all
 }
 
 // HeldTables returns the served rows of the held tables.
@@ -33,7 +37,7 @@ func (t *Tracker) IsTableHeld(name string) bool {
 
 // ApplyTables serves the stored rows of the tables that need no hold, and returns the changed tables. If a
 // table has just become empty, it first calls scan to find out whether configs are missing too.
-func (t *Tracker) ApplyTables(ctx context.Context, tables []Table, scan func() error) (changed []string, err error) {
+func (t *Tracker) ApplyTables(ctx context.Context, tables []Table, start ReadStart, scan func() error) (changed []string, err error) {
 	o := &observation{Tables: tables}
 	if slices.ContainsFunc(tables, func(x Table) bool { return x.Emptied && !x.Written && !t.IsTableHeld(x.Name) }) {
 		if err := scan(); err != nil {
@@ -48,8 +52,11 @@ func (t *Tracker) ApplyTables(ctx context.Context, tables []Table, scan func() e
 	t.step(o)
 	held := t.state.HeldTables
 	for _, table := range tables {
-		if !slices.Contains(held, table.Name) && !slices.EqualFunc(table.Rows, t.tables[table.Name], slices.Equal) {
-			t.storeTable(table.Name, table.Rows)
+		if slices.Contains(held, table.Name) {
+			continue
+		}
+		if rows := t.completeRead(table.Name, table.Rows, start); !equalRows(rows, t.tables[table.Name]) {
+			t.storeTable(table.Name, rows)
 			changed = append(changed, table.Name)
 		}
 	}
@@ -66,5 +73,6 @@ func (t *Tracker) ApplyTables(ctx context.Context, tables []Table, scan func() e
 // storeTable sets the served rows of a table. t.mu must be held.
 func (t *Tracker) storeTable(name string, rows [][]string) {
 	t.tables[name] = rows
-	t.node.StoreTable(name, rows)
+	t.node.StoreTable(name, rows, nil)
+	t.node.Schedule(SaveCheckpoint)
 }

@@ -31,15 +31,18 @@ type Tracker struct {
 
 	mu          sync.Mutex // guards the following fields; never held during I/O
 	state       *state
-	looks       map[*look]struct{}    // the looks in progress
-	requested   Hints                 // the configs that wait for a look
-	deferred    map[Key]bool          // the configs whose unread history a requested look still needs
-	tables      map[string][][]string // the served rows of accounts and namespaces
-	unsentCount map[Key]int           // the number of each config's records that are not in the history yet
-	samples     int64                 // counts the samples of the held configs
-	seen        time.Time             // when the state was last known to be current
-	stoppedAt   time.Time             // the value of seen when the previous process ended
-	reviewed    time.Time             // when the history table was last observed
+	looks       map[*look]struct{}       // the looks in progress
+	requested   Hints                    // the configs that wait for a look
+	deferred    map[Key]bool             // the configs whose unread history a requested look still needs
+	tables      map[string][][]string    // the served rows of accounts and namespaces
+	versions    map[string]*TableVersion // how recent each of the tables is
+	editCount   uint64                   // counts the edits that have been applied
+	clock       int64                    // the highest stamp of an edit so far
+	unsentCount map[Key]int              // the number of each config's records that are not in the history yet
+	samples     int64                    // counts the samples of the held configs
+	seen        time.Time                // when the state was last known to be current
+	stoppedAt   time.Time                // the value of seen when the previous process ended
+	reviewed    time.Time                // when the history table was last observed
 }
 
 // NewTracker returns a tracker that serves nothing. holdTime limits a hold; 0 disables holds.
@@ -47,6 +50,7 @@ func NewTracker(db Database, node Node, log *slog.Logger, holdTime time.Duration
 	return &Tracker{
 		db: db, node: node, log: log, started: node.Now(), state: newState(holdTime), looks: map[*look]struct{}{},
 		requested: Hints{}, deferred: map[Key]bool{}, tables: map[string][][]string{}, unsentCount: map[Key]int{},
+		versions: map[string]*TableVersion{},
 	}
 }
 

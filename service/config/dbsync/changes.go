@@ -19,6 +19,9 @@ const maxRetriedKeys = 256
 // maxBufferedBytes limits the content in one report, so that the report fits in a frame even if JSON escapes it.
 const maxBufferedBytes = 5 << 20
 
+// maxBufferedEditBytes is like maxBufferedBytes, for accounts and namespaces.
+const maxBufferedEditBytes = 1 << 20
+
 // changeReport lists the changes that one node reports to another. For compatibility between
 // versions, fields may only be added.
 type changeReport struct {
@@ -32,7 +35,13 @@ type changeReport struct {
 	Events []*persistence.Event `json:"events,omitempty"`
 
 	Tables []string `json:"tables,omitempty"` // the tables of accounts and namespaces that were written
-	Scan   uint64   `json:"scan,omitempty"`   // the node has scanned the configs, with this checksum
+
+	// Edits holds the effect of the writes to Tables, oldest first. The receiver must read the tables if there
+	// are no edits, or if LacksEdits is set.
+	Edits      []persistence.Edit `json:"edits,omitempty"`
+	LacksEdits bool               `json:"lacksEdits,omitempty"`
+
+	Scan uint64 `json:"scan,omitempty"` // the node has scanned the configs, with this checksum
 }
 
 // reportReceipt is the response to a changeReport.
@@ -45,6 +54,9 @@ func (c *changeReport) isEmpty() bool { return !c.hasChanges() && c.Scan == 0 }
 func (c *changeReport) hasChanges() bool {
 	return len(c.Configs) > 0 || c.Users || c.All || len(c.Tables) > 0
 }
+
+// needsTables reports whether c has a change of accounts or namespaces without its edits.
+func (c *changeReport) needsTables() bool { return c.Users && (c.LacksEdits || len(c.Edits) == 0) }
 
 // written returns the configs that the reporting node wrote itself.
 func (c *changeReport) written() []config.Key {
@@ -66,6 +78,9 @@ type changeBuffer struct {
 	bytes        int                 // the size of events
 	unsent       map[config.Key]bool // the configs with a change that events lacks
 	usersChanged bool
+	edits        []persistence.Edit
+	editBytes    int // the size of edits
+	lacksEdits   bool
 	overflowed   bool
 	tables       []string
 	scan         uint64
@@ -79,6 +94,7 @@ func (b *changeBuffer) add(c *changeReport) {
 
 func (b *changeBuffer) addLocked(c *changeReport) {
 	b.usersChanged = b.usersChanged || c.Users
+	b.addEdits(c)
 	b.overflowed = b.overflowed || c.All
 	b.scan = cmp.Or(c.Scan, b.scan)
 	if len(c.Tables) > 0 {
@@ -121,6 +137,18 @@ func (b *changeBuffer) addEvents(c *changeReport) {
 	}
 }
 
+// addEdits adds the edits of c as far as they fit. b.mu must be held.
+func (b *changeBuffer) addEdits(c *changeReport) {
+	b.lacksEdits = b.lacksEdits || c.needsTables()
+	for _, e := range c.Edits {
+		if size := e.Size(); b.editBytes+size <= maxBufferedEditBytes {
+			b.edits, b.editBytes = append(b.edits, e), b.editBytes+size
+		} else {
+			b.lacksEdits = true
+		}
+	}
+}
+
 // withoutEvents returns the configs for which c has no event.
 func (c *changeReport) withoutEvents() []config.Key {
 	hasEvent := make(map[config.Key]bool, len(c.Events))
@@ -132,15 +160,16 @@ func (c *changeReport) withoutEvents() []config.Key {
 
 // putBack adds the changes of a report that could not be sent or applied, ahead of the later changes.
 func (b *changeBuffer) putBack(c *changeReport) {
-	again := changeReport{Users: c.Users, Tables: c.Tables, All: c.All || len(c.Configs) > maxRetriedKeys}
+	again := changeReport{Users: c.Users, Tables: c.Tables, Edits: c.Edits, LacksEdits: c.LacksEdits, All: c.All || len(c.Configs) > maxRetriedKeys}
 	if !again.All {
 		again.Configs, again.Found, again.Events = c.Configs, c.Found, c.Events
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	later := b.events
-	b.events = nil
+	later, laterEdits := b.events, b.edits
+	b.events, b.edits = nil, nil
 	b.addLocked(&again)
+	b.edits = append(b.edits, laterEdits...)
 	if !b.overflowed {
 		b.events = append(b.events, later...)
 	}
@@ -149,7 +178,7 @@ func (b *changeBuffer) putBack(c *changeReport) {
 func (b *changeBuffer) drain() changeReport {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	c := changeReport{Users: b.usersChanged, All: b.overflowed, Tables: b.tables, Scan: b.scan}
+	c := changeReport{Users: b.usersChanged, All: b.overflowed, Tables: b.tables, Edits: b.edits, LacksEdits: b.lacksEdits, Scan: b.scan}
 	for k, written := range b.keys {
 		c.Configs = append(c.Configs, k)
 		if !written {
@@ -160,7 +189,7 @@ func (b *changeBuffer) drain() changeReport {
 	b.keys, b.unsent = nil, nil
 	b.events, b.bytes = nil, 0
 	b.usersChanged, b.overflowed = false, false
-	b.tables = nil
+	b.tables, b.edits, b.editBytes, b.lacksEdits = nil, nil, 0, false
 	b.scan = 0
 	return c
 }

@@ -49,10 +49,7 @@ type Follower struct {
 	outgoing      peerQueues    // this node's writes, to be reported to peers
 	outgoingReady chan struct{} // signals that outgoing has changes; capacity 1
 
-	incoming changeBuffer // the changes that peers have reported
-	reports  *backlog.Source
-	awaiting chan chan error // receives a channel for the result of applying incoming
-	stopped  chan struct{}   // closed when reports are no longer applied
+	configs, tables inbox // separate, so that a revocation does not wait for configs, nor a config for accounts
 
 	peerScanned chan struct{} // signals that peerScan has been set; capacity 1
 	peerScan    atomic.Uint64 // the checksum of a peer's latest scan
@@ -79,8 +76,9 @@ func New(o Options) *Follower {
 	}
 	f := &Follower{
 		o: o, peerScanned: make(chan struct{}, 1), outgoingReady: make(chan struct{}, 1),
-		awaiting: make(chan chan error), stopped: make(chan struct{}),
 	}
+	f.configs.open(f.readConfigs)
+	f.tables.open(f.readTables)
 	o.DB.Watch(f.handleEvent)
 	o.DB.ObserveRestore(func() { f.restored.Store(true) })
 	o.DB.ObserveAttempts(f.claims.begin)
@@ -88,7 +86,7 @@ func New(o Options) *Follower {
 		peer.Handle(o.Peer, rpcExchange, f.handleExchange)
 		peer.Handle(o.Peer, rpcCompare, f.handleComparison)
 		peer.Handle(o.Peer, rpcChanged, f.handleReport)
-		f.reports = o.Backlog.Add(f.CatchUp)
+		f.configs.source, f.tables.source = o.Backlog.Add(f.configs.catchUp), o.Backlog.Add(f.catchUpTables)
 	}
 	return f
 }
@@ -96,7 +94,8 @@ func New(o Options) *Follower {
 // Run exchanges reports with peers and polls the database until ctx is canceled.
 func (f *Follower) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { f.applyReports(ctx); return nil })
+	g.Go(func() error { f.configs.run(ctx, f.logFailure); return nil })
+	g.Go(func() error { f.tables.run(ctx, f.logFailure); return nil })
 	g.Go(func() error { f.poll(ctx); return nil })
 	g.Go(func() error { f.scan(ctx); return nil })
 	if f.o.Peer != nil {
@@ -114,7 +113,7 @@ func (f *Follower) handleEvent(e *persistence.Event) {
 	case e.Cause == persistence.Reloaded, e.Kind == persistence.ConfigsReset:
 		return
 	case e.Tables != nil:
-		c = changeReport{Users: true, Tables: e.Tables}
+		c = changeReport{Users: true, Tables: e.Tables, Edits: e.Edits}
 	case e.Cause == persistence.Found:
 		f.stats.found.Add(1)
 		c.Found = c.Configs

@@ -1,23 +1,34 @@
 package dbsync
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"sync"
+	"time"
 
+	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/config"
 )
+
+// refreshTimeout limits how long a report waits for the snapshot of the accounts. A new snapshot needs no query, but
+// may need a password check.
+const refreshTimeout = time.Second
 
 // handleReport serves the writes in a peer's report. It queues the changes that need the database, so that the
 // reports of all peers can share a query. It returns once the changes are applied or in the backlog.
 func (f *Follower) handleReport(ctx context.Context, c changeReport) (reportReceipt, error) {
 	f.claims.reported(&c)
 	f.applyEvents(&c)
-	if c.hasChanges() {
-		f.incoming.add(&c)
-		f.reports.Confirm(ctx)
+	var tables sync.WaitGroup
+	if c.Users {
+		tables.Go(func() { f.applyTables(ctx, &c) })
 	}
+	if len(c.Configs) > 0 || c.All {
+		f.configs.confirm(ctx, &changeReport{Configs: c.Configs, Found: c.Found, All: c.All})
+	}
+	tables.Wait()
 	if c.Scan != 0 {
 		f.peerScan.Store(c.Scan)
 		wake(f.peerScanned)
@@ -38,39 +49,94 @@ func (f *Follower) applyEvents(c *changeReport) {
 	f.stats.reported.Add(int64(listed - len(c.Configs)))
 }
 
+// applyTables serves the edits of c, and queues the tables if they must be read.
+func (f *Follower) applyTables(ctx context.Context, c *changeReport) {
+	needsRead := !f.o.DB.ApplyReportedEdits(c.Edits) || c.needsTables()
+	refresh, cancel := context.WithTimeout(ctx, refreshTimeout)
+	defer cancel()
+	switch err := f.o.Auth.Refresh(refresh); {
+	case needsRead:
+		f.tables.confirm(ctx, &changeReport{Users: true, Tables: c.Tables})
+	case err != nil:
+		f.tables.source.Record()
+	}
+}
+
 // CatchUp returns nil once the reports so far have been applied, or reports are no longer applied.
 func (f *Follower) CatchUp(ctx context.Context) error {
+	tables := make(chan error, 1)
+	go func() { tables <- f.catchUpTables(ctx) }()
+	return errors.Join(f.configs.catchUp(ctx), <-tables)
+}
+
+func (f *Follower) catchUpTables(ctx context.Context) error {
+	if err := f.tables.catchUp(ctx); err != nil {
+		return err
+	}
+	return f.o.Auth.Refresh(ctx)
+}
+
+func (f *Follower) readTables(ctx context.Context, c *changeReport) error {
+	return f.o.DB.Sync(persistence.OnPrimary(ctx), c.scope())
+}
+
+func (f *Follower) readConfigs(ctx context.Context, c *changeReport) error {
+	err := f.o.DB.Sync(ctx, c.scope())
+	if err == nil {
+		f.stats.reported.Add(int64(len(c.Configs)))
+	}
+	return err
+}
+
+// inbox queues the reported changes that must be read from the database.
+type inbox struct {
+	queued   changeBuffer
+	read     func(context.Context, *changeReport) error
+	source   *backlog.Source // nil on a standalone server
+	awaiting chan chan error // receives a channel for the result of reading queued
+	stopped  chan struct{}   // closed when reports are no longer applied
+}
+
+func (in *inbox) open(read func(context.Context, *changeReport) error) {
+	in.read, in.awaiting, in.stopped = read, make(chan chan error), make(chan struct{})
+}
+
+// confirm returns once the changes of c are applied or in the backlog.
+func (in *inbox) confirm(ctx context.Context, c *changeReport) {
+	in.queued.add(c)
+	in.source.Confirm(ctx)
+}
+
+// catchUp returns nil once the queued changes have been applied, or reports are no longer applied.
+func (in *inbox) catchUp(ctx context.Context) error {
 	applied := make(chan error, 1)
 	select {
-	case f.awaiting <- applied:
-	case <-f.stopped:
+	case in.awaiting <- applied:
+	case <-in.stopped:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	select {
 	case err := <-applied:
-		if err != nil {
-			return err
-		}
-		return f.o.Auth.Refresh(ctx)
+		return err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// applyReports reloads the data that peers report as changed, until ctx is canceled. The reload does not
-// use the context of a caller, which may give up long before a slow database responds.
-func (f *Follower) applyReports(ctx context.Context) {
-	defer close(f.stopped)
+// run reads the queued changes for the callers of catchUp, until ctx is canceled. It does not use the context of a
+// caller, which may give up long before a slow database responds.
+func (in *inbox) run(ctx context.Context, logFailure func(context.Context, error)) {
+	defer close(in.stopped)
 	for failing := false; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case applied := <-f.awaiting:
-			err := f.applyQueued(ctx)
+		case applied := <-in.awaiting:
+			err := in.readQueued(ctx)
 			if !failing {
-				f.logFailure(ctx, err)
+				logFailure(ctx, err)
 			}
 			failing = err != nil
 			applied <- err
@@ -78,24 +144,15 @@ func (f *Follower) applyReports(ctx context.Context) {
 	}
 }
 
-// applyQueued reloads the data in the queued reports. After a failure, the data is queued again.
-func (f *Follower) applyQueued(ctx context.Context) error {
-	c := f.incoming.drain()
+// readQueued queues the changes again after a failure.
+func (in *inbox) readQueued(ctx context.Context) error {
+	c := in.queued.drain()
 	if !c.hasChanges() {
 		return nil
 	}
-	var tablesErr error
-	if c.Users { // a revocation must not wait for the configs
-		// The tables come first. A reload would otherwise have to find out why a table is empty.
-		tablesErr = f.o.DB.Sync(ctx, persistence.SyncScope{Reported: true, Tables: true, WrittenTables: c.Tables})
-		f.o.Auth.Stale()
+	err := in.read(ctx, &c)
+	if err != nil {
+		in.queued.putBack(&c)
 	}
-	configs := c
-	configs.Users, configs.Tables = false, nil
-	if err := cmp.Or(f.o.DB.Sync(ctx, configs.scope()), tablesErr); err != nil {
-		f.incoming.putBack(&c)
-		return err
-	}
-	f.stats.reported.Add(int64(len(c.Configs)))
-	return nil
+	return err
 }
