@@ -172,7 +172,7 @@ func areValidEdits(edits []Edit) bool {
 
 // commitEdits serves a local write to the given small tables.
 func (t *tracker) commitEdits(op Op, tables []string, edits []Edit) {
-	if len(edits) == 0 || !t.ApplyEdits(edits) {
+	if len(edits) == 0 || !t.CommitEdits(edits) {
 		t.requestTables(tables)
 	} else if _, ok := op.(RemoveUser); ok {
 		t.requestTables([]string{preferencesTable})

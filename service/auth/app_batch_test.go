@@ -26,7 +26,7 @@ func (s *recordService) applySpecs(t *testing.T, specs []ApplicationSpec, passwo
 	return written, err
 }
 
-// Every write of accounts makes each node reload them.
+// Every write of accounts makes each node build a new snapshot.
 func TestBatchWritesManyApplicationsAtOnce(t *testing.T) {
 	s := openRecordService(t, Options{})
 	var specs []ApplicationSpec

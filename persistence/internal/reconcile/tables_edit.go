@@ -114,9 +114,14 @@ func (t *Tracker) StampEdits(edits []Edit) {
 	}
 }
 
-// ApplyEdits serves the edits of a committed write. It returns false if the tables must be read, because the
+// ApplyEdits serves the edits of a peer's write. It returns false if the tables must be read, because the
 // order of an edit is in doubt.
-func (t *Tracker) ApplyEdits(edits []Edit) (isCertain bool) {
+func (t *Tracker) ApplyEdits(edits []Edit) (isCertain bool) { return t.applyEdits(edits, false) }
+
+// CommitEdits is ApplyEdits for a write that this node has just committed.
+func (t *Tracker) CommitEdits(edits []Edit) (isCertain bool) { return t.applyEdits(edits, true) }
+
+func (t *Tracker) applyEdits(edits []Edit, isOwn bool) (isCertain bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	isCertain = true
@@ -124,7 +129,7 @@ func (t *Tracker) ApplyEdits(edits []Edit) (isCertain bool) {
 	applied := map[string][]Edit{}
 	for _, e := range edits {
 		t.clock = max(t.clock, e.Stamp)
-		isNew, isSure := t.judgeEdit(&e)
+		isNew, isSure := t.judgeEdit(&e, isOwn)
 		isCertain = isCertain && isSure
 		if !isNew {
 			continue
@@ -151,7 +156,7 @@ func (t *Tracker) remember(table string, m EditMark) {
 }
 
 // judgeEdit reports whether e must be applied, and whether that is certain. t.mu must be held.
-func (t *Tracker) judgeEdit(e *Edit) (isNew, isCertain bool) {
+func (t *Tracker) judgeEdit(e *Edit, isOwn bool) (isNew, isCertain bool) {
 	v := t.version(e.Table)
 	last := v.Edits[editID(e.Key)]
 	isServed := equalRows(rowsOf(t.tables[e.Table], e.Key), e.Rows)
@@ -165,8 +170,8 @@ func (t *Tracker) judgeEdit(e *Edit) (isNew, isCertain bool) {
 		return e.Stamp > last.Stamp, true
 	case e.Stamp <= last.Stamp:
 		return false, false
-	case time.UnixMicro(e.Stamp).Add(lateAfter).UnixMilli() < v.Read: // fail closed
-		return len(e.Rows) == 0, false
+	case time.UnixMicro(e.Stamp).Add(lateAfter).UnixMilli() < v.Read: // fail closed, unless only the commit was slow
+		return len(e.Rows) == 0 || isOwn, false
 	}
 	return true, e.After >= last.Stamp || !isRemembered
 }

@@ -35,7 +35,7 @@ func (p passwordTable) write(password string) []Edit {
 	p.clock.now = p.clock.now.Add(time.Second)
 	edits := []Edit{{Table: "users", Key: []string{"ann"}, Rows: [][]string{{"ann", password}}}}
 	p.StampEdits(edits)
-	p.ApplyEdits(edits)
+	p.CommitEdits(edits)
 	return edits
 }
 
