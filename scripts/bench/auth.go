@@ -8,6 +8,8 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os/exec"
+	"slices"
 	"strings"
 )
 
@@ -17,11 +19,27 @@ const (
 	benchPassword = "only-for-the-bench"
 )
 
+const loginPath = "/v1/auth/users/login"
+
 // authOnArgs are server arguments that enforce authentication.
 const authOnArgs = "--set nacos.core.auth.enabled=true"
 
-// auth measures each operation with authorization enforced, as a non-administrator.
+// auth measures requests with a token, and then the costs that depend on the number of accounts.
 func (b *bench) auth(ctx context.Context) error {
+	only, errs := strings.Split(b.only, ","), []error{}
+	if b.only != accountsPart {
+		errs = append(errs, b.authOperations(ctx))
+	}
+	if _, err := exec.LookPath(b.mysqld); err != nil && b.only == "" {
+		b.printf("\nThe part %s was skipped, because it requires MySQL 8; run make mysql, or set -mysqld.", accountsPart)
+	} else if b.only == "" || slices.Contains(only, accountsPart) {
+		errs = append(errs, b.accounts(ctx))
+	}
+	return errors.Join(errs...)
+}
+
+// authOperations measures each operation with authorization enforced, as a non-administrator.
+func (b *bench) authOperations(ctx context.Context) error {
 	groups, err := b.groups()
 	if err != nil {
 		return err
@@ -113,7 +131,7 @@ func createUser(ctx context.Context, t *target, resource string) (string, error)
 func logIn(ctx context.Context, t *target, user string) (string, error) {
 	var response struct{ AccessToken string }
 	err := retry(ctx, func() error { // Nacos accepts a new user only after it has refreshed its cache
-		return postForm(ctx, t.base+"/v1/auth/users/login", url.Values{"username": {user}, "password": {benchPassword}}, nil, &response)
+		return postForm(ctx, t.base+loginPath, url.Values{"username": {user}, "password": {benchPassword}}, nil, &response)
 	})
 	return response.AccessToken, err
 }

@@ -28,20 +28,9 @@ func (r *bulkRun) measureFloor(ctx context.Context, files bulkFiles) error {
 		values := " (id, data_id, group_id, tenant_id, content, md5, gmt_create, gmt_modified) VALUES " + strings.Join(rows, ",")
 		statements = append(statements, "BEGIN; INSERT INTO floor_configs"+values+"; INSERT INTO floor_history"+values+"; COMMIT")
 	}
-	err := r.execute(ctx, "CREATE TABLE IF NOT EXISTS floor_configs LIKE config_info", "CREATE TABLE IF NOT EXISTS floor_history LIKE his_config_info",
+	err := r.site.database.execute(ctx, "CREATE TABLE IF NOT EXISTS floor_configs LIKE config_info", "CREATE TABLE IF NOT EXISTS floor_history LIKE his_config_info",
 		"ALTER TABLE floor_configs ALTER encrypted_data_key SET DEFAULT ''", "ALTER TABLE floor_history ALTER encrypted_data_key SET DEFAULT ''")
-	return errors.Join(err, r.measure(ctx, bulkFloor, func() error { return r.execute(ctx, statements...) }))
-}
-
-func (r *bulkRun) execute(ctx context.Context, statements ...string) error {
-	ctx, cancel := context.WithTimeout(ctx, bulkTimeout)
-	defer cancel()
-	for _, s := range statements {
-		if _, err := r.site.database.client.ExecContext(ctx, s); err != nil {
-			return fmt.Errorf("%.50s: %w", s, err)
-		}
-	}
-	return nil
+	return errors.Join(err, r.measure(ctx, bulkFloor, func() error { return r.site.database.execute(ctx, statements...) }))
 }
 
 // measureStorageCommands loads the same data into the empty database with each offline command. It stops the server.
@@ -63,8 +52,8 @@ func (r *bulkRun) measureStorageCommands(ctx context.Context) error {
 			restore := slices.Concat([]string{"storage", "restore", "backup.zip", "--data", filepath.Join(dir, fmt.Sprint("restored", round))}, database)
 			migrate := slices.Concat([]string{"storage", "migrate", "--again", "--data", source.data}, database)
 			err = errors.Join(
-				r.execute(ctx, empty...), r.measure(ctx, bulkStorageRestore, func() error { return r.command(ctx, dir, restore...) }),
-				r.execute(ctx, empty...), r.measure(ctx, bulkStorageMigrate, func() error { return r.command(ctx, dir, migrate...) }),
+				r.site.database.execute(ctx, empty...), r.measure(ctx, bulkStorageRestore, func() error { return r.command(ctx, dir, restore...) }),
+				r.site.database.execute(ctx, empty...), r.measure(ctx, bulkStorageMigrate, func() error { return r.command(ctx, dir, migrate...) }),
 			)
 		}
 		return err

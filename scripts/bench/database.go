@@ -47,6 +47,17 @@ type database struct {
 	client *sql.DB // nil for PostgreSQL
 }
 
+func (d *database) execute(ctx context.Context, statements ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, bulkTimeout)
+	defer cancel()
+	for _, s := range statements {
+		if _, err := d.client.ExecContext(ctx, s); err != nil {
+			return fmt.Errorf("%.50s: %w", s, err)
+		}
+	}
+	return nil
+}
+
 func (c *deployment) databaseCPU() time.Duration {
 	if c.database == nil {
 		return 0

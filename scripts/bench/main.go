@@ -37,7 +37,7 @@ type bench struct {
 	nacosDir    string        // directory of a Nacos distribution; optional
 	nacosHeap   string        // JVM options of a standalone Nacos server; empty means standaloneHeap
 	coredns     string        // path of the CoreDNS binary, for the dns benchmark
-	mysqld      string        // path of the MySQL 8 server, for the anomalies, legacy and bulk benchmarks
+	mysqld      string        // path of the MySQL 8 server, for the anomalies, auth, legacy and bulk benchmarks
 	args        string        // extra server arguments, separated by spaces
 	only        string        // comma-separated operations to measure; empty means all
 	conns       int           // number of load generator connections
@@ -62,7 +62,7 @@ type benchmark struct {
 func benchmarks() []benchmark {
 	return []benchmark{
 		{"ops", "HTTP and gRPC requests under load, compared with r-nacos, Nacos, the last release and an empty Gin server", (*bench).ops},
-		{"auth", "the requests of ops with authorization enforced, compared with r-nacos and an empty Gin server", (*bench).auth},
+		{"auth", "the requests of ops with authorization enforced, compared with r-nacos and an empty Gin server; part accounts: denials, grants and logins on three nodes, compared with the last release", (*bench).auth},
 		{"push", "time until a change reaches 1,000 gRPC subscribers, compared with r-nacos, Nacos and the last release", (*bench).push},
 		{"databases", "publishing on MySQL, compared with the last release and with PostgreSQL", (*bench).databases},
 		{"bulk", "import, clone, search, delete, apply and migrate 500 and 5,000 configs, compared with r-nacos, Nacos and the last release; parts: embedded, mysql, three (nodes)", (*bench).bulk},
@@ -142,7 +142,7 @@ func (b *bench) flags() *flag.FlagSet {
 	f.StringVar(&b.profileDir, "profiles", "", "save a CPU profile to this `directory` for each operation that misses its goal in the growth benchmark")
 	f.StringVar(&b.cpuProfiles, "cpuprofiles", "", "save CPU profiles of each node to this `directory`, for request loads, reconnections, fleets and storms; legacy adds heap and goroutine profiles")
 	f.StringVar(&b.coredns, "coredns", ".bin/coredns", "path of the CoreDNS `binary`, for the dns benchmark")
-	f.StringVar(&b.mysqld, "mysqld", "mysqld", "path of the MySQL 8 server `binary`, for the anomalies, legacy and bulk benchmarks")
+	f.StringVar(&b.mysqld, "mysqld", "mysqld", "path of the MySQL 8 server `binary`, for the anomalies, auth, legacy and bulk benchmarks")
 	f.StringVar(&b.base, "base", "", "measure the running server at `http://host:port` instead of starting one")
 	f.IntVar(&b.pid, "pid", 0, "process `ID` of the -base server")
 	f.StringVar(&b.args, "args", "", "additional server `arguments`, separated by spaces")
