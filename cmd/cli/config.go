@@ -434,6 +434,11 @@ func importConfigs(ctx context.Context, c *Call) error {
 		for _, file := range n.LeftOut {
 			c.Notef("Skipped %s.", file.Name)
 		}
+		if Flag[bool](c, "overwrite") {
+			for _, k := range n.SkippedConfigs {
+				c.Notef("Skipped %s/%s, because another request changed it during the import.", k.Group, k.DataID)
+			}
+		}
 		return c.Printf("%d written, %d skipped, %d not recognized\n", n.Written, n.Skipped, n.Unrecognized)
 	})
 }

@@ -181,8 +181,16 @@ type Imported struct {
 	Skipped      int `json:"skipCount"`
 	Unrecognized int `json:"unrecognizedCount"`
 
+	// SkippedConfigs lists the configs counted by Skipped.
+	SkippedConfigs []SkippedConfig `json:"skipData,omitempty"`
 	// LeftOut lists the files counted by Unrecognized.
 	LeftOut []LeftOut `json:"unrecognizedData,omitempty"`
+}
+
+// SkippedConfig is a config that already existed, or that another request changed during the import.
+type SkippedConfig struct {
+	Group  string `json:"group"`
+	DataID string `json:"dataId"`
 }
 
 // LeftOut is an archive entry that was not imported.

@@ -169,7 +169,8 @@ func (p *passwordChecker) compare(ctx context.Context, key guessKey, hashes pass
 		if matched != "" || p.isRejected(key, hashes) {
 			return matched
 		}
-		if matched = p.firstMatch(candidates, hashes, password); matched == "" {
+		matched = p.firstMatch(candidates, hashes, password)
+		if matched == "" {
 			p.rejected.Set(string(key.guess[:]), key.hashes)
 		}
 		return matched
