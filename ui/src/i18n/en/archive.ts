@@ -18,5 +18,6 @@ export const archiveReasons: Record<string, (p: Record<string, unknown>) => stri
   archive_too_large: () => 'The archive is too large. Split it and import each part.',
   archive_file_too_large: (p) => `${p.name} exceeds the size limit. Reduce its size or raise the maxContent setting.`,
   archive_damaged: (p) => `${p.name} cannot be extracted. Create the archive again, without a password.`,
+  archive_name_encoding: (p) => `The name of ${p.name} is not UTF-8. Create the archive again with UTF-8 file names.`,
   archive_encoding: (p) => `${p.name} ${p.detail}.`,
 };

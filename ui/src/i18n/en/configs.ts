@@ -321,6 +321,7 @@ export const configs = {
     skipped: 'These files will be skipped:',
     result: (done: number, skipped: number, failed: number) =>
       [s(done, 'config written', 'configs written'), skipped ? `${skipped} skipped` : '', failed ? `${failed} failed` : ''].filter(Boolean).join(', ') + '.',
+    changedMeanwhile: (names: string) => `Skipped because they changed during the import: ${names}`,
     cloneTitle: (count: number) => `Clone ${s(count, 'config', 'configs')}`,
     target: 'Target namespace',
     choose: 'Select…',

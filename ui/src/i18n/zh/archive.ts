@@ -18,5 +18,6 @@ export const archiveReasons: Record<string, (p: Record<string, unknown>) => stri
   archive_too_large: () => '压缩包过大。请拆分后分别导入。',
   archive_file_too_large: (p) => `${p.name} 超过了大小限制。请减小文件，或调高 maxContent 设置。`,
   archive_damaged: (p) => `无法解压 ${p.name}。请重新创建压缩包，且不要设置密码。`,
+  archive_name_encoding: (p) => `${p.name} 的文件名不是 UTF-8 编码。请使用 UTF-8 文件名重新创建压缩包。`,
   archive_encoding: (p) => `${p.name} 不是有效的 UTF-8 文本。请以 UTF-8 编码保存。`,
 };

@@ -330,6 +330,7 @@ export const configs: Pick<Dictionary, Part> = {
     skipped: '将跳过以下文件：',
     result: (done, skipped, failed) =>
       [`已写入 ${done} 个配置`, skipped ? `${skipped} 个保持不变` : '', failed ? `${failed} 个失败` : ''].filter(Boolean).join('，') + '。',
+    changedMeanwhile: (names) => `以下配置在导入期间被修改，因此已跳过：${names}`,
     cloneTitle: (count) => `克隆 ${count} 个配置`,
     target: '目标命名空间',
     choose: '请选择…',

@@ -158,7 +158,12 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
   const form = useForm({
     initial: { policy: 'SKIP' as Policy },
     save: ({ values }): ReturnType<typeof importConfigs> => importConfigs(ns, values.policy, file, { ...consent.said, secrets: secrets.choice }, setStep),
-    done: (result) => t.transfer.result(result.succCount, result.skipCount, result.failData?.length ?? 0),
+    done: (result): string => {
+      const counts = t.transfer.result(result.succCount, result.skipCount, result.failData?.length ?? 0);
+      const changed = form.values.policy === 'OVERWRITE' ? (result.skipData ?? []).map((one) => `${one.group}/${one.dataId}`) : [];
+      const names = changed.slice(0, 10).join(', ') + (changed.length > 10 ? ', …' : '');
+      return names ? `${counts} ${t.transfer.changedMeanwhile(names)}` : counts;
+    },
     stale: [
       ['configs', ns],
       ['releases', ns],
