@@ -57,6 +57,8 @@ type Readiness interface {
 	// CanSubstitute reports whether this node may serve the clients of another node. The arguments are
 	// that node's ID, its address, and its result of HasLog.
 	CanSubstitute(id, addr string, hasLog bool) bool
+	// CountIfStale is called when this node handles a request although it needs a substitute.
+	CountIfStale()
 }
 
 // HoldLeft returns how much longer the response can wait for other nodes before an SDK may give up. For a
@@ -77,8 +79,11 @@ func (rl *Relay) WhileUnfit(closing <-chan struct{}, limits *BodyLimits) Middlew
 			return next
 		}
 		return func(q *Request) (any, error) {
-			if q.FromPeer || !rl.readiness.NeedsSubstitute() || rl.waitsForOwnCopy(q) {
+			if q.FromPeer || !rl.readiness.NeedsSubstitute() {
 				return next(q)
+			}
+			if rl.waitsForOwnCopy(q) {
+				return rl.handleLocally(q, next)
 			}
 			if rl.backlog.WasPaused() && conn.HungUp(q.Context()) { // The receiver could not tell; see Distro.Outdated.
 				return nil, errHungUp
@@ -88,11 +93,19 @@ func (rl *Relay) WhileUnfit(closing <-chan struct{}, limits *BodyLimits) Middlew
 			}
 			out, err := rl.relayOrHold(q, limits.Guard, closing)
 			if errors.Is(err, errNotRelayed) {
-				return next(q)
+				return rl.handleLocally(q, next)
 			}
 			return out, err
 		}
 	}
+}
+
+// handleLocally handles a request that no fitter node serves.
+func (rl *Relay) handleLocally(q *Request, next Handler) (any, error) {
+	if reasonOf(q.Context()) != forHolder { // no node has a newer copy of the state that this node holds
+		rl.readiness.CountIfStale()
+	}
+	return next(q)
 }
 
 // waitsForOwnCopy gives a node that is behind a moment to catch up, and reports whether this node must

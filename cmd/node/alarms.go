@@ -110,6 +110,7 @@ func (p *alarmPart) open(ctx context.Context) (err error) {
 	p.service.Watch(p.deps.workflows.findRolloutProblems)
 	p.service.Watch(p.deps.workflows.findStuckChangeSets)
 	p.service.Watch(p.findStalledSyncs)
+	p.service.Watch(p.findStaleResponses)
 	p.service.Watch(func() []alarm.Finding { return alarm.ExpiringTokens(p.deps.auth.NamedTokens(nil)) })
 	p.env.loops = append(p.env.loops, p.service.Run, p.service.NotifyChanges)
 	return nil
@@ -223,6 +224,14 @@ func (p *alarmPart) findStalledSyncs() (all []alarm.Finding) {
 		all = append(all, alarm.Found("sync_stalled", subject, "count", strconv.Itoa(len(names)), "services", strings.Join(names, ", ")))
 	}
 	return all
+}
+
+// findStaleResponses reports this node if it has just served data that it knows is old.
+func (p *alarmPart) findStaleResponses() []alarm.Finding {
+	if p.cluster.stale == nil || !p.cluster.stale.isRecent() {
+		return nil
+	}
+	return []alarm.Finding{alarm.Found(alarm.StaleResponses, service.Subject{Kind: "node", Name: p.cluster.allNodes.Self()})}
 }
 
 // alarmCollector exports the number of firing alarms per condition. All nodes report the same

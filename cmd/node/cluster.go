@@ -59,6 +59,7 @@ type clusterPart struct {
 	recovery    *clusterRecovery
 	writes      peerWrites
 	backlog     *backlog.Backlog
+	stale       *staleResponses
 	stopDelay   *stopdelay.Delay
 	stopReloads func()
 
@@ -157,7 +158,7 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 	if err != nil {
 		return err
 	}
-	p.backlog = backlog.New()
+	p.backlog, p.stale = backlog.New(), newStaleResponses(p.env.metrics)
 	p.env.loops = append(p.env.loops, p.backlog.Run)
 	p.states = p.memberStateTable()
 	p.starting.Store(&errCatchingUp)

@@ -106,7 +106,14 @@ func (b grpcBacklog) IsBehind() bool { return b.cluster.backlog.IsBehind() }
 
 // Await implements rpc.Backlog.
 func (b grpcBacklog) Await(ctx context.Context) bool {
-	return b.cluster.backlog.Await(ctx, backlog.Limit) || !b.cluster.hasHealthierPeer.Load()
+	if b.cluster.backlog.Await(ctx, backlog.Limit) {
+		return true
+	}
+	if b.cluster.hasHealthierPeer.Load() {
+		return false
+	}
+	b.cluster.countIfStale(protocolGRPC)
+	return true
 }
 
 // NeedsSubstitute implements rpc.Backlog.

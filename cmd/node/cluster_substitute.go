@@ -55,3 +55,6 @@ func (r relayReadiness) CanSubstitute(id, addr string, hasLog bool) bool {
 	}
 	return !hasLog || slices.ContainsFunc(p.raft.Stats().Servers, func(s raftlog.Server) bool { return s.ID == id })
 }
+
+// CountIfStale implements middleware.Readiness.
+func (r relayReadiness) CountIfStale() { r.cluster.countIfStale(protocolHTTP) }

@@ -41,6 +41,7 @@ var adviceTests = map[string]struct {
 	"disk_low":         {file: "cmd/nodetest/fulldisk_test.go", test: "TestLowDiskAlarmClears"},
 	"disk_stalled":     {file: "cmd/nodetest/stalled_disk_test.go", test: "TestStalledDiskAlarmClears"},
 	"memory_high":      {file: "test/doctor/findings_test.go", test: "TestRiskySettings"},
+	"stale_responses":  {file: "cmd/nodetest/behind_test.go", test: "TestStaleResponsesAreReported"},
 	"token_rejected":   {file: "cmd/nodetest/rejected_tokens_test.go", test: "TestAlarmNamesClientsThatKeepARejectedToken"},
 
 	"service_down": {steps: func(d *drill) {

@@ -20,6 +20,15 @@ func (s *simulation) publishVersion(node, version int) {
 	publish(s.t, s.lab.Nodes[node], "app", strconv.Itoa(version), "accessToken", s.admin)
 }
 
+func (s *simulation) expectStaleResponses(node int, protocol string, want int) {
+	s.t.Helper()
+	_, metrics := s.call(node, http.MethodGet, "/actuator/prometheus")
+	series := `pharos_stale_responses_total{protocol="` + protocol + `"} `
+	_, rest, _ := strings.Cut(metrics, series)
+	got, _, _ := strings.Cut(rest, "\n")
+	st.Equal(s.t, series, got, strconv.Itoa(want))
+}
+
 func TestNodeThatIsBehindServesNewData(t *testing.T) {
 	for name, delay := range map[string]time.Duration{"stalled": forever, "slow": time.Second, "a little slow": 150 * time.Millisecond} {
 		withDisks(t, name, func(s *simulation, leader int) {
@@ -30,6 +39,7 @@ func TestNodeThatIsBehindServesNewData(t *testing.T) {
 				expectConfig(s.t, s.lab.Nodes[bad], "app", strconv.Itoa(version), "accessToken", s.admin)
 				time.Sleep(time.Duration(version) * 50 * time.Millisecond)
 			}
+			s.expectStaleResponses(bad, "http", 0)
 		})
 	}
 }
@@ -69,6 +79,7 @@ func TestGRPCClientGetsNewDataOrMoves(t *testing.T) {
 			s.publishVersion(leader, 2)
 			expectContains(s.t, client.request("ConfigQueryRequest", `{"dataId":"app","group":"G"}`), want)
 			st.Equal(s.t, "client moved", isToldToReconnect(client), delay == forever)
+			s.expectStaleResponses(bad, "grpc", 0)
 		})
 	}
 }
@@ -123,6 +134,40 @@ func TestLoneNodeThatIsBehindKeepsServing(t *testing.T) {
 		began := time.Now()
 		expectConfig(s.t, s.lab.Nodes[bad], "app", "1", "accessToken", s.admin)
 		st.Equal(s.t, "delay", time.Since(began), 0)
+	})
+}
+
+// A partitioned node knows that it is behind only after a pause.
+func TestStaleResponsesAreReported(t *testing.T) {
+	withDisks(t, "partitioned and paused", func(s *simulation, leader int) {
+		const reads = 6
+		bad := (leader + 1) % 3
+		m := s.lab.Nodes[bad]
+		s.publishVersion(leader, 1)
+		client := dial(s.t, s.lab, m, "config")
+		defer client.close()
+		client.header = map[string]string{"accessToken": s.admin}
+		isolate(s.lab, m)
+		s.publishVersion(leader, 2)
+		go s.stall(bad, time.Second)
+		synctest.Wait()
+		s.awaitResume(bad)
+		time.Sleep(10 * time.Second)
+		for range reads {
+			expectConfig(s.t, m, "app", "1", "accessToken", s.admin)
+			expectContains(s.t, client.request("ConfigQueryRequest", `{"dataId":"app","group":"G"}`), `"content":"1"`)
+			time.Sleep(5 * time.Second)
+		}
+		s.expectStaleResponses(bad, "http", reads)
+		s.expectStaleResponses(bad, "grpc", reads)
+		s.expectStaleResponses(leader, "http", 0)
+		a := awaitAlarm(s.t, m, s.admin, "stale_responses", true)
+		st.Equal(s.t, "subject", a.Subject.Name, m.Addr())
+		expectPhrases(s.t, a.Advice, "connection to the other nodes", "without a restart")
+
+		s.lab.Net.HealAll()
+		awaitAlarm(s.t, m, s.admin, "stale_responses", false)
+		expectConfig(s.t, m, "app", "2", "accessToken", s.admin)
 	})
 }
 

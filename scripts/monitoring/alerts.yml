@@ -86,6 +86,12 @@ groups:
         annotations:
           summary: 'Service down{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
           description: "Start or enable an instance. `pharos explain instance NAME -n NAMESPACE -g GROUP` shows why callers get no instance. If the service is no longer needed, see `pharos help service delete`."
+      - alert: PharosStaleResponses
+        expr: max by (job, node) (pharos_alarms_firing{condition="stale_responses"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'Serving stale data{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "Check the node's connection to the other nodes, its disk and the database; `pharos doctor` helps find the cause. The node catches up without a restart once the cause is fixed."
       - alert: PharosBackupFailing
         expr: max by (job, node) (pharos_alarms_firing{condition="backup_failing"}) > 0
         labels: {severity: critical}

@@ -11,6 +11,7 @@ import (
 const (
 	NoLeader             = "no_leader"
 	DatabaseDown         = "database_down"
+	StaleResponses       = "stale_responses"
 	ServiceDown          = "service_down"
 	ServiceShrunk        = "service_shrunk"
 	NodeLagging          = "node_lagging"

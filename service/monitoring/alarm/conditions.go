@@ -49,6 +49,20 @@ var conditionTable = append([]Condition{
 		Meaning: "A service that used to serve has no instance that is healthy, enabled and has a weight above 0. The alarm keeps firing after Pharos cleans up the empty service. It ends without a notification when you delete the service or its namespace, or set the lifecycle stage in its catalog entry to retired or planned. It also ends after one day if the service has no instances and no objective of its own. A trial raises no alarm: a service without a subscriber or an objective, whose instances all registered over HTTP and expired without any heartbeat. A trial is listed as empty while its instances expire. Every node must be reachable to confirm a trial.",
 	},
 	{
+		ID: StaleResponses, Severity: Bad, For: 20 * time.Second,
+		Title: Words{"Serving stale data", "正在提供旧数据"},
+		Text: Words{
+			"This node has not applied the latest changes and cannot relay requests, so it may serve old data and accept revoked credentials",
+			"该节点尚未应用最新的变更，也无法转发请求，因此可能返回旧数据并接受已吊销的凭据",
+		},
+		Cure: Words{
+			"Check the node's connection to the other nodes, its disk and the database; `pharos doctor` helps find the cause. The node catches up without a restart once the cause is fixed.",
+			"检查该节点与其他节点的连接、它的磁盘以及数据库，可用 `pharos doctor` 查找原因。原因排除后节点会自动追上，无需重启。",
+		},
+		Meaning:   "A node that is [behind](cluster-behavior.md#a-node-that-is-behind) serves HTTP, gRPC or DNS requests from its own data, because no healthier node is available. The metric `pharos_stale_responses_total` counts these requests. A node that relays its requests raises no alarm. Neither does a partitioned node that knows of no missing change.",
+		Threshold: "A request in the last 15 seconds, served after the node had been behind for 2 seconds.",
+	},
+	{
 		ID: "backup_failing", Severity: Bad,
 		Title: Words{"Backup failed", "备份失败"},
 		Text:  Words{"The last scheduled backup to {target} failed: {error}", "最近一次到 {target} 的定时备份失败：{error}"},

@@ -194,6 +194,7 @@ export const shell = {
       rollout_withholds: 'A promoted rollout keeps most instances of a service idle.',
       plan_held: 'A drain or ramp-up is paused because its next step would be unsafe.',
       disk_stalled: 'A write to the data directory has taken more than 7 seconds.',
+      stale_responses: 'A node serves requests although it has been missing a change for 2 seconds.',
       disk_low: 'The data directory has less free space than pharos.doctor.min-free-disk.',
       connections_high: 'A node has reached 70% of its connection limit.',
       memory_high: 'A node has reached 90% of its memory limit.',

@@ -196,6 +196,7 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'thresholds' 
       rollout_withholds: '已全量的灰度发布使服务的大部分实例闲置。',
       plan_held: '摘流或预热的下一步不安全。',
       disk_stalled: '对数据目录的一次写入耗时超过 7 秒。',
+      stale_responses: '节点缺少某个变更已达 2 秒，但仍在处理请求。',
       disk_low: '数据目录的可用空间少于 pharos.doctor.min-free-disk。',
       connections_high: '节点的连接数达到上限的 70%。',
       memory_high: '节点的内存占用达到上限的 90%。',

@@ -23,6 +23,7 @@ const ofServer: Record<string, string> = {
   change_set_stuck: '/cluster/doctor',
   certificate_expiring: '/cluster/doctor',
   disk_stalled: '/cluster/doctor',
+  stale_responses: '/cluster/doctor',
   storage_damaged: '/cluster/doctor',
   storage_repaired: '/cluster/doctor',
   disk_low: '/cluster/doctor',
