@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -137,9 +138,8 @@ func TestLoneNodeThatIsBehindKeepsServing(t *testing.T) {
 	})
 }
 
-// A partitioned node knows that it is behind only after a pause.
 func TestStaleResponsesAreReported(t *testing.T) {
-	withDisks(t, "partitioned and paused", func(s *simulation, leader int) {
+	withDisks(t, "stalled and partitioned", func(s *simulation, leader int) {
 		const reads = 6
 		bad := (leader + 1) % 3
 		m := s.lab.Nodes[bad]
@@ -147,11 +147,10 @@ func TestStaleResponsesAreReported(t *testing.T) {
 		client := dial(s.t, s.lab, m, "config")
 		defer client.close()
 		client.header = map[string]string{"accessToken": s.admin}
-		isolate(s.lab, m)
+		repairDisk := sync.OnceFunc(s.disks[bad].slow("", forever))
+		defer repairDisk()
 		s.publishVersion(leader, 2)
-		go s.stall(bad, time.Second)
-		synctest.Wait()
-		s.awaitResume(bad)
+		isolate(s.lab, m)
 		time.Sleep(10 * time.Second)
 		for range reads {
 			expectConfig(s.t, m, "app", "1", "accessToken", s.admin)
@@ -163,8 +162,9 @@ func TestStaleResponsesAreReported(t *testing.T) {
 		s.expectStaleResponses(leader, "http", 0)
 		a := awaitAlarm(s.t, m, s.admin, "stale_responses", true)
 		st.Equal(s.t, "subject", a.Subject.Name, m.Addr())
-		expectPhrases(s.t, a.Advice, "connection to the other nodes", "without a restart")
+		expectPhrases(s.t, a.Advice, "connection to the other nodes", "its disk", "without a restart")
 
+		repairDisk()
 		s.lab.Net.HealAll()
 		awaitAlarm(s.t, m, s.admin, "stale_responses", false)
 		expectConfig(s.t, m, "app", "2", "accessToken", s.admin)

@@ -4,8 +4,10 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
@@ -60,4 +62,21 @@ func (l *harness) awaitBackend(ctx context.Context, n *node) bool {
 		pause(ctx, probeInterval/5)
 	}
 	return ctx.Err() == nil
+}
+
+// roundRobin is an http.RoundTripper that sends each request to the next node that clients can reach.
+type roundRobin struct {
+	l    *harness
+	turn atomic.Uint32
+}
+
+func (r *roundRobin) RoundTrip(req *http.Request) (*http.Response, error) {
+	ready := r.l.backends()
+	if len(ready) == 0 {
+		return nil, errors.New("no node is ready")
+	}
+	n := ready[r.turn.Add(1)%uint32(len(ready))]
+	req = req.Clone(req.Context())
+	req.URL.Host, req.Host = n.Addr(), ""
+	return n.client.Transport.RoundTrip(req)
 }

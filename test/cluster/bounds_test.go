@@ -59,7 +59,7 @@ func (b *bounds) liveData() (configs, rows int) {
 	rounds := w.history.round + 1
 	w.history.mu.Unlock()
 	w.configs.mu.Lock()
-	configs = 1 + rounds*sharedKeys + len(w.configs.acked) + len(w.configs.unknown)
+	configs = 2 + rounds*sharedKeys + len(w.configs.acked) + len(w.configs.unknown) // with the configs of the probe and of watchStaleReads
 	w.configs.mu.Unlock()
 	for _, m := range b.s.models {
 		configs += len(m.names)
@@ -67,7 +67,8 @@ func (b *bounds) liveData() (configs, rows int) {
 	rows = fixedRows + rounds*(sharedKeys+2) // each round has a service with one cluster
 	w.ledger.mu.Lock()
 	defer w.ledger.mu.Unlock()
-	return configs + w.ledger.count["churn: config failed"], rows + w.ledger.count["churn: persistent instance failed"]
+	configs += w.ledger.count["churn: config failed"] + w.ledger.count["publish and read failed"]
+	return configs, rows + w.ledger.count["churn: persistent instance failed"]
 }
 
 // check applies the documented limits to the soak's settings and data.

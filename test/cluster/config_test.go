@@ -164,7 +164,6 @@ func (p *configLoad) observe(n *node, key, how string, floor, version int) {
 	p.seen[k] = max(p.seen[k], version)
 	p.mu.Unlock()
 	if version < floor {
-		p.w.l.logf("OLDER: node %d gave version %d of %s after %d (%s)", n.number, version, key, floor, how)
 		p.w.l.t.Errorf("node %d gave version %d of %s after version %d (%s)", n.number, version, key, floor, how)
 	}
 }

@@ -321,7 +321,6 @@ func (w *workload) pollLists(ctx context.Context, n *node) {
 		w.ledger.countEvent("list")
 		w.checkList(fmt.Sprint("an HTTP list from node ", n.number), service, got, sent)
 		if len(got) == 0 && s < w.services && ctx.Err() == nil {
-			w.l.logf("EMPTY: node %d lists nothing of %s", n.number, service)
 			w.l.t.Errorf("node %d lists nothing of %s", n.number, service)
 		}
 	}

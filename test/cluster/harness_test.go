@@ -31,7 +31,7 @@ const requestTimeout = 3 * time.Second
 // harness is a cluster under test: its nodes, the network between them, and a log of the injected
 // faults.
 type harness struct {
-	t    *testing.T
+	t    *recorder
 	rand *rand.Rand // used only by the goroutine that injects faults
 	mesh *mesh
 
@@ -40,7 +40,6 @@ type harness struct {
 	balanced  bool          // clients reach only the nodes that pass the readiness probe
 
 	cluster       *server.Cluster
-	began         time.Time
 	block         uint32       // second byte of the nodes' addresses
 	net           int          // third byte of the nodes' addresses
 	smallDiskNode *node        // the node on a small disk; nil if none could be mounted
@@ -48,9 +47,8 @@ type harness struct {
 	token         string       // the administrator's access token; empty before login
 	crashes       atomic.Int32 // number of processes killed without a graceful shutdown
 
-	mu     sync.Mutex // guards the following fields
-	nodes  []*node
-	events []string
+	mu    sync.Mutex // guards nodes
+	nodes []*node
 }
 
 // node is a cluster member. It outlives restarts of its process.
@@ -77,7 +75,8 @@ var harnessCount atomic.Uint32
 func newEmptyHarness(t *testing.T, seed uint64) *harness {
 	t.Helper()
 	need.Process(t)
-	l := &harness{t: t, rand: rand.New(rand.NewPCG(seed, 1)), began: time.Now()}
+	l := &harness{t: newRecorder(t, seed), rand: rand.New(rand.NewPCG(seed, 1))}
+	t.Cleanup(l.saveLogs)
 	l.block, l.net = 2+harnessCount.Add(1)%250, 2*(1+os.Getpid()%120)
 	l.mesh = newMesh(t, l.pidOf)
 	return l
@@ -285,37 +284,20 @@ func (l *harness) shutdown() {
 		wg.Go(func() { l.stop(n) })
 	}
 	wg.Wait()
-	if l.t.Failed() {
-		l.saveLogs()
-	}
 }
 
-// saveLogs saves the event log and the nodes' logs of a failed test.
+// saveLogs saves the nodes' logs beside the record, if the test has failed.
 func (l *harness) saveLogs() {
-	dir, err := os.MkdirTemp("", "pharos-faults-")
-	if err != nil {
-		l.t.Error(err)
+	if !l.t.Failed() {
 		return
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, n := range l.nodes {
-		_ = os.WriteFile(filepath.Join(dir, fmt.Sprintf("node-%d.log", n.number)), []byte(n.Log()), 0o600)
+	for _, n := range l.all() {
+		_ = os.WriteFile(filepath.Join(l.t.dir, fmt.Sprintf("node-%d.log", n.number)), []byte(n.Log()), 0o600) // the test has already failed
 	}
-	_ = os.WriteFile(filepath.Join(dir, "record.txt"), []byte(strings.Join(l.events, "\n")+"\n"), 0o600)
-	l.t.Logf("the record and the nodes' logs are in %s; its end:\n%s", dir, strings.Join(l.events[max(0, len(l.events)-60):], "\n"))
 }
 
-// logf adds a timestamped line to the event log.
-func (l *harness) logf(format string, args ...any) {
-	line := fmt.Sprintf("%s %7.3f ", time.Now().Format("15:04:05.000"), time.Since(l.began).Seconds()) + fmt.Sprintf(format, args...)
-	l.mu.Lock()
-	l.events = append(l.events, line)
-	l.mu.Unlock()
-	if testing.Verbose() {
-		fmt.Println(line)
-	}
-}
+// logf adds a line to the record.
+func (l *harness) logf(format string, args ...any) { l.t.record(fmt.Sprintf(format, args...)) }
 
 // waitUntil polls holds until it returns "", and logs how long that took. A nonempty result
 // explains why the condition does not hold yet.

@@ -3,7 +3,6 @@
 package cluster
 
 import (
-	"fmt"
 	"strings"
 	"time"
 )
@@ -91,11 +90,9 @@ func (w *workload) checkList(source, service string, got map[string]bool, asOf t
 	}
 }
 
-// violation fails the test and adds the reason to the record, unless the clients are shutting down.
+// violation fails the test, unless the clients are shutting down.
 func (w *workload) violation(format string, args ...any) {
 	if w.ctx.Err() == nil {
-		reason := fmt.Sprintf(format, args...)
-		w.l.logf("VIOLATION: %s", reason)
-		w.l.t.Error(reason)
+		w.l.t.Errorf(format, args...)
 	}
 }

@@ -91,14 +91,14 @@ func (h *history) contend(ctx context.Context, client int) {
 // the key's value afterward.
 func (h *history) do(ctx context.Context, client int, n *node, a operation) (value string, ok bool) {
 	a.node = n.number
-	call := time.Since(h.w.l.began).Nanoseconds()
+	call := time.Since(h.w.l.t.began).Nanoseconds()
 	var o outcome
 	if strings.HasPrefix(a.key, "instance") {
 		o = n.applyToInstance(ctx, a)
 	} else {
 		o = n.applyToConfig(ctx, a)
 	}
-	ret := time.Since(h.w.l.began).Nanoseconds()
+	ret := time.Since(h.w.l.t.began).Nanoseconds()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
@@ -208,7 +208,6 @@ func (h *history) finishRound() {
 	switch porcupine.CheckOperationsTimeout(registerModel(), ops, wait.Limit) {
 	case porcupine.Illegal:
 		h.w.l.t.Errorf("turn %d: not linearizable, %d operations: %s", turn, len(ops), h.save(ops))
-		h.w.l.logf("turn %d is NOT linearizable", turn)
 	case porcupine.Unknown:
 		h.w.l.logf("turn %d: %d operations, too many to judge", turn, len(ops))
 	default:
@@ -221,7 +220,7 @@ func (h *history) findDisagreement(key string) string {
 	values := map[string][]int{}
 	for _, n := range h.w.l.running() {
 		a := operation{kind: "get", key: key}
-		call := time.Since(h.w.l.began).Nanoseconds()
+		call := time.Since(h.w.l.t.began).Nanoseconds()
 		var o outcome
 		if strings.HasPrefix(key, "instance") {
 			o = n.applyToInstance(h.w.ctx, a)
@@ -233,7 +232,7 @@ func (h *history) findDisagreement(key string) string {
 		}
 		a.node = n.number
 		h.mu.Lock()
-		h.ops = append(h.ops, porcupine.Operation{ClientId: 100 + n.number, Input: a, Call: call, Output: o, Return: time.Since(h.w.l.began).Nanoseconds()})
+		h.ops = append(h.ops, porcupine.Operation{ClientId: 100 + n.number, Input: a, Call: call, Output: o, Return: time.Since(h.w.l.t.began).Nanoseconds()})
 		h.mu.Unlock()
 		values[o.value] = append(values[o.value], n.number)
 	}

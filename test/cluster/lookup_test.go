@@ -96,21 +96,21 @@ func TestMembersByName(t *testing.T) {
 
 // hostsFile replaces /etc/hosts for the processes that it starts.
 type hostsFile struct {
-	t       *testing.T
+	t       testing.TB
 	file    *os.File
 	unshare string
 }
 
-func newHostsFile(t *testing.T) *hostsFile {
-	t.Helper()
-	file, err := os.Create(filepath.Join(t.TempDir(), "hosts"))
-	noError(t, err)
-	t.Cleanup(func() { _ = file.Close() })
-	h := &hostsFile{t: t, file: file, unshare: need.Program(t, "unshare")}
-	need.Program(t, "hostname")
-	if out, err := exec.CommandContext(t.Context(), h.unshare, "-mu", "mount", "--bind", file.Name(), "/etc/hosts").CombinedOutput(); err != nil {
-		t.Logf("%v: %s", err, out)
-		need.Missing(t, "root's right to mount a file system")
+func newHostsFile(tb testing.TB) *hostsFile {
+	tb.Helper()
+	file, err := os.Create(filepath.Join(tb.TempDir(), "hosts"))
+	noError(tb, err)
+	tb.Cleanup(func() { _ = file.Close() })
+	h := &hostsFile{t: tb, file: file, unshare: need.Program(tb, "unshare")}
+	need.Program(tb, "hostname")
+	if out, err := exec.CommandContext(tb.Context(), h.unshare, "-mu", "mount", "--bind", file.Name(), "/etc/hosts").CombinedOutput(); err != nil {
+		tb.Logf("%v: %s", err, out)
+		need.Missing(tb, "root's right to mount a file system")
 	}
 	return h
 }

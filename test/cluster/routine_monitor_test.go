@@ -27,9 +27,13 @@ const (
 	doctorInterval = 2 * time.Second
 )
 
-// starved lists the warnings that a lack of CPU causes. The short selection shares its machine with
-// compilers, so it only requires them to clear.
-var starved = []string{"no_quorum", "no_reserve", "not_ready", "node_behind", "node_hangs", "node_silent", "link_broken", "grpc_port_closed"}
+var (
+	// starved lists the warnings that a lack of CPU causes. They only have to clear in the short selection, which
+	// shares its machine with compilers, and on an overloaded machine.
+	starved = []string{"no_quorum", "no_reserve", "not_ready", "node_behind", "node_hangs", "node_silent", "link_broken", "grpc_port_closed"}
+	// halfOpen lists the warnings about a node that has opened or closed only some of its ports.
+	halfOpen = []string{"node_hangs", "node_silent", "link_broken", "grpc_port_closed", "peer_port_closed"}
+)
 
 // perform runs a routine, and fails the test on any effect that the routine does not permit.
 func (s *site) perform(r routine) {
@@ -141,7 +145,6 @@ func (s *site) watchRequests(ctx context.Context, what string, limit time.Durati
 // A warning counts once it is repeated, because a node can stop or start between two of the doctor's
 // probes. For the same reason, the count begins again when the affected node starts or stops.
 func (s *site) watchSymptoms(ctx context.Context, m *monitor, r routine) {
-	warnings := slices.Concat(r.warnings, need.Size(starved, nil))
 	streaks, reported, phases := map[symptom]int{}, map[symptom]bool{}, map[*node]int32{}
 	for turn := 0; ctx.Err() == nil; turn++ {
 		pause(ctx, doctorInterval)
@@ -165,12 +168,26 @@ func (s *site) watchSymptoms(ctx context.Context, m *monitor, r routine) {
 			if streaks[x] == 1 {
 				s.l.logf("%s", text)
 			}
-			unexpected := (x.isAlarm && !slices.Contains(r.alarms, x.id)) || (!x.isAlarm && streaks[x] > 1 && !slices.Contains(warnings, x.id))
-			if unexpected && !reported[x] {
+			if (x.isAlarm || streaks[x] > 1) && !s.permits(r, x) && !reported[x] {
 				reported[x] = true
 				s.w.violation("unexpected %s", text)
 			}
 		}
+	}
+}
+
+// permits reports whether a symptom may appear now, during the routine.
+func (s *site) permits(r routine, x symptom) bool {
+	isSubject := func(n *node) bool { return n.memberAddr() == x.subject }
+	switch {
+	case x.isAlarm:
+		return slices.Contains(r.alarms, x.id)
+	case slices.Contains(r.warnings, x.id):
+		return true
+	case slices.Contains(halfOpen, x.id) && slices.Contains(r.warnings, "node_down") && !slices.ContainsFunc(s.l.backends(), isSubject):
+		return true // the node is stopping or starting
+	default:
+		return slices.Contains(starved, x.id) && need.Size(true, isOverloaded())
 	}
 }
 

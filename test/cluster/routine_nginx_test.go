@@ -88,6 +88,8 @@ type nginxSite struct {
 	nginx    *nginx
 	checker  *oneserver.Checker
 	killed   time.Time // requests that began earlier may have been in flight
+
+	readsMayFail bool // in evaluate
 }
 
 // startNginxSite starts two of three nodes.
@@ -110,13 +112,56 @@ func startNginxSite(t *testing.T, kind database.Kind) *nginxSite {
 	for _, n := range s.nodes[:2] {
 		n.WaitReady(wait.Limit)
 	}
-	s.nginx = startNginx(t, s.nodes)
-	var err error
-	s.checker, err = oneserver.Start(t.Context(), s.nginx.base+"/nacos", "nacos", adminPassword)
-	noError(t, err)
-	t.Cleanup(s.checker.Stop)
+	s.startClients()
 	return s
 }
+
+func (s *nginxSite) startClients() {
+	s.nginx = startNginx(s.t, s.nodes)
+	var err error
+	s.checker, err = oneserver.Start(s.t.Context(), s.nginx.base+"/nacos", "nacos", adminPassword)
+	noError(s.t, err)
+	s.t.Cleanup(s.checker.Stop)
+}
+
+// evaluate begins a period in which only writes may fail. The returned function ends it, and logs the counts.
+func (s *nginxSite) evaluate(name string) (end func()) {
+	requests, before := s.checker.Requests(), s.checker.Checks()
+	return func() {
+		counts, failedReads := map[oneserver.Kind]int{}, 0
+		for _, a := range s.checker.TakeAnomalies() {
+			counts[a.Kind]++
+			if a.Kind == oneserver.Error && !a.IsWrite {
+				failedReads++
+			}
+			if a.Kind != oneserver.Error || (!a.IsWrite && !s.readsMayFail) {
+				s.t.Errorf("%s: %s", name, a)
+			} else if counts[a.Kind] <= 20 { // every write fails during an outage
+				s.t.Logf("%s: %s", name, a)
+			}
+		}
+		after := s.checker.Checks()
+		s.t.Logf("%s: %d requests, %d stale reads (%d config reads checked), %d of %d revocations accepted, %d short lists, %d failed reads, %d failed writes",
+			name, s.checker.Requests()-requests, counts[oneserver.Stale], after.Reads-before.Reads,
+			counts[oneserver.Revoked], after.Revocations-before.Revocations, counts[oneserver.Short], failedReads, counts[oneserver.Error]-failedReads)
+	}
+}
+
+// expectNoStaleResponses fails the test if a node has counted a stale response since its start.
+func (s *nginxSite) expectNoStaleResponses(name string) {
+	for _, n := range s.nodes {
+		r := direct(n).callPatiently(s.t.Context(), http.MethodGet, "/actuator/prometheus", nil)
+		for _, protocol := range []string{"http", "grpc", "dns"} {
+			_, rest, _ := strings.Cut(r.body, `pharos_stale_responses_total{protocol="`+protocol+`"} `)
+			if count, _, _ := strings.Cut(rest, "\n"); count != "0" {
+				s.t.Errorf("%s: %s counts %q stale %s responses, want 0", name, n.Addr(), count, protocol)
+			}
+		}
+	}
+}
+
+// direct returns a client that bypasses nginx.
+func direct(n *server.Server) *node { return &node{Server: n, client: http.DefaultClient} }
 
 // perform runs an operation, and checks the clients until nginx uses every node again.
 func (s *nginxSite) perform(name string, operation func()) {
@@ -133,6 +178,7 @@ func (s *nginxSite) perform(name string, operation func()) {
 			s.t.Errorf("%s: %s", name, a)
 		}
 	}
+	s.expectNoStaleResponses(name)
 	s.t.Logf("%s: %d requests, of which %d failed in flight", name, s.checker.Requests()-before, inFlight)
 }
 
@@ -142,7 +188,7 @@ func (s *nginxSite) startEmpty(i int) {
 	n := s.nodes[i]
 	n.Launch()
 	wait.True(s.t, "the node is listening", func() bool {
-		return (&node{Server: n, client: http.DefaultClient}).call(s.t.Context(), http.MethodGet, "/v1/console/health/liveness", nil).ok()
+		return direct(n).call(s.t.Context(), http.MethodGet, "/v1/console/health/liveness", nil).ok()
 	})
 	s.nginx.reload(s.nodes)
 	n.WaitReady(wait.Limit)

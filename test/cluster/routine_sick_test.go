@@ -20,7 +20,6 @@ import (
 
 	"github.com/pharos-registry/pharos/test/support/database"
 	"github.com/pharos-registry/pharos/test/support/need"
-	"github.com/pharos-registry/pharos/test/support/oneserver"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
@@ -56,9 +55,8 @@ func TestStarvedNodesBehindNginx(t *testing.T) {
 type sickSite struct {
 	nginxSite
 
-	sick         *server.Server
-	link         *databaseLink // nil with embedded storage
-	readsMayFail bool
+	sick *server.Server
+	link *databaseLink // nil with embedded storage
 }
 
 func startSickSite(t *testing.T, kind database.Kind) *sickSite {
@@ -79,29 +77,28 @@ func startSickSite(t *testing.T, kind database.Kind) *sickSite {
 	s.sick.Change(func(o *server.Options) {
 		o.Dir = disk
 		if kind != "" {
-			target := regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(o.Settings["db.url.0"])
-			s.link = startDatabaseLink(t, target)
-			o.Settings["db.url.0"] = strings.Replace(o.Settings["db.url.0"], target, s.link.addr, 1)
+			s.link = startDatabaseLink(t, o.Settings)
 		}
 	})
+	s.startAll()
+	return s
+}
+
+// startAll starts the nodes, nginx and the checker.
+func (s *nginxSite) startAll() {
 	for _, n := range s.nodes {
 		n.Launch()
 	}
 	for _, n := range s.nodes {
 		n.WaitReady(wait.Limit)
 	}
-	s.nginx = startNginx(t, s.nodes)
-	var err error
-	s.checker, err = oneserver.Start(t.Context(), s.nginx.base+"/nacos", "nacos", adminPassword)
-	noError(t, err)
-	t.Cleanup(s.checker.Stop)
-	return s
+	s.startClients()
 }
 
 // suffer checks the clients during a fault, and until the node has recovered from it.
 func (s *sickSite) suffer(name string, inject func() (heal func())) {
 	const rounds = 6 // each takes at least a second
-	before := s.checker.Requests()
+	defer s.evaluate(name)()
 	noError(s.t, s.checker.AwaitRound(s.t.Context()))
 	func() {
 		defer inject()()
@@ -111,20 +108,6 @@ func (s *sickSite) suffer(name string, inject func() (heal func())) {
 	}()
 	s.sick.WaitReady(wait.Limit)
 	noError(s.t, s.checker.AwaitRound(s.t.Context()))
-	counts, failedReads := map[oneserver.Kind]int{}, 0
-	for _, a := range s.checker.TakeAnomalies() {
-		counts[a.Kind]++
-		if a.Kind == oneserver.Error && !a.IsWrite {
-			failedReads++
-		}
-		if a.Kind == oneserver.Error && (a.IsWrite || s.readsMayFail) {
-			s.t.Logf("%s: %s", name, a)
-		} else {
-			s.t.Errorf("%s: %s", name, a)
-		}
-	}
-	s.t.Logf("%s: %d requests, %d stale reads, %d accepted revocations, %d short lists, %d failed reads, %d failed writes", name, s.checker.Requests()-before,
-		counts[oneserver.Stale], counts[oneserver.Revoked], counts[oneserver.Short], failedReads, counts[oneserver.Error]-failedReads)
 }
 
 // fillDisk fills the sick node's disk, and waits until the node has noticed, which takes a while if its
@@ -172,11 +155,14 @@ type databaseLink struct {
 	delay time.Duration
 }
 
-func startDatabaseLink(t *testing.T, target string) *databaseLink {
+// startDatabaseLink starts a link to the database in the settings, and changes them to use the link.
+func startDatabaseLink(t *testing.T, settings map[string]string) *databaseLink {
 	t.Helper()
+	target := regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(settings["db.url.0"])
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	noError(t, err)
 	l := &databaseLink{addr: listener.Addr().String()}
+	settings["db.url.0"] = strings.Replace(settings["db.url.0"], target, l.addr, 1)
 	t.Cleanup(func() {
 		_ = listener.Close()
 		l.cut()

@@ -66,7 +66,7 @@ const (
 type site struct {
 	deployment
 
-	t          *testing.T
+	t          *recorder
 	l          *harness
 	w          *workload       // nil if the site has no clients
 	db         database.Server // nil with embedded storage
@@ -86,7 +86,8 @@ type site struct {
 func newIdleSite(t *testing.T, d deployment, seed uint64) *site {
 	t.Helper()
 	binary := ""
-	s := &site{deployment: d, t: t, l: newEmptyHarness(t, seed), dir: t.TempDir(), port: server.FreePort(t), addrs: map[int]string{}, nodes: map[int]*node{}}
+	l := newEmptyHarness(t, seed)
+	s := &site{deployment: d, t: l.t, l: l, dir: t.TempDir(), port: server.FreePort(t), addrs: map[int]string{}, nodes: map[int]*node{}}
 	s.l.balanced, s.l.pollPause = true, probeInterval
 	t.Cleanup(s.probes.Wait)
 	if releases := server.Releases(); d.lastRelease {

@@ -194,26 +194,26 @@ func copyDatabase(t *testing.T, from *sql.DB, to string) string {
 	return strings.Join(all, "\n")
 }
 
-func cells(t *testing.T, db *sql.DB, query string) (all []string) {
-	t.Helper()
-	rows, err := db.QueryContext(t.Context(), query)
-	noError(t, err)
+func cells(tb testing.TB, db *sql.DB, query string) (all []string) {
+	tb.Helper()
+	rows, err := db.QueryContext(tb.Context(), query)
+	noError(tb, err)
 	defer func() { _ = rows.Close() }()
 	columns, err := rows.Columns()
-	noError(t, err)
+	noError(tb, err)
 	for rows.Next() {
 		row := make([]any, len(columns))
 		for i := range row {
 			row[i] = new(sql.NullString)
 		}
-		noError(t, rows.Scan(row...))
+		noError(tb, rows.Scan(row...))
 		for _, cell := range row {
 			if text, ok := cell.(*sql.NullString); ok {
 				all = append(all, text.String)
 			}
 		}
 	}
-	noError(t, rows.Err())
+	noError(tb, rows.Err())
 	return all
 }
 
@@ -239,9 +239,9 @@ func TestMappedPortIsNamed(t *testing.T) {
 	wait.True(t, "the log names the ports", func() bool { return strings.Contains(s.Log(), "mapped ports") })
 }
 
-func noError(t *testing.T, err error) {
-	t.Helper()
+func noError(tb testing.TB, err error) {
+	tb.Helper()
 	if err != nil {
-		t.Fatal(err)
+		tb.Fatal(err)
 	}
 }

@@ -3,6 +3,7 @@
 package cluster
 
 import (
+	"context"
 	"math/rand/v2"
 	"os"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/test/support/database"
 	"github.com/pharos-registry/pharos/test/support/need"
+	"github.com/pharos-registry/pharos/test/support/oneserver"
 )
 
 // TestSoak performs routine operations on one cluster under churn. Files and tables must stay within
@@ -29,12 +31,17 @@ func TestSoak(t *testing.T) {
 	all, steady := soakRoutines(t)
 	s := newSite(t, deployment{database: database.MySQL, soak: true})
 	c := newChurn(s.w)
+	requireReads := s.watchStaleReads()
 	b, g := newBounds(s), &gauges{s: s, churn: c, dir: t.TempDir()}
 	defer b.report() // also if a check ends the test early
 
-	s.performFor(length*2/3, all, b.check)
+	s.performFor(length*2/3, all, func() {
+		requireReads()
+		b.check()
+	})
 	checkHistory := b.markHistory()
 	s.performFor(length/3, steady, func() {
+		requireReads()
 		b.check()
 		g.sample()
 	})
@@ -46,6 +53,38 @@ func TestSoak(t *testing.T) {
 	s.w.waitForExpiry()
 	s.l.waitUntil("no node lists an instance of the churn", c.findLeftover)
 	s.w.verify()
+}
+
+// watchStaleReads publishes a config at one ready node and reads it at the next nodes, until the clients stop.
+// The returned function fails the test if too few reads were checked since its previous call.
+func (s *site) watchStaleReads() (requireReads func()) {
+	const minReads = 20 // an operation lasts at least 40 s
+	w, checker := s.w, oneserver.NewIdle(&roundRobin{l: s.l})
+	w.wg.Go(func() {
+		for version := 1; w.ctx.Err() == nil && w.gate.enter(w.ctx); version++ { // a restore shuts the gate, because it undoes writes
+			ctx, cancel := context.WithTimeout(w.ctx, probeTimeout)
+			if checker.PublishAndRead(ctx, version) != nil { // watchRequests evaluates interruptions
+				w.ledger.countEvent("publish and read failed")
+			}
+			cancel()
+			w.gate.leave()
+			for _, a := range checker.TakeAnomalies() {
+				if a.Kind != oneserver.Error {
+					w.violation("%s", a)
+				}
+			}
+			pause(w.ctx, w.pace)
+		}
+	})
+	var before int64
+	return func() {
+		reads := checker.Checks().Reads - before
+		before += reads
+		s.l.logf("%d reads were checked after a publish", reads)
+		if reads < minReads {
+			s.t.Errorf("only %d reads were checked after a publish, want at least %d", reads, minReads)
+		}
+	}
 }
 
 // soakSettings lowers the limits that an hour would not reach.

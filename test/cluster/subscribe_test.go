@@ -103,7 +103,6 @@ func (s *subscriber) acceptList(list []byte, how string, asOf time.Time) {
 	}
 	s.w.checkList("a list for a UDP subscriber ("+how+")", s.service, got, asOf)
 	if len(got) == 0 && !s.w.memoryLost.Load() {
-		s.w.l.logf("EMPTY: a subscriber was given nothing of %s (%s)", s.service, how)
 		s.w.l.t.Errorf("a subscriber was given nothing of %s (%s)", s.service, how)
 		return
 	}

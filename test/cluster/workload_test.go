@@ -282,9 +282,9 @@ func (g *gate) leave() {
 }
 
 // shut closes the gate and waits until no caller is inside.
-func (g *gate) shut(t *testing.T) {
-	t.Helper()
-	wait.Equal(t, "clients that cannot end their change", 0, func() int {
+func (g *gate) shut(tb testing.TB) {
+	tb.Helper()
+	wait.Equal(tb, "clients that cannot end their change", 0, func() int {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.closed = true

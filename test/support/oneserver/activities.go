@@ -38,7 +38,7 @@ type activity struct {
 // applicationActivities returns the activities that applications and deployment scripts perform.
 func (c *Checker) applicationActivities() []activity {
 	return []activity{
-		{period: 200 * time.Millisecond, round: c.publishAndRead},
+		{period: 200 * time.Millisecond, round: c.PublishAndRead},
 		{period: 500 * time.Millisecond, round: c.publishAndDelete},
 		{period: 500 * time.Millisecond, round: c.instanceLife("true")},
 		{period: 500 * time.Millisecond, round: c.instanceLife("false")},
@@ -68,6 +68,10 @@ func values(pairs ...string) url.Values {
 
 func config(name string, more ...string) url.Values {
 	return values(append(more, "dataId", prefix+name, "group", "DEFAULT_GROUP")...)
+}
+
+func permission(tenant string) url.Values {
+	return values("role", reader, "resource", tenant+":*:*", "action", "r")
 }
 
 func stableInstance(n int) url.Values {
@@ -120,6 +124,7 @@ func (c *Checker) expectVersion(ctx context.Context, name string, want int) erro
 		if err != nil {
 			return err
 		}
+		c.reads.Add(1)
 		if got != want {
 			c.record(Stale, began, "the config %s has version %d, want %d", name, got, want)
 		}
@@ -131,11 +136,15 @@ func (c *Checker) publish(ctx context.Context, name string, version int) error {
 	return c.write(ctx, http.MethodPost, configPath, config(name, "content", strconv.Itoa(version)))
 }
 
-func (c *Checker) publishAndRead(ctx context.Context, n int) error {
-	if err := c.publish(ctx, "published", n); err != nil {
+// PublishAndRead publishes version n of a config, and records each later read that returns another version.
+// A failed publish may still take effect, so the next call then uses another config. Calls must not overlap.
+func (c *Checker) PublishAndRead(ctx context.Context, n int) error {
+	name := "published-" + strconv.Itoa(c.failedPublishes)
+	if err := c.publish(ctx, name, n); err != nil {
+		c.failedPublishes++
 		return err
 	}
-	return c.expectVersion(ctx, "published", n)
+	return c.expectVersion(ctx, name, n)
 }
 
 func (c *Checker) publishAndDelete(ctx context.Context, n int) error {
@@ -273,7 +282,7 @@ func (c *Checker) grantAndRevoke(ctx context.Context, n int) error {
 		method string
 		want   int
 	}{{http.MethodPost, http.StatusNotFound}, {http.MethodDelete, http.StatusForbidden}} {
-		if err := c.write(ctx, step.method, permissionPath, values("role", reader, "resource", tenant+":*:*", "action", "r")); err != nil {
+		if err := c.write(ctx, step.method, permissionPath, permission(tenant)); err != nil {
 			return err
 		}
 		if err := c.expectAccess(ctx, "permission", token, tenant, step.want); err != nil {
@@ -304,13 +313,17 @@ func (c *Checker) createAndRevokeToken(ctx context.Context, n int) error {
 }
 
 func (c *Checker) createToken(ctx context.Context, n int) error {
-	name := prefix + strconv.Itoa(n)
-	var created struct{ Data struct{ Secret string } }
-	_, err := c.decode(ctx, &request{method: http.MethodPost, path: tokenPath, params: values("name", name, "scope", `[{"resource":":*:*","action":"r"}]`)}, &created)
+	t, err := c.newToken(ctx, prefix+strconv.Itoa(n))
 	if err == nil {
-		c.tokens = append(c.tokens, namedToken{name, created.Data.Secret})
+		c.tokens = append(c.tokens, t)
 	}
 	return err
+}
+
+func (c *Checker) newToken(ctx context.Context, name string) (namedToken, error) {
+	var created struct{ Data struct{ Secret string } }
+	_, err := c.decode(ctx, &request{method: http.MethodPost, path: tokenPath, params: values("name", name, "scope", `[{"resource":":*:*","action":"r"}]`)}, &created)
+	return namedToken{name, created.Data.Secret}, err
 }
 
 // expectAccess reads a missing config three times, so that a round-robin proxy uses other nodes.
@@ -320,9 +333,13 @@ func (c *Checker) expectAccess(ctx context.Context, subject, token, tenant strin
 			method: http.MethodGet, path: configPath, params: config("absent", "tenant", tenant), token: token,
 			allowed: []int{http.StatusNotFound, http.StatusForbidden},
 		})
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
+		}
+		if want == http.StatusForbidden {
+			c.revocations.Add(1)
+		}
+		switch {
 		case r.status == want:
 		case want == http.StatusForbidden:
 			c.record(Revoked, r.began, "a read with a revoked %s gets %d", subject, r.status)

@@ -44,6 +44,12 @@ func (a Anomaly) String() string {
 	return fmt.Sprintf("%s %s: %s", a.Began.Format("15:04:05.000"), a.Kind, a.Detail)
 }
 
+// Checks counts the responses that were compared with an acknowledged write. A failed request is not among them.
+type Checks struct {
+	Reads       int64 // reads of a config after a publish or a deletion
+	Revocations int64 // uses of a token or a permission after its revocation
+}
+
 // errCounted ends a round after a failure that is already among the anomalies.
 var errCounted = errors.New("a request failed")
 
@@ -59,6 +65,9 @@ type Checker struct {
 	heard    atomic.Int64    // the version that the listener has
 	stop     context.CancelFunc
 	wg       sync.WaitGroup
+
+	failedPublishes    int // used by PublishAndRead
+	reads, revocations atomic.Int64
 
 	mu        sync.Mutex // guards anomalies
 	anomalies []Anomaly
@@ -88,6 +97,12 @@ func StartApplications(ctx context.Context, base, user, password string) (*Check
 	}
 	c.begin(ctx, c.applicationActivities())
 	return c, nil
+}
+
+// NewIdle returns a Checker that does not log in, and sends only the requests of the methods that the caller
+// calls. The transport chooses the server for each request.
+func NewIdle(transport http.RoundTripper) *Checker {
+	return &Checker{base: "http://cluster/nacos", client: &http.Client{Transport: transport, Timeout: wait.Limit}}
 }
 
 func newChecker(base, user, password string) *Checker {
@@ -143,6 +158,9 @@ func (c *Checker) Stop() {
 
 // Requests returns the number of requests so far.
 func (c *Checker) Requests() int64 { return c.requests.Load() }
+
+// Checks returns the number of checks so far.
+func (c *Checker) Checks() Checks { return Checks{c.reads.Load(), c.revocations.Load()} }
 
 // TakeAnomalies returns the anomalies since the previous call.
 func (c *Checker) TakeAnomalies() []Anomaly {
@@ -218,7 +236,7 @@ func (c *Checker) exchange(ctx context.Context, r *request, out *response) error
 	}
 	if r.token != "" {
 		req.Header.Set("Authorization", "Bearer "+r.token)
-	} else if r.path != loginPath {
+	} else if r.path != loginPath && c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
 	resp, err := c.client.Do(req)
