@@ -158,7 +158,7 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 	if err != nil {
 		return err
 	}
-	p.backlog, p.stale = backlog.New(), newStaleResponses(p.env.metrics)
+	p.backlog, p.stale = backlog.New(), newStaleResponses(p)
 	p.env.loops = append(p.env.loops, p.backlog.Run)
 	p.states = p.memberStateTable()
 	p.starting.Store(&errCatchingUp)

@@ -112,7 +112,7 @@ func (b grpcBacklog) Await(ctx context.Context) bool {
 	if b.cluster.hasHealthierPeer.Load() {
 		return false
 	}
-	b.cluster.countIfStale(protocolGRPC)
+	b.cluster.stale.countIfStale(protocolGRPC)
 	return true
 }
 

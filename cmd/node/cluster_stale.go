@@ -22,12 +22,13 @@ const (
 
 // staleResponses counts the requests that a node has handled while its backlog was overdue.
 type staleResponses struct {
-	total *prometheus.CounterVec
-	last  atomic.Pointer[time.Time] // nil before the first such request
+	cluster *clusterPart
+	total   *prometheus.CounterVec
+	last    atomic.Pointer[time.Time] // nil before the first such request
 }
 
-func newStaleResponses(metrics prometheus.Registerer) *staleResponses {
-	s := &staleResponses{total: prometheus.NewCounterVec(prometheus.CounterOpts{
+func newStaleResponses(p *clusterPart) *staleResponses {
+	s := &staleResponses{cluster: p, total: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "pharos_stale_responses_total",
 		Help: "Total requests that this node served from its own data after it had been behind for 2 seconds, " +
 			"because no healthier node was available, by protocol: http, grpc or dns.",
@@ -35,7 +36,7 @@ func newStaleResponses(metrics prometheus.Registerer) *staleResponses {
 	for _, protocol := range []string{protocolHTTP, protocolGRPC, protocolDNS} {
 		s.total.WithLabelValues(protocol) // a series that starts at 0 shows its first increase
 	}
-	metrics.MustRegister(s.total)
+	p.env.metrics.MustRegister(s.total)
 	return s
 }
 
@@ -47,9 +48,9 @@ func (s *staleResponses) isRecent() bool {
 
 // countIfStale counts a request that this node handles itself, if its backlog is overdue. An unready node
 // counts nothing, because it rejects requests for the data that it lacks.
-func (p *clusterPart) countIfStale(protocol string) {
-	if p.backlog.IsOverdue() && (relayReadiness{p}).Fitness() != middleware.Unready {
-		p.stale.total.WithLabelValues(protocol).Inc()
-		p.stale.last.Store(new(time.Now()))
+func (s *staleResponses) countIfStale(protocol string) {
+	if s.cluster.backlog.IsOverdue() && (relayReadiness{s.cluster}).Fitness() != middleware.Unready {
+		s.total.WithLabelValues(protocol).Inc()
+		s.last.Store(new(time.Now()))
 	}
 }

@@ -57,4 +57,4 @@ func (r relayReadiness) CanSubstitute(id, addr string, hasLog bool) bool {
 }
 
 // CountIfStale implements middleware.Readiness.
-func (r relayReadiness) CountIfStale() { r.cluster.countIfStale(protocolHTTP) }
+func (r relayReadiness) CountIfStale() { r.cluster.stale.countIfStale(protocolHTTP) }

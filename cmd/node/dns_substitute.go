@@ -50,7 +50,7 @@ func (s dnsSubstitute) Answer(ctx context.Context, query []byte, client netip.Ad
 			return response
 		}
 	}
-	p.countIfStale(protocolDNS)
+	p.stale.countIfStale(protocolDNS)
 	return nil
 }
 

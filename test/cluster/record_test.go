@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -65,7 +63,7 @@ func (r *recorder) Error(args ...any) {
 func (r *recorder) Errorf(format string, args ...any) {
 	r.Helper()
 	text := fmt.Sprintf(format, args...)
-	r.record(fmt.Sprintf("VIOLATION (load %.1f): %s", loadAverage(), text))
+	r.record("VIOLATION: " + text)
 	r.T.Error(text)
 }
 
@@ -80,17 +78,6 @@ func (r *recorder) Fatalf(format string, args ...any) {
 	r.Errorf(format, args...)
 	r.FailNow()
 }
-
-// loadAverage returns the machine's load in the last minute, or 0 if it is unknown.
-func loadAverage() float64 {
-	text, _ := os.ReadFile("/proc/loadavg")
-	first, _, _ := strings.Cut(string(text), " ")
-	load, _ := strconv.ParseFloat(first, 64)
-	return load
-}
-
-// isOverloaded reports whether a process gets less than a quarter of a CPU on average.
-func isOverloaded() bool { return loadAverage() > float64(4*runtime.NumCPU()) }
 
 func TestRecordIsWrittenImmediately(t *testing.T) {
 	r := newRecorder(t, 7)

@@ -29,7 +29,7 @@ const (
 
 var (
 	// starved lists the warnings that a lack of CPU causes. They only have to clear in the short selection, which
-	// shares its machine with compilers, and on an overloaded machine.
+	// shares its machine with compilers, and in the soak, whose churn can saturate the machine.
 	starved = []string{"no_quorum", "no_reserve", "not_ready", "node_behind", "node_hangs", "node_silent", "link_broken", "grpc_port_closed"}
 	// halfOpen lists the warnings about a node that has opened or closed only some of its ports.
 	halfOpen = []string{"node_hangs", "node_silent", "link_broken", "grpc_port_closed", "peer_port_closed"}
@@ -187,7 +187,7 @@ func (s *site) permits(r routine, x symptom) bool {
 	case slices.Contains(halfOpen, x.id) && slices.Contains(r.warnings, "node_down") && !slices.ContainsFunc(s.l.backends(), isSubject):
 		return true // the node is stopping or starting
 	default:
-		return slices.Contains(starved, x.id) && need.Size(true, isOverloaded())
+		return slices.Contains(starved, x.id) && need.Size(true, s.soak)
 	}
 }
 
