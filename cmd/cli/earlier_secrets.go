@@ -7,7 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-const earlierSecretsHint = "add --keep-secrets or --restore-secrets"
+const earlierSecretsHint = "add --keep-secrets or --restore-secrets" //nolint:gosec // not a credential
 
 // earlierSecretsFlags declares the flags of a command that can give a secret an earlier value.
 func earlierSecretsFlags(f *flag.FlagSet) {

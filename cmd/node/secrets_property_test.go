@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -60,7 +61,7 @@ func TestSecretsChangeOnlyWhenSet(t *testing.T) {
 	t.Parallel()
 	f, counts := newMaskingShop(t), map[string]int{}
 	for seed := range uint64(6) {
-		s := &secretSchedule{shopNode: f, name: fmt.Sprintf("seed%d.yaml", seed), rand: rand.New(rand.NewPCG(seed, 1)), counts: counts} //nolint:gosec // reproducible
+		s := &secretSchedule{shopNode: f, name: fmt.Sprintf("seed%d.yaml", seed), rand: rand.New(rand.NewPCG(seed, 1)), counts: counts}
 		s.start()
 		restores := []func(){s.restore, s.restoreBackup, s.restoreTime, s.undo}
 		operations := append([]func(){
@@ -183,7 +184,7 @@ func (s *secretSchedule) restoreBackup() {
 func (s *secretSchedule) restoreTime() {
 	choice, at := string(s.choice()), s.changes[s.rand.IntN(len(s.changes))].at
 	s.send("time "+choice, "ann", formRequest("POST /v3/console/ext/timemachine/restore?namespaceId=shop&groupName=G",
-		"name", s.name, "at", fmt.Sprint(at.UnixMilli()), "secrets", choice), nil)
+		"name", s.name, "at", strconv.FormatInt(at.UnixMilli(), 10), "secrets", choice), nil)
 }
 
 func (s *secretSchedule) remove() { s.send("delete", "carl", configStep(s.name, "delete"), nil) }

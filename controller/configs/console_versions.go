@@ -6,7 +6,6 @@ import (
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
@@ -52,7 +51,8 @@ func (a *consoleReadAPI) getVersion(q *middleware.Request) (any, error) {
 		if current != nil {
 			r.MarkedCurrent = viewer.Marked(k, r.Content, string(current.Content))
 		}
-		r.Marked = viewer.Marked(k, textutil.Deref(cmp.Or(r.Replaced, r.Stable)), cmp.Or(r.Content, textutil.Deref(r.Stable)))
+		stable := cmp.Or(r.Stable, new(""))
+		r.Marked = viewer.Marked(k, *cmp.Or(r.Replaced, stable), cmp.Or(r.Content, *stable))
 	}
 	r.Content, r.Replaced, r.Stable = viewer.Show(k, r.Content), viewer.ShowAny(k, r.Replaced), viewer.ShowAny(k, r.Stable)
 	return r, nil

@@ -110,7 +110,8 @@ func (g *SecretGuard) pastVersions(ctx context.Context, w *secretWrite) (nids []
 		return nil, false, err
 	}
 	// After a deletion with SQL, the history can lack the last content. Its secrets may then be outdated.
-	if w.current.Text == "" && (strings.TrimSpace(rows[0].Op) == "U" || checkNotPurged(&rows[0]) != nil) {
+	lacksLast := strings.TrimSpace(rows[0].Op) == "U" || checkNotPurged(&rows[0]) != nil
+	if w.current.Text == "" && lacksLast {
 		return nil, false, nil
 	}
 	next, seen := Digest(w.next.Text), map[string]bool{}

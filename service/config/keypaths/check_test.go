@@ -95,14 +95,19 @@ func TestUnknownTagCausesAWarning(t *testing.T) {
 func TestEscapedSurrogatesKeepValuesAndOffsets(t *testing.T) {
 	const pair = `\ud83d\uDE00`
 	want := [][2]string{ // as written, and decoded
-		{`"a` + pair + `b"`, "a😀b"}, {`'` + pair + `'`, pair}, {pair, pair}, {`"\\ud83d"`, `\ud83d`},
-		{`"\ue83d😀` + pair + `"`, "\ue83d😀😀"}, {`"\ud83d"`, "\ufffd"}, {"last", "last"},
+		{`"a` + pair + `b"`, "a😀b"},
+		{`'` + pair + `'`, pair},
+		{pair, pair},
+		{`"\\ud83d"`, `\ud83d`},
+		{`"\ue83d😀` + pair + `"`, "\ue83d😀😀"},
+		{`"\ud83d"`, "\ufffd"},
+		{"last", "last"},
 	}
-	text := "key: ["
+	var written []string
 	for _, item := range want {
-		text += item[0] + ", "
+		written = append(written, item[0])
 	}
-	text += "] # " + pair + "\n"
+	text := "key: [" + strings.Join(written, ", ") + "] # " + pair + "\n"
 	roots, ok := keypaths.NewContent("yaml", "", text).Roots("yaml")
 	if !ok {
 		t.Fatal(keypaths.Check("yaml", "", text))

@@ -27,6 +27,8 @@ func ParseValue(content string) (any, error) {
 // parseJSON parses JSON into a YAML node tree, which preserves the order of keys and the spelling
 // of numbers. It skips comments, trailing commas and a byte order mark, which findLenientJSON
 // reports.
+//
+//nolint:contextcheck,nolintlint // exempts the callers, because the content is in memory and limited in size
 func parseJSON(content string) (*yaml.Node, error) {
 	text, err := textfile.Text("", []byte(content))
 	if err != nil {
