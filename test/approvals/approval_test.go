@@ -73,6 +73,7 @@ func ways() []string {
 			"&items=" + url.QueryEscape(`[{"kind":"config","groupName":"G","name":"a"}]`),
 		"POST " + ext + "/keys/replace?namespaceId=prod&secretValue=old&secretReplacement=new&selection=" +
 			url.QueryEscape(`[{"namespaceId":"prod","groupName":"G","dataId":"a","md5":"MD5","hits":[0]}]`),
+		"POST " + ext + "/keys/secret?key=password&secretValue=new&" + v3,
 		"POST " + ext + "/keys/copy?sourceNamespaceId=public&sourceMd5={source}&targetMd5={target}&keys=" + url.QueryEscape(`["k"]`) + "&" + v3,
 	}
 }

@@ -77,7 +77,7 @@ func TestSecretsAndSettings(t *testing.T) {
 		"namespace: 7c1f0b9e-4d2a-48f6-b3e5-a9c07d1e2f38\nmd5: 7c1f0b9e4d2a48f6b3e5a9c07d1e2f38\nimage: a@sha256:7c1f0b9e4d2a48f6b3e5a9c07d1e2f38\n",
 		"a: " + base64.StdEncoding.EncodeToString(public) + "\npublic-key: Zq8xKv3LmW7pRt2YbN5cJh9D\n",
 		"-----BEGIN CERTIFICATE-----\nZq8xKv3LmW7pRt2YbN5cJh9D\n-----END CERTIFICATE-----\n",
-		"a: xxl-job-jdbc-http-rpc-v2\nb: ShardingSphereDataSourceFactory\nc: https://h.example/d/Zq8xKv3LmW7pRt2YbN5cJh9D\nd: 12345678901234567890123456\n",
+		"a: xxl-job-jdbc-http-rpc-v2\nb: ShardingSphereDataSourceFactory\nc: https://h.example/d/Zq8xKv3LmW7pRt2YbN5cJh9D\nd: 12345678901234567890123456\ne: xxxxxxxxxxxxxxxxxxxxxxxx\n",
 		// Others are no secret under any name.
 		"allow-credentials: true\npassword: ${MYSQL_PASSWORD} # 密码\ntoken: \"${A:${B:}}\"\nsecret: ''\n",
 		"password: «${A:hunter2}»\ntoken: «${A} # was hunter2»\n",

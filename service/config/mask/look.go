@@ -146,12 +146,23 @@ func isHex(word string) bool { return strings.Trim(word, "0123456789abcdefABCDEF
 // isRandom reports whether word is long, and consists neither of words nor of a number.
 func isRandom(word string) bool {
 	switch {
-	case len(word) < minRandomLength || strings.Trim(word, "0123456789") == "":
+	case len(word) < minRandomLength || strings.Trim(word, "0123456789") == "" || isMonotonous(word):
 		return false
 	case isHex(word):
 		return len(word) >= minHexLength
 	}
 	return isUnpronounceable(word)
+}
+
+// isMonotonous reports whether word consists of only a few different bytes, as a filler such as "xxxx" does.
+func isMonotonous(word string) bool {
+	const minDistinct = 6
+	for range minDistinct - 1 {
+		if word = strings.ReplaceAll(word, word[:1], ""); word == "" {
+			return true
+		}
+	}
+	return false
 }
 
 // isUnpronounceable reports whether word has few separators, and most of its neighboring bytes do not occur
