@@ -160,8 +160,8 @@ func TestDeletionAndUndoStatementCounts(t *testing.T) {
 	}
 }
 
-// blockImport starts an import of 250 configs whose second batch waits for a row lock. Committing or rolling
-// back the returned transaction releases that lock.
+// blockImport starts an import of 250 configs that waits for a row lock after its second batch, which leaves that
+// row out. Committing or rolling back the returned transaction releases the lock.
 func (b bulkSite) blockImport(t *testing.T) (*sql.Tx, <-chan string) {
 	t.Helper()
 	st.Equal(t, "first import", strings.Contains(b.importConfigs(t.Context(), 250, "old"), `"succCount":250`), true)
@@ -172,11 +172,11 @@ func (b bulkSite) blockImport(t *testing.T) (*sql.Tx, <-chan string) {
 	st.Must(t, err)
 	response := make(chan string, 1)
 	go func() { response <- b.importConfigs(t.Context(), 250, "new") }()
-	wait.Equal(t, "configs of the first batch", 100, func() int { return b.number(t, "SELECT COUNT(*) FROM config_info WHERE content = 'new'") })
+	wait.Equal(t, "configs of the first two batches", 199, func() int { return b.number(t, "SELECT COUNT(*) FROM config_info WHERE content = 'new'") })
 	return tx, response
 }
 
-// A batch that waits for the database holds one connection, and blocks only its own configs.
+// An import that waits for a row holds one connection, and blocks no other config.
 func TestBlockedBatchDelaysNoOtherWrite(t *testing.T) {
 	t.Parallel()
 	b := startBulkSite(t, "db.pool.config.maximumPoolSize=3")
@@ -186,10 +186,14 @@ func TestBlockedBatchDelaysNoOtherWrite(t *testing.T) {
 		b.expect(t, "POST /v1/cs/configs?"+url.Values{"dataId": {fmt.Sprint("other", i)}, "group": {"G"}, "content": {"x"}}.Encode(), "true")
 	}
 	b.expect(t, "POST /v1/cs/configs?group=G&content=later&dataId="+configName(249), "true") // conflicts with the third batch
-	st.Equal(t, "imported meanwhile", b.number(t, "SELECT COUNT(*) FROM config_info WHERE content = 'new'"), 100)
+	st.Equal(t, "imported meanwhile", b.number(t, "SELECT COUNT(*) FROM config_info WHERE content = 'new'"), 199)
+	b.expect(t, "POST /v1/cs/configs?group=G&content=later&dataId="+configName(151), "true") // was in the batch of the locked row
 	st.Must(t, tx.Rollback())
-	wait.Receive(t, "the import's response", response)
-	st.Equal(t, "imported", b.number(t, "SELECT COUNT(*) FROM config_info WHERE content = 'new'"), 249)
+	want := `"succCount":249,"skipCount":1,"skipData":[{"dataId":"` + configName(249) + `"`
+	if got := wait.Receive(t, "the import's response", response); !strings.Contains(got, want) {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	st.Equal(t, "imported", b.number(t, "SELECT COUNT(*) FROM config_info WHERE content = 'new'"), 248)
 	b.expect(t, "GET /v1/cs/configs?group=G&dataId="+configName(249), "later")
 }
 
