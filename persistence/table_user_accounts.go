@@ -215,7 +215,8 @@ func (l *accountLookup) read(ctx context.Context, table, column string, values [
 		return nil
 	}
 	var existing []string
-	if existing, l.err = l.q.existingTables(ctx, []string{table}); len(existing) == 0 || l.err != nil {
+	existing, l.err = l.q.existingTables(ctx, []string{table})
+	if len(existing) == 0 || l.err != nil {
 		return nil
 	}
 	args := make([]any, len(values))

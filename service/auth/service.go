@@ -368,8 +368,12 @@ func (s *Service) commit(ctx context.Context, op persistence.Op) error {
 }
 
 // applyChanges is like Reload, but does not look for changes in an external database.
-func (s *Service) applyChanges(ctx context.Context) error {
-	err := s.tables.rebuild(ctx, false)
+func (s *Service) applyChanges(ctx context.Context) (err error) {
+	if s.o.Store.Shared() { // the writer, a report and followChanges share one rebuild
+		err = s.Refresh(ctx)
+	} else {
+		err = s.tables.rebuild(ctx, false)
+	}
 	if err == nil {
 		s.forgetDeletedAccounts()
 	}

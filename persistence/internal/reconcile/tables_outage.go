@@ -78,7 +78,8 @@ func (t *Tracker) AdoptNewerRows(theirs *TableCopy) (changed bool) {
 			t.remember(theirs.Name, m)
 		}
 	}
-	if changed = !equalRows(rows, served); changed {
+	changed = !equalRows(rows, served)
+	if changed {
 		t.storeTable(theirs.Name, rows)
 	}
 	return changed

@@ -175,7 +175,8 @@ func TestRejectionLooksUpOneAccount(t *testing.T) {
 	}
 	const perInterval = 3 // one for ann, and two for the other address
 	limit := perInterval * int(time.Since(began)/(250*time.Millisecond)+1)
-	if scans, lookups = log.scans()-scans, log.count("FROM users WHERE username IN")-lookups; scans > periodicReads(began) || lookups == 0 || lookups > limit {
+	scans, lookups = log.scans()-scans, log.count("FROM users WHERE username IN")-lookups
+	if scans > periodicReads(began) || lookups == 0 || lookups > limit {
 		t.Errorf("%d scans and %d lookups, with a limit of %d", scans, lookups, limit)
 	}
 
