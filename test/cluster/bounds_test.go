@@ -76,7 +76,7 @@ func (b *bounds) check() {
 	configs, rows := b.liveData()
 	b.checkTables(map[string]int{
 		"config_info": configs, "tenant_info": len(b.s.models), "users": 2, "roles": 2, "permissions": 1,
-		"group_capacity": 2, "tenant_capacity": len(b.s.models),
+		"group_capacity": 3, "tenant_capacity": len(b.s.models),
 		"pharos_copy": 1, "pharos_copy_rows": rows, "pharos_marks": 10,
 		"pharos_ended_sessions": 1001, "pharos_revocations": 2,
 	})

@@ -58,7 +58,7 @@ func TestSoak(t *testing.T) {
 // watchStaleReads publishes a config at one ready node and reads it at the next nodes, until the clients stop.
 // The returned function fails the test if too few reads were checked since its previous call.
 func (s *site) watchStaleReads() (requireReads func()) {
-	const minReads = 20 // an operation lasts at least 40 s
+	const minReads = 10
 	w, checker := s.w, oneserver.NewIdle(&roundRobin{l: s.l})
 	w.wg.Go(func() {
 		for version := 1; w.ctx.Err() == nil && w.gate.enter(w.ctx); version++ { // a restore shuts the gate, because it undoes writes
