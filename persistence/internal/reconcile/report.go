@@ -61,7 +61,8 @@ func (t *Tracker) ApplyReported(w *Write) (isServed bool) {
 	defer t.lockEvents(w.Key)()
 	var isNew bool
 	t.locked(func() {
-		if isServed, isNew = t.judgeReported(w); isNew {
+		isServed, isNew = t.judgeReported(w)
+		if isNew {
 			w.Records = t.state.recordsBefore(w, t.node.Now())
 			t.serve(w, true)
 		}

@@ -78,7 +78,8 @@ func (t *Tracker) Commit(w *Write) {
 	defer t.lockEvents(w.Key)()
 	t.locked(func() {
 		last := t.state.latest[w.Key]
-		if w.Superseded = last.isReported && last.supersedes(w); w.Superseded {
+		w.Superseded = last.isReported && last.supersedes(w)
+		if w.Superseded {
 			t.requestLook(w.Key, 0)
 			return
 		}
