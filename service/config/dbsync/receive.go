@@ -5,16 +5,11 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/config"
 )
-
-// refreshTimeout limits how long a report waits for the snapshot of the accounts. A new snapshot needs no query, but
-// may need a password check.
-const refreshTimeout = time.Second
 
 // handleReport serves the writes in a peer's report. It queues the changes that need the database, so that the
 // reports of all peers can share a query. It returns once the changes are applied or in the backlog.
@@ -49,17 +44,13 @@ func (f *Follower) applyEvents(c *changeReport) {
 	f.stats.reported.Add(int64(listed - len(c.Configs)))
 }
 
-// applyTables serves the edits of c, and queues the tables if they must be read.
+// applyTables serves the edits of c, and queues the tables if they must be read. A slow rebuild of the accounts
+// makes the node behind, because the writer waits only briefly, and its next report waits for this one.
 func (f *Follower) applyTables(ctx context.Context, c *changeReport) {
-	needsRead := !f.o.DB.ApplyReportedEdits(c.Edits) || c.needsTables()
-	refresh, cancel := context.WithTimeout(ctx, refreshTimeout)
-	defer cancel()
-	switch err := f.o.Auth.Refresh(refresh); {
-	case needsRead:
-		f.tables.confirm(ctx, &changeReport{Users: true, Tables: c.Tables})
-	case err != nil:
-		f.tables.source.Record()
+	if !f.o.DB.ApplyReportedEdits(c.Edits) || c.needsTables() {
+		f.tables.queued.add(&changeReport{Users: true, Tables: c.Tables})
 	}
+	f.tables.source.Confirm(ctx)
 }
 
 // CatchUp returns nil once the reports so far have been applied, or reports are no longer applied.
