@@ -82,22 +82,27 @@ func (rl *Relay) WhileUnfit(closing <-chan struct{}, limits *BodyLimits) Middlew
 			if q.FromPeer || !rl.readiness.NeedsSubstitute() {
 				return next(q)
 			}
-			if rl.waitsForOwnCopy(q) {
-				return rl.handleLocally(q, next)
-			}
-			if rl.backlog.WasPaused() && conn.HungUp(q.Context()) { // The receiver could not tell; see Distro.Outdated.
-				return nil, errHungUp
-			}
-			if body := q.HTTP().Body; body != nil && body != http.NoBody {
-				setBodyDeadline(q, limits)
-			}
-			out, err := rl.relayOrHold(q, limits.Guard, closing)
-			if errors.Is(err, errNotRelayed) {
-				return rl.handleLocally(q, next)
-			}
-			return out, err
+			return rl.relayOrHandle(q, next, closing, limits)
 		}
 	}
+}
+
+// relayOrHandle serves a request that has arrived while this node needs a substitute.
+func (rl *Relay) relayOrHandle(q *Request, next Handler, closing <-chan struct{}, limits *BodyLimits) (any, error) {
+	if rl.waitsForOwnCopy(q) {
+		return rl.handleLocally(q, next)
+	}
+	if rl.backlog.WasPaused() && conn.HungUp(q.Context()) { // The receiver could not tell; see Distro.Outdated.
+		return nil, errHungUp
+	}
+	if body := q.HTTP().Body; body != nil && body != http.NoBody {
+		setBodyDeadline(q, limits)
+	}
+	out, err := rl.relayOrHold(q, limits.Guard, closing)
+	if errors.Is(err, errNotRelayed) {
+		return rl.handleLocally(q, next)
+	}
+	return out, err
 }
 
 // handleLocally handles a request that no fitter node serves.

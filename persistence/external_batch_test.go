@@ -185,12 +185,13 @@ func writtenByBatch(t *testing.T, db *persistence.DB, tag string, dataIDs ...str
 		op.Tags = &tag
 		batch.Ops = append(batch.Ops, op)
 	}
+	var names []string
 	for i, res := range mustApply(t, db, batch).Batch {
 		if res != nil {
-			written += dataIDs[i]
+			names = append(names, dataIDs[i])
 		}
 	}
-	return written
+	return strings.Join(names, "")
 }
 
 // lockRows runs a locking query in a transaction that stays open until the test ends.

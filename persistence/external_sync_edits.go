@@ -141,13 +141,14 @@ func (x *editor) remove(table string, key ...string) {
 
 // put adds sorted rows. A table without a primary key can have several rows with one key.
 func (x *editor) put(table string, rows ...[]string) {
-	for i, row := range rows {
+	var previous []string
+	for _, row := range rows {
 		key := row[:smallTableNamed(table).keyColumns]
-		if i == 0 || !slices.Equal(key, rows[i-1][:len(key)]) {
+		if previous == nil || !slices.Equal(key, previous) {
 			x.edits = append(x.edits, Edit{Table: table, Key: key})
 		}
 		last := &x.edits[len(x.edits)-1]
-		last.Rows = append(last.Rows, row)
+		last.Rows, previous = append(last.Rows, row), key
 	}
 }
 

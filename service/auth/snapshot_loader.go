@@ -69,13 +69,15 @@ func (l *tableLoader) reload(ctx context.Context) error {
 	return l.rebuild(ctx, true)
 }
 
-// lookUp reloads the tables if the given rows of an external database have changed.
-func (l *tableLoader) lookUp(ctx context.Context, keys persistence.AccountKeys) error {
+// lookUp reloads the tables if the given rows of an external database have changed. It calls onChange before
+// it reloads.
+func (l *tableLoader) lookUp(ctx context.Context, keys persistence.AccountKeys, onChange func()) error {
 	differs, err := l.store.LacksAccounts(ctx, keys)
 	switch {
 	case err != nil:
 		return err
 	case differs:
+		onChange()
 		return l.reload(ctx)
 	}
 	return l.reloadIfStale(ctx)

@@ -27,6 +27,8 @@ const (
 	lookupTimeout = 20 * time.Second
 	// slowLookupWait replaces catchUpTimeout while lookups take longer than that.
 	slowLookupWait = 50 * time.Millisecond
+	// changedLookupWait replaces both once a lookup has found a change. The shortest SDK timeout is 3 seconds.
+	changedLookupWait = 2500 * time.Millisecond
 )
 
 // Rejected describes a caller whose credentials or permissions were not accepted.
@@ -77,7 +79,7 @@ func (s *Service) refreshAccount(ctx context.Context, name string) {
 func (s *Service) refreshRows(ctx context.Context, keys persistence.AccountKeys) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	_ = s.tables.lookUp(ctx, keys)
+	_ = s.tables.lookUp(ctx, keys, func() {})
 }
 
 // keysOf selects the rows that decide the access of a user or a named token.
@@ -112,7 +114,9 @@ func (s *Service) lookUpRejected(ctx context.Context, key lookupKey, address str
 		if key.forLogin {
 			keys.Holders = nil
 		}
-		go queue.run(ctx, l, func(ctx context.Context) error { return s.tables.lookUp(ctx, keys) })
+		go queue.run(ctx, l, func(ctx context.Context) error {
+			return s.tables.lookUp(ctx, keys, func() { l.foundChange.Store(true) })
+		})
 	}
 	queue.await(ctx, l)
 }
@@ -127,6 +131,8 @@ type lookup struct {
 	started time.Time
 	done    chan struct{}
 	isDone  atomic.Bool
+
+	foundChange atomic.Bool // the account has changed, so the tables are being read
 }
 
 // lookupQueue limits the lookups that rejected callers cause. Its zero value is ready to use.
@@ -171,7 +177,7 @@ func (q *lookupQueue) run(ctx context.Context, l *lookup, fn func(context.Contex
 		<-q.running
 	case <-ctx.Done():
 	}
-	q.isSlow.Store(time.Since(l.started) > catchUpTimeout)
+	q.isSlow.Store(!l.foundChange.Load() && time.Since(l.started) > catchUpTimeout)
 	l.isDone.Store(true)
 	close(l.done)
 }
@@ -182,6 +188,14 @@ func (q *lookupQueue) await(ctx context.Context, l *lookup) {
 	if q.isSlow.Load() {
 		limit = slowLookupWait
 	}
+	l.awaitAge(ctx, limit)
+	if l.foundChange.Load() {
+		l.awaitAge(ctx, changedLookupWait)
+	}
+}
+
+// awaitAge waits until l is done or has the given age.
+func (l *lookup) awaitAge(ctx context.Context, limit time.Duration) {
 	select {
 	case <-l.done:
 	case <-ctx.Done():

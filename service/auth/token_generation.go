@@ -42,7 +42,7 @@ func (s *Service) syncRevocations(ctx context.Context, keys persistence.AccountK
 	ctx, cancel := context.WithTimeout(ctx, cutoffSyncTimeout)
 	defer cancel()
 	if s.o.Store.Shared() {
-		_ = s.tables.lookUp(ctx, keys) // a peer's report can be lost
+		_ = s.tables.lookUp(ctx, keys, func() {}) // a peer's report can be lost
 	} else {
 		s.Fresh(ctx, 0)
 	}

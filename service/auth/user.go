@@ -312,7 +312,7 @@ func (s *Service) lookUpRole(ctx context.Context, role string) error {
 	if !s.o.Store.Shared() {
 		return s.Reload(ctx)
 	}
-	return s.tables.lookUp(ctx, persistence.AccountKeys{Roles: []string{role}})
+	return s.tables.lookUp(ctx, persistence.AccountKeys{Roles: []string{role}}, func() {})
 }
 
 // RemovePermission revokes a permission from a role. A missing permission is not an error.

@@ -168,7 +168,7 @@ func (s *state) isOlderThan(p *Position, theirs Listed) bool {
 
 // adopt serves c, unless it has changed on either node since it was listed.
 func (t *Tracker) adopt(listing *Listing, listed Listed, c *Config) {
-	w := &Write{Change: Change{Key: listed.Key, Content: c.Content}, Written: c.Stored, Unlogged: listing.Unlogged}
+	w := &Write{Key: listed.Key, Content: c.Content, Written: c.Stored, Unlogged: listing.Unlogged}
 	row := listing.Position.End
 	if listed.Row.NID > row.NID {
 		row = listed.Row

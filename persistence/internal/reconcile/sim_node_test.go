@@ -235,7 +235,7 @@ func (p *process) tryWrite(ctx context.Context, r revision, isRetry bool) (needs
 	if part == OneCanary {
 		v.Canaries = []Canary{{Name: beta, MD5: r.content}}
 	}
-	w := Write{Change: Change{Key: k, Part: part, Content: v}, Written: v, Row: row}
+	w := Write{Key: k, Part: part, Content: v, Written: v, Row: row}
 	if part != OneCanary {
 		w.Logged = replaced
 	}

@@ -140,19 +140,26 @@ func TestEditsMatchTheDatabase(t *testing.T) {
 			}
 		})
 		for _, op := range []persistence.Op{
-			persistence.CreateUser{Name: "ann", Password: "a", First: "first"}, persistence.CreateUser{Name: "bob", Password: "b", Disabled: true},
-			persistence.UpdatePassword{Name: "bob", Password: "c", Enabled: new(true)}, persistence.AddRole{Role: "first", User: "bob"},
-			persistence.AddRole{Role: "dev", User: "bob"}, persistence.AddPermission{Role: "dev", Resource: "a:*:*", Action: "r"},
+			persistence.CreateUser{Name: "ann", Password: "a", First: "first"},
+			persistence.CreateUser{Name: "bob", Password: "b", Disabled: true},
+			persistence.UpdatePassword{Name: "bob", Password: "c", Enabled: new(true)},
+			persistence.AddRole{Role: "first", User: "bob"},
+			persistence.AddRole{Role: "dev", User: "bob"},
+			persistence.AddPermission{Role: "dev", Resource: "a:*:*", Action: "r"},
 			persistence.AccountBatch{
 				Revocations: []persistence.RevokeTokens{{User: "cy", Before: now}}, Users: []persistence.CreateUser{{Name: "cy", Password: "d"}},
 				Removals: []persistence.RemovePermission{{Role: "dev", Resource: "a:*:*", Action: "r"}},
 				Grants:   []persistence.AddPermission{{Role: "dev", Resource: "A:*:*", Action: "r"}},
 			},
-			persistence.RevokeTokens{User: "cy", Before: now.Add(-time.Hour)}, persistence.RevokeTokens{User: "cy", Before: now.Add(time.Hour)},
+			persistence.RevokeTokens{User: "cy", Before: now.Add(-time.Hour)},
+			persistence.RevokeTokens{User: "cy", Before: now.Add(time.Hour)},
 			persistence.EndSession{User: "cy", Before: now, Expires: now.Add(time.Hour), Now: now, Max: 1},
-			persistence.RemoveRole{Role: "first"}, persistence.RemoveUser{Name: "bob", Roles: true},
-			persistence.CreateTenant{ID: "dev", Name: "dev", Time: now}, persistence.UpdateTenant{ID: "dev", Name: "Dev", Desc: new("d"), Time: now},
-			persistence.PutPolicy{Tenant: "dev", Policy: "{}", Rows: 9}, persistence.RemoveTenant{ID: "dev"},
+			persistence.RemoveRole{Role: "first"},
+			persistence.RemoveUser{Name: "bob", Roles: true},
+			persistence.CreateTenant{ID: "dev", Name: "dev", Time: now},
+			persistence.UpdateTenant{ID: "dev", Name: "Dev", Desc: new("d"), Time: now},
+			persistence.PutPolicy{Tenant: "dev", Policy: "{}", Rows: 9},
+			persistence.RemoveTenant{ID: "dev"},
 		} {
 			_, err := n.db.Apply(ctx, op)
 			st.Must(t, errors.Join(err, n.db.Sync(ctx, persistence.SyncScope{Tables: true})))
@@ -223,7 +230,7 @@ func TestRestartDuringAnOutageAdoptsNewerAccounts(t *testing.T) {
 	var nodes [2]*node
 	start := func(i int) {
 		nodes[i] = startNodeOn(t, storages[i], peers, i, 2, withoutPolls)
-		st.Must(t, nodes[i].follower.Join(ctx))
+		st.Must(t, nodes[i].follower.Join(t.Context()))
 	}
 	start(0)
 	nodes[0].addAnn()

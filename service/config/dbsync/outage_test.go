@@ -36,7 +36,7 @@ func TestOutageDoesNotRestoreRevokedAccess(t *testing.T) {
 // The reader's database responds to nothing, so the reader can learn the writes only from the writer.
 func TestWritesReachPeersWithoutTheDatabase(t *testing.T) {
 	t.Parallel()
-	s, ctx, quiet, peers := mariadb.Start(t), t.Context(), func(*dbsync.Options) {}, peertest.NewNetwork()
+	s, quiet, peers := mariadb.Start(t), func(*dbsync.Options) {}, peertest.NewNetwork()
 	name := s.Create("nacos")
 	writer := startNode(t, s, name, peers, 0, 2, quiet)
 	var isStalled atomic.Bool
@@ -54,15 +54,15 @@ func TestWritesReachPeersWithoutTheDatabase(t *testing.T) {
 	defer close(resumed)
 	expect := func(err error, main, canary string) {
 		t.Helper()
-		st.Must(t, errors.Join(err, writer.follower.AwaitPeer(ctx, host(1))))
+		st.Must(t, errors.Join(err, writer.follower.AwaitPeer(t.Context(), host(1))))
 		st.Equal(t, "the reader is behind", reader.backlog.IsBehind(), false)
 		st.Equal(t, "content", [2]string{reader.content(app, ""), reader.content(app, canaryIP)}, [2]string{main, canary})
 	}
-	expect(writer.config.Publish(ctx, config.Publish{Key: app, Content: "one"}), "one", "one")
-	expect(writer.config.Publish(ctx, config.Publish{Key: app, Content: "beta", BetaIPs: canaryIP}), "one", "beta")
-	expect(writer.config.Publish(ctx, config.Publish{Key: app, Content: "two"}), "two", "beta")
-	expect(writer.config.RemoveBeta(ctx, app, config.Author{}), "two", "two")
-	expect(writer.config.Remove(ctx, app, "", config.Author{}), "", "")
+	expect(writer.config.Publish(t.Context(), config.Publish{Key: app, Content: "one"}), "one", "one")
+	expect(writer.config.Publish(t.Context(), config.Publish{Key: app, Content: "beta", BetaIPs: canaryIP}), "one", "beta")
+	expect(writer.config.Publish(t.Context(), config.Publish{Key: app, Content: "two"}), "two", "beta")
+	expect(writer.config.RemoveBeta(t.Context(), app, config.Author{}), "two", "two")
+	expect(writer.config.Remove(t.Context(), app, "", config.Author{}), "", "")
 }
 
 func TestLateReportChangesNothing(t *testing.T) {
@@ -91,13 +91,13 @@ func TestLateReportChangesNothing(t *testing.T) {
 // Node 1 misses three writes, and both nodes restart in turn while the database is down.
 func TestRestartDuringAnOutageAdoptsNewerConfigs(t *testing.T) {
 	t.Parallel()
-	s, ctx, quiet, peers := mariadb.Start(t), t.Context(), func(*dbsync.Options) {}, peertest.NewNetwork()
+	s, quiet, peers := mariadb.Start(t), func(*dbsync.Options) {}, peertest.NewNetwork()
 	name := s.Create("nacos")
 	storages := [2]persistence.ExternalOptions{storageOf(t, s.Settings(name)), storageOf(t, s.Settings(name))}
 	var nodes [2]*node
 	start := func(i int) {
 		nodes[i] = startNodeOn(t, storages[i], peers, i, 2, quiet)
-		st.Must(t, nodes[i].follower.Join(ctx))
+		st.Must(t, nodes[i].follower.Join(t.Context()))
 	}
 	start(0)
 	nodes[0].publish(app, "old")
@@ -106,7 +106,7 @@ func TestRestartDuringAnOutageAdoptsNewerConfigs(t *testing.T) {
 	nodes[1].stop()
 	nodes[0].publish(app, "new")
 	nodes[0].publish(numbered(1), "created")
-	st.Must(t, nodes[0].config.Remove(ctx, numbered(0), "", config.Author{}))
+	st.Must(t, nodes[0].config.Remove(t.Context(), numbered(0), "", config.Author{}))
 	nodes[0].stop() // its queued reports are lost
 	s.Kill()
 	for _, i := range []int{0, 1, 0, 1} {

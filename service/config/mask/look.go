@@ -158,7 +158,8 @@ func isRandom(word string) bool {
 func isMonotonous(word string) bool {
 	const minDistinct = 6
 	for range minDistinct - 1 {
-		if word = strings.ReplaceAll(word, word[:1], ""); word == "" {
+		word = strings.ReplaceAll(word, word[:1], "")
+		if word == "" {
 			return true
 		}
 	}
