@@ -64,6 +64,9 @@ func (t *Tracker) ApplyReported(w *Write) (isServed bool) {
 		isServed, isNew = t.judgeReported(w)
 		if isNew {
 			w.Records = t.state.recordsBefore(w, t.node.Now())
+			for i := range w.Records {
+				w.Records[i].Reported = true
+			}
 			t.serve(w, true)
 		}
 	})
@@ -106,9 +109,6 @@ func (s *state) recordsBefore(w *Write, now time.Time) (all []Record) {
 		if md5 := next.md5Of(c.Name); md5 != c.MD5 && !w.Unlogged {
 			all = append(all, s.NewRecord(w.Key, c.Name, md5, now))
 		}
-	}
-	for i := range all {
-		all[i].Reported = true
 	}
 	return all
 }
