@@ -108,7 +108,7 @@ func prepareRequest(c caller, write string) string {
 	if strings.Contains(write, "/widen") || strings.Contains(write, "beta=true") || strings.Contains(write, "/beta?") {
 		c.expect("POST "+ext+"/config/publish?content=some&expect=any&betaIps=share:10&"+v3, "^200")
 	}
-	if strings.Contains(write, "/keys/copy") {
+	if strings.Contains(write, "/keys/copy") || strings.Contains(write, "/keys/secret") {
 		c.expect("POST /v1/cs/configs?type=properties&content=k%3Dcopy&group=G&dataId=a", "^200")
 		c.expect("POST /v1/cs/configs?type=properties&content=k%3Dold&"+v1, "^200")
 	}
