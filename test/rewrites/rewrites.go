@@ -18,6 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/keypaths"
+	"github.com/pharos-registry/pharos/service/config/merge"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/need"
 )
@@ -156,10 +157,15 @@ func InConsole(t *testing.T, seeds uint64) (all []Result) {
 	if _, err := exec.LookPath(cmd.Dir + "/node_modules/.bin/vite"); err != nil {
 		need.Missing(t, "the console's dependencies (make ui)")
 	}
+	var merged []Result // the server merges for the editor
 	for seed := range seeds {
 		_, _, r := generate(seed)
 		r.Tool = "merge"
-		all = append(all, r, Result{Seed: seed, Tool: "format", Format: r.Format, Base: r.Base, Current: r.Base, Other: r.Base})
+		if text, conflicts := merge.Resolve(r.Base, r.Current, r.Other, nil); len(conflicts) == 0 {
+			r.Output = text
+			merged = append(merged, r)
+		}
+		all = append(all, Result{Seed: seed, Tool: "format", Format: r.Format, Base: r.Base, Current: r.Base, Other: r.Base})
 	}
 	in, err := json.Marshal(all)
 	st.Must(t, err)
@@ -167,7 +173,7 @@ func InConsole(t *testing.T, seeds uint64) (all []Result) {
 	out, err := cmd.Output()
 	st.Must(t, err)
 	st.Must(t, json.Unmarshal(out, &all))
-	return slices.DeleteFunc(all, func(r Result) bool {
+	return slices.DeleteFunc(append(all, merged...), func(r Result) bool {
 		conflicts, err := keypaths.MergeConflicts(r.Format, r.Base, r.Current, r.Other, r.Output)
 		return err != nil || len(conflicts)+len(keypaths.Check(r.Format, "", r.Output)) > 0
 	})
