@@ -84,7 +84,8 @@ test('a restore asks about a rotated password, and preselects keeping it unless 
   };
   const confirm = async () => {
     await dialog.getByRole('button', { name: /^Restore/ }).click();
-    await page.getByText(/Restored the version from/).waitFor();
+    await dialog.waitFor({ state: 'hidden' }); // the message of an earlier restore can still be visible
+    await page.getByText(/Restored the version from/).last().waitFor();
   };
   await open();
   assert.ok(await question.getByRole('radio', { name: 'Keep the current secrets' }).isChecked());

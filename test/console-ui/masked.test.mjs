@@ -62,8 +62,10 @@ async function typeOverMask(page, text) {
 }
 
 async function confirm(page) {
-  await page.getByRole('dialog', { name: 'Review and publish' }).getByRole('button', { name: 'Publish', exact: true, disabled: false }).click(human);
-  await page.getByText('Config published.').waitFor();
+  const review = page.getByRole('dialog', { name: 'Review and publish' });
+  await review.getByRole('button', { name: 'Publish', exact: true, disabled: false }).click(human);
+  await review.waitFor({ state: 'hidden' }); // the message of an earlier publish can still be visible
+  await page.getByText('Config published.').last().waitFor();
 }
 
 async function reviewAndPublish(page) {
