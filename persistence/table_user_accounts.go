@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
 
 // Accounts is an immutable state of the users, roles, permissions and revocations.
@@ -151,11 +153,13 @@ type AccountKeys struct {
 	Roles    []string // the permissions and the holders of these roles
 	Tokens   []string // the token revocations of these users
 	Sessions []string // the revocations of all sessions of these users
+
+	OnlyIfUsersDiffer bool // select the other rows only if a row of Users has changed
 }
 
-// LacksAccounts reports whether the selected rows of an external database differ from those that this node
-// serves. [DB.SyncAccounts] applies the difference.
-func (d *DB) LacksAccounts(ctx context.Context, k AccountKeys) (differs bool, _ error) {
+// LookUpAccounts serves the changes to the selected rows of an external database. It calls onChange as soon as it
+// finds a change. If needsSync is true, only [DB.SyncAccounts] can apply the changes.
+func (d *DB) LookUpAccounts(ctx context.Context, k AccountKeys, onChange func()) (needsSync bool, _ error) {
 	t := d.tracker()
 	if t == nil || !t.servesAccounts.Load() {
 		return d.external != nil, nil
@@ -164,25 +168,36 @@ func (d *DB) LacksAccounts(ctx context.Context, k AccountKeys) (differs bool, _ 
 	if err != nil {
 		return false, err
 	}
+	var l accountLookup
 	err = d.ReadOnPrimary(ctx, func(ctx context.Context) error {
-		l := accountLookup{tracker: t, q: q}
+		l = accountLookup{tracker: t, q: q, start: t.BeginRead(), onChange: onChange}
 		l.run(ctx, &k)
-		differs = l.differs
 		return l.err
 	})
-	return differs, err
+	if err != nil || len(l.differing) == 0 {
+		return false, err
+	}
+	changed, needsSync := t.ApplyLookups(l.differing, l.start)
+	d.feed.emitTables(changed, Reloaded, nil)
+	return needsSync, nil
 }
 
-// accountLookup compares rows with the served rows, until it finds a difference or fails.
+// accountLookup compares rows with the served rows, until it fails.
 type accountLookup struct {
-	tracker *tracker
-	q       querier
-	differs bool
-	err     error
+	tracker  *tracker
+	q        querier
+	start    reconcile.ReadStart // precedes the first query, whose snapshot the later ones share
+	onChange func()
+
+	differing []reconcile.Lookup
+	err       error
 }
 
 func (l *accountLookup) run(ctx context.Context, k *AccountKeys) {
 	l.compare(ctx, usersTable, k.Users)
+	if k.OnlyIfUsersDiffer && len(l.differing) == 0 {
+		return
+	}
 	holders, roles, sessions := slices.Clone(k.Holders), slices.Clone(k.Roles), make([]string, len(k.Sessions))
 	for _, row := range l.read(ctx, rolesTable, "role", k.Roles) {
 		holders = append(holders, row[0])
@@ -202,16 +217,17 @@ func (l *accountLookup) run(ctx context.Context, k *AccountKeys) {
 func (l *accountLookup) compare(ctx context.Context, table string, values []string) [][]string {
 	const maxValues = 1000
 	values = values[:min(len(values), maxValues)]
-	start := l.tracker.BeginRead()
 	rows := l.read(ctx, table, smallTableNamed(table).columns()[0], values)
-	if len(values) > 0 && l.err == nil && !l.differs {
-		l.differs = l.tracker.DiffersFrom(table, values, slices.Clone(rows), start)
+	found := reconcile.Lookup{Table: table, Values: values, Rows: rows}
+	if len(values) > 0 && l.err == nil && l.tracker.DiffersFrom(found, l.start) {
+		l.differing = append(l.differing, found)
+		l.onChange()
 	}
 	return rows
 }
 
 func (l *accountLookup) read(ctx context.Context, table, column string, values []string) (rows [][]string) {
-	if len(values) == 0 || l.err != nil || l.differs {
+	if len(values) == 0 || l.err != nil {
 		return nil
 	}
 	var existing []string

@@ -112,7 +112,10 @@ type Service struct {
 // local user can log in until a reload succeeds.
 func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{o: o, throttle: newLoginThrottle(), scan: defaultPasswordScan{unfinished: make(service.Signal, 1)}}
-	s.tables = tableLoader{store: o.Store, methods: newLoginMethods(&o), log: o.Log, snapshots: &s.snapshots, reloadRequested: make(service.Signal, 1)}
+	s.tables = tableLoader{
+		store: o.Store, methods: newLoginMethods(&o), log: o.Log, snapshots: &s.snapshots,
+		reloadRequested: make(service.Signal, 1), syncRequested: make(service.Signal, 1),
+	}
 	if o.OIDC != nil {
 		s.provider, s.snapshots.issuer = idp.New(*o.OIDC, o.Log), strings.TrimSuffix(o.OIDC.Issuer, "/")
 	}
@@ -187,6 +190,9 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			s.storeLastUsed(context.WithoutCancel(ctx)) // the expiry of a token may depend on its last use
 			return nil
+		case <-s.tables.syncRequested:
+			s.logReloadFailure(ctx, s.Reload(ctx))
+			continue
 		case <-tick.C:
 		}
 		s.storeLastUsed(ctx)

@@ -30,6 +30,7 @@ type tableLoader struct {
 	hadAdmin atomic.Bool // an administrator has existed at some time since startup
 
 	reloadRequested service.Signal // asks Service.Run for a reload
+	syncRequested   service.Signal // asks Service.Run to read an external database early
 	changes         atomic.Uint64  // counts the calls to markStale
 	loadedChanges   atomic.Uint64  // the value of changes that the current snapshot includes
 
@@ -69,16 +70,20 @@ func (l *tableLoader) reload(ctx context.Context) error {
 	return l.rebuild(ctx, true)
 }
 
-// lookUp reloads the tables if the given rows of an external database have changed. It calls onChange before
-// it reloads.
+// lookUp installs the changes to the given rows of an external database. It calls onChange as soon as it finds one.
 func (l *tableLoader) lookUp(ctx context.Context, keys persistence.AccountKeys, onChange func()) error {
-	differs, err := l.store.LacksAccounts(ctx, keys)
+	hasChanged := false
+	needsSync, err := l.store.LookUpAccounts(ctx, keys, func() {
+		hasChanged = true
+		onChange()
+	})
 	switch {
 	case err != nil:
 		return err
-	case differs:
-		onChange()
+	case needsSync:
 		return l.reload(ctx)
+	case hasChanged: // other accounts may have changed with this one
+		l.syncRequested.Notify()
 	}
 	return l.reloadIfStale(ctx)
 }

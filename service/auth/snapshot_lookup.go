@@ -12,7 +12,7 @@ import (
 )
 
 // Nacos and SQL change the accounts in an external database without a report. Before it rejects a caller, a
-// node therefore looks up that one account. Only a difference makes it read the tables.
+// node therefore looks up that one account. Only a difference makes it read the tables, in the background.
 
 const (
 	// lookupInterval is the least time between two lookups that the rejections of one account cause.
@@ -25,8 +25,10 @@ const (
 	maxRunningLookups = 2
 	// lookupTimeout limits a lookup, which continues after its caller has stopped waiting.
 	lookupTimeout = 20 * time.Second
-	// slowLookupWait replaces catchUpTimeout while lookups take longer than that.
+	// slowLookupWait replaces catchUpTimeout if the previous lookup of the account took longer and found no change.
 	slowLookupWait = 50 * time.Millisecond
+	// maxSlowLookups limits the accounts for which a lookupQueue remembers that.
+	maxSlowLookups = 1024
 	// changedLookupWait replaces both once a lookup has found a change. The shortest SDK timeout is 3 seconds.
 	changedLookupWait = 2500 * time.Millisecond
 )
@@ -111,37 +113,35 @@ func (s *Service) lookUpRejected(ctx context.Context, key lookupKey, address str
 	}
 	if isNew {
 		keys := d.keysOf(key.user)
-		if key.forLogin {
-			keys.Holders = nil
-		}
-		go queue.run(ctx, l, func(ctx context.Context) error {
+		keys.OnlyIfUsersDiffer = key.forLogin
+		go queue.run(ctx, key, l, func(ctx context.Context) error {
 			return s.tables.lookUp(ctx, keys, func() { l.foundChange.Store(true) })
 		})
 	}
-	queue.await(ctx, l)
+	l.await(ctx)
 }
 
 type lookupKey struct {
 	user     string
-	forLogin bool // only the user's row matters
+	forLogin bool // the roles matter only if the user's row has changed
 }
 
 type lookup struct {
 	address string // of the client, if the name is unknown
 	started time.Time
+	isSlow  bool // see slowLookupWait
 	done    chan struct{}
 	isDone  atomic.Bool
 
-	foundChange atomic.Bool // the account has changed, so the tables are being read
+	foundChange atomic.Bool // the account has changed, and its other rows are being read
 }
 
 // lookupQueue limits the lookups that rejected callers cause. Its zero value is ready to use.
 type lookupQueue struct {
-	isSlow atomic.Bool // the last lookup took too long for a caller
-
 	mu      sync.Mutex // guards the following fields
 	recent  map[lookupKey]*lookup
-	running chan struct{} // a semaphore
+	slow    map[lookupKey]bool // see slowLookupWait
+	running chan struct{}      // a semaphore
 }
 
 // join returns the recent lookup of key, or a new one that the caller must run, or nil at a limit.
@@ -149,7 +149,7 @@ func (q *lookupQueue) join(key lookupKey, address string) (_ *lookup, isNew bool
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.recent == nil {
-		q.recent, q.running = map[lookupKey]*lookup{}, make(chan struct{}, maxRunningLookups)
+		q.recent, q.slow, q.running = map[lookupKey]*lookup{}, map[lookupKey]bool{}, make(chan struct{}, maxRunningLookups)
 	}
 	now, sameClient := time.Now(), 0
 	maps.DeleteFunc(q.recent, func(_ lookupKey, l *lookup) bool { return l.isDone.Load() && now.Sub(l.started) >= lookupInterval })
@@ -164,11 +164,11 @@ func (q *lookupQueue) join(key lookupKey, address string) (_ *lookup, isNew bool
 	if len(q.recent) >= maxRecentLookups || sameClient >= maxLookupsPerAddress {
 		return nil, false
 	}
-	q.recent[key] = &lookup{address: address, started: now, done: make(chan struct{})}
+	q.recent[key] = &lookup{address: address, started: now, isSlow: q.slow[key], done: make(chan struct{})}
 	return q.recent[key], true
 }
 
-func (q *lookupQueue) run(ctx context.Context, l *lookup, fn func(context.Context) error) {
+func (q *lookupQueue) run(ctx context.Context, key lookupKey, l *lookup, fn func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookupTimeout)
 	defer cancel()
 	select {
@@ -177,15 +177,28 @@ func (q *lookupQueue) run(ctx context.Context, l *lookup, fn func(context.Contex
 		<-q.running
 	case <-ctx.Done():
 	}
-	q.isSlow.Store(!l.foundChange.Load() && time.Since(l.started) > catchUpTimeout)
+	q.setSlow(key, !l.foundChange.Load() && time.Since(l.started) > catchUpTimeout)
 	l.isDone.Store(true)
 	close(l.done)
 }
 
+func (q *lookupQueue) setSlow(key lookupKey, isSlow bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !isSlow {
+		delete(q.slow, key)
+		return
+	}
+	if len(q.slow) >= maxSlowLookups {
+		clear(q.slow)
+	}
+	q.slow[key] = true
+}
+
 // await stops waiting when l is older than catchUpTimeout, so a stalled lookup delays only its first callers.
-func (q *lookupQueue) await(ctx context.Context, l *lookup) {
+func (l *lookup) await(ctx context.Context) {
 	limit := catchUpTimeout
-	if q.isSlow.Load() {
+	if l.isSlow {
 		limit = slowLookupWait
 	}
 	l.awaitAge(ctx, limit)

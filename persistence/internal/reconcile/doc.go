@@ -39,8 +39,8 @@
 // (outage.go). Each of these applies rule 2. A node
 // that was stopped also drops a held config without a record if a peer witnessed the deletion.
 //
-// The rows of accounts and namespaces are replaced by a read (tables.go), the edits of a write (tables_edit.go), or
-// a peer's newer rows during an outage (tables_outage.go).
+// The rows of accounts and namespaces are replaced by a read (tables.go), the edits of a write (tables_edit.go), a
+// lookup by key (tables_lookup.go), or a peer's newer rows during an outage (tables_outage.go).
 //
 // Times of type int64 are Unix milliseconds.
 package reconcile

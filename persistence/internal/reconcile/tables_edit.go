@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -54,25 +55,29 @@ type EditMark struct {
 type TableVersion struct {
 	Read  int64               `json:"read"` // when the last read of the whole table began
 	Edits map[string]EditMark `json:"edits,omitempty"`
+
+	readNumber uint64            // the ReadStart.number of that read
+	lookups    map[string]uint64 // the same for each lookup that began later and changed rows, by first column
 }
 
 // ReadStart marks the start of a read, which may miss the edits that the node applies from then on.
 type ReadStart struct {
-	at    int64
-	edits uint64
+	at     int64
+	number uint64 // orders the read among other reads and the edits
 }
 
 // BeginRead must be called before the tables are read.
 func (t *Tracker) BeginRead() ReadStart {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.editCount++
 	return ReadStart{t.node.Now().UnixMilli(), t.editCount}
 }
 
 // version needs t.mu to be held.
 func (t *Tracker) version(table string) *TableVersion {
 	if t.versions[table] == nil {
-		t.versions[table] = &TableVersion{Edits: map[string]EditMark{}}
+		t.versions[table] = &TableVersion{Edits: map[string]EditMark{}, lookups: map[string]uint64{}}
 	}
 	return t.versions[table]
 }
@@ -176,43 +181,22 @@ func (t *Tracker) judgeEdit(e *Edit, isOwn bool) (isNew, isCertain bool) {
 	return true, e.After >= last.Stamp || !isRemembered
 }
 
-// completeRead returns the rows of a table that a read has found, with the edits that the read may have missed.
-// It modifies rows. t.mu must be held.
+// completeRead returns the rows of a table that a read has found, with the edits and lookups that the read may have
+// missed. It modifies rows. t.mu must be held.
 func (t *Tracker) completeRead(table string, rows [][]string, start ReadStart) [][]string {
 	v := t.version(table)
-	v.Read = start.at
+	v.Read, v.readNumber = start.at, start.number
+	maps.DeleteFunc(v.lookups, func(_ string, number uint64) bool { return number < start.number })
+	for value := range v.lookups {
+		rows = replaceRows(rows, []string{value}, rowsOf(t.tables[table], []string{value}))
+	}
 	for id, m := range v.Edits {
 		switch {
-		case m.number > start.edits:
+		case m.number > start.number:
 			rows = replaceRows(rows, m.Key, rowsOf(t.tables[table], m.Key))
 		case start.at-m.Applied > editRetention.Milliseconds():
 			delete(v.Edits, id)
 		}
 	}
 	return rows
-}
-
-// DiffersFrom reports whether a lookup has found a change that the node does not serve. found has the sorted
-// rows whose first column matches one of the values. DiffersFrom modifies it.
-func (t *Tracker) DiffersFrom(table string, values []string, found [][]string, start ReadStart) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if slices.Contains(t.state.HeldTables, table) && len(found) == 0 {
-		return false
-	}
-	values = slices.Clone(values)
-	for _, row := range found { // the collation can match other spellings
-		values = append(values, row[0])
-	}
-	slices.Sort(values)
-	values = slices.Compact(values)
-	served := t.tables[table]
-	for _, m := range t.version(table).Edits {
-		if m.number > start.edits {
-			found = replaceRows(found, m.Key, rowsOf(served, m.Key))
-		}
-	}
-	return slices.ContainsFunc(values, func(value string) bool {
-		return !equalRows(rowsOf(served, []string{value}), rowsOf(found, []string{value}))
-	})
 }

@@ -57,13 +57,44 @@ func TestReadKeepsLaterEdit(t *testing.T) {
 	p := newPasswordTable()
 	start := p.BeginRead()
 	p.write("new")
-	if p.DiffersFrom("users", []string{"ann"}, [][]string{{"ann", "old"}}, start) {
+	if p.DiffersFrom(lookupOfAnn("old")[0], start) {
 		t.Error("a lookup has taken the edit for a difference")
 	}
 	p.finishRead(t, start, "old")
 	p.expect(t, "new")
 	p.finishRead(t, p.BeginRead(), "from SQL")
 	p.expect(t, "from SQL")
+}
+
+func lookupOfAnn(password string) []Lookup {
+	return []Lookup{{Table: "users", Values: []string{"ann"}, Rows: [][]string{{"ann", password}}}}
+}
+
+func TestLaterReadOrLookupWins(t *testing.T) {
+	p := newPasswordTable()
+	first, second, third := p.BeginRead(), p.BeginRead(), p.BeginRead()
+	p.ApplyLookups(lookupOfAnn("third"), third)
+	p.ApplyLookups(lookupOfAnn("second"), second)
+	p.finishRead(t, first, "first")
+	p.expect(t, "third")
+
+	fourth := p.BeginRead()
+	p.finishRead(t, p.BeginRead(), "fifth")
+	p.ApplyLookups(lookupOfAnn("fourth"), fourth)
+	p.expect(t, "fifth")
+}
+
+func TestLookupLeavesDeletionsAndHoldsToARead(t *testing.T) {
+	p := newPasswordTable()
+	p.write("served")
+	if _, needsRead := p.ApplyLookups([]Lookup{{Table: "users", Values: []string{"ann"}}}, p.BeginRead()); !needsRead {
+		t.Error("a missing row needs no read")
+	}
+	p.state.HeldTables = []string{"users"}
+	if _, needsRead := p.ApplyLookups(lookupOfAnn("restored"), p.BeginRead()); !needsRead {
+		t.Error("a row of a held table needs no read")
+	}
+	p.expect(t, "served")
 }
 
 func TestConcurrentEditsNeedARead(t *testing.T) {

@@ -36,7 +36,7 @@ type Tracker struct {
 	deferred    map[Key]bool             // the configs whose unread history a requested look still needs
 	tables      map[string][][]string    // the served rows of accounts and namespaces
 	versions    map[string]*TableVersion // how recent each of the tables is
-	editCount   uint64                   // counts the edits that have been applied
+	editCount   uint64                   // counts the edits that have been applied and the reads that have begun
 	clock       int64                    // the highest stamp of an edit so far
 	unsentCount map[Key]int              // the number of each config's records that are not in the history yet
 	samples     int64                    // counts the samples of the held configs

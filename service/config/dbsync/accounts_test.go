@@ -16,6 +16,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/database"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
+	"github.com/pharos-registry/pharos/test/support/wait"
 )
 
 const devConfigs = "dev:*:config/*"
@@ -196,7 +197,42 @@ func TestRejectionLooksUpOneAccount(t *testing.T) {
 	}
 	_, err := n.auth.Login(ctx, "bob", "secret", "10.0.0.7")
 	st.Must(t, err)
-	st.Equal(t, "ann may read", n.readsDev("ann"), true)
+	wait.Eventually(t, func() error { // the change makes the node read all accounts
+		return n.auth.Authorize("ann", auth.Resource{Namespace: "dev", Kind: auth.Config}, auth.Read)
+	})
+}
+
+// No read of all accounts finishes, as on a very slow database.
+func TestUserFromSQLNeedsOnlyALookup(t *testing.T) {
+	t.Parallel()
+	s, ctx := mariadb.Start(t), t.Context()
+	name := s.Create("nacos")
+	var isSlow atomic.Bool
+	stallScans := func() mariadb.Rule {
+		return func(statement string) (string, uint16) {
+			if isSlow.Load() && strings.HasSuffix(statement, "FROM users") {
+				<-ctx.Done()
+			}
+			return statement, 0
+		}
+	}
+	first := startNodeOn(t, storageOf(t, s.Proxy(name, stallScans)), peertest.NewNetwork(), 0, 1, withoutPolls)
+	first.addAnn()
+	second := startNodeOn(t, storageOf(t, s.Proxy(name, stallScans)), peertest.NewNetwork(), 0, 1, withoutPolls)
+	isSlow.Store(true)
+	for _, statement := range []string{
+		"INSERT INTO users SELECT 'bob', password, 1 FROM users WHERE username = 'ann'",
+		"INSERT INTO roles (username, role) VALUES ('bob', 'new')", "INSERT INTO permissions VALUES ('new', '" + devConfigs + "', 'r')",
+	} {
+		_, err := s.DB(name).ExecContext(ctx, statement)
+		st.Must(t, err)
+	}
+	login, err := first.auth.Login(ctx, "bob", "secret", "10.0.0.7")
+	st.Must(t, err)
+	second.auth.Recheck(ctx, 0, auth.Rejected{Token: login.Token, Address: "10.0.0.7"})
+	_, err = second.auth.Token(login.Token)
+	st.Must(t, err)
+	st.Equal(t, "bob may read", [2]bool{first.readsDev("bob"), second.readsDev("bob")}, [2]bool{true, true})
 }
 
 func TestEditsInAnotherOrder(t *testing.T) {
