@@ -122,6 +122,8 @@ var minLogVersions = map[opCode]int{ //nolint:gochecknoglobals // a table
 	opCreateDisabledUser:    9,
 	opUpdateUser:            9,
 	opAccountBatch:          10,
+	opPublishUnmodified:     10,
+	opRemoveUnmodified:      10,
 }
 
 // Since returns the minimum LogVersion that supports op.
@@ -169,6 +171,8 @@ var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals //
 	opPublishConfigKeep:     decode[PublishConfig],
 	opRemoveConfigAndGrays:  decode[RemoveConfig],
 	opRemoveConfigsAndGrays: decode[RemoveConfigs],
+	opPublishUnmodified:     decode[PublishConfig],
+	opRemoveUnmodified:      decode[RemoveConfig],
 	opPublishGray:           decode[PublishGray],
 	opRemoveGray:            decode[RemoveGray],
 	opPublishGrayIf:         decode[PublishGray],

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -31,7 +32,9 @@ func sampleOps() []persistence.Op {
 			Desc: new("d"), Use: new("u"), Effect: new("e"), Schema: new("s"), CAS: digest("x"), InsertOnly: true, Count: q,
 		},
 		persistence.PublishConfig{ConfigKey: k, Writer: w, Content: "b", MD5: digest("b"), Keep: true, NewType: "yaml"},
+		persistence.PublishConfig{ConfigKey: k, Writer: w, Content: "c", MD5: digest("c"), LastModified: now},
 		persistence.RemoveConfig{ConfigKey: k, Writer: w, Count: q},
+		persistence.RemoveConfig{ConfigKey: k, Writer: w, LastModified: now},
 		persistence.RemoveConfig{ConfigKey: k, Writer: w, Grays: true},
 		persistence.RemoveConfigs{IDs: []int64{1, 2}, Writer: w, Count: q},
 		persistence.RemoveConfigs{IDs: []int64{1, 2}, Writer: w, Grays: true},
@@ -93,7 +96,11 @@ func TestGoldenOps(t *testing.T) {
 	db, seen := open(t), map[string]bool{}
 	for _, op := range sampleOps() {
 		name := reflect.TypeOf(op).Name()
-		if old, ok := op.(interface{ Earlier() persistence.Op }); seen[name] || (ok && persistence.Since(op) > persistence.Since(old.Earlier())) {
+		_, isDowngradable := op.(interface{ Earlier() persistence.Op })
+		switch {
+		case isDowngradable && persistence.Since(op) > 1:
+			name += strconv.Itoa(persistence.Since(op))
+		case seen[name]:
 			name += "2" // this variant has its own op code
 		}
 		seen[name] = true

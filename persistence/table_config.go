@@ -18,6 +18,8 @@ const (
 	opPublishConfigKeep     opCode = 204 // PublishConfig with Keep
 	opRemoveConfigAndGrays  opCode = 205 // RemoveConfig with Grays
 	opRemoveConfigsAndGrays opCode = 206 // RemoveConfigs with Grays
+	opPublishUnmodified     opCode = 207 // PublishConfig with LastModified
+	opRemoveUnmodified      opCode = 208 // RemoveConfig with LastModified
 	opPublishGray           opCode = 210
 	opRemoveGray            opCode = 211
 	opPublishGrayIf         opCode = 212 // PublishGray with InsertOnly or UpdateOnly
@@ -71,19 +73,30 @@ type PublishConfig struct {
 
 	Keep    bool   `json:",omitempty"` // merge mode: nil fields retain their stored values; requires log version 2
 	NewType string `json:",omitempty"` // type of a new config if Type is nil; "" stores NULL
+
+	// LastModified, if set, is the modification time that an existing config must have. Unlike CAS, it
+	// detects that the same content was published again. It requires log version 10.
+	LastModified time.Time `json:",omitzero"`
 }
 
 func (c PublishConfig) code() opCode {
+	if !c.LastModified.IsZero() {
+		return opPublishUnmodified
+	}
 	if c.Keep {
 		return opPublishConfigKeep
 	}
 	return opPublishConfig
 }
 
-// Earlier downgrades the op to log version 1, for a cluster in which some members support only that
-// version. The downgraded op stores NULL for a nil Type, Desc, Use, Effect or Schema instead of
-// keeping the stored value.
+// Earlier downgrades the op by one step, for a cluster in which some members do not support it. The
+// first step drops LastModified. The second yields log version 1, which stores NULL for a nil Type, Desc,
+// Use, Effect or Schema instead of keeping the stored value.
 func (c PublishConfig) Earlier() Op {
+	if !c.LastModified.IsZero() {
+		c.LastModified = time.Time{}
+		return c
+	}
 	if c.Type == nil && c.NewType != "" {
 		c.Type = &c.NewType
 	}
@@ -125,6 +138,8 @@ func (c PublishConfig) check(tx *txn, old *storedConfig) error {
 	case old == nil:
 	case c.InsertOnly:
 		return ErrExists
+	case old.isModifiedSince(c.LastModified):
+		return ErrConflict
 	case c.CAS != "":
 		// A row without an MD5 matches any CAS.
 		if ok, err := tx.hasDigest(c.ConfigKey, old, c.CAS); err != nil || (!ok && old.md5 != "") {
@@ -237,17 +252,27 @@ type RemoveConfig struct {
 	Count *Quotas `json:",omitempty"` // default quotas; if not nil, the usage counters are updated
 	CAS   string  `json:",omitempty"` // MD5 that the config must have; "" matches any
 	Grays bool    `json:",omitempty"` // also delete its canary versions; requires log version 2
+
+	LastModified time.Time `json:",omitzero"` // as in PublishConfig
 }
 
 func (c RemoveConfig) code() opCode {
+	if !c.LastModified.IsZero() {
+		return opRemoveUnmodified
+	}
 	if c.Grays {
 		return opRemoveConfigAndGrays
 	}
 	return opRemoveConfig
 }
 
-// Earlier downgrades the op to log version 1, which leaves canary versions in place.
+// Earlier downgrades the op by one step. The first drops LastModified. The second yields log version 1,
+// which leaves canary versions in place.
 func (c RemoveConfig) Earlier() Op {
+	if !c.LastModified.IsZero() {
+		c.LastModified = time.Time{}
+		return c
+	}
 	c.Grays = false
 	return c
 }
@@ -269,6 +294,9 @@ func (c RemoveConfig) run(tx *txn) (Result, error) {
 func (c RemoveConfig) check(tx *txn, old *storedConfig) error {
 	if old == nil {
 		return ErrNotFound
+	}
+	if old.isModifiedSince(c.LastModified) {
+		return ErrConflict
 	}
 	if c.CAS == "" {
 		return nil

@@ -24,7 +24,8 @@ type storedConfig struct {
 	effect  *string
 	schema  *string
 	tags    *string
-	created time.Time
+
+	created, modified time.Time
 
 	shadowed []int64 // IDs of other rows with the same name, which are not served
 
@@ -32,15 +33,22 @@ type storedConfig struct {
 	lacksAppName bool    // app_name is NULL; only a batch reads this
 }
 
+// isModifiedSince reports whether the row no longer has the modification time seen, unless that is zero.
+// Writers' clocks and time zones differ, so any other time counts.
+func (c *storedConfig) isModifiedSince(seen time.Time) bool {
+	return !seen.IsZero() && !seen.Equal(c.modified)
+}
+
 // storedConfigCols returns the select list for storedConfig.scanTargets, under the table alias c.
 func (l *layout) storedConfigCols() string {
-	return "c.id, c.gmt_create, " + l.copiedDigest() + ", c.app_name, c.src_user, c.type, c.c_desc, c.c_use, c.effect, c.c_schema, " + l.dataKeyColumn("c") + ", " + l.tagsQuery
+	return "c.id, c.gmt_create, c.gmt_modified, " + l.copiedDigest() + ", c.app_name, c.src_user, c.type, c.c_desc, c.c_use, c.effect, c.c_schema, " + l.dataKeyColumn("c") + ", " + l.tagsQuery
 }
 
 func (c *storedConfig) scanTargets() []any {
 	return []any{
 		&c.id,
 		timeScanner{&c.created},
+		timeScanner{&c.modified},
 		stringScanner{&c.md5},
 		stringScanner{&c.appName},
 		&c.srcUser, &c.typ, &c.desc, &c.use, &c.effect, &c.schema,

@@ -52,6 +52,9 @@ type Write struct {
 	Gray          string `json:",omitempty"`
 	Before, After string // the version's MD5 before and after the write, or ExpectAbsent
 	Stored        []byte // Op, serialized for the journal
+	// Modified is the main version's modification time before the write, if it exists and no earlier write
+	// of the set changes it. A retry from the journal requires it; see forRetry.
+	Modified time.Time `json:",omitzero"`
 
 	Op  persistence.Op `json:"-"`
 	Err error          `json:"-"` // set by Apply if the write was skipped or is outstanding
@@ -141,13 +144,15 @@ func (s *Set) record(ctx context.Context, op persistence.Op) (none persistence.R
 	if !ok {
 		return none, service.Errorf(service.Unsupported, "this operation is not supported in a change set")
 	}
-	if w.Before, err = s.s.storedMD5(ctx, w.Key, w.Gray); err != nil {
+	if w.Before, w.Modified, err = s.s.storedVersion(ctx, w.Key, w.Gray); err != nil {
 		return none, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	// A write that is already planned for this version takes precedence over the stored state.
-	w.Before = cmp.Or(s.plannedMD5[versionRef{w.Key, w.Gray}], w.Before)
+	if planned, ok := s.plannedMD5[versionRef{w.Key, w.Gray}]; ok {
+		w.Before, w.Modified = planned, time.Time{}
+	}
 	w.After = cmp.Or(w.After, w.Before) // After is empty for a metadata update, which leaves the MD5 unchanged
 	switch exists := w.Before != ExpectAbsent; {
 	case !exists && w.After == ExpectAbsent:
@@ -179,22 +184,22 @@ func (s *Set) add(ctx context.Context, w *Write) error {
 	return nil
 }
 
-// storedMD5 returns the MD5 of a version in the database, ExpectAbsent if the version does not
-// exist, or ExpectAny if its row has no MD5. It ignores content errors, so that a version that
-// cannot be decrypted can still be replaced.
-func (s *Service) storedMD5(ctx context.Context, k Key, gray string) (string, error) {
+// storedVersion returns the MD5 of a version in the database, ExpectAbsent if the version does not
+// exist, or ExpectAny if its row has no MD5. For a main version, it also returns the modification time.
+// It ignores content errors, so that a version that cannot be decrypted can still be replaced.
+func (s *Service) storedVersion(ctx context.Context, k Key, gray string) (md5 string, modified time.Time, _ error) {
 	if gray != "" {
 		g, err := s.db.Gray(ctx, k, gray)
 		if g == nil {
-			return ExpectAbsent, service.Stored(err)
+			return ExpectAbsent, modified, service.Stored(err)
 		}
-		return cmp.Or(g.MD5, ExpectAny), nil
+		return cmp.Or(g.MD5, ExpectAny), modified, nil
 	}
 	r, err := s.readRow(ctx, k)
 	if r == nil {
-		return ExpectAbsent, service.Stored(err)
+		return ExpectAbsent, modified, service.Stored(err)
 	}
-	return cmp.Or(r.MD5, ExpectAny), nil // a manually inserted row may have no MD5
+	return cmp.Or(r.MD5, ExpectAny), r.Modified, nil // a manually inserted row may have no MD5
 }
 
 // precondition is the state that an op requires of the version that it writes.
@@ -241,6 +246,20 @@ func asCompareAndSet(op persistence.Op, expectedMD5 string) persistence.Op {
 		return o
 	case persistence.RemoveGray:
 		o.CAS, o.Time = md5, time.Now()
+		return o
+	}
+	return op
+}
+
+// forRetry returns op with the precondition that its config still has the given modification time. After a set
+// has failed, an operator may publish the earlier content again, which the MD5 does not show.
+func forRetry(op persistence.Op, modified time.Time) persistence.Op {
+	switch o := op.(type) {
+	case persistence.PublishConfig:
+		o.LastModified = modified
+		return o
+	case persistence.RemoveConfig:
+		o.LastModified = modified
 		return o
 	}
 	return op

@@ -323,9 +323,15 @@ func (a *Applier) decodeSet(ctx context.Context, d *persistence.Document) (*Set,
 		return read(Approved(ctx), b)
 	}
 	c := a.s.NewSet("", "", Author{})
-	err = json.Unmarshal(b, c)
-	for i := 0; i < len(c.Writes) && err == nil; i++ {
-		c.Writes[i].Op, err = persistence.Unmarshal(c.Writes[i].Stored)
+	if err := json.Unmarshal(b, c); err != nil {
+		return nil, err
 	}
-	return c, err
+	for _, w := range c.Writes {
+		op, err := persistence.Unmarshal(w.Stored)
+		if err != nil {
+			return nil, err
+		}
+		w.Op = forRetry(op, w.Modified)
+	}
+	return c, nil
 }

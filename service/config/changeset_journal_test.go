@@ -95,6 +95,8 @@ func TestJournal(t *testing.T) {
 			{4, "", "new! new! -"},
 			{5, "", "new! new! -"},
 			{1, "theirs", "new! theirs -"},
+			{1, "old", "new! old -"}, // a rollback, before the write
+			{4, "old", "new! old -"}, // and after it
 		} {
 			group := strconv.Itoa(i)
 			put := func(name, content string) string {
@@ -115,6 +117,7 @@ func TestJournal(t *testing.T) {
 				servicetest.Refused(t, "a second set", err, service.Conflict)
 				open, _ := db.Documents(ctx, "change set")
 				servicetest.Equal(t, "in clear text", strings.Contains(open[0].Body, "new!"), false)
+				time.Sleep(time.Second)
 				put("b", x.meanwhile)
 			}
 			j.resume(t)

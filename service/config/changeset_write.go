@@ -235,7 +235,7 @@ func (s *Set) write(ctx context.Context, e *journalEntry, w *Write, later []*Wri
 	if err = translateWriteError(err); !Overtook(err) {
 		return err
 	}
-	stored, readErr := s.s.storedMD5(ctx, w.Key, w.Gray)
+	stored, _, readErr := s.s.storedVersion(ctx, w.Key, w.Gray)
 	if readErr != nil {
 		return readErr
 	}
