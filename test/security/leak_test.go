@@ -19,6 +19,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/controller/openapi"
+	"github.com/pharos-registry/pharos/service/config"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
@@ -161,6 +162,9 @@ func (l *leakTest) sendParams() {
 			header map[string]string
 		}{{plain, nil}, {plain, l.admin}, {wellFormed, l.admin}, {malformed, l.admin}} {
 			form := sampleParams(path, handlers.Of(method, path))
+			if strings.HasSuffix(path, "/config/merge") { // for any other version, it returns the current content
+				form.Set("expect", config.Digest(l.must(http.MethodGet, "/v1/cs/configs?dataId=sample.yaml&group=DEFAULT_GROUP", nil)))
+			}
 			for _, name := range names {
 				form.Set(name, l.shaped(path, name, c.shape, l.marker(name+" of "+method+" "+path)))
 			}
