@@ -182,6 +182,16 @@ func (a *API) addRoute(r *middleware.Route, chain []middleware.Middleware) error
 // Routes returns the registered routes, with one entry per path.
 func (a *API) Routes() []*middleware.Route { return a.routes }
 
+// ShortRequests returns the method and path of each route that is marked as Short.
+func (a *API) ShortRequests() (all []string) {
+	for _, r := range a.routes {
+		if r.Short {
+			all = append(all, r.Method+" "+a.o.ContextPath+r.Path)
+		}
+	}
+	return all
+}
+
 // SafeParams returns the parameters whose values may be logged for a request.
 func (a *API) SafeParams(method, path string) []string { return a.safeParams(method, path) }
 

@@ -209,6 +209,9 @@ type Route struct {
 	// OneNode marks a probe, or a route that describes or controls the node that receives the request.
 	// A node that is not ready or is behind relays the requests of all other routes.
 	OneNode bool
+	// Short marks a frequent request that is normally answered from memory. It is served by the goroutine that
+	// reads it, so its handler may wait, but must not compute for long.
+	Short bool
 	// Interrupted is set if Do can wait for a long time. It responds to a relayed request whose first
 	// node shuts down meanwhile.
 	Interrupted Handler

@@ -79,7 +79,8 @@ func maxConnections(l settings.Limits) int {
 }
 
 // startHTTPServer sets the server of port, and adds goroutines to g that serve h until the port is closed.
-func (n *Node) startHTTPServer(g *errgroup.Group, port *httpstop.Port, h http.Handler) {
+// For short, see park.Lot.KeepAlive.
+func (n *Node) startHTTPServer(g *errgroup.Group, port *httpstop.Port, h http.Handler, short ...string) {
 	if n.env.dev != nil {
 		h = devguard.New(n.acceptAnyLogin(h), machine.HostsPath(), n.env.log)
 	}
@@ -102,7 +103,7 @@ func (n *Node) startHTTPServer(g *errgroup.Group, port *httpstop.Port, h http.Ha
 		ErrorLog: slog.NewLogLogger(n.env.log.Handler(), slog.LevelDebug),
 	}
 	port.Server, port.Linger = srv, n.cluster.peer != nil
-	l, parked := n.config.longPolls.KeepAlive(srv, port.Listener), n.config.longPolls.Listener(srv)
+	l, parked := n.config.longPolls.KeepAlive(srv, port.Listener, short...), n.config.longPolls.Listener(srv)
 	g.Go(func() error { return port.Serve(l) })
 	g.Go(func() error { return port.ServeReturned(parked) })
 }

@@ -42,7 +42,7 @@ func (n *Node) Run(ctx context.Context) error {
 		g.Go(func() error { return loop(inBackground(gctx)) })
 	}
 	stop := &shutdown{node: n, ports: []*httpstop.Port{port}, stopParts: stopParts}
-	n.startHTTPServer(g, port, n.api)
+	n.startHTTPServer(g, port, n.api, n.api.ShortRequests()...)
 	g.Go(func() error { return n.rpc.server.Serve(gctx, grpcListener) })
 	console := n.listenConsole(ctx)
 	if console != nil {

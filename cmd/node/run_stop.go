@@ -47,7 +47,8 @@ func (s *shutdown) run(requested, running context.Context) {
 	defer cancel()
 	httpstop.Quiesce(drain, s.ports, s.closeLongPolls, n.cluster.relay.Active)
 	s.stopParts()
-	if !httpstop.Shutdown(drain, s.ports) {
+	shortCompleted := n.config.longPolls.Shutdown(drain)
+	if !httpstop.Shutdown(drain, s.ports) || !shortCompleted {
 		n.env.log.Warn("graceful shutdown timed out; aborting in-flight requests", "drain", limit)
 	}
 }

@@ -165,10 +165,10 @@ func v1Routes(d Deps) []middleware.Route {
 	deleteBy := dispatchByParam(c.remove, paramHandler{"delType", "ids", c.removeByIDs}, paramHandler{"beta", "true", c.stopBeta})
 	historyBy := dispatchByParam(h.get, paramHandler{"search", "accurate", h.list})
 	rows := []middleware.Route{
-		{Method: get, Path: "/v1/cs/configs", Access: clientRead, Variants: getVariants, Do: getBy},
+		{Method: get, Path: "/v1/cs/configs", Access: clientRead, Variants: getVariants, Short: true, Do: getBy},
 		{Method: post, Path: "/v1/cs/configs", Access: clientWrite, Variants: postVariants, Do: postBy},
 		{Method: del, Path: "/v1/cs/configs", Access: clientWrite, Variants: deleteVariants, Do: deleteBy},
-		{Method: post, Path: "/v1/cs/configs/listener", Access: clientEach, Interrupted: longpoll.Unchanged, Do: longpoll.New(d.Config, d.Lot)},
+		{Method: post, Path: "/v1/cs/configs/listener", Access: clientEach, Short: true, Interrupted: longpoll.Unchanged, Do: longpoll.New(d.Config, d.Lot)},
 		{Method: get, Path: "/v1/cs/configs/listener", Access: read, Do: w.listByConfig},
 		{Method: get, Path: "/v1/cs/configs/catalog", Access: read, Do: c.getMetadata},
 		{Method: get, Path: "/v1/cs/listener", Access: listenerRead, Do: w.listByIP},
@@ -197,7 +197,7 @@ func v2Routes(d Deps) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
 	c, h := &configAPI{d}, &historyAPI{d}
 	return []middleware.Route{
-		{Method: get, Path: "/v2/cs/config", Dialect: dialect.V2cs, Access: clientRead, Do: c.getV2},
+		{Method: get, Path: "/v2/cs/config", Dialect: dialect.V2cs, Access: clientRead, Short: true, Do: c.getV2},
 		{Method: post, Path: "/v2/cs/config", Dialect: dialect.V2cs, Access: clientWrite, Do: c.publishV2},
 		{Method: del, Path: "/v2/cs/config", Dialect: dialect.V2cs, Access: clientWrite, Do: c.remove},
 		{Method: get, Path: "/v2/cs/config/searchDetail", Dialect: dialect.V2csBare, Access: read, Do: c.searchContent},
@@ -242,7 +242,7 @@ func v3APIRoutes(d Deps) []middleware.Route {
 	const cs = "/v3/admin/cs/"
 	c, h, ar, w, op, caps := &configAPI{d}, &historyAPI{d}, &archiveAPI{d}, &listenerAPI{d}, &opsAPI{d}, &capacityAPI{d}
 	return []middleware.Route{
-		{Method: get, Path: "/v3/client/cs/config", Dialect: dialect.V3Client, Access: clientRead, Do: c.getForClientV3},
+		{Method: get, Path: "/v3/client/cs/config", Dialect: dialect.V3Client, Access: clientRead, Short: true, Do: c.getForClientV3},
 
 		{Method: get, Path: cs + "config", Access: read, Do: notFoundIfNil(c.getV3, "Config not exist, please publish Config first.")},
 		{Method: post, Path: cs + "config", Access: write, Proposes: true, Action: "publish", Do: c.publishV3},

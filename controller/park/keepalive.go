@@ -2,6 +2,7 @@ package park
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -20,13 +21,19 @@ const (
 	busyInterval = 250 * time.Millisecond
 )
 
-// KeepAlive wraps a listener of srv, so that its keep-alive connections wait in the Lot between
+// recheckInterval is the number of requests after which a busy connection is checked for short requests.
+const recheckInterval = 16
+
+// KeepAlive wraps a listener of srv, so that its connections wait in the Lot between
 // requests. It does not affect TLS connections, or systems without a poller. srv must also serve
 // [Lot.Listener].
 //
-// Call KeepAlive once, before srv starts. srv.ConnState sees a connection return as StateNew, and
-// sees StateClosed only if srv really closes the connection.
-func (l *Lot) KeepAlive(srv *http.Server, from net.Listener) net.Listener {
+// short lists the methods and paths, such as "GET /a", whose requests the Lot passes to srv.Handler itself if they
+// are small and arrive whole. Their handlers may wait, but must not compute for long or send trailers.
+//
+// Call KeepAlive once, before srv starts. srv.ConnState does not see short requests. It sees a connection return
+// as StateNew, and sees StateClosed only if srv really closes the connection.
+func (l *Lot) KeepAlive(srv *http.Server, from net.Listener, short ...string) net.Listener {
 	if !canWatch {
 		return from
 	}
@@ -37,48 +44,64 @@ func (l *Lot) KeepAlive(srv *http.Server, from net.Listener) net.Listener {
 		case ok && state == http.StateIdle:
 			kept.beginIdle()
 		case ok && state == http.StateClosed && kept.phase.CompareAndSwap(phaseLeaving, phaseAway):
-			l.holdIdle(kept, srv)
+			_ = c.SetDeadline(time.Time{}) // an expiring deadline would wake a thread for nothing
+			if l.holdIdle(kept, kept.idleDeadline, false) != nil {
+				l.o.Closed(c)
+				_ = c.Close()
+			}
 			return
 		}
 		if next != nil {
 			next(c, state)
 		}
 	}
-	return keptListener{from}
+	p := &port{srv: srv, ctx: context.WithValue(context.Background(), http.ServerContextKey, srv), short: map[string]bool{}}
+	for _, request := range short {
+		p.short[request] = true
+	}
+	return &keptListener{Listener: from, lot: l, port: p}
 }
 
-// holdIdle keeps c until it becomes readable or its idle timeout ends.
-func (l *Lot) holdIdle(c *keptConn, srv *http.Server) {
-	_ = c.SetDeadline(time.Time{}) // an expiring deadline would wake a thread for nothing
-	s := &Spot{lot: l, conn: c, state: stateIdle, guestless: true}
-	s.mu.Lock()
-	if l.addSpot(s, srv) != nil {
-		s.mu.Unlock()
-		s.closeConn()
-		return
-	}
-	if !c.idleDeadline.IsZero() {
-		s.timer = time.AfterFunc(time.Until(c.idleDeadline), s.expire)
-	}
-	err := l.poller.watch(s)
-	s.mu.Unlock()
-	if err != nil {
-		// The connection cannot be watched, so treat it as readable, which returns it to net/http.
-		s.handleEvent(false)
-	}
+type keptListener struct {
+	net.Listener
+	lot  *Lot
+	port *port
 }
 
-type keptListener struct{ net.Listener }
-
-// Accept implements net.Listener. It wraps only the connections that have a file descriptor.
-func (l keptListener) Accept() (net.Conn, error) {
-	c, err := l.Listener.Accept()
-	if socket, ok := c.(syscall.Conn); ok {
-		if raw, rawErr := socket.SyscallConn(); rawErr == nil {
-			c = &keptConn{Conn: c, raw: raw}
+// Accept implements net.Listener. It wraps only the connections that have a file descriptor, and leaves those
+// with the Lot whose first request may be short.
+func (l *keptListener) Accept() (net.Conn, error) {
+	for {
+		c, err := l.Listener.Accept()
+		socket, ok := c.(syscall.Conn)
+		if !ok {
+			return c, err
+		}
+		raw, err := socket.SyscallConn()
+		if err != nil {
+			return c, nil //nolint:nilerr // net/http needs no file descriptor
+		}
+		kept := &keptConn{Conn: c, raw: raw, port: l.port}
+		if !l.holdNew(kept) {
+			return kept, nil
 		}
 	}
-	return c, err
+}
+
+// holdNew reports whether the Lot has taken a new connection.
+func (l *keptListener) holdNew(c *keptConn) bool {
+	timeout := l.port.srv.ReadHeaderTimeout
+	if len(l.port.short) == 0 || timeout <= 0 {
+		return false
+	}
+	x := newExchange()
+	defer x.release()
+	data, err := x.receive(c, maxShortBytes, true)
+	if !errors.Is(err, syscall.EAGAIN) && !l.port.mayBeShort(data) {
+		return false
+	}
+	c.headerDeadline = time.Now().Add(timeout)
+	return l.lot.holdIdle(c, c.headerDeadline, true) == nil
 }
 
 // The phases of a keptConn. After a response, net/http reports StateIdle, sets the idle deadline, waits
@@ -97,6 +120,7 @@ const (
 type keptConn struct {
 	net.Conn
 	raw   syscall.RawConn
+	port  *port
 	phase atomic.Int32
 
 	// Only the goroutine that serves the connection writes the following fields.
@@ -105,6 +129,17 @@ type keptConn struct {
 	idleSince    time.Time // when the last response ended
 	idleDeadline time.Time // the idle deadline that net/http set; zero if there is none
 	busyDeadline time.Time // how long a busy connection waits in net/http
+	busyReads    int       // requests that have arrived while the connection waited in net/http
+
+	headerDeadline time.Time // limits the first request's header, if the Lot held the new connection
+	remote         string    // caches remoteAddress
+}
+
+func (c *keptConn) remoteAddress() string {
+	if c.remote == "" {
+		c.remote = c.RemoteAddr().String()
+	}
+	return c.remote
 }
 
 func (c *keptConn) beginIdle() {
@@ -119,6 +154,9 @@ func (c *keptConn) beginIdle() {
 
 // SetReadDeadline implements net.Conn.
 func (c *keptConn) SetReadDeadline(t time.Time) error {
+	if !c.headerDeadline.IsZero() { // net/http would start the header timeout again
+		t, c.headerDeadline = c.headerDeadline, time.Time{}
+	}
 	switch c.phase.Load() {
 	case phaseResponded:
 		c.idleDeadline = t
@@ -160,11 +198,26 @@ func (c *keptConn) readIdle(p []byte) (int, error) {
 		n, err := c.Conn.Read(p)
 		_ = c.Conn.SetReadDeadline(c.idleDeadline)
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
+			c.recheck(p[:n])
 			return n, err
 		}
 	}
 	c.phase.Store(phaseLeaving)
 	return 0, io.EOF
+}
+
+// recheck occasionally ends the streak of a busy connection that has received a short request. A proxy's
+// connection would otherwise never return to the Lot.
+func (c *keptConn) recheck(request []byte) {
+	c.busyReads++
+	if c.busyReads%recheckInterval != 0 || len(request) > maxShortBytes {
+		return
+	}
+	x := newExchange()
+	defer x.release()
+	if x.parse(c.port, request) != nil {
+		c.streak = 0
+	}
 }
 
 // Close implements net.Conn.

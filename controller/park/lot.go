@@ -5,7 +5,8 @@
 // is woken or times out, the Lot writes the response. It then returns the connection, with any
 // bytes already read, to the http.Server through a listener.
 //
-// With [Lot.KeepAlive], the Lot also holds connections between ordinary requests.
+// With [Lot.KeepAlive], the Lot also holds connections between ordinary requests, and answers short requests on
+// the goroutine that notices them. On a mostly idle server, waking other threads costs more than such a request.
 package park
 
 import (
@@ -34,7 +35,7 @@ var (
 type Options struct {
 	// Max limits the number of parked connections. The default is 100,000.
 	Max int
-	// Idle is how long the Lot keeps a connection open after its response, like
+	// Idle is how long the Lot keeps a connection open after a response of its own, like
 	// http.Server.IdleTimeout. The default is two minutes.
 	Idle time.Duration
 	// Closed is called for each connection that the Lot closes. It is not called for connections
@@ -43,7 +44,7 @@ type Options struct {
 }
 
 // Lot is a set of parked connections, which wait for their response outside net/http. Until Close,
-// it runs a pool of response writers and a goroutine that detects disconnects.
+// it runs a pool of response writers and a poller.
 type Lot struct {
 	o      Options
 	poller *poller
@@ -89,7 +90,7 @@ func New(o Options) (*Lot, error) {
 		l.o.Closed = func(net.Conn) {}
 	}
 	var err error
-	if l.poller, err = newPoller((*Spot).handleEvent); err != nil {
+	if l.poller, err = newPoller(); err != nil {
 		return nil, err
 	}
 	for range max(4, 2*runtime.GOMAXPROCS(0)) {
@@ -135,21 +136,33 @@ func (l *Lot) Closing() <-chan struct{} { return l.done }
 // Release responds to all parked requests and closes their connections, so that the clients
 // reconnect. The Lot stays open.
 func (l *Lot) Release() {
-	l.mu.Lock()
-	var all []*Spot
-	for s := l.first; s != nil; s = s.next {
+	for _, s := range l.spots() {
 		if !s.guestless {
-			all = append(all, s)
+			s.shutdown()
 		}
 	}
-	l.mu.Unlock()
-	for _, s := range all {
-		s.shutdown()
+}
+
+func (l *Lot) spots() (all []*Spot) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for s := l.first; s != nil; s = s.next {
+		all = append(all, s)
+	}
+	return all
+}
+
+func (l *Lot) isClosed() bool {
+	select {
+	case <-l.done:
+		return true
+	default:
+		return false
 	}
 }
 
 // Close responds to all parked requests, closes their connections and stops the Lot's goroutines.
-// Call it before shutting down the http.Server.
+// Call it before shutting down the http.Server, which takes over the connections that are new.
 func (l *Lot) Close() error {
 	l.mu.Lock()
 	if l.closed {
@@ -160,24 +173,16 @@ func (l *Lot) Close() error {
 	if l.freeTimer != nil {
 		l.freeTimer.Stop()
 	}
-	var all []*Spot
-	for s := l.first; s != nil; s = s.next {
-		all = append(all, s)
-	}
-	var err error
-	for _, b := range l.listeners {
-		err = errors.Join(err, b.Close())
-	}
 	l.mu.Unlock()
 	close(l.done)
-	for _, s := range all {
+	for _, s := range l.spots() {
 		s.shutdown()
 	}
 	l.mu.Lock()
 	l.cond.Broadcast()
 	l.mu.Unlock()
 	l.writers.Wait()
-	return errors.Join(err, l.poller.close())
+	return l.poller.close()
 }
 
 // addSpot links s into the Lot and counts a long poll as parked. srv owns the connection.

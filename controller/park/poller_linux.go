@@ -6,22 +6,39 @@ import (
 	"sync"
 	"syscall"
 	"unsafe"
+
+	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
 // poller uses its own epoll set to detect parked clients that disconnect, and idle connections that
 // receive a new request. One reading goroutine per connection would use ten times the memory.
+//
+// Its main goroutine serves the requests that arrive one at a time, which wakes no other thread. Meanwhile, a
+// standby goroutine watches the set. It runs only if another event occurs while a handler waits or a core is
+// free, and starts a goroutine for each request.
 type poller struct {
-	fd      int      // the epoll descriptor
-	file    *os.File // fd, registered with Go's network poller
-	raw     syscall.RawConn
-	onEvent func(s *Spot, hangup bool)
-	done    chan struct{}
+	events  *epollSet
+	standby *epollSet // contains only events, and reports it only while the main goroutine is serving
 
 	mu      sync.Mutex // guards the following fields
 	spots   map[int32]*Spot
 	gen     int32 // the latest generation number; see pollState
-	started bool  // run has been started, which happens on the first connection
+	started bool  // the goroutines have been started, which happens on the first connection
 	closed  bool
+}
+
+const (
+	// maxConsecutive is the number of requests that the main goroutine serves without a pause. If more are
+	// waiting, the server is busy, and they are spread over all cores.
+	maxConsecutive = 8
+	eventBatch     = 256
+)
+
+// epollSet is an epoll descriptor that Go's network poller watches.
+type epollSet struct {
+	fd   int
+	file *os.File
+	raw  syscall.RawConn
 }
 
 // pollState is the poller's state in a Spot. It is guarded by poller.mu.
@@ -39,7 +56,7 @@ const canWatch = true
 
 var errUnwatched = errors.New("the connection has no file descriptor")
 
-func newPoller(event func(*Spot, bool)) (*poller, error) {
+func newEpollSet() (*epollSet, error) {
 	fd, err := syscall.EpollCreate1(syscall.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, os.NewSyscallError("epoll_create1", err)
@@ -52,40 +69,122 @@ func newPoller(event func(*Spot, bool)) (*poller, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &poller{fd: fd, file: f, raw: raw, onEvent: event, done: make(chan struct{}), spots: map[int32]*Spot{}}, nil
+	return &epollSet{fd: fd, file: f, raw: raw}, nil
 }
 
-// run dispatches events until the poller is closed.
+func newPoller() (*poller, error) {
+	events, err := newEpollSet()
+	if err != nil {
+		return nil, err
+	}
+	standby, err := newEpollSet()
+	if err != nil {
+		return nil, errors.Join(err, events.file.Close())
+	}
+	p := &poller{events: events, standby: standby, spots: map[int32]*Spot{}}
+	if err := syscall.EpollCtl(standby.fd, syscall.EPOLL_CTL_ADD, events.fd, &syscall.EpollEvent{}); err != nil {
+		return nil, errors.Join(os.NewSyscallError("epoll_ctl", err), p.close())
+	}
+	return p, nil
+}
+
+// run is the main goroutine. It exits when the poller is closed.
 func (p *poller) run() {
-	defer close(p.done)
-	events := make([]syscall.EpollEvent, 256)
-	_ = p.raw.Read(func(fd uintptr) bool { // fails when the poller is closed
-		for {
-			// The call does not wait, so it need not wake the runtime's monitor thread as EpollWait does.
-			n, _, errno := syscall.RawSyscall6(syscall.SYS_EPOLL_PWAIT, fd, uintptr(unsafe.Pointer(&events[0])), uintptr(len(events)), 0, 0, 0) //nolint:gosec // the kernel accesses only events
-			if errno != 0 {
-				return false
-			}
-			p.dispatch(events[:n])
-			if n < uintptr(len(events)) {
-				return false // wait in Go's poller
-			}
+	events := make([]syscall.EpollEvent, eventBatch)
+	served := 0
+	takeOne := func(uintptr) bool {
+		if served < maxConsecutive && len(p.take(events[:1])) == 1 { // the standby can still take the others
+			return true
 		}
+		if served > 0 {
+			p.enableStandby(false)
+		}
+		if served == maxConsecutive {
+			p.dispatchAll(events)
+		}
+		served = 0
+		return false // wait in Go's poller
+	}
+	for p.events.raw.Read(takeOne) == nil {
+		s := p.handleEvent(&events[0])
+		if s == nil {
+			continue
+		}
+		if served == 0 {
+			p.enableStandby(true)
+		}
+		served++
+		s.serve()
+	}
+}
+
+// runStandby exits when the poller is closed.
+func (p *poller) runStandby() {
+	events := make([]syscall.EpollEvent, eventBatch)
+	_ = p.standby.raw.Read(func(uintptr) bool {
+		p.dispatchAll(events)
+		return false
 	})
 }
 
-func (p *poller) dispatch(events []syscall.EpollEvent) {
-	for _, e := range events {
-		p.mu.Lock()
-		s := p.spots[e.Fd]
-		if s != nil && s.gen != e.Pad { // Pad holds the generation; this event is for an earlier use of the descriptor
-			s = nil
+func (p *poller) enableStandby(on bool) {
+	var e syscall.EpollEvent
+	if on {
+		e.Events = syscall.EPOLLIN
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.closed {
+		_ = syscall.EpollCtl(p.standby.fd, syscall.EPOLL_CTL_MOD, p.events.fd, &e) // changing an entry allocates nothing
+	}
+}
+
+// take fills buffer with pending events. The caller must be reading one of the sets, which keeps p.events open.
+func (p *poller) take(buffer []syscall.EpollEvent) []syscall.EpollEvent {
+	// The call does not wait, so it need not wake the runtime's monitor thread as EpollWait does.
+	n, _, errno := syscall.RawSyscall6(syscall.SYS_EPOLL_PWAIT, uintptr(p.events.fd), uintptr(unsafe.Pointer(&buffer[0])), uintptr(len(buffer)), 0, 0, 0) //nolint:gosec // the kernel accesses only buffer
+	if errno != 0 {
+		return nil
+	}
+	return buffer[:n]
+}
+
+// dispatchAll handles the pending events, and serves each request on a new goroutine.
+func (p *poller) dispatchAll(buffer []syscall.EpollEvent) {
+	for {
+		events := p.take(buffer)
+		for i := range events {
+			if s := p.handleEvent(&events[i]); s != nil {
+				go func() {
+					growStack(false)
+					s.serve()
+				}()
+			}
 		}
-		p.mu.Unlock()
-		if s != nil {
-			p.onEvent(s, e.Events&(syscall.EPOLLRDHUP|syscall.EPOLLHUP|syscall.EPOLLERR) != 0)
+		if len(events) < len(buffer) {
+			return
 		}
 	}
+}
+
+// handleEvent passes e to its spot, and returns the spot if the caller must serve it.
+func (p *poller) handleEvent(e *syscall.EpollEvent) *Spot {
+	p.mu.Lock()
+	s := p.spots[e.Fd]
+	isCurrent := s != nil && s.gen == e.Pad // Pad holds the generation, which differs for an earlier use of the descriptor
+	p.mu.Unlock()
+	if isCurrent && s.handleEvent(e.Events&(syscall.EPOLLRDHUP|syscall.EPOLLHUP|syscall.EPOLLERR) != 0) {
+		return s
+	}
+	return nil
+}
+
+// receive reads from a socket without waiting.
+func receive(fd uintptr, b []byte, peek bool) (int, error) {
+	if peek {
+		return conn.PeekSocket(fd, b)
+	}
+	return conn.ReadSocket(fd, b)
 }
 
 // watch starts watching s for a client disconnect, and a keep-alive connection also for data. It does
@@ -111,6 +210,7 @@ func (p *poller) watch(s *Spot) error {
 		if !p.started && !p.closed {
 			p.started = true
 			go p.run()
+			go p.runStandby()
 		}
 		events := uint32(parkedEvents)
 		if s.guestless {
@@ -124,14 +224,18 @@ func (p *poller) watch(s *Spot) error {
 	return errors.Join(err, controlErr)
 }
 
-// watchIdle rearms a previously parked s to report incoming data as well as a disconnect.
-func (p *poller) watchIdle(s *Spot) error {
+// rearm makes a watched s report its next disconnect, and with forData also incoming data.
+func (p *poller) rearm(s *Spot, forData bool) error {
+	events := uint32(parkedEvents)
+	if forData {
+		events = idleEvents
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.spots[s.fd] != s {
 		return errUnwatched
 	}
-	return p.control(syscall.EPOLL_CTL_MOD, &s.pollState, idleEvents)
+	return p.control(syscall.EPOLL_CTL_MOD, &s.pollState, events)
 }
 
 // unwatch ignores further events for s. The socket stays in the epoll set until it is closed, because
@@ -150,17 +254,14 @@ func (p *poller) control(op int, w *pollState, events uint32) error {
 		return ErrClosed
 	}
 	e := syscall.EpollEvent{Events: events, Fd: w.fd, Pad: w.gen}
-	return os.NewSyscallError("epoll_ctl", syscall.EpollCtl(p.fd, op, int(w.fd), &e))
+	return os.NewSyscallError("epoll_ctl", syscall.EpollCtl(p.events.fd, op, int(w.fd), &e))
 }
 
+// close does not wait for a request that is being served.
 func (p *poller) close() error {
 	p.mu.Lock()
 	p.closed = true
-	started := p.started
 	p.mu.Unlock()
-	err := p.file.Close()
-	if started {
-		<-p.done
-	}
-	return err
+	err := p.standby.file.Close() // waits until the standby no longer uses p.events
+	return errors.Join(err, p.events.file.Close())
 }

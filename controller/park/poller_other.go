@@ -14,12 +14,14 @@ type pollState struct{}
 
 var errUnwatched = errors.New("hangup detection is not supported on this system")
 
-func newPoller(func(*Spot, bool)) (*poller, error) { return &poller{}, nil }
+func newPoller() (*poller, error) { return &poller{}, nil }
 
 func (*poller) watch(*Spot) error { return nil }
 
-func (*poller) watchIdle(*Spot) error { return errUnwatched }
+func (*poller) rearm(*Spot, bool) error { return errUnwatched }
 
 func (*poller) unwatch(*Spot) {}
 
 func (*poller) close() error { return nil }
+
+func receive(uintptr, []byte, bool) (int, error) { return 0, errUnwatched }

@@ -37,6 +37,10 @@ type Spot struct {
 	state state
 	cause any
 
+	request      *requestContext // the short request that is being served, or nil
+	idleDeadline time.Time       // postpones the timer of an idle connection
+	isNew        bool            // the connection has not had a request yet
+
 	lastResponse bool // close after this response; used only by the writer
 	guestless    bool // holds a connection between ordinary requests; constant
 	isHTTP10     bool // the request used HTTP/1.0; constant after Reserve
@@ -52,13 +56,14 @@ type Spot struct {
 type state uint8
 
 // A spot moves from stateReserved through stateParked and stateResponding to stateIdle. Wake may be
-// called before it is parked. stateDone is final.
+// called before it is parked. It then alternates between stateIdle and stateServing. stateDone is final.
 const (
 	stateReserved state = iota
 	stateWoken          // Wake was called before Wait
 	stateParked
 	stateResponding
 	stateIdle
+	stateServing // data has arrived, and one goroutine owns the connection
 	stateDone
 )
 
@@ -135,22 +140,37 @@ func (s *Spot) Wake(cause any) {
 		s.state, s.cause = stateResponding, cause
 		s.mu.Unlock()
 		s.lot.enqueue(s)
-	case stateWoken, stateResponding, stateIdle, stateDone:
+	case stateWoken, stateResponding, stateIdle, stateServing, stateDone:
 		s.mu.Unlock()
 	}
 }
 
 // expire handles the timeout of a parked request or an idle connection.
-func (s *Spot) expire() { s.interrupt(&s.expired) }
-
-// shutdown responds to the parked request, if any, and closes the connection.
-func (s *Spot) shutdown() { s.interrupt(&s.closeAfter) }
-
-// interrupt sets flag, which is a field of s. It then closes the connection if it is idle, and
-// wakes the request otherwise.
-func (s *Spot) interrupt(flag *bool) {
+func (s *Spot) expire() {
 	s.mu.Lock()
-	*flag = true
+	if s.postponeTimeout() {
+		s.mu.Unlock()
+		return
+	}
+	s.expired = true
+	s.interrupt(s.closeConn)
+}
+
+// shutdown responds to the parked request, if any, and closes the connection. A new connection returns to the
+// http.Server instead, because its client cannot know that its first request was not served.
+func (s *Spot) shutdown() {
+	s.mu.Lock()
+	s.closeAfter = true
+	if s.isNew {
+		s.interrupt(s.returnToServer)
+	} else {
+		s.interrupt(s.closeConn)
+	}
+}
+
+// interrupt calls ifIdle if the connection is idle, and wakes the request otherwise. The caller must hold s.mu,
+// which interrupt releases.
+func (s *Spot) interrupt(ifIdle func()) {
 	if s.state != stateIdle {
 		s.mu.Unlock()
 		s.Wake(nil)
@@ -158,12 +178,12 @@ func (s *Spot) interrupt(flag *bool) {
 	}
 	s.state = stateDone
 	s.mu.Unlock()
-	s.closeConn()
+	ifIdle()
 }
 
 // handleEvent handles a poller event: the client disconnected, or an idle connection became
-// readable.
-func (s *Spot) handleEvent(hangup bool) {
+// readable. If it returns true, the caller must call serve.
+func (s *Spot) handleEvent(hangup bool) (isReadable bool) {
 	s.mu.Lock()
 	switch {
 	case s.state == stateParked && hangup:
@@ -172,13 +192,14 @@ func (s *Spot) handleEvent(hangup bool) {
 		s.lot.decrementParked()
 		s.guest.Gone()
 		s.closeConn()
+		return false
 	case s.state == stateIdle:
-		s.state = stateDone
-		s.mu.Unlock()
-		s.returnToServer()
-	default:
-		s.mu.Unlock()
+		s.state, isReadable = stateServing, true
+	case s.request != nil && hangup:
+		time.AfterFunc(hangupDelay, s.request.cancel)
 	}
+	s.mu.Unlock()
+	return isReadable
 }
 
 // writeResponse writes the response using b as its buffer, and returns b for reuse. afterResponse
@@ -228,7 +249,7 @@ func (s *Spot) afterResponse() {
 	s.guest.Gone()
 	s.guest = nil
 	s.mu.Lock()
-	if s.lastResponse {
+	if s.lastResponse || s.closeAfter { // shutdown may have been called during the write
 		s.state = stateDone
 		s.mu.Unlock()
 		s.closeConn()
@@ -238,13 +259,9 @@ func (s *Spot) afterResponse() {
 	// already run. A pending callback would close the idle connection.
 	timerReusable := s.timer != nil && (s.timer.Stop() || s.expired)
 	s.state = stateIdle
-	if timerReusable && len(s.buffered) == 0 && s.lot.poller.watchIdle(s) == nil {
+	if timerReusable && len(s.buffered) == 0 && s.lot.poller.rearm(s, true) == nil {
 		s.timer.Reset(s.lot.o.Idle)
-		ended := s.closeAfter // shutdown was called during the write
 		s.mu.Unlock()
-		if ended {
-			s.shutdown()
-		}
 		return
 	}
 	s.state = stateDone

@@ -15,6 +15,11 @@ import (
 // ReadSocket reads from a nonblocking socket.
 func ReadSocket(fd uintptr, b []byte) (int, error) { return transfer(syscall.SYS_RECVFROM, fd, b, 0) }
 
+// PeekSocket is like ReadSocket, but leaves the data in the socket.
+func PeekSocket(fd uintptr, b []byte) (int, error) {
+	return transfer(syscall.SYS_RECVFROM, fd, b, syscall.MSG_PEEK)
+}
+
 // WriteSocket writes to a nonblocking socket.
 func WriteSocket(fd uintptr, b []byte) (int, error) {
 	return transfer(syscall.SYS_SENDTO, fd, b, syscall.MSG_NOSIGNAL)

@@ -186,6 +186,7 @@ func (p *passwordChecker) isRejected(key guessKey, hashes passwordHashes) bool {
 
 // firstMatch returns the first of candidates that is among hashes and matches password, or "". It caches a match.
 func (p *passwordChecker) firstMatch(candidates []string, hashes passwordHashes, password string) string {
+	runtime.Gosched() // wakes another thread, in case the caller's thread was the one that watched the network
 	for _, hash := range candidates {
 		// A password that is too long matches nothing, but is still hashed, to take the same time.
 		err := bcrypt.CompareHashAndPassword([]byte(hash), []byte(password[:min(len(password), maxPasswordBytes)]))
