@@ -87,6 +87,7 @@ type Service struct {
 
 	tables                       tableLoader
 	knownLookups, unknownLookups lookupQueue // by whether the snapshot has the name
+	cutoffLookups                cutoffQueue
 
 	roleRemovalMu sync.Mutex                 // queues this node's removals of administrators
 	removals      tables.Table[removalLease] // nil without record storage

@@ -29,21 +29,29 @@ func nextCutoff(current int64) time.Time {
 // syncCutoffs loads the token cutoffs of a user that other nodes have just stored. With an outdated cutoff, a
 // login would issue a revoked generation, and a revocation could miss the current one. If the storage is
 // unavailable, the last snapshot stays in use.
-func (s *Service) syncCutoffs(ctx context.Context, user string) {
-	s.syncRevocations(ctx, persistence.AccountKeys{Tokens: []string{user, ""}})
-}
+func (s *Service) syncCutoffs(ctx context.Context, user string) { s.syncRevocations(ctx, user, false) }
 
 // syncSessionCutoffs is like syncCutoffs, and includes the cutoff of the user's sessions.
 func (s *Service) syncSessionCutoffs(ctx context.Context, user string) {
-	s.syncRevocations(ctx, persistence.AccountKeys{Tokens: []string{user, ""}, Sessions: []string{user}})
+	s.syncRevocations(ctx, user, true)
 }
 
-func (s *Service) syncRevocations(ctx context.Context, keys persistence.AccountKeys) {
+func (s *Service) syncRevocations(ctx context.Context, user string, withSessions bool) {
 	ctx, cancel := context.WithTimeout(ctx, cutoffSyncTimeout)
 	defer cancel()
-	if s.o.Store.Shared() {
-		_ = s.tables.lookUp(ctx, keys, func() {}) // a peer's report can be lost
-	} else {
+	if !s.o.Store.Shared() {
 		s.Fresh(ctx, 0)
+		return
+	}
+	// A peer's report can be lost, so the database decides.
+	b, isNew := s.cutoffLookups.join(user, withSessions)
+	if isNew {
+		go s.cutoffLookups.run(ctx, b, func(ctx context.Context, keys persistence.AccountKeys) {
+			_ = s.tables.lookUp(ctx, keys, func() {}) // the periodic reload reports a failure
+		})
+	}
+	select {
+	case <-b.done:
+	case <-ctx.Done():
 	}
 }
