@@ -52,8 +52,9 @@ GC_ENV := GOGC=400 GOMEMLIMIT=2GiB
 # Most tests spend their time waiting, so at least five packages run in parallel.
 TEST_JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 5 ? n : 5)))
 # $(call tests,ARGUMENTS) runs go test without network access, and then lists the skipped tests.
-# The compiler and the linker exit quickly, so they collect garbage only near GOMEMLIMIT.
-tests = $(GC_ENV) $(ALONE) go test -toolexec 'env GOGC=off' -json -vet=off -timeout $(if $(filter long,$(PHAROS_TESTS)),150m,40m) $(1) | $(BIN)/summary
+# The compiler and the linker exit quickly, so they collect garbage only near GOMEMLIMIT. Tests get no
+# such limit, because the nodes that share a test's process would raise the alarm memory_high.
+tests = GOGC=400 $(ALONE) go test -toolexec 'env $(GC_ENV) GOGC=off' -json -vet=off -timeout $(if $(filter long,$(PHAROS_TESTS)),150m,40m) $(1) | $(BIN)/summary
 
 .PHONY: help modules run build check static format test test-long coredns h2spec race lint vuln fix fuzz bench e2e integrations integrations-prepare ui ui-check ui-lock e2e-ui timed
 
@@ -328,6 +329,9 @@ ui: ui/node_modules/.stamp ## rebuild the console into ui/dist, which is committ
 # Run the console's format, lint and type checks and unit tests, and check that ui/dist is up to date.
 ui-check: ui/node_modules/.stamp
 	cd ui && npm run --silent lint && npm run --silent check && npm run --silent types && npm run --silent test
+
+# CI runs only these browser tests, of everyday work. "make test-long" runs all.
+MAIN_PAGES := $(patsubst %,test/console-ui/%.test.mjs,tasks configs services shell changes applications secrets nginx daily setup)
 
 e2e-ui: REPORTERS = $(if $(PROXY),$(foreach name,$(if $(MAKE_TERMOUT),spec,tap) ./test/console-ui/proxy-report.mjs,--test-reporter=$(name) --test-reporter-destination=stdout))
 e2e-ui: build ui/node_modules/.stamp ## test the console in Debian's Chromium, running FILES test files in parallel; PROXY=1 tests three nodes behind a proxy
