@@ -37,10 +37,9 @@ func LimitRate(l *clients.Limiter) (delay, reject Middleware) {
 		if l == nil || !isRateLimited(r) {
 			return next
 		}
-		errOverLimit := &BareError{Status: http.StatusServiceUnavailable, Msg: l.Message(), Params: map[string]string{"reason": "rate_limited"}}
 		return func(q *Request) (any, error) {
 			if q.exceedsRate(l, q.stateRequest(l)) {
-				return nil, errOverLimit
+				return nil, &BareError{Status: http.StatusServiceUnavailable, Msg: l.Message(), Params: map[string]string{"reason": "rate_limited"}}
 			}
 			return next(q)
 		}

@@ -82,12 +82,12 @@ func writeComments(b *strings.Builder, indent string, lines ...string) {
 }
 
 var (
-	plainName   = regexp.MustCompile(`^\p{L}[\p{L}\p{N}_.-]*$`)
-	yamlKeyword = regexp.MustCompile(`(?i)^(null|true|false|yes|no|on|off|y|n)$`)
+	notInPlainName = regexp.MustCompile(`^(?:\P{L}|$)|[^\p{L}\p{N}_.-]`) // a pattern for the whole name needs far more memory
+	yamlKeyword    = regexp.MustCompile(`(?i)^(null|true|false|yes|no|on|off|y|n)$`)
 )
 
 func formatName(name string) string {
-	if plainName.MatchString(name) && !yamlKeyword.MatchString(name) {
+	if !notInPlainName.MatchString(name) && !yamlKeyword.MatchString(name) {
 		return name
 	}
 	return quote(name)

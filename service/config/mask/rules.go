@@ -36,8 +36,9 @@ var rules = func() (r nameRules) { //nolint:gochecknoglobals // read-only table
 	return r
 }()
 
-// wordName has no limit on the length of a word, because each repetition would copy the letter class.
-var wordName = regexp.MustCompile(`^\pL+(?:\d?[-_.]\pL+)*$`)
+// notInWords matches a name that does not consist of words and their separators. A pattern for the whole
+// name would copy the letter class several times.
+var notInWords = regexp.MustCompile(`^(?:\PL|$)|\PL$|[^\pL\d_.-]|[-_.]\PL|\d[^-_.]`)
 
 // isWordName reports whether a key consists of a few words, unlike most generated tokens.
 func isWordName(key string) bool {
@@ -49,7 +50,7 @@ func isWordName(key string) bool {
 			return false
 		}
 	}
-	return wordName.MatchString(key)
+	return !notInWords.MatchString(key)
 }
 
 // isOption reports whether a key with a secret name holds only a limit, duration or switch, such as
