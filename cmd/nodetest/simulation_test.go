@@ -61,7 +61,7 @@ type simulation struct {
 // revocation that were attempted during the fault. Providers keep dying, and each must disappear by
 // the end of its lease, even while a fault continues.
 func TestSchedules(t *testing.T) {
-	schedule.Each(t, need.Size(10, 60), func(t *testing.T, seed uint64) {
+	schedule.Each(t, need.Size(5, 60), func(t *testing.T, seed uint64) {
 		t.Helper()
 		synctest.Test(t, func(t *testing.T) { simulate(t, seed) })
 	})

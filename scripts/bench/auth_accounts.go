@@ -110,26 +110,31 @@ func (r *accountsRun) createAccounts(ctx context.Context, n int, hasApplications
 	if r.adminToken, err = logInAdmin(ctx, t); err != nil {
 		return err
 	}
-	asAdmin := map[string]string{"Authorization": "Bearer " + r.adminToken}
 	for i := range n {
-		name := "app-" + strconv.Itoa(i)
-		login := url.Values{"username": {name}, "password": {benchPassword}}
-		if hasApplications {
-			var response struct{ Data struct{ Password string } }
-			err = postForm(ctx, t.base+"/v3/console/ext/application", url.Values{"name": {name}}, asAdmin, &response)
-			login.Set("password", response.Data.Password)
-		} else {
-			err = postForm(ctx, t.base+"/v1/auth/users", login, asAdmin, nil)
-		}
-		if err == nil {
-			err = postForm(ctx, t.base+"/v1/auth/roles", url.Values{"username": {name}, "role": {"team-" + strconv.Itoa(i)}}, asAdmin, nil)
-		}
+		login, err := createAccount(ctx, t, r.adminToken, "app-"+strconv.Itoa(i), "team-"+strconv.Itoa(i), hasApplications)
 		if err != nil {
 			return err
 		}
 		r.logins = append(r.logins, login)
 	}
 	return nil
+}
+
+// createAccount creates an application or a user with a role, and returns its login form.
+func createAccount(ctx context.Context, t *target, adminToken, name, role string, isApplication bool) (login url.Values, err error) {
+	asAdmin := map[string]string{"Authorization": "Bearer " + adminToken}
+	login = url.Values{"username": {name}, "password": {benchPassword}}
+	if isApplication {
+		var response struct{ Data struct{ Password string } }
+		err = postForm(ctx, t.base+"/v3/console/ext/application", url.Values{"name": {name}}, asAdmin, &response)
+		login.Set("password", response.Data.Password)
+	} else {
+		err = postForm(ctx, t.base+"/v1/auth/users", login, asAdmin, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return login, postForm(ctx, t.base+"/v1/auth/roles", url.Values{"username": {name}, "role": {role}}, asAdmin, nil)
 }
 
 // insertPermissions adds permissions with SQL until there are n, and waits until each node honors the last one. It

@@ -6,6 +6,7 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"strconv"
 	"sync"
@@ -16,10 +17,11 @@ import (
 )
 
 const (
-	popularProcesses  = 30 // of app-0, to which all processes subscribe; other applications have ten
-	legacyConcurrency = 20 // processes that start at the same time
-	legacyPublishRate = 50 // per second, while SQL statements are counted
-	maxLoggedFailures = 10
+	popularProcesses    = 30 // of app-0, to which all processes subscribe; other applications have ten
+	legacyConcurrency   = 20 // processes that start at the same time
+	legacyPublishRate   = 50 // per second, while SQL statements are counted
+	maxLoggedFailures   = 10
+	processesPerAccount = 10
 )
 
 // legacyFleet is a fleet of processes on the Java SDK 1.4.8, with its servers and its results.
@@ -34,6 +36,7 @@ type legacyFleet struct {
 	round    time.Duration
 	wait     time.Duration  // time limit for a change to reach all processes
 	operator *legacyProcess // makes the changes
+	logins   []url.Values   // the login form of each account; nil without authentication
 	added    int            // instances that the operator has added, each on its own port
 	running  sync.WaitGroup
 
@@ -59,7 +62,7 @@ func (f *legacyFleet) newProcess(i, app int) *legacyProcess {
 	ip := net.IPv4(127, byte(1+f.kind), byte(i/250), byte(i%250+1))
 	return &legacyProcess{
 		ip: ip, traffic: &f.traffic, idle: make(map[string][]*jdkConn),
-		fleet: f, app: app, configHost: f.hosts[i%len(f.hosts)],
+		fleet: f, app: app, account: i / processesPerAccount, configHost: f.hosts[i%len(f.hosts)],
 	}
 }
 
@@ -70,8 +73,13 @@ func (f *legacyFleet) fail(ctx context.Context, format string, args ...any) {
 	}
 }
 
-// seed publishes the fleet's configs, and waits for the deferred work.
+// seed creates the fleet's accounts and configs, and waits for the deferred work.
 func (f *legacyFleet) seed(ctx context.Context) error {
+	if f.servers.token != "" {
+		if err := f.createAccounts(ctx); err != nil {
+			return fmt.Errorf("create the accounts: %w", err)
+		}
+	}
 	f.operator = f.newProcess(f.size, 0)
 	if err := f.operator.logIn(ctx); err != nil {
 		return err

@@ -38,7 +38,7 @@ type legacyProcess struct {
 	jdkClient
 
 	fleet                    *legacyFleet
-	app                      int
+	app, account             int
 	configHost               string // config requests stay on one node, unlike naming requests
 	namingToken, configToken string // "&accessToken=...", or empty
 	lastSeen                 atomic.Pointer[legacyChange]
@@ -100,7 +100,11 @@ func (p *legacyProcess) logIn(ctx context.Context) error {
 	if p.fleet.servers.token == "" {
 		return nil
 	}
-	r := jdkRequest{p.fleet.hosts[0], http.MethodPost, "/auth/users/login?username=" + benchUser, formHeader + jdkHeaders, "password=" + benchPassword + "&"}
+	login := p.fleet.logins[p.account]
+	r := jdkRequest{
+		p.fleet.hosts[0], http.MethodPost, "/auth/users/login?username=" + login.Get("username"), formHeader + jdkHeaders,
+		"password=" + url.QueryEscape(login.Get("password")) + "&",
+	}
 	for _, token := range []*string{&p.namingToken, &p.configToken} {
 		var response struct{ AccessToken string }
 		if err := retry(ctx, func() error {

@@ -51,7 +51,7 @@ func (b *bench) measureGroup(ctx context.Context, group []*operation, nacos *dep
 		}
 		for _, op := range group {
 			progress("ops: %s", op.title)
-			c, err := b.measureOperation(ctx, l, op, true)
+			c, err := b.measureOperation(ctx, l, op, true, (*comparison).measurePaced)
 			if err != nil {
 				return err
 			}
@@ -79,12 +79,13 @@ func (b *bench) reportOperations(all []*comparison) error {
 		_, name, _ := strings.Cut(c.title, " ")
 		b.chart.add(section, strings.ToUpper(name[:1])+name[1:], &c.resultRow, serverCPU)
 	}
-	b.table("at saturation", "Pharos, requests/s", "r-nacos, requests/s", "Nacos, requests/s",
-		"Pharos, RSS (private), MB", "r-nacos, MB", "Nacos, MB")
+	b.reportPaced(all)
+	b.table("at saturation", "Pharos, requests/s", "r-nacos, requests/s", "Nacos, requests/s", "release, requests/s",
+		"Pharos, RSS (private), MB", "r-nacos, MB", "Nacos, MB", "release, MB")
 	var highest resultRow
 	for _, c := range all {
-		b.row(c.title, c.median(kindPharos, perSecond), c.median(kindRnacos, perSecond), c.nacosCell(perSecond),
-			c.memory(kindPharos), c.memory(kindRnacos), c.memory(kindNacos))
+		b.row(c.title, c.median(kindPharos, perSecond), c.median(kindRnacos, perSecond), c.nacosCell(perSecond), c.median(kindRelease, perSecond),
+			c.memory(kindPharos), c.memory(kindRnacos), c.memory(kindNacos), c.memory(kindRelease))
 		for p := range numKinds {
 			if x := c.median(p, residentMB); x > quantile(highest.results[p][residentMB], 1) {
 				highest.results[p][residentMB] = []float64{x}
@@ -92,10 +93,10 @@ func (b *bench) reportOperations(all []*comparison) error {
 		}
 	}
 	b.chart.add(sectionFootprint, "Highest memory under load, MB", &highest, residentMB)
-	b.table("p99 latency at a fixed rate, ms", "requests/s", "Pharos", "r-nacos", "sync floor")
+	b.table("p99 latency at a fixed rate, ms", "requests/s", "Pharos", "r-nacos", "release", "sync floor")
 	for _, c := range all {
 		if c.rate > 0 {
-			b.row(c.title, c.rate, c.p99Verdict(c.op), c.median(kindRnacos, latency), c.median(kindPharos, syncFloor))
+			b.row(c.title, c.rate, c.p99Verdict(c.op), c.median(kindRnacos, latency), c.median(kindRelease, latency), c.median(kindPharos, syncFloor))
 		}
 	}
 	return errors.Join(b.explainNacos(rows)...)
@@ -143,7 +144,7 @@ func (b *bench) measureOperations(ctx context.Context, l deploymentSet, ops []*o
 	return nil
 }
 
-func (b *bench) measureOperation(ctx context.Context, l deploymentSet, op *operation, withLatency bool) (*comparison, error) {
+func (b *bench) measureOperation(ctx context.Context, l deploymentSet, op *operation, withLatency bool, more ...func(*comparison, context.Context) error) (*comparison, error) {
 	c := b.newComparison(op)
 	err := c.prepare(ctx, l)
 	if err == nil {
@@ -151,6 +152,9 @@ func (b *bench) measureOperation(ctx context.Context, l deploymentSet, op *opera
 	}
 	if err == nil && withLatency && (!b.short || !op.durable) {
 		err = c.measureLatency(ctx, c.latencyKinds())
+	}
+	for i := 0; i < len(more) && err == nil; i++ {
+		err = more[i](c, ctx)
 	}
 	if err == nil {
 		err = c.profileRound(ctx, func(t *workload) error { return t.saturate(ctx, c.length, new(samples)) })
@@ -221,14 +225,9 @@ func (c *comparison) saturate(ctx context.Context) error {
 	return c.runRounds(ctx, c.rounds, c.kinds, func(t *workload, f *samples) error { return t.saturate(ctx, c.length, f) })
 }
 
-// latencyKinds returns Pharos and r-nacos, or else the last release. For a database comparison, it
-// returns all deployments.
+// latencyKinds returns the deployments other than the baseline and Nacos.
 func (c *comparison) latencyKinds() []serverKind {
-	if c.workloads[kindPostgres] != nil {
-		return c.kinds
-	}
-	kinds := slices.DeleteFunc(slices.Clone(c.kinds), func(p serverKind) bool { return p == kindBaseline || p == kindNacos })
-	return kinds[:min(2, len(kinds))]
+	return slices.DeleteFunc(slices.Clone(c.kinds), func(p serverKind) bool { return p == kindBaseline || p == kindNacos })
 }
 
 // measureLatency measures the p99 latency of some deployments at half the throughput of the slowest.

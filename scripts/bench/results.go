@@ -17,6 +17,8 @@ const (
 	latency   // milliseconds
 	syncFloor // p99 milliseconds of a bare loop, directly after the latency of Pharos
 	startupMS
+	pacedCPU     // µs per request of a mostly idle server
+	pacedWakeups // per request
 	numMetrics
 )
 
@@ -59,6 +61,7 @@ func (t *results) cpuRatio(other serverKind) float64 {
 const (
 	grpcGoal           = 0.7  // each gRPC operation, relative to r-nacos
 	httpGoal           = 1.25 // each HTTP operation except publish, relative to the baseline
+	pacedGoal          = 0.6  // a paced HTTP request, relative to r-nacos
 	clusterPublishGoal = 0.9  // a publish on three nodes, relative to r-nacos
 )
 

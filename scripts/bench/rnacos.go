@@ -51,7 +51,7 @@ func (b *bench) startRnacos(ctx context.Context, c *deployment, n int, withAuth 
 		}
 		if withAuth {
 			settings = append(settings, "RNACOS_ENABLE_OPEN_API_AUTH=true", "RNACOS_CONSOLE_ENABLE_CAPTCHA=false", "RNACOS_INIT_ADMIN_PASSWORD="+benchPassword,
-				"RNACOS_API_LOGIN_ONE_MINUTE_LIMIT=1000000") // a whole fleet logs in as one user
+				"RNACOS_API_LOGIN_ONE_MINUTE_LIMIT=1000000") // processes share an account
 		}
 		t, err := b.rnacosNode(ctx, settings)
 		if err != nil {
@@ -130,9 +130,14 @@ func createRnacosUser(ctx context.Context, t *target) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	developer := url.Values{"username": {benchUser}, "password": {benchPassword}, "roles": {"1"}}
-	if err := postForm(ctx, rnacosConsole(t)+"/user/add", developer, map[string]string{"Token": session}, nil); err != nil {
+	if _, err := createRnacosAccount(ctx, t, session, benchUser); err != nil {
 		return "", err
 	}
 	return logIn(ctx, t, benchUser)
+}
+
+// createRnacosAccount creates a developer account, and returns its login form.
+func createRnacosAccount(ctx context.Context, t *target, session, name string) (url.Values, error) {
+	developer := url.Values{"username": {name}, "password": {benchPassword}, "roles": {"1"}}
+	return developer, postForm(ctx, rnacosConsole(t)+"/user/add", developer, map[string]string{"Token": session}, nil)
 }
