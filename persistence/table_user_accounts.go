@@ -157,8 +157,8 @@ type AccountKeys struct {
 	OnlyIfUsersDiffer bool // select the other rows only if a row of Users has changed
 }
 
-// LookUpAccounts serves the changes to the selected rows of an external database. It calls onChange as soon as it
-// finds a change. If needsSync is true, only [DB.SyncAccounts] can apply the changes.
+// LookUpAccounts serves the changes to the selected rows of an external database. If there are any, it calls
+// onChange one round trip before it returns. If needsSync is true, only [DB.SyncAccounts] can apply the changes.
 func (d *DB) LookUpAccounts(ctx context.Context, k AccountKeys, onChange func()) (needsSync bool, _ error) {
 	t := d.tracker()
 	if t == nil || !t.servesAccounts.Load() {
@@ -168,26 +168,26 @@ func (d *DB) LookUpAccounts(ctx context.Context, k AccountKeys, onChange func())
 	if err != nil {
 		return false, err
 	}
-	var l accountLookup
 	err = d.ReadOnPrimary(ctx, func(ctx context.Context) error {
-		l = accountLookup{tracker: t, q: q, start: t.BeginRead(), onChange: onChange}
-		l.run(ctx, &k)
-		return l.err
+		l := accountLookup{tracker: t, q: q, start: t.BeginRead()}
+		if l.run(ctx, &k); l.err != nil {
+			return l.err
+		}
+		var changed []string
+		if changed, needsSync = t.ApplyLookups(l.differing, l.start); len(changed) > 0 {
+			d.feed.emitTables(changed, Reloaded, nil)
+			onChange()
+		}
+		return nil
 	})
-	if err != nil || len(l.differing) == 0 {
-		return false, err
-	}
-	changed, needsSync := t.ApplyLookups(l.differing, l.start)
-	d.feed.emitTables(changed, Reloaded, nil)
-	return needsSync, nil
+	return needsSync, err
 }
 
 // accountLookup compares rows with the served rows, until it fails.
 type accountLookup struct {
-	tracker  *tracker
-	q        querier
-	start    reconcile.ReadStart // precedes the first query, whose snapshot the later ones share
-	onChange func()
+	tracker *tracker
+	q       querier
+	start   reconcile.ReadStart // precedes the first query, whose snapshot the later ones share
 
 	differing []reconcile.Lookup
 	err       error
@@ -221,7 +221,6 @@ func (l *accountLookup) compare(ctx context.Context, table string, values []stri
 	found := reconcile.Lookup{Table: table, Values: values, Rows: rows}
 	if len(values) > 0 && l.err == nil && l.tracker.DiffersFrom(found, l.start) {
 		l.differing = append(l.differing, found)
-		l.onChange()
 	}
 	return rows
 }

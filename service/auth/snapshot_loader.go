@@ -70,20 +70,19 @@ func (l *tableLoader) reload(ctx context.Context) error {
 	return l.rebuild(ctx, true)
 }
 
-// lookUp installs the changes to the given rows of an external database. It calls onChange as soon as it finds one.
+// lookUp installs the changes to the given rows of an external database. It calls onChange once a change is
+// served, which can be one round trip before it returns.
 func (l *tableLoader) lookUp(ctx context.Context, keys persistence.AccountKeys, onChange func()) error {
-	hasChanged := false
 	needsSync, err := l.store.LookUpAccounts(ctx, keys, func() {
-		hasChanged = true
+		l.syncRequested.Notify() // other accounts may have changed too
 		onChange()
 	})
 	switch {
 	case err != nil:
 		return err
 	case needsSync:
+		defer onChange()
 		return l.reload(ctx)
-	case hasChanged: // other accounts may have changed with this one
-		l.syncRequested.Notify()
 	}
 	return l.reloadIfStale(ctx)
 }

@@ -25,12 +25,13 @@ const (
 	maxRunningLookups = 2
 	// lookupTimeout limits a lookup, which continues after its caller has stopped waiting.
 	lookupTimeout = 20 * time.Second
-	// slowLookupWait replaces catchUpTimeout if the previous lookup of the account took longer and found no change.
+	// lookupWait limits the wait for a lookup, which takes five round trips. The shortest SDK timeout is 3 seconds.
+	lookupWait = 2500 * time.Millisecond
+	// slowLookupWait replaces lookupWait if the previous lookup of the account found no change, and took longer
+	// than catchUpTimeout.
 	slowLookupWait = 50 * time.Millisecond
 	// maxSlowLookups limits the accounts for which a lookupQueue remembers that.
 	maxSlowLookups = 1024
-	// changedLookupWait replaces both once a lookup has found a change. The shortest SDK timeout is 3 seconds.
-	changedLookupWait = 2500 * time.Millisecond
 )
 
 // Rejected describes a caller whose credentials or permissions were not accepted.
@@ -115,10 +116,12 @@ func (s *Service) lookUpRejected(ctx context.Context, key lookupKey, address str
 		keys := d.keysOf(key.user)
 		keys.OnlyIfUsersDiffer = key.forLogin
 		go queue.run(ctx, key, l, func(ctx context.Context) error {
-			return s.tables.lookUp(ctx, keys, func() { l.foundChange.Store(true) })
+			return s.tables.lookUp(ctx, keys, l.noteChange)
 		})
 	}
-	l.await(ctx)
+	if l.await(ctx) {
+		_ = s.tables.reloadIfStale(ctx) // followChanges reports a failure
+	}
 }
 
 type lookupKey struct {
@@ -133,7 +136,14 @@ type lookup struct {
 	done    chan struct{}
 	isDone  atomic.Bool
 
-	foundChange atomic.Bool // the account has changed, and its other rows are being read
+	changed    chan struct{} // closed once the node serves a change that the lookup has found
+	hasChanged atomic.Bool
+}
+
+func (l *lookup) noteChange() {
+	if !l.hasChanged.Swap(true) {
+		close(l.changed)
+	}
 }
 
 // lookupQueue limits the lookups that rejected callers cause. Its zero value is ready to use.
@@ -164,7 +174,7 @@ func (q *lookupQueue) join(key lookupKey, address string) (_ *lookup, isNew bool
 	if len(q.recent) >= maxRecentLookups || sameClient >= maxLookupsPerAddress {
 		return nil, false
 	}
-	q.recent[key] = &lookup{address: address, started: now, isSlow: q.slow[key], done: make(chan struct{})}
+	q.recent[key] = &lookup{address: address, started: now, isSlow: q.slow[key], done: make(chan struct{}), changed: make(chan struct{})}
 	return q.recent[key], true
 }
 
@@ -177,7 +187,7 @@ func (q *lookupQueue) run(ctx context.Context, key lookupKey, l *lookup, fn func
 		<-q.running
 	case <-ctx.Done():
 	}
-	q.setSlow(key, !l.foundChange.Load() && time.Since(l.started) > catchUpTimeout)
+	q.setSlow(key, !l.hasChanged.Load() && time.Since(l.started) > catchUpTimeout)
 	l.isDone.Store(true)
 	close(l.done)
 }
@@ -195,23 +205,18 @@ func (q *lookupQueue) setSlow(key lookupKey, isSlow bool) {
 	q.slow[key] = true
 }
 
-// await stops waiting when l is older than catchUpTimeout, so a stalled lookup delays only its first callers.
-func (l *lookup) await(ctx context.Context) {
-	limit := catchUpTimeout
+// await reports whether l has found a change. It stops waiting when l is older than lookupWait, so a stalled
+// lookup delays only its first callers.
+func (l *lookup) await(ctx context.Context) bool {
+	limit := lookupWait
 	if l.isSlow {
 		limit = slowLookupWait
 	}
-	l.awaitAge(ctx, limit)
-	if l.foundChange.Load() {
-		l.awaitAge(ctx, changedLookupWait)
-	}
-}
-
-// awaitAge waits until l is done or has the given age.
-func (l *lookup) awaitAge(ctx context.Context, limit time.Duration) {
 	select {
 	case <-l.done:
+	case <-l.changed:
 	case <-ctx.Done():
 	case <-time.After(limit - time.Since(l.started)):
 	}
+	return l.hasChanged.Load()
 }
