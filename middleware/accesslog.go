@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/config/mask"
 )
@@ -53,13 +54,11 @@ func NewAccessLog(out io.Writer, m *mask.Masker) *AccessLog {
 // Run flushes the buffer at least once per second until ctx is canceled. Call Flush afterward to
 // write the remaining lines.
 func (a *AccessLog) Run(ctx context.Context) error {
-	tick := time.NewTicker(accessLogFlushInterval)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-sleep.Tick(accessLogFlushInterval):
 		case <-a.flushNow:
 		}
 		a.Flush()

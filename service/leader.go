@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // LeaderLoop runs a periodic task on the cluster's leader only. The task must tolerate a brief
@@ -46,7 +48,7 @@ func (l LeaderLoop) awaitLeadership(ctx context.Context, want bool) bool {
 			changed = l.Elected()
 		}
 		if l.Elected == nil || changed != nil { // also poll, because Raft may announce a change just before it takes effect
-			poll = time.After(time.Until(time.Now().Truncate(time.Second).Add(time.Second))) // all loops share one wakeup
+			poll = sleep.Tick(time.Second)
 		}
 		if l.Leads() == want {
 			return true

@@ -18,6 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/console/live"
@@ -144,6 +145,7 @@ func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.
 		Self:        peer.Ident{ID: p.id, Member: addr},
 		Listen:      net.JoinHostPort(s.Bind, strconv.Itoa(s.PeerPort())),
 		Credentials: credentials, Transport: p.env.network, Logger: p.env.log, Tracer: peerTracer(p.env.observer.Tracer),
+		Wrap: conn.Direct,
 	})
 	if err != nil {
 		return err

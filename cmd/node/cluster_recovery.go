@@ -128,7 +128,7 @@ func (r *clusterRecovery) logWait(ctx context.Context, err error) {
 // heartbeat marks the recovery copy as in use while the cluster has no leader to do so, but may still
 // elect one.
 func (r *clusterRecovery) heartbeat(ctx context.Context) error {
-	for sleep.For(ctx, recoveryInterval) {
+	for sleep.UntilTick(ctx, recoveryInterval) {
 		if r.cluster.raft.HasLeader() || r.lost.Load() {
 			continue
 		}
@@ -145,7 +145,7 @@ func (r *clusterRecovery) run(ctx context.Context) error {
 	var last raftlog.Diagnosis
 	var checked time.Time // when the steps after the diagnosis last ran
 	// count is the number of consecutive diagnoses that were equal to last.
-	for count := 0; sleep.For(ctx, recoveryInterval); {
+	for count := 0; r.awaitDiagnosis(ctx); {
 		d := r.cluster.raft.Diagnose(ctx)
 		count++
 		if d != last {
@@ -174,6 +174,15 @@ func (r *clusterRecovery) run(ctx context.Context) error {
 	}
 	r.flush(context.WithoutCancel(ctx))
 	return nil
+}
+
+// awaitDiagnosis waits until the next diagnosis is due, and reports whether ctx is still active. Without a
+// leader, the diagnoses confirm each other, so they must be a full interval apart.
+func (r *clusterRecovery) awaitDiagnosis(ctx context.Context) bool {
+	if r.cluster.raft.HasLeader() {
+		return sleep.UntilTick(ctx, recoveryInterval)
+	}
+	return sleep.For(ctx, recoveryInterval)
 }
 
 // assignClusterID makes the leader give an ID to a cluster that an earlier release created.

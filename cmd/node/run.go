@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/node/internal/httpstop"
 	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // Run serves until ctx is canceled, and then waits for in-flight requests. If a background loop
@@ -120,7 +121,7 @@ func (n *Node) startCluster(ctx context.Context, g *errgroup.Group, stack *loopS
 				return err
 			case <-ctx.Done():
 				return nil
-			case <-time.After(time.Second):
+			case <-sleep.Tick(time.Second):
 				n.cluster.updateMemberState()
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // Names of the peer RPCs.
@@ -106,8 +107,6 @@ func (m *Membership) Doubt() { m.triggerPings() }
 func (m *Membership) runPingLoop(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	tick := time.NewTicker(m.opt.PingEvery)
-	defer tick.Stop()
 	count := map[string]int{} // number of pings, by member address
 	for {
 		m.mu.Lock()
@@ -132,7 +131,7 @@ func (m *Membership) runPingLoop(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-sleep.Tick(m.opt.PingEvery):
 		case <-m.pingNow:
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // epoch is the start of the process, at a whole millisecond.
@@ -80,8 +82,6 @@ func WithStalls(ctx context.Context, wait func()) context.Context {
 
 // Run watches for pauses until ctx is canceled.
 func (c *Clock) Run(ctx context.Context) error {
-	ticker := time.NewTicker(tickMillis * time.Millisecond)
-	defer ticker.Stop()
 	for {
 		if wait, ok := ctx.Value(stallKey{}).(func()); ok {
 			wait()
@@ -91,7 +91,7 @@ func (c *Clock) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			c.lastTick.Store(0)
 			return nil
-		case <-ticker.C:
+		case <-sleep.Tick(tickMillis * time.Millisecond):
 		}
 	}
 }

@@ -90,6 +90,9 @@ type Options struct {
 	Logger      *slog.Logger
 	MaxFrame    int    // in bytes; 0 means DefaultMaxFrame
 	Tracer      Tracer // nil disables tracing
+
+	// Wrap, if not nil, replaces each connection from Transport, for example with one that needs cheaper system calls.
+	Wrap func(net.Conn) net.Conn
 }
 
 // Handler serves one kind of call, and may retain body. If it fails, the caller receives an error
@@ -133,6 +136,9 @@ func New(o Options) (*Node, error) {
 	}
 	if o.Transport == nil {
 		o.Transport = TCP{}
+	}
+	if o.Wrap == nil {
+		o.Wrap = func(c net.Conn) net.Conn { return c }
 	}
 	if o.MaxFrame == 0 {
 		o.MaxFrame = DefaultMaxFrame

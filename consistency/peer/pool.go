@@ -191,6 +191,7 @@ func (n *Node) connect(ctx context.Context, addr, relayAddr, purpose string, cre
 		if nc, err = n.opt.Transport.Dial(ctx, addr); err != nil {
 			return nil, wrap(ErrUnreachable, err)
 		}
+		nc = n.opt.Wrap(nc)
 	} else if nc, err = n.openTunnel(ctx, addr, relayAddr); err != nil {
 		// Do not wrap the cause: a connection refused by the relay must not look like one refused
 		// by addr.

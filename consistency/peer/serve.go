@@ -49,6 +49,7 @@ func (n *Node) acceptLoop(l net.Listener) error {
 			_ = nc.Close()
 			continue
 		}
+		nc = n.opt.Wrap(nc)
 		if !n.track(nc) || !n.spawn(func() { n.serveConn(nc) }) {
 			<-n.handshakeSlots
 			n.untrack(nc)

@@ -37,13 +37,11 @@ func (n *Node) updateConfig(change func(*raft.ReloadableConfig)) error {
 // runCompaction triggers snapshots by the log's size in bytes. The Raft library triggers them only
 // by entry count.
 func (n *Node) runCompaction(ctx context.Context) {
-	tick := time.NewTicker(compactInterval)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-sleep.Tick(compactInterval):
 		}
 		if err := n.compactOnce(); err != nil && ctx.Err() == nil {
 			n.opt.Logger.Warn("failed to compact Raft log; will retry", "error", err)

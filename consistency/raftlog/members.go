@@ -10,6 +10,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 const (
@@ -24,8 +25,6 @@ const (
 // and removes members that have left or were replaced. Any other unreachable member stays, and an
 // unreachable voter still counts toward the quorum size.
 func (n *Node) reconcile(ctx context.Context) {
-	tick := time.NewTicker(reconcileInterval)
-	defer tick.Stop()
 	for {
 		changed := n.opt.Members.View().Changed()
 		if n.raft.State() == raft.Leader {
@@ -36,7 +35,7 @@ func (n *Node) reconcile(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-sleep.Tick(reconcileInterval):
 		case <-changed:
 		}
 	}

@@ -51,7 +51,7 @@ func (n *Node) handleDisk(context.Context, struct{}) (bool, error) {
 
 // watchDisk maintains n.stalled, and hands over leadership during a stall.
 func (n *Node) watchDisk(ctx context.Context) {
-	for ; ctx.Err() == nil; sleep.For(ctx, stall.Interval) {
+	for ; ctx.Err() == nil; sleep.UntilTick(ctx, stall.Interval) {
 		err := n.opt.Disk.Err()
 		if err == nil {
 			if n.stalled.Load() == nil || n.isCurrent(ctx) {

@@ -10,6 +10,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 const (
@@ -181,8 +183,6 @@ func (m *Monitor) Run(ctx context.Context, log *slog.Logger) {
 	m.delay, _ = ctx.Value(delayKey{}).(func(string))
 	m.startProbe()
 	m.mu.Unlock()
-	tick := time.NewTicker(Interval)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
@@ -191,7 +191,7 @@ func (m *Monitor) Run(ctx context.Context, log *slog.Logger) {
 			m.mu.Unlock()
 			waitFor(p.done, flushTimeout)
 			return
-		case <-tick.C:
+		case <-sleep.Tick(Interval):
 		}
 		wasStalled := m.Err() != nil
 		m.tick()

@@ -9,14 +9,13 @@ import (
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/controller/rpc/internal/wire"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
 // monitor checks all connections periodically until ctx is canceled or the server fails.
 func (s *Server) monitor(ctx context.Context, failed <-chan error) error {
-	tick := time.NewTicker(monitorInterval)
-	defer tick.Stop()
 	var idle []time.Duration
 	for {
 		select {
@@ -24,7 +23,7 @@ func (s *Server) monitor(ctx context.Context, failed <-chan error) error {
 			return nil
 		case err := <-failed:
 			return err
-		case now := <-tick.C:
+		case now := <-sleep.Tick(monitorInterval):
 			idle = idle[:0]
 			for _, c := range s.snapshot() {
 				s.checkConn(c, now)

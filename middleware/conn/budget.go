@@ -111,7 +111,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		}
 		if l.budget.acquire(l) {
 			x := &countedConn{socket: c, listener: l}
-			x.init(direct(c))
+			x.init(Direct(c))
 			return x, nil
 		}
 		// The message fits in the socket buffer, so writing it does not stall the accept loop.

@@ -4,5 +4,5 @@ package conn
 
 import "net"
 
-// direct returns c unchanged on systems other than Unix.
-func direct(c net.Conn) net.Conn { return c }
+// Direct returns c unchanged on systems other than Unix.
+func Direct(c net.Conn) net.Conn { return c }

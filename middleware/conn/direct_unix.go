@@ -27,8 +27,8 @@ type socketCall struct {
 	err  error
 }
 
-// direct wraps c if it is a TCP connection.
-func direct(c net.Conn) net.Conn {
+// Direct makes a TCP connection use ReadSocket and WriteSocket. It returns other connections unchanged.
+func Direct(c net.Conn) net.Conn {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {
 		return c

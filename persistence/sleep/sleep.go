@@ -15,3 +15,23 @@ func For(ctx context.Context, d time.Duration) bool {
 	}
 	return ctx.Err() == nil
 }
+
+// Tick returns a channel that receives once, when the clock next reaches a multiple of interval.
+// Frequent background loops call it in each iteration instead of using a ticker, so that they share
+// wakeups: on an idle server, waking up costs more than their work does.
+//
+// A tick that is almost due is skipped, so that a timer that fires slightly early does not tick twice.
+func Tick(interval time.Duration) <-chan time.Time {
+	now := time.Now()
+	next := now.Add(interval / 100).Truncate(interval).Add(interval)
+	return time.After(next.Sub(now))
+}
+
+// UntilTick is like [For], but waits for the next [Tick].
+func UntilTick(ctx context.Context, interval time.Duration) bool {
+	select {
+	case <-Tick(interval):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/lease"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
@@ -83,13 +84,11 @@ func (s *ephemeralService) run(ctx context.Context) {
 	}
 	s.servingSince = lease.Now()
 	s.checkStartup()
-	tick := time.NewTicker(sweepInterval)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-sleep.Tick(sweepInterval):
 			now := time.Now() // after a pause, the tick's own time is outdated
 			s.checkStartup()
 			s.sweep(now)

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // stallTimeout is how long a database may send or accept nothing during a statement, unless its URL
@@ -124,13 +126,11 @@ func (s rawSocket) SyscallConn() (syscall.RawConn, error) {
 
 // EnforceStallLimits closes stalled connections to all hosts until ctx is canceled.
 func (g *Group) EnforceStallLimits(ctx context.Context) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-sleep.Tick(time.Second):
 		}
 		for _, s := range g.hosts {
 			if all := &s.connector.sockets; all.stallTimeout > 0 {

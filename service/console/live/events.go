@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"sync"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // Topic identifies data that the console displays. The namespace, group and name are set only for
@@ -115,13 +117,11 @@ func (e *Events) Tick(at time.Time, values map[string]float64) {
 
 // Run publishes batches of changes until ctx is canceled.
 func (e *Events) Run(ctx context.Context) error {
-	tick := time.NewTicker(batchInterval)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case at := <-tick.C:
+		case at := <-sleep.Tick(batchInterval):
 			e.flush(at)
 		}
 	}

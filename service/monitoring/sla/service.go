@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/notes"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/internal/tables"
@@ -118,12 +119,10 @@ func (s *Service) Run(ctx context.Context) error {
 	}()
 	feed := naming.OpenFeed(s.o.Naming.Registry)
 	defer feed.Close()
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
-		case <-tick.C:
+		case <-sleep.Tick(time.Second):
 		}
 		if ctx.Err() != nil { // connections closed by shutdown are not an outage
 			return nil

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // A failed readiness probe does not move open connections. A node that cannot serve, or whose data
@@ -43,14 +45,12 @@ func (st *Status) healthRank() int {
 
 // watchHealth starts and stops evacuation as the node's health changes, until ctx is canceled.
 func (s *Service) watchHealth(ctx context.Context) {
-	tick := time.NewTicker(healthCheckInterval)
-	defer tick.Stop()
 	w := healthWatch{lastFit: time.Now()}
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-sleep.Tick(healthCheckInterval):
 		}
 		if reason := s.evacuationReason(ctx, &w); ctx.Err() == nil {
 			s.setEvacuating(reason)
