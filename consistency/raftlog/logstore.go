@@ -37,6 +37,7 @@ type lazyLogStore struct {
 	cachedBytes  int                  // data size of the cached commands
 	totalBytes   int                  // data size of all known commands
 	ioBytes      int                  // file I/O since the pages were last released
+	stored       chan struct{}        // see nextStore; nil without waiters
 }
 
 // entryInfo is the in-memory metadata of a command entry.
@@ -67,6 +68,10 @@ func (s *lazyLogStore) StoreLogs(logs []*raft.Log) (err error) {
 	defer s.accountIO(sizeOf(logs))
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.stored != nil {
+		close(s.stored)
+		s.stored = nil
+	}
 	for _, l := range logs {
 		if l.Type != raft.LogCommand {
 			continue
@@ -81,6 +86,16 @@ func (s *lazyLogStore) StoreLogs(logs []*raft.Log) (err error) {
 		s.trimCache(l.Index)
 	}
 	return nil
+}
+
+// nextStore returns a channel that is closed when the next entry has been stored.
+func (s *lazyLogStore) nextStore() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stored == nil {
+		s.stored = make(chan struct{})
+	}
+	return s.stored
 }
 
 // trimCache evicts the oldest cached entries below lastIndex until the cache fits maxCachedBytes.

@@ -36,3 +36,41 @@ func TestRedundantMessageReturnsImmediately(t *testing.T) {
 		}
 	})
 }
+
+// An idle pipeline waits instead of returning to the library's timer, but never holds back an entry or a
+// commit index.
+func TestIdlePipelineWaitsOnlyWithoutWork(t *testing.T) {
+	const never = time.Hour
+	for name, c := range map[string]struct {
+		lastIndex, committed uint64
+		storeAfter, want     time.Duration
+	}{
+		"idle":                  {7, 7, never, idleAppendInterval},
+		"entry during the wait": {7, 7, time.Millisecond, time.Millisecond},
+		"entry before the wait": {8, 7, never, 0},
+		"uncommitted entry":     {7, 6, never, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				logs := &lazyLogStore{LogStore: raft.NewInmemStore()}
+				store := func(index uint64) {
+					if err := logs.StoreLog(&raft.Log{Index: index, Term: 2, Type: raft.LogNoop}); err != nil {
+						t.Error(err)
+					}
+				}
+				store(c.lastIndex)
+				defer time.AfterFunc(c.storeAfter, func() { store(c.lastIndex + 1) }).Stop()
+				request := &raft.AppendEntriesRequest{Term: 2, PrevLogEntry: 7, LeaderCommitIndex: c.committed}
+				last := sentMessage{request: request, start: time.Now()}
+				p := &pipeline{n: &Node{logs: logs}, last: last, idleSince: time.Now().Add(-idleAppendInterval)}
+				// The node is not the leader, so it must send nothing after the tick either.
+				if got, err := p.AppendEntries(request, new(raft.AppendEntriesResponse)); err != nil || got != last {
+					t.Errorf("AppendEntries = %v, %v; want the last message", got, err)
+				}
+				if waited := time.Since(last.start); waited != c.want {
+					t.Errorf("AppendEntries waited for %v of fake time, want %v", waited, c.want)
+				}
+			})
+		})
+	}
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 const (
@@ -331,8 +332,11 @@ func (t transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAdd
 type pipeline struct {
 	raft.AppendPipeline
 
-	n    *Node
-	last raft.AppendFuture // the last message, if it had no entries; only the sending goroutine uses it
+	n *Node
+
+	// Only the sending goroutine uses the following fields.
+	last      raft.AppendFuture // the last message, if it had no entries
+	idleSince time.Time         // since when the library has only repeated last; zero if it has not
 }
 
 // AppendEntries implements raft.AppendPipeline. It splits a request that exceeds maxMessageBytes
@@ -341,8 +345,9 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	if p.n.hasResigned(args.Term) {
 		return nil, errResigned
 	}
-	if p.isRedundant(args) {
-		// Send nothing, but do not sleep either: a leadership transfer and a new commit index wait for this goroutine.
+	if !p.repeatsLast(args) {
+		p.idleSince = time.Time{}
+	} else if !p.awaitRepeat(args) {
 		return p.last, nil
 	}
 	message := *args
@@ -361,15 +366,43 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 	}
 }
 
-// isRedundant reports whether args only repeats a recent message. The library sends its commit index
+// repeatsLast reports whether args only repeats the last message. The library sends its commit index
 // after every CommitTimeout, in addition to the heartbeats. Raising CommitTimeout would reduce these messages
 // too, but would also delay retries and the followers that are catching up.
-func (p *pipeline) isRedundant(args *raft.AppendEntriesRequest) bool {
-	if len(args.Entries) > 0 || p.last == nil || time.Since(p.last.Start()) >= idleAppendInterval {
+func (p *pipeline) repeatsLast(args *raft.AppendEntriesRequest) bool {
+	if len(args.Entries) > 0 || p.last == nil {
 		return false
 	}
 	last := p.last.Request()
 	return args.PrevLogEntry == last.PrevLogEntry && args.LeaderCommitIndex == last.LeaderCommitIndex
+}
+
+// awaitRepeat reports whether to send a repeated message, which is due once per idleAppendInterval.
+//
+// It returns immediately while a leadership transfer or a new commit index may need this goroutine. Once
+// every entry has long been acknowledged and committed, only a new entry can, so awaitRepeat waits for a new
+// entry or the next tick. This spares an idle leader the wakeups of the library's CommitTimeout.
+func (p *pipeline) awaitRepeat(args *raft.AppendEntriesRequest) bool {
+	if p.idleSince.IsZero() {
+		p.idleSince = time.Now()
+	}
+	if time.Since(p.idleSince) < idleAppendInterval || args.LeaderCommitIndex < args.PrevLogEntry {
+		return time.Since(p.last.Start()) >= idleAppendInterval
+	}
+	n := p.n
+	stored, leaderChanged := n.logs.nextStore(), n.leaderChanged()
+	if index, err := n.logs.LastIndex(); err != nil || index > args.PrevLogEntry {
+		return time.Since(p.last.Start()) >= idleAppendInterval
+	}
+	select {
+	case <-stored:
+	case <-leaderChanged:
+	case <-n.stopped:
+	case <-sleep.Tick(idleAppendInterval):
+		// A message from a former leader would postpone the election.
+		return n.isLeader() && n.raft.CurrentTerm() == args.Term && !n.hasResigned(args.Term)
+	}
+	return false
 }
 
 func (p *pipeline) send(message raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
