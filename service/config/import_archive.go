@@ -2,6 +2,8 @@ package config
 
 import (
 	"archive/zip"
+	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -10,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/klauspost/compress/flate"
 
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
@@ -88,6 +92,7 @@ func (s *Service) openArchive(ctx context.Context, file Source) (*archive, error
 		return nil, archiveErrorf("not_zip", "the file is not a ZIP archive, or is truncated; repack other formats, such as tar.gz, as ZIP").wrapping(ErrNoConfigs)
 	}
 	directory.remaining = math.MaxInt64
+	z.RegisterDecompressor(zip.Deflate, newInflater())
 	a := &archive{maxChars: s.o.MaxContent, maxBytes: 4 * s.o.MaxContent}
 	memory, err := a.checkLimits(z.File)
 	if err != nil {
@@ -103,6 +108,19 @@ func (s *Service) openArchive(ctx context.Context, file Source) (*archive, error
 		return nil, err
 	}
 	return a, nil
+}
+
+// newInflater returns a decompressor that is faster than the standard one. It reuses its state, so only one
+// entry may be open at a time.
+func newInflater() zip.Decompressor {
+	input := bufio.NewReader(nil)
+	inflater := flate.NewReader(input)
+	resetter, _ := inflater.(flate.Resetter) // NewReader guarantees this
+	return func(r io.Reader) io.ReadCloser {
+		input.Reset(r)
+		_ = resetter.Reset(input, nil) // it returns no error
+		return inflater
+	}
 }
 
 // limitedReaderAt fails once the total number of bytes requested exceeds a limit.
@@ -350,8 +368,10 @@ func readEntry(f *zip.File, limit int64) (string, error) {
 	if err != nil {
 		return "", extractionError(f, err)
 	}
-	b, err := io.ReadAll(io.LimitReader(r, limit+1))
-	err = errors.Join(err, r.Close())
+	const maxPreallocated = 1 << 20 // the declared size may be wrong
+	buffer := bytes.NewBuffer(make([]byte, 0, min(f.UncompressedSize64, maxPreallocated)+bytes.MinRead))
+	_, err = buffer.ReadFrom(io.LimitReader(r, limit+1))
+	b, err := buffer.Bytes(), errors.Join(err, r.Close())
 	switch {
 	case int64(len(b)) > limit:
 		return "", fileErrorf("file_too_large", f.Name, "exceeds the limit of %d bytes", limit)
