@@ -85,6 +85,10 @@ func (d PutDocument) supersede(tx *txn, last int64) error {
 
 func (d PutDocument) evictIfFull(tx *txn) error {
 	var rows int64
+	// SQLite counts a whole table by its pages, which is much faster than visiting the rows of one kind.
+	if _, err := tx.queryRow("SELECT COUNT(*) FROM pharos_documents", nil, &rows); err != nil || rows < d.Rows {
+		return err
+	}
 	_, err := tx.queryRow("SELECT COUNT(*) FROM pharos_documents WHERE kind = ? AND state IN ('current', 'removed')", []any{d.Kind}, &rows)
 	if err != nil || rows < d.Rows {
 		return err
