@@ -26,6 +26,11 @@ type lastSetComparison struct {
 // history only if the current content lacks such a place. only is as for a SecretComparer.
 func (g *SecretGuard) compareWithLastSet(ctx context.Context, w *secretWrite, only [][2]int) (lastSetComparison, error) {
 	out := lastSetComparison{kept: w.next}
+	if w.current.Text == "" && w.gray == "" { // a config that never existed has no secret to lose
+		if nids, _, err := g.pastVersions(ctx, w); len(nids) == 0 {
+			return out, err
+		}
+	}
 	compareWith := func(version merge.Content) (more bool) {
 		if version == w.next { // the remaining secrets already have their last value
 			return false

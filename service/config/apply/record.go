@@ -51,7 +51,13 @@ func keyDigest(key string) string {
 	return string(sum[:digestSize])
 }
 
-func valueDigest(key, value string) string { return keyDigest(key) + keyDigest(key+"\x00"+value) }
+// valueDigest returns the keyDigest of a key, followed by a digest of the key and its value.
+func valueDigest(key, value string) string {
+	var buffer [256]byte // avoids an allocation for most values
+	b := append(append(append(buffer[:0], key...), 0), value...)
+	ofKey, ofValue := sha256.Sum256(b[:len(key)]), sha256.Sum256(b)
+	return string(append(ofKey[:digestSize], ofValue[:digestSize]...))
+}
 
 // digests returns the set of all keyDigest and valueDigest results that r holds.
 func (r *record) digests() map[string]bool {
@@ -63,22 +69,24 @@ func (r *record) digests() map[string]bool {
 }
 
 func (s *Service) newRecord(k config.Key, kind, content string) *record {
-	r, pairs := &record{MD5: config.Digest(content)}, map[string]bool{}
 	unlabeled := keypaths.Secrets{Spans: func(string) [][2]int { return nil }} // a record needs no labels
-	texts := []*keypaths.Content{keypaths.NewContent(kind, k.DataID, content)}
-	if masked := s.masker.HideIn(texts[0]).Shown; masked != content {
-		texts = append(texts, keypaths.NewContent(kind, k.DataID, masked))
+	format, text := keypaths.Format(kind, k.DataID), keypaths.NewContent(kind, k.DataID, content)
+	masked := s.masker.HideIn(text).Shown
+	values := unlabeled.ValuesOf(format, text)
+	pairs := append(make([]string, 0, len(values)+1), valueDigest(wholeText, content))
+	for key, v := range values {
+		pairs = append(pairs, valueDigest(key, v.Text))
 	}
-	for i, text := range texts {
-		pairs[valueDigest(wholeText, text.Text())] = true
-		values := unlabeled.ValuesOf(keypaths.Format(kind, k.DataID), text)
-		r.Keyed = r.Keyed || (i == 0 && values != nil)
-		for key, v := range values {
-			pairs[valueDigest(key, v.Text)] = true
+	if masked != content {
+		pairs = append(pairs, valueDigest(wholeText, masked))
+		for key, v := range unlabeled.ValuesOf(format, keypaths.NewContent(kind, k.DataID, masked)) {
+			if v.Text != values[key].Text {
+				pairs = append(pairs, valueDigest(key, v.Text))
+			}
 		}
 	}
-	r.Values = []byte(strings.Join(slices.Sorted(maps.Keys(pairs)), ""))
-	return r
+	slices.Sort(pairs)
+	return &record{MD5: config.Digest(content), Keyed: values != nil, Values: []byte(strings.Join(slices.Compact(pairs), ""))}
 }
 
 func recordKey(k config.Key) records.Key {

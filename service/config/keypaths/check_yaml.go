@@ -37,6 +37,9 @@ func checkNode(n *yaml.Node, anchors map[*yaml.Node]bool) *Fault {
 	if n.Kind == yaml.AliasNode && !anchors[n.Alias] {
 		return &Fault{n.Line, "invalid YAML: the anchor of this alias is in another document; repeat its value after the ---"}
 	}
+	if len(n.Content) == 0 {
+		return nil
+	}
 	seen := map[mappingKey]*yaml.Node{}
 	for i, c := range n.Content {
 		if n.Kind == yaml.MappingNode && i%2 == 0 && c.Kind == yaml.ScalarNode {

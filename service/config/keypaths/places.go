@@ -74,21 +74,25 @@ func (p *part) content() string {
 	return p.digest
 }
 
-var (
-	nameField    = regexp.MustCompile(`^\W*(?:id|name|key|resource)$`)
-	accountField = regexp.MustCompile(`(?:host|hostname|server|addr|address|endpoint|port|url|uri|dsn|database|user|username|account|clientid|appid)$`)
-)
+var nameField = regexp.MustCompile(`^\W*(?:id|name|key|resource)$`)
+
+// isAccountField is NamesAccount for a relaxed path.
+func isAccountField(path string) bool {
+	return slices.ContainsFunc([]string{
+		"host", "hostname", "server", "addr", "address", "endpoint", "port", "url", "uri", "dsn", "database", "user", "username", "account", "clientid", "appid",
+	}, func(ending string) bool { return strings.HasSuffix(path, ending) })
+}
 
 // NamesAccount reports whether a key holds the address or the user that a password belongs to.
-func NamesAccount(key string) bool { return accountField.MatchString(relaxedPath(key)) }
+func NamesAccount(key string) bool { return isAccountField(relaxedPath(key)) }
 
 // name returns the identity of an item whose other fields may have changed: its name or ID, or else
 // its address and user. It returns "" if the item has no such field.
 func (p *part) name() string {
-	for _, field := range []*regexp.Regexp{nameField, accountField} {
+	for _, isField := range []func(string) bool{nameField.MatchString, isAccountField} {
 		var all []string
 		for _, m := range p.members {
-			if field.MatchString(relaxedPath(m.key)) {
+			if isField(relaxedPath(m.key)) {
 				all = append(all, m.content())
 			}
 		}
@@ -217,7 +221,9 @@ func documentName(leaves []leaf) string {
 	var name string
 	for i := range leaves {
 		l := &leaves[i]
-		l.path = documentNumber.ReplaceAllString(l.path, "")
+		if strings.HasPrefix(l.path, "#") {
+			l.path = documentNumber.ReplaceAllString(l.path, "")
+		}
 		if l.path == "metadata.name" {
 			name = l.node.value
 		}

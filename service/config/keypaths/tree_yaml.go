@@ -1,6 +1,7 @@
 package keypaths
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -13,7 +14,8 @@ import (
 type yamlReader struct {
 	*tree
 
-	at, line, column int // the cursor; it only moves forward
+	at, line, column int  // the cursor; it only moves forward
+	hasOnlyLineFeeds bool // the text has no other line breaks
 	aliased          map[*yaml.Node]bool
 	anchors          map[*yaml.Node]*Node
 }
@@ -21,6 +23,7 @@ type yamlReader struct {
 // readYAML adds the nodes of the text's documents. begin is the offset after any byte order mark.
 func (t *tree) readYAML(documents []*yaml.Node, begin int) bool {
 	r := &yamlReader{tree: t, at: begin, line: 1, column: 1, aliased: map[*yaml.Node]bool{}, anchors: map[*yaml.Node]*Node{}}
+	r.hasOnlyLineFeeds = !slices.ContainsFunc([]string{"\r", "\u0085", "\u2028", "\u2029"}, func(s string) bool { return strings.Contains(t.text, s) })
 	t.nodes = make([]*Node, 0, min(strings.Count(t.text, "\n")+1, MaxKeys))
 	for i, y := range documents {
 		root := &Node{}
@@ -49,6 +52,13 @@ func (r *yamlReader) collectAliases(y *yaml.Node) {
 
 // seek advances the cursor to y and returns its byte offset.
 func (r *yamlReader) seek(y *yaml.Node) int {
+	for r.hasOnlyLineFeeds && r.line < y.Line {
+		end := strings.IndexByte(r.text[r.at:], '\n')
+		if end < 0 {
+			break
+		}
+		r.at, r.line, r.column = r.at+end+1, r.line+1, 1
+	}
 	for r.at < len(r.text) && (r.line < y.Line || (r.line == y.Line && r.column < y.Column)) {
 		if c := r.text[r.at]; ' ' <= c && c < utf8.RuneSelf {
 			r.at, r.column = r.at+1, r.column+1

@@ -92,6 +92,10 @@ func (w *walker) walk(at leaf, depth int) bool {
 }
 
 func (w *walker) child(parent leaf, n *Node, index int) leaf {
+	isAsWritten := n.parent == parent.node && parent.path == parent.node.path && parent.label == parent.path
+	if isAsWritten && !w.overlapsSecret(n.start, n.start+len(n.name)) { // the tree already has the path
+		return leaf{node: n, path: n.path, label: n.path, secret: parent.secret}
+	}
 	if n.parent != nil && n.parent.style == styleList {
 		suffix := "[" + strconv.Itoa(index) + "]"
 		return leaf{node: n, path: parent.path + suffix, label: parent.label + suffix, secret: parent.secret}
@@ -121,6 +125,10 @@ func (w *walker) entries(n *Node, depth int) ([]*Node, bool) {
 	} else if n.style == styleAlias {
 		return w.entries(n.anchor, depth+1)
 	}
+	if n.style == styleObject && hasFewDistinctKeys(n.members) {
+		w.visits += len(n.members)
+		return n.members, true
+	}
 	var merged, own []*Node
 	for _, m := range slices.Backward(n.members) {
 		if n.style == styleObject && (m.name != "<<" || w.keepAliases) {
@@ -142,13 +150,24 @@ func (w *walker) entries(n *Node, depth int) ([]*Node, bool) {
 	return slices.DeleteFunc(all, func(m *Node) bool { return last[m.key] != m }), true
 }
 
+// hasFewDistinctKeys reports whether an object is small, and has neither a duplicate key nor a merge key.
+func hasFewDistinctKeys(members []*Node) bool {
+	const few = 16
+	for i, m := range members {
+		if len(members) > few || m.name == "<<" || slices.ContainsFunc(members[:i], func(other *Node) bool { return other.key == m.key }) {
+			return false
+		}
+	}
+	return true
+}
+
 // documents returns the leaves of each document, in source order. The result can include empty documents. It
 // returns false if t is nil, is XML or exceeds a limit.
 func (t *tree) documents(o readOptions) (all [][]leaf, ok bool) {
 	if t == nil || t.format == "xml" {
 		return nil, false
 	}
-	w := walker{readOptions: o}
+	w := walker{readOptions: o, leaves: make([]leaf, 0, min(len(t.nodes), MaxKeys))}
 	first := 0 // the index in w.leaves of the current document's first leaf
 	end := 0   // the offset at which the previous top-level node ends
 	for _, n := range t.nodes {
@@ -178,18 +197,31 @@ func (t *tree) documents(o readOptions) (all [][]leaf, ok bool) {
 // activationKey matches the relaxed paths of the keys that limit a document to some profiles.
 var activationKey = regexp.MustCompile(`^spring\.(?:profiles|config\.activate\.on(?:profile|(cloudplatform)))(?:\[\d+\])?$`)
 
+// isActivation reports whether the path of l matches activationKey.
+func (l leaf) isActivation() bool {
+	path := strings.TrimLeft(l.path, "-_")
+	return path != "" && path[0]|0x20 == 's' && activationKey.MatchString(relaxedPath(path))
+}
+
+// isEmptyDocument reports whether l stands for a document without values.
+func (l leaf) isEmptyDocument() bool { return l.path == "" && !l.node.IsScalar() }
+
 // splitActivation returns the profiles in which a document is active, and its other leaves. An
 // expression such as !prod counts as a profile of its own. A document that names no profile has the profile
 // "". If the document is limited to a cloud platform, each profile has the suffix "@" plus that platform.
 func splitActivation(document []leaf) (profiles []string, rest []leaf) {
 	names, platform := map[string]string{}, ""
 	for _, l := range document {
+		if !l.isActivation() {
+			rest = append(rest, l)
+			continue
+		}
 		value := l.node.value
 		if l.secret {
 			value = hiddenName
 		}
 		switch m := activationKey.FindStringSubmatch(relaxedPath(l.path)); {
-		case m == nil || value == "":
+		case value == "":
 			rest = append(rest, l)
 		case m[1] != "": // the key is on-cloud-platform
 			platform = "@" + value
@@ -219,7 +251,7 @@ func settingPath(path string) string {
 func groupLeaves(leaves []leaf, document int, relaxed bool) map[string]setting {
 	all := map[string]setting{}
 	for _, l := range leaves {
-		if l.path == "" && !l.node.IsScalar() { // an empty document has no values
+		if l.isEmptyDocument() {
 			continue
 		} else if relaxed {
 			l.path = relaxedPath(l.path)
@@ -240,6 +272,11 @@ func (t *tree) settings(o readOptions) settings {
 	if !ok {
 		return nil
 	}
+	return t.overlay(documents, o.relaxed)
+}
+
+// overlay is settings for the result of t.documents.
+func (t *tree) overlay(documents [][]leaf, relaxed bool) settings {
 	all, size := settings{}, 0
 	for i, leaves := range documents {
 		profiles := []string{""}
@@ -250,7 +287,7 @@ func (t *tree) settings(o readOptions) settings {
 		if size > maxVisits {
 			return nil
 		}
-		for path, s := range groupLeaves(leaves, i, o.relaxed && t.format != "json") {
+		for path, s := range groupLeaves(leaves, i, relaxed && t.format != "json") {
 			for _, profile := range profiles {
 				all[settingKey{profile, path}] = s
 			}
@@ -297,11 +334,17 @@ func (l leaf) value() typedValue {
 		return typedValue{}
 	case n.style >= styleObject || n.tag == "!!null":
 		return typedValue{tag: n.canonical()}
-	case n.style == stylePlain && n.tag == strTag && len(n.value) <= maxPathBytes && yaml11NonString.MatchString(n.value):
+	case n.style == stylePlain && n.tag == strTag && isYAML11NonString(n.value):
 		return typedValue{"yaml 1.1", n.value} // Spring reads on and "on" differently
 	default:
 		return typedValue{n.tag, n.value}
 	}
+}
+
+// isYAML11NonString reports whether YAML 1.1 reads an unquoted value as something other than a string.
+func isYAML11NonString(value string) bool {
+	isWord := len(value) > len("false") && isLetter(value[0])
+	return !isWord && len(value) <= maxPathBytes && yaml11NonString.MatchString(value)
 }
 
 func (s setting) equal(other setting) bool {

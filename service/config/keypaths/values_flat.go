@@ -1,5 +1,7 @@
 package keypaths
 
+import "slices"
+
 // Value is the effective value of a key.
 type Value struct {
 	Label string // the key for messages, without any name that is part of a secret
@@ -17,23 +19,44 @@ func (s Secrets) ValuesOf(format string, c *Content) map[string]Value {
 	if format != "yaml" || c.format != format {
 		return s.Values(format, c.text)
 	}
-	return s.valuesOf(c.parse())
+	if !c.hasTree {
+		c.tree, c.hasTree = c.parse(), true
+	}
+	return s.valuesOf(c.tree)
 }
 
 func (s Secrets) valuesOf(t *tree) map[string]Value {
 	if t == nil {
 		return nil
 	}
-	all := t.settings(readOptions{secrets: s.Spans(t.text), shows: s.Shows})
+	documents, ok := t.documents(readOptions{secrets: s.Spans(t.text), shows: s.Shows})
+	if !ok {
+		return nil
+	}
+	documents = slices.DeleteFunc(documents, func(leaves []leaf) bool { return len(leaves) == 0 })
+	if len(documents) == 1 && !slices.ContainsFunc(documents[0], leaf.isActivation) { // nothing is overridden
+		values := make(map[string]Value, len(documents[0]))
+		for _, l := range documents[0] {
+			if !l.isEmptyDocument() {
+				addValue(values, "", l)
+			}
+		}
+		return values
+	}
+	all := t.overlay(documents, false)
 	if all == nil {
 		return nil
 	}
 	values := map[string]Value{}
 	for k, setting := range all {
-		for path, l := range setting.leaves {
-			v := l.value()
-			values[k.profile+"\n"+path] = Value{settingKey{k.profile, l.label}.String(), v.tag + " " + v.text}
+		for _, l := range setting.leaves {
+			addValue(values, k.profile, l)
 		}
 	}
 	return values
+}
+
+func addValue(values map[string]Value, profile string, l leaf) {
+	v := l.value()
+	values[profile+"\n"+l.path] = Value{settingKey{profile, l.label}.String(), v.tag + " " + v.text}
 }

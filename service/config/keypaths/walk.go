@@ -14,6 +14,9 @@ func (c *Content) Roots(format string) (roots []*Node, ok bool) {
 	if t == nil {
 		return nil, false
 	}
+	if format == c.format && len(c.text) <= MaxText && len(t.nodes) <= 2*MaxKeys { // parse would return the same tree
+		c.tree, c.hasTree = t, true
+	}
 	for _, n := range t.nodes {
 		if n.parent == nil {
 			roots = append(roots, n)

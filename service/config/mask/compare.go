@@ -207,8 +207,6 @@ var (
 	secretLabel = regexp.MustCompile(`([\pL\pN_-]+)[ \t]*=[ \t"']*$`)
 	// urlOption matches a parameter of a URL or a connection string.
 	urlOption = regexp.MustCompile(`[?&;]([\w.-]+)=[^&;]*`)
-	// numberSuffix matches the index in a key such as db.password.0.
-	numberSuffix = regexp.MustCompile(`\.\d+$`)
 )
 
 // addPart adds a secret that is a part of a value or a line.
@@ -237,9 +235,17 @@ func (v *version) accountAt(p keypaths.Place) string {
 	})
 }
 
+// cutNumber splits a key such as db.password.0 before the dot of its index. number is empty if there is no index.
+func cutNumber(key string) (name, number string) {
+	rest := strings.TrimRight(key, "0123456789")
+	if name, ok := strings.CutSuffix(rest, "."); ok && rest != key {
+		return name, key[len(name):]
+	}
+	return key, ""
+}
+
 func enclosingKey(key string) string {
-	number := numberSuffix.FindString(key)
-	key = strings.TrimSuffix(key, number)
+	key, number := cutNumber(key)
 	return key[:max(strings.LastIndexByte(key, '.'), 0)] + number
 }
 
@@ -247,7 +253,7 @@ func enclosingKey(key string) string {
 func (v *version) accountsByParent() map[string]string {
 	lists := map[string][]string{}
 	for _, p := range v.places {
-		if keypaths.NamesAccount(numberSuffix.ReplaceAllString(p.Key, "")) {
+		if name, _ := cutNumber(p.Key); keypaths.NamesAccount(name) {
 			lists[enclosingKey(p.Key)] = append(lists[enclosingKey(p.Key)], v.accountAt(p))
 		}
 	}

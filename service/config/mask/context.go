@@ -155,8 +155,11 @@ func (m *Masker) findValues(d *document, selects func(keyPath string, commented 
 	}
 	l := lineScanner{masker: m, text: d.text, lines: splitLines(d.text), spans: spans}
 	for i := 0; i < len(l.lines); i++ {
+		if d.parsed && !l.startsWithCommentMark(i) {
+			continue
+		}
 		e, ok := l.entryAt(i)
-		if !ok || (d.parsed && !e.commented) || strings.Trim(e.value, "{[") == "" {
+		if !ok || strings.Trim(e.value, "{[") == "" {
 			continue
 		}
 		if !e.commented {

@@ -57,7 +57,13 @@ func findByLook(text string) (spans []span) {
 	return append(spans, findEmbeddedTokens(text)...)
 }
 
-func isTokenByte(c byte) bool { return isWordByte(c) || strings.IndexByte("+/-!@#$^*~", c) >= 0 }
+func isTokenByte(c byte) bool {
+	switch c {
+	case '+', '/', '-', '!', '@', '#', '$', '^', '*', '~':
+		return true
+	}
+	return isWordByte(c)
+}
 
 func findEmbeddedTokens(text string) (spans []span) {
 	if !mayHaveEmbeddedToken(text) {

@@ -102,8 +102,8 @@ type entry struct {
 // entryAt reads line i as an entry of any line-based format, which may be commented out.
 func (l *lineScanner) entryAt(i int) (e entry, ok bool) {
 	n := &l.lines[i]
-	t := strings.TrimLeft(l.text[n.from:n.to], " \t\ufeff")
-	e.commented = strings.IndexAny(t, "#;!") == 0 || strings.HasPrefix(t, "//")
+	t := l.unindented(i)
+	e.commented = l.startsWithCommentMark(i)
 	t = strings.TrimPrefix(strings.TrimLeft(t, " \t#;!/-\"'"), "export ")
 	end := max(0, strings.IndexAny(t, ":= \t\"'"))
 	rest := strings.TrimLeft(t[end:], " \t\"'")
@@ -112,6 +112,17 @@ func (l *lineScanner) entryAt(i int) (e entry, ok bool) {
 	}
 	e.key, e.value, e.from = t[:end], strings.TrimSpace(rest[1:]), n.to-len(rest)+1
 	return e, true
+}
+
+// unindented returns line i without the leading spaces, tabs and byte order marks.
+func (l *lineScanner) unindented(i int) string {
+	return strings.TrimLeftFunc(l.text[l.lines[i].from:l.lines[i].to], func(r rune) bool { return r == ' ' || r == '\t' || r == '\ufeff' })
+}
+
+// startsWithCommentMark reports whether line i is a comment in any format.
+func (l *lineScanner) startsWithCommentMark(i int) bool {
+	t := l.unindented(i)
+	return t != "" && (t[0] == '#' || t[0] == ';' || t[0] == '!' || strings.HasPrefix(t, "//"))
 }
 
 // leadingKey matches the key at the start of a line.
