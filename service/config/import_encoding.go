@@ -1,7 +1,6 @@
 package config
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"strings"
@@ -14,9 +13,6 @@ const utf8BOM = "\xef\xbb\xbf"
 
 // decodeText decodes a file to a string. Its error message is worded to follow the file name.
 func decodeText(b []byte) (string, error) {
-	if utf8.Valid(b) && bytes.IndexByte(b, 0) < 0 && !bytes.HasPrefix(b, []byte(utf8BOM)) { // the usual case
-		return string(b), nil
-	}
 	text, err := textutil.Decode(b)
 	if errors.Is(err, textutil.ErrNUL) && checkEncoding(text) == nil {
 		return text, nil

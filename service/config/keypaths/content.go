@@ -83,7 +83,7 @@ func decodeYAML(text string) ([]*yaml.Node, error) {
 		}
 	}
 	p := &parsedYAML{text: strings.Clone(text)} // text may be a part of a large request
-	p.roots, p.err = parseYAML(p.text)
+	p.roots, p.err = parseYAML(text)
 	results[recentYAML.count.Add(1)%uint64(len(results))].Store(p)
 	return p.roots, p.err
 }
@@ -91,9 +91,6 @@ func decodeYAML(text string) ([]*yaml.Node, error) {
 // parseYAML returns the root node of each document in text. With an error, it returns the documents before
 // the error.
 func parseYAML(text string) (roots []*yaml.Node, _ error) {
-	if root := parseSimpleYAML(text); root != nil {
-		return []*yaml.Node{root}, nil
-	}
 	docs, err := textfile.ParseYAML(text)
 	for _, doc := range docs {
 		roots = append(roots, doc.Content...)

@@ -8,6 +8,7 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 const (
@@ -343,7 +344,7 @@ func (l leaf) value() typedValue {
 
 // isYAML11NonString reports whether YAML 1.1 reads an unquoted value as something other than a string.
 func isYAML11NonString(value string) bool {
-	isWord := len(value) > len("false") && isLetter(value[0])
+	isWord := len(value) > len("false") && unicode.IsLetter(rune(value[0]))
 	return !isWord && len(value) <= maxPathBytes && yaml11NonString.MatchString(value)
 }
 
