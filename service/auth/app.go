@@ -153,11 +153,15 @@ func checkApplicationPermissions(permissions []Permission) error {
 
 // checkOwnRole returns an error if another user has the role that would become the application's own.
 func (s *Service) checkOwnRole(name string) error {
-	role := ApplicationRole(name)
-	for _, b := range s.Roles("", role, false) {
+	return checkSoleHolder(name, s.Roles("", ApplicationRole(name), false))
+}
+
+// checkSoleHolder is checkOwnRole for the given bindings of that role.
+func checkSoleHolder(name string, bindings []RoleBinding) error {
+	for _, b := range bindings {
 		if b.User != name {
-			return service.Errorf(service.Conflict, "user %s has the role %s, which must belong only to the application; remove the role from that user first", b.User, role).
-				Because("application_role_taken", "name", b.User, "role", role).At("name")
+			return service.Errorf(service.Conflict, "user %s has the role %s, which must belong only to the application; remove the role from that user first", b.User, b.Role).
+				Because("application_role_taken", "name", b.User, "role", b.Role).At("name")
 		}
 	}
 	return nil

@@ -45,7 +45,8 @@ var generatedPassword = regexp.MustCompile(`^` + applicationPasswordPrefix + `[A
 // not safe for concurrent use.
 type ApplicationBatch struct {
 	s        *Service
-	accounts map[string]string // the stored and the planned usernames, by their folded name
+	accounts map[string]string        // the stored and the planned usernames, by their folded name
+	holders  map[string][]RoleBinding // the stored bindings of each role
 }
 
 // NewApplicationBatch starts a batch from the current accounts.
@@ -54,7 +55,10 @@ func (s *Service) NewApplicationBatch(ctx context.Context) (*ApplicationBatch, e
 	if err := s.Reload(ctx); err != nil { // Fresh does not query an external database
 		return nil, translateDBError(err)
 	}
-	b := &ApplicationBatch{s: s, accounts: map[string]string{}}
+	b := &ApplicationBatch{s: s, accounts: map[string]string{}, holders: map[string][]RoleBinding{}}
+	for _, r := range s.Roles("", "", false) {
+		b.holders[r.Role] = append(b.holders[r.Role], r)
+	}
 	for name, u := range s.snapshots.Load().users {
 		if u.stored {
 			b.accounts[foldName(name)] = name
@@ -95,7 +99,7 @@ func (b *ApplicationBatch) Plan(spec ApplicationSpec) (ApplicationChange, error)
 	if c.IsEmpty() {
 		return c, nil
 	}
-	if err := cmp.Or(checkApplicationPermissions(spec.Permissions), s.checkOwnRole(name)); err != nil || !c.Create {
+	if err := cmp.Or(checkApplicationPermissions(spec.Permissions), checkSoleHolder(name, b.holders[ApplicationRole(name)])); err != nil || !c.Create {
 		return c, err
 	}
 	if err := s.checkApplicationName(name); err != nil {
@@ -191,24 +195,27 @@ func (b *ApplicationBatch) writeGroup(ctx context.Context, changes []Application
 	return nil
 }
 
-// prepareGroup returns the transaction that stores changes.
+// prepareGroup returns the transaction that stores changes. It marks the new applications now, so that an
+// interruption leaves no user that looks like a person. A mark without a user has no effect, and addUser
+// removes it.
 func (b *ApplicationBatch) prepareGroup(ctx context.Context, changes []ApplicationChange, passwords map[string]string) (batch persistence.AccountBatch, _ error) {
+	var created []string
 	for i := range changes {
 		c := &changes[i]
 		if c.Create {
 			if err := b.prepareUser(ctx, &batch, c.Name, passwords[c.Name]); err != nil {
 				return batch, err
 			}
+			created = append(created, c.Name)
 		}
 		for _, op := range b.Ops(c) {
 			batch.Add(op)
 		}
 	}
-	return batch, nil
+	return batch, b.s.markAll(ctx, created, policy.Application)
 }
 
-// prepareUser adds the user of a new application to batch. It sets the mark now, so that an interruption
-// leaves no user that looks like a person. A mark without a user has no effect, and addUser removes it.
+// prepareUser adds the user of a new application to batch.
 func (b *ApplicationBatch) prepareUser(ctx context.Context, batch *persistence.AccountBatch, name, password string) error {
 	s := b.s
 	if u, err := s.storedUser(ctx, name); u != nil || err != nil {
@@ -224,5 +231,5 @@ func (b *ApplicationBatch) prepareUser(ctx context.Context, batch *persistence.A
 	// The login tokens of a deleted user with this name must not become valid again.
 	batch.Add(persistence.RevokeTokens{User: name, Before: nextCutoff(s.snapshots.Load().cutoffOf(name))})
 	batch.Add(persistence.CreateUser{Name: name, Password: string(hash)})
-	return s.policy.Mark(ctx, name, policy.Application)
+	return nil
 }

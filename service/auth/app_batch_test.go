@@ -3,9 +3,15 @@ package auth
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth/internal/policy"
+	"github.com/pharos-registry/pharos/test/support/faketime"
 )
 
 // applySpecs plans and writes specs, and returns the number of changed applications.
@@ -93,5 +99,49 @@ func TestBatchTakesOverNoAccountAndAcceptsNoWeakPassword(t *testing.T) {
 	}
 	if _, err := s.applySpecs(t, []ApplicationSpec{{Name: "orders"}}, "pharos_app_short"); err == nil || s.Exists("orders") {
 		t.Errorf("a weak password: %v", err)
+	}
+}
+
+// Marks that are written one after another would each need a commit.
+func TestBatchMarksApplicationsConcurrently(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openRecordService(t, Options{})
+		store, release := s.o.Records, make(chan struct{})
+		var waiting atomic.Int64
+		store.Registry, store.Write = nil, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+			waiting.Add(1)
+			<-release
+			return s.db.Apply(ctx, op)
+		}
+		var err error
+		s.policy, err = policy.Open(t.Context(), store)
+		requireNoError(t, err)
+		var specs []ApplicationSpec
+		for i := range 16 {
+			specs = append(specs, ApplicationSpec{Name: fmt.Sprint("app", i)})
+		}
+		go func() {
+			defer close(release)
+			faketime.Pass(time.Millisecond)
+			if n := waiting.Load(); n < 2 {
+				t.Errorf("%d concurrent marks", n)
+			}
+		}()
+		_, err = s.applySpecs(t, specs, NewApplicationPassword())
+		requireNoError(t, err)
+		if got := s.applicationNames(); len(got) != len(specs) {
+			t.Errorf("applications = %q", got)
+		}
+	})
+}
+
+func TestBatchRejectsARoleThatAnotherUserHas(t *testing.T) {
+	s := withDeveloper(t)
+	_, err := s.commitAll(t.Context(), []persistence.Op{persistence.AddRole{Role: ApplicationRole("orders"), User: "li"}})
+	requireNoError(t, err)
+	b, err := s.NewApplicationBatch(t.Context())
+	requireNoError(t, err)
+	if _, err := b.Plan(ApplicationSpec{Name: "orders"}); !service.Is(err, service.Conflict) {
+		t.Errorf("Plan() error = %v, want Conflict", err)
 	}
 }

@@ -201,3 +201,24 @@ func TestSettingTheSamePasswordRevokesNothing(t *testing.T) {
 		t.Error("the change was skipped")
 	}
 }
+
+func TestRunningApplicationCausesOneWriteOfItsPasswordUseADay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := openRecordService(t, Options{})
+		d := s.deploy(t, s.createApp(t, "orders"))
+		isUsed := func() bool { return s.LoginPolicy(t.Context()).Accounts[0].UsedBySDK }
+		if isUsed() {
+			t.Error("the application is used before its first request")
+		}
+		writes := s.writes.Load()
+		for range 25 {
+			s.NoteClient("orders", "Nacos-Java-Client")
+			s.NoteUse(d.connection, Source{Address: "192.0.2.1"})
+			s.storePasswordUses(t.Context())
+			faketime.Pass(time.Hour)
+		}
+		if n := s.writes.Load() - writes; n != 2 || s.policy.IsNoted("orders") || !isUsed() {
+			t.Errorf("%d writes in 25 hours; noted: %t, used: %t", n, s.policy.IsNoted("orders"), isUsed())
+		}
+	})
+}

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/pharos-registry/pharos/service/auth/internal/policy"
 )
 
@@ -22,7 +24,10 @@ const (
 	maxClientsPerPassword = 200
 	// retainedClients is how many clients of each password a node retains after they have stopped.
 	retainedClients = 5
-	// rotationUseInterval replaces lastUsedStoreInterval during a rotation, so that a node's restart
+	// passwordUseInterval is how far the stored last use of a password may lag. It matters only after a
+	// restart, because a list of clients queries every node.
+	passwordUseInterval = 24 * time.Hour
+	// rotationUseInterval replaces passwordUseInterval during a rotation, so that a node's restart
 	// hides no running client.
 	rotationUseInterval = time.Minute
 )
@@ -155,23 +160,26 @@ func (s *Service) storePasswordUses(ctx context.Context) {
 	s.uses.prune(valid)
 	ctx, cancel := context.WithTimeout(ctx, bestEffortWriteTimeout)
 	defer cancel()
+	writes, ctx := errgroup.WithContext(ctx)
+	writes.SetLimit(useStoreWorkers)
 	for c, uses := range all {
-		if !valid[c] || !s.IsApplication(c.User) || !s.isUseDue(c, uses[0]) || !s.isUpgraded() {
+		if ctx.Err() != nil || !valid[c] || !s.IsApplication(c.User) || !s.isUseDue(c, uses[0]) || !s.isUpgraded() {
 			continue
 		}
-		err := s.applications.edit(ctx, c.User, func(r *applicationRecord) error {
-			r.setLastUse(uses[0])
-			return nil
+		writes.Go(func() error {
+			return s.applications.edit(ctx, c.User, func(r *applicationRecord) error {
+				r.setLastUse(uses[0])
+				return nil
+			})
 		})
-		if err != nil {
-			s.o.Log.Debug("failed to store the last use of a password; will retry", "error", err)
-			return
-		}
+	}
+	if err := writes.Wait(); err != nil {
+		s.o.Log.Debug("failed to store the last use of a password; will retry", "error", err)
 	}
 }
 
 func (s *Service) isUseDue(c Credential, use passwordUse) bool {
-	interval := lastUsedStoreInterval
+	interval := passwordUseInterval
 	if s.hashesOf(c.User).previous != "" {
 		interval = rotationUseInterval
 	}

@@ -70,7 +70,9 @@ func (s *Service) hasDefaultPassword(user string, mayCompare func() bool) bool {
 		return false
 	}
 	hash := s.hashOf(user)
-	if cost, err := bcrypt.Cost([]byte(hash)); err != nil || cost > maxScanCost || s.isLDAPPlaceholder(user, publicPassword) {
+	cost, err := bcrypt.Cost([]byte(hash))
+	isGenerated := cost == bcrypt.MinCost && s.IsApplication(user) // see generatePassword
+	if err != nil || cost > maxScanCost || isGenerated || s.isLDAPPlaceholder(user, publicPassword) {
 		return false
 	}
 	if hash == defaultPasswordHash { // tableLoader has logged it

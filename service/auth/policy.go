@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth/internal/policy"
 )
@@ -105,13 +107,21 @@ func (s *Service) ChangeLoginPolicy(ctx context.Context, c LoginPolicyChange) er
 	return s.policy.SetRules(ctx, old, next)
 }
 
+// markAll sets the type of accounts. It writes concurrently, so that the marks share commits. After a
+// failure, it starts no further write, and any subset of the accounts may be marked.
 func (s *Service) markAll(ctx context.Context, users []string, accountType string) error {
+	const workers = 32
+	writes, failed := errgroup.WithContext(context.WithoutCancel(ctx))
+	writes.SetLimit(workers)
 	for _, user := range users {
-		if err := s.policy.Mark(ctx, policyName(user), accountType); err != nil {
-			return err
-		}
+		writes.Go(func() error {
+			if err := failed.Err(); err != nil {
+				return err
+			}
+			return s.policy.Mark(ctx, policyName(user), accountType)
+		})
 	}
-	return nil
+	return writes.Wait()
 }
 
 // parseMarks returns the new type of each account in c, by its policyName.

@@ -23,10 +23,11 @@ func isInteractive(agent string) bool {
 }
 
 // NoteClient records that an SDK or a script has authenticated as user. agent is its User-Agent, if
-// it has one. For a user who is already recorded, the cost is one lock-free lookup.
+// it has one. For a user who is already recorded, the cost is one lock-free lookup. An application needs
+// no such record; see usedApplications.
 func (s *Service) NoteClient(user, agent string) {
 	name := policyName(user)
-	if !s.policy.IsNoted(name) && !isInteractive(agent) && s.hasPassword(user) {
+	if !s.policy.IsNoted(name) && !s.IsApplication(user) && !isInteractive(agent) && s.hasPassword(user) {
 		s.policy.NoteUse(name)
 	}
 }
@@ -42,7 +43,18 @@ func (s *Service) NoteFailedLogin(user, agent string) {
 
 // localSDKAccounts returns the accounts that SDKs use, as far as this node knows.
 func (s *Service) localSDKAccounts(struct{}) []string {
-	return slices.DeleteFunc(s.policy.Used(), func(name string) bool { return !s.hasPassword(name) })
+	return append(slices.DeleteFunc(s.policy.Used(), func(name string) bool { return !s.hasPassword(name) }), s.usedApplications()...)
+}
+
+// usedApplications returns the applications that have logged in on this node, or have a recorded use.
+func (s *Service) usedApplications() []string {
+	loggedIn := map[string]bool{}
+	for c := range s.uses.list(func(c Credential) bool { return s.IsApplication(c.User) }) {
+		loggedIn[c.User] = true
+	}
+	return slices.DeleteFunc(s.applicationNames(), func(name string) bool {
+		return !loggedIn[name] && s.requests.find(name) == nil && s.storedUses.get(name) == nil
+	})
 }
 
 // sdkAccounts returns the sorted accounts that SDKs use on any node, and the nodes that did not respond.

@@ -66,6 +66,22 @@ func TestDefaultPasswordIsFoundWithAnySalt(t *testing.T) {
 	}
 }
 
+func TestDefaultPasswordScanSkipsGeneratedPasswords(t *testing.T) {
+	s := openRecordService(t, Options{})
+	s.createApp(t, "orders")
+	requireNoError(t, Importer{s.Service}.User(t.Context(), "legacy", defaultPasswordHash, false))
+	requireNoError(t, s.Reload(t.Context()))
+	requireNoError(t, s.AdoptUser(t.Context(), "legacy", nil))
+	comparisons := 0
+	found := s.scanPasswords(func() bool {
+		comparisons++
+		return true
+	})
+	if !found || comparisons > 0 {
+		t.Errorf("found = %t after %d comparisons", found, comparisons)
+	}
+}
+
 func TestPasswordLimitNamesItsUnit(t *testing.T) {
 	s := withDeveloper(t)
 	for want, long := range map[string]string{"72 characters": strings.Repeat("x", 73), "72 bytes": strings.Repeat("密", 25)} {
