@@ -202,7 +202,7 @@ func TestSettingTheSamePasswordRevokesNothing(t *testing.T) {
 	}
 }
 
-func TestRunningApplicationCausesOneWriteOfItsPasswordUseADay(t *testing.T) {
+func TestRunningApplicationCausesOneWriteAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := openRecordService(t, Options{})
 		d := s.deploy(t, s.createApp(t, "orders"))
@@ -211,14 +211,14 @@ func TestRunningApplicationCausesOneWriteOfItsPasswordUseADay(t *testing.T) {
 			t.Error("the application is used before its first request")
 		}
 		writes := s.writes.Load()
-		for range 25 {
+		for range 9 {
 			s.NoteClient("orders", "Nacos-Java-Client")
 			s.NoteUse(d.connection, Source{Address: "192.0.2.1"})
 			s.storePasswordUses(t.Context())
-			faketime.Pass(time.Hour)
+			faketime.Pass(10 * time.Minute)
 		}
 		if n := s.writes.Load() - writes; n != 2 || s.policy.IsNoted("orders") || !isUsed() {
-			t.Errorf("%d writes in 25 hours; noted: %t, used: %t", n, s.policy.IsNoted("orders"), isUsed())
+			t.Errorf("%d writes in 90 minutes; noted: %t, used: %t", n, s.policy.IsNoted("orders"), isUsed())
 		}
 	})
 }

@@ -24,10 +24,7 @@ const (
 	maxClientsPerPassword = 200
 	// retainedClients is how many clients of each password a node retains after they have stopped.
 	retainedClients = 5
-	// passwordUseInterval is how far the stored last use of a password may lag. It matters only after a
-	// restart, because a list of clients queries every node.
-	passwordUseInterval = 24 * time.Hour
-	// rotationUseInterval replaces passwordUseInterval during a rotation, so that a node's restart
+	// rotationUseInterval replaces lastUsedStoreInterval during a rotation, so that a node's restart
 	// hides no running client.
 	rotationUseInterval = time.Minute
 )
@@ -179,7 +176,7 @@ func (s *Service) storePasswordUses(ctx context.Context) {
 }
 
 func (s *Service) isUseDue(c Credential, use passwordUse) bool {
-	interval := passwordUseInterval
+	interval := lastUsedStoreInterval
 	if s.hashesOf(c.User).previous != "" {
 		interval = rotationUseInterval
 	}
