@@ -170,11 +170,13 @@ func (d *DB) LookUpAccounts(ctx context.Context, k AccountKeys, onChange func())
 	}
 	err = d.ReadOnPrimary(ctx, func(ctx context.Context) error {
 		l := accountLookup{tracker: t, q: q, start: t.BeginRead()}
-		if l.run(ctx, &k); l.err != nil {
+		l.run(ctx, &k)
+		if l.err != nil {
 			return l.err
 		}
 		var changed []string
-		if changed, needsSync = t.ApplyLookups(l.differing, l.start); len(changed) > 0 {
+		changed, needsSync = t.ApplyLookups(l.differing, l.start)
+		if len(changed) > 0 {
 			d.feed.emitTables(changed, Reloaded, nil)
 			onChange()
 		}
