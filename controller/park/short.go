@@ -154,6 +154,8 @@ func (s *Spot) serve() {
 }
 
 // answer runs the server's handler for r, and then holds or closes the connection.
+//
+//nolint:contextcheck,nolintlint // exempts the callers, because each request has its own context
 func (s *Spot) answer(x *exchange, c *keptConn, r *http.Request) {
 	ctx := s.newContext(c)
 	x.begin(s, r)

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -53,7 +53,10 @@ func newScriptServer(tb testing.TB, headerTimeout, idle time.Duration, short ...
 		tb.Fatal(err)
 	}
 	s := &scriptServer{tb: tb, lot: lot, addr: l.Addr().String(), waiting: make(chan context.Context, 100), proceed: make(chan struct{})}
-	s.srv = &http.Server{Handler: s, ReadHeaderTimeout: headerTimeout, IdleTimeout: idle, MaxHeaderBytes: 1 << 10, ErrorLog: log.New(io.Discard, "", 0)}
+	s.srv = &http.Server{
+		Handler: s, ReadHeaderTimeout: headerTimeout, IdleTimeout: idle, MaxHeaderBytes: 1 << 10,
+		ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelDebug),
+	}
 	l, s.open = conn.NewBudget(1000).Limit(l, "")
 	var running sync.WaitGroup
 	for _, from := range []net.Listener{lot.KeepAlive(s.srv, l, short...), lot.Listener(s.srv)} {
