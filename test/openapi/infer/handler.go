@@ -160,7 +160,7 @@ func (r *analysis) recordHeader(names value) {
 // isStandardHeader reports whether clients and proxies send a header automatically.
 func isStandardHeader(name string) bool {
 	return strings.HasPrefix(name, "Accept") || strings.HasPrefix(name, "X-Forwarded") ||
-		slices.Contains([]string{"Connection", "Keep-Alive", "Forwarded", "Via"}, name) ||
+		slices.Contains([]string{"Connection", "Keep-Alive", "Forwarded", "Via", "Content-Length", "Content-Encoding", "Date"}, name) ||
 		slices.Contains([]string{"Authorization", "Accesstoken", "Content-Type", "User-Agent", "Client-Version", "X-Real-Ip", "X-Console"}, name)
 }
 
