@@ -111,6 +111,8 @@ func TestRelayedWriteIsNotResent(t *testing.T) {
 		l.Eventually(time.Minute, func() bool { return auditOf(t, holder, plan+"/apply") != "" })
 		l.Net.Reset(holder.PeerAddr(), first.PeerAddr()) // the response is still in transit
 		request.Wait()
+		l.Net.HealAll()
+		time.Sleep(5 * time.Second) // until it has caught up, the first node relays the query for its audit log too
 		st.Equal(t, "audit of the holder", auditOf(t, holder, plan+"/apply"), "@"+callerAddress+" done")
 		st.Equal(t, "audit of the first node", auditOf(t, first, plan+"/apply"), "")
 	})
