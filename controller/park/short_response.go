@@ -80,8 +80,9 @@ func (w *response) WriteHeader(status int) {
 	}
 	_, hasType := h["Content-Type"]
 	w.hasType = hasType || h.Get("Content-Encoding") != ""
-	w.closes = w.closes || h.Get("Connection") == "close" || w.spot.lot.isClosed()
-	if w.closes {
+	announcesClose := h.Get("Connection") == "close"
+	w.closes = w.closes || announcesClose || w.spot.lot.isClosed()
+	if w.closes && !announcesClose {
 		delete(h, "Connection")
 	}
 	w.writeStatusLine()
@@ -89,7 +90,7 @@ func (w *response) WriteHeader(status int) {
 	if _, ok := h["Date"]; !ok {
 		w.out.Write(append(time.Now().UTC().AppendFormat(append(w.out.AvailableBuffer(), "Date: "...), http.TimeFormat), "\r\n"...))
 	}
-	if w.closes && w.isHTTP11 {
+	if w.closes && !announcesClose && w.isHTTP11 {
 		w.out.WriteString("Connection: close\r\n")
 	}
 }

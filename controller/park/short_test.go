@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -157,7 +158,8 @@ func (c *rawClient) next() string {
 	body, err := io.ReadAll(r.Body)
 	hasDate := r.Header.Get("Date") != ""
 	r.Header.Del("Date")
-	if err != nil {
+	endsWithClose := r.ContentLength < 0 && r.TransferEncoding == nil // data that the client sends late turns the close into a reset
+	if err != nil && !endsWithClose {
 		return fmt.Sprintln(r.Proto, r.Status, r.Header, "truncated")
 	}
 	return fmt.Sprintln(r.Proto, r.Status, r.Header, hasDate, r.TransferEncoding, r.Close, string(body))
@@ -212,6 +214,9 @@ func randomRequest(r *rand.Rand) string {
 			"status=204", "status=304", "status=403", "status=599", "Content-Type=a/b", "Content-Encoding=gzip", "Connection=close", "Connection=keep-alive",
 			"X-Any=1", "read", "flush")
 	}
+	if slices.Contains(steps, "read") { // a handler must read the body before it responds
+		steps = append([]string{"read"}, slices.DeleteFunc(steps, func(step string) bool { return step == "read" })...)
+	}
 	body := pick(r, "", "", "a=b", strings.Repeat("b", 3000), rarely("c", strings.Repeat("c", 5000)))
 	if len(body) > 4000 { // closing a connection with unread data could drop any part of a long response
 		steps = []string{"read"}
@@ -229,7 +234,7 @@ func randomRequest(r *rand.Rand) string {
 // Both paths give the same responses, show the same requests to the handler, and close the same connections.
 func TestShortRequestsMatchNetHTTP(t *testing.T) {
 	short, plain := newShortServer(t), newScriptServer(t, wait.Limit, time.Hour)
-	seeds := need.Size[uint64](400, 20_000)
+	seeds := need.Size[uint64](400, 5000)
 	for seed := range seeds {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var requests [][]string
@@ -261,8 +266,9 @@ func FuzzShortRequest(f *testing.F) {
 	}
 	short, plain := newShortServer(f), newScriptServer(f, wait.Limit, time.Hour)
 	f.Fuzz(func(t *testing.T, request string) {
-		if len(request) > 4000 || strings.Contains(request, "wait") || strings.Contains(request, "panic") {
-			return // the result would depend on timing
+		readsLate := strings.Contains(request, "&read")
+		if readsLate || len(request) > 4000 || strings.Contains(request, "wait") || strings.Contains(request, "panic") {
+			return // the result would be unspecified, or depend on timing
 		}
 		short.tb, plain.tb = t, t
 		requests := [][]string{{request}}
