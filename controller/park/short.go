@@ -98,8 +98,8 @@ func (x *exchange) parse(p *port, data []byte) *http.Request {
 	return r
 }
 
-// isOrdinary reports whether r needs no special treatment, and passes the checks that http.Server adds to
-// those of http.ReadRequest.
+// isOrdinary reports whether r needs no special treatment, and passes the checks that http.Server performs
+// after http.ReadRequest.
 func isOrdinary(r *http.Request) bool {
 	closesHTTP10 := r.Proto == "HTTP/1.0" && r.Close
 	if (r.Proto != "HTTP/1.1" && !closesHTTP10) || r.Host == "" || !httpguts.ValidHostHeader(r.Host) {

@@ -26,13 +26,13 @@ func TestSlowLookupShortensOnlyTheWaitOfItsAccount(t *testing.T) {
 			defer func() { <-l.done }()
 			return l.await(t.Context())
 		}
-		if findsChange("stranger", false) {
+		if findsChange("unknown", false) {
 			t.Error("the lookup of an unknown name found a change")
 		}
 		if !findsChange("added", true) {
 			t.Error("the caller did not wait for the rows of a new user")
 		}
-		if l, _ := q.join(lookupKey{user: "stranger"}, ""); !l.isSlow {
+		if l, _ := q.join(lookupKey{user: "unknown"}, ""); !l.isSlow {
 			t.Error("a repeated rejection waits as long as the first one")
 		}
 	})
