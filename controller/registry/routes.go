@@ -102,7 +102,7 @@ func v1Routes(d Deps) []middleware.Route {
 	inList, batch := d.validateWith(true, (*validator).checkList), d.validateWith(true, (*validator).checkBatch)
 	operator := middleware.Below("/v1/ns/operator", "/v1/ns/ops")
 	rows := []middleware.Route{
-		{Method: post, Path: "/v1/ns/instance", Access: clientWrite, Tag: in.distroTagV1, Do: in.register},
+		{Method: post, Path: "/v1/ns/instance", Access: clientWrite, Tag: in.distroTagV1, Short: true, Do: in.register},
 		{Method: del, Path: "/v1/ns/instance", Access: clientWrite, Tag: in.distroTagV1, Do: in.deregister},
 		{Method: put, Path: "/v1/ns/instance", Access: clientWrite, Do: in.update},
 		{Method: patch, Path: "/v1/ns/instance", Access: clientWrite, Do: in.patch},
@@ -160,7 +160,7 @@ func v2Routes(d Deps) []middleware.Route {
 	bareRead, bareWrite, bareList, bareEach, bareHealth := withBareName(clientRead), withBareName(clientWrite), withBareName(clientList), withBareName(readEach), withBareName(write)
 	operator := middleware.Below("/v2/ns/operator", "/v2/ns/ops")
 	rows := []middleware.Route{
-		{Method: post, Path: "/v2/ns/instance", Access: bareWrite, Tag: in.distroTagV2, Do: in.registerV2},
+		{Method: post, Path: "/v2/ns/instance", Access: bareWrite, Tag: in.distroTagV2, Short: true, Do: in.registerV2},
 		{Method: del, Path: "/v2/ns/instance", Access: bareWrite, Tag: in.distroTagV2, Do: in.deregisterV2},
 		{Method: put, Path: "/v2/ns/instance", Access: bareWrite, Do: in.updateV2},
 		{Method: patch, Path: "/v2/ns/instance", Access: clientWrite, Do: in.patchV2},
