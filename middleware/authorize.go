@@ -64,10 +64,10 @@ func NewGuard(o GuardOptions) *Guard {
 func (g *Guard) Authorize() Middleware {
 	return func(r *Route, next Handler) Handler {
 		if r.Access.Class == Public {
-			return next
+			return withDenialKey(next)
 		}
 		configured := g.configuredMode(r)
-		return func(q *Request) (any, error) {
+		return withDenialKey(func(q *Request) (any, error) {
 			q.access = r.accessFor(&q.Params)
 			q.configuredMode = configured
 			if q.OnConsolePort() {
@@ -89,7 +89,7 @@ func (g *Guard) Authorize() Middleware {
 				g.noteUnlisted(q)
 			}
 			return v, q.setDeniedHeader(err)
-		}
+		})
 	}
 }
 

@@ -11,8 +11,9 @@ import (
 
 // These response headers carry details for which Nacos response bodies have no field.
 const (
-	deniedHeader  = "Pharos-Denied"
-	warningHeader = "Pharos-Warning"
+	deniedHeader    = "Pharos-Denied"
+	denialKeyHeader = "Pharos-Denial-Key" // only for package client; see client.Denial
+	warningHeader   = "Pharos-Warning"
 )
 
 // May returns nil if the caller may perform action on r, or if authorization is not enforced.
@@ -81,10 +82,39 @@ func (q *Request) setDeniedHeader(err error) error {
 	case !ok:
 	case page.Denial.Message != "":
 		q.Gin.Writer.Header().Set(deniedHeader, escapeHeader(page.Denial.Message))
-	case page.Code == service.Unauthorized:
+	case page.Code == service.Unauthorized && q.Header(commandLineHeader) == "":
 		q.Gin.Writer.Header().Set(deniedHeader, loginAdvice)
 	}
 	return err
+}
+
+// withDenialKey returns a handler that tells the command line why next did not accept its credentials.
+func withDenialKey(next Handler) Handler {
+	return func(q *Request) (any, error) {
+		v, err := next(q)
+		if err == nil || q.Header(commandLineHeader) == "" {
+			return v, err
+		}
+		key := credentialKey(err)
+		if page, ok := errors.AsType[*PageError](err); ok {
+			key = page.Key
+		}
+		if key != "" {
+			q.Gin.Writer.Header().Set(denialKeyHeader, key)
+		}
+		return v, err
+	}
+}
+
+// credentialKey returns the key of a failed authentication that a new login does not fix, or "".
+func credentialKey(err error) string {
+	switch {
+	case errors.Is(err, auth.ErrPublicPassword):
+		return "public_password"
+	case auth.IsTokenEnded(err):
+		return "token_ended"
+	}
+	return ""
 }
 
 // Warn adds a warning header to the response, unless text is empty. On routes that are not

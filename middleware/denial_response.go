@@ -14,7 +14,8 @@ import (
 )
 
 // loginAdvice explains a failed authentication. It is the same for every reason, so that it does not
-// reveal which users exist. Package client recognizes its first sentence.
+// reveal which users exist.
+// For 0.9.0: its command line recognizes the first sentence, and the end of msgAlwaysLogin.
 const loginAdvice = "Login required. POST a valid username and password to /v1/auth/login under the context path, " +
 	"and send the returned accessToken as a parameter or header."
 
@@ -92,7 +93,7 @@ func (g *Guard) deny(ctx context.Context, d *denial) error {
 		g.logDenial(ctx, d, e.Msg)
 		return nil
 	}
-	page := &PageError{Status: http.StatusForbidden, Msg: e.Msg, Code: e.Code, reason: auth.FailureReason(d.err)}
+	page := &PageError{Status: http.StatusForbidden, Msg: e.Msg, Code: e.Code, Key: credentialKey(d.err), reason: auth.FailureReason(d.err)}
 	if errors.Is(d.err, auth.ErrAnonymous) {
 		g.explainMissingLogin(d, page)
 	}
@@ -118,7 +119,7 @@ func (g *Guard) explainMissingLogin(d *denial, page *PageError) {
 	case isClient && mode == Local:
 		page.Msg = msgLoginRequired + adviceObserve
 	case !isClient && (d.management == Off || (d.management != Enforce && !g.opts.Auth.Settled())):
-		page.Msg = msgAlwaysLogin
+		page.Msg, page.Key = msgAlwaysLogin, "always_login"
 	}
 }
 

@@ -16,6 +16,9 @@ type PageError struct {
 	// NeedsAdmin is set if the request is denied only until an administrator exists.
 	NeedsAdmin bool
 
+	// Key identifies the cause of a denial for package client, which must not match Msg. It may be empty.
+	Key string
+
 	reason string // see auth.FailureReason
 }
 

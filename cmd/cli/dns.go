@@ -99,8 +99,8 @@ func printZoneErrors(c *Call, err error) error {
 		c.Notef("%s", line)
 	}
 	e.Msg = lines[len(lines)-1]
-	if c.flags.Lookup("skip-unsupported") != nil {
-		e.Msg = strings.Replace(e.Msg, "skipUnsupported=true", "--skip-unsupported", 1)
+	if e.Param("reason") == "zone_file_unsupported" && c.flags.Lookup("skip-unsupported") != nil {
+		e.Msg = "nothing was written: remove the unsupported records from the zone file, or skip them with --skip-unsupported"
 	}
 	return e
 }

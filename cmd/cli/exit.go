@@ -185,7 +185,7 @@ func withCommandHint(ctx context.Context, c *Call, err error) error {
 		return fmt.Errorf(`preset %q not found; run "pharos rule presets" to list them`, Flag[string](c, "preset"))
 	case isNoEndpoint(e) && c.Client != nil:
 		return explainNoEndpoint(ctx, c, err)
-	case strings.HasPrefix(e.Msg, auth.ErrPublicPassword.Msg), strings.Contains(e.Msg, auth.TokenEndedPrefix): // the message names the fix
+	case e.Denial == client.DenialPublicPassword, e.Denial == client.DenialTokenEnded: // the message names the fix
 		return hintedError{err}
 	case needsApproval(e), !errors.Is(e, client.ErrDenied), c.Client == nil:
 		return err
@@ -195,7 +195,7 @@ func withCommandHint(ctx context.Context, c *Call, err error) error {
 	state, _ := c.Client.Users().Setup(ctx) // on failure, the original error is reported
 	state.Needed = state.Needed && !state.Provider()
 	switch {
-	case state.Needed && (e.Msg == msgUserNotFound || e.Key == "login" || e.Status == http.StatusUnauthorized || strings.Contains(e.Msg, "or create the first administrator if none exists")):
+	case state.Needed && (e.Msg == msgUserNotFound || e.Key == "login" || e.Status == http.StatusUnauthorized || e.Denial == client.DenialAlwaysLogin):
 		return Exitf(ExitDenied, "%s", noAdminMessage(c))
 	case state.Needed:
 		return hintedError{fmt.Errorf("%w (%s)", err, noAdminMessage(c))}

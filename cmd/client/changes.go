@@ -152,7 +152,7 @@ func SizeOf(changes []Change) int {
 	return len(b)
 }
 
-// encodeChanges returns changes as JSON, which it compresses if a 0.8.0 server would reject its size anyway.
+// encodeChanges returns changes as JSON, which it compresses if it is large.
 func encodeChanges(changes []Change) (string, error) {
 	const maxUncompressed = 8 << 20
 	b, err := json.Marshal(changes)

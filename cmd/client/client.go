@@ -48,8 +48,8 @@ type Options struct {
 	// received.
 	Fallbacks string
 
-	// ErrorKeys requests an [Error.Key] for rejected writes of configs, change requests, rules and
-	// rollouts. The endpoints of the console always return a key.
+	// ErrorKeys requests an [Error.Key] for rejected writes of configs, change requests, rules,
+	// rollouts and zone files. The endpoints of the console always return a key.
 	ErrorKeys bool
 }
 
@@ -101,6 +101,7 @@ type Error struct {
 	Code   int    // Nacos error code, or 0
 	Msg    string // the server's error message
 	Key    string // error identifier; set by Pharos-only endpoints, and with Options.ErrorKeys
+	Denial Denial // why the server denied the caller; set by all endpoints, and empty for other causes
 
 	params map[string]any // parameters of Key
 }
@@ -220,7 +221,8 @@ func (e noResponseError) Unwrap() error { return e.cause }
 // hasErrorKeys reports whether Options.ErrorKeys applies to a path. Other endpoints are left out
 // because requesting a key also changes some of their HTTP statuses.
 func hasErrorKeys(path string) bool {
-	return strings.HasPrefix(path, configPath) || strings.HasPrefix(path, changeRequestPath) || strings.HasPrefix(path, "/v3/admin/governance/")
+	return strings.HasPrefix(path, configPath) || strings.HasPrefix(path, changeRequestPath) || strings.HasPrefix(path, "/v3/admin/governance/") ||
+		path == zoneImportPath
 }
 
 // call sends a request and decodes the response's data field into a T. A write that Consent marks
@@ -365,9 +367,9 @@ func parseErrorResponse(resp *http.Response, b []byte) *Error {
 	} else if !strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") { // ignore HTML error pages from proxies
 		e.Msg = strings.TrimSpace(string(b))
 	}
-	// Nacos endpoints name the missing permission only in this header. Its advice on how to log in
-	// is meant for scripts, and does not apply to this client.
-	if missing := unescapeHeader(resp.Header.Get("Pharos-Denied")); !strings.Contains(e.Msg, missing) && !strings.HasPrefix(missing, "Login required.") {
+	var missing string
+	e.Denial, missing = denialOf(resp, e.Msg)
+	if !strings.Contains(e.Msg, missing) { // Nacos endpoints name the missing permission only in a header
 		e.Msg += " " + missing
 	}
 	return e

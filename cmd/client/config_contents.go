@@ -33,7 +33,7 @@ func (c *Client) ReadConfigs(ctx context.Context, keys []ConfigKey, masked bool)
 	params := url.Values{"namespaceId": {keys[0].Namespace}, "names": {string(text)}, "masked": {strconv.FormatBool(masked)}}
 	all, err := Do[[]Config](ctx, c, http.MethodGet, extPath+"/config/contents", params)
 	switch {
-	case errors.Is(err, ErrNotFound): // release 0.8.0 lacks the endpoint
+	case errors.Is(err, ErrNotFound): // Nacos lacks the endpoint
 		return c.readSeparately(ctx, keys[:len(names)], masked)
 	case err == nil && (len(all) == 0 || len(all) > len(names)):
 		return nil, fmt.Errorf("the server returned %d configs for %d names", len(all), len(names))

@@ -7,7 +7,10 @@ import (
 	"strconv"
 )
 
-const dnsPath = "/v3/admin/dns"
+const (
+	dnsPath        = "/v3/admin/dns"
+	zoneImportPath = dnsPath + "/zone/import"
+)
 
 // DNS provides the calls for managed DNS zones.
 type DNS struct{ c *Client }
@@ -107,7 +110,7 @@ func (d DNS) Import(ctx context.Context, z Zone, in ZoneImport) (ZoneReport, err
 	params.Set("dryRun", strconv.FormatBool(in.DryRun))
 	params.Set("skipUnsupported", strconv.FormatBool(in.SkipUnsupported))
 	params.Set("fileName", in.FileName)
-	return upload[ZoneReport](ctx, d.c, request{path: dnsPath + "/zone/import", params: params}, []byte(in.File))
+	return upload[ZoneReport](ctx, d.c, request{path: zoneImportPath, params: params}, []byte(in.File))
 }
 
 // PutRecord updates the given fields of a record, or adds a record if id is empty.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 )
 
 // Setup is the state of a server's initial setup: whether it still needs its first administrator.
@@ -17,7 +16,7 @@ type Setup struct {
 
 	System string `json:"system"` // authentication system: nacos, ldap or oidc
 
-	// User is the default name of the first administrator. The previous release omits it, and always uses "nacos".
+	// User is the default name of the first administrator. It is empty unless Needed is true.
 	User string `json:"setupUser,omitempty"`
 	// Closes is true if clients must log in once the administrator exists.
 	Closes bool `json:"closes,omitempty"`
@@ -51,7 +50,7 @@ func (u Users) CreateAdmin(ctx context.Context, name, password, code string) (cr
 	var out responseEnvelope
 	params := url.Values{"username": {name}, "password": {password}, "code": {code}}
 	b, err := u.c.send(ctx, &request{method: http.MethodPost, path: userPath + "/admin", params: params}, "")
-	if errors.Is(err, ErrDenied) && strings.Contains(err.Error(), "one-time code") { // a proxy's denial has the same status
+	if e, ok := errors.AsType[*Error](err); ok && e.Denial == DenialSetupCode { // a proxy's denial has the same status
 		return false, fmt.Errorf("%w: %w", ErrSetupCode, err)
 	}
 	if err == nil {

@@ -111,7 +111,8 @@ func (h *userHandlers) createAdmin(q *middleware.Request) (any, error) {
 	case errors.Is(err, auth.ErrAdminExists):
 		return adminExistsResult(), nil
 	case service.Is(err, service.Forbidden):
-		return nil, &middleware.PageError{Status: http.StatusForbidden, Msg: service.Text(err) + "; pass it in the code parameter"}
+		// For 0.9.0: its command line looks for "one-time code" in the message.
+		return nil, &middleware.PageError{Status: http.StatusForbidden, Key: "setup", Msg: service.Text(err) + "; pass it in the code parameter"}
 	case admin.Replaced:
 		warning = "replaced the password of the existing user; update the applications that log in as this user"
 	}

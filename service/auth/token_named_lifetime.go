@@ -153,19 +153,17 @@ func checkExtension(old NamedToken, next *NamedToken, lifetime time.Duration) er
 // errTokenEnded is the cause of the errors that expiryError returns.
 var errTokenEnded = fmt.Errorf("named token ended: %w", ErrExpired)
 
-// TokenEndedPrefix starts the message for an expired named token. SDKs see the message of Nacos first.
-const TokenEndedPrefix = msgTokenExpired + " The named token "
-
 // IsTokenEnded reports whether err rejects a named token that exists but has expired.
 func IsTokenEnded(err error) bool { return errors.Is(err, errTokenEnded) }
 
 // expiryError tells the holder of an expired token what to do, because a new login does not help.
+// SDKs see the message of Nacos first.
 func (s *Service) expiryError(t *NamedToken, expiry int64) error {
 	advice := `its creator or an administrator can revive it with "pharos token extend ` + t.CommandArgs() + `"`
 	if expiry == s.latestExpiryOf(t) {
 		advice = `it has reached the maximum lifetime, so replace it with "pharos token create"`
 	}
-	return service.Wrap(service.Unauthorized, errTokenEnded, fmt.Sprintf("%s%s of %s expired at %s; %s", TokenEndedPrefix, t.Name, t.Maker, formatExpiry(expiry), advice))
+	return service.Wrap(service.Unauthorized, errTokenEnded, fmt.Sprintf("%s The named token %s of %s expired at %s; %s", msgTokenExpired, t.Name, t.Maker, formatExpiry(expiry), advice))
 }
 
 // CommandArgs returns the command line arguments that select the token.

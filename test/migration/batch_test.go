@@ -120,15 +120,12 @@ func TestRejectionSkipsOneConfigOfABatch(t *testing.T) {
 	}
 }
 
-// Release 0.8.0 has no batch endpoints.
-func TestServersWithoutBatches(t *testing.T) {
+// Nacos has no endpoint that reads several configs.
+func TestExportWithoutBatches(t *testing.T) {
 	t.Parallel()
-	const batches = "/transfer/configs|/config/contents"
-	old, fresh := start(t, nil), start(t, nil)
-	old.fill("", 5, 0)
-	d := newWorkspace(t, "PHAROS_SERVER=http://"+fresh.asNacos(batches)+"/nacos")
-	d.run("migrate --from http://"+old.asNacos(batches)+"/nacos", 0, "config 5")
-	checkContains(t, fresh.do("GET /v3/admin/core/transfer/history?groupName=G&name=c4"), "earlier")
+	s := start(t, nil)
+	s.fill("", 5, 0)
+	d := newWorkspace(t, "PHAROS_SERVER=http://"+s.asNacos("/config/contents")+"/nacos")
 	d.run("config export out", 0)
 	text, err := os.ReadFile(filepath.Join(d.dir, "out", "G", "c4"))
 	must(t, err)

@@ -23,7 +23,6 @@ type pharosClient struct {
 
 	registry                  *registryClient
 	cachedList, cachedRecords atomic.Pointer[transfer.Listing]
-	lacksBatches              atomic.Bool // a node of release 0.8.0 or earlier has responded
 }
 
 func keyParams(k transfer.Key) url.Values {
@@ -98,18 +97,10 @@ type batchEntry struct {
 	Name  string `json:"name"`
 }
 
-// sendBatch posts entries, and returns the results of at least the first entry. It returns errors.ErrUnsupported
-// if the server has no batch endpoints.
+// sendBatch posts entries, and returns the results of at least the first entry.
 func sendBatch[T any](ctx context.Context, p *pharosClient, path, namespace string, entries []batchEntry) ([]T, error) {
-	if p.lacksBatches.Load() {
-		return nil, errors.ErrUnsupported
-	}
 	results, err := fetch[[]T](ctx, p.apiClient, http.MethodPost, transferPath+path, url.Values{"namespaceId": {namespace}, "content": {transfer.JSON(entries)}})
-	switch {
-	case isNoEndpoint(err):
-		p.lacksBatches.Store(true)
-		return nil, errors.ErrUnsupported
-	case err == nil && (len(results) == 0 || len(results) > len(entries)):
+	if err == nil && (len(results) == 0 || len(results) > len(entries)) {
 		return nil, fmt.Errorf("invalid response from %s: %d results for %d configs", path, len(results), len(entries))
 	}
 	return results, err

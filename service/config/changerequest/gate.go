@@ -123,7 +123,6 @@ func (g *Gate) Admit(k config.Key) error {
 	if p == nil || p.exempts(k) {
 		return nil
 	}
-	// Released versions of the command line match the suffix " as a draft".
 	return service.Errorf(service.Forbidden, "changes in the namespace %s require approval; create a change request by submitting %s/%s as a draft", p.Namespace, k.Group, k.DataID).
 		Keyed("review_required", "namespaceId", p.Namespace)
 }

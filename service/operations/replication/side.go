@@ -10,8 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/operations/transfer"
 )
 
-// Batches reads and writes several configs of one namespace in one request. Its methods return
-// errors.ErrUnsupported if the server is too old for that.
+// Batches reads and writes several configs of one namespace in one request.
 type Batches interface {
 	// ReadConfigs returns the record or the history of each of the first keys, and of at least one.
 	ReadConfigs(ctx context.Context, keys []transfer.Key, history bool) ([]transfer.Item, error)
@@ -23,9 +22,7 @@ type Batches interface {
 // transfer.MaxBatchBytes. An error affects all keys.
 func (s *Side) read(ctx context.Context, keys []transfer.Key, history bool) ([]transfer.Item, error) {
 	if s.Batches != nil && len(keys) > 1 {
-		if items, err := s.Batches.ReadConfigs(ctx, keys, history); !errors.Is(err, errors.ErrUnsupported) {
-			return items, err
-		}
+		return s.Batches.ReadConfigs(ctx, keys, history)
 	}
 	items := make([]transfer.Item, len(keys))
 	var size atomic.Int64
@@ -47,9 +44,7 @@ func (s *Side) read(ctx context.Context, keys []transfer.Key, history bool) ([]t
 // changes may have been applied.
 func (s *Side) write(ctx context.Context, changes []transfer.Change) ([]string, error) {
 	if s.Batches != nil && len(changes) > 1 {
-		if reasons, err := s.Batches.PutConfigs(ctx, changes); !errors.Is(err, errors.ErrUnsupported) {
-			return reasons, err
-		}
+		return s.Batches.PutConfigs(ctx, changes)
 	}
 	reasons := make([]string, len(changes))
 	_, err := runInOrder(ctx, len(changes), func(i int) (bool, error) {

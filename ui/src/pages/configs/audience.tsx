@@ -132,7 +132,7 @@ function Term({ kind, value, error, onChange }: FieldProps & { kind: Exclude<Kin
   );
 }
 
-function AudienceFields({ at, form, value, error }: { at: ConfigName; form: TargetForm; value: Audience; error: string }) {
+function AudienceFields({ at, form, value, error, target }: { at: ConfigName; form: TargetForm; value: Audience; error: string; target: string }) {
   const t = useT();
   const onChange = (next: Audience) => {
     for (const kind of kinds) form.set(kind, next[kind] ?? null);
@@ -140,8 +140,8 @@ function AudienceFields({ at, form, value, error }: { at: ConfigName; form: Targ
   };
   const chosen = form.values.chosen ? value : {}; // selecting a kind replaces the default, which would otherwise widen the canary
   const on = kinds.filter((kind) => value[kind] !== undefined);
-  // The server's message quotes the item that it rejects.
-  const rejected = on.find((kind) => itemsOf(listOf({ [kind]: value[kind] })).some((item) => error.includes(`"${item}"`))) ?? on.at(-1);
+  // The server names the first 80 characters of the item that it rejects.
+  const rejected = on.find((kind) => itemsOf(listOf({ [kind]: value[kind] })).some((item) => item.slice(0, 80) === target)) ?? on.at(-1);
   return (
     <div className="flex flex-col gap-3">
       <fieldset className="grid grid-cols-[repeat(auto-fill,minmax(8.5rem,1fr))] gap-2">
@@ -176,8 +176,8 @@ const matchesQuery = (at: ConfigName, kind: 'beta' | 'tag', value: string) => ({
 function useMatches(at: ConfigName, kind: 'beta' | 'tag', value: string) {
   const settled = useDebounced(value);
   const query = useQuery({ ...matchesQuery(at, kind, settled), enabled: settled !== '', placeholderData: keepPreviousData });
-  const rejected = settled === value && query.error instanceof ApiError && query.error.status === 400;
-  return { data: value ? query.data : undefined, error: rejected ? errorText(query.error) : '' };
+  const rejection = settled === value && query.error instanceof ApiError && query.error.status === 400 ? query.error : undefined;
+  return { data: value ? query.data : undefined, error: rejection ? errorText(rejection) : '', target: String(rejection?.params.target ?? '') };
 }
 
 /** Lists the current listeners that a target selects. */
@@ -239,7 +239,7 @@ export function useTarget(at: ConfigName, form: TargetForm, addresses: string[] 
   const audience = chosen ?? (probe.data?.total && (probe.data.total < minListenersForShare || !probe.data.count) ? { count: '1' } : firstAudience);
   const incomplete = (!chosen && probe.isPending && t.preview.loading) || audienceProblem(t, chosen ? audienceIn(form.values) : audience);
   const list = enabled && !automatic && !incomplete ? listOf(audience) : '';
-  const { error } = useMatches(at, 'beta', list);
+  const { error, target: rejectedTarget } = useMatches(at, 'beta', list);
   const status = useQuery({ ...rolloutQuery(at), enabled });
   const guard = useGuard('config', addresses !== undefined, status.data?.guard, automatic, status.data?.suggested);
   if (automatic) {
@@ -267,7 +267,7 @@ export function useTarget(at: ConfigName, form: TargetForm, addresses: string[] 
     fields: (
       <>
         {isAutomatic(status.data) && <Strip>{t.auto.becomesManual}</Strip>}
-        <AudienceFields at={at} form={form} value={audience} error={error} />
+        <AudienceFields at={at} form={form} value={audience} error={error} target={rejectedTarget} />
         <Matches at={at} kind="beta" value={list} />
         {guard.fields}
       </>
