@@ -1,12 +1,8 @@
 package service
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
-	"sync"
 )
 
 // Preview describes what a write would do. The server computes it by running the write as a dry run.
@@ -114,76 +110,4 @@ type Warning struct {
 	Key     string            `json:"key"`
 	Message string            `json:"message"`
 	Params  map[string]string `json:"params,omitempty"`
-}
-
-// DryRun collects the effects of a write that is being previewed. It is safe for concurrent use.
-//
-// The node's shared writer rejects every write whose context has a DryRun. A service that supports
-// previews therefore validates the request as usual, and then calls Add instead of writing.
-type DryRun struct {
-	mu      sync.Mutex
-	effects []Effect
-	secrets []string
-	earlier []EarlierSecrets
-}
-
-// ErrDryRun is the cause of the error with which the shared writer rejects a write in a dry run.
-var ErrDryRun = errors.New("write in a dry run")
-
-type dryRunKey struct{}
-
-// WithDryRun returns a context in which nothing can be written, and the collector of its effects.
-func WithDryRun(ctx context.Context) (context.Context, *DryRun) {
-	d := &DryRun{}
-	return context.WithValue(ctx, dryRunKey{}, d), d
-}
-
-// DryRunOf returns the dry run that ctx belongs to, or nil.
-func DryRunOf(ctx context.Context) *DryRun {
-	d, _ := ctx.Value(dryRunKey{}).(*DryRun)
-	return d
-}
-
-// Add records an effect.
-func (d *DryRun) Add(e Effect) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.effects = append(d.effects, e)
-}
-
-// Effects returns the recorded effects in order.
-func (d *DryRun) Effects() []Effect {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return slices.Clone(d.effects)
-}
-
-// AddEarlierSecrets records secrets for [Preview.EarlierSecrets].
-func (d *DryRun) AddEarlierSecrets(all []EarlierSecrets) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.earlier = append(d.earlier, all...)
-}
-
-// EarlierSecrets returns the recorded secrets in order.
-func (d *DryRun) EarlierSecrets() []EarlierSecrets {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return slices.Clone(d.earlier)
-}
-
-// Conceal marks two values for masking, because the write replaces the secret oldValue by newValue.
-// The values are masked wherever the preview masks other secrets. A later call replaces the pair.
-func (d *DryRun) Conceal(oldValue, newValue string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.secrets = []string{oldValue, newValue}
-}
-
-// Secrets returns the old and new value from the latest call to Conceal, or nil if there was no
-// call.
-func (d *DryRun) Secrets() []string {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return slices.Clone(d.secrets)
 }

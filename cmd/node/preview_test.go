@@ -180,7 +180,7 @@ func TestPreviewHidesWhatTheCallerMayNotRead(t *testing.T) {
 func TestDryRunsAndApprovalsFailClosed(t *testing.T) {
 	t.Parallel()
 	f := newShopNode(t)
-	dry, _ := service.WithDryRun(t.Context())
+	dry, _ := service.WithPlan(t.Context(), service.ForPreview, nil)
 	if err := f.operations.namespaces.Create(dry, "new", "new", nil); !service.Is(err, service.Unsupported) {
 		t.Errorf("creating a namespace in a dry run: %v", err)
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/config"
 )
 
 // writePath performs the durable writes of all services to one database. It is the Write function
@@ -32,9 +31,8 @@ type writePath struct {
 // write rejects dry runs, oversized fields, and background writes to data that another server maintains.
 func (w *writePath) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 	s := w.store
-	if config.IsDryRun(ctx) { // a service that does not support dry runs must fail instead of writing
-		return persistence.Result{}, service.Wrap(service.Unsupported, service.ErrDryRun,
-			"this operation does not support dry runs or change requests, so nothing was written").Because("no_dry_run")
+	if err := service.PlanOf(ctx).CheckWrite(); err != nil {
+		return persistence.Result{}, err
 	}
 	if name, limit := persistence.TooLong(op); name != "" {
 		return persistence.Result{}, service.Errorf(service.BadParam, "too long %s, over %d", name, limit).Because("too_long", "limit", limit).At(name)

@@ -92,7 +92,7 @@ func (h *bulkHandlers) apply(q *middleware.Request) (any, error) {
 	if err := h.Namespaces.Check(q.Context(), form.Consent(q), confirm, noted); err != nil {
 		return nil, err
 	}
-	if config.IsDryRun(q.Context()) {
+	if service.PlanOf(q.Context()).IsDryRun() {
 		return nil, h.Acts.DryRun(q.Context(), form.Actor(q, h.Masker), p.Pending())
 	}
 	ctx, done := context.WithTimeout(context.WithoutCancel(q.Context()), applyTimeout)

@@ -32,7 +32,7 @@ type Set struct {
 	Anyway bool `json:"-"`
 
 	s    *Service
-	sink func(context.Context, *Write) error // receives the planned writes; set only by Propose
+	sink func(context.Context, *Write) error // receives the planned writes; set only by NewDryRunSet
 
 	mu           sync.Mutex            // guards the following fields and, during planning, Tenant and Writes
 	plannedMD5   map[versionRef]string // the MD5 of each version after the writes planned so far
@@ -108,18 +108,25 @@ func (s *Service) NewSet(name, tenant string, author Author) *Set {
 	return &Set{s: s, Name: name, Tenant: tenant, By: author, plannedMD5: map[versionRef]string{}, quotas: s.newQuotaCheck()}
 }
 
-type setKey struct{}
+// NewDryRunSet returns the [service.Recorder] for a dry run. That set calls onWrite with every planned write
+// instead of retaining it, and collects the non-config changes in its Extras field. It cannot be applied.
+func (s *Service) NewDryRunSet(onWrite func(context.Context, *Write) error) *Set {
+	set := s.NewSet("proposal", "", Author{})
+	set.sink = onWrite
+	return set
+}
 
-// Plan returns a context in which config writes are added to the set instead of being performed.
-// Several goroutines may write in that context concurrently.
-func (s *Set) Plan(ctx context.Context) context.Context { return context.WithValue(ctx, setKey{}, s) }
+// Plan returns a context whose [service.Plan] adds config writes to the set. Several goroutines may write
+// in that context concurrently.
+func (s *Set) Plan(ctx context.Context) context.Context {
+	ctx, _ = service.WithPlan(ctx, service.ForChangeSet, s)
+	return ctx
+}
 
-// Propose returns a dry-run context that calls onWrite with every planned write, and stores
-// nothing. The returned set collects the non-config changes in its Extras field.
-func (s *Service) Propose(ctx context.Context, onWrite func(context.Context, *Write) error) (context.Context, *Set) {
-	c := s.NewSet("proposal", "", Author{})
-	c.sink = onWrite
-	return DryRun(c.Plan(ctx), c.record), c
+// plannedSet returns the set that receives the config writes of ctx, or nil.
+func plannedSet(ctx context.Context) *Set {
+	set, _ := service.PlanOf(ctx).Configs().(*Set)
+	return set
 }
 
 // Add appends an Extra with the JSON encoding of data.
@@ -137,15 +144,16 @@ func (s *Set) Full(nextBytes int) bool {
 	return len(s.Writes) >= maxWrites || (len(s.Writes) > 0 && s.contentBytes+nextBytes > maxBytes)
 }
 
-// record adds op to the set as a compare-and-set. It returns the error that the database would
-// return after the writes planned so far.
-func (s *Set) record(ctx context.Context, op persistence.Op) (none persistence.Result, err error) {
+// Record adds op to the set as a compare-and-set. It returns the error that the database would
+// return after the writes planned so far. It implements [service.Recorder], and bypasses the approval
+// gate, so an operation must write through the Service instead.
+func (s *Set) Record(ctx context.Context, op persistence.Op) (err error) {
 	w, want, ok := writeFromOp(op)
 	if !ok {
-		return none, service.Errorf(service.Unsupported, "this operation is not supported in a change set")
+		return service.Errorf(service.Unsupported, "this operation is not supported in a change set")
 	}
 	if w.Before, w.Modified, err = s.s.storedVersion(ctx, w.Key, w.Gray); err != nil {
-		return none, err
+		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,19 +164,19 @@ func (s *Set) record(ctx context.Context, op persistence.Op) (none persistence.R
 	w.After = cmp.Or(w.After, w.Before) // After is empty for a metadata update, which leaves the MD5 unchanged
 	switch exists := w.Before != ExpectAbsent; {
 	case !exists && w.After == ExpectAbsent:
-		return none, persistence.ErrNotFound
+		return persistence.ErrNotFound
 	case exists && want.absent:
-		return none, persistence.ErrExists
+		return persistence.ErrExists
 	case !exists && want.present, exists && want.md5 != "" && want.md5 != w.Before:
-		return none, persistence.ErrConflict
+		return persistence.ErrConflict
 	}
 	w.Op = asCompareAndSet(op, w.Before)
 	if s.sink != nil {
 		if err := s.checkPlanned(w); err != nil {
-			return none, err
+			return err
 		}
 	}
-	return none, s.add(ctx, w)
+	return s.add(ctx, w)
 }
 
 func (s *Set) add(ctx context.Context, w *Write) error {

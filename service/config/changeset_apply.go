@@ -24,9 +24,9 @@ func Transient(err error) bool {
 // Apply performs the planned writes. Once the set is in the journal, it is completed even if ctx is
 // canceled or this node crashes. A set with a single write and no extras bypasses the journal. A
 // rejected write is skipped, together with later writes to the same config, and the other writes
-// continue unless Halts is set. In a dry run, Apply passes the writes to the dry run's recorder.
+// continue unless Halts is set. In a dry run, Apply adds the writes to the dry run's plan.
 func (s *Set) Apply(ctx context.Context) (*Applied, error) {
-	if IsDryRun(ctx) {
+	if service.PlanOf(ctx).IsDryRun() {
 		return &Applied{Done: len(s.Writes), Skipped: []string{}}, s.recordDryRun(ctx)
 	}
 	if err := s.deriveExtras(ctx); err != nil {
@@ -80,10 +80,10 @@ func (s *Set) deriveExtras(ctx context.Context) error {
 	return nil
 }
 
+// recordDryRun adds the writes and extras of s to the dry run of ctx.
 func (s *Set) recordDryRun(ctx context.Context) error {
-	outer, _ := ctx.Value(setKey{}).(*Set)
-	record, ok := ctx.Value(dryRunKey{}).(Writer)
-	if !ok {
+	recorder := service.PlanOf(ctx).DryRun().Configs()
+	if recorder == nil {
 		return service.Errorf(service.Internal, "this dry run does not support config changes")
 	}
 	keys := make([]Key, len(s.Writes))
@@ -92,11 +92,11 @@ func (s *Set) recordDryRun(ctx context.Context) error {
 	}
 	ctx = s.s.ReadAhead(ctx, keys)
 	for _, w := range s.Writes {
-		if _, err := record(ctx, w.Op); err != nil {
+		if err := recorder.Record(ctx, w.Op); err != nil {
 			return translateWriteError(err)
 		}
 	}
-	if outer != nil {
+	if outer := plannedSet(ctx); outer != nil {
 		outer.Extras = append(outer.Extras, s.Extras...)
 	}
 	return nil

@@ -31,7 +31,7 @@ func (s *Set) successor() *Set {
 // sets, and the error then says how much was written. A dry run is never divided.
 func (s *Set) ApplyInParts(ctx context.Context) (*Applied, error) {
 	JobOf(ctx).Expect(len(s.Writes))
-	if IsDryRun(ctx) {
+	if service.PlanOf(ctx).IsDryRun() {
 		return s.Apply(ctx)
 	}
 	parts, err := s.divide()

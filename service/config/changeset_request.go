@@ -111,7 +111,7 @@ const WholeNamespace = "namespace"
 // Check validates all steps of c as a dry run, and writes nothing. It returns the validation errors
 // that Apply would return, but does not require approval.
 func (a *Applier) Check(ctx context.Context, c *ChangeSet, authorize Permit) (*Applied, error) {
-	ctx, _ = a.s.Propose(ctx, func(context.Context, *Write) error { return nil })
+	ctx, _ = service.WithPlan(ctx, service.ForProposal, a.s.NewDryRunSet(func(context.Context, *Write) error { return nil }))
 	return a.Apply(ctx, c, authorize)
 }
 

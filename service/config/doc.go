@@ -17,7 +17,7 @@
 // # Invariants
 //
 //   - Every config write is a persistence.Op that passes through Service.write, which enforces
-//     approvals and diverts planned and dry-run writes.
+//     approvals and adds the op to the [service.Plan] of its context, if there is one.
 //   - Requests never modify the cached items directly. Service.handleEvent applies the change feed, and
 //     Load uses compare-and-swap, so that it cannot overwrite a later event.
 //   - Items and Copies are immutable, so readers use them without a lock. Content is cached by *Copy,

@@ -196,8 +196,8 @@ func (s *Service) plannedState(ctx context.Context, t versionRef) (*versionState
 
 // lastPlanned returns the last op on t in the change set of ctx, or nil.
 func lastPlanned(ctx context.Context, t versionRef) persistence.Op {
-	c, ok := ctx.Value(setKey{}).(*Set)
-	if !ok {
+	c := plannedSet(ctx)
+	if c == nil {
 		return nil
 	}
 	c.mu.Lock()
@@ -376,7 +376,7 @@ func (s *Service) publishState(ctx context.Context, t versionRef, current, next 
 // hasRemainingGrays reports whether a config has a canary version that the change set in ctx does
 // not remove.
 func (s *Service) hasRemainingGrays(ctx context.Context, k Key) bool {
-	c, _ := ctx.Value(setKey{}).(*Set)
+	c := plannedSet(ctx)
 	it := s.cache.Get(k)
 	return it != nil && slices.ContainsFunc(it.grays, func(g grayEntry) bool { return c == nil || !c.removes(versionRef{k, g.Gray}) })
 }

@@ -86,7 +86,7 @@ func (g *SecretGuard) compare(k Key, kind string, current, restored merge.Conten
 // resolve returns the content to write instead of w.next. The write must require that the version still has the
 // content w.current.
 func (g *SecretGuard) resolve(ctx context.Context, w *secretWrite) (merge.Content, error) {
-	if g.choice == SecretsRestore && service.DryRunOf(ctx) == nil {
+	if g.choice == SecretsRestore && !service.PlanOf(ctx).IsPreview() {
 		return w.next, nil
 	}
 	c, err := g.compareWithLastSet(ctx, w, nil)
@@ -185,13 +185,13 @@ func (g *SecretGuard) resolveStored(ctx context.Context, t versionRef, kind stri
 // secrets, so that its caller can make one.
 func (g *SecretGuard) Err(ctx context.Context) error {
 	stuck := slices.DeleteFunc(slices.Clone(g.found), func(x service.EarlierSecrets) bool { return !x.CannotKeep })
-	switch run := service.DryRunOf(ctx); {
+	switch plan := service.PlanOf(ctx); {
 	case g.choice == SecretsKeep && len(stuck) > 0:
 		names := listSecrets(stuck)
 		return service.Errorf(service.Conflict, "nothing was written, because the earlier content has no matching place for these current secrets: %s; "+
 			"edit these configs instead, or restore the earlier secrets", names).Keyed("cannot_keep_secrets", "names", names)
-	case run != nil:
-		run.AddEarlierSecrets(g.found)
+	case plan.IsPreview():
+		plan.AddEarlierSecrets(g.found)
 	case g.choice == SecretsUndecided && len(g.found) > 0:
 		names := listSecrets(g.found)
 		return service.Errorf(service.Conflict, "nothing was written, because these secrets would get an earlier value: %s; "+

@@ -38,7 +38,7 @@ func (s *Service) publishBatch(ctx context.Context, name string, keys []Key, opt
 	case err == nil:
 		m.out.Skipped = len(m.out.SkippedData)
 		return &m.out, nil
-	case IsDryRun(ctx), m.out.Succeeded == 0 && !errors.Is(err, service.ErrUnconfirmed): // nothing was written
+	case service.PlanOf(ctx).IsDryRun(), m.out.Succeeded == 0 && !errors.Is(err, service.ErrUnconfirmed): // nothing was written
 		return nil, err
 	case opts.Policy == Abort: // a second run would stop at the first config that this one has written
 		return nil, stoppedError(err, name, m.out.Succeeded, len(keys), "run it again with the policy SKIP")
@@ -78,7 +78,7 @@ func (p *batchPublisher) plan(ctx context.Context, k Key, x *Publish) error {
 	insertOnly := p.policy != Overwrite && !s.isWriteBack(ctx, x)
 	p.set.Tenant = k.Tenant
 	err := s.publishMain(p.set.Plan(ctx), *x, insertOnly)
-	if Overtook(err) && !IsDryRun(ctx) {
+	if Overtook(err) && !service.PlanOf(ctx).IsDryRun() {
 		JobOf(ctx).Advance(1)
 	}
 	return p.recordConflict(k, err)
@@ -91,7 +91,7 @@ func (p *batchPublisher) flush(ctx context.Context) error {
 	}
 	_, err := p.set.Apply(ctx)
 	for _, w := range p.set.Writes {
-		if w.isWritten || (IsDryRun(ctx) && err == nil) {
+		if w.isWritten || (service.PlanOf(ctx).IsDryRun() && err == nil) {
 			p.out.Succeeded++
 		} else {
 			err = cmp.Or(err, p.recordConflict(w.Key, w.Err))

@@ -67,7 +67,7 @@ func (g *importGuard) resolve(ctx context.Context, p *Publish) error {
 	if c != w.next {
 		p.Content, p.EncryptedKey, p.CASMD5 = c.Text, c.DataKey, md5
 	}
-	if err != nil || service.DryRunOf(ctx) != nil { // the check has already listed the secrets in the preview
+	if err != nil || service.PlanOf(ctx).IsPreview() { // the check has already listed the secrets in the preview
 		return err
 	}
 	return guard.Err(ctx)

@@ -96,8 +96,45 @@ func (s *Service) Publish(ctx context.Context, p Publish) error {
 	return s.publishMain(ctx, p, p.Absent)
 }
 
+// publishMain writes the main version. With insertOnly, it returns service.Conflict if the config
+// exists.
+func (s *Service) publishMain(ctx context.Context, p Publish, insertOnly bool) error {
+	if err := s.checkQuotas(ctx, p); err != nil {
+		return err
+	}
+	_, err := s.write(ctx, persistence.PublishConfig{
+		ConfigKey: p.Key, Writer: p.By.writer(),
+		Content: p.Content, MD5: Digest(p.Content), EncryptedDataKey: p.EncryptedKey,
+		AppName: p.AppName, Tags: p.Tags, Type: p.Type, Desc: p.Desc, Use: p.Use, Effect: p.Effect, Schema: p.Schema,
+		CAS: p.CASMD5, InsertOnly: insertOnly, UpdateOnly: p.Present || expectsContent(p.CASMD5), Count: s.usageQuotas(),
+		Keep: !p.Whole, NewType: p.newType(),
+	})
+	switch {
+	case errors.Is(err, persistence.ErrConflict):
+		return service.Errorf(service.Stale, "Cas publish fail, server md5 may have changed.").Because("changed")
+	case errors.Is(err, persistence.ErrExists):
+		return service.Errorf(service.Conflict, "config already exist").Because("config_exists").At("dataId")
+	}
+	return service.Stored(err)
+}
+
+// write checks op against the approval gate, and then adds it to the plan of ctx or commits it. All of the
+// service's writes use it, and nothing else may call Options.Write.
+func (s *Service) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	if isMaintenance(op) {
+		return s.o.Write(ctx, op)
+	}
+	if err := s.checkOp(ctx, op); err != nil {
+		return persistence.Result{}, err
+	}
+	if recorder := service.PlanOf(ctx).Configs(); recorder != nil {
+		return persistence.Result{}, recorder.Record(ctx, op)
+	}
+	return s.o.Write(ctx, op)
+}
+
 func (s *Service) countPublish(ctx context.Context) {
-	if service.DryRunOf(ctx) == nil {
+	if !service.PlanOf(ctx).IsPreview() {
 		s.publishes.Add(1)
 	}
 }
@@ -140,28 +177,6 @@ func Digest(s string) string { return textutil.MD5(s) }
 // because the Nacos console creates them with the main version's MD5.
 func expectsContent(md5 string) bool {
 	return strings.Trim(md5, "0 ") != "" && !strings.EqualFold(md5, Digest(""))
-}
-
-// publishMain writes the main version. With insertOnly, it returns service.Conflict if the config
-// exists.
-func (s *Service) publishMain(ctx context.Context, p Publish, insertOnly bool) error {
-	if err := s.checkQuotas(ctx, p); err != nil {
-		return err
-	}
-	_, err := s.write(ctx, persistence.PublishConfig{
-		ConfigKey: p.Key, Writer: p.By.writer(),
-		Content: p.Content, MD5: Digest(p.Content), EncryptedDataKey: p.EncryptedKey,
-		AppName: p.AppName, Tags: p.Tags, Type: p.Type, Desc: p.Desc, Use: p.Use, Effect: p.Effect, Schema: p.Schema,
-		CAS: p.CASMD5, InsertOnly: insertOnly, UpdateOnly: p.Present || expectsContent(p.CASMD5), Count: s.usageQuotas(),
-		Keep: !p.Whole, NewType: p.newType(),
-	})
-	switch {
-	case errors.Is(err, persistence.ErrConflict):
-		return service.Errorf(service.Stale, "Cas publish fail, server md5 may have changed.").Because("changed")
-	case errors.Is(err, persistence.ErrExists):
-		return service.Errorf(service.Conflict, "config already exist").Because("config_exists").At("dataId")
-	}
-	return service.Stored(err)
 }
 
 func (s *Service) publishGray(ctx context.Context, p Publish, name string, rule persistence.GrayRule) error {

@@ -23,7 +23,7 @@ type CapacityChange struct{ Quota, MaxSize, MaxAggrCount, MaxAggrSize *int64 }
 // except in a dry run.
 func (s *Service) Capacity(ctx context.Context, of CapacityOf) (*Capacity, error) {
 	c, err := s.db.Capacity(ctx, of)
-	if err == nil && c == nil && IsDryRun(ctx) {
+	if err == nil && c == nil && service.PlanOf(ctx).IsDryRun() {
 		c = &Capacity{Usage: int64(s.countConfigs(of))}
 	} else if err == nil && c == nil {
 		if _, err = s.write(ctx, persistence.EnsureCapacity{Of: of, Quotas: s.o.Quotas, Time: time.Now()}); err == nil {
@@ -108,7 +108,7 @@ func (s *Service) countConfigs(of CapacityOf) int {
 // checkQuotas rejects a publish that would exceed a quota, if quotas are enforced. The check is not
 // atomic with the write, so two concurrent publishes may both pass.
 func (s *Service) checkQuotas(ctx context.Context, p Publish) error {
-	if set, ok := ctx.Value(setKey{}).(*Set); ok {
+	if set := plannedSet(ctx); set != nil {
 		return set.quotas.check(ctx, p.Key, p.Content)
 	}
 	return s.newQuotaCheck().check(ctx, p.Key, p.Content)

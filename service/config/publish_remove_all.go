@@ -47,7 +47,7 @@ func (s *Service) RemoveAll(ctx context.Context, ids []int64, author Author, aut
 
 // removalError returns the error of RemoveAll, which says how far it got unless nothing was removed.
 func removalError(ctx context.Context, cause error, removed, total int) error {
-	if IsDryRun(ctx) || (removed == 0 && !errors.Is(cause, service.ErrUnconfirmed)) {
+	if service.PlanOf(ctx).IsDryRun() || (removed == 0 && !errors.Is(cause, service.ErrUnconfirmed)) {
 		return cause
 	}
 	return stoppedError(cause, "deletion", removed, total, runAgain)

@@ -23,7 +23,7 @@ type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, er
 // Options configures a Service. settings.Config documents the corresponding settings.
 type Options struct {
 	DB    *persistence.DB
-	Write Writer
+	Write Writer // only Service.write may call it
 	Log   *slog.Logger
 	// Leads reports whether this node is the leader, which cleans up the history and recounts
 	// usage. If it is nil, this node always leads.
@@ -74,8 +74,6 @@ type Options struct {
 
 // Service publishes, reads and watches configs. It is safe for concurrent use.
 type Service struct {
-	commit Writer // Options.Write; only write may call it
-
 	o        Options
 	db       *persistence.DB
 	cache    *Cache
@@ -120,7 +118,6 @@ func New(o Options) *Service {
 		o.Leads, o.Elected = func() bool { return true }, func() <-chan struct{} { return nil }
 	}
 	s := &Service{o: o, db: o.DB, cache: NewCache(), loads: loadState{requested: make(service.Signal, 1)}, finishers: map[string]Finisher{}}
-	s.commit, s.o.Write = o.Write, nil // so that no write can bypass s.write
 	s.contents = newContentCache(o.DB, cmp.Or(o.Cache, defaultCacheSize))
 	s.cache.onReplace = s.contents.evictReplaced
 	s.irregular.keys = map[Key]bool{}

@@ -28,7 +28,7 @@ func (s *Service) Check(ctx context.Context, c Consent, toConfirm, withConfigCha
 		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNoteLength).
 			Because("too_long", "limit", maxNoteLength).At("note")
 	}
-	if service.DryRunOf(ctx) != nil { // users confirm and annotate a write only after its preview
+	if service.PlanOf(ctx).IsPreview() { // users confirm and annotate a write only after its preview
 		return nil
 	}
 	policies, err := s.Policies(ctx)

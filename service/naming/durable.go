@@ -8,7 +8,6 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 )
 
 // durableWriter is the only way in which the parts of a Service write the naming tables.
@@ -18,13 +17,13 @@ type durableWriter struct {
 }
 
 // write commits a durable write. It returns rejections and service errors unchanged, and wraps any
-// other failure in a generic message for the client. In a preview, it only records an instance write.
+// other failure in a generic message for the client. In a dry run, it diverts op.
 func (w durableWriter) write(ctx context.Context, op persistence.Op) error {
 	if w.commit == nil {
 		return service.Errorf(service.Unavailable, "this server has no persistent storage")
 	}
-	if instanceplan.Record(ctx, op) {
-		return nil
+	if plan := service.PlanOf(ctx); plan.IsDryRun() {
+		return divert(plan, op)
 	}
 	_, err := w.commit(ctx, op)
 	if _, rejected := errors.AsType[persistence.Refusal](err); err == nil || rejected {
@@ -34,6 +33,15 @@ func (w durableWriter) write(ctx context.Context, op persistence.Op) error {
 		return err
 	}
 	return service.Wrap(service.Unavailable, err, "failed to store the change")
+}
+
+// divert takes the place of a write in a dry run. A preview records an instance write, and any other
+// write is rejected.
+func divert(plan *service.Plan, op persistence.Op) error {
+	if plan.AddInstanceWrite(op) {
+		return nil
+	}
+	return plan.CheckWrite()
 }
 
 // rowKey converts k to its database key.

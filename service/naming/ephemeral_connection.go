@@ -89,6 +89,9 @@ func (s *ephemeralService) replacePublished(id string, k Key, all []Registration
 }
 
 func (s *ephemeralService) PublishBatch(ctx context.Context, id string, k Key, all []Registration) error {
+	if err := service.PlanOf(ctx).CheckWrite(); err != nil {
+		return err
+	}
 	if deregistered, err := s.replacePublished(id, k, all); err != nil || !deregistered {
 		return err
 	}

@@ -54,6 +54,14 @@ func (m *Metadata) jsonText() string {
 	return string(m.AppendJSON(nil))
 }
 
+// putOp returns the op that stores i as an instance of k.
+func (i *Instance) putOp(k Key) persistence.PutInstance {
+	return persistence.PutInstance{
+		ServiceKey: rowKey(k), IP: i.IP, Port: i.Port, Cluster: i.Cluster, Weight: i.Weight,
+		Healthy: i.Healthy, Enabled: i.Enabled, Metadata: i.Metadata.jsonText(), ID: i.idText(),
+	}
+}
+
 // persistentInstance returns the persistent instance of k at ip:port, or nil.
 func (s *persistentService) persistentInstance(k Key, ip string, port uint16) *Instance {
 	c := s.client([]byte(ClientID(ip, port, false)))
@@ -89,11 +97,7 @@ func (s *persistentService) register(ctx context.Context, k Key, in Instance, us
 			return nil
 		}
 	}
-	err := s.writer.write(ctx, persistence.PutInstance{
-		ServiceKey: rowKey(k), IP: in.IP, Port: in.Port, Cluster: in.Cluster, Weight: in.Weight,
-		Healthy: in.Healthy, Enabled: in.Enabled, Metadata: in.Metadata.jsonText(), ID: in.idText(),
-	})
-	if err != nil {
+	if err := s.writer.write(ctx, in.putOp(k)); err != nil {
 		return err
 	}
 	if now := s.persistentInstance(k, in.IP, in.Port); now != nil {
@@ -187,7 +191,7 @@ func (s *persistentService) setHealth(ctx context.Context, k Key, ip string, por
 	}
 	err := s.writer.write(ctx, persistence.SetHealth{ServiceKey: rowKey(k), IP: ip, Port: port, Healthy: healthy})
 	switch {
-	case err != nil, service.DryRunOf(ctx) != nil:
+	case err != nil, service.PlanOf(ctx).IsDryRun():
 		return err
 	case healthy:
 		s.recordEvent(Healthy, k.clone(), in, user)

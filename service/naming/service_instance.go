@@ -5,7 +5,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/internal/instanceplan"
+	"github.com/pharos-registry/pharos/service"
 )
 
 // instanceOperations is what ephemeralService and persistentService have in common.
@@ -53,6 +53,9 @@ func (s *Service) Register(ctx context.Context, r *Registration) error {
 	if err != nil {
 		return err
 	}
+	if plan := service.PlanOf(ctx); plan.IsDryRun() {
+		return divert(plan, in.putOp(r.Key))
+	}
 	return s.operationsFor(r.Ephemeral).register(ctx, r.Key, in, r.By, r.App)
 }
 
@@ -68,8 +71,11 @@ func (s *Service) Deregister(ctx context.Context, r *Registration) error {
 	if err == nil {
 		err = s.ephemeral.awaitInitialLoad(ctx)
 	}
-	if err != nil || instanceplan.Record(ctx, persistence.RemoveInstance{ServiceKey: rowKey(r.Key), IP: r.IP, Port: r.Port}) {
+	if err != nil {
 		return err
+	}
+	if plan := service.PlanOf(ctx); plan.IsDryRun() {
+		return divert(plan, persistence.RemoveInstance{ServiceKey: rowKey(r.Key), IP: r.IP, Port: r.Port})
 	}
 	if r.Ephemeral && isMirror(&Instance{Metadata: metadata}) {
 		if s.ephemeral.deregisterHTTP(r, true) {
@@ -96,6 +102,9 @@ func (s *Service) Deregister(ctx context.Context, r *Registration) error {
 // Deregister, unless the connection has published that address before: the address may now belong
 // to a successor. It does nothing if the service does not exist.
 func (s *Service) Withdraw(ctx context.Context, id string, r *Registration) error {
+	if err := service.PlanOf(ctx).CheckWrite(); err != nil {
+		return err
+	}
 	if !s.exists(r.Key) {
 		return nil // a persistent instance needs no client
 	}
@@ -108,6 +117,9 @@ func (s *Service) Withdraw(ctx context.Context, id string, r *Registration) erro
 // Beat records a heartbeat and returns the JSON response, which callers must not modify. A full
 // heartbeat registers an unknown instance, unless the instance was just deregistered.
 func (s *Service) Beat(ctx context.Context, b *Beat) ([]byte, error) {
+	if err := service.PlanOf(ctx).CheckWrite(); err != nil {
+		return nil, err
+	}
 	now := lease.Now()
 	reply := s.switches.beatReplies()
 	for range 2 {

@@ -233,6 +233,9 @@ func (s *settingsService) SetSwitch(ctx context.Context, entry, value string, de
 		return err
 	}
 	if debug {
+		if err := service.PlanOf(ctx).CheckWrite(); err != nil {
+			return err
+		}
 		s.updateSwitch(set, strings.Clone(value))
 		return nil
 	}

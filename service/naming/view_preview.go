@@ -8,7 +8,12 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/internal/instanceplan"
+)
+
+// The keys of the warnings about a loss of serving instances.
+const (
+	LastServing  = "last_serving_instance"
+	CapacityLoss = "capacity_loss"
 )
 
 // LossWarnings returns a warning if a change from v to after would leave no serving instance, or
@@ -17,10 +22,10 @@ func (v *View) LossWarnings(after *View) []service.Warning {
 	had, left := v.Serving(), after.Serving()
 	switch {
 	case left == 0 && (had > 0 || (v.canRecover() && !after.canRecover())):
-		return []service.Warning{{Key: instanceplan.LastServing, Message: "this change leaves no serving instance, so calls to the service will fail"}}
+		return []service.Warning{{Key: LastServing, Message: "this change leaves no serving instance, so calls to the service will fail"}}
 	case left*2 < had:
 		return []service.Warning{{
-			Key: instanceplan.CapacityLoss, Params: map[string]string{"before": strconv.Itoa(had), "after": strconv.Itoa(left)},
+			Key: CapacityLoss, Params: map[string]string{"before": strconv.Itoa(had), "after": strconv.Itoa(left)},
 			Message: fmt.Sprintf("this change leaves %d of %d serving instances; make sure that the remaining capacity can handle all traffic", left, had),
 		}}
 	}

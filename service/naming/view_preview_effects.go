@@ -9,18 +9,18 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 )
 
 // CompleteEffects completes the effects of a dry run with its instance writes. A service's
 // warnings consider all of its writes together, and go to its first instance effect. If the write
 // did not describe its instance changes itself, they are added.
-func (s *Service) CompleteEffects(viewer auth.Viewer, effects []service.Effect, plan map[persistence.ServiceKey][]persistence.Op) []service.Effect {
-	for _, row := range slices.SortedFunc(maps.Keys(plan), func(a, b persistence.ServiceKey) int {
+func (s *Service) CompleteEffects(viewer auth.Viewer, effects []service.Effect, plan *service.Plan) []service.Effect {
+	writes := plan.InstanceWrites()
+	for _, row := range slices.SortedFunc(maps.Keys(writes), func(a, b persistence.ServiceKey) int {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Name, b.Name))
 	}) {
 		k := keyOf(row)
-		before, after := s.View(k), s.ViewAfter(k, plan[row])
+		before, after := s.View(k), s.ViewAfter(k, writes[row])
 		// An effect on an instance names that instance in Part.
 		first := slices.IndexFunc(effects, func(e service.Effect) bool { return keyOfSubject(e.Subject) == k && e.Part != "" })
 		if first < 0 {
@@ -36,7 +36,7 @@ func (s *Service) CompleteEffects(viewer auth.Viewer, effects []service.Effect, 
 	for i := range effects {
 		e := &effects[i]
 		e.Warnings = slices.DeleteFunc(e.Warnings, func(w service.Warning) bool {
-			return (w.Key == instanceplan.LastServing || w.Key == instanceplan.CapacityLoss) && !viewer.Sees(keyOfSubject(e.Subject).Resource())
+			return (w.Key == LastServing || w.Key == CapacityLoss) && !viewer.Sees(keyOfSubject(e.Subject).Resource())
 		})
 	}
 	return effects

@@ -144,7 +144,7 @@ func (h *handlers) changeInstances(q *middleware.Request) (any, error) {
 		k := naming.Key{Namespace: ns, Group: cmp.Or(c.Group, naming.DefaultGroup), Service: c.Service}
 		c.Cluster = cmp.Or(c.Cluster, naming.DefaultCluster)
 		if err := h.Acts.Change(q.Context(), who, k, c, change); err != nil {
-			if service.DryRunOf(q.Context()) != nil { // a preview has no list of failures
+			if service.PlanOf(q.Context()).IsPreview() { // a preview has no list of failures
 				return nil, err
 			}
 			failed = append(failed, failedInstance{c, service.Text(err)})

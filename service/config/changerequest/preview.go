@@ -18,7 +18,6 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/config/mask"
-	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 )
 
 const (
@@ -37,9 +36,7 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 		}
 	}
 	planned := &plannedWrites{configs: s.o.Configs, changes: map[versionID]*Change{}, omitted: map[config.Key]bool{}}
-	dry, run := service.WithDryRun(ctx)
-	dry, instances := instanceplan.With(dry)
-	dry, _ = s.o.Configs.Propose(dry, planned.record)
+	dry, plan := service.WithPlan(ctx, service.ForPreview, s.o.Configs.NewDryRunSet(planned.record))
 	if err := write(dry); err != nil {
 		return nil, err
 	}
@@ -47,16 +44,16 @@ func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace st
 	if err := s.loadCurrent(ctx, all); err != nil {
 		return nil, err
 	}
-	p := s.buildPreview(actor, action, namespace, all, run.Secrets())
-	p.EarlierSecrets = run.EarlierSecrets()
+	p := s.buildPreview(actor, action, namespace, all, plan.Secrets())
+	p.EarlierSecrets = plan.EarlierSecrets()
 	s.addRolloutWarnings(ctx, actor, p, all)
 	s.addLeftoverWarnings(ctx, actor, action, p, all)
-	others := mergeGuardEffects(p, run.Effects())
+	others := mergeGuardEffects(p, plan.Effects())
 	p.RequiresApproval = p.RequiresApproval || s.guardsRequireApproval(actor, others)
 	if action == "restore" && len(all) == 1 && len(p.Effects) > 0 {
 		p.Effects[0].Warnings = append(p.Effects[0].Warnings, s.rollbackWarnings(ctx, all[0])...)
 	}
-	p.Effects = append(p.Effects, maskMetadata(actor.Secrets, s.withInstanceEffects(actor.Viewer, others, instances))...)
+	p.Effects = append(p.Effects, maskMetadata(actor.Secrets, s.withInstanceEffects(actor.Viewer, others, plan))...)
 	if len(p.Effects) > 0 {
 		p.Namespace = cmp.Or(p.Effects[0].Namespace, namespace)
 	}
@@ -94,7 +91,7 @@ type versionID struct {
 	rollout string
 }
 
-// plannedWrites collects the config writes of a dry run. Unlike a change request, it can span
+// plannedWrites collects the config writes of a dry plan. Unlike a change request, it can span
 // namespaces and has no limit on the number of configs.
 type plannedWrites struct {
 	configs *config.Service

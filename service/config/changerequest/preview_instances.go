@@ -5,7 +5,6 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config/mask"
-	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 )
 
 // actionInstance is the action of the endpoints that change only instances. Their previews do not
@@ -13,7 +12,7 @@ import (
 const actionInstance = "instance"
 
 // withInstanceEffects adds the effects and warnings of a dry run's instance writes to its effects.
-func (s *Service) withInstanceEffects(viewer auth.Viewer, effects []service.Effect, plan instanceplan.Plan) []service.Effect {
+func (s *Service) withInstanceEffects(viewer auth.Viewer, effects []service.Effect, plan *service.Plan) []service.Effect {
 	if s.o.InstanceEffects == nil {
 		return effects
 	}

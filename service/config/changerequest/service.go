@@ -44,7 +44,7 @@ type Options struct {
 	Elected func() <-chan struct{} // signals that leadership may have changed
 
 	// InstanceEffects evaluates the instance writes of a preview. If it is nil, previews omit them.
-	InstanceEffects func(auth.Viewer, []service.Effect, map[persistence.ServiceKey][]persistence.Op) []service.Effect
+	InstanceEffects func(auth.Viewer, []service.Effect, *service.Plan) []service.Effect
 	// Listeners finds the clients that a preview reports. If it is nil, previews omit them.
 	Listeners *listeners.Service
 	// ContentWarnings returns the warnings about new content that a preview shows. It may be nil.
@@ -93,7 +93,8 @@ func (s *Service) Propose(ctx context.Context, actor Actor, action, note string,
 		return nil, err
 	}
 	r := &changeRecorder{configs: s.o.Configs, changes: map[Target]Change{}}
-	dry, set := s.o.Configs.Propose(ctx, r.record)
+	set := s.o.Configs.NewDryRunSet(r.record)
+	dry, _ := service.WithPlan(ctx, service.ForProposal, set)
 	if err := write(dry); err != nil {
 		return nil, err
 	}

@@ -5,7 +5,6 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -21,7 +20,7 @@ func (a *Acts) addLossWarnings(viewer auth.Viewer, acts []Act, items []Item) {
 	for k := range writes {
 		for _, w := range a.naming.View(k).LossWarnings(a.naming.ViewAfter(k, writes[k])) {
 			warning := Warning{w.Key, w.Params}
-			if w.Key == instanceplan.LastServing {
+			if w.Key == naming.LastServing {
 				warning = newWarning("last") // the released key
 			}
 			for _, i := range indexes[k] {

@@ -6,7 +6,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// DryRun executes config actions in a context from config.DryRun, and stops at the first error. It
+// DryRun executes config actions in the context of a dry run, and stops at the first error. It
 // fails if any action does not change a config. The plan that the actions belong to is not
 // modified.
 //
@@ -19,7 +19,7 @@ func (a *Acts) DryRun(ctx context.Context, actor *Actor, acts []Act) error {
 	ctx = a.readAhead(ctx, acts)
 	for _, act := range acts {
 		err := a.execute(ctx, actor, act).err
-		if service.DryRunOf(ctx) != nil && outcomeOf(err) == Denied && denied < len(acts)-1 {
+		if service.PlanOf(ctx).IsPreview() && outcomeOf(err) == Denied && denied < len(acts)-1 {
 			denied++
 		} else if err != nil {
 			return err

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -59,13 +58,6 @@ func (s *Service) writeInstance(ctx context.Context, x *Subject, v *instanceStat
 	}
 	if now == nil {
 		r.Weight, r.Enabled, r.Metadata = v.Weight, v.Enabled, metadata
-		row := persistence.Instance{
-			Namespace: r.Key.Namespace, Group: r.Key.Group, Name: r.Key.Service,
-			IP: r.IP, Port: r.Port, Cluster: r.Cluster, Weight: r.Weight, Healthy: true, Enabled: r.Enabled, Metadata: metadata,
-		}
-		if instanceplan.Record(ctx, persistence.PutInstance{Instance: row}) { // Register has no dry run
-			return nil
-		}
 		return s.o.Naming.Register(ctx, &r)
 	}
 	p := naming.Patch{Key: r.Key, IP: at.IP, Port: at.Port, Cluster: at.Cluster}

@@ -50,11 +50,11 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 	if err != nil {
 		return nil, err
 	}
-	preview := service.DryRunOf(ctx)
+	plan := service.PlanOf(ctx)
 	// A dry run without a preview plans a change request. Apart from config changes, that request can undo only
 	// a single change to intentions, because they generate configs.
 	onlyIntentions := len(configs) == 0 && len(others) == 1 && others[0].Subject.Kind == kindIntentions
-	if config.IsDryRun(ctx) && preview == nil && len(others) > 0 && !onlyIntentions {
+	if plan.IsDryRun() && !plan.IsPreview() && len(others) > 0 && !onlyIntentions {
 		return nil, service.Errorf(service.BadParam, "only config changes require approval; undo the change to %s separately", others[0].Subject).
 			Because("undo_separately", "name", others[0].Subject)
 	}
@@ -62,7 +62,7 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 		return nil, err
 	}
 	out, err := s.revertConfigs(ctx, u, configs)
-	if err == nil && preview != nil {
+	if err == nil && plan.IsPreview() {
 		return out, s.previewReverts(ctx, u, others, out.Done > 0)
 	}
 	for i := 0; i < len(others) && err == nil; i++ {

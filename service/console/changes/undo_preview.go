@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 )
 
 // kindRollout is the record kind of service rollouts.
@@ -18,7 +17,7 @@ const kindRollout = "split"
 // run of ctx. As in a real undo, a rejected revert is an error only if nothing was undone before
 // it; otherwise it becomes a warning. anyUndone is true if config changes were undone first.
 func (s *Service) previewReverts(ctx context.Context, u *Undoing, events []*Event, anyUndone bool) error {
-	preview := service.DryRunOf(ctx)
+	plan := service.PlanOf(ctx)
 	for i, e := range events {
 		// Each event of a zone holds only an excerpt of the zone, and gets its own effect. The
 		// events of any other subject are combined, and the oldest decides the result.
@@ -46,8 +45,8 @@ func (s *Service) previewReverts(ctx context.Context, u *Undoing, events []*Even
 			})
 		}
 		anyUndone = true
-		if !slices.ContainsFunc(preview.Effects(), func(x service.Effect) bool { return x.Subject == effect.Subject && x.Kind == kindIntentions }) {
-			preview.Add(effect)
+		if !slices.ContainsFunc(plan.Effects(), func(x service.Effect) bool { return x.Subject == effect.Subject && x.Kind == kindIntentions }) {
+			plan.AddEffect(effect)
 		}
 	}
 	return nil
@@ -66,10 +65,7 @@ func (s *Service) effectOf(ctx context.Context, u *Undoing, e *Event) (service.E
 		}
 		effect = traffic
 	}
-	if (x.Kind == kindInstance || x.Kind == kindHealth) && !instanceplan.Active(ctx) { // these subjects can change in memory, which only a plan intercepts
-		return effect, nil
-	}
-	// The write runs its own checks, up to the point where the shared writer rejects it.
+	// The write runs its own checks, up to the point where the plan records or rejects it.
 	if err := s.revert(ctx, u, e); err != nil && !errors.Is(err, service.ErrDryRun) {
 		return effect, err
 	}

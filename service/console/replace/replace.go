@@ -281,8 +281,8 @@ func (s *Service) Replace(ctx context.Context, actor *bulk.Actor, tenant string,
 		return nil, service.Errorf(service.BadParam, "the note contains the old or new secret; remove the secret, because notes are stored in the history").
 			Because("note_has_secret").At("note")
 	}
-	if run := service.DryRunOf(ctx); run != nil && p.Secret {
-		run.Conceal(r.Query.Value, r.With)
+	if p.Secret {
+		service.PlanOf(ctx).Conceal(r.Query.Value, r.With)
 	}
 	set := s.configs.NewSet("replace", tenant, actor.By)
 	ctx = s.configs.ReadAhead(ctx, r.keys())

@@ -87,9 +87,7 @@ func (s *Service) SetSecret(ctx context.Context, actor *bulk.Actor, x *Secret) (
 	if !out.Changed {
 		return out, nil
 	}
-	if run := service.DryRunOf(ctx); run != nil {
-		run.Conceal("", x.Value)
-	}
+	service.PlanOf(ctx).Conceal("", x.Value)
 	return out, mapConflict(s.configs.Publish(ctx, p), copyOf(k))
 }
 

@@ -130,10 +130,10 @@ func (s *Service) replacePolicy(ctx context.Context, ref Ref, edit func(*Policy)
 		if err == nil {
 			set, err = s.buildChangeSet(ctx, ref, old, next)
 		}
-		if run := service.DryRunOf(ctx); run != nil && err == nil {
-			previewPolicy(run, ref.Key, old.Value, next)
+		if plan := service.PlanOf(ctx); plan.IsPreview() && err == nil {
+			previewPolicy(plan, ref.Key, old.Value, next)
 		}
-		if set != nil || config.IsDryRun(ctx) {
+		if set != nil || service.PlanOf(ctx).IsDryRun() {
 			// Returning the old value makes Change write nothing. The set, if any, stores the policy instead.
 			return old.Value, err
 		}
@@ -152,7 +152,7 @@ func (s *Service) replacePolicy(ctx context.Context, ref Ref, edit func(*Policy)
 const extraKind = "intentions"
 
 // previewPolicy adds the change of a policy to a dry run. Either policy can be nil.
-func previewPolicy(run *service.DryRun, k naming.Key, old, next *Policy) {
+func previewPolicy(plan *service.Plan, k naming.Key, old, next *Policy) {
 	format := func(p *Policy) *string {
 		if p == nil {
 			return nil
@@ -172,7 +172,7 @@ func previewPolicy(run *service.DryRun, k naming.Key, old, next *Policy) {
 	case next == nil:
 		e.Action = "delete"
 	}
-	run.Add(e)
+	plan.AddEffect(e)
 }
 
 // pendingPolicy is the part of a change set that stores a policy after its rules have been written.

@@ -194,7 +194,7 @@ func (c *Configs) Publish(ctx context.Context, k config.Key, target string, r Gu
 	if r.Seconds != 0 && len(planned.Writes) > 0 {
 		x.Auto.MD5 = planned.Writes[0].After
 	}
-	if config.IsDryRun(ctx) {
+	if service.PlanOf(ctx).IsDryRun() {
 		return c.propose(ctx, x, active, author, publish)
 	}
 	if err := c.arm(ctx, x); err != nil {
@@ -236,8 +236,8 @@ func (c *Configs) propose(ctx context.Context, x *guardChange, before *configGua
 			e.Warnings = append(e.Warnings, untriedPathWarning())
 		}
 	}
-	if dry := service.DryRunOf(ctx); dry != nil && len(e.Attributes)+len(e.Warnings) > 0 {
-		dry.Add(e)
+	if len(e.Attributes)+len(e.Warnings) > 0 {
+		service.PlanOf(ctx).AddEffect(e)
 	}
 	set := c.o.Configs.NewSet(configGuardKind, x.Config.Tenant, config.Author{})
 	says := []string{x.Settings.describe()}

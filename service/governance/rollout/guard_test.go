@@ -348,7 +348,8 @@ func TestApproverAuthorizesTheHealthPath(t *testing.T) {
 		publish := func(ctx context.Context) (*config.Published, error) {
 			return s.Config.PublishExpecting(ctx, config.Publish{Key: ordersConfig(), Content: "pool: 0", BetaIPs: "a"}, config.ExpectAny)
 		}
-		dry, proposal := s.Config.Propose(t.Context(), func(context.Context, *config.Write) error { return nil })
+		proposal := s.Config.NewDryRunSet(func(context.Context, *config.Write) error { return nil })
+		dry, _ := service.WithPlan(t.Context(), service.ForProposal, proposal)
 		_, err := s.configs.Publish(dry, ordersConfig(), "a", guard("back"), developer, publish)
 		st.Must(t, err)
 		approve := func(by auth.Viewer) error {

@@ -42,7 +42,7 @@ func (f *fixture) checkDryRun(want string, write func(context.Context) error) {
 		return fmt.Sprint(traffic.Revision, traffic.Instances, len(f.services[1].List(orders())), len(traffic.Plans))
 	}
 	before := state()
-	ctx, dry := service.WithDryRun(f.t.Context())
+	ctx, dry := service.WithPlan(f.t.Context(), service.ForPreview, nil)
 	st.Must(f.t, write(ctx))
 	<-time.After(2 * time.Second)
 	st.Equal(f.t, "state after the dry run", state(), before)

@@ -152,8 +152,8 @@ func (s *Service) Start(ctx context.Context, k naming.Key, r Request, author str
 		}
 		return plans, err
 	})
-	if dry := service.DryRunOf(ctx); dry != nil && err == nil {
-		dry.Add(s.effectOfPlanStart(k, p, callers))
+	if dry := service.PlanOf(ctx); dry.IsPreview() && err == nil {
+		dry.AddEffect(s.effectOfPlanStart(k, p, callers))
 	}
 	return p, err
 }
@@ -247,8 +247,8 @@ func (s *Service) undo(ctx context.Context, k naming.Key, id int64, force bool, 
 		undone = p
 		return plans, nil
 	})
-	if dry := service.DryRunOf(ctx); dry != nil && err == nil && undone != nil {
-		dry.Add(s.effectOfPlanUndo(k, *undone, action, s.queryCallers(ctx, k)))
+	if dry := service.PlanOf(ctx); dry.IsPreview() && err == nil && undone != nil {
+		dry.AddEffect(s.effectOfPlanUndo(k, *undone, action, s.queryCallers(ctx, k)))
 	}
 	return err
 }
@@ -269,7 +269,7 @@ func (s *Service) updatePlans(ctx context.Context, k naming.Key, edit func([]Pla
 		switch {
 		case plans == nil:
 			return old.Value, err
-		case service.DryRunOf(ctx) == nil:
+		case !service.PlanOf(ctx).IsPreview():
 			return &plans, err
 		case old.Value == nil:
 			return old.Value, s.plans.Room(k.Namespace)

@@ -241,8 +241,8 @@ func (s *Service) PreviewRollout(k naming.Key, r ServiceRequest) (Traffic, error
 // changeRollout stores the rollout that edit returns, and returns its revision. In a dry run it records
 // the effect instead.
 func (s *Service) changeRollout(ctx context.Context, ref ServiceRef, edit func(old records.Record[ServiceRollout]) (*ServiceRollout, error)) (int64, error) {
-	dry := service.DryRunOf(ctx)
-	if dry == nil {
+	dry := service.PlanOf(ctx)
+	if !dry.IsPreview() {
 		return s.rollouts.Change(ctx, ref.recordRef(), edit)
 	}
 	old, err := s.rollouts.Latest(ctx, ref.recordRef())
@@ -254,7 +254,7 @@ func (s *Service) changeRollout(ctx context.Context, ref ServiceRef, edit func(o
 		err = s.rollouts.Room(ref.Key.Namespace)
 	}
 	if err == nil && !reflect.DeepEqual(next, old.Value) {
-		dry.Add(s.rolloutEffect(ctx, ref.Key, old.Value, next, &ref.By))
+		dry.AddEffect(s.rolloutEffect(ctx, ref.Key, old.Value, next, &ref.By))
 	}
 	return old.Revision, err
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/internal/instanceplan"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -17,8 +16,8 @@ const kindServiceRollout = "split"
 // effect of a service rollout includes its traffic percentages. For other items it names only the
 // action, because the View has the details.
 func (s *Service) previewStep(ctx context.Context, tenant string, st *step) error {
-	run, k, namespace := service.DryRunOf(ctx), &st.Key, service.NamespaceID(tenant)
-	if run == nil {
+	plan, k, namespace := service.PlanOf(ctx), &st.Key, service.NamespaceID(tenant)
+	if !plan.IsPreview() {
 		return nil
 	}
 	op, err := persistence.Unmarshal(st.Op)
@@ -34,7 +33,7 @@ func (s *Service) previewStep(ctx context.Context, tenant string, st *step) erro
 	case st.To == "":
 		e.Action = "delete"
 	}
-	instanceplan.Record(ctx, op)
-	run.Add(e)
+	plan.AddInstanceWrite(op)
+	plan.AddEffect(e)
 	return err
 }
