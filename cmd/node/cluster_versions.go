@@ -7,10 +7,10 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// gatedKinds lists the record kinds that cannot be created until every member supports them. The previous
-// release stores records of any kind, but ignores unknown kinds, so it would not enforce a kept drain. Each
-// value is the first LogVersion at which all builds support the kind.
-var gatedKinds = map[string]int{"kept drain": 9, auth.ApplicationKind: credentialsVersion} //nolint:gochecknoglobals // read-only table
+// gatedKinds lists the record kinds that cannot be created until every member supports them. A node stores
+// records of any kind, but does not enforce those of an unknown kind. Each value is the first LogVersion at
+// which all builds support the kind.
+var gatedKinds = map[string]int{auth.ApplicationKind: credentialsVersion} //nolint:gochecknoglobals // read-only table
 
 // credentialsVersion is the first LogVersion at which all builds accept an application's previous password,
 // tokens that expire when idle, and the login tokens of named tokens.

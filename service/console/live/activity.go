@@ -48,9 +48,6 @@ type activity struct {
 	BehindPollers inventory.IDs  `json:"behindPollers,omitempty"`
 
 	DatabaseDown []alarm.Finding `json:"databaseDown,omitempty"`
-
-	// Scoped is always true. Without it, the previous release discards the counts for a restricted viewer.
-	Scoped bool `json:"scoped,omitempty"`
 }
 
 // maxListenedConfigs limits the config hashes that a node returns. Beyond the limit, the overview
@@ -59,7 +56,7 @@ const maxListenedConfigs = 20_000
 
 // localActivity returns this node's counters.
 func (m *Monitor) localActivity(namespace string, viewer auth.Viewer) (n activity) {
-	n.Trends, n.Scoped = m.localTrends(), true
+	n.Trends = m.localTrends()
 	if m.o.Alarms != nil {
 		n.DatabaseDown = m.o.Alarms.LocalDatabaseFindings()
 	}

@@ -66,7 +66,6 @@ type SubscriptionFilter struct {
 type subscriptionsQuery struct {
 	User     *string            `json:"user,omitempty"` // the user whose permissions apply; nil means unrestricted
 	Topology SubscriptionFilter `json:"topology"`
-	Packed   bool               `json:"packed,omitempty"` // always true; without it, the previous release returns fewer rows
 }
 
 // subscriptionCount is a subscription and the number of times it occurs.
@@ -208,7 +207,7 @@ func (s *Subscriptions) Graph(ctx context.Context, f SubscriptionFilter, who aut
 		}
 	}
 	add(subscriptionsResponse{Rows: s.localSubscriptions(&f, who, maxSubscriptionRows)})
-	responses, nodes := s.query.Others(ctx, subscriptionsQuery{who.User, f, true})
+	responses, nodes := s.query.Others(ctx, subscriptionsQuery{who.User, f})
 	view.Graph, view.Nodes = g, nodes
 	for i := range responses {
 		add(responses[i].Value)

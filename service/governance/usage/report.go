@@ -73,7 +73,7 @@ func (s *Service) Report(ctx context.Context, namespace string, days int, viewer
 			add(n)
 		}
 	}
-	q := edgesRequest{Namespace: namespace, Days: days, Packed: true}
+	q := edgesRequest{Namespace: namespace, Days: days}
 	merge(s.localEdges(q))
 	responses, nodes := s.edgesQuery.Others(ctx, q)
 	r.Answered = nodes

@@ -188,7 +188,6 @@ func (s *Service) sample(now time.Time) {
 type edgesRequest struct {
 	Namespace string `json:"namespace"`
 	Days      int    `json:"days"`
-	Packed    bool   `json:"packed,omitempty"` // always true; without it, the previous release returns fewer edges
 }
 
 type edgesResponse struct {

@@ -63,11 +63,8 @@ func (d *Denial) describeCredentials() string {
 		return "public password"
 	default:
 	}
-	switch {
-	case d.Resource == "":
+	if d.Resource == "" {
 		return "hidden from you"
-	case d.User == "": // the previous release sends no reason
-		return "not authenticated"
 	}
 	return d.User + " lacks " + d.Resource + "=" + d.Action
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
-	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -37,8 +36,7 @@ func (f *Filter) hasCondition() bool { return f.Denied || f.Outdated }
 
 func (f *Filter) meetsCondition(c *Client) bool {
 	isDenied := c.Denial != nil || len(c.Denials) > 0
-	isOutdated := c.Outdated || c.State == listeners.Behind // the previous release sends only the state
-	return !f.hasCondition() || (f.Denied && isDenied) || (f.Outdated && isOutdated)
+	return !f.hasCondition() || (f.Denied && isDenied) || (f.Outdated && c.Outdated)
 }
 
 // clientsRequest requests a node's partial client records.
