@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config/apply"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/config/listeners"
+	"github.com/pharos-registry/pharos/service/config/preview"
 	"github.com/pharos-registry/pharos/service/governance/catalog"
 	"github.com/pharos-registry/pharos/service/governance/intention"
 	"github.com/pharos-registry/pharos/service/governance/rollout"
@@ -43,6 +44,7 @@ type governancePart struct {
 	usage          *usage.Service
 	listeners      *listeners.Service
 	changeRequests *changerequest.Service
+	previews       *preview.Service
 	files          *apply.Service
 	catalog        *catalog.Service
 	rollouts       *rollout.Service
@@ -128,11 +130,13 @@ func (p *governancePart) openMCP(tombstones *namespace.Tombstones) {
 }
 
 func (p *governancePart) openChangeRequests(ctx context.Context) (err error) {
-	p.changeRequests, err = changerequest.New(ctx, changerequest.Options{
-		Retention: p.env.retention,
-		Store:     p.store.recordStore(), Gate: p.deps.approvalGate, Configs: p.deps.config, Listeners: p.listeners, InstanceEffects: p.deps.naming.CompleteEffects,
-		Keys: p.store.keys, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, ContentWarnings: p.rules.Warnings,
+	p.previews = preview.New(preview.Options{
+		Configs: p.deps.config, Gate: p.deps.approvalGate, Listeners: p.listeners, InstanceEffects: p.deps.naming.CompleteEffects, ContentWarnings: p.rules.Warnings,
 		RolloutWarnings: p.configGuards.Warnings, RolledBackWarnings: p.configGuards.RolledBackWarnings, GuardEffect: p.configGuards.PreviewProposed,
+	})
+	p.changeRequests, err = changerequest.New(ctx, changerequest.Options{
+		Store: p.store.recordStore(), Gate: p.deps.approvalGate, Configs: p.deps.config, Preview: p.previews.OfRequest,
+		Keys: p.store.keys, Leads: p.cluster.isLeader, Elected: p.cluster.leaderChanged, Retention: p.env.retention,
 	})
 	return err
 }

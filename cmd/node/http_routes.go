@@ -86,7 +86,7 @@ func (n *Node) routes() [][]middleware.Route {
 	}
 	return append(all, approvals.Routes(approvals.Deps{
 		ChangeRequests: n.governance.changeRequests, Gate: n.config.approvalGate, Namespaces: n.operations.namespaces, Masker: n.masker.ByKey(),
-		Doctor: n.operations.diagnosisDeps.Doctor,
+		Previews: n.governance.previews, Doctor: n.operations.diagnosisDeps.Doctor,
 	}, all))
 }
 
@@ -135,7 +135,7 @@ func (n *Node) configRoutes() [][]middleware.Route {
 	d := configs.Deps{
 		Config: n.config.service, Listeners: n.governance.listeners, Namespaces: n.operations.namespaces,
 		Peers: n.cluster.allNodes, Masker: n.masker, Lot: n.config.longPolls, Queries: n.queries,
-		Previews: n.governance.changeRequests, Log: n.env.log, NoParamCheck: !n.env.settings.Naming.ParamCheck,
+		Previews: n.governance.previews, Log: n.env.log, NoParamCheck: !n.env.settings.Naming.ParamCheck,
 	}
 	keys := console.KeyRoutes(replace.New(n.config.service, n.governance.usage, n.masker, n.config.checkDirectWrite), n.operations.namespaces, n.masker)
 	return [][]middleware.Route{

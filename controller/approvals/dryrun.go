@@ -14,7 +14,7 @@ import (
 // preview wraps a write handler so that it describes its changes and writes nothing.
 func (h *handlers) preview(write middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
-		p, err := h.ChangeRequests.Preview(q.Context(), h.actor(q), q.Route.Action, service.NamespaceID(form.Tenant(q)), func(ctx context.Context) error {
+		p, err := h.Previews.OfWrite(q.Context(), h.actor(q), q.Route.Action, service.NamespaceID(form.Tenant(q)), func(ctx context.Context) error {
 			return runWithContext(ctx, q, write)
 		})
 		if err == nil && len(p.Effects) > 0 { // the caller may write to the namespace

@@ -8,6 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/config/mask"
+	"github.com/pharos-registry/pharos/service/config/preview"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 	"github.com/pharos-registry/pharos/service/namespace"
 )
@@ -16,6 +17,7 @@ import (
 type Deps struct {
 	ChangeRequests *changerequest.Service // manages change requests
 	Gate           *changerequest.Gate    // holds the approval policies
+	Previews       *preview.Service
 	Namespaces     *namespace.Service
 	Masker         *mask.Masker
 	Doctor         *doctor.Service // warns of references that match nothing; may be nil

@@ -101,7 +101,7 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 // addPreview runs the import as a dry run, and adds its effects and warnings to the plan.
 func (a *consoleWriteAPI) addPreview(q *middleware.Request, file config.Source, secrets config.SecretsChoice, plan *importPlan) {
 	actor := changerequest.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, a.Masker), Address: q.Address()}
-	p, err := a.Previews.PreviewImport(q.Context(), actor, form.Tenant(q), file, secrets, mask.Reject)
+	p, err := a.Previews.OfImport(q.Context(), actor, form.Tenant(q), file, secrets, mask.Reject)
 	if err != nil {
 		plan.PreviewError = err.Error()
 		if e, ok := errors.AsType[*service.Error](err); ok {

@@ -23,9 +23,9 @@ import (
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/apply"
-	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/config/mask"
+	"github.com/pharos-registry/pharos/service/config/preview"
 	"github.com/pharos-registry/pharos/service/governance/rollout"
 	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/namespace"
@@ -37,9 +37,9 @@ type Deps struct {
 	Listeners  *listeners.Service
 	Namespaces *namespace.Service
 	Peers      *peers.Nodes
-	Previews   *changerequest.Service // adds the dry run to an import preview; may be nil
-	Masker     *mask.Masker           // masks secrets in the console
-	Lot        *park.Lot              // holds the connections of waiting long polls
+	Previews   *preview.Service // adds the dry run to an import preview; may be nil
+	Masker     *mask.Masker     // masks secrets in the console
+	Lot        *park.Lot        // holds the connections of waiting long polls
 	Log        *slog.Logger
 	Queries    *usage.Queries // records config reads for dependency tracking
 

@@ -109,11 +109,11 @@ func (s *Service) buildChangeSet(ctx context.Context, d *Request) (*config.Set, 
 	set := s.o.Configs.NewSet("draft", config.Namespace(d.Namespace), author)
 	extra := requestExtra{ID: d.ID}
 	for i := range body.Changes {
-		c, k := &body.Changes[i], d.configKey(body.Changes[i].Target)
+		c, k := &body.Changes[i], d.ConfigKey(body.Changes[i].Target)
 		changedBase, baseErr := c.newBase(ctx, s.o.Configs, k)
 		// In the state Approved, nothing has been written yet, so any difference makes the request outdated.
 		// In the state Applying, a difference may be the work of an earlier attempt.
-		switch current, err := readVersion(ctx, s.o.Configs, k, c.Gray); {
+		switch current, err := ReadVersion(ctx, s.o.Configs, k, c.Gray); {
 		case err != nil || baseErr != nil:
 			return nil, Failed, cmp.Or(err, baseErr)
 		case changedBase != nil && d.State == Approved: // the main version under a new rollout has changed
@@ -200,8 +200,8 @@ func (s *Service) finalize(ctx context.Context, id string, state State, problem 
 // including the main version of each new rollout.
 func (s *Service) staleTargets(ctx context.Context, d *Request, changes []Change) (names []string, _ error) {
 	for i := range changes {
-		c, k := &changes[i], d.configKey(changes[i].Target)
-		current, err := readVersion(ctx, s.o.Configs, k, c.Gray)
+		c, k := &changes[i], d.ConfigKey(changes[i].Target)
+		current, err := ReadVersion(ctx, s.o.Configs, k, c.Gray)
 		base, baseErr := c.newBase(ctx, s.o.Configs, k)
 		if err = cmp.Or(err, baseErr); err != nil {
 			return nil, err

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/textutil"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/merge"
 )
 
 // Target identifies a config in a change request's namespace, or a canary version of that config.
@@ -51,7 +52,21 @@ type Version struct {
 	Attributes Attributes `json:"attributes"`
 }
 
-func (v *Version) exists() bool { return *v != Version{} }
+// Exists reports whether the target exists in this state.
+func (v *Version) Exists() bool { return *v != Version{} }
+
+// Digest returns the MD5 of the content, or "" if the version does not exist.
+func (v *Version) Digest() string {
+	if v.MD5 == "" && v.Exists() { // a row that was inserted by hand
+		return config.Digest(v.Content)
+	}
+	return v.MD5
+}
+
+// Mergeable returns the content with its data key.
+func (v *Version) Mergeable() merge.Content {
+	return merge.Content{Text: v.Content, DataKey: v.Attributes.DataKey}
+}
 
 // sameAs reports whether v is still the version that was read earlier. It allows for a migration to
 // an external database in between, which truncates the modification time to seconds.
@@ -79,7 +94,8 @@ type Change struct {
 	held bool // the config has vanished from the database, so even an identical write has an effect
 }
 
-func readVersion(ctx context.Context, configs *config.Service, k config.Key, gray string) (Version, error) {
+// ReadVersion returns the current state of the main version of a config, or of the canary version named gray.
+func ReadVersion(ctx context.Context, configs *config.Service, k config.Key, gray string) (Version, error) {
 	if gray != "" {
 		g, err := configs.Gray(ctx, k, gray)
 		if g == nil {
@@ -99,7 +115,7 @@ func readVersion(ctx context.Context, configs *config.Service, k config.Key, gra
 
 // write applies the change with a compare-and-set against the digest of c.Before.
 func (c *Change) write(ctx context.Context, configs *config.Service, k config.Key, author config.Author) error {
-	if !c.After.exists() {
+	if !c.After.Exists() {
 		if c.Gray != "" {
 			return configs.RemoveGray(ctx, k, c.Gray, c.Before.MD5, author)
 		}
@@ -107,7 +123,7 @@ func (c *Change) write(ctx context.Context, configs *config.Service, k config.Ke
 	}
 	old, a := &c.Before.Attributes, &c.After.Attributes
 	p := config.Publish{
-		Key: k, Content: c.After.Content, EncryptedKey: a.DataKey, By: author, CASMD5: c.Before.MD5, Present: c.Before.exists(), Absent: !c.Before.exists(),
+		Key: k, Content: c.After.Content, EncryptedKey: a.DataKey, By: author, CASMD5: c.Before.MD5, Present: c.Before.Exists(), Absent: !c.Before.Exists(),
 		Type: ifChanged(old.Type, a.Type), AppName: ifChanged(old.App, a.App), Tags: ifChanged(old.Tags, a.Tags), Desc: ifChanged(old.Desc, a.Desc),
 		Use: ifChanged(old.Use, a.Use), Effect: ifChanged(old.Effect, a.Effect), Schema: ifChanged(old.Schema, a.Schema), ExactType: true, ExactTags: true,
 	}
@@ -161,7 +177,7 @@ func versionAfter(op persistence.Op, v Version) Version {
 // value if o.Keep is set and the config exists. Otherwise only the application and tags keep theirs.
 func publishedVersion(o *persistence.PublishConfig, before *Version) Version {
 	a := before.Attributes
-	if !o.Keep || !before.exists() {
+	if !o.Keep || !before.Exists() {
 		a = Attributes{Type: o.NewType, App: a.App, Tags: a.Tags}
 	}
 	return Version{Content: o.Content, MD5: o.MD5, Attributes: Attributes{
@@ -170,18 +186,18 @@ func publishedVersion(o *persistence.PublishConfig, before *Version) Version {
 	}}
 }
 
-// applyWrite returns the Change that a planned write makes to a main or canary version; it stores
+// ChangeOf returns the Change that a planned write makes to a main or canary version; it stores
 // nothing. If previous writes have changed the same version, earlier is their Change, and the
 // result includes it. Otherwise earlier is nil.
-func applyWrite(ctx context.Context, configs *config.Service, w *config.Write, earlier *Change) (c *Change, err error) {
+func ChangeOf(ctx context.Context, configs *config.Service, w *config.Write, earlier *Change) (c *Change, err error) {
 	if earlier != nil {
 		c = new(*earlier)
 	} else {
 		c = &Change{Target: Target{w.Key.Group, w.Key.DataID, w.Gray}}
-		if c.Before, err = readVersion(ctx, configs, w.Key, w.Gray); err != nil {
+		if c.Before, err = ReadVersion(ctx, configs, w.Key, w.Gray); err != nil {
 			return nil, err
 		}
-		if c.Before.exists() && c.Before.MD5 != w.Before && w.Before != config.ExpectAny {
+		if c.Before.Exists() && c.Before.MD5 != w.Before && w.Before != config.ExpectAny {
 			return nil, &config.OvertakenError{}
 		}
 		c.After = c.Before
@@ -191,13 +207,17 @@ func applyWrite(ctx context.Context, configs *config.Service, w *config.Write, e
 	return c, nil
 }
 
-func (c *Change) isNoop() bool {
+// IsHeld reports whether the config has vanished from the database, and c stores it again.
+func (c *Change) IsHeld() bool { return c.held }
+
+// IsNoop reports whether applying c would have no effect.
+func (c *Change) IsNoop() bool {
 	return !c.held && c.After.Content == c.Before.Content && c.After.Attributes == c.Before.Attributes
 }
 
-func (c *Change) isRolloutWrite() bool { return c.Gray != "" && c.After.exists() }
+func (c *Change) isRolloutWrite() bool { return c.Gray != "" && c.After.Exists() }
 
-func (c *Change) startsRollout() bool { return c.isRolloutWrite() && !c.Before.exists() }
+func (c *Change) startsRollout() bool { return c.isRolloutWrite() && !c.Before.Exists() }
 
 // newBase returns the main version if c starts a rollout and the main content has changed since the
 // submission, and nil otherwise. A rollout takes the main version at its start as its [config.Base],
@@ -206,8 +226,8 @@ func (c *Change) newBase(ctx context.Context, configs *config.Service, k config.
 	if !c.startsRollout() || c.Stable == nil { // earlier releases can omit Stable
 		return nil, nil
 	}
-	main, err := readVersion(ctx, configs, k, "")
-	if err != nil || main.content() == c.Stable.content() {
+	main, err := ReadVersion(ctx, configs, k, "")
+	if err != nil || main.Mergeable() == c.Stable.Mergeable() {
 		return nil, err
 	}
 	return &main, nil
@@ -218,11 +238,11 @@ func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
 	if c, ok := r.changes[Target{w.Key.Group, w.Key.DataID, w.Gray}]; ok {
 		earlier = &c
 	}
-	c, err := applyWrite(ctx, r.configs, w, earlier)
+	c, err := ChangeOf(ctx, r.configs, w, earlier)
 	if err != nil {
 		return err
 	}
-	if c.isNoop() {
+	if c.IsNoop() {
 		delete(r.changes, c.Target)
 		if len(r.changes) == 0 && c.isRolloutWrite() {
 			r.tenant = w.Key.Tenant
@@ -232,7 +252,7 @@ func (r *changeRecorder) record(ctx context.Context, w *config.Write) error {
 	}
 	if c.Gray != "" && c.Stable == nil {
 		const maxStableBytes = maxBytes / 16 // for all optional Stable versions together, so that they rarely push a request over its limit
-		stable, err := readVersion(ctx, r.configs, w.Key, "")
+		stable, err := ReadVersion(ctx, r.configs, w.Key, "")
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,6 @@
 // Package changerequest implements change requests, which hold config changes until a second user
 // approves them. A Gate denies direct writes to the namespaces that require approval. A Service stores
-// change requests, applies the approved ones, and computes previews of config writes.
+// change requests, and applies the approved ones.
 package changerequest
 
 import (

@@ -52,7 +52,8 @@ type Request struct {
 	Problem   string   `json:"problem,omitempty"` // the error message if the request is Failed or Outdated
 }
 
-func (d *Request) configKey(t Target) config.Key {
+// ConfigKey returns the key of the config that t belongs to.
+func (d *Request) ConfigKey(t Target) config.Key {
 	return config.Key{Tenant: config.Namespace(d.Namespace), Group: t.Group, DataID: t.DataID}
 }
 
@@ -80,7 +81,7 @@ func (a Actor) requireLogin() error {
 }
 
 func (a Actor) hasPermission(d *Request, action auth.Action) bool {
-	return !slices.ContainsFunc(d.Targets, func(t Target) bool { return !a.Viewer.Allows(config.Resource(d.configKey(t)), action) })
+	return !slices.ContainsFunc(d.Targets, func(t Target) bool { return !a.Viewer.Allows(config.Resource(d.ConfigKey(t)), action) })
 }
 
 func (a Actor) canView(d *Request) bool {

@@ -67,10 +67,6 @@ type mergedChange struct {
 	conflict bool // the content of After is not merged
 }
 
-func (v *Version) content() merge.Content {
-	return merge.Content{Text: v.Content, DataKey: v.Attributes.DataKey}
-}
-
 // rebase merges the changes of a closed request onto the current versions.
 func (s *Service) rebase(ctx context.Context, actor Actor, id string) (*Request, []mergedChange, error) {
 	d, err := s.find(ctx, actor, id)
@@ -83,8 +79,8 @@ func (s *Service) rebase(ctx context.Context, actor Actor, id string) (*Request,
 	}
 	out := make([]mergedChange, len(body.Changes))
 	for i := range body.Changes {
-		c, k := &body.Changes[i], d.configKey(body.Changes[i].Target)
-		current, err := readVersion(ctx, s.o.Configs, k, c.Gray)
+		c, k := &body.Changes[i], d.ConfigKey(body.Changes[i].Target)
+		current, err := ReadVersion(ctx, s.o.Configs, k, c.Gray)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -98,7 +94,7 @@ func (s *Service) rebase(ctx context.Context, actor Actor, id string) (*Request,
 		if err != nil {
 			return nil, nil, err
 		}
-		if base != nil && base.exists() && !current.exists() {
+		if base != nil && base.Exists() && !current.Exists() {
 			out[i].mergeBase(c.Stable, base)
 		}
 	}
@@ -107,7 +103,7 @@ func (s *Service) rebase(ctx context.Context, actor Actor, id string) (*Request,
 
 // mergeBase merges the changes between two main versions into a new rollout.
 func (c *mergedChange) mergeBase(submitted, latest *Version) {
-	merged, conflict := merge.Config(c.format, c.DataID, submitted.content(), latest.content(), c.After.content())
+	merged, conflict := merge.Config(c.format, c.DataID, submitted.Mergeable(), latest.Mergeable(), c.After.Mergeable())
 	if conflict != nil {
 		c.current, c.conflict = *latest, true
 		return
@@ -119,13 +115,13 @@ func (c *mergedChange) mergeBase(submitted, latest *Version) {
 // proposed value wins.
 func mergeVersion(c *Change, current *Version, format string) (_ Version, conflict bool) {
 	switch {
-	case !c.After.exists():
-		return Version{}, current.exists() && current.content() != c.Before.content()
-	case !current.exists():
-		return c.After, c.Before.exists()
+	case !c.After.Exists():
+		return Version{}, current.Exists() && current.Mergeable() != c.Before.Mergeable()
+	case !current.Exists():
+		return c.After, c.Before.Exists()
 	}
 	b, n, a := &c.Before.Attributes, &current.Attributes, &c.After.Attributes
-	content, mergeErr := merge.Config(format, c.DataID, c.Before.content(), current.content(), c.After.content())
+	content, mergeErr := merge.Config(format, c.DataID, c.Before.Mergeable(), current.Mergeable(), c.After.Mergeable())
 	return Version{Content: content.Text, MD5: config.Digest(content.Text), Attributes: Attributes{
 		Type: merge.Value(b.Type, n.Type, a.Type), App: merge.Value(b.App, n.App, a.App), Tags: merge.Value(b.Tags, n.Tags, a.Tags),
 		Desc: merge.Value(b.Desc, n.Desc, a.Desc), Use: merge.Value(b.Use, n.Use, a.Use), Effect: merge.Value(b.Effect, n.Effect, a.Effect),
@@ -144,10 +140,10 @@ func (s *Service) Rebase(ctx context.Context, actor Actor, id string) (*Rebased,
 	for i := range changes {
 		c := &changes[i]
 		show := func(v *Version) *string {
-			if !v.exists() {
+			if !v.Exists() {
 				return nil
 			}
-			return new(actor.Secrets.Show(d.configKey(c.Target), v.Content))
+			return new(actor.Secrets.Show(d.ConfigKey(c.Target), v.Content))
 		}
 		out.Changes[i] = RebasedChange{Target: c.Target, Type: c.format, Current: show(&c.current), CurrentMD5: c.current.MD5, Proposed: show(&c.proposed), Conflict: c.conflict}
 		if !c.conflict {
@@ -185,10 +181,10 @@ func (s *Service) Resubmit(ctx context.Context, actor Actor, r Resubmission) (*R
 	return s.Propose(ctx, actor, d.Action, cmp.Or(r.Note, d.Note), func(ctx context.Context) error {
 		for i := range changes {
 			c := &changes[i]
-			if c.isNoop() && !c.isRolloutWrite() {
+			if c.IsNoop() && !c.isRolloutWrite() {
 				continue
 			}
-			if err := c.write(ctx, s.o.Configs, d.configKey(c.Target), config.Author{User: actor.name(), IP: actor.Address}); err != nil {
+			if err := c.write(ctx, s.o.Configs, d.ConfigKey(c.Target), config.Author{User: actor.name(), IP: actor.Address}); err != nil {
 				return err
 			}
 		}
@@ -223,11 +219,11 @@ func (c *mergedChange) resolve(contents map[string]string) error {
 		return nil
 	case mask.Holds(edited):
 		return service.Errorf(service.BadParam, "the content of %s contains the placeholder %s instead of secret values; replace each placeholder with the real value", name, mask.Token).Keyed("masked")
-	case merge.Encrypted(c.DataID, c.Before.content(), c.proposed.content()):
+	case merge.Encrypted(c.DataID, c.Before.Mergeable(), c.proposed.Mergeable()):
 		return service.Errorf(service.BadParam, "%s is encrypted by its client and cannot be edited here; submit a new change request instead", name).
 			Because("resubmit_encrypted", "name", name)
 	}
-	if !c.After.exists() { // the edit replaces a deletion
+	if !c.After.Exists() { // the edit replaces a deletion
 		c.After.Attributes = c.Before.Attributes
 	}
 	c.After.Content, c.After.MD5 = edited, config.Digest(edited)

@@ -12,7 +12,6 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/config/listeners"
 	"github.com/pharos-registry/pharos/service/internal/tables"
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
@@ -43,18 +42,8 @@ type Options struct {
 	Leads   func() bool            // reports whether this node is the leader
 	Elected func() <-chan struct{} // signals that leadership may have changed
 
-	// InstanceEffects evaluates the instance writes of a preview. If it is nil, previews omit them.
-	InstanceEffects func(auth.Viewer, []service.Effect, *service.Plan) []service.Effect
-	// Listeners finds the clients that a preview reports. If it is nil, previews omit them.
-	Listeners *listeners.Service
-	// ContentWarnings returns the warnings about new content that a preview shows. It may be nil.
-	ContentWarnings func(k config.Key, content string) []service.Warning
-	// RolledBackWarnings returns the warnings about publishing content that has failed. It may be nil.
-	RolledBackWarnings func(k config.Key, md5 string) []service.Warning
-	// RolloutWarnings returns the warnings about sending a rollout to more clients. It may be nil.
-	RolloutWarnings func(ctx context.Context, k config.Key, name string, viewer auth.Viewer) []service.Warning
-	// GuardEffect describes the guard that an extra of an open change request sets, if any. It may be nil.
-	GuardEffect func(ctx context.Context, extra config.Extra, viewer auth.Viewer, mayApprove bool) *service.Effect
+	// Preview computes [View.Preview]. If it is nil, views have no preview.
+	Preview func(context.Context, Actor, *Submitted) (*service.Preview, error)
 
 	Retention wallclock.Retention // the clock for deleting old data; nil means the wall clock
 }
@@ -87,7 +76,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 
 // Propose calls the write function as a dry run, and saves its config changes as a change request.
 // As in a real request, that function must check the author's permissions. action names the operation,
-// so that the approver gets the same preview as the author; see [Service.Preview] for its values.
+// so that the approver gets the same preview as the author; see [service.Preview] for its values.
 func (s *Service) Propose(ctx context.Context, actor Actor, action, note string, write func(context.Context) error) (*Request, error) {
 	if err := cmp.Or(actor.requireLogin(), checkNote(note), s.o.Store.Current(ctx)); err != nil {
 		return nil, err
@@ -221,6 +210,15 @@ type View struct {
 	CanResubmit bool `json:"canResubmit"`
 }
 
+// Submitted is a change request with its stored, unmasked content.
+type Submitted struct {
+	*Request
+
+	Changes    []Change
+	Extras     []config.Extra
+	MayApprove bool // the actor who views the request may approve it
+}
+
 func (s *Service) find(ctx context.Context, actor Actor, id string) (*Request, error) {
 	if err := s.o.Store.Current(ctx); err != nil {
 		return nil, err
@@ -246,15 +244,15 @@ func (s *Service) Get(ctx context.Context, actor Actor, id string) (v View, err 
 		v.Stale, err = s.staleTargets(ctx, v.Request, v.Changes)
 		v.Gray = s.unaffectedRollouts(v.Request)
 	}
-	if err == nil {
-		v.Preview, err = s.previewOf(ctx, actor, v.Request, v.Changes, body.Extras)
-	}
 	if e := actor.checkDecision(v.Request, s.o.Gate.policyOf(v.Namespace)); e != nil {
 		v.Refusal = e.Key
 	}
+	if err == nil && s.o.Preview != nil {
+		v.Preview, err = s.o.Preview(ctx, actor, &Submitted{Request: v.Request, Changes: v.Changes, Extras: body.Extras, MayApprove: v.Refusal == ""})
+	}
 	for i := range v.Changes {
 		v.Changes[i].Stable = nil
-		actor.maskChange(v.configKey(v.Changes[i].Target), &v.Changes[i])
+		actor.maskChange(v.ConfigKey(v.Changes[i].Target), &v.Changes[i])
 	}
 	return v, err
 }
@@ -266,7 +264,7 @@ func (s *Service) unaffectedRollouts(d *Request) (names []string) {
 		if t.Gray != "" {
 			continue
 		}
-		for _, g := range s.o.Configs.Cache().Get(d.configKey(t)).Grays() {
+		for _, g := range s.o.Configs.Cache().Get(d.ConfigKey(t)).Grays() {
 			if canary := (Target{t.Group, t.DataID, g.Name}); !slices.Contains(d.Targets, canary) {
 				names = append(names, canary.String())
 			}

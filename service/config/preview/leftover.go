@@ -1,4 +1,4 @@
-package changerequest
+package preview
 
 import (
 	"context"
@@ -9,12 +9,13 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/config/leftover"
 	"github.com/pharos-registry/pharos/service/config/listeners"
 )
 
 // addLeftoverWarnings warns if a rollback, restore or undo removes keys that Java clients have.
-func (s *Service) addLeftoverWarnings(ctx context.Context, actor Actor, action string, p *service.Preview, all []*configChange) {
+func (s *Service) addLeftoverWarnings(ctx context.Context, actor changerequest.Actor, action string, p *service.Preview, all []*configChange) {
 	ctx, cancel := context.WithTimeout(ctx, listenersTimeout)
 	defer cancel()
 	reverts := slices.Contains([]string{"restore", "restore-namespace", "undo"}, action)
@@ -35,11 +36,11 @@ func (s *Service) addLeftoverWarnings(ctx context.Context, actor Actor, action s
 }
 
 // leftoverWarnings returns a warning for each move that costs Java clients a key.
-func (s *Service) leftoverWarnings(ctx context.Context, actor Actor, c *configChange, typ string) (all []service.Warning) {
+func (s *Service) leftoverWarnings(ctx context.Context, actor changerequest.Actor, c *configChange, typ string) (all []service.Warning) {
 	for _, x := range c.changes {
 		for _, m := range c.movesOf(x) {
 			before, after := c.before[m.from], c.after(m.to)
-			keys := leftover.Keys(actor.Secrets, typ, c.key.DataID, before.content(), after.content())
+			keys := leftover.Keys(actor.Secrets, typ, c.key.DataID, before.Mergeable(), after.Mergeable())
 			if len(keys) == 0 {
 				continue
 			}

@@ -1,4 +1,4 @@
-package changerequest
+package preview
 
 import (
 	"context"
@@ -7,12 +7,13 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 )
 
-// PreviewImport previews an import that overwrites existing configs. It omits the configs that the
+// OfImport previews an import that overwrites existing configs. It omits the configs that the
 // actor may not read, so that it does not reveal whether they exist. The validate function checks
 // the content of each config.
-func (s *Service) PreviewImport(ctx context.Context, actor Actor, tenant string, file config.Source, secrets config.SecretsChoice,
+func (s *Service) OfImport(ctx context.Context, actor changerequest.Actor, tenant string, file config.Source, secrets config.SecretsChoice,
 	validate func(content string) error,
 ) (*service.Preview, error) {
 	checkWritable := func(k config.Key) error {
@@ -22,7 +23,7 @@ func (s *Service) PreviewImport(ctx context.Context, actor Actor, tenant string,
 		}
 		return nil
 	}
-	p, err := s.Preview(ctx, actor, "import", service.NamespaceID(tenant), func(ctx context.Context) error {
+	p, err := s.OfWrite(ctx, actor, "import", service.NamespaceID(tenant), func(ctx context.Context) error {
 		_, err := s.o.Configs.Import(ctx, tenant, file, config.Importing{Policy: config.Overwrite, May: checkWritable, Look: validate, Secrets: &secrets})
 		return err
 	})

@@ -1,4 +1,4 @@
-package changerequest
+package preview
 
 import (
 	"cmp"
@@ -10,19 +10,21 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 	"github.com/pharos-registry/pharos/service/config/keypaths"
+	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/config/merge"
 )
 
 // describeContent adds the changed values and the content warnings to an effect of c, and then
 // removes whatever the actor may not see. The secrets argument is that of maskEffect.
-func (s *Service) describeContent(actor Actor, c *configChange, e *service.Effect, secrets []string) {
+func (s *Service) describeContent(actor changerequest.Actor, c *configChange, e *service.Effect, secrets []string) {
 	if c.omitted || !actor.Viewer.Allows(config.Resource(c.key), auth.Read) {
 		e.Before, e.After, e.Attributes, e.Truncated = nil, nil, nil, true
 		return
 	}
 	before, after := textutil.Deref(e.Before), textutil.Deref(e.After)
-	actor.maskEffect(c.key, e, secrets)
+	maskEffect(actor.Secrets, c.key, e, secrets)
 	if after == "" {
 		if e.Action == "delete" && e.Part == "" {
 			e.Warnings = append(e.Warnings, s.deletionWarnings(c)...)
@@ -50,7 +52,9 @@ func (s *Service) describeContent(actor Actor, c *configChange, e *service.Effec
 
 // isEncrypted reports whether a client encrypted any of the changed versions.
 func (c *configChange) isEncrypted() bool {
-	return slices.ContainsFunc(c.changes, func(x *Change) bool { return merge.Encrypted(c.key.DataID, x.Before.content(), x.After.content()) })
+	return slices.ContainsFunc(c.changes, func(x *changerequest.Change) bool {
+		return merge.Encrypted(c.key.DataID, x.Before.Mergeable(), x.After.Mergeable())
+	})
 }
 
 // deletionWarnings returns a warning if a restore would not return all attributes of a config.
@@ -58,7 +62,7 @@ func (s *Service) deletionWarnings(c *configChange) []service.Warning {
 	a := c.before[""].Attributes
 	typ, isGuess := s.o.Configs.RestoredType(c.key)
 	a.Type = strings.ToLower(cmp.Or(a.Type, typ))
-	restored := Attributes{Type: typ, App: a.App, DataKey: a.DataKey} // if the history does not record attributes
+	restored := changerequest.Attributes{Type: typ, App: a.App, DataKey: a.DataKey} // if the history does not record attributes
 	if !isGuess || a == restored {
 		return nil
 	}
@@ -113,4 +117,39 @@ func concealValues(values *service.ValueChanges, secrets []string) {
 			}
 		}
 	}
+}
+
+// maskEffect hides the secrets in e if the viewer may not see them. If the secrets argument is not
+// empty, it holds one secret's old and new value, which are then hidden even where no key marks
+// them as secret.
+func maskEffect(viewer mask.Viewer, k config.Key, e *service.Effect, secrets []string) {
+	if !viewer.Hides(k) { // ShowAny records in the audit log that the actor saw the secrets
+		e.Before, e.After = viewer.ShowAny(k, e.Before), viewer.ShowAny(k, e.After)
+		return
+	}
+	before, after := viewer.Text(k, textutil.Deref(e.Before)), viewer.Text(k, textutil.Deref(e.After))
+	e.SecretsDiffer = !slices.EqualFunc(before.Places, after.Places, func(x, y mask.Place) bool { return x.Value == y.Value })
+	if e.Before != nil {
+		after.Shown = after.MarkChanges(before)
+	}
+	for i, secret := range secrets {
+		token := mask.Token
+		if i > 0 { // the new value
+			token = mask.NewToken
+		}
+		if secret != "" {
+			before.Shown, after.Shown = hideValue(before.Shown, secret, token), hideValue(after.Shown, secret, token)
+		}
+	}
+	if e.Before != nil {
+		e.Before = &before.Shown
+	}
+	if e.After != nil {
+		e.After = &after.Shown
+	}
+}
+
+// hideValue replaces each occurrence of value in masked content by token, and leaves existing tokens intact.
+func hideValue(content, value, token string) string {
+	return strings.NewReplacer(mask.NewToken, mask.NewToken, mask.Token, mask.Token, value, token).Replace(content)
 }

@@ -1,4 +1,4 @@
-package changerequest
+package preview
 
 import (
 	"context"
@@ -8,11 +8,12 @@ import (
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 )
 
 // addRolloutWarnings warns if a change sends the content of a failed rollout to more clients, whether by
 // a promotion, a new target or an ordinary publish.
-func (s *Service) addRolloutWarnings(ctx context.Context, actor Actor, p *service.Preview, all []*configChange) {
+func (s *Service) addRolloutWarnings(ctx context.Context, actor changerequest.Actor, p *service.Preview, all []*configChange) {
 	if s.o.RolloutWarnings == nil {
 		return
 	}
@@ -20,7 +21,7 @@ func (s *Service) addRolloutWarnings(ctx context.Context, actor Actor, p *servic
 	defer cancel()
 	for _, c := range all {
 		for _, g := range c.itemBefore.Grays() {
-			spreads := slices.ContainsFunc(c.changes, func(x *Change) bool { return x.After.digest() == g.MD5 })
+			spreads := slices.ContainsFunc(c.changes, func(x *changerequest.Change) bool { return x.After.Digest() == g.MD5 })
 			if e := c.firstEffect(p); spreads && e != nil && ctx.Err() == nil {
 				e.Warnings = append(s.o.RolloutWarnings(ctx, c.key, g.Name, actor.Viewer), e.Warnings...)
 			}
@@ -39,15 +40,14 @@ func (c *configChange) firstEffect(p *service.Preview) *service.Effect {
 }
 
 // addProposedGuards adds to the preview of an open change request whether its guards would work.
-func (s *Service) addProposedGuards(ctx context.Context, actor Actor, p *service.Preview, d *Request, extras []config.Extra) {
+func (s *Service) addProposedGuards(ctx context.Context, actor changerequest.Actor, p *service.Preview, d *changerequest.Submitted) {
 	if s.o.GuardEffect == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, listenersTimeout)
 	defer cancel()
-	mayApprove := actor.checkDecision(d, s.o.Gate.policyOf(d.Namespace)) == nil
-	for _, x := range extras {
-		if e := s.o.GuardEffect(ctx, x, actor.Viewer, mayApprove); e != nil {
+	for _, x := range d.Extras {
+		if e := s.o.GuardEffect(ctx, x, actor.Viewer, d.MayApprove); e != nil {
 			mergeGuardEffects(p, []service.Effect{*e})
 		}
 	}
@@ -87,7 +87,7 @@ func mergeGuardEffects(p *service.Preview, effects []service.Effect) []service.E
 
 // guardsRequireApproval reports whether an effect that changes only the guard of a config rollout, as a
 // resume does, requires approval.
-func (s *Service) guardsRequireApproval(actor Actor, effects []service.Effect) bool {
+func (s *Service) guardsRequireApproval(actor changerequest.Actor, effects []service.Effect) bool {
 	return slices.ContainsFunc(effects, func(e service.Effect) bool {
 		k := config.Key{Tenant: config.Namespace(e.Namespace), Group: e.Group, DataID: e.Name}
 		return e.Kind == "config" && e.Part == persistence.BetaName && (actor.Viewer.Rights(config.Resource(k)) == auth.ReadPropose || s.o.Gate.Admit(k) != nil)

@@ -1,4 +1,4 @@
-package changerequest
+package preview
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 )
 
 // configChange holds the planned changes to one config, and the state that they apply to. It
@@ -20,9 +21,9 @@ import (
 // by their rollout name, which is empty for the main version.
 type configChange struct {
 	key     config.Key
-	changes []*Change          // the main version first
-	before  map[string]Version // the main and canary versions before the change, by rollout name
-	omitted bool               // the content was dropped to limit memory
+	changes []*changerequest.Change          // the main version first
+	before  map[string]changerequest.Version // the main and canary versions before the change, by rollout name
+	omitted bool                             // the content was dropped to limit memory
 
 	// The following fields are not set for a change request that is no longer open.
 	itemBefore, itemAfter *config.Item
@@ -36,14 +37,14 @@ type configChange struct {
 // An empty name is the main version.
 type move struct{ from, to string }
 
-func (c *configChange) changeOf(name string) *Change {
-	if i := slices.IndexFunc(c.changes, func(x *Change) bool { return x.Gray == name }); i >= 0 {
+func (c *configChange) changeOf(name string) *changerequest.Change {
+	if i := slices.IndexFunc(c.changes, func(x *changerequest.Change) bool { return x.Gray == name }); i >= 0 {
 		return c.changes[i]
 	}
 	return nil
 }
 
-func (c *configChange) after(name string) Version {
+func (c *configChange) after(name string) changerequest.Version {
 	if x := c.changeOf(name); x != nil {
 		return x.After
 	}
@@ -53,15 +54,15 @@ func (c *configChange) after(name string) Version {
 // onlyAborts reports whether the change only returns the clients of rollouts to the main version.
 func (c *configChange) onlyAborts() bool {
 	stable := c.before[""]
-	return stable.exists() && !slices.ContainsFunc(c.changes, func(x *Change) bool { return x.Gray == "" || x.After.exists() })
+	return stable.Exists() && !slices.ContainsFunc(c.changes, func(x *changerequest.Change) bool { return x.Gray == "" || x.After.Exists() })
 }
 
 // promotes reports whether x removes a rollout whose content becomes the main version. action is
 // the requested operation; unless it is "promote", a removal without a publish is a rollback.
-func (c *configChange) promotes(x *Change, action string) bool {
+func (c *configChange) promotes(x *changerequest.Change, action string) bool {
 	stable := c.after("")
-	removal := service.RolloutRemoval{MD5: x.Before.digest(), MainMD5: stable.digest(), Rollback: action != "promote" && c.changeOf("") == nil}
-	return x.Gray != "" && !x.After.exists() && removal.IsPromotion()
+	removal := service.RolloutRemoval{MD5: x.Before.Digest(), MainMD5: stable.Digest(), Rollback: action != "promote" && c.changeOf("") == nil}
+	return x.Gray != "" && !x.After.Exists() && removal.IsPromotion()
 }
 
 // effects returns the effects of the changed versions, normally one for each. If a change moves
@@ -101,20 +102,20 @@ func (c *configChange) effects(action string) (all []service.Effect) {
 // classify returns the effect action of x, the name of the rollout that x concerns, and the
 // listener move that shows x best. The action argument is the operation being previewed. The
 // returned name is empty if the change to the main version already describes x.
-func (c *configChange) classify(x *Change, action string) (name, rollout string, main move) {
+func (c *configChange) classify(x *changerequest.Change, action string) (name, rollout string, main move) {
 	if x.Gray == "" {
-		if i := slices.IndexFunc(c.changes, func(g *Change) bool { return c.promotes(g, action) }); i >= 0 && x.After.exists() {
+		if i := slices.IndexFunc(c.changes, func(g *changerequest.Change) bool { return c.promotes(g, action) }); i >= 0 && x.After.Exists() {
 			return "rollout-promote", c.changes[i].Gray, move{}
 		}
 		return mainVersionAction(x), "", move{}
 	}
 	stable := c.changeOf("")
 	switch {
-	case !x.Before.exists():
+	case !x.Before.Exists():
 		return "rollout-start", x.Gray, move{"", x.Gray}
-	case x.After.exists() && x.Before.Content != x.After.Content:
+	case x.After.Exists() && x.Before.Content != x.After.Content:
 		return "rollout-update", x.Gray, move{x.Gray, x.Gray}
-	case x.After.exists():
+	case x.After.Exists():
 		return "rollout-update", x.Gray, move{"", x.Gray}
 	case !c.promotes(x, action):
 		return "rollout-abort", x.Gray, move{x.Gray, ""}
@@ -124,13 +125,13 @@ func (c *configChange) classify(x *Change, action string) (name, rollout string,
 	return "", "", move{}
 }
 
-func mainVersionAction(x *Change) string {
+func mainVersionAction(x *changerequest.Change) string {
 	switch {
-	case !x.Before.exists():
+	case !x.Before.Exists():
 		return "create"
-	case !x.After.exists():
+	case !x.After.Exists():
 		return "delete"
-	case x.Before.Content == x.After.Content && !x.held:
+	case x.Before.Content == x.After.Content && !x.IsHeld():
 		return "metadata"
 	}
 	return "update"
@@ -139,11 +140,11 @@ func mainVersionAction(x *Change) string {
 // differs reports whether the listeners that make a move receive different content afterward.
 func (c *configChange) differs(m move) bool {
 	before, after := c.before[m.from], c.after(m.to)
-	return before.digest() != after.digest()
+	return before.Digest() != after.Digest()
 }
 
 // movesOf returns the moves that x causes and that change what listeners receive.
-func (c *configChange) movesOf(x *Change) (all []move) {
+func (c *configChange) movesOf(x *changerequest.Change) (all []move) {
 	for m, listeners := range c.moves {
 		// A move is caused by the change to its destination version, or else by the change to its source
 		// version. The exception is a move from a changed rollout to the main version, which the rollout's
@@ -161,8 +162,8 @@ func (c *configChange) movesOf(x *Change) (all []move) {
 }
 
 func (c *configChange) effect(action, rollout string, m move) service.Effect {
-	content := func(v Version) *string {
-		if !v.exists() {
+	content := func(v changerequest.Version) *string {
+		if !v.Exists() {
 			return nil
 		}
 		return &v.Content
@@ -181,7 +182,7 @@ func (c *configChange) effect(action, rollout string, m move) service.Effect {
 	return e
 }
 
-func attributeChanges(x *Change) (all []service.AttributeChange) {
+func attributeChanges(x *changerequest.Change) (all []service.AttributeChange) {
 	const maxValue = 1024 // bytes; a schema can be much longer
 	shorten := func(s string) string {
 		if len(s) > maxValue {
@@ -195,7 +196,7 @@ func attributeChanges(x *Change) (all []service.AttributeChange) {
 	}
 	before, after := &x.Before.Attributes, &x.After.Attributes
 	candidates := []service.AttributeChange{{Name: "target", Before: target(before.Rule), After: target(after.Rule)}}
-	if x.Gray == "" && x.After.exists() {
+	if x.Gray == "" && x.After.Exists() {
 		candidates = []service.AttributeChange{
 			{Name: "type", Before: before.Type, After: after.Type},
 			{Name: "appName", Before: before.App, After: after.App},
@@ -225,7 +226,7 @@ func (c *configChange) traffic(action string) (all []service.TrafficChange) {
 		return nil
 	}
 	promoted := "" // the rollout whose content the listeners of the main version receive afterward
-	if i := slices.IndexFunc(c.changes, func(x *Change) bool { return c.promotes(x, action) }); i >= 0 {
+	if i := slices.IndexFunc(c.changes, func(x *changerequest.Change) bool { return c.promotes(x, action) }); i >= 0 {
 		promoted = c.changes[i].Gray
 	}
 	before, after := map[string]int{}, map[string]int{}
@@ -240,11 +241,11 @@ func (c *configChange) traffic(action string) (all []service.TrafficChange) {
 	return all
 }
 
-func (c *configChange) warnings(x *Change) (all []service.Warning) {
-	if x.Gray == "" && x.After.exists() && x.Before.Content != x.After.Content {
+func (c *configChange) warnings(x *changerequest.Change) (all []service.Warning) {
+	if x.Gray == "" && x.After.Exists() && x.Before.Content != x.After.Content {
 		all = c.exclusionWarnings(x)
 	}
-	if x.held && x.After.exists() {
+	if x.IsHeld() && x.After.Exists() {
 		all = append(all, service.Warning{Key: "stores_held_config", Message: "this config has vanished from the database, and this change stores it again"})
 	}
 	if c.clients == nil {
@@ -252,7 +253,7 @@ func (c *configChange) warnings(x *Change) (all []service.Warning) {
 	}
 	losingCount := 0
 	for _, m := range c.movesOf(x) {
-		if after := c.after(m.to); !after.exists() {
+		if after := c.after(m.to); !after.Exists() {
 			losingCount += c.moves[m]
 		}
 	}
@@ -262,13 +263,13 @@ func (c *configChange) warnings(x *Change) (all []service.Warning) {
 			Message: countClients(losingCount) + " will be notified that the config no longer exists",
 		})
 	}
-	if x.Gray == persistence.BetaName && x.After.exists() && c.proxy != "" {
+	if x.Gray == persistence.BetaName && x.After.Exists() && c.proxy != "" {
 		all = append(all, service.Warning{
 			Key: "clients_behind_proxy", Params: map[string]string{"address": c.proxy, "total": strconv.Itoa(c.clients.Total)},
 			Message: fmt.Sprintf("all %d clients connect from %s, so the rollout cannot tell them apart; if that is a proxy, make it set the X-Forwarded-For header", c.clients.Total, c.proxy),
 		})
 	}
-	if x.Gray != "" && x.After.exists() && c.clients.Total > 0 && len(c.addresses[x.Gray]) == 0 {
+	if x.Gray != "" && x.After.Exists() && c.clients.Total > 0 && len(c.addresses[x.Gray]) == 0 {
 		all = append(all, service.Warning{
 			Key: "rollout_no_clients", Params: map[string]string{"total": strconv.Itoa(c.clients.Total)},
 			Message: fmt.Sprintf("the rollout reaches none of the clients that listen to this config now (%d); select clients by count or by address", c.clients.Total),
@@ -280,10 +281,10 @@ func (c *configChange) warnings(x *Change) (all []service.Warning) {
 // exclusionWarnings returns a warning for each rollout whose clients will not receive a change to
 // the main version. It skips a rollout that has the new content or whose content is also being
 // changed.
-func (c *configChange) exclusionWarnings(stable *Change) (all []service.Warning) {
+func (c *configChange) exclusionWarnings(stable *changerequest.Change) (all []service.Warning) {
 	const maxNamed = 5
 	for _, g := range c.itemAfter.Grays() {
-		if x := c.changeOf(g.Name); g.MD5 == stable.After.digest() || (x != nil && x.Before.Content != x.After.Content) {
+		if x := c.changeOf(g.Name); g.MD5 == stable.After.Digest() || (x != nil && x.Before.Content != x.After.Content) {
 			continue
 		}
 		count := len(c.addresses[g.Name])

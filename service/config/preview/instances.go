@@ -1,4 +1,4 @@
-package changerequest
+package preview
 
 import (
 	"github.com/pharos-registry/pharos/persistence/textutil"
