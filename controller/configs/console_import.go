@@ -73,7 +73,7 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 	}
 	out := importPlan{Namespace: service.NamespaceID(ns), Items: []plannedItem{}, Counts: map[string]int{importStateNew: 0, importStateSame: 0, importStateDifferent: 0}}
 	budget := maxPreviewTotalBytes
-	plan, err := a.Config.PlanImport(q.Context(), ns, file, checkReadable, func(c *config.Planned) {
+	summary, err := a.Config.ListArchive(q.Context(), ns, file, checkReadable, func(c *config.ArchiveItem) {
 		item := plannedItem{Group: c.Key.Group, DataID: c.Key.DataID, Type: c.Type, Size: len(c.Content), State: importStateNew, May: q.Allows(config.Resource(c.Key), auth.Write)}
 		switch {
 		case c.Same:
@@ -88,8 +88,8 @@ func (a *consoleWriteAPI) previewImport(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, convertArchiveError(err)
 	}
-	out.Exists, out.Skipped, out.Unrecognized = plan.Exists, append([]config.Entry{}, plan.Unrecognized...), []string{}
-	for _, e := range plan.Unrecognized {
+	out.Exists, out.Skipped, out.Unrecognized = summary.Exists, append([]config.Entry{}, summary.Unrecognized...), []string{}
+	for _, e := range summary.Unrecognized {
 		out.Unrecognized = append(out.Unrecognized, e.Name)
 	}
 	if a.Previews != nil {
@@ -123,7 +123,7 @@ func (a *consoleWriteAPI) addPreview(q *middleware.Request, file config.Source, 
 
 // addDiffContent adds the archived and the current content to item, if neither exceeds
 // maxPreviewBytes and together they fit in budget. It returns the number of bytes added.
-func (a *consoleWriteAPI) addDiffContent(q *middleware.Request, c *config.Planned, item *plannedItem, budget int) int {
+func (a *consoleWriteAPI) addDiffContent(q *middleware.Request, c *config.ArchiveItem, item *plannedItem, budget int) int {
 	if len(c.Content) > min(budget, maxPreviewBytes) {
 		return 0
 	}

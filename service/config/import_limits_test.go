@@ -137,7 +137,7 @@ func TestPreviewMemoryIsBounded(t *testing.T) {
 		return m.HeapAlloc
 	}
 	before, seen := used(), 0
-	_, err := s.PlanImport(t.Context(), "", bytes.NewReader(file), allowAll, func(*config.Planned) {
+	_, err := s.ListArchive(t.Context(), "", bytes.NewReader(file), allowAll, func(*config.ArchiveItem) {
 		seen++
 		if seen == len(all) {
 			if now := used(); now > before+16<<20 {
@@ -155,25 +155,25 @@ func TestPreviewMemoryIsBounded(t *testing.T) {
 func TestPreviewsShareMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, file := newService(t), archiveDeclaring(t, declaredEntry{name: "g/large", bytes: 40 << 20}) // reserves three times this size
-		preview := func(tell func(*config.Planned)) error {
+		preview := func(tell func(*config.ArchiveItem)) error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			_, err := s.PlanImport(ctx, "", bytes.NewReader(file), allowAll, tell)
+			_, err := s.ListArchive(ctx, "", bytes.NewReader(file), allowAll, tell)
 			return err
 		}
 		release := make(chan struct{})
 		var wg sync.WaitGroup
 		for range 2 {
-			wg.Go(func() { _ = preview(func(*config.Planned) { <-release }) })
+			wg.Go(func() { _ = preview(func(*config.ArchiveItem) { <-release }) })
 		}
 		synctest.Wait()
-		if err := preview(func(*config.Planned) { t.Error("a third one is read") }); !service.Is(err, service.Unavailable) {
+		if err := preview(func(*config.ArchiveItem) { t.Error("a third one is read") }); !service.Is(err, service.Unavailable) {
 			t.Errorf("a third one: %v", err)
 		}
 		close(release)
 		wg.Wait()
 		read := false
-		_ = preview(func(*config.Planned) { read = true }) // extracting the large entry fails
+		_ = preview(func(*config.ArchiveItem) { read = true }) // extracting the large entry fails
 		if !read {
 			t.Error("nothing was given back")
 		}
