@@ -76,7 +76,7 @@ type clientConn struct {
 	proto       string // HTTP/1.0 marks a proxy; see package machine
 	tls         bool
 	consolePort bool
-	owner       conn.Owner // who owns the client's socket; unknown if the sender is older than 0.10.0
+	owner       conn.Owner // who owns the client's socket. For 0.9.0: unknown, because its nodes do not send it
 }
 
 func clientConnOf(r *http.Request) clientConn {

@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// rpcSecretStatus returns a rotation.Status. The previous release lacks it.
+	// rpcSecretStatus returns a rotation.Status.
+	// For 0.9.0: its nodes lack this call, so they have no status.
 	rpcSecretStatus = "auth.secret-status" //nolint:gosec // the name of a call
 
 	rotationInterval = time.Second // also limits one round of calls

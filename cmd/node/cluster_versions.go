@@ -14,6 +14,7 @@ var gatedKinds = map[string]int{auth.ApplicationKind: credentialsVersion} //noli
 
 // credentialsVersion is the first LogVersion at which all builds accept an application's previous password,
 // tokens that expire when idle, and the login tokens of named tokens.
+// For 0.9.0: its nodes support none of these, nor the records of applications in gatedKinds.
 const credentialsVersion = 10
 
 // membersOlderThan returns the members that are known to support only log versions below version. A member

@@ -69,6 +69,7 @@ type Options struct {
 
 	Peers *peers.Nodes // nil means that there are no other nodes
 	// OlderNodes, if not nil, returns the nodes that still run the previous release.
+	// For 0.9.0: see isUpgraded.
 	OlderNodes func() []string
 	// Locked, if not nil, is called on one node when failed logins lock an account. It receives the
 	// source of the last login.

@@ -80,7 +80,7 @@ func (s *Service) setLifetime(t *NamedToken, lifetime time.Duration, now time.Ti
 	latest := s.latestExpiryOf(t)
 	if lifetime == DefaultLifetime {
 		t.Expires = max(t.Expires, min(now.Add(defaultTokenLifetime).UnixMilli(), latest))
-		// The previous release would ignore the idle expiry, and drop it from the record.
+		// For 0.9.0: its nodes would ignore the idle expiry, and drop it from the record.
 		if t.Expires < latest && s.isUpgraded() && s.mayHaveIdleExpiry(t.Maker) {
 			t.IdleSeconds = int64(defaultTokenLifetime / time.Second)
 		}

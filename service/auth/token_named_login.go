@@ -87,8 +87,8 @@ func (s *Service) loginNamed(ctx context.Context, credential string) (Session, e
 }
 
 // resumeNamed exchanges the secret of a named token for a login token. It returns a login token
-// unchanged, so that only the secret obtains a later expiry. While a node of the previous release
-// would reject a login token, it also returns the secret unchanged.
+// unchanged, so that only the secret obtains a later expiry.
+// For 0.9.0: while a node would reject a login token, it also returns the secret unchanged.
 func (s *Service) resumeNamed(credential string) (Session, error) {
 	p, err := s.useNamedToken(credential)
 	if err != nil {

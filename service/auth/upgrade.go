@@ -7,6 +7,7 @@ import (
 )
 
 // isUpgraded reports whether all nodes accept the credentials that this release introduced.
+// For 0.9.0: this file and every branch that calls it exist only for the nodes of that release.
 func (s *Service) isUpgraded() bool { return s.o.OlderNodes == nil || len(s.o.OlderNodes()) == 0 }
 
 // requireUpgraded rejects an operation whose result the nodes of the previous release would not enforce.

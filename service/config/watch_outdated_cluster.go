@@ -136,7 +136,7 @@ func (r lagReconciler) localStates(requests []pollersRequest) [][]pollerState {
 			if c := watchers[j].Client; c != nil && c.Transport == "" {
 				p := pollerOf(c)
 				waiting[p] = &watchers[j].MD5
-				p.Account = "" // the previous release sends no account
+				p.Account = "" // For 0.9.0: its nodes send no account
 				waiting[p] = cmp.Or(waiting[p], &watchers[j].MD5)
 			}
 		}

@@ -46,7 +46,7 @@ type changeReport struct {
 
 // reportReceipt is the response to a changeReport.
 type reportReceipt struct {
-	Confirmed bool `json:"confirmed"` // always true; without it, 0.9.0 makes a second call
+	Confirmed bool `json:"confirmed"` // For 0.9.0: always true; without it, that release makes a second call
 }
 
 func (c *changeReport) isEmpty() bool { return !c.hasChanges() && c.Scan == 0 }

@@ -60,7 +60,7 @@ func (s *Service) queryDelivery(ctx context.Context, k naming.Key, plans []Plan)
 		d.Pending += node.Pending - pendingPollers.Merge(node.PendingPollers)
 		d.SilentNodes += node.SilentNodes
 		all.merge(node.receipts)
-		if len(node.Waiting) == 0 { // a node of 0.9.0 reports only addresses
+		if len(node.Waiting) == 0 { // For 0.9.0: its nodes report only addresses
 			d.Addresses = append(d.Addresses, node.Addresses...)
 		}
 	}
