@@ -46,11 +46,8 @@ func (d *DB) Health(ctx context.Context) []SourceState {
 }
 
 // IsUnreachable reports whether an external database has no primary that responds. It takes no lock.
-func (d *DB) IsUnreachable() bool {
-	if d.external == nil {
-		return false
-	}
-	primary := d.external.primary.Load()
+func (x *External) IsUnreachable() bool {
+	primary := x.external.primary.Load()
 	if primary == nil {
 		return true
 	}

@@ -11,6 +11,12 @@ import (
 // Look requests an immediate probe for the primary.
 func Look(db *DB) { db.external.requestProbe() }
 
+// ExternalOf returns the External whose DB is db.
+func ExternalOf(db *DB) *External { return &External{db} }
+
+// HoldWriters blocks this node's writes to a config until release is called.
+func HoldWriters(db *DB, k ConfigKey) (release func()) { return db.external.writeLocks.acquire(k) }
+
 // IsLoading exports isLoading.
 func IsLoading(ctx context.Context, db *DB) (bool, error) { return db.external.isLoading(ctx) }
 
@@ -170,7 +176,7 @@ type FollowCopy = followCopy
 
 // CheckLayout returns the error of [RehearseExternal], unless the database is unavailable.
 func CheckLayout(ctx context.Context, o ExternalOptions) error {
-	d, err := RehearseExternal(ctx, o)
+	d, _, err := RehearseExternal(ctx, o)
 	switch {
 	case errors.Is(err, ErrUnavailable):
 		return nil

@@ -53,7 +53,7 @@ type ExternalOptions struct {
 	// version is unknown, and 2 for every version before 3. It decides the layout if the stored configs
 	// fit both layouts.
 	Nacos int
-	// Takeover records in the database whether it comes from Nacos 3; see [DB.Nacos3].
+	// Takeover records in the database whether it comes from Nacos 3; see [External.Nacos3].
 	Takeover bool
 	// Zone is the time zone in which Nacos ran. It applies if the URL specifies no zone and the
 	// database has not been used with a different one. If it is empty, the local zone is used.
@@ -69,6 +69,10 @@ type Pool struct {
 	Wait     time.Duration // timeout for getting a connection from the pool
 	Test     time.Duration // timeout of a health probe
 }
+
+// External is an external database. It has the reads and writes of every [DB], and adds the methods that
+// have no meaning for an embedded database.
+type External struct{ *DB }
 
 // externalDB is a MySQL or PostgreSQL database with one or more hosts. All statements go to the
 // current primary.
@@ -134,11 +138,11 @@ type primaryHost struct {
 // schema in an empty database. If the database is unavailable but the local copy has been filled
 // before, OpenExternal succeeds and serves reads from the cache. It still fails if there is only
 // one host and that host is misconfigured, for example with a wrong password.
-func OpenExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
+func OpenExternal(ctx context.Context, o ExternalOptions) (*External, error) {
 	return openExternal(ctx, o, false)
 }
 
-func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, error) {
+func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*External, error) {
 	d := &DB{log: Options{Log: o.Log}.logger(), keyring: o.Keys}
 	e := &externalDB{
 		db: d, oneGrayModel: o.OneGrayModel, foreign: o.Foreign, layoutSetting: o.Layout, nacosVersion: o.Nacos,
@@ -166,11 +170,11 @@ func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*DB, 
 		return nil, errors.Join(outage, e.close())
 	}
 	if rehearsal {
-		return d, nil
+		return &External{d}, nil
 	}
 	e.tracker.start(ctx, run, &e.done, outage)
 	e.done.Go(func() { e.monitorPrimary(run) })
-	return d, nil
+	return &External{d}, nil
 }
 
 // canStartDespite reports whether err is an outage during which the local copy can serve reads.

@@ -209,7 +209,7 @@ func TestBatchLeavesOutLockedConfigs(t *testing.T) {
 		db := openExternal(t, optionsFor(s, s.Create("nacos"), ""))
 		writtenByBatch(t, db, "old", "a", "b", "c", "d")
 		lockRows(t, s.DB("nacos"), fmt.Sprintf("SELECT id FROM config_info WHERE id = %d FOR UPDATE", must(db.Config(t.Context(), key("b")))(t).ID))
-		defer db.HoldWriters(key("c"))()
+		defer persistence.HoldWriters(db, key("c"))()
 		if got := writtenByBatch(t, db, "new", "a", "b", "c", "d", "e"); got != "ade" {
 			t.Errorf("the batch wrote %q, want ade", got)
 		}

@@ -25,21 +25,17 @@ type Doubts struct {
 	NoReadOnly    bool // read-only transactions
 }
 
-// Doubts diagnoses the layout and time zone of an external database. It returns the zero value for
-// an embedded database.
-func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
-	if d.external == nil {
-		return Doubts{}, nil
-	}
-	c := d.external.primary.Load()
+// Doubts diagnoses the layout and time zone of the database.
+func (x *External) Doubts(ctx context.Context) (Doubts, error) {
+	c := x.external.primary.Load()
 	if c == nil {
-		return Doubts{}, d.external.unavailableError()
+		return Doubts{}, x.external.unavailableError()
 	}
 	all, err := readPublicPairs(ctx, c.db, c.layout)
 	if err != nil {
 		return Doubts{}, translateExternal(err)
 	}
-	found := Doubts{Zone: d.external.zone.mismatchedOffset(), CaseInsensitive: c.layout.caseInsensitiveTables()}
+	found := Doubts{Zone: x.external.zone.mismatchedOffset(), CaseInsensitive: c.layout.caseInsensitiveTables()}
 	found.NoIdleTimeout, found.NoSchemaLock, found.NoReadOnly = c.Fallbacks()
 	if found.Unserved, err = (&txn{c.db, c.layout, nil}).querier().unservedConfigs(ctx); err != nil {
 		return Doubts{}, err
@@ -47,7 +43,7 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 	if c.layout.publicTenantID == "" {
 		found.Tenant, found.Hidden = publicTenant, all.summarize(func(p publicPair) bool { return p.publicTenant != nil && p.differs() })
 	} else {
-		found.Mistaken = cmp.Or(c.layoutSetting, d.external.layoutSetting) == "" && all.isMisdetected(c.layout)
+		found.Mistaken = cmp.Or(c.layoutSetting, x.external.layoutSetting) == "" && all.isMisdetected(c.layout)
 		found.Hidden = all.summarize(func(p publicPair) bool { return (p.emptyTenant != nil && p.isInconsistent()) || p.publicTenant == nil })
 	}
 	err = runQuery(ctx, c.db.Statement.ConnPool, "SELECT gmt_modified FROM his_config_info ORDER BY "+c.layout.newestFirst()+" LIMIT 1", nil, func(r *sql.Rows) error {

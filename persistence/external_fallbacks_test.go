@@ -51,7 +51,7 @@ func TestFallbacks(t *testing.T) {
 			if n := must(imageOf(t, db).CountConfigs(ctx))(t); n != 2 {
 				t.Errorf("the backup has %d configs, want 2", n)
 			}
-			got := must(db.Doubts(ctx))(t)
+			got := must(persistence.ExternalOf(db).Doubts(ctx))(t)
 			got.Tenant, got.Ahead = "", 0
 			if got != tc.want {
 				t.Errorf("got %+v, want %+v", got, tc.want)

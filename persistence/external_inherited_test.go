@@ -68,7 +68,7 @@ func TestInheritedDatabase(t *testing.T) {
 		if usages := must(db.Usages(t.Context()))(t); len(usages) != 2 || must(db.Capacity(t.Context(), persistence.CapacityOf{}))(t) == nil {
 			t.Errorf("usage: %v", usages)
 		}
-		if d := must(db.Doubts(t.Context()))(t); d.Unserved != "6, 7" || !strings.Contains(d.CaseInsensitive, "config_info (utf8") {
+		if d := must(persistence.ExternalOf(db).Doubts(t.Context()))(t); d.Unserved != "6, 7" || !strings.Contains(d.CaseInsensitive, "config_info (utf8") {
 			t.Errorf("doubts: %+v", d)
 		}
 		path := filepath.Join(t.TempDir(), "image.db")

@@ -98,7 +98,7 @@ func TestResealEncryptsLocalCopy(t *testing.T) {
 		t.Helper()
 		o.Keys = keys
 		db := must(persistence.OpenExternal(t.Context(), o))(t)
-		fn(db)
+		fn(db.DB)
 		if err := db.Close(); err != nil {
 			t.Fatal(err)
 		}

@@ -31,21 +31,18 @@ type takeover struct {
 
 // Nacos3 reports whether the database comes from Nacos 3. detected is the result for the current layout, and is
 // false during an outage. recorded is the decision that was stored when Pharos took the database over.
-func (d *DB) Nacos3() (detected, recorded bool) {
-	if d.external == nil {
-		return false, false
-	}
-	c := d.external.primary.Load()
+func (x *External) Nacos3() (detected, recorded bool) {
+	c := x.external.primary.Load()
 	// A schema without config_info_gray predates Nacos 3, whichever tenant its rows have.
 	hasNacos3Layout := c != nil && c.layout.publicTenantID != "" && c.layout.hasGray
-	detected = hasNacos3Layout && !d.external.createdSchema.Load() && !d.external.takeover.misdetected
-	return detected, d.external.takeover.isNacos3
+	detected = hasNacos3Layout && !x.external.createdSchema.Load() && !x.external.takeover.misdetected
+	return detected, x.external.takeover.isNacos3
 }
 
 // noteMisdetection sets takeover.misdetected. It runs once, after the first connection.
 func (e *externalDB) noteMisdetection(ctx context.Context) {
 	c := e.primary.Load()
-	if detected, recorded := e.db.Nacos3(); detected && !recorded && cmp.Or(c.layoutSetting, e.layoutSetting) == "" {
+	if detected, recorded := (&External{e.db}).Nacos3(); detected && !recorded && cmp.Or(c.layoutSetting, e.layoutSetting) == "" {
 		all, err := readPublicPairs(ctx, c.db, c.layout)
 		// After an error, the database still counts as a Nacos 3 database, for which a login is required.
 		e.takeover.misdetected = err == nil && all.isMisdetected(c.layout)
@@ -71,7 +68,7 @@ func (t *takeover) load(o ExternalOptions) error {
 func (e *externalDB) markTakeover(ctx context.Context) error {
 	t := &e.takeover
 	proposed := fromOther
-	if detected, recorded := e.db.Nacos3(); recorded || (detected && !e.wasUsedBefore(ctx)) {
+	if detected, recorded := (&External{e.db}).Nacos3(); recorded || (detected && !e.wasUsedBefore(ctx)) {
 		proposed = fromNacos3
 	}
 	stored, err := e.db.readMark(ctx, takeoverMark)

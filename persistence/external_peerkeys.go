@@ -59,19 +59,16 @@ func peerKeyStoreOf(l *layout) peerKeyStore {
 //
 // A node acknowledges every valid key that it finds, and only a key that has acknowledged the caller's
 // key is returned. Rows from the dump of another database therefore prove nothing, however recent.
-func (d *DB) ExchangePeerKeys(ctx context.Context, key, address string) (proven []string, err error) {
-	if d.external == nil {
-		return nil, ErrUnsupported
-	}
-	c := d.external.primary.Load()
+func (x *External) ExchangePeerKeys(ctx context.Context, key, address string) (proven []string, err error) {
+	c := x.external.primary.Load()
 	if c == nil {
-		return nil, d.external.unavailableError()
+		return nil, x.external.unavailableError()
 	}
-	if err := d.external.ensurePharosTable(ctx, c, peerKeysTable); err != nil && !errors.Is(err, ErrUnsupported) {
+	if err := x.external.ensurePharosTable(ctx, c, peerKeysTable); err != nil && !errors.Is(err, ErrUnsupported) {
 		return nil, err
 	}
 	store := peerKeyStoreOf(c.layout)
-	rows, now, err := d.readPeerKeys(ctx, store)
+	rows, now, err := x.readPeerKeys(ctx, store)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +81,7 @@ func (d *DB) ExchangePeerKeys(ctx context.Context, key, address string) (proven 
 	if len(writes) == 0 {
 		return proven, nil
 	}
-	return proven, d.external.transactOwn(ctx, c, func(tx *txn) error {
+	return proven, x.external.transactOwn(ctx, c, func(tx *txn) error {
 		for _, w := range writes {
 			if _, err := tx.exec(w.query, w.args...); err != nil {
 				return err
@@ -95,18 +92,18 @@ func (d *DB) ExchangePeerKeys(ctx context.Context, key, address string) (proven 
 }
 
 // HasPeerKeys reports whether any node has a valid key in an external database. It writes nothing.
-func (d *DB) HasPeerKeys(ctx context.Context) (bool, error) {
-	q, err := d.querier(liveOnly)
-	if err != nil || !q.layout.external {
+func (x *External) HasPeerKeys(ctx context.Context) (bool, error) {
+	q, err := x.querier(liveOnly)
+	if err != nil {
 		return false, err
 	}
-	rows, now, err := d.readPeerKeys(ctx, peerKeyStoreOf(q.layout))
+	rows, now, err := x.readPeerKeys(ctx, peerKeyStoreOf(q.layout))
 	return slices.ContainsFunc(rows, func(r peerKeyRow) bool { return r.isYounger(peerKeyLifetime, now) }), err
 }
 
 // readPeerKeys returns all rows, and the database's time in Unix seconds.
-func (d *DB) readPeerKeys(ctx context.Context, store peerKeyStore) (rows []peerKeyRow, now int64, err error) {
-	q, err := d.querier(liveOnly)
+func (x *External) readPeerKeys(ctx context.Context, store peerKeyStore) (rows []peerKeyRow, now int64, err error) {
+	q, err := x.querier(liveOnly)
 	if err != nil {
 		return nil, 0, err
 	}

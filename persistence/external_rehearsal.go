@@ -10,13 +10,15 @@ import (
 // RehearseExternal runs the startup steps of [OpenExternal] and fails where it would fail, but
 // changes neither the database nor the local copy. The database server validates each write and
 // its privileges without executing it. The same applies to writes to the database that is returned.
-// If OpenExternal would create the tables, that database is an empty one in memory.
-func RehearseExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
-	d, err := openExternal(ctx, o, true)
+// If OpenExternal would create the tables, db is an empty database in memory, and x is nil. Otherwise, db is x.DB.
+func RehearseExternal(ctx context.Context, o ExternalOptions) (db *DB, x *External, err error) {
+	x, err = openExternal(ctx, o, true)
 	if errors.Is(err, dbhost.ErrWouldCreate) {
-		return RehearseFile("", Options{Keys: o.Keys})
+		db, err = RehearseFile("", Options{Keys: o.Keys})
+	} else if err == nil {
+		db = x.DB
 	}
-	return d, err
+	return db, x, err
 }
 
 // RehearseBegin fails where [RecoveryCopy.Begin] would fail, but restores nothing.
@@ -38,13 +40,10 @@ func (c *RecoveryCopy) RehearseBegin(ctx context.Context) error {
 	return unreadable
 }
 
-// RehearseCopyTables returns ErrUnsupported if d, a result of [RehearseExternal], lacks a table of
+// RehearseCopyTables returns ErrUnsupported if x, a result of [RehearseExternal], lacks a table of
 // the recovery copy that its user cannot create.
-func RehearseCopyTables(ctx context.Context, d *DB) error {
-	if d.external == nil {
-		return nil
-	}
-	primary := d.external.primary.Load()
+func (x *External) RehearseCopyTables(ctx context.Context) error {
+	primary := x.external.primary.Load()
 	if primary == nil {
 		return ErrUnavailable
 	}

@@ -64,7 +64,7 @@ func (f *restoreFixture) wantPaused() {
 	f.t.Helper()
 	_, published := f.db.Apply(f.t.Context(), publish("a", "during"))
 	_, revoked := f.db.Apply(f.t.Context(), persistence.RevokeTokens{User: "ann", Before: now})
-	_, exchanged := f.db.ExchangePeerKeys(f.t.Context(), "key", "node")
+	_, exchanged := persistence.ExternalOf(f.db).ExchangePeerKeys(f.t.Context(), "key", "node")
 	for _, err := range []error{published, revoked, exchanged} {
 		if !errors.Is(err, persistence.ErrUnavailable) || !strings.Contains(persistence.Advice(err), "a dump is loading") {
 			f.t.Fatalf("a write during the load returned %v", err)

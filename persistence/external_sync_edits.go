@@ -182,8 +182,8 @@ func (t *tracker) commitEdits(op Op, tables []string, edits []Edit) {
 
 // ApplyReportedEdits serves the edits of a peer's writes, and tells the watchers. It performs no I/O. If it
 // returns false, the caller must pass the tables to [DB.Sync].
-func (d *DB) ApplyReportedEdits(edits []Edit) bool {
-	t := d.tracker()
+func (x *External) ApplyReportedEdits(edits []Edit) bool {
+	t := x.tracker()
 	if t == nil || len(edits) == 0 || !areValidEdits(edits) {
 		return false
 	}
@@ -192,6 +192,6 @@ func (d *DB) ApplyReportedEdits(edits []Edit) bool {
 	for i := range edits {
 		tables = append(tables, edits[i].Table)
 	}
-	d.feed.emitTables(slices.Compact(tables), Reloaded, nil)
+	x.feed.emitTables(slices.Compact(tables), Reloaded, nil)
 	return isCertain
 }

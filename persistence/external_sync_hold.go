@@ -45,9 +45,9 @@ const (
 	DismissLosses                        // stop reporting the lost changes
 )
 
-// Resolve carries out a decision. Peers learn of it through [DB.Exchange] and through the history.
-func (d *DB) Resolve(ctx context.Context, r Resolution, by Writer) error {
-	t := d.tracker()
+// Resolve carries out a decision. Peers learn of it through [External.Exchange] and through the history.
+func (x *External) Resolve(ctx context.Context, r Resolution, by Writer) error {
+	t := x.tracker()
 	if t == nil || t.cache == nil {
 		return nil
 	}

@@ -22,12 +22,12 @@ type exchangeResponse struct {
 	Contents []versions       `json:"contents,omitempty"` // for the first configs of Want
 }
 
-// AnswerExchange responds to a request of a peer's [DB.Exchange]. differs reports that the peer has
+// AnswerExchange responds to a request of a peer's [External.Exchange]. differs reports that the peer has
 // another hold, so that this node should call Exchange too.
-func (d *DB) AnswerExchange(ctx context.Context, request []byte) (response []byte, differs bool, _ error) {
+func (x *External) AnswerExchange(ctx context.Context, request []byte) (response []byte, differs bool, _ error) {
 	var q exchangeRequest
 	var r exchangeResponse
-	t := d.tracker()
+	t := x.tracker()
 	if err := json.Unmarshal(request, &q); err != nil || t == nil || t.cache == nil {
 		return []byte("{}"), false, err
 	}
@@ -64,10 +64,10 @@ func (p exchangePeer) call(ctx context.Context, q *exchangeRequest) (r exchangeR
 }
 
 // Exchange adopts the held data, the lost changes and the operators' decisions of one peer, and passes
-// on this node's decisions. call must deliver a request to the peer's [DB.AnswerExchange]. With scan,
+// on this node's decisions. call must deliver a request to the peer's [External.AnswerExchange]. With scan,
 // the peer first looks for changes.
-func (d *DB) Exchange(ctx context.Context, scan bool, call func(ctx context.Context, request []byte) ([]byte, error)) error {
-	t := d.tracker()
+func (x *External) Exchange(ctx context.Context, scan bool, call func(ctx context.Context, request []byte) ([]byte, error)) error {
+	t := x.tracker()
 	if t == nil || t.cache == nil {
 		return nil
 	}

@@ -14,9 +14,9 @@ import (
 
 // ApplyReported serves the event of a peer's write, and passes it to the watchers. It performs no I/O. If it
 // returns false, the caller must pass the config to [DB.Sync].
-func (d *DB) ApplyReported(e *Event) bool {
-	t := d.tracker()
-	if t == nil || !e.isCompleteWrite() || d.HistoryByTime() { // history IDs must follow the order of the writes
+func (x *External) ApplyReported(e *Event) bool {
+	t := x.tracker()
+	if t == nil || !e.isCompleteWrite() || x.HistoryByTime() { // history IDs must follow the order of the writes
 		return false
 	}
 	e.Cause = Reloaded
@@ -61,21 +61,21 @@ type comparisonResponse struct {
 	Tables   []reconcile.TableCopy `json:"tables,omitempty"`   // the tables whose checksums differ
 }
 
-// AnswerComparison responds to a request of a peer's [DB.AdoptNewer], without reading the external database.
-func (d *DB) AnswerComparison(ctx context.Context, request []byte) ([]byte, error) {
+// AnswerComparison responds to a request of a peer's [External.AdoptNewer], without reading the external database.
+func (x *External) AnswerComparison(ctx context.Context, request []byte) ([]byte, error) {
 	var q comparisonRequest
 	r := comparisonResponse{Listing: &reconcile.Listing{}}
 	if err := json.Unmarshal(request, &q); err != nil {
 		return nil, err
 	}
-	t := d.tracker()
+	t := x.tracker()
 	if t == nil || t.cache == nil {
 		return json.Marshal(r)
 	}
 	r.Tables = t.DifferingTables(q.Tables)
 	if q.Checksums != nil {
 		r.Listing = t.ListDifferences(q.Checksums)
-		r.Listing.Unlogged = d.HistoryLacksAttributes()
+		r.Listing.Unlogged = x.HistoryLacksAttributes()
 	}
 	if len(q.Want) > 0 {
 		_ = t.cache.flush(ctx, cacheReadTimeout) // the peer rejects content that differs from the listing
@@ -92,10 +92,10 @@ func (d *DB) AnswerComparison(ctx context.Context, request []byte) ([]byte, erro
 }
 
 // AdoptNewer serves the data that is newer on one peer, if the external database is unavailable. call must
-// deliver a request to the peer's [DB.AnswerComparison].
-func (d *DB) AdoptNewer(ctx context.Context, call func(ctx context.Context, request []byte) ([]byte, error)) error {
-	t := d.tracker()
-	if t == nil || t.cache == nil || d.external.primary.Load() != nil {
+// deliver a request to the peer's [External.AnswerComparison].
+func (x *External) AdoptNewer(ctx context.Context, call func(ctx context.Context, request []byte) ([]byte, error)) error {
+	t := x.tracker()
+	if t == nil || t.cache == nil || x.external.primary.Load() != nil {
 		return nil
 	}
 	return errors.Join(t.adoptNewerTables(ctx, call), t.AdoptNewer(ctx, comparedPeer(call)))

@@ -78,8 +78,8 @@ func (s *stampState) next(stamps map[IDRange]Stamp) *stampState {
 
 // ScanChecksum returns a checksum of the modification times that [DB.Sync] has last read. A node
 // with the same checksum need not repeat the scan.
-func (d *DB) ScanChecksum() (sum uint64) {
-	t := d.tracker()
+func (x *External) ScanChecksum() (sum uint64) {
+	t := x.tracker()
 	if t == nil {
 		return 0
 	}

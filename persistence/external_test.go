@@ -34,7 +34,7 @@ func openExternal(tb testing.TB, o persistence.ExternalOptions) *persistence.DB 
 			tb.Error(err)
 		}
 	})
-	return db
+	return db.DB
 }
 
 func TestOnExternal(t *testing.T) {

@@ -6,16 +6,6 @@ import (
 	"time"
 )
 
-// HoldWriters blocks this node's writes to a config in an external database until release is
-// called, so that a read in between is no older than the last observer notification. It does not
-// block other nodes, and does nothing for an embedded database.
-func (d *DB) HoldWriters(k ConfigKey) (release func()) {
-	if d.external == nil {
-		return func() {} // SQLite observers are already notified in commit order
-	}
-	return d.external.writeLocks.acquire(k)
-}
-
 // Shared reports whether the database is external, so that other processes may write to it.
 func (d *DB) Shared() bool { return d.external != nil }
 

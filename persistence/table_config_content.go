@@ -105,7 +105,7 @@ func (d *DB) Texts(ctx context.Context, ids []int64) (map[int64]Text, error) {
 // had committed before the call.
 func (d *DB) Notified(ctx context.Context, k ConfigKey) error {
 	if d.external != nil {
-		d.HoldWriters(k)()
+		d.external.writeLocks.acquire(k)()
 		return nil
 	}
 	notified := make(chan struct{})

@@ -111,9 +111,9 @@ func (q querier) historyIndexes(ctx context.Context) (historyIndexes, error) {
 
 // MissingHistoryIndexes returns the statements that add the indexes of a new history table to an
 // inherited table. It returns "" if the history is too small to need them.
-func (d *DB) MissingHistoryIndexes(ctx context.Context) (string, error) {
-	q, err := d.querier(liveOnly)
-	if err != nil || !q.layout.external {
+func (x *External) MissingHistoryIndexes(ctx context.Context) (string, error) {
+	q, err := x.querier(liveOnly)
+	if err != nil {
 		return "", err
 	}
 	indexes, err := q.historyIndexes(ctx)

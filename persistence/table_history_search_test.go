@@ -29,7 +29,7 @@ func TestHistoryBeyondOneWindow(t *testing.T) {
 		write("prod", start.Add(time.Second))
 		mustApply(t, db, persistence.RemoveConfig{ConfigKey: quiet, Time: start.Add(2 * time.Second)})
 		database.DropOwnHistoryIndexes(t, s, "nacos")
-		if advice := must(db.MissingHistoryIndexes(ctx))(t); advice != "" {
+		if advice := must(persistence.ExternalOf(db).MissingHistoryIndexes(ctx))(t); advice != "" {
 			t.Errorf("advice for a small history: %s", advice)
 		}
 		database.FillHistory(t, s, "nacos", busyRows, 2, start.Add(time.Minute))
@@ -68,7 +68,7 @@ func TestHistoryBeyondOneWindow(t *testing.T) {
 					t.Errorf("indexed %t: trimmed after %s: %v", indexed, after, got)
 				}
 			}
-			advice := must(db.MissingHistoryIndexes(ctx))(t)
+			advice := must(persistence.ExternalOf(db).MissingHistoryIndexes(ctx))(t)
 			if (advice == "") != indexed {
 				t.Fatalf("indexed %t: advice %q", indexed, advice)
 			}

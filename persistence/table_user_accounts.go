@@ -14,7 +14,7 @@ import (
 type Accounts struct{ rows map[string][][]string }
 
 // Accounts returns the accounts that this node serves. With an external database that the node follows, it
-// performs no I/O; see [DB.SyncAccounts].
+// performs no I/O; see [External.SyncAccounts].
 func (d *DB) Accounts(ctx context.Context) (Accounts, error) {
 	if t := d.tracker(); t != nil && t.servesAccounts.Load() {
 		return Accounts{t.Tables(accountTables())}, nil
@@ -27,12 +27,12 @@ func (d *DB) Accounts(ctx context.Context) (Accounts, error) {
 }
 
 // SyncAccounts is [DB.Sync] for the accounts alone. It returns ErrNoFallback during an outage, and does nothing
-// unless the node follows an external database.
-func (d *DB) SyncAccounts(ctx context.Context) error {
-	switch t := d.tracker(); {
+// unless the node follows the database.
+func (x *External) SyncAccounts(ctx context.Context) error {
+	switch t := x.tracker(); {
 	case t == nil:
 		return nil
-	case d.external.primary.Load() == nil:
+	case x.external.primary.Load() == nil:
 		return ErrNoFallback
 	default:
 		return t.lookAt(ctx, accountTables(), nil)
@@ -158,17 +158,17 @@ type AccountKeys struct {
 }
 
 // LookUpAccounts serves the changes to the selected rows of an external database. If there are any, it calls
-// onChange one round trip before it returns. If needsSync is true, only [DB.SyncAccounts] can apply the changes.
-func (d *DB) LookUpAccounts(ctx context.Context, k AccountKeys, onChange func()) (needsSync bool, _ error) {
-	t := d.tracker()
+// onChange one round trip before it returns. If needsSync is true, only [External.SyncAccounts] can apply the changes.
+func (x *External) LookUpAccounts(ctx context.Context, k AccountKeys, onChange func()) (needsSync bool, _ error) {
+	t := x.tracker()
 	if t == nil || !t.servesAccounts.Load() {
-		return d.external != nil, nil
+		return true, nil
 	}
-	q, err := d.querier(liveOnly)
+	q, err := x.querier(liveOnly)
 	if err != nil {
 		return false, err
 	}
-	err = d.ReadOnPrimary(ctx, func(ctx context.Context) error {
+	err = x.ReadOnPrimary(ctx, func(ctx context.Context) error {
 		l := accountLookup{tracker: t, q: q, start: t.BeginRead()}
 		l.run(ctx, &k)
 		if l.err != nil {
@@ -177,7 +177,7 @@ func (d *DB) LookUpAccounts(ctx context.Context, k AccountKeys, onChange func())
 		var changed []string
 		changed, needsSync = t.ApplyLookups(l.differing, l.start)
 		if len(changed) > 0 {
-			d.feed.emitTables(changed, Reloaded, nil)
+			x.feed.emitTables(changed, Reloaded, nil)
 			onChange()
 		}
 		return nil

@@ -48,7 +48,7 @@ func (p *authPart) open(ctx context.Context) error {
 	}
 	o := auth.Options{
 		Retention: p.env.retention,
-		Store:     p.store.mainDB, Write: p.store.writer(p.store.mainDB), Signer: signer, Log: p.env.log,
+		Store:     p.store.mainDB, External: p.store.external, Write: p.store.writer(p.store.mainDB), Signer: signer, Log: p.env.log,
 		Second: p.env.inputs.ldap, OIDC: p.env.inputs.oidc, Current: p.userReadBarrier(), Records: p.store.recordStore(),
 		Peers: p.cluster.allNodes, Locked: p.auditLockout,
 	}
@@ -203,7 +203,7 @@ const userRefreshInterval = 250 * time.Millisecond
 // standalone server with an embedded database. The auth service calls the function before it denies
 // a request, in case another node has just created the user.
 func (p *authPart) userReadBarrier() func(context.Context) error {
-	if !p.store.mainDB.Shared() {
+	if p.store.external == nil {
 		return p.store.readBarrier(p.store.mainDB)
 	}
 	var last atomic.Int64

@@ -43,8 +43,9 @@ const (
 // on a standalone server, which is always ready.
 type clusterPart struct {
 	env        *env
-	embeddedDB *persistence.DB // the Raft state machine
-	mainDB     *persistence.DB // stores configs; replicated by Raft only if it is the embedded database
+	embeddedDB *persistence.DB       // the Raft state machine
+	mainDB     *persistence.DB       // stores configs; replicated by Raft only if it is the embedded database
+	external   *persistence.External // mainDB if that is external, and otherwise nil
 
 	self     string // the address or host name that other nodes use
 	ops      *admin.Service
@@ -91,7 +92,7 @@ type clusterPart struct {
 // newCluster returns a clusterPart that is not open yet. Opening is a separate step because Raft
 // is seeded from the recovery copy, which in turn writes through Raft.
 func newCluster(e *env, s *storagePart) *clusterPart {
-	p := &clusterPart{env: e, embeddedDB: s.embeddedDB, mainDB: s.mainDB, dbExisted: s.dbExisted}
+	p := &clusterPart{env: e, embeddedDB: s.embeddedDB, mainDB: s.mainDB, external: s.external, dbExisted: s.dbExisted}
 	p.states = []nodeState{p.drainedState()}
 	// These two functions are defaults. Distro and the consistency checker replace them when they are built.
 	p.hasInstances = func() bool { return p.starting.Load() == nil }

@@ -21,7 +21,7 @@ func (p *clusterPart) openCredentials(ctx context.Context, addr string) (_ peer.
 	}
 	var exchange peerkeys.Exchange
 	if a.UsesDatabase() {
-		exchange = peering.ExchangeThrough(p.mainDB, addr)
+		exchange = peering.ExchangeThrough(p.external, addr)
 	}
 	if p.keys, err = peerkeys.Open(filepath.Join(p.env.settings.Data.Dir, datadir.Secrets), exchange); err != nil {
 		return peer.Credentials{}, err

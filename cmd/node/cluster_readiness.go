@@ -93,7 +93,7 @@ func (p *clusterPart) checkStorage() error {
 	if err := p.raft.AppendError(); err != nil {
 		return fmt.Errorf("this node cannot append to its Raft log: %w", err)
 	}
-	return errorIf(p.mainDB.IsUnreachable(), errNoDatabase)
+	return errorIf(p.external != nil && p.external.IsUnreachable(), errNoDatabase)
 }
 
 func (p *clusterPart) checkLeader() error { return errorIf(!p.raft.HasLeader(), errNoLeader) }

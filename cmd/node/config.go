@@ -84,7 +84,7 @@ func (p *configPart) loadConfigs(ctx context.Context, deps *configDeps) error {
 	})
 	if p.store.mainDB == p.store.embeddedDB && p.cluster.raft != nil {
 		p.env.reloadHooks = append(p.env.reloadHooks, p.service.Load)
-	} else if !p.store.mainDB.Shared() {
+	} else if p.store.external == nil {
 		p.store.mainDB.ObserveRestore(p.service.Reload)
 	}
 	return p.service.Load(ctx)

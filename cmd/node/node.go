@@ -136,11 +136,10 @@ func (n *Node) buildStorage(ctx context.Context) (err error) {
 	n.env.watchDisk()
 	n.env.retention = retention.Open(filepath.Join(n.env.settings.Data.Dir, clockFile), n.env.log)
 	n.env.loops = append(n.env.loops, n.env.retention.Run)
-	embeddedDB, mainDB := n.storage.embeddedDB, n.storage.mainDB
 	n.cluster = newCluster(n.env, n.storage)
-	n.store = newDataStore(n.env, n.cluster, embeddedDB, mainDB)
+	n.store = newDataStore(n.env, n.cluster, n.storage)
 	var recoveryCopy *persistence.RecoveryCopy
-	if mainDB != embeddedDB {
+	if n.storage.external != nil {
 		if n.copier, err = newRecoveryCopier(ctx, n.env, n.store, n.cluster); err != nil {
 			return err
 		}

@@ -63,10 +63,12 @@ func Rehearse(ctx context.Context, l *settings.Loaded, o RehearsalOptions) Rehea
 	p.inspectUnmigratedData(ctx)
 	if db := p.startup.mainDB; db != nil {
 		first := len(p.findings)
-		if err := persistence.RehearseCopyTables(ctx, db); errors.Is(err, persistence.ErrUnsupported) {
-			p.findings.Add("copy_failing", "", "error", describeCopyError(err))
+		if x := p.startup.external; x != nil {
+			if err := x.RehearseCopyTables(ctx); errors.Is(err, persistence.ErrUnsupported) {
+				p.findings.Add("copy_failing", "", "error", describeCopyError(err))
+			}
 		}
-		checkInheritedData(ctx, db, &l.Settings, "", &p.findings)
+		checkInheritedData(ctx, db, p.startup.external, &l.Settings, "", &p.findings)
 		for i := range p.findings[first:] {
 			p.findings[first+i].Severity = doctor.Note // these findings do not change the exit status
 		}

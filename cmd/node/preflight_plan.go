@@ -80,7 +80,7 @@ func (p *preflight) describeStorage() []string {
 		}
 	}
 	lines := []string{set.Storage.Platform + " at " + strings.Join(hosts, ", ") + ", with local data in " + set.Data.Dir}
-	if db := p.startup.mainDB; db != nil && !db.Shared() {
+	if p.startup.mainDB != nil && p.startup.external == nil {
 		lines = append(lines, "The database is empty, so the server would create the Nacos tables.")
 	}
 	return lines
@@ -90,7 +90,7 @@ func (p *preflight) describeStorage() []string {
 // Nacos server.
 func (p *preflight) mayReplaceNacos() bool {
 	set, db := &p.startup.env.settings, p.startup.mainDB
-	hasTables := set.Storage.External() && (db == nil || db.Shared())
+	hasTables := set.Storage.External() && (db == nil || p.startup.external != nil)
 	return isNewDataDir(set.Data.Dir) && (hasNacosNamingFiles(set.Data.Dir) || hasTables)
 }
 

@@ -71,8 +71,9 @@ type startup struct {
 	embeddedDB *persistence.DB // a rehearsal of the embedded database, or nil
 	// mainDB is a rehearsal of the main database. It is nil if that database would not open, or if
 	// the server is about to open it.
-	mainDB *persistence.DB
-	auth   *authPart // the accounts in mainDB
+	mainDB   *persistence.DB
+	external *persistence.External // mainDB if that is an external database with tables, and otherwise nil
+	auth     *authPart             // the accounts in mainDB
 	// recoveryCopy is the copy that a new data directory would be restored from, or nil.
 	recoveryCopy *persistence.RecoveryCopy
 

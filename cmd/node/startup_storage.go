@@ -160,13 +160,14 @@ func (s *startup) rehearseExternal(ctx context.Context, embeddedDB *persistence.
 	if info, err := os.Stat(set.Data.Dir); err == nil && info.IsDir() {
 		o.LocalCopy = filepath.Join(set.Data.Dir, datadir.LocalCopy)
 	}
-	db, err := persistence.RehearseExternal(ctx, o)
+	db, external, err := persistence.RehearseExternal(ctx, o)
 	if s.add(err) {
 		return nil
 	}
 	s.env.closers = append(s.env.closers, db.Close)
-	s.env.resolveNacosVersion(db)
-	if embeddedDB == nil || !db.Shared() || !isNewDataDir(set.Data.Dir) {
+	s.external = external
+	s.env.resolveNacosVersion(external)
+	if embeddedDB == nil || external == nil || !isNewDataDir(set.Data.Dir) {
 		return db
 	}
 	s.recoveryCopy = persistence.NewRecoveryCopy(embeddedDB, db, nil, nil) //nolint:contextcheck // NewRecoveryCopy reads one row of a local file
@@ -188,7 +189,7 @@ func (s *startup) rehearseAdmin(ctx context.Context) {
 	quiet := &env{settings: s.env.settings, log: slog.New(slog.DiscardHandler)}
 	in := &s.env.inputs
 	service, err := auth.New(ctx, auth.Options{
-		Store: s.mainDB, Write: s.mainDB.Apply, Second: in.ldap, OIDC: in.oidc, Log: quiet.log,
+		Store: s.mainDB, External: s.external, Write: s.mainDB.Apply, Second: in.ldap, OIDC: in.oidc, Log: quiet.log,
 	})
 	if s.add(err) {
 		return

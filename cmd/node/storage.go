@@ -19,9 +19,10 @@ import (
 type storagePart struct {
 	env *env
 
-	dbExisted  bool            // the embedded database existed before this startup
-	embeddedDB *persistence.DB // in the data directory
-	mainDB     *persistence.DB // stores configs, namespaces and users; external, or the embedded database
+	dbExisted  bool                  // the embedded database existed before this startup
+	embeddedDB *persistence.DB       // in the data directory
+	mainDB     *persistence.DB       // stores configs, namespaces and users; external, or the embedded database
+	external   *persistence.External // mainDB if that is external, and otherwise nil
 
 	damage     atomic.Pointer[error]  // damage that this server cannot repair, or nil
 	lastRepair atomic.Pointer[string] // see repair.LastReason
@@ -62,7 +63,7 @@ func (p *storagePart) openMainDB(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.mainDB = externalDB
+	p.mainDB, p.external = externalDB.DB, externalDB
 	p.env.resolveNacosVersion(externalDB)
 	p.env.closers = append(p.env.closers, externalDB.Close)
 	return datadir.RestrictPermissions(o.LocalCopy)

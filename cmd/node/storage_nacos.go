@@ -58,12 +58,16 @@ func (s *startup) checkNacosData() {
 }
 
 // resolveNacosVersion completes the settings with the Nacos version of the external database. Call
-// it before any part reads the authentication modes.
-func (e *env) resolveNacosVersion(db *persistence.DB) {
+// it before any part reads the authentication modes. db is nil if the server would create the tables.
+func (e *env) resolveNacosVersion(db *persistence.External) {
 	if e.loaded == nil { // only loaded settings get the defaults of Nacos
 		return
 	}
-	e.loaded.ResolveNacosVersion(db.Nacos3())
+	var detected, recorded bool
+	if db != nil {
+		detected, recorded = db.Nacos3()
+	}
+	e.loaded.ResolveNacosVersion(detected, recorded)
 	from, a := &e.loaded.Settings, &e.settings.Auth
 	a.Admin, a.Console = cmp.Or(a.Admin, from.Auth.Admin), cmp.Or(a.Console, from.Auth.Console)
 	e.settings.NacosVersion = from.NacosVersion
@@ -91,21 +95,24 @@ func (p *storagePart) checkNacosDifferences(ctx context.Context, self string, fo
 	}
 	ctx, cancel := context.WithTimeout(ctx, peering.LookupTimeout)
 	defer cancel()
-	checkInheritedData(ctx, p.mainDB, &p.env.settings, self, found)
+	checkInheritedData(ctx, p.mainDB, p.external, &p.env.settings, self, found)
 }
 
 // checkInheritedData adds a finding for each kind of data in db that Pharos does not serve, or may
-// read differently than Nacos does.
-func checkInheritedData(ctx context.Context, db *persistence.DB, set *settings.Settings, self string, found *doctor.Findings) {
+// read differently than Nacos does. external is nil unless db is external.
+func checkInheritedData(ctx context.Context, db *persistence.DB, external *persistence.External, set *settings.Settings, self string, found *doctor.Findings) {
 	defer checkAIData(ctx, db, found) // last, so that it cannot use up the timeout
-	d, err := db.Doubts(ctx)
+	if external == nil {
+		return
+	}
+	d, err := external.Doubts(ctx)
 	if err != nil {
 		return // the database_down check reports this error
 	}
 	if db.HistoryByTime() {
 		found.Add("history_ids_unordered", "")
 	}
-	if statements, _ := db.MissingHistoryIndexes(ctx); statements != "" { // database_down reports an error
+	if statements, _ := external.MissingHistoryIndexes(ctx); statements != "" { // database_down reports an error
 		found.Add("history_unindexed", "", "statements", statements)
 	}
 	if d.NoIdleTimeout {

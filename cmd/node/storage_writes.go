@@ -16,8 +16,9 @@ type dataStore struct {
 	env     *env
 	cluster *clusterPart
 
-	embeddedDB *persistence.DB // in the data directory
-	mainDB     *persistence.DB // stores configs, namespaces and users; external, or the embedded database
+	embeddedDB *persistence.DB       // in the data directory
+	mainDB     *persistence.DB       // stores configs, namespaces and users; external, or the embedded database
+	external   *persistence.External // mainDB if that is external, and otherwise nil
 	keys       *seal.Keyring
 	records    records.Registry
 
@@ -29,8 +30,8 @@ type dataStore struct {
 	testHookWrite func(_ context.Context, _ persistence.Op, next config.Writer) (persistence.Result, error)
 }
 
-func newDataStore(e *env, c *clusterPart, embeddedDB, mainDB *persistence.DB) *dataStore {
-	s := &dataStore{env: e, cluster: c, embeddedDB: embeddedDB, mainDB: mainDB, keys: e.inputs.keys}
+func newDataStore(e *env, c *clusterPart, storage *storagePart) *dataStore {
+	s := &dataStore{env: e, cluster: c, embeddedDB: storage.embeddedDB, mainDB: storage.mainDB, external: storage.external, keys: e.inputs.keys}
 	s.env.reloadHooks = append(s.env.reloadHooks, s.records.Reload)
 	return s
 }

@@ -56,12 +56,12 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
 	if !cli.Flag[bool](c, "again") && !cli.Flag[bool](c, "force") {
-		if err := checkNoConflicts(ctx, from, to); err != nil {
+		if err := checkNoConflicts(ctx, from, to.DB); err != nil {
 			return err
 		}
 	}
 	ctx, stopProgress := showCopyProgress(ctx, c)
-	m, err := move(ctx, from, to, time.Now())
+	m, err := move(ctx, from, to.DB, time.Now())
 	stopProgress()
 	if err != nil {
 		return fmt.Errorf("%w; the data copied so far is kept (%s); run the command again to resume", err, formatCopied(m))

@@ -49,9 +49,11 @@ type Authenticator interface {
 
 // Options configures a Service.
 type Options struct {
-	Store  *persistence.DB
-	Write  Writer
-	Signer *Signer
+	Store *persistence.DB
+	// External is Store if that is an external database. Without it, other writers' changes are not looked up.
+	External *persistence.External
+	Write    Writer
+	Signer   *Signer
 	// Incomplete, if not nil, reports whether this node is new and may lack accounts or retired keys.
 	Incomplete func() bool
 	Log        *slog.Logger
@@ -115,7 +117,7 @@ type Service struct {
 func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{o: o, throttle: newLoginThrottle(), scan: defaultPasswordScan{unfinished: make(service.Signal, 1)}}
 	s.tables = tableLoader{
-		store: o.Store, methods: newLoginMethods(&o), log: o.Log, snapshots: &s.snapshots,
+		store: o.Store, external: o.External, methods: newLoginMethods(&o), log: o.Log, snapshots: &s.snapshots,
 		reloadRequested: make(service.Signal, 1), syncRequested: make(service.Signal, 1),
 	}
 	if o.OIDC != nil {

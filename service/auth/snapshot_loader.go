@@ -21,6 +21,7 @@ const wholeTablePageSize = 1 << 30
 // replaces the result of one that started later.
 type tableLoader struct {
 	store     *persistence.DB
+	external  *persistence.External // may be nil
 	methods   loginMethods
 	log       *slog.Logger
 	snapshots *snapshotStore
@@ -63,9 +64,11 @@ func (l *tableLoader) isStale() bool {
 
 // reload looks for changes in an external database, and installs the result.
 func (l *tableLoader) reload(ctx context.Context) error {
-	// During an outage, the accounts that the node serves stay in use.
-	if err := l.store.SyncAccounts(ctx); err != nil && !errors.Is(err, persistence.ErrNoFallback) {
-		return err
+	if l.external != nil {
+		// During an outage, the accounts that the node serves stay in use.
+		if err := l.external.SyncAccounts(ctx); err != nil && !errors.Is(err, persistence.ErrNoFallback) {
+			return err
+		}
 	}
 	return l.rebuild(ctx, true)
 }
@@ -73,7 +76,10 @@ func (l *tableLoader) reload(ctx context.Context) error {
 // lookUp installs the changes to the given rows of an external database. It calls onChange once a change is
 // served, which can be one round trip before it returns.
 func (l *tableLoader) lookUp(ctx context.Context, keys persistence.AccountKeys, onChange func()) error {
-	needsSync, err := l.store.LookUpAccounts(ctx, keys, func() {
+	if l.external == nil {
+		return l.reloadIfStale(ctx)
+	}
+	needsSync, err := l.external.LookUpAccounts(ctx, keys, func() {
 		l.syncRequested.Notify() // other accounts may have changed too
 		onChange()
 	})

@@ -106,7 +106,7 @@ func TestPromotionOnMySQL(t *testing.T) {
 			})
 			st.Must(t, err)
 			t.Cleanup(func() { st.Must(t, db.Close()) })
-			testPromotions(t, db, step)
+			testPromotions(t, db.DB, step)
 		})
 	}
 }

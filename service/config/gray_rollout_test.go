@@ -203,7 +203,7 @@ func TestIncreaseOnMySQL(t *testing.T) {
 			})
 			st.Must(t, err)
 			t.Cleanup(func() { st.Must(t, db.Close()) })
-			testIncrease(t, db)
+			testIncrease(t, db.DB)
 		})
 	}
 }

@@ -25,7 +25,7 @@ func openExternal(t *testing.T, set settingMap) *persistence.DB {
 	db, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
 	st.Must(t, err)
 	t.Cleanup(func() { st.Must(t, db.Close()) })
-	return db
+	return db.DB
 }
 
 func TestDatabase(t *testing.T) {

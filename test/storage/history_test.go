@@ -109,7 +109,7 @@ func testMillionHistoryRows(t *testing.T, db database.Server) {
 	connect := func() *persistence.DB {
 		store, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
 		st.Must(t, err)
-		return store
+		return store.DB
 	}
 	clean := func() {
 		store := connect()

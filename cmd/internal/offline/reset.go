@@ -38,12 +38,12 @@ func newResetResult(r auth.PasswordReset, pending bool) ResetResult {
 // the nodes would diverge, and a snapshot would undo the change. For a member, ResetPassword
 // therefore stores the reset in the data directory, and the node commits it at startup.
 func ResetPassword(ctx context.Context, set *settings.Settings, log *slog.Logger, user, password string) (_ ResetResult, err error) {
-	db, release, err := openUserStore(ctx, set, log)
+	db, external, release, err := openUserStore(ctx, set, log)
 	if err != nil {
 		return ResetResult{}, err
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	users, err := auth.New(ctx, auth.Options{Store: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler)})
+	users, err := auth.New(ctx, auth.Options{Store: db, External: external, Write: db.Apply, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return ResetResult{}, err
 	}
@@ -77,30 +77,33 @@ func ResetPassword(ctx context.Context, set *settings.Settings, log *slog.Logger
 	return newResetResult(reset, false), errors.Join(pendingreset.Audit(auditLog, reset.User, nil), pendingreset.Store(set.Data.Dir, rest))
 }
 
-// openUserStore locks the data directory and opens the database that holds the users.
-func openUserStore(ctx context.Context, set *settings.Settings, log *slog.Logger) (db *persistence.DB, release func() error, err error) {
+// openUserStore locks the data directory and opens the database that holds the users. external is nil
+// if that is the embedded database.
+func openUserStore(ctx context.Context, set *settings.Settings, log *slog.Logger) (db *persistence.DB, external *persistence.External, release func() error, err error) {
 	dir := set.Data.Dir
 	switch {
 	case set.Storage.External(): // opened below
 	case datadir.Exists(filepath.Join(dir, datadir.LocalCopy)): // the embedded users are unused, so a reset would have no effect
-		return nil, nil, fmt.Errorf("data directory %s belongs to a server with an external database; pass that server's settings, "+
+		return nil, nil, nil, fmt.Errorf("data directory %s belongs to a server with an external database; pass that server's settings, "+
 			"or delete %s if the server no longer uses the external database", dir, datadir.LocalCopy)
 	case !datadir.Exists(filepath.Join(dir, datadir.Database)):
-		return nil, nil, fmt.Errorf("no database found in %s; pass the server's --data and --config", dir)
+		return nil, nil, nil, fmt.Errorf("no database found in %s; pass the server's --data and --config", dir)
 	default:
-		return databases.OpenEmbedded(*set, log) //nolint:contextcheck // opening a local file is not cancelable
+		db, release, err = databases.OpenEmbedded(*set, log) //nolint:contextcheck // opening a local file is not cancelable
+		return db, nil, release, err
 	}
 	o, err := databases.External(*set)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	lock, err := datadir.Open(dir)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	o.Log = log
-	if db, err = persistence.OpenExternal(ctx, o); err != nil {
-		return nil, nil, errors.Join(err, lock.Close())
+	x, err := persistence.OpenExternal(ctx, o)
+	if err != nil {
+		return nil, nil, nil, errors.Join(err, lock.Close())
 	}
-	return db, func() error { return errors.Join(db.Close(), lock.Close()) }, nil
+	return x.DB, x, func() error { return errors.Join(x.Close(), lock.Close()) }, nil
 }

@@ -159,6 +159,6 @@ func mutualTLSCredentials(t settings.PeerTLS) (peer.Credentials, error) {
 }
 
 // ExchangeThrough exchanges the key of the node at addr through the external database.
-func ExchangeThrough(db *persistence.DB, addr string) peerkeys.Exchange {
+func ExchangeThrough(db *persistence.External, addr string) peerkeys.Exchange {
 	return func(ctx context.Context, key string) ([]string, error) { return db.ExchangePeerKeys(ctx, key, addr) }
 }

@@ -88,8 +88,8 @@ func openDatabase(ctx context.Context, s jdbc.Source) (*replication.Side, error)
 	}
 	context.AfterFunc(ctx, func() { _ = db.Close() }) // read-only
 	return &replication.Side{
-		Source: transfer.Rows{DB: db}, Name: targets[0].Addr + "/" + targets[0].DBName, Product: db.Product(),
-		Kinds: slices.DeleteFunc(transfer.Durable(), transfer.Kind.IsNaming), Limits: append(aiLimits(ctx, db), noServicesLimit),
+		Source: transfer.Rows{DB: db.DB}, Name: targets[0].Addr + "/" + targets[0].DBName, Product: db.Product(),
+		Kinds: slices.DeleteFunc(transfer.Durable(), transfer.Kind.IsNaming), Limits: append(aiLimits(ctx, db.DB), noServicesLimit),
 	}, nil
 }
 

@@ -244,7 +244,7 @@ func (s *site) testRestoreDuringFirstPoll() {
 	s.restart(func(*dbsync.Options) {})
 	s.changeThree()
 	ctx, db := s.t.Context(), s.nodes[0].db
-	end, err := historytail.End(ctx, restoringSource{db, s.restoreConfigs})
+	end, err := historytail.End(ctx, restoringSource{db.DB, s.restoreConfigs})
 	st.Must(s.t, err)
 	last := persistence.Change{NID: end.Row, Modified: time.UnixMilli(end.RowTime)}
 	st.Must(s.t, db.Sync(ctx, persistence.SyncScope{History: &persistence.HistoryTail{Last: last, Unread: end.Unread(), Rewound: true}}))

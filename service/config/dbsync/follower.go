@@ -25,7 +25,7 @@ import (
 
 // Options configures a Follower.
 type Options struct {
-	DB     *persistence.DB // the shared database
+	DB     *persistence.External // the shared database
 	Config *config.Service
 	Auth   *auth.Service
 	Log    *slog.Logger

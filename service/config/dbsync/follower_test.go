@@ -34,7 +34,7 @@ type node struct {
 	config   *config.Service
 	auth     *auth.Service
 	follower *dbsync.Follower
-	db       *persistence.DB
+	db       *persistence.External
 	stop     func()
 }
 
@@ -113,10 +113,10 @@ func startNodeOn(t *testing.T, storage persistence.ExternalOptions, net *peertes
 	}
 	x := &node{t: t, db: db, backlog: backlog.New()}
 	x.config = config.New(config.Options{
-		DB: db, Write: db.Apply, Log: log, MaxContent: 1 << 20, MaxGray: 10, Recount: never, RetentionDays: 30,
+		DB: db.DB, Write: db.Apply, Log: log, MaxContent: 1 << 20, MaxGray: 10, Recount: never, RetentionDays: 30,
 		SearchQueue: 1, SearchThreads: 1, SearchWait: time.Second,
 	})
-	if x.auth, err = auth.New(t.Context(), auth.Options{Store: db, Write: db.Apply, Signer: signer, Log: log}); err != nil {
+	if x.auth, err = auth.New(t.Context(), auth.Options{Store: db.DB, External: db, Write: db.Apply, Signer: signer, Log: log}); err != nil {
 		t.Fatal(err)
 	}
 	o := dbsync.Options{

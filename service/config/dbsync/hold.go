@@ -12,8 +12,8 @@ import (
 
 // Names of the peer calls.
 const (
-	rpcExchange = "shared.exchange" // carries [persistence.DB.Exchange]
-	rpcCompare  = "shared.compare"  // carries [persistence.DB.AdoptNewer]
+	rpcExchange = "shared.exchange" // carries [persistence.External.Exchange]
+	rpcCompare  = "shared.compare"  // carries [persistence.External.AdoptNewer]
 )
 
 // joinTimeout limits how long a starting node waits for the held data of its peers.

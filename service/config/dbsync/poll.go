@@ -44,7 +44,7 @@ func (f *Follower) pollHistory(ctx context.Context, now time.Time) (err error) {
 	var batch historytail.Batch
 	if f.cursor != nil {
 		next = *f.cursor
-		if batch, err = next.Read(ctx, f.o.DB); err != nil {
+		if batch, err = next.Read(ctx, f.o.DB.DB); err != nil {
 			return err
 		}
 	}
@@ -52,7 +52,7 @@ func (f *Follower) pollHistory(ctx context.Context, now time.Time) (err error) {
 	// On the first poll, or if the batch is full, skip to the end of the history. The scope
 	// makes Sync compare the configs instead of reading the skipped rows.
 	if f.cursor == nil || batch.More {
-		if next, err = historytail.End(ctx, f.o.DB); err != nil {
+		if next, err = historytail.End(ctx, f.o.DB.DB); err != nil {
 			return err
 		}
 		ctx = persistence.OnPrimary(ctx)

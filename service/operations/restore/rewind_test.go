@@ -55,12 +55,12 @@ func TestMigrationIntoOldSchemaIsNotACreation(t *testing.T) {
 	rows, err := persistence.OpenExternal(ctx, persistence.ExternalOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
 	st.Must(t, err)
 	t.Cleanup(func() { st.Must(t, rows.Close()) })
-	configs := config.New(config.Options{DB: rows, Write: rows.Apply, Log: log, MaxContent: 1 << 20, SearchQueue: 1, SearchThreads: 1})
+	configs := config.New(config.Options{DB: rows.DB, Write: rows.Apply, Log: log, MaxContent: 1 << 20, SearchQueue: 1, SearchThreads: 1})
 	st.Must(t, configs.Load(ctx))
-	o, _ := options(st.New(t, 1), 0, rows, rows.Apply)
+	o, _ := options(st.New(t, 1), 0, rows.DB, rows.Apply)
 	m, q := restore.New(o), restore.Query{At: time.Now().Add(-time.Hour), Group: "G"}
 
-	server := transfer.Server{Rows: transfer.Rows{DB: rows}, Write: rows.Apply, Config: configs, Gate: rejectGated}
+	server := transfer.Server{Rows: transfer.Rows{DB: rows.DB}, Write: rows.Apply, Config: configs, Gate: rejectGated}
 	change := transfer.Change{Key: transfer.ConfigKey(st.Config("", "moved")), Record: transfer.Record{"content": "v"}, Origin: "old"}
 	st.Must(t, server.Put(ctx, change, config.Author{}))
 	st.Must(t, configs.Publish(ctx, config.Publish{Key: st.Config("", "made"), Content: "v"}))
