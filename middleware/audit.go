@@ -140,6 +140,12 @@ type Verdict interface {
 	Verdict() (status int, msg string)
 }
 
+// verdictError is an error that is also a Verdict.
+type verdictError interface {
+	error
+	Verdict
+}
+
 // responseError returns err or, if v is a Verdict that reports a failure, that failure. It returns
 // nil for a successful response.
 func responseError(v any, err error) error {
@@ -161,8 +167,7 @@ func errorText(err error) string {
 	if b, ok := errors.AsType[*BareError](err); ok {
 		return b.Msg
 	}
-	var v Verdict
-	if errors.As(err, &v) {
+	if v, ok := errors.AsType[verdictError](err); ok {
 		_, msg := v.Verdict()
 		return msg
 	}

@@ -73,6 +73,6 @@ func hostExists(ctx context.Context, r Resolver, addr string) bool {
 
 // isNoSuchHost reports whether err is a DNS "not found" response, as opposed to a failed lookup.
 func isNoSuchHost(err error) bool {
-	var dns *net.DNSError
-	return errors.As(err, &dns) && dns.IsNotFound
+	dns, ok := errors.AsType[*net.DNSError](err)
+	return ok && dns.IsNotFound
 }

@@ -61,7 +61,7 @@ func (p *peer) Send(m push.Message) error {
 		sub.sent = time.Time{} // the retry need not wait for an acknowledgment
 	}
 	s.mu.Unlock()
-	if addrErr := (*net.AddrError)(nil); errors.As(err, &addrErr) {
+	if _, ok := errors.AsType[*net.AddrError](err); ok {
 		s.stats.Failed() // this socket can never reach the address
 		return nil
 	}

@@ -2,7 +2,6 @@ package config
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/pharos-registry/pharos/service"
@@ -42,8 +41,7 @@ func (s *Service) mergeAggregate(ctx context.Context, k Key) error {
 	}
 	app := parts[0].AppName
 	err = s.publishMain(ctx, Publish{Key: k, Content: strings.Join(texts, aggregateSeparator), AppName: &app}, true)
-	var known *service.Error
-	if errors.As(err, &known) && known.Code == service.Conflict { // another node published it first
+	if service.Is(err, service.Conflict) { // another node published it first
 		return nil
 	}
 	return err

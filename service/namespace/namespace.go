@@ -2,11 +2,10 @@ package namespace
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
@@ -163,7 +162,7 @@ func (s *Service) create(ctx context.Context, id, name string, desc *string, inh
 	id = strings.TrimSpace(id)
 	switch {
 	case id == "":
-		id, inherit = newUUID(), true // no deleted namespace can have had this ID, so skip prepareReuse
+		id, inherit = uuid.NewV4().String(), true // no deleted namespace can have had this ID, so skip prepareReuse
 	case !isValidID(id):
 		return service.Errorf(service.NamespaceInvalid, "namespaceId [%s] mismatch the pattern", id).
 			Because("characters", "allowed", "_ -").At("namespaceId")
@@ -268,15 +267,6 @@ func isValidID(id string) bool {
 		}
 	}
 	return true
-}
-
-// newUUID returns a random UUID, version 4 (RFC 9562 §5.4).
-func newUUID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // crypto/rand.Read never fails
-	b[6] = b[6]&0x0f | 0x40
-	b[8] = b[8]&0x3f | 0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[0:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
 // storageError converts a database error to a service error, with a specific message for a name or

@@ -1,9 +1,12 @@
 package agent
 
 import (
+	"errors"
 	"os"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 )
 
 // truncateInterval is how often an output file is emptied while a background process started by the
@@ -30,7 +33,7 @@ func newCommandOutput(dir string) *commandOutput {
 		_ = reader.Close()
 		return nil
 	}
-	tryLock(writer) // the lock lasts while any process has this file open
+	_ = datadir.TryLock(writer) // the lock lasts while any process has this file open
 	return &commandOutput{reader, writer}
 }
 
@@ -50,7 +53,7 @@ func (o *commandOutput) head() string {
 func (o *commandOutput) release() {
 	_ = o.writer.Close()
 	go func() {
-		for !tryLock(o.reader) && o.reader.Truncate(0) == nil {
+		for errors.Is(datadir.TryLock(o.reader), datadir.ErrLocked) && o.reader.Truncate(0) == nil {
 			time.Sleep(truncateInterval)
 		}
 		_ = o.reader.Close()

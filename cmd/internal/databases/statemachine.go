@@ -31,8 +31,7 @@ func (m StateMachine) Apply(all []raftlog.Command) (out []raftlog.Answer, err er
 	}
 	out = make([]raftlog.Answer, len(all))
 	for i, result := range m.Log.ApplyBatch(entries) { // panics if an entry cannot be applied, which Raft treats as an error
-		var refusal persistence.Refusal
-		errors.As(result.Err, &refusal)
+		refusal, _ := errors.AsType[persistence.Refusal](result.Err)
 		body, err := json.Marshal(result)
 		if err != nil {
 			return nil, err

@@ -86,7 +86,10 @@ func probePort(ctx context.Context, dial Dial, address string) error {
 	return c.Close()
 }
 
-func hasErrorType[E error](err error) bool { return errors.As(err, new(E)) }
+func hasErrorType[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
+}
 
 // splitAddress returns the host and port of an address, which must be valid.
 func splitAddress(address string) (host string, port int) {

@@ -143,8 +143,8 @@ func (s Sender) Send(ctx context.Context, t *Target, m Message) (err error) {
 	if err == nil {
 		err = send(ctx, t, u, m)
 	}
-	switch {
-	case err == nil, errors.Is(err, ErrContent), errors.Is(err, ErrUnconfirmed), errors.As(err, new(*RecipientError)):
+	switch _, isRecipientError := errors.AsType[*RecipientError](err); {
+	case err == nil, errors.Is(err, ErrContent), errors.Is(err, ErrUnconfirmed), isRecipientError:
 		return err
 	case ctx.Err() != nil:
 		return safeError("timed out waiting for the receiver to respond")

@@ -44,8 +44,8 @@ func (o outcome) next(t *Target, r Result, now time.Time) outcome {
 
 // isTimeout reports whether err is a timeout.
 func isTimeout(err error) bool {
-	var n net.Error
-	return errors.Is(err, context.DeadlineExceeded) || (errors.As(err, &n) && n.Timeout())
+	n, ok := errors.AsType[net.Error](err)
+	return errors.Is(err, context.DeadlineExceeded) || (ok && n.Timeout())
 }
 
 // metricLabel returns the label value for r in metrics.
@@ -64,21 +64,19 @@ func (r Result) metricLabel() string {
 
 // errorReason returns the message of err without the address, which callers display separately.
 func errorReason(err error) string {
-	var (
-		request *url.Error
-		op      *net.OpError
-		call    *os.SyscallError
-	)
+	request, _ := errors.AsType[*url.Error](err)
+	op, _ := errors.AsType[*net.OpError](err)
+	call, _ := errors.AsType[*os.SyscallError](err)
 	switch {
 	case err == nil:
 		return "check failed"
 	case isTimeout(err):
 		return "timed out"
-	case errors.As(err, &call):
+	case call != nil:
 		return call.Err.Error()
-	case errors.As(err, &op):
+	case op != nil:
 		return op.Err.Error()
-	case errors.As(err, &request):
+	case request != nil:
 		return request.Err.Error()
 	default:
 		return err.Error()

@@ -74,13 +74,13 @@ func commandEnv(t *Target) []string {
 func stripNUL(s string) string { return strings.ReplaceAll(s, "\x00", "") }
 
 func classifyExit(ctx context.Context, err error) Result {
-	exit := (*exec.ExitError)(nil)
+	exit, _ := errors.AsType[*exec.ExitError](err)
 	switch {
 	case err == nil:
 		return pass()
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return softFailure(fmt.Errorf("command timed out after %v: %w", customTimeout, context.DeadlineExceeded))
-	case ctx.Err() != nil || !errors.As(err, &exit) || !exit.Exited():
+	case ctx.Err() != nil || exit == nil || !exit.Exited():
 		return Result{Unknown, err} // the command did not start, or was killed
 	case exit.ExitCode() == 1:
 		return softFailure(err)

@@ -86,8 +86,8 @@ func serveTCP(tb testing.TB, fn func(c net.Conn)) string {
 
 // isTimeout reports whether a probe timed out.
 func isTimeout(err error) bool {
-	var n net.Error
-	return errors.Is(err, context.DeadlineExceeded) || (errors.As(err, &n) && n.Timeout())
+	n, ok := errors.AsType[net.Error](err)
+	return errors.Is(err, context.DeadlineExceeded) || (ok && n.Timeout())
 }
 
 // checkVerdict runs a probe and checks its verdict. Probe timeouts are fixed and a slow machine can

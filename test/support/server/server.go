@@ -265,7 +265,7 @@ func Run(tb testing.TB, env []string, args ...string) (code int, output string) 
 	if ctx.Err() != nil {
 		tb.Fatalf("pharos %s did not end within %v:\n%s", strings.Join(args, " "), wait.Limit, out)
 	}
-	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {
+	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
 		tb.Fatalf("pharos %s: %v", strings.Join(args, " "), err)
 	}
 	return cmd.ProcessState.ExitCode(), string(out)

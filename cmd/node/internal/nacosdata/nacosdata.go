@@ -103,12 +103,12 @@ func anyFile(dir string, hasData func(path string) (bool, error)) (found bool, e
 		if err == nil && e.Type().IsRegular() {
 			found, err = hasData(path)
 		}
-		switch {
+		switch _, namesPath := errors.AsType[*fs.PathError](err); {
 		case found:
 			return fs.SkipAll
 		case err == nil, errors.Is(err, fs.ErrNotExist):
 			return nil
-		case errors.As(err, new(*fs.PathError)):
+		case namesPath:
 			return err
 		default:
 			return fmt.Errorf("%s: %w", path, err)

@@ -85,8 +85,11 @@ func (s *Server) Serve(l net.Listener) error {
 			s.start(accepted)
 			continue
 		}
-		var temporary interface{ Temporary() bool }
-		if !errors.As(err, &temporary) || !temporary.Temporary() {
+		type temporaryError interface {
+			error
+			Temporary() bool
+		}
+		if temporary, ok := errors.AsType[temporaryError](err); !ok || !temporary.Temporary() {
 			return err
 		}
 		select {
