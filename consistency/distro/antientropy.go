@@ -118,7 +118,7 @@ func (s *Syncer) exchangeDigest(ctx context.Context, l *link, v *cluster.View, r
 	s.counters.digests.Add(1)
 	r := newReader(out)
 	mismatched.intersect(new(r.bucketSet()))
-	return r.err == nil
+	return !r.Failed()
 }
 
 func (s *Syncer) call(ctx context.Context, l *link, kind string, body []byte) ([]byte, error) {
@@ -219,16 +219,16 @@ func (p *repairPlan) encode(s *Syncer) []byte {
 
 func readRepairPlan(b []byte) (a repairPlan, err error) {
 	r := newReader(b)
-	for n := r.uvarint(); n > 0 && r.err == nil; n-- {
-		a.needed = append(a.needed, r.str())
+	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
+		a.needed = append(a.needed, r.Text())
 	}
-	for n := r.uvarint(); n > 0 && r.err == nil; n-- {
+	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
 		a.tombstones = append(a.tombstones, r.record())
 	}
-	for r.more() {
+	for r.More() {
 		a.offers = append(a.offers, r.header())
 	}
-	return a, r.err
+	return a, r.err()
 }
 
 // handleOffers resolves the records that a peer offered. If this node has a newer record or a
@@ -284,11 +284,11 @@ func (s *Syncer) fetchRecords(ctx context.Context, l *link, ids []string) (out [
 			return out, err
 		}
 		r := newReader(b)
-		done := r.uvarint()
-		for r.more() {
+		done := r.Uvarint()
+		for r.More() {
 			out = append(out, r.record())
 		}
-		if r.err != nil || done == 0 || done > uint64(len(ids)) {
+		if r.Failed() || done == 0 || done > uint64(len(ids)) {
 			return out, errMalformedMessage
 		}
 		ids = ids[done:]

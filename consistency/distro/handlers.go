@@ -38,10 +38,10 @@ func (s *Syncer) handleDigest(ctx context.Context, b []byte) ([]byte, error) {
 		return nil, err
 	}
 	r := newReader(b)
-	s.clock.See(r.uvarint())
+	s.clock.See(r.Uvarint())
 	remote := r.checksums()
-	if r.err != nil {
-		return nil, badRequestError(r.err)
+	if r.Failed() {
+		return nil, badRequestError(r.err())
 	}
 	var mismatched, same bucketSet
 	if !s.loading.Load() { // During the initial load, a repair would only duplicate the dump.
@@ -68,15 +68,15 @@ func (s *Syncer) handleList(ctx context.Context, b []byte) ([]byte, error) {
 		return nil, err
 	}
 	r := newReader(b)
-	roundStart := r.uvarint()
+	roundStart := r.Uvarint()
 	buckets := r.bucketSet()
 	listed := map[string]recordHeader{}
-	for r.more() {
+	for r.More() {
 		m := r.header()
 		listed[m.id] = m
 	}
-	if r.err != nil {
-		return nil, badRequestError(r.err)
+	if r.Failed() {
+		return nil, badRequestError(r.err())
 	}
 	if s.loading.Load() { // The digest preceded the dump, which a repair would only duplicate.
 		return nil, peer.Errorf(codeNotReady, "the node is still starting")
@@ -127,14 +127,14 @@ func (s *Syncer) handleFetch(_ context.Context, b []byte) ([]byte, error) {
 	r := newReader(b)
 	recs := newWriter(initialMessageBytes)
 	done := uint64(0)
-	for r.more() && len(recs.b) < maxChunkBytes {
-		if rec, ok := s.resolveState(r.str()); ok {
+	for r.More() && len(recs.b) < maxChunkBytes {
+		if rec, ok := s.resolveState(r.Text()); ok {
 			s.writeRecord(recs, rec)
 		}
 		done++
 	}
-	if r.err != nil {
-		return nil, badRequestError(r.err)
+	if r.Failed() {
+		return nil, badRequestError(r.err())
 	}
 	w := newWriter(len(recs.b) + 16)
 	w.uvarint(done)

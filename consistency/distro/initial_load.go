@@ -123,10 +123,10 @@ func (s *Syncer) loadDump(ctx context.Context, m cluster.Member, scope uint64) (
 		if err != nil {
 			return nil, false, err
 		}
-		next := r.uvarint()
+		next := r.Uvarint()
 		recs, spare = spare, recs // The previous page may still be merging, so decode into the other buffer.
 		recs = r.records(recs)
-		if r.err != nil || next <= from {
+		if r.Failed() || next <= from {
 			return nil, false, fmt.Errorf("%s: %w", m.Addr, errMalformedMessage)
 		}
 		from = next
@@ -183,7 +183,7 @@ func (s *Syncer) fetchCompleteFor(ctx context.Context, m cluster.Member) time.Du
 		return 0
 	}
 	r := newReader(b)
-	ms := r.uvarint()
+	ms := r.Uvarint()
 	return time.Duration(min(ms, maxAgeMillis)) * time.Millisecond
 }
 
@@ -216,9 +216,9 @@ func (s *Syncer) handleDump(_ context.Context, b []byte) ([]byte, error) {
 		return nil, peer.Errorf(codeNotReady, "the node is still starting")
 	}
 	r := newReader(b)
-	from := r.uvarint()
-	withLive := r.uvarint() != dumpRemovals
-	if r.err != nil || from >= numBuckets {
+	from := r.Uvarint()
+	withLive := r.Uvarint() != dumpRemovals
+	if r.Failed() || from >= numBuckets {
 		return nil, badRequestError(errMalformedMessage)
 	}
 	s.noteDump()

@@ -190,7 +190,7 @@ func FuzzWire(f *testing.F) {
 			}
 		}
 		r := newReader(b)
-		r.uvarint()
+		r.Uvarint()
 		r.checksums()
 		r.bucketSet()
 	})

@@ -210,5 +210,5 @@ func (l *link) sendChunk(w *messageWriter, ids map[string]struct{}, chunk []stri
 func readRecords(b []byte) ([]Record, error) {
 	r := newReader(b)
 	out := r.records(nil)
-	return out, r.err
+	return out, r.err()
 }

@@ -46,9 +46,9 @@ func (s *Syncer) handleSnapshot(ctx context.Context, b []byte) ([]byte, error) {
 		return nil, peer.Errorf(codeNotReady, "the node is still starting")
 	}
 	r := newReader(b)
-	id, page := r.uvarint(), r.uvarint()
-	if r.err != nil {
-		return nil, badRequestError(r.err)
+	id, page := r.Uvarint(), r.Uvarint()
+	if r.Failed() {
+		return nil, badRequestError(r.err())
 	}
 	s.noteDump()
 	s.mu.Lock()
@@ -90,13 +90,13 @@ func (s *Syncer) loadSnapshot(ctx context.Context, m cluster.Member) (int, error
 		if err != nil {
 			return nil, false, err
 		}
-		next := r.uvarint()
-		if r.err != nil || (next != 0 && next != page+1) {
+		next := r.Uvarint()
+		if r.Failed() || (next != 0 && next != page+1) {
 			return nil, false, fmt.Errorf("%s: %w", m.Addr, errMalformedMessage)
 		}
 		page = next
 		decode, spare = spare, decode // The previous page may still be merging, so use the other decoder.
-		recs, err := decode(r.b)
+		recs, err := decode(r.Rest())
 		return recs, next != 0, err
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"math/bits"
 	"slices"
 	"time"
+
+	"github.com/pharos-registry/pharos/consistency/wire"
 )
 
 // wireVersion is the first byte of every message. In the fields that follow, numbers are varints,
@@ -35,10 +37,7 @@ func newWriter(size int) *messageWriter {
 
 func (w *messageWriter) uvarint(n uint64) { w.b = binary.AppendUvarint(w.b, n) }
 
-func (w *messageWriter) str(s string) {
-	w.uvarint(uint64(len(s)))
-	w.b = append(w.b, s...)
-}
+func (w *messageWriter) str(s string) { w.b = wire.AppendField(w.b, s) }
 
 // record writes the ID, the home, the version, the data length plus one, and the data. A tombstone has its
 // subject instead of the home, and 0 instead of the length.
@@ -84,75 +83,56 @@ func (w *messageWriter) bucketSet(s bucketSet) {
 	}
 }
 
-// messageReader decodes a message. Errors are sticky: after the first one, all reads return zero values.
-// Strings are copied, but byte slices alias the message.
+// messageReader decodes a message.
 type messageReader struct {
-	b   []byte
-	err error
+	wire.Reader
+
 	now time.Time // the time that ages refer to
 }
 
 func newReader(b []byte) *messageReader {
-	if len(b) == 0 || b[0] != wireVersion {
-		return &messageReader{err: errMalformedMessage}
+	r := &messageReader{wire.NewReader(b), time.Now()}
+	if r.Byte() != wireVersion {
+		r.Fail()
 	}
-	return &messageReader{b: b[1:], now: time.Now()}
+	return r
 }
 
-func (r *messageReader) uvarint() uint64 {
-	n, size := binary.Uvarint(r.b)
-	if size <= 0 {
-		r.fail()
-		return 0
+// err returns errMalformedMessage if a read has failed.
+func (r *messageReader) err() error {
+	if r.Failed() {
+		return errMalformedMessage
 	}
-	r.b = r.b[size:]
-	return n
+	return nil
 }
-
-func (r *messageReader) fail() { r.err, r.b = errMalformedMessage, nil }
-
-func (r *messageReader) bytes(n uint64) []byte {
-	if n > uint64(len(r.b)) {
-		r.fail()
-		return nil
-	}
-	out := r.b[:n:n]
-	r.b = r.b[n:]
-	return out
-}
-
-func (r *messageReader) str() string { return string(r.bytes(r.uvarint())) }
-
-// more reports whether unread bytes remain and no error has occurred.
-func (r *messageReader) more() bool { return r.err == nil && len(r.b) > 0 }
 
 func (r *messageReader) record() Record {
-	out := Record{ID: r.str(), Home: r.str(), Version: r.version()}
-	if n := r.uvarint(); n == 0 {
+	out := Record{ID: r.Text(), Home: r.Text(), Version: r.version()}
+	if n := r.Uvarint(); n == 0 {
 		out.Gone = true
 		out.Subject = out.Home // A tombstone carries its subject in the home field.
 		out.Home = ""
 	} else {
-		out.Data = r.bytes(n - 1)
+		out.Data = r.Bytes(n - 1)
 	}
 	return out
 }
 
 // records reads the rest of the message into buf, which it overwrites.
 func (r *messageReader) records(buf []Record) []Record {
-	buf = slices.Grow(buf[:0], min(len(r.b)/typicalRecordBytes, recordsPerMessage))
-	for r.more() {
+	buf = slices.Grow(buf[:0], min(len(r.Rest())/typicalRecordBytes, recordsPerMessage))
+	for r.More() {
 		buf = append(buf, r.record())
 	}
 	return buf
 }
 
 func (r *messageReader) version() Version {
-	return Version{Rev: r.uvarint(), Heard: r.age(), Seen: r.age()}
+	return Version{Rev: r.Uvarint(), Heard: r.age(), Seen: r.age()}
 }
 
 func (r *messageReader) age() time.Time {
-	n := r.uvarint()
+	n := r.Uvarint()
 	if n == 0 {
 		return time.Time{}
 	}
@@ -160,12 +140,12 @@ func (r *messageReader) age() time.Time {
 }
 
 func (r *messageReader) header() recordHeader {
-	return recordHeader{id: r.str(), home: r.str(), Version: r.version()}
+	return recordHeader{id: r.Text(), home: r.Text(), Version: r.version()}
 }
 
 func (r *messageReader) bucketSet() (s bucketSet) {
 	for i := range s {
-		if b := r.bytes(8); b != nil {
+		if b := r.Bytes(8); b != nil {
 			s[i] = binary.BigEndian.Uint64(b)
 		}
 	}
@@ -262,7 +242,7 @@ func (w *messageWriter) checksums(s *checksums) {
 func (r *messageReader) checksums() (s *checksums) {
 	s = new(checksums)
 	for i := range s {
-		if b := r.bytes(8); b != nil {
+		if b := r.Bytes(8); b != nil {
 			s[i] = binary.BigEndian.Uint64(b)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+
+	"github.com/pharos-registry/pharos/consistency/wire"
 )
 
 // The messages of callHTTP consist of varints and length-prefixed strings. Readers ignore trailing
@@ -31,10 +33,6 @@ var (
 	errMalformedResponse = &Error{Code: Internal, Msg: "peer sent a malformed response to a forwarded request"}
 )
 
-func appendField[T string | []byte](b []byte, field T) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(field))), field...)
-}
-
 // appendHTTPHeader appends h without the forwarding headers of the HTTP stream, which a client may
 // have forged.
 func appendHTTPHeader(b []byte, h http.Header) []byte {
@@ -43,25 +41,25 @@ func appendHTTPHeader(b []byte, h http.Header) []byte {
 			continue
 		}
 		for _, value := range values {
-			b = appendField(appendField(b, name), value)
+			b = wire.AppendField(wire.AppendField(b, name), value)
 		}
 	}
-	return appendField(b, "")
+	return wire.AppendField(b, "")
 }
 
 // encodeHTTPRequest encodes r. If r has a body, GetBody and ContentLength must be set.
 func encodeHTTPRequest(r *http.Request, f *Forwarded) ([]byte, error) {
 	size := int(max(r.ContentLength, 0))
 	b := make([]byte, 0, typicalRequestBytes+len(r.URL.RawQuery)+size)
-	b = appendField(appendField(b, f.deadline), f.Caller)
+	b = wire.AppendField(wire.AppendField(b, f.deadline), f.Caller)
 	for _, field := range [...]string{
 		f.Remote, cmp.Or(r.Method, http.MethodGet), cmp.Or(r.Host, r.URL.Host), cmp.Or(r.URL.Path, "/"), r.URL.RawPath, r.URL.RawQuery,
 	} {
-		b = appendField(b, field)
+		b = wire.AppendField(b, field)
 	}
 	b = appendHTTPHeader(b, r.Header)
 	if !hasBody(r) {
-		return appendField(b, ""), nil
+		return wire.AppendField(b, ""), nil
 	}
 	body, err := r.GetBody()
 	if err != nil {
@@ -78,13 +76,13 @@ func decodeHTTPRequest(b []byte, r *http.Request, f *Forwarded) error {
 	if len(b) >= largeBodyBytes {
 		return errMalformedRequest
 	}
-	in := fieldReader{b: b}
-	f.deadline, f.Caller, f.Remote = in.text(), in.field(), in.text()
-	r.Method, r.Host = in.text(), in.text()
-	r.URL = &url.URL{Path: in.text(), RawPath: in.text(), RawQuery: in.text()}
-	r.Header = in.header()
-	body := in.field()
-	if in.failed || len(f.Caller) > maxCallerBytes {
+	in := wire.NewReader(b)
+	f.deadline, f.Caller, f.Remote = in.Text(), in.Field(), in.Text()
+	r.Method, r.Host = in.Text(), in.Text()
+	r.URL = &url.URL{Path: in.Text(), RawPath: in.Text(), RawQuery: in.Text()}
+	r.Header = readHTTPHeader(&in)
+	body := in.Field()
+	if in.Failed() || len(f.Caller) > maxCallerBytes {
 		return errMalformedRequest
 	}
 	r.Proto, r.ProtoMajor, r.ProtoMinor = "HTTP/1.1", 1, 1
@@ -94,16 +92,16 @@ func decodeHTTPRequest(b []byte, r *http.Request, f *Forwarded) error {
 }
 
 func encodeHTTPResponse(timestamp string, status int, h http.Header, body []byte) []byte {
-	b := appendField(make([]byte, 0, typicalResponseBytes+len(body)), timestamp)
+	b := wire.AppendField(make([]byte, 0, typicalResponseBytes+len(body)), timestamp)
 	b = binary.AppendUvarint(b, uint64(status)) //nolint:gosec // never negative
-	return appendField(appendHTTPHeader(b, h), body)
+	return wire.AppendField(appendHTTPHeader(b, h), body)
 }
 
 func decodeHTTPResponse(b []byte) (resp *http.Response, timestamp string, err error) {
 	const maxStatus = 999
-	in := fieldReader{b: b}
-	timestamp, status, header, body := in.text(), in.number(), in.header(), in.field()
-	if in.failed || status > maxStatus || (status != statusLate && status < http.StatusOK) {
+	in := wire.NewReader(b)
+	timestamp, status, header, body := in.Text(), in.Uvarint(), readHTTPHeader(&in), in.Field()
+	if in.Failed() || status > maxStatus || (status != statusLate && status < http.StatusOK) {
 		return nil, "", errMalformedResponse
 	}
 	code := int(status)
@@ -113,40 +111,11 @@ func decodeHTTPResponse(b []byte) (resp *http.Response, timestamp string, err er
 	}, timestamp, nil
 }
 
-// fieldReader decodes a message. After an error, failed is set and all reads return zero values.
-type fieldReader struct {
-	b      []byte
-	failed bool
-}
-
-func (r *fieldReader) number() uint64 {
-	n, size := binary.Uvarint(r.b)
-	if size <= 0 {
-		r.failed, r.b = true, nil
-		return 0
-	}
-	r.b = r.b[size:]
-	return n
-}
-
-// field returns the next string as a slice of the message.
-func (r *fieldReader) field() []byte {
-	n := r.number()
-	if n > uint64(len(r.b)) {
-		r.failed, r.b = true, nil
-		return nil
-	}
-	out := r.b[:n:n]
-	r.b = r.b[n:]
-	return out
-}
-
-func (r *fieldReader) text() string { return string(r.field()) }
-
-func (r *fieldReader) header() http.Header {
+// readHTTPHeader reads the output of appendHTTPHeader.
+func readHTTPHeader(in *wire.Reader) http.Header {
 	h := http.Header{}
-	for name := r.text(); name != ""; name = r.text() {
-		h[name] = append(h[name], r.text())
+	for name := in.Text(); name != ""; name = in.Text() {
+		h[name] = append(h[name], in.Text())
 	}
 	return h
 }

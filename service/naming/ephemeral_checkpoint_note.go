@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
+	"github.com/pharos-registry/pharos/consistency/wire"
 )
 
 // A note is a checkpoint entry that holds one client's instances of one service. Its key is the
@@ -63,7 +64,9 @@ func (r *Registry) encodeLiveNote(buf []byte, c *client, k Key) (b []byte) {
 	}
 }
 
-func appendLiveHeader(b []byte, home string) []byte { return appendText(append(b, noteLive), home) }
+func appendLiveHeader(b []byte, home string) []byte {
+	return wire.AppendField(append(b, noteLive), home)
+}
 
 // note is a decoded checkpoint entry.
 type note struct {
@@ -90,20 +93,20 @@ func (n *note) record(i int, id string) distro.Record {
 // read decodes b into n, which then shares memory with b.
 func (n *note) read(b []byte) error {
 	*n = note{recs: n.recs[:0]}
-	r := recordReader{b: b}
-	switch r.readByte() {
+	r := wire.NewReader(b)
+	switch r.Byte() {
 	case noteTombstone:
-		n.tombstone, n.rev = true, r.readUvarint()
+		n.tombstone, n.rev = true, r.Uvarint()
 	case noteLive:
-		n.home = r.readString()
-		for !r.failed && len(r.b) > 0 {
-			rev := r.readUvarint()
-			n.recs = append(n.recs, noteRecord{rev, r.readBytes(r.readUvarint())})
+		n.home = r.Text()
+		for r.More() {
+			rev := r.Uvarint()
+			n.recs = append(n.recs, noteRecord{rev, r.Field()})
 		}
 	default:
 		return errMalformedNote
 	}
-	if r.failed || len(n.recs) > MaxBatch {
+	if r.Failed() || len(n.recs) > MaxBatch {
 		return errMalformedNote
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/distro"
 	"github.com/pharos-registry/pharos/consistency/lease"
+	"github.com/pharos-registry/pharos/consistency/wire"
 )
 
 // A starting node loads a peer's instances as a snapshot, which the peer encodes from memory one page
@@ -121,8 +122,8 @@ func appendAge(b []byte, t, now time.Time) []byte {
 }
 
 // readAge reads the output of appendAge. now is a lease timestamp.
-func (r *recordReader) readAge(now int64) time.Time {
-	n := r.readUvarint()
+func readAge(r *wire.Reader, now int64) time.Time {
+	n := r.Uvarint()
 	if n == 0 {
 		return time.Time{}
 	}
@@ -140,13 +141,13 @@ type snapshotDecoder struct {
 func (d *snapshotDecoder) decode(page []byte) ([]distro.Record, error) {
 	d.expanded, d.recs = d.expanded[:0], d.recs[:0]
 	var id, encoded []byte
-	for r, now := (recordReader{b: page}), lease.Now(); len(r.b) > 0; {
+	for r, now := wire.NewReader(page), lease.Now(); r.More(); {
 		if len(d.expanded) >= snapshotPageBytes {
 			return nil, errMalformedNote
 		}
 		id, encoded = d.expand(&r, id), d.expand(&r, encoded)
-		heard, seen := r.readAge(now), r.readAge(now)
-		if r.failed || d.note.read(encoded) != nil || len(d.note.recs) != 1 {
+		heard, seen := readAge(&r, now), readAge(&r, now)
+		if r.Failed() || d.note.read(encoded) != nil || len(d.note.recs) != 1 {
 			return nil, errMalformedNote
 		}
 		rec := d.note.record(0, string(id))
@@ -157,10 +158,10 @@ func (d *snapshotDecoder) decode(page []byte) ([]distro.Record, error) {
 }
 
 // expand reads the output of appendWithoutSuffix.
-func (d *snapshotDecoder) expand(r *recordReader, last []byte) []byte {
-	prefix, shared, start := r.readBytes(r.readUvarint()), r.readUvarint(), len(d.expanded)
+func (d *snapshotDecoder) expand(r *wire.Reader, last []byte) []byte {
+	prefix, shared, start := r.Field(), r.Uvarint(), len(d.expanded)
 	if shared > uint64(len(last)) {
-		r.failed = true
+		r.Fail()
 		return nil
 	}
 	d.expanded = append(append(d.expanded, prefix...), last[uint64(len(last))-shared:]...)

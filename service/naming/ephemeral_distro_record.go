@@ -6,6 +6,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/pharos-registry/pharos/consistency/wire"
 )
 
 // idPartSeparator joins the parts of a Distro record ID: client ID, namespace, group, service and,
@@ -75,23 +77,19 @@ func (reg *registration) appendRecord(b []byte) []byte {
 		flags |= flagWasEnabled
 	}
 	b = append(b, recordVersion, flags, byte(i.idKind))
-	b = appendText(b, i.IP)
+	b = wire.AppendField(b, i.IP)
 	b = binary.BigEndian.AppendUint16(b, i.Port)
-	b = appendText(b, i.Cluster)
+	b = wire.AppendField(b, i.Cluster)
 	b = binary.BigEndian.AppendUint64(b, math.Float64bits(i.Weight))
-	b = appendText(b, i.storedID())
+	b = wire.AppendField(b, i.storedID())
 	switch {
 	case i.Metadata.Len() == 0:
-		return appendText(b, "")
+		return wire.AppendField(b, "")
 	case i.Metadata.raw != "": // send the original string, so that the receiver can intern it
-		return appendText(b, i.Metadata.raw)
+		return wire.AppendField(b, i.Metadata.raw)
 	}
 	text := i.Metadata.AppendJSON(make([]byte, 0, typicalHostSize))
-	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
-}
-
-func appendText(b []byte, s string) []byte {
-	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
+	return wire.AppendField(b, text)
 }
 
 // recordParser decodes a sequence of records.
@@ -103,33 +101,33 @@ type recordParser struct {
 
 // parse decodes the output of appendRecord.
 func (p *recordParser) parse(b []byte) (i Instance, err error) {
-	r := recordReader{b: b}
-	if r.readByte() != recordVersion {
+	r := wire.NewReader(b)
+	if r.Byte() != recordVersion {
 		return i, errMalformedRecord
 	}
-	flags := r.readByte()
+	flags := r.Byte()
 	i.Healthy = flags&flagHealthy != 0
 	i.Enabled = flags&(flagEnabled|flagWasEnabled) != 0
 	i.Ephemeral = true
 	p.slowSDK = flags&flagSlowSDK != 0
 	i.setDrained(flags&flagDrained != 0)
-	i.idKind = idKind(r.readByte())
-	i.IP = r.readString()
-	if port := r.readBytes(2); port != nil {
+	i.idKind = idKind(r.Byte())
+	i.IP = r.Text()
+	if port := r.Bytes(2); port != nil {
 		i.Port = binary.BigEndian.Uint16(port)
 	}
 	// Use the constant for the default cluster, which saves an allocation.
 	i.Cluster = DefaultCluster
-	if name := r.readBytes(r.readUvarint()); string(name) != DefaultCluster {
+	if name := r.Field(); string(name) != DefaultCluster {
 		i.Cluster = string(name)
 	}
-	if w := r.readBytes(8); w != nil {
+	if w := r.Bytes(8); w != nil {
 		i.Weight = math.Float64frombits(binary.BigEndian.Uint64(w))
 	}
-	id := r.readString()
-	metadata := r.readBytes(r.readUvarint())
+	id := r.Text()
+	metadata := r.Field()
 	switch {
-	case r.failed, i.idKind > idSnowflake, math.IsNaN(i.Weight), math.IsInf(i.Weight, 0):
+	case r.Failed(), i.idKind > idSnowflake, math.IsNaN(i.Weight), math.IsInf(i.Weight, 0):
 		return i, errMalformedRecord
 	case i.idKind == idSnowflake:
 		i.id = new(id)
@@ -139,40 +137,4 @@ func (p *recordParser) parse(b []byte) (i Instance, err error) {
 	}
 	i.Metadata = p.last
 	return i, err
-}
-
-// recordReader reads the fields of a record. After an error, failed is set and reads return zero
-// values.
-type recordReader struct {
-	b      []byte
-	failed bool
-}
-
-func (r *recordReader) readBytes(n uint64) []byte {
-	if n > uint64(len(r.b)) {
-		r.failed, r.b = true, nil
-		return nil
-	}
-	out := r.b[:n]
-	r.b = r.b[n:]
-	return out
-}
-
-func (r *recordReader) readByte() byte {
-	if b := r.readBytes(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (r *recordReader) readString() string { return string(r.readBytes(r.readUvarint())) }
-
-func (r *recordReader) readUvarint() uint64 {
-	n, size := binary.Uvarint(r.b)
-	if size <= 0 {
-		r.failed, r.b = true, nil
-		return 0
-	}
-	r.b = r.b[size:]
-	return n
 }
