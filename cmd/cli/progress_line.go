@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/term"
+
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // progressDelay is how long a command may produce no output before a progress line appears.
@@ -57,16 +59,7 @@ func startProgressLine(ctx context.Context, c *Call) (_ context.Context, done fu
 	running, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		tick := time.NewTicker(progressDelay / 4)
-		defer tick.Stop()
-		for {
-			select {
-			case <-running.Done():
-				return
-			case <-tick.C:
-				l.draw()
-			}
-		}
+		sleep.Every(running, progressDelay/4, l.draw)
 	})
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GetConn: func(string) { l.onRequest() }}), func() {
 		stop()

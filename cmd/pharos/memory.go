@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // smallHeapBytes is the heap size below which a garbage collection at startup takes only a few
@@ -104,20 +106,13 @@ const (
 // releaseAfterBursts returns memory to the operating system as soon as an allocation burst ends.
 // The runtime alone would need up to two forced collections.
 func releaseAfterBursts(ctx context.Context) {
-	tick := time.NewTicker(burstCheckInterval)
-	defer tick.Stop()
 	var b burstDetector
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	sleep.Every(ctx, burstCheckInterval, func() {
 		retained := readMetric("/memory/classes/heap/objects:bytes") + readMetric("/memory/classes/heap/free:bytes")
 		if b.burstEnded(readMetric("/gc/heap/allocs:bytes"), readMetric("/gc/heap/live:bytes"), retained) {
 			debug.FreeOSMemory()
 		}
-	}
+	})
 }
 
 // burstDetector records the cumulative allocated bytes at the last check and at the end of the last

@@ -8,20 +8,14 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/lease"
 	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 // runAntiEntropy periodically compares this node's records with each peer's replicas. It also
 // expires tombstones and the records of unreachable nodes.
 func (s *Syncer) runAntiEntropy(ctx context.Context) {
-	tick := time.NewTicker(s.opt.Verify)
-	defer tick.Stop()
 	var degraded time.Time // when a member was last seen down
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	sleep.Every(ctx, s.opt.Verify, func() {
 		now := time.Now()
 		if v := s.opt.Members.View(); len(v.Peers()) < len(v.Members)-1 {
 			degraded = now
@@ -35,7 +29,7 @@ func (s *Syncer) runAntiEntropy(ctx context.Context) {
 		s.expirePasses()
 		s.expireUnreachable()
 		s.verifyAll()
-	}
+	})
 }
 
 // verifyAll runs an anti-entropy round with all peers concurrently.

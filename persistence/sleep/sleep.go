@@ -16,6 +16,21 @@ func For(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
+// Every calls fn once per interval until ctx is done. The first call is after one interval. As with a
+// [time.Ticker], the calls that fall due while fn runs are merged into one.
+func Every(ctx context.Context, interval time.Duration, fn func()) {
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			fn()
+		}
+	}
+}
+
 // Tick returns a channel that receives once, when the clock next reaches a multiple of interval.
 // Frequent background loops call it in each iteration instead of using a ticker, so that they share
 // wakeups: on an idle server, waking up costs more than their work does.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/audit"
@@ -87,16 +88,8 @@ func New(o Options) *Service {
 
 // Run periodically fetches events from the other nodes until ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
-	tick := time.NewTicker(fetchInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			s.fetchFromPeers(ctx)
-		}
-	}
+	sleep.Every(ctx, fetchInterval, func() { s.fetchFromPeers(ctx) })
+	return nil
 }
 
 // Close waits for pending saves and flushes the file to disk.

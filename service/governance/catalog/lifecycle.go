@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/governance/usage"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -56,17 +57,9 @@ const (
 // Run logs a warning whenever a retired service gains instances, until ctx is canceled. It polls in
 // order to add no work to the registration path.
 func (s *Service) Run(ctx context.Context) error {
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	var warned map[instanceKey]bool
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			warned = s.warnRetiredInstances(ctx, warned)
-		}
-	}
+	sleep.Every(ctx, pollInterval, func() { warned = s.warnRetiredInstances(ctx, warned) })
+	return nil
 }
 
 type instanceKey struct {

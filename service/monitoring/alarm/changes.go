@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/records"
 )
@@ -60,16 +61,9 @@ func (s *Service) NotifyChanges(ctx context.Context) error {
 func (s *Service) followChanges(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	tick := time.NewTicker(changePollInterval)
-	defer tick.Stop()
 	subscribers := map[string]*changeSubscriber{}
 	latestVersion := "" // the history version that was read last; a poll reads it only if a receiver subscribes
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	sleep.Every(ctx, changePollInterval, func() {
 		s.removeUnsubscribed(ctx, subscribers)
 		currentVersion := sync.OnceValue(func() string { return s.historyVersion(ctx) })
 		previousVersion := latestVersion
@@ -87,7 +81,8 @@ func (s *Service) followChanges(ctx context.Context) error {
 				wg.Go(func() { s.serveReceiver(ctx, r, sub, version, version == previousVersion) })
 			}
 		}
-	}
+	})
+	return nil
 }
 
 func (s *Service) historyVersion(ctx context.Context) string {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/stall"
 	"github.com/pharos-registry/pharos/persistence/notes"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/base/records"
@@ -150,24 +151,18 @@ func (s *Service) Run(ctx context.Context) error {
 	})
 	file := notes.New(s.o.File)
 	var saves stall.Queue // a stalled disk must not delay the alarm about it
-	tick := time.NewTicker(evaluationInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			saves.Go(func() {
-				s.save(file)
-				_ = file.Close()
-			})
-			_ = saves.Flush() // at worst, notifications are repeated
-			return nil
-		case <-tick.C:
-			s.runRound(ctx)
-			s.expireDeletions()
-			s.trimLedger()
-			saves.Do(time.Second, func() { s.save(file) })
-		}
-	}
+	sleep.Every(ctx, evaluationInterval, func() {
+		s.runRound(ctx)
+		s.expireDeletions()
+		s.trimLedger()
+		saves.Do(time.Second, func() { s.save(file) })
+	})
+	saves.Go(func() {
+		s.save(file)
+		_ = file.Close()
+	})
+	_ = saves.Flush() // at worst, notifications are repeated
+	return nil
 }
 
 // statusRequest requests a node's status. The response includes the entries in the buckets that

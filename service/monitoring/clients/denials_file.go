@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/notes"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 const (
@@ -69,20 +70,14 @@ func (f *denialFile) load() error {
 
 // run saves the denials after changes, and once more when ctx is canceled.
 func (f *denialFile) run(ctx context.Context) error {
-	tick := time.NewTicker(minSaveInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
+	sleep.Every(ctx, minSaveInterval, func() {
+		age := time.Since(f.savedAt)
+		if (f.denials.hasUnsaved() && age >= time.Duration(f.entries)*saveDelayPerEntry) || age >= refreshInterval {
 			f.save()
-			return nil
-		case <-tick.C:
-			age := time.Since(f.savedAt)
-			if (f.denials.hasUnsaved() && age >= time.Duration(f.entries)*saveDelayPerEntry) || age >= refreshInterval {
-				f.save()
-			}
 		}
-	}
+	})
+	f.save()
+	return nil
 }
 
 func (f *denialFile) save() {

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -56,16 +57,10 @@ func (s *Service) Run(ctx context.Context) error {
 	if s.o.Interval != 0 {
 		schedule.Go(func() { s.runSchedule(ctx, checkInterval) })
 	}
-	tick := time.NewTicker(checkInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			s.removeUnpackedIfIdle(unpackedTTL) // every node unpacks backups, so this is not the leader's task
-		}
-	}
+	sleep.Every(ctx, checkInterval, func() {
+		s.removeUnpackedIfIdle(unpackedTTL) // every node unpacks backups, so this is not the leader's task
+	})
+	return nil
 }
 
 // runSchedule checks for a due backup periodically while Options.Schedules reports true. Backups use

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
+	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
 const (
@@ -78,14 +79,7 @@ func (c *Reloader) latestModTime() (at time.Time, err error) {
 // Run renews a self-signed certificate and reloads changed files until ctx is canceled. If the new
 // files cannot be loaded, the previous certificate stays in use.
 func (c *Reloader) Run(ctx context.Context) error {
-	tick := time.NewTicker(certCheckInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	sleep.Every(ctx, certCheckInterval, func() {
 		if leaf := c.current.Load().Leaf; c.Renew != nil && leaf != nil && time.Now().Add(certRenewWindow).After(leaf.NotAfter) {
 			if err := c.Renew(); err != nil {
 				c.Log.Error("failed to renew expiring self-signed TLS certificate", "error", err)
@@ -93,17 +87,18 @@ func (c *Reloader) Run(ctx context.Context) error {
 		}
 		at, err := c.latestModTime()
 		if err == nil && at.Equal(c.loadedModTime) {
-			continue
+			return
 		}
 		if err == nil {
 			err = c.Load()
 		}
 		if err != nil {
 			c.Log.Warn("failed to reload TLS certificate; still using the previous certificate", "error", err)
-			continue
+			return
 		}
 		c.Log.Info("reloaded TLS certificate", "file", c.CertFile)
-	}
+	})
+	return nil
 }
 
 // EnsureSelfSigned writes a self-signed certificate for this machine's names and addresses, unless
