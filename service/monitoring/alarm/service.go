@@ -75,7 +75,7 @@ type Service struct {
 	o               Options
 	receivers       tables.Table[Receiver]
 	silences        tables.Table[Silence]
-	futureSilences  sync.Map                     // silence ID → time.Time; see cappedSilences
+	futureSilences  sync.Map                     // silenceVersion → time.Time; see cappedEnd
 	positions       tables.Table[changeProgress] // change history positions of subscribed receivers
 	findingSources  []func() []Finding
 	deniedProviders func() map[naming.Key]bool     // may be nil
@@ -149,6 +149,7 @@ func (s *Service) Run(ctx context.Context) error {
 		s.namespaceNames(ctx) // load the names before the database can fail
 		s.retryDeferredMail(ctx)
 	})
+	wg.Go(func() { sleep.Every(ctx, silenceSweepInterval, func() { s.removeCappedSilences(ctx) }) })
 	file := notes.New(s.o.File)
 	var saves stall.Queue // a stalled disk must not delay the alarm about it
 	sleep.Every(ctx, evaluationInterval, func() {

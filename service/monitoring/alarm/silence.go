@@ -13,7 +13,10 @@ import (
 	"github.com/pharos-registry/pharos/service/internal/wallclock"
 )
 
-const maxSilenceDuration = 90 * 24 * time.Hour
+const (
+	maxSilenceDuration   = 90 * 24 * time.Hour
+	silenceSweepInterval = time.Minute // see removeCappedSilences
+)
 
 // Silence suppresses notifications for matching alarms. An empty field matches everything.
 type Silence struct {
@@ -29,23 +32,61 @@ type Silence struct {
 
 func (s *Silence) isExpired() bool { return time.Now().UnixMilli() >= s.Until }
 
-// cappedSilences returns all silences, sorted by ID. If a record's modification time is in the future, its
-// silence lasts for its original duration, counted from when this node first noticed that time. The record
-// is not changed, because this node's clock may be the wrong one.
+// silenceVersion identifies one stored version of a silence.
+type silenceVersion struct {
+	id       string
+	modified int64
+}
+
+// cappedEnd returns the time, in Unix ms, at which a silence has lasted for its original duration, counted
+// from when this node first noticed that its modification time was in the future. It returns false if this
+// node has never noticed that. The cap still applies after the clock has reached the modification time.
+func (s *Service) cappedEnd(x *Silence, modified int64) (int64, bool) {
+	version := silenceVersion{x.ID, modified}
+	if wallclock.IsFuture(modified) {
+		s.futureSilences.LoadOrStore(version, time.Now())
+	}
+	noticed, ok := s.futureSilences.Load(version)
+	if !ok {
+		return 0, false
+	}
+	// time.Since uses the monotonic clock, so noticedAt stays correct if the wall clock is set.
+	noticedAt := time.Now().Add(-time.Since(noticed.(time.Time))).UnixMilli()
+	return noticedAt + x.Until - modified, true
+}
+
+// cappedSilences returns all silences, sorted by ID. None lasts beyond its cappedEnd. The records are not
+// changed, because this node's clock may be the wrong one.
 func (s *Service) cappedSilences() []*Silence {
 	all := make([]*Silence, 0, s.silences.Len())
 	for _, r := range s.silences.Records {
 		x := *r.Value
-		if wallclock.IsFuture(r.Modified) {
-			noticed, _ := s.futureSilences.LoadOrStore(x.ID, time.Now())
-			// time.Since uses the monotonic clock, so noticedAt stays correct if the wall clock is set.
-			noticedAt := time.Now().Add(-time.Since(noticed.(time.Time))).UnixMilli()
-			x.Until += noticedAt - r.Modified
+		if end, capped := s.cappedEnd(&x, r.Modified); capped {
+			x.Until = min(x.Until, end)
 		}
 		all = append(all, &x)
 	}
 	slices.SortFunc(all, func(a, b *Silence) int { return cmp.Compare(a.ID, b.ID) })
 	return all
+}
+
+// removeCappedSilences deletes the silences that have reached their cappedEnd, so that they do not return
+// after a restart. Such a silence has lasted for its whole duration, whichever clock is wrong.
+func (s *Service) removeCappedSilences(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, silenceSweepInterval)
+	defer cancel()
+	var ended []string
+	for _, r := range s.silences.Records {
+		if end, capped := s.cappedEnd(r.Value, r.Modified); capped && time.Now().UnixMilli() >= end {
+			ended = append(ended, r.Value.ID)
+		}
+	}
+	for _, id := range ended {
+		if err := s.RemoveSilence(ctx, id); err != nil && !service.Is(err, service.NotFound) {
+			s.o.Log.Debug("failed to delete an expired silence; will retry", "error", err)
+			return
+		}
+	}
 }
 
 func (s *Silence) matches(c *Cause) bool {
