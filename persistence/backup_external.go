@@ -13,6 +13,7 @@ import (
 	"gorm.io/gorm"
 
 	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
 
 // aggregatesTable holds the parts of Nacos 1.x aggregated configs.
@@ -22,7 +23,7 @@ const aggregatesTable = "config_info_aggr"
 func sharedTables() []string {
 	return []string{
 		"config_info", "config_info_gray", aggregatesTable, "config_tags_relation", "his_config_info", "group_capacity", "tenant_capacity",
-		"tenant_info", "users", "roles", "permissions", "pharos_revocations", "pharos_ended_sessions", "pharos_preferences", policiesTable,
+		"tenant_info", "users", "roles", "permissions", "pharos_revocations", "pharos_ended_sessions", "pharos_preferences", smalltable.Policies,
 	}
 }
 

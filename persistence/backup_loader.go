@@ -3,6 +3,8 @@ package persistence
 import (
 	"context"
 	"sync/atomic"
+
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 )
 
 // rowLoader inserts rows into one table with multi-row statements. A restore and a migration both use it.
@@ -23,7 +25,7 @@ func (l *rowLoader) add(row []any, rowBytes int) (err error) {
 	if err := l.to.layout.checkPostgresRow(l.cols, row); err != nil {
 		return err
 	}
-	if l.size+rowBytes > maxStatementBytes || len(l.args) >= maxBatchRows*len(l.cols) {
+	if l.size+rowBytes > maxStatementBytes || len(l.args) >= limits.BatchRows*len(l.cols) {
 		err = l.flush()
 	}
 	l.args = append(l.args, row...)

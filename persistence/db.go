@@ -11,6 +11,8 @@ import (
 	"gorm.io/gorm"
 
 	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
+	"github.com/pharos-registry/pharos/persistence/internal/throttle"
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
@@ -29,7 +31,7 @@ type DB struct {
 
 	attemptObserver func(ConfigKey) func(error) // set by ObserveAttempts; may be nil
 
-	failures failureThrottle
+	failures throttle.Failures
 	claim    atomic.Pointer[claim] // see cachedClaim
 
 	file     *sqliteDB   // nil for an external database
@@ -91,7 +93,7 @@ func (d *DB) Observe(fn func(Op, Result)) { d.observers = append(d.observers, fn
 func (d *DB) ObserveRestore(fn func()) { d.restoreObservers = append(d.restoreObservers, fn) }
 
 func (d *DB) notifyRestored() {
-	d.feed.emitTables([]string{usersTable, tenantsTable}, Reloaded, nil)
+	d.feed.emitTables([]string{smalltable.Users, smalltable.Tenants}, Reloaded, nil)
 	for _, fn := range d.restoreObservers {
 		fn()
 	}
@@ -133,13 +135,13 @@ func (d *DB) Apply(ctx context.Context, op Op) (res Result, err error) {
 }
 
 // logWriteFailure logs a write that failed for a reason the operator can fix, such as a full disk
-// or a missing privilege. It logs at most once per failureLogInterval. Outages of an external
+// or a missing privilege. It logs at most once per throttle.Interval. Outages of an external
 // database are logged by monitorPrimary instead.
 func (d *DB) logWriteFailure(op Op, err error) {
 	var r Refusal
 	switch {
 	case errors.Is(err, dbhost.ErrBusy) && !errors.Is(err, context.Canceled):
-		if n, ok := d.failures.record(); ok {
+		if n, ok := d.failures.Record(); ok {
 			d.log.Warn("database write timed out waiting for a connection", "failed", n, "error", err)
 		}
 		return
@@ -149,7 +151,7 @@ func (d *DB) logWriteFailure(op Op, err error) {
 	case d.external != nil && errors.Is(err, ErrUnavailable) && (d.external.primary.Load() == nil || dbhost.Reason(err) == ""):
 		return // an outage: there is no primary, or the error gives no specific reason
 	}
-	if n, ok := d.failures.record(); ok {
+	if n, ok := d.failures.Record(); ok {
 		d.log.Error("database write failed", "op", fmt.Sprintf("%T", op), "failed", n, "error", err)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
 
 // Event is a change to the configs, accounts or namespaces that a node serves. Watchers must not
@@ -84,11 +86,13 @@ func (f *feed) emit(e *Event) {
 
 // emitTables emits an event for each kind of data in the given small tables.
 func (f *feed) emitTables(names []string, cause Cause, edits []Edit) {
-	for _, kind := range []EventKind{AccountsChanged, NamespacesChanged} {
-		if slices.ContainsFunc(smallTables, func(t smallTable) bool { return t.kind == kind && slices.Contains(names, t.name) }) {
+	emit := func(data smalltable.Kind, kind EventKind) {
+		if slices.ContainsFunc(smalltable.All, func(t smalltable.Table) bool { return t.Kind == data && slices.Contains(names, t.Name) }) {
 			f.emit(&Event{Kind: kind, Cause: cause, Tables: names, Edits: edits})
 		}
 	}
+	emit(smalltable.Accounts, AccountsChanged)
+	emit(smalltable.Namespaces, NamespacesChanged)
 }
 
 // emitCommit translates a committed op into events.
@@ -152,13 +156,13 @@ func (c *PublishConfig) publishedRow(res *Result) *ConfigInfo {
 func tablesOf(op Op) []string {
 	switch o := op.(type) {
 	case CreateUser, UpdatePassword, RemoveUser, AddRole, RemoveRole, AddPermission, RemovePermission, AccountBatch:
-		return []string{usersTable, rolesTable, permissionsTable, revocationsTable}
+		return []string{smalltable.Users, smalltable.Roles, smalltable.Permissions, smalltable.Revocations}
 	case RevokeTokens, EndSession:
-		return []string{revocationsTable, endedSessionsTable}
+		return []string{smalltable.Revocations, smalltable.EndedSessions}
 	case CreateTenant, UpdateTenant, RemoveTenant, PutPolicy:
-		return []string{tenantsTable, policiesTable}
+		return []string{smalltable.Tenants, smalltable.Policies}
 	case PutPreference:
-		return []string{preferencesTable}
+		return []string{smalltable.Preferences}
 	case writeBackTable:
 		return []string{o.Table}
 	}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"gorm.io/gorm"
+
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 )
 
 // kindStore is the kind of the documents that hold metadata about the database itself. They do not
@@ -125,7 +127,7 @@ func (d *DB) storeDocument(ctx context.Context, name string) (Document, error) {
 
 func putStoreDocument(ctx context.Context, write func(context.Context, Op) (Result, error), doc Document) error {
 	doc.Modified = time.Now().UnixMilli()
-	_, err := write(ctx, PutDocument{Document: doc, Rows: maxRows})
+	_, err := write(ctx, PutDocument{Document: doc, Rows: limits.Rows})
 	return err
 }
 

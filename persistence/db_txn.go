@@ -9,6 +9,7 @@ import (
 
 	"gorm.io/gorm"
 
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
@@ -105,14 +106,10 @@ func queryPage[T any](ctx context.Context, s querier, cols, rest string, args []
 		return p, nil
 	}
 	var err error
-	args = append(slices.Clip(args), min(size, maxRows), offset)
+	args = append(slices.Clip(args), min(size, limits.Rows), offset)
 	p.Items, err = queryAll(ctx, s, "SELECT "+cols+rest+order+" LIMIT ? OFFSET ?", args, scan)
 	return p, err
 }
-
-// maxRows limits the rows in one page of results, as in Nacos. Internal queries and ops use it as
-// their row limit too.
-const maxRows = 50000
 
 // timeScanner scans a timestamp or Unix milliseconds into a UTC time. NULL and zero dates become the
 // Unix epoch; see knownTime.

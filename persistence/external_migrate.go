@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
@@ -97,8 +99,8 @@ func (m *Moved) copyRevocations(ctx context.Context, from, to *DB) error {
 		return err
 	}
 	for _, e := range ended {
-		op := EndSession{User: e.User, ID: e.ID, Before: e.Before, Kept: e.Kept, Expires: e.Expires, Max: maxRows}
-		if _, err := to.Apply(ctx, op); m.ignoreDenied(endedSessionsTable, err) != nil {
+		op := EndSession{User: e.User, ID: e.ID, Before: e.Before, Kept: e.Kept, Expires: e.Expires, Max: limits.Rows}
+		if _, err := to.Apply(ctx, op); m.ignoreDenied(smalltable.EndedSessions, err) != nil {
 			return err
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 )
 
 // eachBatch calls copyBatch for the configs that have rows in a table of the embedded database. A batch has one
@@ -29,7 +31,7 @@ func nextBatch(stats []rowStats) (keys []ConfigKey, rows int64) {
 	var size int64
 	for i, s := range stats {
 		size += s.size
-		if i > 0 && (i == maxBatchRows || size > maxBatchBytes || s.key.Tenant != keys[0].Tenant) {
+		if i > 0 && (i == limits.BatchRows || size > limits.BatchBytes || s.key.Tenant != keys[0].Tenant) {
 			break
 		}
 		keys, rows = append(keys, s.key), rows+s.rows

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
 
 // isMigratedByOps reports whether Move copies a table with dedicated ops instead of loading it
@@ -13,7 +15,7 @@ import (
 // collisions, older schemas, Nacos 3 compatibility rows, and revocations of the same user, where
 // the later one must win.
 func isMigratedByOps(table string) bool {
-	return slices.Contains([]string{"config_info", "config_tags_relation", "config_info_gray", "his_config_info", "pharos_revocations", endedSessionsTable}, table)
+	return slices.Contains([]string{"config_info", "config_tags_relation", "config_info_gray", "his_config_info", "pharos_revocations", smalltable.EndedSessions}, table)
 }
 
 // copyTables copies the shared tables that have no dedicated migration step.

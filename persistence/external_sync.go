@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
+	"github.com/pharos-registry/pharos/persistence/internal/throttle"
 	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
@@ -117,7 +119,7 @@ func newTracker(d *DB, cache *localCopy, holdTime time.Duration) *tracker {
 	}
 	t.Tracker = reconcile.NewTracker(trackedDatabase{t}, trackedNode{t}, d.log, holdTime)
 	d.ObserveRestore(t.Reconnected)
-	d.ObserveRestore(func() { t.requestLook(accountTables(), nil) }) // accounts do not wait for the comparison of all configs
+	d.ObserveRestore(func() { t.requestLook(smalltable.AccountNames(), nil) }) // accounts do not wait for the comparison of all configs
 	return t
 }
 
@@ -232,7 +234,7 @@ func (t *tracker) syncRequested(ctx context.Context) error {
 // work calls fn after each signal, and again with growing delays while fn fails.
 func (t *tracker) work(ctx context.Context, wake signal, task string, fn func(context.Context) error) {
 	const maxDelay = 8 * syncRetryDelay
-	var failures failureThrottle
+	var failures throttle.Failures
 	for delay := time.Duration(0); wake.wait(ctx); sleep.For(ctx, max(delay, cacheWriteInterval)) {
 		err := fn(ctx)
 		delay = min(max(2*delay, syncRetryDelay), maxDelay)
@@ -243,7 +245,7 @@ func (t *tracker) work(ctx context.Context, wake signal, task string, fn func(co
 		wake.notify()
 		if errors.Is(err, ErrUnavailable) { // the outage has been logged
 			delay = syncRetryDelay
-		} else if _, ok := failures.record(); ok {
+		} else if _, ok := failures.Record(); ok {
 			t.db.log.Warn("failed to follow the external database; will retry", "task", task, "error", err)
 		}
 	}

@@ -3,9 +3,9 @@ package persistence
 import (
 	"slices"
 	"strconv"
-	"unicode/utf8"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
 
 // A write to the accounts or namespaces of an external database returns its effect as edits, so that no node has
@@ -43,7 +43,7 @@ func (t *tracker) runEditing(tx *txn, op Op) (Result, error) {
 	}
 	_, removesRole := op.(RemoveRole)
 	missedRows := removesRole && res.N > int64(len(x.edits)) // PostgreSQL does not block an insertion meanwhile
-	if x.err == nil && !missedRows && areValidEdits(x.edits) {
+	if x.err == nil && !missedRows && smalltable.AreValidEdits(x.edits) {
 		res.Edits = x.edits
 		t.StampEdits(res.Edits)
 	}
@@ -55,7 +55,7 @@ func (x *editor) addRemoved(op Op) {
 	l := x.tx.layout
 	switch o := op.(type) {
 	case RemoveUser:
-		x.remove(usersTable, o.Name)
+		x.remove(smalltable.Users, o.Name)
 		if o.Roles {
 			x.removeRoles(0, "username", o.Name)
 		}
@@ -63,19 +63,19 @@ func (x *editor) addRemoved(op Op) {
 		if o.User == "" {
 			x.removeRoles(1, "role", o.Role)
 		} else {
-			x.remove(rolesTable, o.User, o.Role)
+			x.remove(smalltable.Roles, o.User, o.Role)
 		}
 	case RemovePermission:
-		x.remove(permissionsTable, o.Role, o.Resource, o.Action)
+		x.remove(smalltable.Permissions, o.Role, o.Resource, o.Action)
 	case RemoveTenant:
 		cond, args := l.tenantCondition(o.ID)
-		for _, row := range x.read(tenantsTable, cond+" FOR UPDATE", args...) {
-			x.remove(tenantsTable, row[0])
+		for _, row := range x.read(smalltable.Tenants, cond+" FOR UPDATE", args...) {
+			x.remove(smalltable.Tenants, row[0])
 		}
-		x.remove(policiesTable, o.ID)
+		x.remove(smalltable.Policies, o.ID)
 	case PutPolicy:
 		if o.Policy == "" {
-			x.remove(policiesTable, o.Tenant)
+			x.remove(smalltable.Policies, o.Tenant)
 		}
 	}
 }
@@ -84,33 +84,33 @@ func (x *editor) addRemoved(op Op) {
 func (x *editor) addWritten(op Op) {
 	switch o := op.(type) {
 	case CreateUser:
-		x.put(usersTable, []string{o.Name, o.Password, x.boolText(!o.Disabled)})
+		x.put(smalltable.Users, []string{o.Name, o.Password, x.boolText(!o.Disabled)})
 		if o.First != "" {
-			x.put(rolesTable, []string{o.Name, o.First})
+			x.put(smalltable.Roles, []string{o.Name, o.First})
 		}
 	case UpdatePassword:
-		rows := x.read(usersTable, "username = ?", o.Name)
-		x.put(usersTable, slices.DeleteFunc(rows, func(row []string) bool { return row[0] != o.Name })...)
+		rows := x.read(smalltable.Users, "username = ?", o.Name)
+		x.put(smalltable.Users, slices.DeleteFunc(rows, func(row []string) bool { return row[0] != o.Name })...)
 	case AddRole:
-		x.put(rolesTable, []string{o.User, o.Role})
+		x.put(smalltable.Roles, []string{o.User, o.Role})
 	case AddPermission:
-		x.put(permissionsTable, []string{o.Role, o.Resource, o.Action})
+		x.put(smalltable.Permissions, []string{o.Role, o.Resource, o.Action})
 	case RevokeTokens:
-		x.put(revocationsTable, x.read(revocationsTable, "username = ? FOR UPDATE", o.User)...)
+		x.put(smalltable.Revocations, x.read(smalltable.Revocations, "username = ? FOR UPDATE", o.User)...)
 	case EndSession: // the expired rows that it deletes have no effect, and remain until the next read
-		x.put(endedSessionsTable, x.read(endedSessionsTable, "id = ?", o.rowID())...)
+		x.put(smalltable.EndedSessions, x.read(smalltable.EndedSessions, "id = ?", o.rowID())...)
 	case CreateTenant:
 		x.putTenant(o.ID)
 	case UpdateTenant:
 		x.putTenant(o.ID)
 	case PutPolicy:
 		if o.Policy != "" {
-			x.put(policiesTable, []string{o.Tenant, o.Policy})
+			x.put(smalltable.Policies, []string{o.Tenant, o.Policy})
 		}
 	}
 }
 
-// boolText returns a boolean as smallTable.read does.
+// boolText returns a boolean as readTableRows does.
 func (x *editor) boolText(b bool) string {
 	switch {
 	case x.tx.layout.dialect == postgresDialect:
@@ -123,14 +123,14 @@ func (x *editor) boolText(b bool) string {
 
 func (x *editor) putTenant(id string) {
 	cond, args := x.tx.layout.tenantCondition(id)
-	x.put(tenantsTable, x.read(tenantsTable, cond, args...)...)
+	x.put(smalltable.Tenants, x.read(smalltable.Tenants, cond, args...)...)
 }
 
 // removeRoles adds the role assignments that have exactly the given name in a column; see txn.execOnNames.
 func (x *editor) removeRoles(index int, column, name string) {
-	for _, row := range x.read(rolesTable, column+" = ? FOR UPDATE", name) {
+	for _, row := range x.read(smalltable.Roles, column+" = ? FOR UPDATE", name) {
 		if row[index] == name {
-			x.remove(rolesTable, row...)
+			x.remove(smalltable.Roles, row...)
 		}
 	}
 }
@@ -143,7 +143,7 @@ func (x *editor) remove(table string, key ...string) {
 func (x *editor) put(table string, rows ...[]string) {
 	var previous []string
 	for _, row := range rows {
-		key := row[:smallTableNamed(table).keyColumns]
+		key := row[:smalltable.Named(table).KeyColumns]
 		if previous == nil || !slices.Equal(key, previous) {
 			x.edits = append(x.edits, Edit{Table: table, Key: key})
 		}
@@ -154,21 +154,9 @@ func (x *editor) put(table string, rows ...[]string) {
 
 func (x *editor) read(table, cond string, args ...any) (rows [][]string) {
 	if x.err == nil {
-		rows, x.err = smallTableNamed(table).read(x.tx.Statement.Context, x.tx.querier(), " WHERE "+cond, args...)
+		rows, x.err = x.tx.querier().readTableRows(x.tx.Statement.Context, smalltable.Named(table), " WHERE "+cond, args...)
 	}
 	return rows
-}
-
-// areValidEdits reports whether edits fit their tables, and are text that JSON does not alter.
-func areValidEdits(edits []Edit) bool {
-	isBinary := func(row []string) bool {
-		return slices.ContainsFunc(row, func(value string) bool { return !utf8.ValidString(value) })
-	}
-	return !slices.ContainsFunc(edits, func(e Edit) bool {
-		table := smallTableNamed(e.Table)
-		return table.name == "" || len(e.Key) != table.keyColumns || isBinary(e.Key) || !table.fits(e.Rows) ||
-			slices.ContainsFunc(e.Rows, func(row []string) bool { return isBinary(row) || !slices.Equal(row[:len(e.Key)], e.Key) })
-	})
 }
 
 // commitEdits serves a local write to the given small tables.
@@ -176,7 +164,7 @@ func (t *tracker) commitEdits(op Op, tables []string, edits []Edit) {
 	if len(edits) == 0 || !t.CommitEdits(edits) {
 		t.requestTables(tables)
 	} else if _, ok := op.(RemoveUser); ok {
-		t.requestTables([]string{preferencesTable})
+		t.requestTables([]string{smalltable.Preferences})
 	}
 }
 
@@ -184,7 +172,7 @@ func (t *tracker) commitEdits(op Op, tables []string, edits []Edit) {
 // returns false, the caller must pass the tables to [DB.Sync].
 func (x *External) ApplyReportedEdits(edits []Edit) bool {
 	t := x.tracker()
-	if t == nil || len(edits) == 0 || !areValidEdits(edits) {
+	if t == nil || len(edits) == 0 || !smalltable.AreValidEdits(edits) {
 		return false
 	}
 	isCertain := t.ApplyEdits(edits)

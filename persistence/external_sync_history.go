@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 	"github.com/pharos-registry/pharos/persistence/textutil"
 )
@@ -129,7 +130,7 @@ func (q historyReader) Rows(ctx context.Context, keys []reconcile.Key, p reconci
 		}
 	}
 	all := map[reconcile.Key][]reconcile.Row{}
-	for part := range slices.Chunk(configKeys(keys), maxBatchRows) {
+	for part := range slices.Chunk(configKeys(keys), limits.BatchRows) {
 		cond, args := q.layout.matchKeys("h.", part)
 		rows, err := q.historyRows(ctx, false, "WHERE "+cond+" AND ("+strings.Join(unread, " OR ")+") ORDER BY "+q.layout.oldestFirst(), append(args, bounds...)...)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
 
@@ -76,7 +77,7 @@ func (t *tracker) writeBack(ctx context.Context, by Writer) error {
 	}
 	const writers = 8 // a large hold must be written before it expires
 	var g errgroup.Group
-	for keys := range slices.Chunk(m.Configs, max(len(m.Configs)/writers+1, maxBatchRows)) {
+	for keys := range slices.Chunk(m.Configs, max(len(m.Configs)/writers+1, limits.BatchRows)) {
 		g.Go(func() error { return t.writeBackConfigs(ctx, keys, by) })
 	}
 	return g.Wait()

@@ -4,7 +4,9 @@ import (
 	"context"
 	"encoding/json"
 
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
@@ -31,7 +33,7 @@ func (x *External) AnswerExchange(ctx context.Context, request []byte) (response
 	if err := json.Unmarshal(request, &q); err != nil || t == nil || t.cache == nil {
 		return []byte("{}"), false, err
 	}
-	for size := 0; len(r.Contents) < len(q.Want) && size < maxBatchBytes; {
+	for size := 0; len(r.Contents) < len(q.Want) && size < limits.BatchBytes; {
 		v, err := t.heldVersions(ctx, q.Want[len(r.Contents)])
 		if err != nil {
 			return nil, false, err
@@ -86,7 +88,7 @@ func (p exchangePeer) Hold(ctx context.Context, q *reconcile.HoldRequest) (*reco
 	}
 	var changed []string
 	for _, x := range r.Tables {
-		if table := smallTableNamed(x.Table); table.cols == x.Columns && table.fits(x.Rows) && p.tracker.AdoptTable(x.Table, x.Rows, r.HeldSince) {
+		if table := smalltable.Named(x.Table); table.Cols == x.Columns && table.Fits(x.Rows) && p.tracker.AdoptTable(x.Table, x.Rows, r.HeldSince) {
 			changed = append(changed, x.Table)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
 
 // trackedDatabase implements reconcile.Database.
@@ -143,7 +144,7 @@ func (t trackedNode) Store(c reconcile.Change) bool {
 // StoreTable implements reconcile.Node.
 func (t trackedNode) StoreTable(name string, rows [][]string, edits []Edit) {
 	if t.cache != nil {
-		t.cache.addTable(queuedTable{localCopyTable{name, smallTableNamed(name).cols, rows}, edits})
+		t.cache.addTable(queuedTable{localCopyTable{name, smalltable.Named(name).Cols, rows}, edits})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 	"github.com/pharos-registry/pharos/persistence/textutil"
 )
@@ -131,7 +132,7 @@ func (c *localCopy) readOutbox(ctx context.Context, only *ConfigKey) ([]outboxEn
 		var body string
 		var restored bool
 		k := &e.Record.Key
-		if size >= maxBatchBytes {
+		if size >= limits.BatchBytes {
 			return errBatchFull
 		}
 		err := r.Scan(&e.seq, &k.DataID, &k.Group, &k.Tenant, &restored, &body)

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
@@ -80,7 +82,7 @@ func (x *External) AnswerComparison(ctx context.Context, request []byte) ([]byte
 	if len(q.Want) > 0 {
 		_ = t.cache.flush(ctx, cacheReadTimeout) // the peer rejects content that differs from the listing
 	}
-	for size := 0; len(r.Contents) < len(q.Want) && size < maxBatchBytes; {
+	for size := 0; len(r.Contents) < len(q.Want) && size < limits.BatchBytes; {
 		k := q.Want[len(r.Contents)]
 		stored, err := t.cache.db.readVersions(ctx, []ConfigKey{k})
 		if err != nil {
@@ -103,12 +105,12 @@ func (x *External) AdoptNewer(ctx context.Context, call func(ctx context.Context
 
 func (t *tracker) adoptNewerTables(ctx context.Context, peer comparedPeer) error {
 	var r comparisonResponse
-	if err := callPeer(ctx, peer, &comparisonRequest{Tables: t.TableChecksums(smallTableNames())}, &r); err != nil {
+	if err := callPeer(ctx, peer, &comparisonRequest{Tables: t.TableChecksums(smalltable.Names())}, &r); err != nil {
 		return err
 	}
 	var changed []string
 	for i := range r.Tables {
-		if x := &r.Tables[i]; smallTableNamed(x.Name).fits(x.Rows) && t.AdoptNewerRows(x) {
+		if x := &r.Tables[i]; smalltable.Named(x.Name).Fits(x.Rows) && t.AdoptNewerRows(x) {
 			changed = append(changed, x.Name)
 		}
 	}

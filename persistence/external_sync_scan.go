@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
 
@@ -21,10 +22,8 @@ import (
 // In this file, keys[k] |= 0 adds the config k to the set without changing any hints that it already has.
 
 const (
-	// scanPageSize is the number of rows per query of a scan.
-	scanPageSize = 1000
 	// maxScanSpan limits the span of the ID ranges that share a query, which may also read the gaps.
-	maxScanSpan = 5 * scanPageSize
+	maxScanSpan = 5 * limits.ScanPage
 	// maxClockSkew is how far a writer's clock may lag for its write to count as recent at startup.
 	maxClockSkew = time.Minute
 )
@@ -195,7 +194,7 @@ func (d *DB) eachSummary(ctx context.Context, ranges []IDRange, namesOnly bool, 
 				fn(&rows[i])
 				r.First = rows[i].ID + 1
 			}
-			more = len(rows) == scanPageSize
+			more = len(rows) == limits.ScanPage
 		}
 		ranges = ranges[n:]
 	}
@@ -213,7 +212,7 @@ func (d *DB) summaryPage(ctx context.Context, r IDRange, parts []IDRange, namesO
 		args = append(args, parts[i-1].Last+1, parts[i].First-1)
 	}
 	cond := within + strings.Repeat(" AND NOT ("+within+")", len(parts)-1) + " ORDER BY c.id LIMIT ?"
-	args = append(args, scanPageSize)
+	args = append(args, limits.ScanPage)
 	if from, and := q.layout.configSource(); namesOnly {
 		return queryAll(ctx, q, "SELECT "+q.layout.configColsWith("''", "''", false)+from+and+cond, args, q.scanRawConfig)
 	}
@@ -245,13 +244,13 @@ func (d *DB) readCanaries(ctx context.Context) (map[ConfigKey][]reconcile.Canary
 	all := map[ConfigKey][]reconcile.Canary{}
 	for after, more := int64(-1), true; more && err == nil; {
 		var rows []Gray
-		rows, err = q.graysWithoutContent(ctx, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{after, scanPageSize} })
+		rows, err = q.graysWithoutContent(ctx, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{after, limits.ScanPage} })
 		for i := range rows {
 			g := &rows[i]
 			all[g.ConfigKey] = withCanary(all[g.ConfigKey], g)
 			after = g.ID
 		}
-		more = len(rows) == scanPageSize
+		more = len(rows) == limits.ScanPage
 	}
 	return all, err
 }

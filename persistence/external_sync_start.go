@@ -8,7 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
 
 const (
@@ -80,10 +82,10 @@ func (t *tracker) loadServed(ctx context.Context) error {
 		v.Canaries = list
 		served[reconcile.Key(k)] = v
 	}
-	for i := 0; i < len(smallTables) && err == nil; i++ {
+	for i := 0; i < len(smalltable.All) && err == nil; i++ {
 		var rows [][]string
-		if rows, err = db.readSmallTable(ctx, smallTables[i], nil); len(rows) > 0 {
-			tables[smallTables[i].name] = rows
+		if rows, err = db.readSmallTable(ctx, smalltable.All[i], nil); len(rows) > 0 {
+			tables[smalltable.All[i].Name] = rows
 		}
 	}
 	return err
@@ -200,7 +202,7 @@ func (t *tracker) origin() *cacheOrigin {
 
 // requestUncopied schedules a look at some of the configs that the local copy lacks.
 func (t *tracker) requestUncopied() {
-	for _, k := range t.cache.lacking(scanPageSize) {
+	for _, k := range t.cache.lacking(limits.ScanPage) {
 		t.Request(reconcile.Key(k))
 	}
 }

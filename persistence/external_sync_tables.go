@@ -7,67 +7,12 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
-
-const (
-	usersTable       = "users"
-	rolesTable       = "roles"
-	permissionsTable = "permissions"
-	revocationsTable = "pharos_revocations"
-	tenantsTable     = "tenant_info"
-)
-
-// smallTable is a table that a node keeps in memory, and compares as a whole.
-type smallTable struct {
-	name, cols string
-	keyColumns int       // the number of leading columns that identify a row
-	kind       EventKind // AccountsChanged or NamespacesChanged; otherwise, changes yield no event
-}
-
-//nolint:gochecknoglobals // a table
-var smallTables = []smallTable{
-	{tenantsTable, "id, kp, tenant_id, tenant_name, tenant_desc, create_source, gmt_create, gmt_modified", 1, NamespacesChanged},
-	{usersTable, "username, password, enabled", 1, AccountsChanged},
-	{rolesTable, "username, role", 2, AccountsChanged},
-	{permissionsTable, "role, resource, action", 3, AccountsChanged},
-	{revocationsTable, "username, issued_before", 1, AccountsChanged},
-	{endedSessionsTable, "id, username, kept, issued_before, expires", 1, AccountsChanged},
-	{name: preferencesTable, cols: "username, name, value", keyColumns: 2},
-	{policiesTable, "tenant_id, policy", 1, NamespacesChanged},
-}
-
-// smallTableNamed returns the zero value for an unknown table.
-func smallTableNamed(name string) smallTable {
-	if i := slices.IndexFunc(smallTables, func(t smallTable) bool { return t.name == name }); i >= 0 {
-		return smallTables[i]
-	}
-	return smallTable{}
-}
-
-func smallTableNames() (names []string) {
-	for _, table := range smallTables {
-		names = append(names, table.name)
-	}
-	return names
-}
-
-func isInAccounts(name string) bool { return smallTableNamed(name).kind == AccountsChanged }
-
-func accountTables() []string {
-	return slices.DeleteFunc(smallTableNames(), func(name string) bool { return !isInAccounts(name) })
-}
-
-func (t smallTable) columns() []string { return strings.Split(t.cols, ", ") }
-
-// fits reports whether rows from a peer are sorted and have the columns of a known table.
-func (t smallTable) fits(rows [][]string) bool {
-	width := len(t.columns())
-	return t.name != "" && slices.IsSortedFunc(rows, slices.Compare) && !slices.ContainsFunc(rows, func(row []string) bool { return len(row) != width })
-}
 
 // lookAtTables applies the changes to all small tables. A node has written to the given tables.
 func (t *tracker) lookAtTables(ctx context.Context, writtenTables []string) error {
-	return t.lookAt(ctx, smallTableNames(), writtenTables)
+	return t.lookAt(ctx, smalltable.Names(), writtenTables)
 }
 
 // lookAt is lookAtTables for the named tables. The tables of the accounts are always read together.
@@ -76,24 +21,24 @@ func (t *tracker) lookAt(ctx context.Context, names, writtenTables []string) err
 		ctx = OnPrimary(ctx)
 	}
 	return t.tablesTurn.run(ctx, func(ctx context.Context) error {
-		start, served := t.BeginRead(), t.Tables(smallTableNames())
+		start, served := t.BeginRead(), t.Tables(smalltable.Names())
 		stored, err := t.db.readSmallTables(ctx, names, served)
 		if err != nil {
 			return err
 		}
 		var tables []reconcile.Table
-		current := t.Tables(smallTableNames()) // a write may have emptied a table during the read
-		for _, name := range smallTableNames() {
+		current := t.Tables(smalltable.Names()) // a write may have emptied a table during the read
+		for _, name := range smalltable.Names() {
 			if rows, isRead := stored[name]; isRead {
 				tables = append(tables, reconcile.Table{
-					Name: name, Rows: rows, Emptied: len(served[name]) > 0 && len(current[name]) > 0 && len(rows) == 0 && name != preferencesTable,
-					Written: slices.Contains(writtenTables, name), Essential: name == usersTable || name == rolesTable,
+					Name: name, Rows: rows, Emptied: len(served[name]) > 0 && len(current[name]) > 0 && len(rows) == 0 && name != smalltable.Preferences,
+					Written: slices.Contains(writtenTables, name), Essential: name == smalltable.Users || name == smalltable.Roles,
 				})
 			}
 		}
 		changed, err := t.ApplyTables(ctx, tables, start, func() error { return t.syncConfigs(OnPrimary(ctx), &SyncScope{Modified: true}) })
-		if _, hasAccounts := stored[usersTable]; err == nil && hasAccounts && !t.servesAccounts.Swap(true) {
-			changed = append(changed, usersTable)
+		if _, hasAccounts := stored[smalltable.Users]; err == nil && hasAccounts && !t.servesAccounts.Swap(true) {
+			changed = append(changed, smalltable.Users)
 		}
 		t.db.feed.emitTables(changed, Reloaded, nil)
 		return err
@@ -104,15 +49,15 @@ func (t *tracker) lookAt(ctx context.Context, names, writtenTables []string) err
 func (d *DB) readSmallTables(ctx context.Context, names []string, served map[string][][]string) (_ map[string][][]string, err error) {
 	all := map[string][][]string{}
 	for _, name := range names {
-		if !isInAccounts(name) && err == nil {
-			all[name], err = d.readSmallTable(ctx, smallTableNamed(name), served[name])
+		if !smalltable.IsInAccounts(name) && err == nil {
+			all[name], err = d.readSmallTable(ctx, smalltable.Named(name), served[name])
 		}
 	}
-	if err != nil || !slices.ContainsFunc(names, isInAccounts) {
+	if err != nil || !slices.ContainsFunc(names, smalltable.IsInAccounts) {
 		return all, err
 	}
 	accounts, err := d.readAccountTables(ctx)
-	for _, name := range accountTables() {
+	for _, name := range smalltable.AccountNames() {
 		all[name] = accounts[name]
 	}
 	return all, err
@@ -126,28 +71,28 @@ func (t *tracker) lookAtHeldTables(ctx context.Context) error {
 }
 
 // readSmallTable returns the rows of a table. It confirms on the primary that they differ from served.
-func (d *DB) readSmallTable(ctx context.Context, table smallTable, served [][]string) ([][]string, error) {
+func (d *DB) readSmallTable(ctx context.Context, table smalltable.Table, served [][]string) ([][]string, error) {
 	q, err := d.querier(liveOnly)
-	if err != nil || (q.layout.lacksPharosTable(table.name) && len(served) == 0) {
+	if err != nil || (q.layout.lacksPharosTable(table.Name) && len(served) == 0) {
 		return nil, err
 	}
-	if existing, err := q.existingTables(ctx, []string{table.name}); err != nil || len(existing) == 0 { // a peer's write has created it
+	if existing, err := q.existingTables(ctx, []string{table.Name}); err != nil || len(existing) == 0 { // a peer's write has created it
 		return nil, err
 	}
-	rows, err := table.read(ctx, q, "")
+	rows, err := q.readTableRows(ctx, table, "")
 	if err != nil || d.external == nil || ctx.Value(primaryKey{}) != nil || slices.EqualFunc(rows, served, slices.Equal) {
 		return rows, err
 	}
-	return table.read(OnPrimary(ctx), q, "")
+	return q.readTableRows(OnPrimary(ctx), table, "")
 }
 
-// nullMarker represents NULL in the result of smallTable.read.
+// nullMarker represents NULL in the result of readTableRows.
 const nullMarker = "\x00"
 
-// read returns the rows that a clause selects as strings, with nullMarker for NULL. It sorts
+// readTableRows returns the rows that a clause selects as strings, with nullMarker for NULL. It sorts
 // them in Go, because collations differ between databases.
-func (t smallTable) read(ctx context.Context, s querier, clause string, args ...any) (all [][]string, _ error) {
-	err := s.eachRawRow(ctx, t.columns(), t.name+clause, func(row []any) error {
+func (q querier) readTableRows(ctx context.Context, t smalltable.Table, clause string, args ...any) (all [][]string, _ error) {
+	err := q.eachRawRow(ctx, t.Columns(), t.Name+clause, func(row []any) error {
 		texts := make([]string, len(row))
 		for i, v := range row {
 			texts[i] = nullMarker
@@ -159,7 +104,7 @@ func (t smallTable) read(ctx context.Context, s querier, clause string, args ...
 		return nil
 	}, args...)
 	slices.SortFunc(all, slices.Compare)
-	return all, s.layout.translate(err)
+	return all, q.layout.translate(err)
 }
 
 // tableQuerier returns the querier for the served rows of a small table.
@@ -173,9 +118,9 @@ func (d *DB) tableQuerier(name string) (querier, error) {
 // heldTables returns the served rows of the held tables.
 func (t *tracker) heldTables() (held []localCopyTable) {
 	all := t.HeldTables()
-	for _, table := range smallTables {
-		if rows, ok := all[table.name]; ok {
-			held = append(held, localCopyTable{table.name, table.cols, rows})
+	for _, table := range smalltable.All {
+		if rows, ok := all[table.Name]; ok {
+			held = append(held, localCopyTable{table.Name, table.Cols, rows})
 		}
 	}
 	return held
@@ -216,7 +161,7 @@ func (w writeBackTable) run(tx *txn) (Result, error) {
 		var args []any
 		for i, col := range strings.Split(w.Columns, ", ") {
 			switch {
-			case row[i] == nullMarker, w.Table == tenantsTable && col == "id":
+			case row[i] == nullMarker, w.Table == smalltable.Tenants && col == "id":
 			case strings.HasPrefix(col, "gmt_"):
 				cols, args = append(cols, col), append(args, tx.layout.tenantTimeValue(millisOf(row[i])))
 			default:

@@ -8,6 +8,7 @@ import (
 	"time"
 	"unique"
 
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 	"github.com/pharos-registry/pharos/persistence/textutil"
 )
@@ -89,7 +90,7 @@ func (d *DB) readVersions(ctx context.Context, keys []ConfigKey) (map[ConfigKey]
 		return nil, err
 	}
 	all, size := map[ConfigKey]versions{}, 0
-	for part := range slices.Chunk(keys, maxBatchRows) {
+	for part := range slices.Chunk(keys, limits.BatchRows) {
 		cond, args := q.layout.matchKeys("c.", part)
 		rows, err := q.mainVersions(ctx, cond, args, &size)
 		if err != nil {

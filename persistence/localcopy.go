@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/internal/throttle"
 	"github.com/pharos-registry/pharos/persistence/sleep"
 	"github.com/pharos-registry/pharos/persistence/textutil"
 )
@@ -182,7 +183,7 @@ func (c *localCopy) current() (querier, error) {
 
 // run writes the queue until ctx is canceled, and once more afterward.
 func (c *localCopy) run(ctx context.Context, t *tracker) {
-	var failures failureThrottle
+	var failures throttle.Failures
 	for ctx.Err() == nil {
 		var err error
 		select {
@@ -194,7 +195,7 @@ func (c *localCopy) run(ctx context.Context, t *tracker) {
 			t.Recopy(c.reset)
 		}
 		if err != nil && ctx.Err() == nil {
-			if _, ok := failures.record(); ok {
+			if _, ok := failures.Record(); ok {
 				c.src.log.Warn(logCacheFailed, "error", err)
 			}
 			sleep.For(ctx, syncRetryDelay)

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 )
 
 // opFollowCopy is stored in the Raft log and must never change.
@@ -183,7 +185,7 @@ func (c *RecoveryCopy) commit(ctx context.Context, current, next claim, op follo
 	if err != nil {
 		return err
 	}
-	put := PutDocument{Rows: maxRows, Kind: kindStore, Key: claimName, Revision: current.revision, Modified: time.Now().UnixMilli(), Body: string(body)}
+	put := PutDocument{Rows: limits.Rows, Kind: kindStore, Key: claimName, Revision: current.revision, Modified: time.Now().UnixMilli(), Body: string(body)}
 	if len(op.Puts)+len(op.Add)+len(op.Remove) == 0 { // a plain document write causes no reload
 		_, err = c.write(ctx, put)
 	} else {

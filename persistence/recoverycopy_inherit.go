@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 )
 
 // An independent server inherits two groups of documents from the holder of the recovery copy. Each
@@ -147,7 +149,7 @@ func (in inheritance) merge(kind string, before map[string]int64, docs []Documen
 		isUnchangedLocally := own.Modified == before[key]
 		if differs && (isUnchangedLocally || isRevoked) { // a revocation overrides even a local change
 			theirs.Kind, theirs.Key, theirs.Revision = kind, key, own.Revision
-			puts = append(puts, PutDocument{Document: theirs, History: history, Rows: maxRows})
+			puts = append(puts, PutDocument{Document: theirs, History: history, Rows: limits.Rows})
 		}
 	}
 	return puts

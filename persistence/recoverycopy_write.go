@@ -7,6 +7,8 @@ import (
 	"database/sql"
 	"slices"
 	"strings"
+
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 )
 
 // loadRowIDs rebuilds rowIDs and staleRowIDs from the copy, unless this process was its last writer.
@@ -122,7 +124,7 @@ func (t *txn) putCopyHeader(old, h recoveryCopyHeader) error {
 }
 
 func (d copyDiff) write(tx *txn) error {
-	for ids := range slices.Chunk(d.remove, maxBatchRows) {
+	for ids := range slices.Chunk(d.remove, limits.BatchRows) {
 		args := make([]any, len(ids))
 		for i, id := range ids {
 			args[i] = id
@@ -143,7 +145,7 @@ func (d copyDiff) write(tx *txn) error {
 	}
 	for id, body := range d.add {
 		for i, part := range slices.Collect(slices.Chunk([]byte(body), maxPartBytes)) {
-			if size+len(part) > maxPartBytes || len(args) >= maxBatchRows*len(cols) {
+			if size+len(part) > maxPartBytes || len(args) >= limits.BatchRows*len(cols) {
 				if err := flush(); err != nil {
 					return err
 				}

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 )
 
 // KeysByIDs returns the keys of the configs with the given IDs. It ignores unknown IDs.
@@ -34,12 +36,6 @@ func (d *DB) KeysByIDs(ctx context.Context, ids []int64) (keys []ConfigKey, err 
 	}
 	return keys, nil
 }
-
-// A batch of rows is full when it reaches either of these limits.
-const (
-	maxBatchRows  = 200
-	maxBatchBytes = 4 << 20
-)
 
 // errBatchFull is returned by a row callback to stop a query early.
 var errBatchFull = errors.New("batch is full")
@@ -78,12 +74,12 @@ func (d *DB) readConfigBatch(ctx context.Context, mode readMode, ids []int64) (r
 	if err != nil {
 		return nil, nil, err
 	}
-	n := min(len(ids), maxBatchRows)
+	n := min(len(ids), limits.BatchRows)
 	from, and := s.layout.configSource()
 	in, args := idPlaceholders(ids[:n])
 	bytes := 0
 	err = s.eachRow(ctx, "SELECT "+s.layout.configCols(true, true)+from+and+"c.id IN "+in+" ORDER BY c.id", args, func(r *sql.Rows) error {
-		if bytes >= maxBatchBytes {
+		if bytes >= limits.BatchBytes {
 			return errBatchFull
 		}
 		var c ConfigInfo

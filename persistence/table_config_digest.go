@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/persistence/textutil"
 )
@@ -145,7 +146,7 @@ func resolveDigests[T any, P interface {
 			unknown[ref.id] = ref
 		}
 	}
-	for ids := range slices.Chunk(slices.Sorted(maps.Keys(unknown)), maxBatchRows) {
+	for ids := range slices.Chunk(slices.Sorted(maps.Keys(unknown)), limits.BatchRows) {
 		in, args := idPlaceholders(ids)
 		err := q.eachRow(ctx, "SELECT "+idColumn+", content FROM "+table+" WHERE "+idColumn+" IN "+in, args, func(r *sql.Rows) error {
 			var id int64

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 )
 
 // configSource returns the FROM clause for config queries, and the keyword that appends a condition
@@ -123,7 +125,7 @@ func (d *DB) ConfigsByKeys(ctx context.Context, keys []ConfigKey) (map[ConfigKey
 		return nil, err
 	}
 	all := make(map[ConfigKey]*ConfigInfo, len(keys))
-	for part := range slices.Chunk(keys, maxBatchRows) {
+	for part := range slices.Chunk(keys, limits.BatchRows) {
 		cond, args := q.layout.matchKeys("c.", part)
 		rows, err := q.configs(ctx, true, true, cond, args, "")
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
@@ -81,7 +82,7 @@ func (l *layout) historyBatchSize(rows []historyRow) int {
 		h := &rows[i]
 		size += len(h.storedContent) + len(textutil.Deref(h.extInfo))
 		// In a history that is ordered by time, placeLast needs the ID of each row.
-		if i == maxBatchRows || size > maxStatementBytes || l.isHistoryByTime() || (h.grayName != "" && !l.hasHistoryExt) {
+		if i == limits.BatchRows || size > maxStatementBytes || l.isHistoryByTime() || (h.grayName != "" && !l.hasHistoryExt) {
 			return i
 		}
 	}

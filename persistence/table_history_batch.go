@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 	"sync"
+
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 )
 
 // HistoriesOf returns the history of each of several configs, newest first and without content. The result lacks
@@ -89,13 +91,13 @@ func (a *historyAhead) lookUp(nid int64) (_ *History, next []int64) {
 		return h, nil
 	}
 	if i := slices.Index(a.unread, nid); i >= 0 {
-		end := min(i+maxBatchRows, len(a.unread))
+		end := min(i+limits.BatchRows, len(a.unread))
 		next, a.unread = a.unread[i:end], a.unread[end:]
 	}
 	return nil, next
 }
 
-// historyBatch reads history rows with their content, and stops at maxBatchBytes.
+// historyBatch reads history rows with their content, and stops at limits.BatchBytes.
 func (d *DB) historyBatch(ctx context.Context, nids []int64) (map[int64]History, error) {
 	q, err := d.querier(liveOnly)
 	if err != nil {
@@ -104,7 +106,7 @@ func (d *DB) historyBatch(ctx context.Context, nids []int64) (map[int64]History,
 	in, args := idPlaceholders(nids)
 	rows, size := map[int64]History{}, 0
 	err = q.eachRow(ctx, "SELECT "+q.layout.historyCols(true)+" FROM his_config_info h WHERE h.nid IN "+in, args, func(r *sql.Rows) error {
-		if size >= maxBatchBytes {
+		if size >= limits.BatchBytes {
 			return errBatchFull
 		}
 		var h History

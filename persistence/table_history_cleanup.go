@@ -5,6 +5,8 @@ import (
 	"database/sql"
 	"slices"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 )
 
 // PurgeHistory deletes history rows that are older than Before, or that are not among the Keep
@@ -193,7 +195,7 @@ func (c *HistoryCleaner) deleteThrough(ctx context.Context, q querier, k ConfigK
 			return err
 		}
 		var deleted int64
-		for part := range slices.Chunk(nids, maxBatchRows) {
+		for part := range slices.Chunk(nids, limits.BatchRows) {
 			in, args := idPlaceholders(part)
 			res, err := c.Write(ctx, PurgeHistory{rows: new(ofConfig.and("nid IN "+in, args...))})
 			if err != nil {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
@@ -152,7 +153,7 @@ func (c *HistoryCleaner) purgeNotes(ctx context.Context) error {
 	}
 	query := "SELECT history_nid FROM " + historyNotesTable + " WHERE history_nid > ? AND " + isOrphanedNote + " ORDER BY history_nid LIMIT ?"
 	for after := int64(0); ; {
-		nids, err := queryAll(ctx, q, query, []any{after, maxBatchRows}, scanID)
+		nids, err := queryAll(ctx, q, query, []any{after, limits.BatchRows}, scanID)
 		if err != nil || len(nids) == 0 {
 			return err
 		}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/limits"
 )
 
 // HistoryIn lists up to limit history rows whose NIDs are in the given ranges, in NID order.
@@ -51,7 +53,7 @@ func (d *DB) HistoryIDs(ctx context.Context, last int64, until time.Time, limit 
 
 // HistoryByIDs returns the history rows with the given NIDs, without content and in no particular order.
 func (d *DB) HistoryByIDs(ctx context.Context, nids []int64) (all []History, _ error) {
-	for part := range slices.Chunk(nids, maxBatchRows) {
+	for part := range slices.Chunk(nids, limits.BatchRows) {
 		in, args := idPlaceholders(part)
 		rows, err := d.history(ctx, false, "h.nid IN "+in, args...)
 		if err != nil {

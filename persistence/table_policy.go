@@ -3,12 +3,12 @@ package persistence
 import (
 	"context"
 	"database/sql"
+
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
 
 // opPutPolicy is stored in the Raft log and must never change.
 const opPutPolicy opCode = 460
-
-const policiesTable = "pharos_namespace_policies"
 
 // PutPolicy stores a namespace's policy, or deletes it if Policy is empty. An empty Tenant is the
 // public namespace. The op fails with ErrTooMany if it would exceed Rows policies.
@@ -20,7 +20,7 @@ type PutPolicy struct {
 
 func (PutPolicy) code() opCode { return opPutPolicy }
 
-func (PutPolicy) requiredTable(*layout) string { return policiesTable }
+func (PutPolicy) requiredTable(*layout) string { return smalltable.Policies }
 
 func (p PutPolicy) run(tx *txn) (Result, error) {
 	if !fitsWidth(p.Tenant, 128) || !fitsWidth(p.Policy, 1024) {
@@ -47,14 +47,14 @@ type Policy struct{ Tenant, Policy string }
 
 // Policies lists the policies of all namespaces that have one.
 func (d *DB) Policies(ctx context.Context) ([]Policy, error) {
-	s, err := d.tableQuerier(policiesTable)
+	s, err := d.tableQuerier(smalltable.Policies)
 	if err != nil {
 		return nil, err
 	}
 	if err := s.layout.pharosTables.refresh(ctx, s.run); err != nil { // another node may have created the table
 		return nil, err
 	}
-	if !s.layout.hasPharosTable(policiesTable) {
+	if !s.layout.hasPharosTable(smalltable.Policies) {
 		return nil, nil
 	}
 	return queryAll(ctx, s, "SELECT tenant_id, policy FROM pharos_namespace_policies ORDER BY tenant_id", nil,
@@ -64,7 +64,7 @@ func (d *DB) Policies(ctx context.Context) ([]Policy, error) {
 // deletePolicy deletes a namespace's policy, so that a new namespace with the same ID does not
 // inherit it.
 func (t *txn) deletePolicy(tenant string) error {
-	if !t.layout.hasPharosTable(policiesTable) {
+	if !t.layout.hasPharosTable(smalltable.Policies) {
 		return nil
 	}
 	cond, args := t.layout.match("tenant_id", tenant)

@@ -3,12 +3,12 @@ package persistence
 import (
 	"context"
 	"database/sql"
+
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
 
 // opPutPreference is stored in the Raft log and must never change.
 const opPutPreference opCode = 450
-
-const preferencesTable = "pharos_preferences"
 
 // PutPreference stores a user preference, or deletes it if Value is empty. It fails with ErrTooMany
 // if it would exceed Bounds.
@@ -27,7 +27,7 @@ type PreferenceBounds struct {
 
 func (PutPreference) code() opCode { return opPutPreference }
 
-func (PutPreference) requiredTable(*layout) string { return preferencesTable }
+func (PutPreference) requiredTable(*layout) string { return smalltable.Preferences }
 
 func (p PutPreference) run(tx *txn) (Result, error) {
 	if !fitsWidth(p.User, 255) || !fitsWidth(p.Name, 64) {
@@ -67,7 +67,7 @@ func (d *DB) preferences(ctx context.Context, where string, args ...any) ([]Pref
 	if err := s.layout.pharosTables.refresh(ctx, s.run); err != nil { // another node may have created the table
 		return nil, err
 	}
-	if !s.layout.hasPharosTable(preferencesTable) {
+	if !s.layout.hasPharosTable(smalltable.Preferences) {
 		return nil, nil
 	}
 	return queryAll(ctx, s, "SELECT username, name, value FROM pharos_preferences"+where+" ORDER BY username, name", args,
@@ -77,7 +77,7 @@ func (d *DB) preferences(ctx context.Context, where string, args ...any) ([]Pref
 // deletePreferences deletes a user's preferences, so that a new user with the same name does not
 // inherit them.
 func (t *txn) deletePreferences(user string) error {
-	if !t.layout.hasPharosTable(preferencesTable) {
+	if !t.layout.hasPharosTable(smalltable.Preferences) {
 		return nil
 	}
 	_, err := t.execOnNames("DELETE FROM pharos_preferences", nil, columnValue{"username", user})

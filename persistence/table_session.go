@@ -6,6 +6,8 @@ import (
 	"database/sql"
 	"encoding/hex"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
 
 // opEndSession is stored in the Raft log and must never change.
@@ -27,9 +29,7 @@ type EndSession struct {
 
 func (EndSession) code() opCode { return opEndSession }
 
-func (EndSession) requiredTable(*layout) string { return endedSessionsTable }
-
-const endedSessionsTable = "pharos_ended_sessions"
+func (EndSession) requiredTable(*layout) string { return smalltable.EndedSessions }
 
 // rowID returns the primary key of the op's row. The key that revokes all of a user's sessions has
 // a fixed length and cannot collide with a session ID.
@@ -95,14 +95,14 @@ type EndedSession struct {
 
 // EndedSessions lists the revoked console sessions.
 func (d *DB) EndedSessions(ctx context.Context) ([]EndedSession, error) {
-	s, err := d.tableQuerier(endedSessionsTable)
+	s, err := d.tableQuerier(smalltable.EndedSessions)
 	if err != nil {
 		return nil, err
 	}
 	if err := s.layout.pharosTables.refresh(ctx, s.run); err != nil { // another node may have created the table
 		return nil, err
 	}
-	if !s.layout.hasPharosTable(endedSessionsTable) {
+	if !s.layout.hasPharosTable(smalltable.EndedSessions) {
 		return nil, nil
 	}
 	return queryAll(ctx, s, "SELECT id, username, kept, issued_before, expires FROM pharos_ended_sessions ORDER BY id", nil, func(r *sql.Rows, v *EndedSession) error {

@@ -6,6 +6,8 @@ import (
 	"database/sql"
 	"slices"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
 
 // Op codes for namespaces. They are stored in the Raft log and must never change.
@@ -94,7 +96,7 @@ func (t RemoveTenant) run(tx *txn) (Result, error) {
 
 // Tenants lists the namespaces in creation order, excluding the public namespace.
 func (d *DB) Tenants(ctx context.Context) ([]Tenant, error) {
-	s, err := d.tableQuerier(tenantsTable)
+	s, err := d.tableQuerier(smalltable.Tenants)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +111,7 @@ func (d *DB) Tenants(ctx context.Context) ([]Tenant, error) {
 
 // Tenant returns a namespace, or nil if it does not exist.
 func (d *DB) Tenant(ctx context.Context, id string) (*Tenant, error) {
-	s, err := d.tableQuerier(tenantsTable)
+	s, err := d.tableQuerier(smalltable.Tenants)
 	if err != nil {
 		return nil, err
 	}

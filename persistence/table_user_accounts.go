@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
 
 // Accounts is an immutable state of the users, roles, permissions and revocations.
@@ -17,10 +18,10 @@ type Accounts struct{ rows map[string][][]string }
 // performs no I/O; see [External.SyncAccounts].
 func (d *DB) Accounts(ctx context.Context) (Accounts, error) {
 	if t := d.tracker(); t != nil && t.servesAccounts.Load() {
-		return Accounts{t.Tables(accountTables())}, nil
+		return Accounts{t.Tables(smalltable.AccountNames())}, nil
 	}
 	if t := d.tracker(); t != nil && t.cache != nil && d.external.primary.Load() == nil && ctx.Value(withoutFallbackKey{}) == nil {
-		return Accounts{t.Tables(accountTables())}, nil // the outage began before the first read
+		return Accounts{t.Tables(smalltable.AccountNames())}, nil // the outage began before the first read
 	}
 	rows, err := d.readAccountTables(ctx)
 	return Accounts{rows}, err
@@ -35,7 +36,7 @@ func (x *External) SyncAccounts(ctx context.Context) error {
 	case x.external.primary.Load() == nil:
 		return ErrNoFallback
 	default:
-		return t.lookAt(ctx, accountTables(), nil)
+		return t.lookAt(ctx, smalltable.AccountNames(), nil)
 	}
 }
 
@@ -47,9 +48,9 @@ func (d *DB) readAccountTables(ctx context.Context) (all map[string][][]string, 
 	}
 	err = d.ReadOnPrimary(ctx, func(ctx context.Context) error {
 		all = map[string][][]string{}
-		names, err := q.existingTables(ctx, accountTables())
+		names, err := q.existingTables(ctx, smalltable.AccountNames())
 		for i := 0; i < len(names) && err == nil; i++ {
-			all[names[i]], err = smallTableNamed(names[i]).read(ctx, q, "")
+			all[names[i]], err = q.readTableRows(ctx, smalltable.Named(names[i]), "")
 		}
 		return err
 	})
@@ -83,24 +84,24 @@ func millisOf(text string) time.Time {
 
 // Users returns all users.
 func (a Accounts) Users() []User {
-	return convertRows(a.rows[usersTable], func(row []string) User {
+	return convertRows(a.rows[smalltable.Users], func(row []string) User {
 		return User{Name: row[0], Password: row[1], Disabled: meansDisabled(row[2])}
 	})
 }
 
 // Roles returns all role assignments.
 func (a Accounts) Roles() []Role {
-	return convertRows(a.rows[rolesTable], func(row []string) Role { return Role{User: row[0], Role: row[1]} })
+	return convertRows(a.rows[smalltable.Roles], func(row []string) Role { return Role{User: row[0], Role: row[1]} })
 }
 
 // Revocations returns all token revocations.
 func (a Accounts) Revocations() []Revocation {
-	return convertRows(a.rows[revocationsTable], func(row []string) Revocation { return Revocation{User: row[0], Before: millisOf(row[1])} })
+	return convertRows(a.rows[smalltable.Revocations], func(row []string) Revocation { return Revocation{User: row[0], Before: millisOf(row[1])} })
 }
 
 // EndedSessions returns all revoked console sessions.
 func (a Accounts) EndedSessions() []EndedSession {
-	return convertRows(a.rows[endedSessionsTable], func(row []string) EndedSession {
+	return convertRows(a.rows[smalltable.EndedSessions], func(row []string) EndedSession {
 		s := EndedSession{ID: row[0], User: row[1], Kept: row[2], Expires: millisOf(row[4])}
 		if row[3] != "0" {
 			s.ID, s.Before = "", millisOf(row[3])
@@ -113,7 +114,7 @@ func (a Accounts) EndedSessions() []EndedSession {
 // the zero value. The list is empty for a role that has lost its last permission.
 func (a Accounts) PermissionsSince(old Accounts) map[string][]Permission {
 	changed := map[string][]Permission{}
-	rows, previous := a.rows[permissionsTable], old.rows[permissionsTable]
+	rows, previous := a.rows[smalltable.Permissions], old.rows[smalltable.Permissions]
 	for i, j := 0, 0; i < len(rows) || j < len(previous); {
 		switch order := compareRowsAt(rows, previous, i, j); {
 		case order < 0:
@@ -196,30 +197,30 @@ type accountLookup struct {
 }
 
 func (l *accountLookup) run(ctx context.Context, k *AccountKeys) {
-	l.compare(ctx, usersTable, k.Users)
+	l.compare(ctx, smalltable.Users, k.Users)
 	if k.OnlyIfUsersDiffer && len(l.differing) == 0 {
 		return
 	}
 	holders, roles, sessions := slices.Clone(k.Holders), slices.Clone(k.Roles), make([]string, len(k.Sessions))
-	for _, row := range l.read(ctx, rolesTable, "role", k.Roles) {
+	for _, row := range l.read(ctx, smalltable.Roles, "role", k.Roles) {
 		holders = append(holders, row[0])
 	}
-	for _, row := range l.compare(ctx, rolesTable, holders) {
+	for _, row := range l.compare(ctx, smalltable.Roles, holders) {
 		roles = append(roles, row[1])
 	}
-	l.compare(ctx, permissionsTable, roles)
-	l.compare(ctx, revocationsTable, k.Tokens)
+	l.compare(ctx, smalltable.Permissions, roles)
+	l.compare(ctx, smalltable.Revocations, k.Tokens)
 	for i, user := range k.Sessions {
 		sessions[i] = EndSession{User: user}.rowID()
 	}
-	l.compare(ctx, endedSessionsTable, sessions)
+	l.compare(ctx, smalltable.EndedSessions, sessions)
 }
 
 // compare returns the rows whose first column matches one of the values.
 func (l *accountLookup) compare(ctx context.Context, table string, values []string) [][]string {
 	const maxValues = 1000
 	values = values[:min(len(values), maxValues)]
-	rows := l.read(ctx, table, smallTableNamed(table).columns()[0], values)
+	rows := l.read(ctx, table, smalltable.Named(table).Columns()[0], values)
 	found := reconcile.Lookup{Table: table, Values: values, Rows: rows}
 	if len(values) > 0 && l.err == nil && l.tracker.DiffersFrom(found, l.start) {
 		l.differing = append(l.differing, found)
@@ -240,6 +241,6 @@ func (l *accountLookup) read(ctx context.Context, table, column string, values [
 	for i, v := range values {
 		args[i] = v
 	}
-	rows, l.err = smallTableNamed(table).read(ctx, l.q, " WHERE "+column+" IN (?"+strings.Repeat(",?", len(args)-1)+")", args...)
+	rows, l.err = l.q.readTableRows(ctx, smalltable.Named(table), " WHERE "+column+" IN (?"+strings.Repeat(",?", len(args)-1)+")", args...)
 	return rows
 }

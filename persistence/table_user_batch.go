@@ -1,5 +1,7 @@
 package persistence
 
+import "github.com/pharos-registry/pharos/persistence/internal/smalltable"
+
 // AccountBatch creates users and changes permissions in one transaction, so that the nodes update their
 // accounts only once. If one of its rows is rejected, the batch has no effect.
 type AccountBatch struct {
@@ -44,7 +46,7 @@ func (b AccountBatch) requiredTable(*layout) string {
 	if len(b.Revocations) == 0 {
 		return ""
 	}
-	return revocationsTable
+	return smalltable.Revocations
 }
 
 // run removes permissions first, because MySQL rejects a grant that differs from a stored one only in case.

@@ -5,6 +5,8 @@ import (
 	"database/sql"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
 
 // Match is a search filter on a name. An empty Text matches every name.
@@ -55,7 +57,7 @@ func meansDisabled(enabled string) bool { return enabled == "0" || enabled == "f
 
 // User returns a user, or nil if it does not exist.
 func (d *DB) User(ctx context.Context, name string) (*User, error) {
-	s, err := d.tableQuerier(usersTable)
+	s, err := d.tableQuerier(smalltable.Users)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +71,7 @@ func (d *DB) User(ctx context.Context, name string) (*User, error) {
 
 // Users returns one page of matching users, ordered by name.
 func (d *DB) Users(ctx context.Context, name Match, pageNo, size int) (Page[User], error) {
-	s, err := d.tableQuerier(usersTable)
+	s, err := d.tableQuerier(smalltable.Users)
 	if err != nil {
 		return Page[User]{}, err
 	}
@@ -80,7 +82,7 @@ func (d *DB) Users(ctx context.Context, name Match, pageNo, size int) (Page[User
 
 // Roles returns one page of matching role assignments.
 func (d *DB) Roles(ctx context.Context, user, role Match, pageNo, size int) (Page[Role], error) {
-	s, err := d.tableQuerier(rolesTable)
+	s, err := d.tableQuerier(smalltable.Roles)
 	if err != nil {
 		return Page[Role]{}, err
 	}
@@ -92,7 +94,7 @@ func (d *DB) Roles(ctx context.Context, user, role Match, pageNo, size int) (Pag
 
 // Permissions returns one page of the permissions of matching roles.
 func (d *DB) Permissions(ctx context.Context, role Match, pageNo, size int) (Page[Permission], error) {
-	s, err := d.tableQuerier(permissionsTable)
+	s, err := d.tableQuerier(smalltable.Permissions)
 	if err != nil {
 		return Page[Permission]{}, err
 	}
@@ -105,7 +107,7 @@ func (d *DB) Permissions(ctx context.Context, role Match, pageNo, size int) (Pag
 
 // Revocations lists the token revocations, ordered by user.
 func (d *DB) Revocations(ctx context.Context) ([]Revocation, error) {
-	s, err := d.tableQuerier(revocationsTable)
+	s, err := d.tableQuerier(smalltable.Revocations)
 	if err != nil {
 		return nil, err
 	}
