@@ -15,7 +15,7 @@ import (
 const allowOlderFlagName = "allow-older"
 
 // readCommit returns the commit of a revision, which may have the form COMMIT:PATH. It returns nil for the ID of a tree.
-func readCommit(ctx context.Context, dir, revision string) (*client.Commit, error) {
+func readCommit(ctx context.Context, dir, revision string) (*files.Commit, error) {
 	name, _, _ := strings.Cut(strings.TrimSuffix(revision, "^{tree}"), ":")
 	found, err := findCommits(ctx, dir, []string{revision, name})
 	if len(found) == 0 {
@@ -29,7 +29,7 @@ func readCommit(ctx context.Context, dir, revision string) (*client.Commit, erro
 	if err != nil {
 		return nil, fmt.Errorf("commit %.12s has an invalid time: %w", found[0], err)
 	}
-	return &client.Commit{ID: found[0], Time: seconds * 1000}, nil
+	return &files.Commit{ID: found[0], Time: seconds * 1000}, nil
 }
 
 // findCommits returns the IDs of the revisions that are commits of the repository. It does not fetch.
@@ -42,10 +42,10 @@ func findCommits(ctx context.Context, dir string, revisions []string) ([]string,
 }
 
 // relateCommits returns how each of the recorded commits is related to the commit id.
-func relateCommits(ctx context.Context, dir, id string, recorded []string) (map[string]string, error) {
-	relations := map[string]string{}
+func relateCommits(ctx context.Context, dir, id string, recorded []string) (map[string]files.Relation, error) {
+	relations := map[string]files.Relation{}
 	for _, other := range recorded {
-		relations[other] = string(files.Unrelated)
+		relations[other] = files.Unrelated
 	}
 	present, err := findCommits(ctx, dir, recorded)
 	if len(present) == 0 {
@@ -59,24 +59,24 @@ func relateCommits(ctx context.Context, dir, id string, recorded []string) (map[
 	descendants, pathErr := list("--ancestry-path")
 	for _, other := range present {
 		if slices.Contains(descendants, other) {
-			relations[other] = string(files.Descendant)
+			relations[other] = files.Descendant
 		} else if !slices.Contains(unreachable, other) {
-			relations[other] = string(files.Ancestor)
+			relations[other] = files.Ancestor
 		}
 	}
 	return relations, errors.Join(err, pathErr)
 }
 
 // readSource relates a commit to the commits that the server has recorded for the namespace.
-func readSource(ctx context.Context, c *Call, commit client.Commit) (*client.Source, error) {
+func readSource(ctx context.Context, c *Call, commit files.Commit) (*files.Source, error) {
 	recorded, err := c.Client.AppliedCommits(ctx, c.Namespace)
 	if errors.Is(err, client.ErrNotFound) {
 		c.Notef("Warning: this server does not record commits, so an older commit can replace a later one; upgrade the server.")
 	} else if err != nil {
 		return nil, err
 	}
-	source := &client.Source{Commit: commit, AllowOlder: c.isOn(allowOlderFlagName)}
-	source.Known, err = relateCommits(ctx, c.Args[0], commit.ID, mapSlice(recorded, func(x client.Commit) string { return x.ID }))
+	source := &files.Source{Commit: commit, AllowOlder: c.isOn(allowOlderFlagName)}
+	source.Known, err = relateCommits(ctx, c.Args[0], commit.ID, mapSlice(recorded, func(x files.Commit) string { return x.ID }))
 	return source, err
 }
 

@@ -69,7 +69,7 @@ func listBackups(ctx context.Context, c *Call) error {
 	for _, node := range missing {
 		c.Notef("Warning: node %s did not report its backups, so the list may be incomplete.", Printable(node))
 	}
-	return Table(c, all, "NAME\tCREATED\tBYTES", func(b client.Backup) []any { return []any{b.Name, b.Created.Format(time.RFC3339), b.Size} })
+	return Table(c, all, "NAME\tCREATED\tBYTES", func(b backup.File) []any { return []any{b.Name, b.Created.Format(time.RFC3339), b.Size} })
 }
 
 func checkBackup(ctx context.Context, file, temp string) (backup.Manifest, error) {
@@ -109,9 +109,7 @@ func verifyBackup(ctx context.Context, c *Call) (err error) {
 	case name == "":
 		m, err = checkBackup(ctx, c.Arg(0), "")
 	default:
-		var stored client.BackupManifest
-		stored, err = backupsOf(c).Verify(ctx, name)
-		m = backup.Manifest(stored)
+		m, err = backupsOf(c).Verify(ctx, name)
 	}
 	if err != nil {
 		return err
@@ -159,7 +157,7 @@ func withFileHint(ctx context.Context, c *Call, err error) error {
 	if _, statErr := os.Stat(name); err == nil || statErr != nil {
 		return err
 	}
-	if all, _, listErr := backupsOf(c).List(ctx); listErr != nil || slices.ContainsFunc(all, func(b client.Backup) bool { return b.Name == name }) {
+	if all, _, listErr := backupsOf(c).List(ctx); listErr != nil || slices.ContainsFunc(all, func(b backup.File) bool { return b.Name == name }) {
 		return err
 	}
 	return Exitf(ExitCode(err), notStoredFormat, name)

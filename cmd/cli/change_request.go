@@ -14,6 +14,8 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config/changerequest"
+	"github.com/pharos-registry/pharos/service/console/team"
 )
 
 func changeRequestCommands() []*Command {
@@ -239,7 +241,7 @@ func decisionHandler(verb, outcome string) func(context.Context, *Call) error {
 
 func removeApprovalPolicy(ctx context.Context, c *Call) error {
 	all, err := c.Client.ChangeRequests().Policies(ctx)
-	if err == nil && !slices.ContainsFunc(all, func(p client.ApprovalPolicy) bool { return p.Namespace == c.Args[0] }) {
+	if err == nil && !slices.ContainsFunc(all, func(p changerequest.Policy) bool { return p.Namespace == c.Args[0] }) {
 		err = checkNamespaceInUse(ctx, c, c.Args[0])
 	}
 	if err != nil {
@@ -258,7 +260,7 @@ func setApprovalPolicy(ctx context.Context, c *Call) error {
 		}
 		return strings.Split(Flag[string](c, name), ",")
 	}
-	warnings, err := c.Client.ChangeRequests().Require(ctx, client.ApprovalPolicy{Namespace: c.Args[0], Approvers: list("approvers"), Exempt: list("exempt")})
+	warnings, err := c.Client.ChangeRequests().Require(ctx, changerequest.Policy{Namespace: c.Args[0], Approvers: list("approvers"), Exempt: list("exempt")})
 	printWarnings(c, warnings)
 	if err != nil {
 		return err
@@ -273,28 +275,17 @@ func setApprovalPolicy(ctx context.Context, c *Call) error {
 	return nil
 }
 
-type participantList struct {
-	Names  []string
-	Hidden int
-}
-
-// participants lists who can submit and who can approve a change to any config of a namespace.
-type participants struct {
-	Submitters, Approvers participantList
-	Warning               *client.Warning
-}
-
-func fetchParticipants(ctx context.Context, c *Call, namespace, approvers string) (participants, error) {
-	return client.Do[participants](ctx, c.Client, http.MethodGet, "/v3/console/ext/teams/approval", url.Values{"namespaceId": {namespace}, "approvers": {approvers}})
+func fetchParticipants(ctx context.Context, c *Call, namespace, approvers string) (team.Participants, error) {
+	return client.Do[team.Participants](ctx, c.Client, http.MethodGet, "/v3/console/ext/teams/approval", url.Values{"namespaceId": {namespace}, "approvers": {approvers}})
 }
 
 // noteParticipants prints who can submit and approve under the policy that the command has saved.
-func noteParticipants(ctx context.Context, c *Call, policy client.ApprovalPolicy) {
+func noteParticipants(ctx context.Context, c *Call, policy changerequest.Policy) {
 	all, err := fetchParticipants(ctx, c, policy.Namespace, strings.Join(policy.Approvers, ","))
 	if err != nil {
 		return
 	}
-	list := func(p participantList) string {
+	list := func(p team.People) string {
 		const maxListed = 20
 		names := p.Names[:min(len(p.Names), maxListed)]
 		if more := len(p.Names) - len(names) + p.Hidden; more > 0 {
@@ -313,7 +304,7 @@ func listApprovalPolicies(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	return Table(c, rows, "NAMESPACE\tAPPROVERS\tEXEMPT", func(p client.ApprovalPolicy) []any {
+	return Table(c, rows, "NAMESPACE\tAPPROVERS\tEXEMPT", func(p changerequest.Policy) []any {
 		return []any{p.Namespace, strings.Join(p.Approvers, ","), strings.Join(p.Exempt, ",")}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config/mask"
+	"github.com/pharos-registry/pharos/service/console/replace"
 )
 
 func setSecretCommand() *Command {
@@ -35,7 +36,7 @@ func setSecret(ctx context.Context, c *Call) (err error) {
 	if x.Value, err = readSecret(ctx, c); err != nil {
 		return err
 	}
-	var result client.SecretSet
+	var result replace.SecretSet
 	write := func(opts client.Consent) (err error) {
 		result, err = c.Client.SetSecret(ctx, x, opts)
 		return err
@@ -61,7 +62,7 @@ func reportSecretPreview(c *Call, p *service.Preview, write writeFunc) error {
 	return reportPreview(c, p)
 }
 
-func reportSecret(c *Call, x *client.Secret, err error, result *client.SecretSet) error {
+func reportSecret(c *Call, x *client.Secret, err error, result *replace.SecretSet) error {
 	if e, proposed := errors.AsType[*client.ProposedError](err); proposed {
 		e.Request.Changes, e.Request.Preview = nil, nil // both hold content
 	}

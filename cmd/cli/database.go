@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/config/dbsync"
 )
 
 func databaseCommands() []*Command {
@@ -54,9 +55,9 @@ func takeOverCopy(ctx context.Context, c *Call) error {
 }
 
 // fetchMissing rejects the flags that seem to limit a command, because a hold covers all namespaces.
-func fetchMissing(ctx context.Context, c *Call) (client.MissingReport, error) {
+func fetchMissing(ctx context.Context, c *Call) (dbsync.MissingReport, error) {
 	if c.flagGiven("namespace") || c.flagGiven("group") {
-		return client.MissingReport{}, Usagef("this command applies to all namespaces and groups; remove --namespace and --group")
+		return dbsync.MissingReport{}, Usagef("this command applies to all namespaces and groups; remove --namespace and --group")
 	}
 	return c.Client.Operations().Database().Missing(ctx)
 }
@@ -69,7 +70,7 @@ func showMissing(ctx context.Context, c *Call) error {
 	return c.Print(r, func() error { return cmp.Or(printHeld(c, &r), printLost(c, &r)) })
 }
 
-func printHeld(c *Call, r *client.MissingReport) error {
+func printHeld(c *Call, r *dbsync.MissingReport) error {
 	if r.Until.IsZero() {
 		return c.Printf("No data is held.\n")
 	}
@@ -79,17 +80,17 @@ func printHeld(c *Call, r *client.MissingReport) error {
 	return printMissingData(c, "Vanished from the database, and served until "+r.Until.Format(time.RFC3339), &r.Held)
 }
 
-func printLost(c *Call, r *client.MissingReport) error {
+func printLost(c *Call, r *dbsync.MissingReport) error {
 	if len(r.Lost.Configs) == 0 {
 		return c.Printf("No lost changes are reported.\n")
 	}
 	return printMissingData(c, "The database lost the last change of these configs", &r.Lost)
 }
 
-func printMissingData(c *Call, title string, d *client.MissingData) error {
+func printMissingData(c *Call, title string, d *dbsync.MissingData) error {
 	err := c.Printf("%s:\n", title)
 	if len(d.Configs) > 0 {
-		columns := func(x client.MissingConfig) []any { return []any{x.Namespace, x.Group, x.DataID, x.Listeners} }
+		columns := func(x dbsync.MissingConfig) []any { return []any{x.Namespace, x.Group, x.DataID, x.Listeners} }
 		err = cmp.Or(err, Table(c, d.Configs, "NAMESPACE\tGROUP\tNAME\tLISTENERS", columns), c.Printf("Configs: %d, listeners: %d\n", len(d.Configs), d.Listeners))
 	}
 	if len(d.Tables) > 0 {

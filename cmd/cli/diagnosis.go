@@ -73,11 +73,7 @@ func runDoctor(ctx context.Context, c *Call) error {
 		if errors.Is(err, client.ErrDenied) {
 			err = errors.New("not logged in, or the user lacks permission to run the checks")
 		}
-		r := doctor.Report{At: d.At, Examined: d.Examined, Skipped: d.Skipped}
-		for _, f := range d.Findings {
-			r.Findings = append(r.Findings, doctor.Finding(f))
-		}
-		return r, err
+		return d, err
 	})
 	if ctx.Err() != nil {
 		return ctx.Err()

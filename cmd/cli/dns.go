@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/dns/zones"
 )
 
 func dnsCommands() []*Command {
@@ -106,7 +107,7 @@ func printZoneErrors(c *Call, err error) error {
 }
 
 // sendZone imports the command's zone file and prints the skipped records and warnings.
-func sendZone(ctx context.Context, c *Call, in *client.ZoneImport) (r client.ZoneReport, err error) {
+func sendZone(ctx context.Context, c *Call, in *client.ZoneImport) (r zones.Report, err error) {
 	if in.File, err = readFile(ctx, c, c.Args[1]); err != nil {
 		return r, err
 	}

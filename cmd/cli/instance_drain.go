@@ -55,7 +55,7 @@ func drainAddress(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	var result client.DrainResult
+	var result rollout.DrainResult
 	outcome, undo := "drained", Flag[bool](c, "undo")
 	if undo {
 		outcome = "restored"
@@ -70,7 +70,7 @@ func drainAddress(ctx context.Context, c *Call) error {
 	if errors.Is(err, client.ErrConflict) {
 		return Exitf(ExitFindings, "%w", err)
 	}
-	if at := slices.IndexFunc(result.Warnings, func(w client.Warning) bool { return w.Key == "drain_skipped" }); at >= 0 && !undo && !c.isOn("force") {
+	if at := slices.IndexFunc(result.Warnings, func(w service.Warning) bool { return w.Key == "drain_skipped" }); at >= 0 && !undo && !c.isOn("force") {
 		return Exitf(ExitFindings, "address %q is only partly drained: %s", c.Arg(0), result.Warnings[at].Message)
 	}
 	if c.reportSuccess(err, "address %q %s", c.Arg(0), outcome) != nil {
@@ -84,7 +84,7 @@ func drainAddress(ctx context.Context, c *Call) error {
 		if len(result.Services) == 0 {
 			return nil
 		}
-		return Table(c, result.Services, "NAMESPACE\tGROUP\tSERVICE", func(s client.DrainedService) []any { return []any{s.Namespace, s.Group, s.Name} })
+		return Table(c, result.Services, "NAMESPACE\tGROUP\tSERVICE", func(s rollout.DrainedService) []any { return []any{s.Namespace, s.Group, s.Name} })
 	})
 }
 
@@ -100,12 +100,12 @@ func noteMissingReplacement(ctx context.Context, c *Call, t client.DrainTarget, 
 	}
 }
 
-func hasKeptDrain(result client.DrainResult) bool {
-	return slices.ContainsFunc(result.Warnings, func(w client.Warning) bool { return w.Key == "drain_kept" })
+func hasKeptDrain(result rollout.DrainResult) bool {
+	return slices.ContainsFunc(result.Warnings, func(w service.Warning) bool { return w.Key == "drain_kept" })
 }
 
 // noteDrainEnd says when a drain that has just succeeded will end.
-func noteDrainEnd(c *Call, t client.DrainTarget, result client.DrainResult) {
+func noteDrainEnd(c *Call, t client.DrainTarget, result rollout.DrainResult) {
 	switch {
 	case result.Expires != 0 && !hasKeptDrain(result):
 		c.Notef("The drain expires at %s, or when the application restarts. To keep the address out for maintenance, add --keep.", localTime(result.Expires))
@@ -120,7 +120,7 @@ func noteDrainEnd(c *Call, t client.DrainTarget, result client.DrainResult) {
 
 // undoDrain ends both kinds of drain. It starts with the ordinary one, for which an application's
 // token is enough.
-func undoDrain(ctx context.Context, c *Call, t client.DrainTarget) (client.DrainResult, error) {
+func undoDrain(ctx context.Context, c *Call, t client.DrainTarget) (rollout.DrainResult, error) {
 	result, err := c.Client.UndrainAddress(ctx, t)
 	if err == nil && !hasKeptDrain(result) && !t.AllNamespaces {
 		return result, nil
@@ -144,7 +144,7 @@ func listKeptDrains(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	return Table(c, drains, "ADDRESS\tNAMESPACE\tSTARTED\tBY\tSERVICES", func(d client.KeptDrain) []any {
+	return Table(c, drains, "ADDRESS\tNAMESPACE\tSTARTED\tBY\tSERVICES", func(d rollout.KeptDrain) []any {
 		var names []string
 		for _, s := range d.Services {
 			names = append(names, s.Name)
@@ -161,7 +161,7 @@ func noteKeptDrains(ctx context.Context, c *Call, rows []client.Instance) {
 	drains, _ := c.Client.KeptDrains(ctx, c.Namespace, false) // only a note depends on it
 	for _, d := range drains {
 		if slices.ContainsFunc(rows, func(in client.Instance) bool {
-			return service.SameIP(in.IP, d.IP) && (d.Port == 0 || d.Port == in.Port)
+			return service.SameIP(in.IP, d.IP) && (d.Port == 0 || int(d.Port) == in.Port)
 		}) {
 			c.Notef("%s is out for maintenance: %s started a kept drain at %s. To end it, run: %s", d.Address, cmp.Or(d.Author, "an anonymous user"),
 				localTime(d.Started), naming.ParseHost(d.Address).UndrainCommand(d.Namespace))

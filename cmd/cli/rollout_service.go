@@ -62,8 +62,7 @@ func printServiceRollout(c *Call, name string, x client.ServiceRollout, p *servi
 		return []any{net.JoinHostPort(strings.Trim(in.IP, "[]"), strconv.Itoa(in.Port)), in.Chosen, formatFloat(in.Share) + "%"}
 	})
 	err = cmp.Or(err, appendPreview(c, p))
-	warnings := mapSlice(x.Warnings, func(w client.Warning) service.Warning { return service.Warning(w) })
-	noteWarningsOf(c, service.Subject{Group: rolloutServiceKey(c, name).Group, Name: name}, warnings)
+	noteWarningsOf(c, service.Subject{Group: rolloutServiceKey(c, name).Group, Name: name}, x.Warnings)
 	if s.Stopped.Reason != "" || x.State == "steady" || x.State == "rising" { // a user's own stop needs no advice
 		noteNextStep(c, x.State, s.Guard == "")
 	}

@@ -9,6 +9,9 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+
+	"github.com/pharos-registry/pharos/service/base/peers"
+	"github.com/pharos-registry/pharos/service/operations/backup"
 )
 
 // Backups provides the backup and point-in-time restore calls. Large data sets need a longer
@@ -18,34 +21,12 @@ type Backups struct{ c *Client }
 // Backups returns the backup and point-in-time restore API.
 func (o Operations) Backups() Backups { return Backups(o) }
 
-// Backup describes a backup stored by the server.
-type Backup struct {
-	Name      string    `json:"name"`
-	Size      int64     `json:"size"`
-	Created   time.Time `json:"created"`
-	Scheduled bool      `json:"scheduled"`
-	Node      string    `json:"node,omitempty"` // a node whose directory has the file; empty for a bucket or a standalone server
-}
-
-// BackupManifest describes the contents of a backup.
-type BackupManifest struct {
-	Format  int              `json:"format"`
-	Created time.Time        `json:"created"`
-	Version string           `json:"version"`
-	Node    string           `json:"node"`
-	SHA256  string           `json:"sha256"`
-	Rows    map[string]int64 `json:"rows"` // row count by table
-}
-
 // List returns the stored backups, newest first, and the addresses of the nodes whose backups are
 // missing from the list, for example because they are unreachable.
-func (b Backups) List(ctx context.Context) (_ []Backup, missing []string, _ error) {
+func (b Backups) List(ctx context.Context) (_ []backup.File, missing []string, _ error) {
 	out, err := Do[struct {
-		Backups []Backup
-		Nodes   []struct {
-			Address string
-			OK      bool
-		}
+		Backups []backup.File
+		Nodes   []peers.Answer
 	}](ctx, b.c, http.MethodGet, extPath+"/backups", nil)
 	for _, node := range out.Nodes {
 		if !node.OK {
@@ -56,8 +37,8 @@ func (b Backups) List(ctx context.Context) (_ []Backup, missing []string, _ erro
 }
 
 // Create creates a backup and stores it on the server.
-func (b Backups) Create(ctx context.Context) (Backup, error) {
-	return Do[Backup](ctx, b.c, http.MethodPost, extPath+"/backups", nil)
+func (b Backups) Create(ctx context.Context) (backup.File, error) {
+	return Do[backup.File](ctx, b.c, http.MethodPost, extPath+"/backups", nil)
 }
 
 // Delete removes a stored backup.
@@ -66,8 +47,8 @@ func (b Backups) Delete(ctx context.Context, name string) error {
 }
 
 // Verify has the server check a stored backup.
-func (b Backups) Verify(ctx context.Context, name string) (BackupManifest, error) {
-	return Do[BackupManifest](ctx, b.c, http.MethodGet, extPath+"/backups/verify", url.Values{"backup": {name}})
+func (b Backups) Verify(ctx context.Context, name string) (backup.Manifest, error) {
+	return Do[backup.Manifest](ctx, b.c, http.MethodGet, extPath+"/backups/verify", url.Values{"backup": {name}})
 }
 
 // Save streams the named stored backup to w. If name is empty, it streams a new backup.

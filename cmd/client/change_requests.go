@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+
+	"github.com/pharos-registry/pharos/service/config/changerequest"
 )
 
 const (
@@ -71,13 +73,6 @@ func submitChangeRequest(ctx context.Context, c *Client, r request) error {
 	return &ProposedError{d}
 }
 
-// ApprovalPolicy requires approval for config changes in a namespace.
-type ApprovalPolicy struct {
-	Namespace string   `json:"namespaceId"`
-	Approvers []string `json:"approvers,omitempty"`
-	Exempt    []string `json:"exempt,omitempty"` // configs that need no approval, as GROUP/NAME patterns, "dubbo" or "mcp"
-}
-
 // ChangeRequests provides the change request calls.
 type ChangeRequests struct{ c *Client }
 
@@ -116,13 +111,13 @@ func (d ChangeRequests) Resubmit(ctx context.Context, id string, contents map[st
 }
 
 // Policies lists the approval policies of the namespaces that are visible to the user.
-func (d ChangeRequests) Policies(ctx context.Context) ([]ApprovalPolicy, error) {
-	return Do[[]ApprovalPolicy](ctx, d.c, http.MethodGet, changeRequestPath+"/policy/list", nil)
+func (d ChangeRequests) Policies(ctx context.Context) ([]changerequest.Policy, error) {
+	return Do[[]changerequest.Policy](ctx, d.c, http.MethodGet, changeRequestPath+"/policy/list", nil)
 }
 
 // Require sets a namespace's approval policy, and returns warnings, such as of an unknown approver.
 // A nil list in p keeps the stored list.
-func (d ChangeRequests) Require(ctx context.Context, p ApprovalPolicy) ([]string, error) {
+func (d ChangeRequests) Require(ctx context.Context, p changerequest.Policy) ([]string, error) {
 	params := url.Values{"namespaceId": {p.Namespace}}
 	for name, list := range map[string][]string{"approvers": p.Approvers, "exempt": p.Exempt} {
 		if list != nil {

@@ -12,6 +12,8 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+
+	"github.com/pharos-registry/pharos/service/config/apply"
 )
 
 // Absent is the expected MD5 to pass for a config that must not exist.
@@ -28,7 +30,7 @@ type Consent struct {
 	Track     bool // makes Apply record its result, and reject changes that undo what was changed since the last record
 	Force     bool // overrides the rejection of a write that is known to do harm
 
-	Source *Source // with Track, makes Apply reject changes that replace what a later commit wrote
+	Source *apply.Source // with Track, makes Apply reject changes that replace what a later commit wrote
 
 	// Secrets is "keep" or "restore". A restore, an undo or an import requires it if a secret would get an earlier value.
 	Secrets string
@@ -74,22 +76,7 @@ type Change struct {
 	Remove  bool   `json:"remove,omitempty"`
 }
 
-// Commit is a Git commit.
-type Commit struct {
-	ID   string `json:"id"`
-	Time int64  `json:"time"` // the committer's time, in Unix milliseconds
-}
-
-// Source is the commit that changes come from.
-type Source struct {
-	Commit
-
-	// Known says whether each of the AppliedCommits is an "ancestor" or a "descendant" of this commit, or "unrelated".
-	Known      map[string]string `json:"known,omitempty"`
-	AllowOlder bool              `json:"allowOlder,omitempty"` // replace what the later commits in Known wrote
-}
-
-func (s *Source) addTo(params url.Values) url.Values {
+func addSource(params url.Values, s *apply.Source) url.Values {
 	if s != nil {
 		b, _ := json.Marshal(s) // strings, numbers and booleans cannot fail
 		params.Set("commit", string(b))
@@ -98,8 +85,8 @@ func (s *Source) addTo(params url.Values) url.Values {
 }
 
 // AppliedCommits returns each commit that was the last to be applied to some config of a namespace.
-func (c *Client) AppliedCommits(ctx context.Context, namespace string) ([]Commit, error) {
-	return Do[[]Commit](ctx, c, http.MethodGet, extPath+"/config/apply/commits", url.Values{"namespaceId": {namespace}})
+func (c *Client) AppliedCommits(ctx context.Context, namespace string) ([]apply.Commit, error) {
+	return Do[[]apply.Commit](ctx, c, http.MethodGet, extPath+"/config/apply/commits", url.Values{"namespaceId": {namespace}})
 }
 
 // Apply has the server validate all changes and then apply them, even if the caller disconnects. It
@@ -117,13 +104,13 @@ func (c *Client) Check(ctx context.Context, namespace string, changes []Change, 
 
 // RecordUnchanged records configs that have the MD5 in Expect, as if Apply had written them with Track.
 // With prune, it also forgets the configs that no longer exist.
-func (c *Client) RecordUnchanged(ctx context.Context, namespace string, configs []Change, prune bool, source *Source) error {
+func (c *Client) RecordUnchanged(ctx context.Context, namespace string, configs []Change, prune bool, source *apply.Source) error {
 	b, err := json.Marshal(configs)
 	if err != nil {
 		return err
 	}
 	params := url.Values{"namespaceId": {namespace}, "content": {string(b)}, "prune": {strconv.FormatBool(prune)}}
-	_, err = Do[any](ctx, c, http.MethodPost, extPath+"/config/apply/unchanged", source.addTo(params), asJob)
+	_, err = Do[any](ctx, c, http.MethodPost, extPath+"/config/apply/unchanged", addSource(params, source), asJob)
 	return err
 }
 
@@ -142,7 +129,7 @@ func (c *Client) sendChanges(ctx context.Context, path, namespace string, change
 	params := consent.addTo(url.Values{"namespaceId": {namespace}, "content": {content}, "skipCheck": {strconv.FormatBool(consent.Unchecked)}})
 	params.Set("track", strconv.FormatBool(consent.Track))
 	params.Set("force", strconv.FormatBool(consent.Force))
-	out, err := Do[struct{ Skipped []string }](ctx, c, http.MethodPost, extPath+path, consent.Source.addTo(params), asJob)
+	out, err := Do[struct{ Skipped []string }](ctx, c, http.MethodPost, extPath+path, addSource(params, consent.Source), asJob)
 	return out.Skipped, err
 }
 

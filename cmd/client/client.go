@@ -1,6 +1,7 @@
 // Package client is a Go client for the Pharos v3 HTTP API and for the v1 endpoints that
-// applications use (see [SDK]). The command line, the agent and the tests use it. It imports no
-// server package.
+// applications use (see [SDK]). The command line, the agent and the tests use it. Responses
+// use the types of the service packages. This package declares a type only if the service has none,
+// if Nacos also sends the response, or if the command line prints different fields.
 //
 // Create a [Client] with [New]. Error responses are returned as an [*Error], which errors.Is
 // matches against [ErrNotFound], [ErrConflict], [ErrDenied] and [ErrUnavailable]. Use [Do] for an

@@ -4,7 +4,8 @@ import (
 	"context"
 	"net/http"
 	"net/url"
-	"time"
+
+	"github.com/pharos-registry/pharos/service/config/dbsync"
 )
 
 // Database provides the calls about data that an external database has lost.
@@ -13,36 +14,9 @@ type Database struct{ c *Client }
 // Database returns the API for data that an external database has lost.
 func (o Operations) Database() Database { return Database(o) }
 
-// MissingReport describes the data that an external database has lost.
-type MissingReport struct {
-	Held MissingData `json:"held"` // vanished from the database, but still served
-	Lost MissingData `json:"lost"` // the configs whose last change a restore or a failover has undone
-
-	Until     time.Time `json:"until,omitzero"` // when the hold expires
-	Restoring bool      `json:"restoring"`      // the hold is about to end, as after a completed restore
-}
-
-// MissingData is the data that a decision applies to.
-type MissingData struct {
-	Configs           []MissingConfig `json:"configs"`           // most listeners first
-	Tables            []string        `json:"tables"`            // the emptied tables of accounts and namespaces
-	MissingNamespaces []string        `json:"missingNamespaces"` // the namespaces of Configs that neither exist nor are held
-	Listeners         int             `json:"listeners"`         // the sum over Configs
-	Incomplete        bool            `json:"incomplete"`        // a node has not reported its listeners
-	Digest            string          `json:"digest"`            // a decision is rejected if the data no longer has this digest
-}
-
-// MissingConfig is a config and the number of clients that listen to it.
-type MissingConfig struct {
-	Namespace string `json:"namespaceId"`
-	Group     string `json:"groupName"`
-	DataID    string `json:"dataId"`
-	Listeners int    `json:"listeners"`
-}
-
 // Missing returns the held data and the lost changes.
-func (d Database) Missing(ctx context.Context) (MissingReport, error) {
-	return Do[MissingReport](ctx, d.c, http.MethodGet, extPath+"/database/missing", nil)
+func (d Database) Missing(ctx context.Context) (dbsync.MissingReport, error) {
+	return Do[dbsync.MissingReport](ctx, d.c, http.MethodGet, extPath+"/database/missing", nil)
 }
 
 // Accept stops serving the held data with the given digest, and moves its configs to the recycle bin.

@@ -5,29 +5,10 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+
+	"github.com/pharos-registry/pharos/service/monitoring/doctor"
+	"github.com/pharos-registry/pharos/service/monitoring/explain"
 )
-
-// Diagnosis is the result of the server's diagnostic checks.
-type Diagnosis struct {
-	At       int64    `json:"at"`       // Unix milliseconds
-	Examined []string `json:"examined"` // nodes that were checked
-	Skipped  []string `json:"skipped"`  // checks that did not run
-	Findings []Fault  `json:"findings"`
-}
-
-// Fault is a diagnostic finding: a problem that one check found.
-type Fault struct {
-	Check    string            `json:"check"`
-	Severity string            `json:"severity"`       // error, warning or note
-	Node     string            `json:"node,omitempty"` // empty for a cluster-wide finding
-	Text     string            `json:"text"`           // description of the problem
-	Cure     string            `json:"cure"`           // suggested fix
-	Params   map[string]string `json:"params"`
-
-	Condition string `json:"condition,omitempty"` // alarm type that the finding reports or explains
-	Alarm     string `json:"alarm,omitempty"`     // type of a firing alarm that reports the same problem
-	Optional  bool   `json:"optional,omitempty"`  // a note that needs no action
-}
 
 // Operations provides the troubleshooting and maintenance calls.
 type Operations struct{ c *Client }
@@ -39,8 +20,8 @@ func (c *Client) Operations() Operations { return Operations{c} }
 func (o Operations) HTTP() *http.Client { return o.c.http }
 
 // Doctor runs the diagnostic checks on all nodes.
-func (o Operations) Doctor(ctx context.Context) (Diagnosis, error) {
-	return call[Diagnosis](ctx, o.c, request{method: http.MethodGet, path: "/v3/admin/core/doctor"})
+func (o Operations) Doctor(ctx context.Context) (doctor.Report, error) {
+	return call[doctor.Report](ctx, o.c, request{method: http.MethodGet, path: "/v3/admin/core/doctor"})
 }
 
 // Bundle returns a support bundle, a zip file.
@@ -95,14 +76,9 @@ type Question struct {
 
 // Explanation is the step-by-step evaluation of a Question.
 type Explanation struct {
-	Gets    bool   `json:"gets"` // whether the client receives the instances or config
-	Summary string `json:"summary"`
-	Steps   []struct {
-		Outcome string `json:"outcome"` // yes, no or note
-		Reason  string `json:"reason"`
-		Subject string `json:"subject"`
-		Text    string `json:"text"`
-	} `json:"steps"`
+	Gets    bool           `json:"gets"` // whether the client receives the instances or config
+	Summary string         `json:"summary"`
+	Steps   []explain.Step `json:"steps"`
 }
 
 // ExplainInstances reports which instances a client receives, and why.

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+
+	"github.com/pharos-registry/pharos/service/dns/zones"
 )
 
 const (
@@ -83,34 +85,14 @@ type ZoneImport struct {
 	SkipUnsupported bool   // skip unsupported records
 }
 
-// ZoneChanges counts the records of an import by outcome.
-type ZoneChanges struct {
-	Added     int `json:"added"`
-	Changed   int `json:"changed"`
-	Removed   int `json:"removed"`
-	Unchanged int `json:"unchanged"`
-}
-
-// ZoneReport is the result of an import or of its dry run.
-type ZoneReport struct {
-	ZoneChanges
-
-	Created  bool     `json:"created,omitempty"`  // the zone did not exist
-	Near     string   `json:"near,omitempty"`     // if Created, an existing zone with a similar name
-	Skipped  []string `json:"skipped,omitempty"`  // skipped records, with line and reason
-	Warnings []string `json:"warnings,omitempty"` // imported records that may behave differently
-	Before   []string `json:"before,omitempty"`   // in a dry run, the records to be removed or changed
-	After    []string `json:"after,omitempty"`    // in a dry run, the added records and new values
-}
-
 // Import imports a zone file atomically, creating the zone if necessary.
-func (d DNS) Import(ctx context.Context, z Zone, in ZoneImport) (ZoneReport, error) {
+func (d DNS) Import(ctx context.Context, z Zone, in ZoneImport) (zones.Report, error) {
 	params := z.params()
 	params.Set("replace", strconv.FormatBool(in.Replace))
 	params.Set("dryRun", strconv.FormatBool(in.DryRun))
 	params.Set("skipUnsupported", strconv.FormatBool(in.SkipUnsupported))
 	params.Set("fileName", in.FileName)
-	return upload[ZoneReport](ctx, d.c, request{path: zoneImportPath, params: params}, []byte(in.File))
+	return upload[zones.Report](ctx, d.c, request{path: zoneImportPath, params: params}, []byte(in.File))
 }
 
 // PutRecord updates the given fields of a record, or adds a record if id is empty.

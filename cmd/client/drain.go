@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+
+	"github.com/pharos-registry/pharos/service/governance/rollout"
 )
 
 const (
@@ -40,23 +42,9 @@ type DrainOptions struct {
 	Keep    bool          // drain all instances at the address, including later ones, until [Client.EndKeptDrain]
 }
 
-// DrainResult lists the services in which an address was drained or restored.
-type DrainResult struct {
-	Services []DrainedService `json:"services"`
-	Expires  int64            `json:"expires,omitempty"` // when an ordinary drain ends at the latest, in Unix milliseconds
-	Warnings []Warning        `json:"warnings,omitempty"`
-}
-
-// DrainedService identifies a service in a DrainResult.
-type DrainedService struct {
-	Namespace string `json:"namespaceId"`
-	Group     string `json:"groupName"`
-	Name      string `json:"serviceName"`
-}
-
 // DrainAddress disables the ephemeral instances of a process that is about to stop, and returns
 // when callers have stopped using them. If the drain times out, the error matches [ErrConflict].
-func (c *Client) DrainAddress(ctx context.Context, t DrainTarget, o DrainOptions) (DrainResult, error) {
+func (c *Client) DrainAddress(ctx context.Context, t DrainTarget, o DrainOptions) (rollout.DrainResult, error) {
 	seconds := func(d time.Duration) string { return strconv.Itoa(int(math.Ceil(d.Seconds()))) }
 	params := t.params()
 	params.Set("grace", seconds(o.Grace))
@@ -66,40 +54,29 @@ func (c *Client) DrainAddress(ctx context.Context, t DrainTarget, o DrainOptions
 	if o.Keep {
 		path = keptDrainPath
 	}
-	return call[DrainResult](ctx, c, request{method: http.MethodPost, path: path, params: params, idempotent: true, wait: o.Timeout})
+	return call[rollout.DrainResult](ctx, c, request{method: http.MethodPost, path: path, params: params, idempotent: true, wait: o.Timeout})
 }
 
 // UndrainAddress restores the instances that DrainAddress has disabled. A kept drain stays in
 // effect, and causes the warning "drain_kept".
-func (c *Client) UndrainAddress(ctx context.Context, t DrainTarget) (DrainResult, error) {
-	return call[DrainResult](ctx, c, request{method: http.MethodDelete, path: drainAddressPath, params: t.params(), idempotent: true})
+func (c *Client) UndrainAddress(ctx context.Context, t DrainTarget) (rollout.DrainResult, error) {
+	return call[rollout.DrainResult](ctx, c, request{method: http.MethodDelete, path: drainAddressPath, params: t.params(), idempotent: true})
 }
 
 // PreviewDrain returns the services that an ordinary drain would cover. The warning "drain_last"
 // means that the drain would wait for a replacement.
-func (c *Client) PreviewDrain(ctx context.Context, t DrainTarget) (DrainResult, error) {
-	return call[DrainResult](ctx, c, request{method: http.MethodGet, path: drainAddressPath + "/preview", params: t.params()})
+func (c *Client) PreviewDrain(ctx context.Context, t DrainTarget) (rollout.DrainResult, error) {
+	return call[rollout.DrainResult](ctx, c, request{method: http.MethodGet, path: drainAddressPath + "/preview", params: t.params()})
 }
 
 // EndKeptDrain ends the kept and ordinary drains at an address. It returns [ErrNotFound] if the
 // address has no kept drain.
-func (c *Client) EndKeptDrain(ctx context.Context, t DrainTarget) (DrainResult, error) {
-	return call[DrainResult](ctx, c, request{method: http.MethodDelete, path: keptDrainPath, params: t.params()})
-}
-
-// KeptDrain is a drain that lasts until it is ended.
-type KeptDrain struct {
-	Namespace string           `json:"namespaceId"`
-	Address   string           `json:"address"` // IP or IP:PORT
-	IP        string           `json:"ip"`
-	Port      int              `json:"port"` // 0 means all ports
-	Author    string           `json:"author"`
-	Started   int64            `json:"started"`  // in Unix milliseconds
-	Services  []DrainedService `json:"services"` // the services that have an instance at the address now
+func (c *Client) EndKeptDrain(ctx context.Context, t DrainTarget) (rollout.DrainResult, error) {
+	return call[rollout.DrainResult](ctx, c, request{method: http.MethodDelete, path: keptDrainPath, params: t.params()})
 }
 
 // KeptDrains lists the kept drains of a namespace, or of all namespaces.
-func (c *Client) KeptDrains(ctx context.Context, namespace string, allNamespaces bool) ([]KeptDrain, error) {
+func (c *Client) KeptDrains(ctx context.Context, namespace string, allNamespaces bool) ([]rollout.KeptDrain, error) {
 	params := url.Values{"namespaceId": {namespace}, "all": {strconv.FormatBool(allNamespaces)}}
-	return call[[]KeptDrain](ctx, c, request{method: http.MethodGet, path: keptDrainPath + "/list", params: params})
+	return call[[]rollout.KeptDrain](ctx, c, request{method: http.MethodGet, path: keptDrainPath + "/list", params: params})
 }

@@ -46,10 +46,3 @@ func (c *Client) MaskKeys(ctx context.Context) ([]string, error) {
 	out, err := Do[struct{ MaskKeys []string }](ctx, c, http.MethodGet, extPath+"/capabilities", url.Values{})
 	return out.MaskKeys, err
 }
-
-// Warning is a consequence of a write or of a rollout that a user may not expect.
-type Warning struct {
-	Key     string            `json:"key"`
-	Message string            `json:"message"`
-	Params  map[string]string `json:"params,omitempty"`
-}

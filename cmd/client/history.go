@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/service/base/peers"
 )
 
 // Version is the state of a config after a history entry.
@@ -116,11 +118,8 @@ type EventQuery struct {
 // EventPage is one page of events.
 type EventPage struct {
 	Items   []Event
-	Lacking string // if set, the reason that config changes are missing
-	Nodes   []struct {
-		Address string
-		OK      bool // if false, this node's events may be missing
-	}
+	Lacking string         // if set, the reason that config changes are missing
+	Nodes   []peers.Answer // the events of a node that did not respond may be missing
 }
 
 // Events yields the pages of events visible to the user, newest first. If t.Namespace is empty, it

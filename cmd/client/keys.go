@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"github.com/pharos-registry/pharos/service/console/replace"
 )
 
 // KeyQuery searches configs by key, by value, or for a value under a key.
@@ -72,16 +74,6 @@ func (c *Client) ReplaceValues(ctx context.Context, namespace string, q KeyQuery
 	return out.Skipped, err
 }
 
-// KeyDifferences is the result of CompareKeys.
-type KeyDifferences struct {
-	Keys []struct {
-		Path   string
-		Source *string // nil if only the target has the key
-	}
-	Total  int    // number of differing keys; Keys may be truncated
-	Locked string // the reason why no key can be copied; empty if keys can be copied
-}
-
 func transferParams(source, target *Config) url.Values {
 	params := target.params()
 	params.Set("sourceNamespaceId", cmp.Or(source.Namespace, "public"))
@@ -91,8 +83,8 @@ func transferParams(source, target *Config) url.Values {
 }
 
 // CompareKeys lists the keys whose values differ between two configs.
-func (c *Client) CompareKeys(ctx context.Context, source, target *Config) (KeyDifferences, error) {
-	return Do[KeyDifferences](ctx, c, http.MethodGet, extPath+"/keys/compare", transferParams(source, target))
+func (c *Client) CompareKeys(ctx context.Context, source, target *Config) (replace.Compared, error) {
+	return Do[replace.Compared](ctx, c, http.MethodGet, extPath+"/keys/compare", transferParams(source, target))
 }
 
 // CopyKeys copies the keys with the given paths from source to target, provided that neither config
@@ -134,17 +126,11 @@ type Secret struct {
 	Key, Value string
 }
 
-// SecretSet is the result of SetSecret.
-type SecretSet struct {
-	Changed bool // false if the key already had the value
-	Masked  bool // the server recognizes the value as a secret
-}
-
 // SetSecret sets a secret, and creates its key or config if needed.
-func (c *Client) SetSecret(ctx context.Context, x Secret, consent Consent) (SecretSet, error) {
+func (c *Client) SetSecret(ctx context.Context, x Secret, consent Consent) (replace.SecretSet, error) {
 	params := consent.addTo(x.params())
 	params.Set("type", x.Type)
 	params.Set("key", x.Key)
 	params.Set("secretValue", x.Value)
-	return Do[SecretSet](ctx, c, http.MethodPost, extPath+"/keys/secret", params)
+	return Do[replace.SecretSet](ctx, c, http.MethodPost, extPath+"/keys/secret", params)
 }

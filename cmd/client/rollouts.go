@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/pharos-registry/pharos/service"
 )
 
 const (
@@ -42,7 +44,7 @@ type ServiceRollout struct {
 		} `json:"groups"`
 		SilentNodes int `json:"silentNodes,omitempty"` // number of nodes that did not respond
 	} `json:"callers,omitzero"`
-	Warnings []Warning `json:"warnings,omitempty"`
+	Warnings []service.Warning `json:"warnings,omitempty"`
 }
 
 // InstanceShare is an instance with its percentage of the traffic.
@@ -137,11 +139,7 @@ type configStatus struct {
 		Repair    string `json:"repair,omitempty"` // sent or impossible
 	} `json:"recovery,omitzero"`
 	// Warnings has the problems that the health of the clients does not show.
-	Warnings []struct {
-		Key     string            `json:"key"`
-		Message string            `json:"message"`
-		Params  map[string]string `json:"params,omitempty"`
-	} `json:"warnings,omitempty"`
+	Warnings []service.Warning `json:"warnings,omitempty"`
 }
 
 type rolloutVerdict struct {

@@ -20,6 +20,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/operations/backup"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/server"
 	"github.com/pharos-registry/pharos/test/support/wait"
@@ -186,7 +187,7 @@ func (s *adminSession) downloadBackup() string {
 
 func (s *adminSession) createBackup() string {
 	s.t.Helper()
-	var response struct{ Data client.Backup }
+	var response struct{ Data backup.File }
 	st.Must(s.t, json.Unmarshal([]byte(s.do("POST "+ext+"/backups")), &response))
 	return response.Data.Name
 }
