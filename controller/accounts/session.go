@@ -27,7 +27,7 @@ type identity struct {
 	Login      bool                   `json:"loginRequired"`
 	Expires    int64                  `json:"expires"` // session expiry in Unix milliseconds; 0 if there is no session
 	Roles      []string               `json:"roles"`
-	Global     map[string]string      `json:"global"` // allowed actions on each of globalResources
+	Global     map[string]string      `json:"global" enum:",r,rp,rw,w"` // allowed actions on each of globalResources
 	Namespaces map[string]reachedView `json:"namespaces"`
 	Events     eventsAt               `json:"events"`
 }
@@ -40,8 +40,8 @@ type eventsAt struct {
 
 // reachedView describes a user's permissions in one namespace.
 type reachedView struct {
-	Config string `json:"config"`
-	Naming string `json:"naming"`
+	Config string `json:"config" enum:",r,rp,rw,w"`
+	Naming string `json:"naming" enum:",r,rp,rw,w"`
 	Part   bool   `json:"part"`  // the permission covers only part of the namespace
 	Reads  bool   `json:"reads"` // the permission on part of the namespace includes read access
 	Owner  bool   `json:"owner,omitempty"`

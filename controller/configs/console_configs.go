@@ -124,7 +124,7 @@ type configOne struct {
 // grayOne is a canary (Nacos: gray) version in the console's detail view.
 type grayOne struct {
 	Name      string   `json:"name"`
-	Kind      string   `json:"kind"`
+	Kind      string   `json:"kind" enum:"beta,labels,tag"`
 	Rule      string   `json:"rule"`
 	Addresses []string `json:"addresses,omitempty"`
 	Tag       string   `json:"tag,omitempty"`

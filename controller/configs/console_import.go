@@ -34,7 +34,7 @@ type plannedItem struct {
 	DataID  string  `json:"dataId"`
 	Type    string  `json:"type"`
 	Size    int     `json:"size"`
-	State   string  `json:"state"`
+	State   string  `json:"state" enum:"different,new,same"`
 	Content *string `json:"content"`
 	Current *string `json:"current"`
 	May     bool    `json:"may"` // the caller may write the config

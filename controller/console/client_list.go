@@ -70,11 +70,13 @@ func (h *clientListHandlers) getClient(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return struct {
-		*clients.Client
+	return clientView{*c, answered}, nil
+}
 
-		Answered []peers.Answer `json:"answered"`
-	}{c, answered}, nil
+type clientView struct {
+	clients.Client
+
+	Answered []peers.Answer `json:"answered"`
 }
 
 func (h *clientListHandlers) listLoudest(q *middleware.Request) (any, error) {

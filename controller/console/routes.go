@@ -185,5 +185,10 @@ func (h *pageHandlers) search(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	hits, more, err := h.Monitor.Search(q.Context(), q.Viewer(), s, limit)
-	return map[string]any{"items": hits, "truncated": more}, err
+	return searchResult{Items: hits, Truncated: more}, err
+}
+
+type searchResult struct {
+	Items     []live.Hit `json:"items"`
+	Truncated bool       `json:"truncated"`
 }

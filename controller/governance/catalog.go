@@ -54,7 +54,7 @@ const maxWarnings = 20
 // catalogEntryView is a catalog entry with the calls to or from its service that involve a deprecated
 // service.
 type catalogEntryView struct {
-	*catalog.Row
+	*catalog.Row `nullable:"false"`
 
 	UsesDeprecated []catalog.Call `json:"usesDeprecated,omitempty"`
 	StillCalledBy  []catalog.Call `json:"stillCalledBy,omitempty"`

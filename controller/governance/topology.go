@@ -34,20 +34,20 @@ const (
 // topologyNode is a node in the console's dependency graph.
 type topologyNode struct {
 	ID          string `json:"id"`
-	Kind        string `json:"kind"`
+	Kind        string `json:"kind" enum:"application,client,group,rest,service"`
 	Group       string `json:"groupName"`
 	Name        string `json:"name"`
-	Health      string `json:"health"`
+	Health      string `json:"health" enum:"bad,empty,ok,unknown,warn"`
 	Instances   int    `json:"instances"`
 	Healthy     int    `json:"healthy"`
-	State       string `json:"state,omitempty"` // availability state of a service; see sla.Status
+	State       string `json:"state,omitempty" enum:"down,flapping,gone,shrunk,unknown,up"` // availability state of a service; see sla.Status
 	Serving     int    `json:"serving"`
 	Usual       int    `json:"usual"`
 	Expected    int    `json:"expected"`
 	Subscribers int    `json:"subscribers"`
 	Self        int    `json:"self"` // subscribers that belong to this node itself
 	Members     int    `json:"members"`
-	Lifecycle   string `json:"lifecycle,omitempty"` // lifecycle stage in the saved catalog entry
+	Lifecycle   string `json:"lifecycle,omitempty" enum:"deprecated,live,planned,retired"` // lifecycle stage in the saved catalog entry
 }
 
 type topologyEdge struct {
@@ -57,7 +57,7 @@ type topologyEdge struct {
 	Inferred    bool   `json:"inferred"`
 	Queries     int64  `json:"queries,omitempty"`
 	LastSeen    int64  `json:"lastSeen,omitempty"`
-	Denied      string `json:"denied,omitempty"` // intention mode, if some of the callers are denied
+	Denied      string `json:"denied,omitempty" enum:"enforce,observe"` // intention mode, if some of the callers are denied
 }
 
 // topologyView is the dependency graph.

@@ -25,7 +25,7 @@ const (
 // render returns the OpenAPI document as JSON.
 func (d Deps) render() ([]byte, error) {
 	var known Handlers
-	if err := json.Unmarshal(handlersJSON, &known); err != nil {
+	if err := json.Unmarshal(annotations.ReplaceAll(handlersJSON, nil), &known); err != nil {
 		return nil, err
 	}
 	docs, err := parseDescriptions(controller.Descriptions())

@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -13,6 +14,10 @@ import (
 
 //go:embed handlers.json
 var handlersJSON []byte
+
+// annotations matches the keywords of handlers.json that only the console's types use. Keys are
+// sorted, so these keywords never come first in a schema.
+var annotations = regexp.MustCompile(`,"x-nullable":true|,"x-enum":\[[^]]*\]`)
 
 // Schema is a JSON Schema.
 type Schema = map[string]any

@@ -132,7 +132,7 @@ func (h *handlers) removeSilence(q *middleware.Request) (any, error) {
 type conditionLine struct {
 	ID       string  `json:"id"`
 	Title    string  `json:"title"`
-	Severity string  `json:"severity"`
+	Severity string  `json:"severity" enum:"error,note,warning"`
 	Seconds  float64 `json:"forSeconds"`
 }
 

@@ -15,7 +15,7 @@ type policyView struct {
 	Namespace string `json:"namespaceId"`
 	Protected bool   `json:"protected"`
 	Note      bool   `json:"noteRequired"`
-	Color     string `json:"color"`
+	Color     string `json:"color" enum:",blue,gray,green,orange,purple,red,teal,yellow"`
 	Label     string `json:"label"`
 }
 

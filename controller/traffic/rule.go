@@ -53,10 +53,16 @@ func (h *handlers) getRule(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	r, err := h.Rules.Get(q.Context(), ref)
-	return struct {
-		*rules.Rule
-		May string `json:"may"`
-	}{r, q.Rights(config.Resource(ref.Key))}, err
+	if err != nil {
+		return nil, err
+	}
+	return ruleView{*r, q.Rights(config.Resource(ref.Key))}, nil
+}
+
+type ruleView struct {
+	rules.Rule
+
+	May string `json:"may"`
 }
 
 // parseChange parses a rule change. The value is sent in the content parameter, because the audit

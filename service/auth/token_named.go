@@ -45,7 +45,7 @@ type NamedToken struct {
 	Name    string       `json:"name"`
 	Maker   string       `json:"username"` // the creator
 	Admin   bool         `json:"admin"`    // the token has administrator permissions instead of a scope
-	Scope   []Permission `json:"scope"`
+	Scope   []Permission `json:"scope" nullable:"true"`
 	Created int64        `json:"created"` // the creation time; all times are in Unix milliseconds
 	Expires int64        `json:"expires"`
 	Used    int64        `json:"lastUsed"` // the time of the last use; 0 if the token was never used

@@ -17,7 +17,7 @@ import (
 type Release struct {
 	NID       string `json:"nid"`
 	Version   string `json:"version"`
-	Kind      string `json:"kind"`
+	Kind      string `json:"kind" enum:"baseline,create,gray,gray_remove,publish,remove"`
 	Gray      string `json:"grayName"`
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`

@@ -9,6 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -37,7 +38,7 @@ type eventsQuery struct {
 // happenedLine is an instance event, such as a registration or a health change.
 type happenedLine struct {
 	At      int64        `json:"at"`
-	Kind    string       `json:"kind"`
+	Kind    string       `json:"kind" enum:"altered,deregistered,disconnected,expired,healthy,operated,registered,unhealthy"`
 	IP      string       `json:"ip"`
 	Port    uint16       `json:"port"`
 	Cluster string       `json:"clusterName"`
@@ -108,10 +109,20 @@ func (h *handlers) listInstanceEvents(q *middleware.Request) (any, error) {
 	if items == nil {
 		items = []happenedLine{}
 	}
-	return map[string]any{
-		"items": items, "total": total, "since": all.Since, "flapping": flapping,
-		"window": flapWindow.Milliseconds(), "usual": flapThreshold, "nodes": nodes,
+	return serviceActivity{
+		Items: items, Total: total, Since: all.Since, Flapping: flapping,
+		Window: flapWindow.Milliseconds(), Usual: flapThreshold, Nodes: nodes,
 	}, nil
+}
+
+type serviceActivity struct {
+	Flapping []flap         `json:"flapping"`
+	Items    []happenedLine `json:"items"`
+	Nodes    []peers.Answer `json:"nodes"`
+	Since    int64          `json:"since"` // the time since which the event list is complete
+	Total    int            `json:"total"`
+	Usual    int            `json:"usual"`
+	Window   int64          `json:"window"`
 }
 
 // findFlapping returns the instances with more than flapThreshold registration or health changes

@@ -48,7 +48,7 @@ type instanceLine struct {
 type operatorSet struct {
 	Weight   bool     `json:"weight"`
 	Enabled  bool     `json:"enabled"`
-	Metadata []string `json:"metadata"`
+	Metadata []string `json:"metadata" nullable:"true"`
 }
 
 // sentValues holds the values that the client registered, before overrides.
@@ -152,7 +152,12 @@ func (h *handlers) changeInstances(q *middleware.Request) (any, error) {
 		}
 		done++
 	}
-	return map[string]any{"done": done, "failed": failed}, nil
+	return batchResult{Done: done, Failed: failed}, nil
+}
+
+type batchResult struct {
+	Done   int              `json:"done"`
+	Failed []failedInstance `json:"failed" nullable:"true"`
 }
 
 // parseInstanceChange parses the action and value parameters of a batch request.

@@ -19,7 +19,7 @@ type serviceLine struct {
 	Namespace   string        `json:"namespaceId"`
 	Group       string        `json:"groupName"`
 	Name        string        `json:"serviceName"`
-	Kind        string        `json:"kind"`
+	Kind        string        `json:"kind" enum:"ephemeral,persistent"`
 	Clusters    int           `json:"clusters"`
 	Instances   int           `json:"instances"`
 	Healthy     int           `json:"healthy"`
@@ -27,8 +27,8 @@ type serviceLine struct {
 	Serving     int           `json:"serving"` // see naming.View.Serving
 	Usual       int           `json:"usual"`
 	Expected    int           `json:"expected"`
-	State       string        `json:"state"` // availability state; see sla.Status
-	Level       string        `json:"level"` // health level; see sla.Health
+	State       string        `json:"state" enum:"down,flapping,gone,shrunk,unknown,up"` // availability state; see sla.Status
+	Level       string        `json:"level" enum:"bad,idle,ok,warn"`                     // health level; see sla.Health
 	Subscribers int           `json:"subscribers"`
 	Threshold   service.Float `json:"protectThreshold"`
 	Protected   bool          `json:"protected"`

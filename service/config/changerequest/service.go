@@ -196,13 +196,13 @@ func (s *Service) Waiting() []*Request {
 
 // View is a change request as one actor sees it.
 type View struct {
-	*Request
+	*Request `nullable:"false"`
 
 	Changes []Change `json:"changes"`
-	Also    []string `json:"also,omitempty"`    // descriptions of the request's changes to anything other than configs
-	Stale   []string `json:"stale,omitempty"`   // open requests only: the configs that have changed since the submission
-	Gray    []string `json:"gray,omitempty"`    // open requests only: the canary versions of the request's configs that the request does not change
-	Refusal string   `json:"refusal,omitempty"` // the error key with which this actor's approval would be denied; empty if it is allowed
+	Also    []string `json:"also,omitempty"`                                                        // descriptions of the request's changes to anything other than configs
+	Stale   []string `json:"stale,omitempty"`                                                       // open requests only: the configs that have changed since the submission
+	Gray    []string `json:"gray,omitempty"`                                                        // open requests only: the canary versions of the request's configs that the request does not change
+	Refusal string   `json:"refusal,omitempty" enum:"review_approver,review_own,review_permission"` // the error key with which this actor's approval would be denied; empty if it is allowed
 
 	// Preview shows Changes as clients would see them.
 	Preview *service.Preview `json:"preview,omitempty"`

@@ -106,7 +106,7 @@ type Line struct {
 	Node      string `json:"node"`
 	MD5       string `json:"md5"`
 	Version   string `json:"version"` // name of the version with that MD5; set by SetVersion
-	State     string `json:"state"`
+	State     string `json:"state" enum:"behind,current,gray,missing,reads"`
 	Since     int64  `json:"since"` // Unix ms at which the client fell behind or, if it is up to date, its version was published
 
 	Account  string        `json:"account,omitempty"`  // the user or token that the client logs in with

@@ -20,7 +20,7 @@ const (
 type Repushed struct {
 	Address string `json:"address"`
 	Node    string `json:"node"`
-	Result  string `json:"result"`
+	Result  string `json:"result" enum:"absent,later,told"`
 }
 
 // repushRequest requests that a node notify the listed connections.

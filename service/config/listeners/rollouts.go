@@ -43,8 +43,8 @@ type Rollout struct {
 	Rule      string   `json:"rule"`
 	MD5       string   `json:"md5"`
 	Modified  int64    `json:"modified"`
-	May       string   `json:"may"`             // the viewer's permissions on the config
-	State     string   `json:"state,omitempty"` // steady, failing or held; set by traffic.Configs, like Guard
+	May       string   `json:"may"`                                        // the viewer's permissions on the config
+	State     string   `json:"state,omitempty" enum:"failing,held,steady"` // steady, failing or held; set by traffic.Configs, like Guard
 	Guard     string   `json:"guardAction,omitempty"`
 	Reach
 }

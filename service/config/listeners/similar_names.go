@@ -17,7 +17,7 @@ type Near struct {
 	Namespace string   `json:"namespaceId"`
 	Group     string   `json:"groupName"`
 	DataID    string   `json:"dataId"`
-	Differs   []string `json:"differs"` // what differs: any of "namespace" and "group", and at most one of "case", "ending" and "spelling"
+	Differs   []string `json:"differs" enum:"case,ending,group,namespace,spelling"` // what differs: any of "namespace" and "group", and at most one of "case", "ending" and "spelling"
 }
 
 // Row is a listener, with similarly named configs if its config is missing.

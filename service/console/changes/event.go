@@ -79,7 +79,7 @@ type Event struct {
 	ID      string  `json:"id"`
 	At      int64   `json:"at"` // the time of the change, in Unix milliseconds
 	Subject Subject `json:"subject"`
-	Action  string  `json:"action"`
+	Action  string  `json:"action" enum:"call,create,delete,update"`
 
 	User    string            `json:"user,omitempty"`
 	Address string            `json:"address,omitempty"`

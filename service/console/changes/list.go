@@ -35,9 +35,9 @@ type Query struct {
 // Page is one page of the change history, newest event first.
 type Page struct {
 	Items []*Event       `json:"items"`
-	Next  string         `json:"next"`              // the Query.Cursor for the following page; empty on the last page
-	Nodes []peers.Answer `json:"nodes"`             // the fetch status of each node; events from an unreachable node may be missing
-	Lacks string         `json:"lacking,omitempty"` // the error message if the config history could not be read
+	Next  string         `json:"next"`                  // the Query.Cursor for the following page; empty on the last page
+	Nodes []peers.Answer `json:"nodes" nullable:"true"` // the fetch status of each node; events from an unreachable node may be missing
+	Lacks string         `json:"lacking,omitempty"`     // the error message if the config history could not be read
 }
 
 // configPrefix, followed by a config history row ID, forms the event ID of a config change.

@@ -24,7 +24,7 @@ type ServiceHealth struct {
 	Group     string `json:"groupName"`
 	Name      string `json:"name"`
 	State     string `json:"state"` // an SLA state, such as sla.Down
-	Level     string `json:"level"`
+	Level     string `json:"level" enum:"bad,idle,ok,warn"`
 	Healthy   int    `json:"healthy"`
 	Serving   int    `json:"serving"`
 	Total     int    `json:"total"` // registered instances; while down or shrunk, at least the usual count

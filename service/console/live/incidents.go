@@ -21,7 +21,7 @@ const (
 // Incident is a group of related problems.
 type Incident struct {
 	ID       string           `json:"id"`
-	Severity string           `json:"severity"`
+	Severity string           `json:"severity" enum:"bad,info,warn"`
 	Target   *service.Subject `json:"target"`
 	Since    int64            `json:"since"`    // start of the worst problem in Unix ms; 0 if unknown
 	Affected int              `json:"affected"` // affected clients on all nodes

@@ -28,7 +28,7 @@ type Glance struct {
 	Tiles    map[string]any `json:"tiles"` // summary counts, keyed by tile name
 	Problems []Problem      `json:"problems"`
 	Changes  []Change       `json:"changes"`
-	Asked    []peers.Answer `json:"nodes"` // response status of each node
+	Asked    []peers.Answer `json:"nodes" nullable:"true"` // response status of each node
 
 	Incidents        []Incident `json:"incidents"`
 	OmittedIncidents int        `json:"omittedIncidents"`
@@ -42,7 +42,7 @@ type Glance struct {
 
 // Verdict is the overall health level, with one reason for each kind of problem.
 type Verdict struct {
-	Level   string   `json:"level"`
+	Level   string   `json:"level" enum:"bad,ok,warn"`
 	Reasons []Reason `json:"reasons"`
 }
 
@@ -55,7 +55,7 @@ type Reason struct {
 // Problem is a current finding or a firing alarm, as the overview shows it.
 type Problem struct {
 	ID       string            `json:"id"`
-	Severity string            `json:"severity"`
+	Severity string            `json:"severity" enum:"bad,info,warn"`
 	Kind     string            `json:"kind"`
 	Since    int64             `json:"since"` // when the problem began, in Unix ms; 0 if unknown
 	Params   map[string]string `json:"params"`
@@ -67,7 +67,7 @@ type Problem struct {
 // Change is an entry in the config history.
 type Change struct {
 	At        int64  `json:"at"`
-	Kind      string `json:"kind"`
+	Kind      string `json:"kind" enum:"create,gray,gray_remove,publish,remove"`
 	User      string `json:"user"`
 	Address   string `json:"address"`
 	Namespace string `json:"namespaceId"`

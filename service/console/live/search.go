@@ -15,7 +15,7 @@ import (
 
 // Hit is a search result.
 type Hit struct {
-	Kind      string `json:"kind"`
+	Kind      string `json:"kind" enum:"client,config,content,deleted,instance,namespace,service,user"`
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`
 	Name      string `json:"name"`

@@ -40,8 +40,8 @@ type Key struct {
 // Compared lists the keys that differ between two configs.
 type Compared struct {
 	Keys      []Key  `json:"keys"`
-	Total     int    `json:"total"`            // the number of differing keys; Keys may be truncated
-	Locked    string `json:"locked,omitempty"` // the reason why keys cannot be compared
+	Total     int    `json:"total"`                                                                // the number of differing keys; Keys may be truncated
+	Locked    string `json:"locked,omitempty" enum:"changed,format,invalid,rights,secrets,unsafe"` // the reason why keys cannot be compared
 	SourceMD5 string `json:"sourceMd5"`
 	TargetMD5 string `json:"targetMd5"`
 

@@ -45,8 +45,8 @@ type Match struct {
 	Copy
 
 	Hits   []Hit                  `json:"hits"`
-	Locked string                 `json:"locked,omitempty"` // the reason why the caller cannot change this version; empty if it can
-	UsedBy peers.Rows[usage.Edge] `json:"usedBy"`           // the config's clients, most recent first
+	Locked string                 `json:"locked,omitempty" enum:"changed,format,invalid,rights,secrets,unsafe"` // the reason why the caller cannot change this version; empty if it can
+	UsedBy peers.Rows[usage.Edge] `json:"usedBy"`                                                               // the config's clients, most recent first
 }
 
 // Found is the result of a search.
@@ -60,7 +60,7 @@ type Found struct {
 	Since     int64    `json:"since"`     // start of the period that UsedBy covers, in Unix milliseconds
 	Partial   bool     `json:"partial"`   // UsedBy may be incomplete: a node did not respond or dropped data
 
-	Match string `json:"match,omitempty"` // the Match of the query
+	Match string `json:"match,omitempty" enum:"substring,word"` // the Match of the query
 }
 
 func checkQuery(q keypaths.Query) error {

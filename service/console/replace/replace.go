@@ -46,9 +46,9 @@ type Line struct {
 type Change struct {
 	Copy
 
-	Lines   []Line `json:"lines"`             // empty if the config already has the new value
-	Problem string `json:"problem,omitempty"` // the reason why the change cannot be applied; empty if it can
-	Review  bool   `json:"review"`            // the change requires approval
+	Lines   []Line `json:"lines"`                                                                 // empty if the config already has the new value
+	Problem string `json:"problem,omitempty" enum:"changed,format,invalid,rights,secrets,unsafe"` // the reason why the change cannot be applied; empty if it can
+	Review  bool   `json:"review"`                                                                // the change requires approval
 	// Outdates lists the rollouts that would lack this change to the main version, and so could no
 	// longer be promoted.
 	Outdates []string `json:"outdates"`

@@ -30,8 +30,8 @@ const ownerResource = "*:" + auth.Owner + "/*"
 // and proposing changes. Owner is set if the members own the namespace.
 type Rights struct {
 	Namespace string `json:"namespaceId"`
-	Config    string `json:"config"`
-	Naming    string `json:"naming"`
+	Config    string `json:"config" enum:",r,rp,rw"`
+	Naming    string `json:"naming" enum:",r,rp,rw"`
 	Owner     bool   `json:"owner,omitempty"`
 }
 

@@ -30,7 +30,7 @@ func Types() []string {
 // Record is a DNS record in the form that users write and Pharos stores.
 type Record struct {
 	Name     string   `json:"name"` // relative ("www", "*.dev", or "@" for the apex) or fully qualified
-	Type     string   `json:"type"`
+	Type     string   `json:"type" enum:"A,AAAA,CAA,CNAME,MX,NS,PTR,SERVICE,SRV,TXT"`
 	Value    string   `json:"value"`              // in zone file syntax; for an alias, [namespace##][group@@]service
 	TTL      *int     `json:"ttl,omitempty"`      // in seconds; nil inherits the zone's TTL
 	Weight   float64  `json:"weight"`             // relative chance of being listed first; 0 omits the record from responses

@@ -220,15 +220,15 @@ func (s *Service) Denied(ctx context.Context, namespace string, viewer auth.View
 // Row is one caller of a service: another service, an application or an address.
 type Row struct {
 	From     usage.Party `json:"from"`
-	Via      []string    `json:"via"`      // access methods, such as usage.ViaQuery
-	Inferred bool        `json:"inferred"` // the caller was inferred from its address
+	Via      []string    `json:"via" enum:"dns,listener,query,subscription"` // access methods, such as usage.ViaQuery
+	Inferred bool        `json:"inferred"`                                   // the caller was inferred from its address
 	Queries  int64       `json:"queries"`
 	Last     int64       `json:"lastSeen"` // time of the last use, in Unix ms
 	Known    int         `json:"known"`    // total number of clients
 	Denied   int         `json:"denied"`   // number of denied clients
 	Clients  []Client    `json:"clients"`  // at most maxClients, denied clients first
 
-	Outlook string `json:"outlook,omitempty"` // the predicted result of the next lookup: allowed, denied or unknown
+	Outlook string `json:"outlook,omitempty" enum:"allowed,denied,unknown"` // the predicted result of the next lookup: allowed, denied or unknown
 }
 
 // List holds the callers of a service, denied callers first.
@@ -236,11 +236,11 @@ type List struct {
 	usage.Coverage
 
 	Rows       []*Row `json:"-"`
-	Mode       string `json:"mode,omitempty"` // mode of the service's intentions
-	Denied     int    `json:"denied"`         // number of rows with a denied client
-	Blocked    int    `json:"blocked"`        // number of rows with a denied client, or whose next lookup will be denied
-	Unknown    int    `json:"unknown"`        // number of other rows whose next lookup may be denied
-	Incomplete bool   `json:"incomplete"`     // a node could not report all of its clients
+	Mode       string `json:"mode,omitempty" enum:"enforce,observe"` // mode of the service's intentions
+	Denied     int    `json:"denied"`                                // number of rows with a denied client
+	Blocked    int    `json:"blocked"`                               // number of rows with a denied client, or whose next lookup will be denied
+	Unknown    int    `json:"unknown"`                               // number of other rows whose next lookup may be denied
+	Incomplete bool   `json:"incomplete"`                            // a node could not report all of its clients
 }
 
 // Of returns the callers of service k. It merges the recorded dependencies in r, the usage report

@@ -43,8 +43,8 @@ type Entry struct {
 	Contacts    []string `json:"contacts,omitempty"`
 	Links       []Link   `json:"links,omitempty"`
 	Tags        []string `json:"tags,omitempty"`
-	Criticality string   `json:"criticality,omitempty"`
-	Lifecycle   string   `json:"lifecycle"`
+	Criticality string   `json:"criticality,omitempty" enum:"critical,high,low,medium"`
+	Lifecycle   string   `json:"lifecycle" enum:"deprecated,live,planned,retired"`
 	Sunset      string   `json:"sunset,omitempty"`    // date on which the service will be shut down
 	Successor   string   `json:"successor,omitempty"` // the replacement service, as group@@service in the same namespace
 }

@@ -15,7 +15,7 @@ import (
 type Call struct {
 	usage.Edge
 
-	Lifecycle string `json:"lifecycle"`
+	Lifecycle string `json:"lifecycle" enum:"deprecated,live,planned,retired"`
 	Sunset    string `json:"sunset,omitempty"`
 	Successor string `json:"successor,omitempty"`
 }

@@ -37,8 +37,8 @@ const (
 // Policy holds the intentions of a service. Deny takes precedence over Allow, and both take
 // precedence over Default.
 type Policy struct {
-	Mode    string  `json:"mode"`
-	Default string  `json:"default"`
+	Mode    string  `json:"mode" enum:"enforce,observe"`
+	Default string  `json:"default" enum:"allow,deny"`
 	Allow   Sources `json:"allow"`
 	Deny    Sources `json:"deny"`
 

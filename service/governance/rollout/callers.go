@@ -27,8 +27,8 @@ type Callers struct {
 // service register.
 type Caller struct {
 	App       string   `json:"app"`
-	Framework string   `json:"framework,omitempty"` // dubbo or spring-cloud
-	Weights   string   `json:"weights"`             // whether it honors weights: ignored, optional (depends on a setting) or unknown
+	Framework string   `json:"framework,omitempty"`                     // dubbo or spring-cloud
+	Weights   string   `json:"weights" enum:"ignored,optional,unknown"` // whether it honors weights: ignored, optional (depends on a setting) or unknown
 	Count     int      `json:"count"`
 	Addresses []string `json:"addresses"` // up to maxSampledAddresses of the subscribers' addresses
 }

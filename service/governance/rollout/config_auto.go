@@ -256,7 +256,7 @@ func (c *Configs) performStep(ctx context.Context, k config.Key, g *configGuard,
 
 // progress is the status of an automatic rollout.
 type progress struct {
-	State        string    `json:"state"` // running, waiting, paused, promoted or rolledBack
+	State        string    `json:"state" enum:"paused,promoted,rolledBack,running,waiting"` // running, waiting, paused, promoted or rolledBack
 	MD5          string    `json:"md5"`
 	Seconds      int       `json:"seconds"`
 	StageSeconds float64   `json:"stageSeconds"`

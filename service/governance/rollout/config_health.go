@@ -81,7 +81,7 @@ func (c cause) needsOperator() bool {
 
 // verdict is the health of a config rollout.
 type verdict struct {
-	Verdict string `json:"verdict,omitempty"`
+	Verdict string `json:"verdict,omitempty" enum:"failing,healthy,unknown"`
 	cause
 }
 

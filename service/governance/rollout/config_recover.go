@@ -31,7 +31,7 @@ const (
 // recovery is the status of a rollback whose canaries have not all recovered.
 type recovery struct {
 	Addresses string `json:"addresses"`
-	Repair    string `json:"repair,omitempty"`
+	Repair    string `json:"repair,omitempty" enum:"impossible,sent"`
 }
 
 // unrecovered returns the addresses of the former canaries that still fail, or may.

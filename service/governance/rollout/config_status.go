@@ -23,7 +23,7 @@ const (
 
 // ConfigStatus is the state of a config's rollout, and the health of the config's clients.
 type ConfigStatus struct {
-	State  string       `json:"state"` // none, steady, failing, held (paused) or back (rolled back)
+	State  string       `json:"state" enum:"back,failing,held,none,steady"` // none, steady, failing, held (paused) or back (rolled back)
 	Guard  *guardStatus `json:"guard,omitempty"`
 	Health healthReport `json:"health"`
 
@@ -53,7 +53,7 @@ type instanceHealth struct {
 	IP        string `json:"ip"`
 	App       string `json:"app"`
 	Canary    bool   `json:"canary"`
-	State     string `json:"state"`
+	State     string `json:"state" enum:"failed,healthy,starting,stopped,unguarded"`
 	Reason    string `json:"reason,omitempty"`
 	Namespace string `json:"namespaceId,omitempty"`
 	Group     string `json:"groupName,omitempty"`

@@ -63,7 +63,7 @@ func (r GuardRequest) pathAuthor(active *configGuard, user *string) *string {
 
 // guardSettings is what a user chooses for a guard.
 type guardSettings struct {
-	Action     string `json:"action"`
+	Action     string `json:"action" enum:"back,hold"`
 	HealthPath string `json:"healthPath,omitempty"`
 	HealthPort int    `json:"healthPort,omitempty"` // 0 means the port of each instance
 }

@@ -140,7 +140,7 @@ func (s *Service) rolloutPermissions(own naming.Key, author *string) func(naming
 type suggestion struct {
 	HealthPath string `json:"healthPath"`
 	HealthPort int    `json:"healthPort,omitempty"`
-	Source     string `json:"source"` // previous or spring
+	Source     string `json:"source" enum:"previous,spring"` // previous or spring
 }
 
 // suggest returns the health path of the previous guard or, failing that, Spring's health endpoint.

@@ -52,10 +52,10 @@ const (
 // Plan is a rollout plan: a Request together with its progress. It is unrelated to a bulk plan.
 type Plan struct {
 	ID    int64  `json:"id"`
-	State string `json:"state"`
-	Held  string `json:"held,omitempty"` // why the plan is paused: HeldUnhealthy or HeldLast; empty if it is not
-	Step  int    `json:"step"`           // the number of completed steps; Steps+1 once drained instances are disabled
-	Steps int    `json:"steps"`          // the number of weight changes
+	State string `json:"state" enum:"confirming,done,settling,shifting,undoing,undone"`
+	Held  string `json:"held,omitempty" enum:"last,unhealthy"` // why the plan is paused: HeldUnhealthy or HeldLast; empty if it is not
+	Step  int    `json:"step"`                                 // the number of completed steps; Steps+1 once drained instances are disabled
+	Steps int    `json:"steps"`                                // the number of weight changes
 
 	Request
 

@@ -18,7 +18,7 @@ const (
 
 // Request specifies a rollout plan.
 type Request struct {
-	Kind      string  `json:"kind"`
+	Kind      string  `json:"kind" enum:"drain,ramp,swap,zone"`
 	Instances string  `json:"instances"`        // selector: comma-separated ip:port, cluster=NAME or metadata KEY=VALUE terms
 	Weight    float64 `json:"weight,omitempty"` // the target weight; 0 uses each instance's own weight
 	Seconds   int     `json:"seconds"`          // the duration of the weight change, in seconds

@@ -27,12 +27,12 @@ const (
 // ServiceRollout is a service rollout. It divides the service's traffic between the canary instances and the
 // others until it is removed. Each node converts it to instance weights.
 type ServiceRollout struct {
-	Instances string  `json:"instances,omitempty"` // the canary's selector, as in Request; empty if the rollout only enables instances
-	Others    string  `json:"others,omitempty"`    // the stable side's selector; empty means all other instances
-	Out       string  `json:"out,omitempty"`       // selector of the instances rolled back earlier, which are excluded from the stable side
-	Share     float64 `json:"share"`               // the canary's current percentage
-	Rise      *Rise   `json:"rise,omitempty"`      // the gradual increase in progress, or nil
-	Guard     string  `json:"guard,omitempty"`     // the guard's action: "hold" (pause) or "back" (roll back); empty if there is no guard
+	Instances string  `json:"instances,omitempty"`              // the canary's selector, as in Request; empty if the rollout only enables instances
+	Others    string  `json:"others,omitempty"`                 // the stable side's selector; empty means all other instances
+	Out       string  `json:"out,omitempty"`                    // selector of the instances rolled back earlier, which are excluded from the stable side
+	Share     float64 `json:"share"`                            // the canary's current percentage
+	Rise      *Rise   `json:"rise,omitempty"`                   // the gradual increase in progress, or nil
+	Guard     string  `json:"guard,omitempty" enum:"back,hold"` // the guard's action: "hold" (pause) or "back" (roll back); empty if there is no guard
 	Stopped   *Stop   `json:"stopped,omitempty"`
 	Enables   string  `json:"enables,omitempty"` // selector of the instances that plans have enabled, so that they stay enabled when they re-register
 	Plan      int64   `json:"plan,omitempty"`    // the ID of the swap that created the rollout, or 0
@@ -70,9 +70,9 @@ func (r *Rise) next(share float64) float64 {
 
 // Stop records how a rollout was paused or rolled back.
 type Stop struct {
-	Act    string  `json:"act"`              // the action taken: "hold" (pause) or "back" (roll back)
-	From   float64 `json:"from"`             // the canary's percentage before the stop
-	Reason string  `json:"reason,omitempty"` // set only by the guard: "unhealthy", or an alarm's condition
+	Act    string  `json:"act" enum:"back,hold"` // the action taken: "hold" (pause) or "back" (roll back)
+	From   float64 `json:"from"`                 // the canary's percentage before the stop
+	Reason string  `json:"reason,omitempty"`     // set only by the guard: "unhealthy", or an alarm's condition
 }
 
 func validShare(share float64) bool { return share == 0 || (share >= minShare && share <= fullShare) }

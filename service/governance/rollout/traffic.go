@@ -27,7 +27,7 @@ type Traffic struct {
 	Service   string `json:"serviceName"`
 
 	Rollout  *ServiceRollout `json:"split"`
-	State    string          `json:"state"` // "none", "rising", "steady", "held" (paused), "all" (promoted) or "back" (rolled back)
+	State    string          `json:"state" enum:"all,back,held,none,rising,steady"` // "none", "rising", "steady", "held" (paused), "all" (promoted) or "back" (rolled back)
 	Revision int64           `json:"revision"`
 	Modified int64           `json:"modified,omitempty"` // Unix milliseconds
 	Author   string          `json:"author,omitempty"`

@@ -16,9 +16,9 @@ const (
 type Kind struct {
 	ID       string   `json:"id"`
 	Product  string   `json:"product"`
-	Group    string   `json:"group"`    // the conventional group; clients can be configured to use another
-	Suffixes []string `json:"suffixes"` // the data ID suffixes that identify the kind; new rules use the first
-	Target   string   `json:"target"`   // the meaning of the rest of the data ID: application or applicationOrInterface
+	Group    string   `json:"group"`                                                      // the conventional group; clients can be configured to use another
+	Suffixes []string `json:"suffixes"`                                                   // the data ID suffixes that identify the kind; new rules use the first
+	Target   string   `json:"target" enum:"application,applicationOrInterface,interface"` // the meaning of the rest of the data ID: application or applicationOrInterface
 	Format   string   `json:"format"`
 	Path     string   `json:"path,omitempty"` // the property that holds the rules, if the config also has other settings
 	Root     Field    `json:"root"`

@@ -13,7 +13,7 @@ import (
 type Preset struct {
 	ID     string `json:"id"`
 	Kind   string `json:"kind"`
-	Target string `json:"target"` // what the data ID names: application, applicationOrInterface or interface
+	Target string `json:"target" enum:"application,applicationOrInterface,interface"` // what the data ID names: application, applicationOrInterface or interface
 	Inputs Field  `json:"inputs"`
 
 	apply func(rules, in any) (any, error) // may modify rules in place

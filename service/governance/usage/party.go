@@ -32,7 +32,7 @@ const (
 
 // Party is a vertex of the dependency graph: a caller or a target.
 type Party struct {
-	Kind      string `json:"kind"`
+	Kind      string `json:"kind" enum:"account,application,client,config,others,service"`
 	Namespace string `json:"namespaceId,omitempty"`
 	Group     string `json:"groupName,omitempty"`
 	Name      string `json:"name"`

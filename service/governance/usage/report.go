@@ -24,7 +24,7 @@ type Edge struct {
 
 	From Party    `json:"from"`
 	To   Party    `json:"to"`
-	Via  []string `json:"via"` // access methods, such as ViaQuery
+	Via  []string `json:"via" enum:"dns,listener,query,subscription"` // access methods, such as ViaQuery
 }
 
 // Coverage describes how complete a report is, and thus whether a missing edge means no use.

@@ -96,7 +96,7 @@ func Found(condition string, subject service.Subject, pairs ...string) Finding {
 // Alarm is a finding that has lasted long enough to fire.
 type Alarm struct {
 	ID    string `json:"id"`
-	State string `json:"state"`
+	State string `json:"state" enum:"dropped,firing,resolved"`
 	Finding
 
 	Owner    string `json:"owner,omitempty"`
@@ -111,7 +111,7 @@ type View struct {
 	Alarm
 
 	Title    string `json:"title"`
-	Severity string `json:"severity"`
+	Severity string `json:"severity" enum:"error,note,warning"`
 	Summary  string `json:"summary"`
 	Advice   string `json:"advice"`
 	Link     string `json:"link,omitempty"` // console URL; set only in notifications

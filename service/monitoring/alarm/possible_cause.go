@@ -17,7 +17,7 @@ type PossibleCause struct {
 
 	// Relation is "service" or "config" for a change to the subject itself, "listened" for a config
 	// that the service uses, or "dependency" for a service that it calls.
-	Relation string `json:"relation"`
+	Relation string `json:"relation" enum:"config,dependency,listened,service"`
 	Inferred bool   `json:"inferred,omitempty"` // only an address links the service to the config or the dependency
 	UndoLink string `json:"undoLink,omitempty"` // like Link; empty if the change cannot be undone
 

@@ -33,8 +33,8 @@ type Receiver struct {
 	// UpdateReceiver sets the following fields from its SubscriptionUpdate.
 	TimeZone     string          `json:"timeZone,omitempty"` // IANA name of the zone for times in the text; "" means UTC
 	NoAlarms     bool            `json:"noAlarms,omitempty"`
-	Changes      []string        `json:"changes,omitempty"`      // the subscribed ChangeKinds; empty means none
-	ChangesStart json.RawMessage `json:"changesStart,omitempty"` // position in the change history at which the subscription began
+	Changes      []string        `json:"changes,omitempty" enum:"access,alarms,approvals,configs,dns,instances,server,services,traffic"` // the subscribed ChangeKinds; empty means none
+	ChangesStart json.RawMessage `json:"changesStart,omitempty"`                                                                         // position in the change history at which the subscription began
 }
 
 func (s *Service) matchesFilters(r *Receiver, a *Alarm) bool {

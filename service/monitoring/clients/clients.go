@@ -82,12 +82,12 @@ type Client struct {
 	Service    string   `json:"serviceName"` // one of the services that it registers
 	Agent      string   `json:"agent"`
 	Nodes      []string `json:"nodes"`
-	Seen       int64    `json:"lastSeen"`   // time of the last activity, in Unix ms
-	State      string   `json:"state"`      // the worst of its states
-	Registers  int      `json:"registers"`  // number of registered instances
-	Subscribes int      `json:"subscribes"` // number of subscribed services
-	Listens    int      `json:"listens"`    // number of configs listened to
-	Reads      int      `json:"reads"`      // number of configs read without listening
+	Seen       int64    `json:"lastSeen"`                                                             // time of the last activity, in Unix ms
+	State      string   `json:"state" enum:"behind,denied,empty,gray,missing,off,ok,reads,unhealthy"` // the worst of its states
+	Registers  int      `json:"registers"`                                                            // number of registered instances
+	Subscribes int      `json:"subscribes"`                                                           // number of subscribed services
+	Listens    int      `json:"listens"`                                                              // number of configs listened to
+	Reads      int      `json:"reads"`                                                                // number of configs read without listening
 
 	Outdated bool     `json:"outdated,omitempty"` // it has not fetched a change to a config
 	Denials  []Denial `json:"denials,omitempty"`  // all denials and would-be denials that the viewer can see
@@ -130,7 +130,7 @@ type Use struct {
 	Service   string `json:"serviceName"`
 	IP        string `json:"ip,omitempty"`
 	Port      uint16 `json:"port,omitempty"`
-	State     string `json:"state"`
+	State     string `json:"state" enum:"denied,empty,off,ok,unhealthy"`
 }
 
 func (c *Client) escalateState(state string) {

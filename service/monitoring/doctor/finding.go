@@ -22,7 +22,7 @@ const (
 // Finding is a detected problem. Cure is the suggested fix.
 type Finding struct {
 	Check    string            `json:"check"`
-	Severity string            `json:"severity"`
+	Severity string            `json:"severity" enum:"error,note,warning"`
 	Node     string            `json:"node,omitempty"` // "" means the whole cluster
 	Text     string            `json:"text"`
 	Cure     string            `json:"cure"`

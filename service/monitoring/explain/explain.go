@@ -61,7 +61,7 @@ type Client struct {
 type Explanation struct {
 	Gets    bool   `json:"gets"` // the verdict: the client receives the config or instance
 	Summary string `json:"summary"`
-	Steps   []Step `json:"steps"`
+	Steps   []Step `json:"steps" nullable:"true"`
 
 	// Similar lists the services of the same name that have instances, if the requested service has none.
 	Similar []service.Subject `json:"similar,omitempty"`
@@ -69,8 +69,8 @@ type Explanation struct {
 
 // Step is one evaluated rule or relevant fact.
 type Step struct {
-	Outcome string `json:"outcome"` // "yes", "no" or "note"
-	Reason  string `json:"reason"`  // machine-readable code
+	Outcome string `json:"outcome" enum:"no,note,yes"` // "yes", "no" or "note"
+	Reason  string `json:"reason"`                     // machine-readable code
 	Subject string `json:"subject"`
 	Text    string `json:"text"`
 }

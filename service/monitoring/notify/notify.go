@@ -41,7 +41,7 @@ const (
 // Target is a destination for messages. Its URL is also a secret, because a chat bot URL contains a
 // token.
 type Target struct {
-	Type   string   `json:"type"`
+	Type   string   `json:"type" enum:"dingtalk,feishu,mail,slack,webhook,wecom"`
 	URL    string   `json:"url,omitempty"`
 	Secret string   `json:"secret,omitempty"` // the signing key, or the password for mail
 	User   string   `json:"user,omitempty"`   // User, From and To apply only to mail

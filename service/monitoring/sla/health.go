@@ -16,7 +16,7 @@ const (
 
 // Health is the severity and the instance counts that every page shows for a service.
 type Health struct {
-	Level   string `json:"level"`
+	Level   string `json:"level" enum:"bad,idle,ok,warn"`
 	Serving int    `json:"serving"`
 	// Expected is the number of registered instances, except those on standby in a rollout.
 	// Instances that have left count only while the service is Down or Shrunk, so a scale-down

@@ -97,7 +97,7 @@ func (in *instance) markHealthy(c *clock) {
 type Instance struct {
 	IP           string   `json:"ip"`
 	Port         uint16   `json:"port"`
-	State        string   `json:"state"` // Up, Down or Gone
+	State        string   `json:"state" enum:"down,flapping,gone,shrunk,unknown,up"` // Up, Down or Gone
 	Availability *float64 `json:"availability"`
 	Observed     Seconds  `json:"observedSeconds"`
 	Down         Seconds  `json:"downSeconds"`

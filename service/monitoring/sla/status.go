@@ -14,7 +14,7 @@ const (
 
 // Status is the current state of a service.
 type Status struct {
-	State     string `json:"state"`
+	State     string `json:"state" enum:"down,flapping,gone,shrunk,unknown,up"`
 	Flaps     bool   `json:"flaps"` // the service is flapping, whatever its State
 	Serving   uint32 `json:"serving"`
 	Usual     uint32 `json:"usual"`               // baseline: how many instances are expected to serve

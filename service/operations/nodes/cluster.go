@@ -14,7 +14,7 @@ type Cluster struct {
 	Self       string         `json:"self"`
 	Nodes      []State        `json:"nodes"`
 	Raft       *Log           `json:"raft"`
-	Divergence []Difference   `json:"divergence"`
+	Divergence []Difference   `json:"divergence" nullable:"true"`
 	Answered   map[string]int `json:"answered"` // node counts: "of" is the total, and "ok" is the number that responded
 }
 

@@ -75,7 +75,7 @@ type State struct {
 	Load    *Load   `json:"load"`
 	Raft    *Raft   `json:"raft"`
 	Distro  *Distro `json:"distro"`
-	Sees    []Sight `json:"sees"` // the node's view of its peers
+	Sees    []Sight `json:"sees" nullable:"true"` // the node's view of its peers
 }
 
 // Load is the resource usage and workload of a node.
@@ -116,7 +116,7 @@ type Distro struct {
 	Errors     uint64  `json:"errors"`
 	Mismatches uint64  `json:"mismatches"`
 	Repaired   uint64  `json:"repaired"`
-	Peers      []Queue `json:"peers"`
+	Peers      []Queue `json:"peers" nullable:"true"`
 }
 
 // Queue is the number of records waiting to be sent to a peer.

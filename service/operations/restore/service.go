@@ -72,8 +72,8 @@ const (
 type Entry struct {
 	Key
 
-	Since  string `json:"since"`  // change status: same, changed, deleted, added or unknown
-	Digest string `json:"digest"` // hash of both versions of the item; used by RestoreChosen
+	Since  string `json:"since" enum:"added,changed,deleted,same,unknown"` // change status: same, changed, deleted, added or unknown
+	Digest string `json:"digest"`                                          // hash of both versions of the item; used by RestoreChosen
 
 	// SelfPublished marks an added config that applications publish by themselves. A restore deletes
 	// such a config only if the caller names it.

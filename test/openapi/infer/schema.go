@@ -71,7 +71,11 @@ func (p *program) nonNullSchema(t types.Type) schema {
 	}
 	switch u := t.Underlying().(type) {
 	case *types.Basic:
-		return basic(u)
+		s := basic(u)
+		if values := constantsOf(t); len(values) > 0 {
+			s[enumKeyword] = values
+		}
+		return s
 	case *types.Map:
 		return schema{"type": "object", "additionalProperties": p.schema(u.Elem())}
 	case interface{ Elem() types.Type }:
@@ -117,18 +121,19 @@ func (p *program) members(s *types.Struct) (properties map[string]schema, requir
 	var embedded []types.Type
 	for i := range s.NumFields() {
 		f := s.Field(i)
-		tagged, options, _ := strings.Cut(reflect.StructTag(s.Tag(i)).Get("json"), ",")
+		tag := reflect.StructTag(s.Tag(i))
+		tagged, options, _ := strings.Cut(tag.Get("json"), ",")
 		_, isStruct := pointee(f.Type()).Underlying().(*types.Struct)
 		switch name := cmp.Or(tagged, f.Name()); {
 		case f.Embedded() && isStruct && tagged == "":
-			embedded = append(embedded, f.Type())
+			embedded = append(embedded, embeddedType(f.Type(), tag))
 		case !f.Exported(), name == "-":
 		case strings.Contains(options, "string"):
 			properties[name] = openapi.Typed("string")
 		case strings.Contains(options, "omit"):
-			properties[name] = p.nonNullSchema(f.Type())
+			properties[name] = annotated(p.nonNullSchema(f.Type()), tag)
 		default:
-			properties[name], required = p.schema(f.Type()), append(required, name)
+			properties[name], required = annotated(p.schema(f.Type()), tag), append(required, name)
 		}
 	}
 	for _, t := range embedded {

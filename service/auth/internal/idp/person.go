@@ -35,7 +35,7 @@ type Person struct {
 // GroupClaim is a claim that lists groups or roles.
 type GroupClaim struct {
 	Name    string   `json:"name"`
-	Source  string   `json:"source"`
+	Source  string   `json:"source" enum:"accessToken,idToken,userInfo"`
 	Values  []string `json:"values"`
 	Admin   bool     `json:"admin,omitempty"`   // the claim makes the person an administrator
 	Unknown string   `json:"unknown,omitempty"` // why the current values could not be read; "" if they were read
