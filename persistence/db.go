@@ -32,7 +32,7 @@ type DB struct {
 	attemptObserver func(ConfigKey) func(error) // set by ObserveAttempts; may be nil
 
 	failures throttle.Failures
-	claim    atomic.Pointer[claim] // see cachedClaim
+	standing atomic.Pointer[Standing] // nil without a recovery copy
 
 	file     *sqliteDB   // nil for an external database
 	external *externalDB // nil for SQLite
@@ -112,7 +112,7 @@ func (d *DB) notify(op Op, res Result) {
 	for _, fn := range d.observers {
 		fn(op, res)
 	}
-	if _, ok := op.(followCopy); ok {
+	if _, ok := op.(FollowCopy); ok {
 		d.notifyRestored()
 	}
 }
@@ -145,7 +145,7 @@ func (d *DB) logWriteFailure(op Op, err error) {
 			d.log.Warn("database write timed out waiting for a connection", "failed", n, "error", err)
 		}
 		return
-	case errors.As(err, &r), errors.Is(err, errDumpLoading), errors.Is(err, ErrClosed),
+	case errors.As(err, &r), errors.Is(err, ErrDumpLoading), errors.Is(err, ErrClosed),
 		errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return // nothing for the operator to fix
 	case d.external != nil && errors.Is(err, ErrUnavailable) && (d.external.primary.Load() == nil || dbhost.Reason(err) == ""):

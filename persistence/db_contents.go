@@ -36,7 +36,7 @@ func (d *DB) Blank(ctx context.Context) (bool, error) {
 	if zones, err := d.Zones(ctx); err != nil || len(zones) > 0 {
 		return false, err
 	}
-	if docs, err := d.documents(ctx, "WHERE kind <> ? LIMIT 1", kindStore); err != nil || len(docs) > 0 {
+	if docs, err := d.documents(ctx, "WHERE kind <> ? LIMIT 1", KindStore); err != nil || len(docs) > 0 {
 		return false, err
 	}
 	if leases, err := d.Leases(ctx); err != nil || len(leases) > 0 {

@@ -11,19 +11,19 @@ import (
 	"github.com/pharos-registry/pharos/persistence/internal/limits"
 )
 
-// kindStore is the kind of the documents that hold metadata about the database itself. They do not
+// KindStore is the kind of the documents that hold metadata about the database itself. They do not
 // count as user data.
-const kindStore = "store"
+const KindStore = "store"
 
-// identityName is the key under which a database's random ID is stored: in a document of kindStore
+// IdentityKey is the key under which a database's random ID is stored: in a document of KindStore
 // if the database is embedded, and in pharos_marks if it is external.
-const identityName = "id"
+const IdentityKey = "id"
 
 // generationName is the key of the store document that changes on each restore from a backup.
 const generationName = "generation"
 
-// clusterName is the key of the store document that holds the cluster's ID.
-const clusterName = "cluster"
+// ClusterKey is the key of the store document that holds the cluster's ID.
+const ClusterKey = "cluster"
 
 // Identity holds the random IDs of a server's databases. They reveal that a database has been
 // replaced, for example by an empty one after a disk loss. A field is empty if the ID is unknown.
@@ -36,24 +36,24 @@ type Identity struct {
 // embedded database. The ID is empty for an external database whose user cannot create tables.
 func (d *DB) Identity(ctx context.Context, write func(context.Context, Op) (Result, error)) (string, error) {
 	if d.external != nil {
-		id, err := d.readMark(ctx, identityName)
+		id, err := d.readMark(ctx, IdentityKey)
 		if id == "" && err == nil {
-			id, err = d.setMark(ctx, identityName, rand.Text())
+			id, err = d.setMark(ctx, IdentityKey, rand.Text())
 		}
 		if errors.Is(err, ErrUnsupported) {
 			return "", nil
 		}
 		return id, err
 	}
-	doc, err := d.storeDocument(ctx, identityName)
+	doc, err := d.StoreDocument(ctx, IdentityKey)
 	if doc.Body != "" || err != nil {
 		return doc.Body, err
 	}
 	doc.Body = rand.Text()
-	if err := putStoreDocument(ctx, write, doc); err != nil && !errors.Is(err, ErrConflict) { // a conflict means that another caller created it
+	if err := PutStoreDocument(ctx, write, doc); err != nil && !errors.Is(err, ErrConflict) { // a conflict means that another caller created it
 		return "", err
 	}
-	doc, err = d.storeDocument(ctx, identityName)
+	doc, err = d.StoreDocument(ctx, IdentityKey)
 	return doc.Body, err
 }
 
@@ -64,68 +64,59 @@ func (d *DB) Generation(ctx context.Context) (string, error) {
 	if d.external != nil {
 		return "", nil
 	}
-	doc, err := d.storeDocument(ctx, generationName)
+	doc, err := d.StoreDocument(ctx, generationName)
 	return doc.Body, err
 }
 
 // BeginGeneration assigns a new generation to an image that is being restored.
 func (img Image) BeginGeneration(ctx context.Context) error {
-	doc, err := img.DB.storeDocument(ctx, generationName)
+	doc, err := img.DB.StoreDocument(ctx, generationName)
 	if err != nil {
 		return err
 	}
 	doc.Body = rand.Text()
-	return putStoreDocument(ctx, img.DB.Apply, doc)
+	return PutStoreDocument(ctx, img.DB.Apply, doc)
 }
 
 // ClusterID returns the ID of the cluster whose Raft log the database belongs to, or "". Unlike the
 // database's identity, it does not survive a restore or a recovery.
 func (l Log) ClusterID(ctx context.Context) (string, error) {
-	doc, err := l.db.storeDocument(ctx, clusterName)
+	doc, err := l.db.StoreDocument(ctx, ClusterKey)
 	return doc.Body, err
 }
 
 // EnsureClusterID assigns an ID to a cluster that an earlier release created. write commits an op
 // through Raft.
 func (l Log) EnsureClusterID(ctx context.Context, write func(context.Context, Op) (Result, error)) error {
-	doc, err := l.db.storeDocument(ctx, clusterName)
+	doc, err := l.db.StoreDocument(ctx, ClusterKey)
 	if doc.Body != "" || err != nil {
 		return err
 	}
 	doc.Body = rand.Text()
-	return putStoreDocument(ctx, write, doc)
+	return PutStoreDocument(ctx, write, doc)
 }
 
-// BeginCluster assigns a new cluster ID to a database that is about to become the first snapshot of
-// a cluster. Provisional data becomes permanent.
-func (l Log) BeginCluster() error {
-	ctx := context.Background() // writing a local file is not cancelable
-	doc, err := l.db.storeDocument(ctx, clusterName)
+// RenewClusterID assigns a new cluster ID to a database that is not attached to a Raft log yet.
+func (l Log) RenewClusterID(ctx context.Context) error {
+	doc, err := l.db.StoreDocument(ctx, ClusterKey)
 	if err != nil {
 		return err
 	}
 	doc.Body = rand.Text()
-	if err := putStoreDocument(ctx, l.db.Apply, doc); err != nil {
-		return err
-	}
-	held, err := l.db.readClaim(ctx)
-	if err != nil || !held.Provisional {
-		return err
-	}
-	held.Provisional = false
-	return l.db.putClaim(ctx, l.db.Apply, held)
+	return PutStoreDocument(ctx, l.db.Apply, doc)
 }
 
-// storeDocument returns a metadata document of kindStore. A missing document has an empty Body.
-func (d *DB) storeDocument(ctx context.Context, name string) (Document, error) {
-	found, err := d.documents(ctx, "WHERE kind = ? AND name = ? AND state = 'current'", kindStore, name)
+// StoreDocument returns a metadata document of KindStore. A missing document has an empty Body.
+func (d *DB) StoreDocument(ctx context.Context, name string) (Document, error) {
+	found, err := d.documents(ctx, "WHERE kind = ? AND name = ? AND state = 'current'", KindStore, name)
 	if len(found) == 0 {
-		return Document{Kind: kindStore, Key: name}, err
+		return Document{Kind: KindStore, Key: name}, err
 	}
 	return found[0], err
 }
 
-func putStoreDocument(ctx context.Context, write func(context.Context, Op) (Result, error), doc Document) error {
+// PutStoreDocument stores a changed result of [DB.StoreDocument]. write applies an op to the embedded database.
+func PutStoreDocument(ctx context.Context, write func(context.Context, Op) (Result, error), doc Document) error {
 	doc.Modified = time.Now().UnixMilli()
 	_, err := write(ctx, PutDocument{Document: doc, Rows: limits.Rows})
 	return err
@@ -135,13 +126,13 @@ func putStoreDocument(ctx context.Context, write func(context.Context, Op) (Resu
 // attaching the database to a Raft log, or this database would permanently differ from those of the
 // other members.
 func (d *DB) ForgetIdentity(ctx context.Context) error {
-	if found, err := d.Documents(ctx, kindStore); err != nil || len(found) == 0 {
+	if found, err := d.Documents(ctx, KindStore); err != nil || len(found) == 0 {
 		return err
 	}
 	f := d.file
 	return f.runExclusive(func() error {
 		return f.write.Transaction(func(g *gorm.DB) error {
-			_, err := (&txn{g, f.layout, nil}).exec("DELETE FROM pharos_documents WHERE kind = ?", kindStore)
+			_, err := (&txn{g, f.layout, nil}).exec("DELETE FROM pharos_documents WHERE kind = ?", KindStore)
 			return err
 		})
 	})

@@ -68,7 +68,7 @@ func (d *sqliteDB) open() (err error) {
 	if !needsRehash || !d.write.Migrator().HasTable("pharos_documents") {
 		return nil
 	}
-	if err := d.write.Exec("DELETE FROM pharos_documents WHERE kind = ? AND name = ?", kindStore, rehashedName).Error; err != nil {
+	if err := d.write.Exec("DELETE FROM pharos_documents WHERE kind = ? AND name = ?", KindStore, rehashedName).Error; err != nil {
 		return errors.Join(asDamage(d.path, err), d.closeFile())
 	}
 	return nil
@@ -80,7 +80,7 @@ func (d *DB) Verify(ctx context.Context) error {
 	if err := d.file.verifyPages(ctx); err != nil {
 		return err
 	}
-	if doc, err := d.storeDocument(ctx, rehashedName); doc.Body == "" || err != nil {
+	if doc, err := d.StoreDocument(ctx, rehashedName); doc.Body == "" || err != nil {
 		return err
 	}
 	for _, table := range []string{"config_info", "config_info_gray"} {
@@ -120,7 +120,7 @@ func (d *DB) verifiedText(ctx context.Context, q querier, k ConfigKey, gray, dig
 	if err != nil || textutil.MD5(text) == digest {
 		return text, err
 	}
-	if doc, err := d.storeDocument(ctx, rehashedName); doc.Body == "" || err != nil {
+	if doc, err := d.StoreDocument(ctx, rehashedName); doc.Body == "" || err != nil {
 		return text, err
 	}
 	// Read again, because Rehash may have corrected the MD5 since the first read. The read then fails.

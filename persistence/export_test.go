@@ -20,11 +20,6 @@ func HoldWriters(db *DB, k ConfigKey) (release func()) { return db.external.writ
 // IsLoading exports isLoading.
 func IsLoading(ctx context.Context, db *DB) (bool, error) { return db.external.isLoading(ctx) }
 
-// RepeatHeartbeat exports repeatHeartbeat.
-func RepeatHeartbeat(ctx context.Context, c *RecoveryCopy) bool {
-	return c.steady != nil && c.repeatHeartbeat(ctx, c.steady)
-}
-
 // CloseSockets closes the connections to the first database host, as a failover does.
 func CloseSockets(db *DB) { db.external.sources[0].Abort() }
 
@@ -170,9 +165,6 @@ func WithStalledCache(d *DB, fn func()) {
 	<-stalled
 	fn()
 }
-
-// FollowCopy is the op with which a follower applies the recovery copy.
-type FollowCopy = followCopy
 
 // CheckLayout returns the error of [RehearseExternal], unless the database is unavailable.
 func CheckLayout(ctx context.Context, o ExternalOptions) error {

@@ -91,8 +91,8 @@ type externalDB struct {
 	takeover      takeover   // the value of the mark of ExternalOptions.Takeover: whether the database came from Nacos 3
 	zone          zoneResolver
 	digests       digestMemo
-	historyIDs    historyIDs // whether the IDs of history rows are allocated in order
-	epoch         epochGuard // rejects writes after another cluster has replaced this one
+	historyIDs    historyIDs                 // whether the IDs of history rows are allocated in order
+	epochGuard    atomic.Pointer[EpochGuard] // nil unless the node belongs to a cluster
 
 	primary atomic.Pointer[primaryHost] // nil while the database is unavailable
 
@@ -115,7 +115,7 @@ type dataSource struct {
 	*dbhost.Host
 
 	name     string // "host:port/database"
-	location string // the name, and the schema on PostgreSQL; see site
+	location string // the name, and the schema on PostgreSQL; see CopyTables.Locations
 	db       *gorm.DB
 	watch    dumpWatch // detects that a DBA is loading an SQL dump, which replaces the tables one by one
 	wasUsed  bool      // the host has been the primary; only probes use it
@@ -231,19 +231,19 @@ func (e *externalDB) close() error {
 func (e *externalDB) unavailableError() error { return e.hosts.Outage() }
 
 // diagnose requests a probe if the error of a statement suggests that the primary is down or that its
-// schema has changed. It returns errDumpLoading if a loading dump explains err, and
+// schema has changed. It returns ErrDumpLoading if a loading dump explains err, and
 // dbhost.ErrPrecondition if a new mandatory column does. Both tell the caller to retry later. Otherwise, it
 // returns err.
 func (e *externalDB) diagnose(ctx context.Context, c *primaryHost, err error) error {
 	switch class := dbhost.ClassOf(err); {
-	case errors.Is(err, errDumpLoading): // already diagnosed
+	case errors.Is(err, ErrDumpLoading): // already diagnosed
 	case class == dbhost.NoTable, class == dbhost.NoColumn:
 		c.layout.forgetNotesIfDropped(err)
 		if class == dbhost.NoColumn && !c.wrongColumns.Swap(true) {
 			e.requestProbe()
 		}
-		if errors.Is(e.confirmNoDump(ctx, c), errDumpLoading) {
-			return errDumpLoading
+		if errors.Is(e.confirmNoDump(ctx, c), ErrDumpLoading) {
+			return ErrDumpLoading
 		}
 	case dbhost.RequiresColumn(err, "encrypted_data_key"): // the only column that Nacos has added without a default
 		if !c.wrongColumns.Swap(true) {
@@ -347,7 +347,7 @@ func (e *externalDB) apply(ctx context.Context, op Op) (Result, error) {
 		if err != nil {
 			return err
 		}
-		return e.epoch.check(ctx, tx.querier()) // fails if another cluster has replaced this one
+		return e.checkEpoch(ctx, tx.querier()) // fails if another cluster has replaced this one
 	}
 	if err = e.transactOp(ctx, c, run); errors.Is(err, dbhost.ErrNotRehearsed) {
 		return Result{N: 1}, nil // a rehearsal reports success for a write that it cannot validate

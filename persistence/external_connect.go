@@ -111,7 +111,7 @@ func (e *externalDB) useHost(ctx context.Context, h *dbhost.Host) (stay bool, _ 
 		// The host is unusable: it has no layout yet, or the dump prevents reads. Do not try the next host if
 		// this host was the primary, or if there has been no primary yet.
 		stay = wasPrimary || c == nil
-		return stay, firstErr(v.unreadable, errDumpLoading)
+		return stay, firstErr(v.unreadable, ErrDumpLoading)
 	case v.isLoading: // reads continue with the old layout
 	case wasPrimary && e.primary.Load() != nil && !c.isOutdated(): // the host remains the primary
 		c.layout.pharosTables.addFrom(v.catalog)

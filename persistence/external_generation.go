@@ -67,7 +67,7 @@ func (e *externalDB) recordGeneration(ctx context.Context) {
 	if g != f.saved {
 		err = errors.Join(err, f.save(g))
 	}
-	if err != nil && !f.isFailing && !errors.Is(err, errDumpLoading) {
+	if err != nil && !f.isFailing && !errors.Is(err, ErrDumpLoading) {
 		e.db.log.Warn("failed to record the database failover; a new node may choose a former primary", "database", g.Host, "error", err)
 	}
 	f.isFailing = err != nil

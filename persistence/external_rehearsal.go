@@ -21,25 +21,6 @@ func RehearseExternal(ctx context.Context, o ExternalOptions) (db *DB, x *Extern
 	return db, x, err
 }
 
-// RehearseBegin fails where [RecoveryCopy.Begin] would fail, but restores nothing.
-func (c *RecoveryCopy) RehearseBegin(ctx context.Context) error {
-	if blank, err := c.embedded.Blank(ctx); err != nil || !blank {
-		return err
-	}
-	head, err := c.readHeader(ctx)
-	if err != nil || head.owner == "" {
-		return err
-	}
-	_, unreadable := c.peekRows(ctx, head)
-	if !errors.Is(unreadable, errCopySealed) {
-		return unreadable
-	}
-	if _, err := c.awaitWriterDeath(ctx, head); errors.Is(err, errCopyModified) {
-		return nil // the server starts empty beside a running holder
-	}
-	return unreadable
-}
-
 // RehearseCopyTables returns ErrUnsupported if x, a result of [RehearseExternal], lacks a table of
 // the recovery copy that its user cannot create.
 func (x *External) RehearseCopyTables(ctx context.Context) error {

@@ -30,7 +30,8 @@ const (
 )
 
 var (
-	errDumpLoading = fmt.Errorf("%w: %w", ErrUnavailable,
+	// ErrDumpLoading means that a DBA may be loading an SQL dump. The caller should retry.
+	ErrDumpLoading = fmt.Errorf("%w: %w", ErrUnavailable,
 		publicError("its tables are incomplete or locked, as while a dump is loading; writes resume when the tables and their keys are complete"))
 	errTablesMissing = fmt.Errorf("%w: %w", ErrUnavailable,
 		publicError("Nacos tables are missing, as while a dump is loading; complete the restore, or restart Pharos to create the tables in an empty database"))
@@ -301,7 +302,7 @@ func (e *externalDB) followLoad(ctx context.Context, s *dataSource) (*dumpVerdic
 	}
 	locked := s.firstLocked(ctx, now.replacedSince(v.catalog)...)
 	if locked == "config_info" {
-		next.unreadable = errDumpLoading
+		next.unreadable = ErrDumpLoading
 	}
 	wait := patience(v.catalog, now, func(table string) bool { return locked == "" && e.tracker.ServesRowsOf(table) && s.isEmpty(ctx, table) })
 	var rows int64
@@ -324,11 +325,11 @@ func (e *externalDB) followLoad(ctx context.Context, s *dataSource) (*dumpVerdic
 	return w.accept(now), nil
 }
 
-// checkNoDump returns errDumpLoading if a load is known to have begun since c's layout was read. After
+// checkNoDump returns ErrDumpLoading if a load is known to have begun since c's layout was read. After
 // the load, a new primaryHost replaces c.
 func (c *primaryHost) checkNoDump() error {
 	if c.watch.verdict().loads != c.tables.loads {
-		return errDumpLoading
+		return ErrDumpLoading
 	}
 	return nil
 }
@@ -349,7 +350,7 @@ func (e *externalDB) isLoading(ctx context.Context) (bool, error) {
 		}
 		return false, e.unavailableError()
 	}
-	if err := e.confirmNoDump(OnPrimary(ctx), c); !errors.Is(err, errDumpLoading) {
+	if err := e.confirmNoDump(OnPrimary(ctx), c); !errors.Is(err, ErrDumpLoading) {
 		return false, err
 	}
 	return true, nil
@@ -386,20 +387,4 @@ func (e *externalDB) checkCreation(ctx context.Context, c *primaryHost, tx *txn,
 		return err
 	}
 	return dbhost.ErrPrecondition
-}
-
-// checkRecoverable returns an error unless a cluster may be rebuilt from the copy with the given
-// header. A new node may have missed the beginning of a load, so the tables must also be readable.
-func (e *externalDB) checkRecoverable(ctx context.Context, head recoveryCopyHeader) error {
-	c := e.primary.Load()
-	if c == nil {
-		return e.unavailableError()
-	}
-	if err := e.confirmNoDump(ctx, c); err != nil {
-		return err
-	}
-	if c.firstLocked(ctx, "config_info", "config_tags_relation", "his_config_info", "tenant_info") != "" || (head.databaseID != "" && c.isEmpty(ctx, copyRowsTable)) {
-		return errDumpLoading
-	}
-	return nil
 }

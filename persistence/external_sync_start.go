@@ -93,7 +93,7 @@ func (t *tracker) loadServed(ctx context.Context) error {
 
 // loadOrigin trusts the local copy if it is a recent copy of the configured database.
 func (t *tracker) loadOrigin(ctx context.Context) error {
-	doc, err := t.cache.db.storeDocument(ctx, cacheOriginName)
+	doc, err := t.cache.db.StoreDocument(ctx, cacheOriginName)
 	synced, err2 := t.cache.db.MovedAt(ctx)
 	if err := errors.Join(err, err2); err != nil {
 		return err
@@ -153,7 +153,7 @@ func (t *tracker) takeEarlierJournal(ctx context.Context, entries any) error {
 	if cache == nil {
 		return nil
 	}
-	doc, err := cache.db.storeDocument(ctx, checkpointName)
+	doc, err := cache.db.StoreDocument(ctx, checkpointName)
 	if err == nil && doc.Body != "" {
 		err = json.Unmarshal([]byte(doc.Body), entries)
 	}

@@ -14,7 +14,7 @@ import (
 func (s *dataSource) transact(ctx context.Context, fn func(*gorm.DB) error) error {
 	before := s.watch.verdict()
 	if before.isLoading {
-		return errDumpLoading
+		return ErrDumpLoading
 	}
 	if before.precondition != "" {
 		ctx = dbhost.WithPrecondition(ctx, before.precondition)
@@ -22,7 +22,7 @@ func (s *dataSource) transact(ctx context.Context, fn func(*gorm.DB) error) erro
 	return translateExternal(s.Transact(ctx, func(g *gorm.DB) error {
 		err := fn(g)
 		if s.watch.verdict().loads != before.loads { // fn may have waited for a lock of the dump
-			return errDumpLoading
+			return ErrDumpLoading
 		}
 		return err
 	}))
@@ -67,7 +67,7 @@ func (e *externalDB) transactOwn(ctx context.Context, c *primaryHost, fn func(*t
 	}
 	if errors.Is(err, dbhost.ErrPrecondition) {
 		e.requestProbe()
-		return errDumpLoading
+		return ErrDumpLoading
 	}
 	return e.diagnose(ctx, c, err)
 }

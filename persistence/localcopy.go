@@ -296,12 +296,12 @@ func (c *localCopy) saveDocument(ctx context.Context, name string, v any) error 
 	if err != nil {
 		return err
 	}
-	doc, err := c.db.storeDocument(ctx, name)
+	doc, err := c.db.StoreDocument(ctx, name)
 	if err != nil || doc.Body == string(body) {
 		return err
 	}
 	doc.Body = string(body)
-	if err := putStoreDocument(ctx, c.db.Apply, doc); !errors.Is(err, ErrConflict) { // a concurrent caller saved it
+	if err := PutStoreDocument(ctx, c.db.Apply, doc); !errors.Is(err, ErrConflict) { // a concurrent caller saved it
 		return err
 	}
 	return nil

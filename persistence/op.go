@@ -214,7 +214,7 @@ var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals //
 	opShortenLock: decode[ShortenLock],
 
 	opPutDocument: decode[PutDocument],
-	opFollowCopy:  decode[followCopy],
+	opFollowCopy:  decode[FollowCopy],
 }
 
 func decode[T Op](b []byte) (Op, error) {

@@ -4,44 +4,80 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/pharos-registry/pharos/persistence/internal/copyrow"
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
-// A row of the recovery copy is encoded as tab-separated fields: the table name, then each column's
-// name and value. A value is NULL, a number or a quoted string. Because some tables are created on
-// first use, table and index definitions are copied too, as rows of schemaTable.
+// This file reads and replaces the rows that package recoverycopy replicates; see package copyrow for their encoding.
+
 const (
-	schemaTable = "sqlite_master"
-	metaTable   = "pharos_meta"
+	metaTable = "pharos_meta"
+
+	// fencingTokenMargin is added to the fencing token after a recovery. It skips the tokens that
+	// were issued after the last sync, even if clocks differ.
+	fencingTokenMargin = time.Hour
 )
 
-var (
-	identifierPattern = regexp.MustCompile(`^\w+$`)
-	createPattern     = regexp.MustCompile(`^CREATE (TABLE|INDEX|UNIQUE INDEX) [^;]+$`)
+var createPattern = regexp.MustCompile(`^CREATE (TABLE|INDEX|UNIQUE INDEX) [^;]+$`)
 
-	errCorruptCopyRow = errors.New("the copy in the external database contains a corrupt row")
-	errCopySealed     = errors.New("set the original key in pharos.config.encryption.key or pharos.config.encryption.old-keys")
-)
+// EmbeddedRows gives package recoverycopy access to the tables that stay in an embedded database when an
+// external database is used.
+type EmbeddedRows struct {
+	Log  *slog.Logger
+	Keys *seal.Keyring // may be nil
 
-func (c *RecoveryCopy) encryptRow(row []byte) (string, error) {
-	if !c.embedded.keyring.Seals() {
-		return string(row), nil
-	}
-	return c.embedded.keyring.Seal([]byte(copyTable), row)
+	image Image
 }
 
-func (c *RecoveryCopy) decryptRow(stored string) (string, error) {
-	if !strings.HasPrefix(stored, seal.Prefix) {
-		return stored, nil
+// EmbeddedRowsOf returns the embedded-only rows of the embedded database d.
+func EmbeddedRowsOf(d *DB) EmbeddedRows { return EmbeddedRows{d.log, d.keyring, Image{d}} }
+
+// Columns returns the columns of each table.
+func (r EmbeddedRows) Columns(ctx context.Context) (map[string][]string, error) {
+	return r.image.querier().embeddedOnlyColumns(ctx)
+}
+
+// LatestDocuments returns the last revision of each document of a kind, including deletions.
+func (r EmbeddedRows) LatestDocuments(ctx context.Context, kind string) ([]Document, error) {
+	return r.image.DB.documents(ctx, "WHERE kind = ? AND state <> 'past'", kind)
+}
+
+// Replace replaces all rows with the given encoded rows, and then the body of their store document with the given
+// key. It notifies no observer; see [EmbeddedRows.NotifyReplaced].
+func (r EmbeddedRows) Replace(ctx context.Context, rows []string, key, body string) error {
+	return r.image.transact(func(tx *txn) error {
+		if err := tx.clearEmbeddedOnlyTables(ctx); err != nil || len(rows) == 0 {
+			return err
+		}
+		if err := errors.Join(tx.insertCopyRows(rows), advanceFencingToken(tx, time.Now())); err != nil {
+			return err
+		}
+		_, err := tx.exec("UPDATE pharos_documents SET body = ? WHERE kind = ? AND name = ? AND state = 'current'", body, KindStore, key)
+		return err
+	})
+}
+
+// NotifyReplaced tells the observers that any row may have changed; see [DB.ObserveRestore].
+func (r EmbeddedRows) NotifyReplaced() { r.image.DB.notifyRestored() }
+
+// CountSync raises the applied index of a database without a Raft log, and reports whether it has none. The index
+// then counts syncs instead of log entries, so that an older state of the file can be detected.
+func (r EmbeddedRows) CountSync() (bool, error) {
+	if !r.image.DB.file.syncCommits {
+		return false, nil
 	}
-	row, err := c.embedded.keyring.Open([]byte(copyTable), stored)
-	return string(row), err
+	return true, r.image.transact(func(tx *txn) error {
+		_, err := tx.exec("UPDATE pharos_meta SET applied = applied + 1")
+		return err
+	})
 }
 
 // embeddedOnlyColumns returns the columns of each SQLite table that stays embedded when an external
@@ -71,15 +107,16 @@ func (t *txn) clearEmbeddedOnlyTables(ctx context.Context) error {
 	return err
 }
 
-// eachEmbeddedOnlyRow calls fn with each encoded row of the embedded-only tables, and returns the
+// Each calls fn with each encoded row of the embedded-only tables, and returns the
 // applied log index. A single statement reads everything, so the result is a consistent snapshot.
 // fn must not retain the slice.
-func (q querier) eachEmbeddedOnlyRow(ctx context.Context, fn func([]byte) error) (index uint64, _ error) {
+func (r EmbeddedRows) Each(ctx context.Context, fn func([]byte) error) (index uint64, _ error) {
+	q := r.image.querier()
 	tables, err := q.embeddedOnlyColumns(ctx)
 	if err != nil {
 		return 0, err
 	}
-	tables[schemaTable], tables[metaTable] = []string{"name", "tbl_name", "sql"}, []string{"applied"}
+	tables[copyrow.SchemaTable], tables[metaTable] = []string{"name", "tbl_name", "sql"}, []string{"applied"}
 	cols, query := unionOf(tables)
 	var text []byte
 	err = q.eachRawRow(ctx, cols, query, func(row []any) error {
@@ -89,7 +126,7 @@ func (q querier) eachEmbeddedOnlyRow(ctx context.Context, fn func([]byte) error)
 			applied, _ := row[1].(int64)
 			index = uint64(max(applied, 0))
 			return nil
-		case schemaTable:
+		case copyrow.SchemaTable:
 			// Skip the definitions that belong to other tables, and automatic indexes, which have no SQL.
 			tableName, _ := row[2].(string)
 			definition := row[3]
@@ -99,7 +136,7 @@ func (q querier) eachEmbeddedOnlyRow(ctx context.Context, fn func([]byte) error)
 		}
 		text = append(text[:0], table...)
 		for i, col := range tables[table] {
-			text = appendValue(append(append(append(text, '\t'), col...), '\t'), row[i+1])
+			text = copyrow.AppendValue(append(append(append(text, '\t'), col...), '\t'), row[i+1])
 		}
 		return fn(text)
 	})
@@ -129,64 +166,15 @@ func unionOf(tables map[string][]string) (names []string, query string) {
 	return names, "(" + strings.Join(selects, " UNION ALL ") + ")"
 }
 
-func appendValue(text []byte, v any) []byte {
-	switch v := v.(type) {
-	case int64:
-		return strconv.AppendInt(text, v, 10)
-	case float64:
-		return strconv.AppendFloat(text, v, 'e', -1, 64)
-	case string:
-		return strconv.AppendQuote(text, v)
-	default:
-		return append(text, "NULL"...)
-	}
-}
-
-func parseCopyRow(row string) (table string, cols []string, values []any, _ error) {
-	fields := strings.Split(row, "\t")
-	if len(fields) < 3 || len(fields)%2 == 0 || !identifierPattern.MatchString(fields[0]) {
-		return "", nil, nil, errCorruptCopyRow
-	}
-	for pair := range slices.Chunk(fields[1:], 2) {
-		var v any
-		var err error
-		switch text := pair[1]; {
-		case text == "NULL": // v stays nil
-		case strings.HasPrefix(text, `"`):
-			v, err = strconv.Unquote(text)
-		case strings.ContainsAny(text, "eI"): // an exponent, or "Inf"
-			v, err = strconv.ParseFloat(text, 64)
-		default:
-			v, err = strconv.ParseInt(text, 10, 64)
-		}
-		if err != nil || !identifierPattern.MatchString(pair[0]) {
-			return "", nil, nil, errCorruptCopyRow
-		}
-		cols, values = append(cols, pair[0]), append(values, v)
-	}
-	return fields[0], cols, values, nil
-}
-
-// sortCopyRows moves table definitions before indexes and data.
-func sortCopyRows(rows []string) {
-	rank := func(row string) int {
-		if strings.HasPrefix(row, schemaTable+"\t") && strings.Contains(row, "\tsql\t\"CREATE TABLE ") {
-			return 0
-		}
-		return 1
-	}
-	slices.SortStableFunc(rows, func(a, b string) int { return rank(a) - rank(b) })
-}
-
-// insertCopyRows inserts rows that eachEmbeddedOnlyRow encoded.
+// insertCopyRows inserts rows that [EmbeddedRows.Each] encoded.
 func (t *txn) insertCopyRows(rows []string) error {
-	sortCopyRows(rows)
+	copyrow.Sort(rows)
 	for _, row := range rows {
-		table, cols, values, err := parseCopyRow(row)
+		table, cols, values, err := copyrow.Parse(row)
 		if err != nil {
 			return err
 		}
-		if table == schemaTable {
+		if table == copyrow.SchemaTable {
 			err = t.createIfMissing(values[0], values[len(values)-1]) // the columns name and sql
 		} else {
 			_, err = t.exec("REPLACE"+strings.TrimPrefix(insertInto(table, cols, 1), "INSERT"), values...)
@@ -205,8 +193,58 @@ func (t *txn) createIfMissing(name, statement any) error {
 	}
 	create, _ := statement.(string)
 	if !createPattern.MatchString(create) {
-		return errCorruptCopyRow
+		return copyrow.ErrCorrupt
 	}
 	_, err := t.exec(create)
+	return err
+}
+
+// opFollowCopy is stored in the Raft log and must never change.
+const opFollowCopy opCode = 701
+
+// FollowCopy applies changes from another server's recovery copy. Services reload afterward, as they
+// do after a snapshot.
+type FollowCopy struct {
+	// Puts includes the claim. If the server's role has changed meanwhile, the claim's revision check
+	// fails, which rejects the whole op.
+	Puts []PutDocument
+	// Remove and Add are encoded rows.
+	Remove, Add []string
+	// Now, if set, advances the fencing token of the distributed locks by fencingTokenMargin, past the
+	// tokens that the other server may have issued.
+	Now time.Time
+}
+
+func (FollowCopy) code() opCode { return opFollowCopy }
+
+func (f FollowCopy) run(tx *txn) (Result, error) {
+	for _, put := range f.Puts {
+		if _, err := put.run(tx); err != nil {
+			return Result{}, err
+		}
+	}
+	for _, row := range f.Remove {
+		table, cols, values, err := copyrow.Parse(row)
+		if err == nil {
+			_, err = tx.exec("DELETE FROM "+table+" WHERE `"+strings.Join(cols, "` IS ? AND `")+"` IS ?", values...)
+		}
+		if err != nil {
+			return Result{}, err
+		}
+	}
+	if err := tx.insertCopyRows(f.Add); err != nil || f.Now.IsZero() {
+		return Result{}, err
+	}
+	return Result{}, advanceFencingToken(tx, f.Now)
+}
+
+func advanceFencingToken(tx *txn, now time.Time) error {
+	if err := ensureLockTables(tx); err != nil {
+		return err
+	}
+	token, err := issueFencingToken(tx, now)
+	if err == nil {
+		_, err = tx.exec("UPDATE pharos_lock_fence SET token = ?", token+fencingTokenMargin.Microseconds())
+	}
 	return err
 }

@@ -62,7 +62,7 @@ func (c CorrectDigests) run(tx *txn) (res Result, _ error) {
 //
 // If some content is encrypted with a missing key, the next call checks all rows again.
 func (d *DB) Rehash(ctx context.Context, write func(context.Context, Op) (Result, error)) error {
-	doc, err := d.storeDocument(ctx, rehashedName)
+	doc, err := d.StoreDocument(ctx, rehashedName)
 	if doc.Body != "" || err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (d *DB) Rehash(ctx context.Context, write func(context.Context, Op) (Result
 		return err
 	}
 	doc.Body = "true"
-	if err := putStoreDocument(ctx, write, doc); !errors.Is(err, ErrConflict) { // a conflict means that another leader has finished
+	if err := PutStoreDocument(ctx, write, doc); !errors.Is(err, ErrConflict) { // a conflict means that another leader has finished
 		return err
 	}
 	return nil

@@ -177,7 +177,7 @@ func (d *DB) Retentions(ctx context.Context) ([]Retention, error) {
 }
 
 func (d *DB) retentions(ctx context.Context) (doc Document, all []Retention, err error) {
-	if doc, err = d.storeDocument(ctx, retentionsName); doc.Body != "" {
+	if doc, err = d.StoreDocument(ctx, retentionsName); doc.Body != "" {
 		err = json.Unmarshal([]byte(doc.Body), &all)
 	}
 	return doc, all, err
@@ -200,5 +200,5 @@ func (d *DB) RecordRetention(ctx context.Context, write func(context.Context, Op
 		return err
 	}
 	doc.Body = string(body)
-	return putStoreDocument(ctx, write, doc)
+	return PutStoreDocument(ctx, write, doc)
 }

@@ -16,7 +16,7 @@ type Naming struct {
 	Services  []Service
 	Clusters  []Cluster
 	Instances []Instance
-	Held      []Instance // inherited by a clone, and not to be served; see DB.CloneHeld
+	Held      []Instance // inherited by a clone, and not to be served; see Standing.CloneHeld
 	Overlays  []ServiceOverlay
 	Switches  []SetSwitch
 }

@@ -118,7 +118,7 @@ func (p *alarmPart) open(ctx context.Context) (err error) {
 
 // send delivers a notification, unless the database is a clone that is on hold.
 func (p *alarmPart) send(ctx context.Context, to *notify.Target, m notify.Message) error {
-	if p.store.embeddedDB.CloneHeld() {
+	if p.store.embeddedDB.Standing().CloneHeld() {
 		return errors.New("notifications are on hold because the database is a clone; " + cloneAdvice)
 	}
 	return p.env.inputs.sender.Send(ctx, to, m)

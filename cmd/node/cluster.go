@@ -20,6 +20,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/console/live"
 	"github.com/pharos-registry/pharos/service/operations/admin"
@@ -102,7 +103,7 @@ func newCluster(e *env, s *storagePart) *clusterPart {
 
 // open determines this node's address and, in cluster mode, opens the membership and Raft.
 // recoveryCopy is nil with embedded storage.
-func (p *clusterPart) open(ctx context.Context, recoveryCopy *persistence.RecoveryCopy) error {
+func (p *clusterPart) open(ctx context.Context, recoveryCopy *recoverycopy.Copy) error {
 	if err := p.openMember(ctx, recoveryCopy); err != nil {
 		return err
 	}
@@ -120,7 +121,7 @@ func (p *clusterPart) open(ctx context.Context, recoveryCopy *persistence.Recove
 // openMember creates the node ID, the peer transport, the membership and the Raft log. On a
 // standalone server they all stay nil. Other parts must register their peer handlers before
 // Node.Run starts the transport.
-func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *persistence.RecoveryCopy) (err error) {
+func (p *clusterPart) openMember(ctx context.Context, recoveryCopy *recoverycopy.Copy) (err error) {
 	in := &p.env.inputs
 	p.self = in.self
 	if p.env.settings.Cluster.Standalone {
@@ -224,7 +225,7 @@ func (p *clusterPart) memberMeta() cluster.Meta {
 // isLeader reports whether this node runs leader-only tasks. It is false on all nodes while this server
 // or cluster only follows the recovery copy, instead of holding it.
 func (p *clusterPart) isLeader() bool {
-	return (p.raft == nil || p.raft.Leads()) && !p.embeddedDB.Follows()
+	return (p.raft == nil || p.raft.Leads()) && !p.embeddedDB.Standing().Follows()
 }
 
 // leaderChanged returns a channel that is closed when the leader may have changed. The channel is

@@ -178,7 +178,7 @@ func (o *overlap) awaitHolder() {
 	for began := time.Now(); len(o.writers()) == 0; {
 		follows := slices.ContainsFunc(o.running, func(d *deployment) bool {
 			n := d.pods[0].running.Load()
-			return n == nil || n.store.embeddedDB.Follows()
+			return n == nil || n.store.embeddedDB.Standing().Follows()
 		})
 		if d := o.running[0]; !follows && slices.ContainsFunc(d.pods, func(p *simulatedPod) bool { return p.running.Load().copier.unheld.Load() }) {
 			d.log.Info("STEP: take over")

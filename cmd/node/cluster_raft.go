@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service"
 )
 
@@ -53,7 +54,7 @@ func (p *clusterPart) openRaft(ctx context.Context, joining bool) error {
 		Follows:        p.env.settings.Cluster.Pods && !isFirstPod(),
 		Learner:        p.env.settings.Cluster.Learner,
 		Disk:           &p.env.disk,
-		Identity:       dbLog,
+		Identity:       recoverycopy.ClusterIdentity{DB: p.embeddedDB},
 		Since:          func(_ raftlog.Kind, data []byte) (int, error) { return p.embeddedDB.SinceSealed(data) },
 		Fatal:          func(error) {}, // raftlog.Node.Run returns the same error
 		SnapshotEvery:  snapshotCheckInterval(r.SnapshotInterval),
@@ -75,7 +76,7 @@ func detachLocalData(ctx context.Context, db *persistence.DB, dir string) (bool,
 	if member, err := raftlog.HasLog(dir); err != nil || member {
 		return false, err
 	}
-	if err := db.RenewClaim(ctx); err != nil {
+	if err := recoverycopy.RenewClaim(ctx, db); err != nil {
 		return false, err
 	}
 	if err := persistence.NewLog(db).Forget(); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/persistence/sleep"
 )
 
@@ -49,8 +50,8 @@ type clusterRecovery struct {
 	cluster *clusterPart
 
 	// These fields are nil with embedded storage, where recovery is the operator's decision.
-	recoveryCopy *persistence.RecoveryCopy
-	arbiter      *persistence.Arbiter
+	recoveryCopy *recoverycopy.Copy
+	arbiter      *recoverycopy.Arbiter
 
 	foreign  atomic.Bool // the other members have formed a different cluster
 	lost     atomic.Bool // this node has proof that the quorum is lost
@@ -61,14 +62,14 @@ type clusterRecovery struct {
 	flushed  uint64                 // the applied index at the last successful flush; used only by run
 }
 
-func newClusterRecovery(ctx context.Context, p *clusterPart, recoveryCopy *persistence.RecoveryCopy) (r *clusterRecovery, err error) {
+func newClusterRecovery(ctx context.Context, p *clusterPart, recoveryCopy *recoverycopy.Copy) (r *clusterRecovery, err error) {
 	r = &clusterRecovery{env: p.env, cluster: p, recoveryCopy: recoveryCopy}
 	p.env.clusterLoops = append(p.env.clusterLoops, r.run)
 	if recoveryCopy == nil {
 		return r, nil
 	}
 	p.env.clusterLoops = append(p.env.clusterLoops, r.heartbeat)
-	r.arbiter, err = persistence.NewArbiter(ctx, recoveryCopy, describeMembers(ctx, p.env.inputs.memberSource))
+	r.arbiter, err = recoverycopy.NewArbiter(ctx, recoveryCopy, describeMembers(ctx, p.env.inputs.memberSource))
 	return r, err
 }
 
@@ -210,7 +211,7 @@ func (r *clusterRecovery) hasEnded(ctx context.Context, d raftlog.Diagnosis) boo
 	if d == raftlog.Orphaned && r.arbiter.Exists(ctx) {
 		return true // no member has a log to send to this node, but it can start again from the copy
 	}
-	return errors.Is(r.arbiter.Check(ctx), persistence.ErrReplaced) // the cluster is fenced
+	return errors.Is(r.arbiter.Check(ctx), recoverycopy.ErrReplaced) // the cluster is fenced
 }
 
 // flush writes this node's latest changes to the recovery copy, because there may be no leader to do so.

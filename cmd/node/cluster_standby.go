@@ -24,7 +24,7 @@ func (s *standby) update(ctx context.Context, p *clusterPart) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	isWritable := func(h persistence.SourceState) bool { return h.Master && h.Down == nil && h.Unwritable == nil }
-	isTwin := p.embeddedDB.Follows() && p.leaderless.current.isSet() // other followers are about to form a cluster
+	isTwin := p.embeddedDB.Standing().Follows() && p.leaderless.current.isSet() // other followers are about to form a cluster
 	if !s.isActive() && !isTwin && slices.ContainsFunc(p.mainDB.Health(ctx), isWritable) {
 		return
 	}

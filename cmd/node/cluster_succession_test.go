@@ -85,7 +85,7 @@ func (o *overlap) update(u rollingUpdate, plan deploymentPlan) {
 	n := o.nodeOf(next)
 	kept, err := filepath.Glob(filepath.Join(next.pods[0].dir, "former-copy-*", datadir.Database))
 	st.Must(o.t, err)
-	warns := strings.Contains(n.store.embeddedDB.LocalChangeWarning(), "pharos database take-over")
+	warns := strings.Contains(n.store.embeddedDB.Standing().LocalChangeWarning(), "pharos database take-over")
 	want := "0 true true"
 	if u.succeeds {
 		want = "1 false false"

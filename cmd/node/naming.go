@@ -101,7 +101,7 @@ func (p *namingPart) openRegistry(deps namingDeps) (err error) {
 // cleansUp reports whether this node deletes the settings and overrides of vanished services and instances. No
 // node of a clone on hold does, because the instances that it hides may be served again.
 func (p *namingPart) cleansUp() bool {
-	return p.cluster.isLeader() && !p.store.embeddedDB.CloneHeld()
+	return p.cluster.isLeader() && !p.store.embeddedDB.Standing().CloneHeld()
 }
 
 // snowflakeWorkerID returns the worker ID for generated instance IDs. A negative configured value

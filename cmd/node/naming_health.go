@@ -74,7 +74,7 @@ func (p *namingPart) openHealthChecks() {
 // the same hash as clients that send heartbeats.
 func (p *namingPart) ownsHealthCheck(ip string, port uint16) bool {
 	// This server copies another server's data from the external database, including the instances' health.
-	if p.store.embeddedDB.Follows() {
+	if p.store.embeddedDB.Standing().Follows() {
 		return false
 	}
 	if p.cluster.members == nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/controller"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/middleware/conn"
-	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/governance/rollout"
 	"github.com/pharos-registry/pharos/service/governance/usage"
@@ -138,7 +138,7 @@ func (n *Node) buildStorage(ctx context.Context) (err error) {
 	n.env.loops = append(n.env.loops, n.env.retention.Run)
 	n.cluster = newCluster(n.env, n.storage)
 	n.store = newDataStore(n.env, n.cluster, n.storage)
-	var recoveryCopy *persistence.RecoveryCopy
+	var recoveryCopy *recoverycopy.Copy
 	if n.storage.external != nil {
 		if n.copier, err = newRecoveryCopier(ctx, n.env, n.store, n.cluster); err != nil {
 			return err

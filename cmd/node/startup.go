@@ -27,6 +27,7 @@ import (
 	"github.com/pharos-registry/pharos/controller"
 	"github.com/pharos-registry/pharos/controller/dns"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/base/egress"
@@ -75,7 +76,7 @@ type startup struct {
 	external *persistence.External // mainDB if that is an external database with tables, and otherwise nil
 	auth     *authPart             // the accounts in mainDB
 	// recoveryCopy is the copy that a new data directory would be restored from, or nil.
-	recoveryCopy *persistence.RecoveryCopy
+	recoveryCopy *recoverycopy.Copy
 
 	createsAdmin bool // pharos.auth.admin.password would create the first administrator
 }

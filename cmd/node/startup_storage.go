@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
@@ -170,7 +171,7 @@ func (s *startup) rehearseExternal(ctx context.Context, embeddedDB *persistence.
 	if embeddedDB == nil || external == nil || !isNewDataDir(set.Data.Dir) {
 		return db
 	}
-	s.recoveryCopy = persistence.NewRecoveryCopy(embeddedDB, db, nil, nil) //nolint:contextcheck // NewRecoveryCopy reads one row of a local file
+	s.recoveryCopy = recoverycopy.New(embeddedDB, external, nil, nil) //nolint:contextcheck // New reads one row of a local file
 	if set.Cluster.Standalone {
 		if err := s.recoveryCopy.RehearseBegin(ctx); err != nil {
 			s.add(errRestoreCopy(err))

@@ -46,7 +46,7 @@ func (s *dataStore) generationIDs(ctx context.Context) (id persistence.Identity,
 		return id, err
 	}
 	generation, err := s.embeddedDB.Generation(ctx)
-	return withSuffix(id, s.embeddedDB.Branch()+generation), service.Stored(err)
+	return withSuffix(id, s.embeddedDB.Standing().Branch()+generation), service.Stored(err)
 }
 
 // withSuffix appends suffix to the IDs that are known.

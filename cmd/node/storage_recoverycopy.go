@@ -11,6 +11,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/audit"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
@@ -42,7 +43,7 @@ type recoveryCopier struct {
 	env     *env
 	cluster *clusterPart
 
-	recoveryCopy *persistence.RecoveryCopy
+	recoveryCopy *recoverycopy.Copy
 	leading      bool                  // this node is the leader and has caught up
 	lastErr      atomic.Pointer[error] // why the last attempt failed; nil after a success
 	unheld       atomic.Bool           // the copy has another server's data, and no holder is running
@@ -58,7 +59,7 @@ func newRecoveryCopier(ctx context.Context, e *env, store *dataStore, c *cluster
 		return store.writer(store.embeddedDB)(audit.With(ctx, nil), op) // a change of role is not part of the request that causes it
 	}
 	r := &recoveryCopier{env: e, cluster: c}
-	r.recoveryCopy = persistence.NewRecoveryCopy(store.embeddedDB, store.mainDB, write, r.createAside) //nolint:contextcheck // NewRecoveryCopy reads one row of a local file
+	r.recoveryCopy = recoverycopy.New(store.embeddedDB, store.external, write, r.createAside) //nolint:contextcheck // New reads one row of a local file
 	store.recoveryCopy = r.recoveryCopy
 	e.loops = append(e.loops, r.run)
 	store.embeddedDB.ObserveRestore(r.logCloneHold)
@@ -91,7 +92,7 @@ func describeStandalone(e *env) string {
 
 // logCloneHold logs the hold on a clone once per process and hold.
 func (c *recoveryCopier) logCloneHold() {
-	held := c.cluster.embeddedDB.CloneHeld()
+	held := c.cluster.embeddedDB.Standing().CloneHeld()
 	if wasLogged := c.cloneLogged.Swap(held); held && !wasLogged {
 		c.env.log.Warn("database is a clone of another server's; notifications and inherited persistent instances are on hold", "hint", cloneAdvice)
 	}
@@ -179,14 +180,14 @@ func (c *recoveryCopier) copyChanges(ctx context.Context) {
 		return
 	}
 	err := c.recoveryCopy.Keep(ctx)
-	c.unheld.Store(errors.Is(err, persistence.ErrForeignCopy) && c.recoveryCopy.Unheld())
-	follows := c.cluster.embeddedDB.Follows()
+	c.unheld.Store(errors.Is(err, recoverycopy.ErrForeign) && c.recoveryCopy.Unheld())
+	follows := c.cluster.embeddedDB.Standing().Follows()
 	if follows && !c.following {
 		c.env.log.Info("following the recovery copy of another server until that server is gone")
 	}
 	c.following = follows
 	switch {
-	case ctx.Err() != nil, errors.Is(err, persistence.ErrReplaced): // clusterRecovery restarts a replaced node
+	case ctx.Err() != nil, errors.Is(err, recoverycopy.ErrReplaced): // clusterRecovery restarts a replaced node
 	case err == nil:
 		c.lastErr.Store(nil)
 	case c.lastErr.Swap(&err) == nil:
@@ -207,8 +208,8 @@ func (c *recoveryCopier) TakeOver(ctx context.Context) (kept string, holdEnded b
 	kept, err := c.replaceCopy(ctx)
 	// An independent server has its own data, so it can end its hold while another server holds the copy.
 	db := c.cluster.embeddedDB
-	isIndependent := errors.Is(err, persistence.ErrForeignCopy) && !db.Follows()
-	if !db.CloneHeld() || (err != nil && !isIndependent) {
+	isIndependent := errors.Is(err, recoverycopy.ErrForeign) && !db.Standing().Follows()
+	if !db.Standing().CloneHeld() || (err != nil && !isIndependent) {
 		return kept, false, err
 	}
 	if err := c.recoveryCopy.EndCloneHold(ctx); err != nil {
@@ -228,7 +229,7 @@ func (c *recoveryCopier) replaceCopy(ctx context.Context) (kept string, _ error)
 		return path, err
 	})
 	switch {
-	case errors.Is(err, persistence.ErrForeignCopy):
+	case errors.Is(err, recoverycopy.ErrForeign):
 		return "", service.Wrap(service.Conflict, err, "another server holds the recovery copy and is running; stop that server first").
 			Because("recovery_copy_in_use")
 	case err != nil:
@@ -255,12 +256,12 @@ func describeCopyError(err error) string {
 }
 
 func (c *recoveryCopier) addFindings(self string, found *doctor.Findings) {
-	if c.cluster.embeddedDB.CloneHeld() {
+	if c.cluster.embeddedDB.Standing().CloneHeld() {
 		found.Add("clone_held", self)
 	}
 	switch err := c.lastErr.Load(); {
 	case err == nil:
-	case errors.Is(*err, persistence.ErrForeignCopy):
+	case errors.Is(*err, recoverycopy.ErrForeign):
 		found.Add("copy_foreign", self)
 	default:
 		found.Add("copy_failing", self, "error", describeCopyError(*err))

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
@@ -22,7 +23,7 @@ type dataStore struct {
 	keys       *seal.Keyring
 	records    records.Registry
 
-	recoveryCopy *persistence.RecoveryCopy // nil without an external database
+	recoveryCopy *recoverycopy.Copy // nil without an external database
 
 	// history is nil while the node is being built, because it depends on the services that write.
 	history *changes.Service

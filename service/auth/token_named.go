@@ -244,4 +244,4 @@ func errNoToken(creator, name string) error {
 
 // LocalChangeWarning returns a warning if a revocation does not reach the other servers of the
 // database, or "". It requires Options.Records.
-func (s *Service) LocalChangeWarning() string { return s.o.Records.DB.LocalChangeWarning() }
+func (s *Service) LocalChangeWarning() string { return s.o.Records.DB.Standing().LocalChangeWarning() }

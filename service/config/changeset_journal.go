@@ -274,7 +274,7 @@ func (a *Applier) Run(ctx context.Context) error {
 func (a *Applier) resumeEntry(ctx context.Context, d *persistence.Document) error {
 	const followerDelay = 30 * time.Second
 	age := time.Since(time.UnixMilli(d.Modified)).Abs()
-	if a.j.DB.IsInherited(d) { // the set belongs to another server, which holds the recovery copy
+	if a.j.DB.Standing().IsInherited(d) { // the set belongs to another server, which holds the recovery copy
 		return nil
 	}
 	legacy := d.Kind != journalKind

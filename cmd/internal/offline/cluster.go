@@ -19,6 +19,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service/operations/admin"
 )
 
@@ -103,7 +104,7 @@ type Rescue struct {
 	id, addr    string
 	dir         string // the data directory
 	credentials peer.Credentials
-	db          persistence.Log
+	db          *persistence.DB
 	log         *slog.Logger
 	release     func() error
 }
@@ -129,7 +130,7 @@ func NewRescue(ctx context.Context, set settings.Settings, log *slog.Logger) (*R
 	if err != nil {
 		return nil, err
 	}
-	r.db, r.release = persistence.NewLog(db), release
+	r.db, r.release = db, release
 	if err := databases.VerifyRaftLog(&set, db); err != nil { //nolint:contextcheck // reading local files is not cancelable
 		return nil, errors.Join(fmt.Errorf("%w; recover from another node", err), release())
 	}
@@ -155,7 +156,8 @@ func (r *Rescue) withPeer(fn func(*peer.Node, raftlog.Options) error) error {
 	if err == nil {
 		err = fn(p, raftlog.Options{
 			Dir: filepath.Join(r.dir, datadir.Raft), Peer: p, Members: members, Logger: r.log, Fatal: func(error) {},
-			Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: databases.StateMachine{Log: r.db}}, Identity: r.db,
+			Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: databases.StateMachine{Log: persistence.NewLog(r.db)}},
+			Identity: recoverycopy.ClusterIdentity{DB: r.db},
 		})
 	}
 	return errors.Join(err, p.Close())

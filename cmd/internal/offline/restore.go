@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/service/operations/backup"
 )
 
@@ -62,7 +63,7 @@ func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 func (r Restore) install(ctx context.Context, a *backup.Archive) error {
 	dir := r.Settings.Data.Dir
 	if r.Settings.Storage.External() {
-		if err := errors.Join(a.Image.DropShared(ctx), a.Image.ClaimRecoveryCopy(ctx)); err != nil {
+		if err := errors.Join(a.Image.DropShared(ctx), recoverycopy.ClaimForImage(ctx, a.Image)); err != nil {
 			return err
 		}
 	}

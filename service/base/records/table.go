@@ -184,7 +184,7 @@ func (t *Table[T]) Read(k Key) Record[T] {
 // Inherited reports whether a record belongs to another server, which holds the recovery copy.
 // Background jobs must skip such a record.
 func (t *Table[T]) Inherited(k Key) bool {
-	return t.store.DB.IsInherited(&persistence.Document{Kind: t.kind.Name, Key: t.kind.storedKey(k), Modified: t.Read(k).Modified})
+	return t.store.DB.Standing().IsInherited(&persistence.Document{Kind: t.kind.Name, Key: t.kind.storedKey(k), Modified: t.Read(k).Modified})
 }
 
 // Records yields all records in unspecified order.

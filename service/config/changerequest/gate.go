@@ -74,7 +74,7 @@ func NewGate(ctx context.Context, store records.Store, foldCase bool) (*Gate, er
 }
 
 // LocalChangeWarning returns a warning if policies do not reach the other servers of the database, or "".
-func (g *Gate) LocalChangeWarning() string { return g.db.LocalChangeWarning() }
+func (g *Gate) LocalChangeWarning() string { return g.db.Standing().LocalChangeWarning() }
 
 func (g *Gate) policyOf(tenant string) *Policy {
 	id := service.NamespaceID(config.Namespace(tenant))

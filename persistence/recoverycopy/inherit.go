@@ -1,4 +1,4 @@
-package persistence
+package recoverycopy
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/internal/limits"
 )
 
@@ -32,25 +33,22 @@ const inheritedHistory = 20
 // inheritance has the modification time of the holder's version of each document, by kind and key.
 type inheritance map[string]map[string]int64
 
-func (in inheritance) add(d *Document) {
+func (in inheritance) add(d *persistence.Document) {
 	if in[d.Kind] == nil {
 		in[d.Kind] = map[string]int64{}
 	}
 	in[d.Kind][d.Key] = d.Modified
 }
 
-// IsInherited reports whether a document belongs to the holder of the recovery copy, which is another
-// server. No background job may act on such a document. During the hold on a clone, all receivers count
-// as inherited.
-func (d *DB) IsInherited(doc *Document) bool {
+// IsInherited implements [persistence.Standing].
+func (d *embeddedDB) IsInherited(doc *persistence.Document) bool {
 	held := d.cachedClaim()
 	modified, found := held.Inherited[doc.Kind][doc.Key]
 	return held.Role == roleFollower || (found && modified == doc.Modified) || (held.site.Held && doc.Kind == kindReceiver)
 }
 
-// LocalChangeWarning returns a warning for a change to a token or an approval policy if this server
-// is independent, and "" otherwise.
-func (d *DB) LocalChangeWarning() string {
+// LocalChangeWarning implements [persistence.Standing].
+func (d *embeddedDB) LocalChangeWarning() string {
 	if d.cachedClaim().Role != roleIndependent {
 		return ""
 	}
@@ -59,7 +57,7 @@ func (d *DB) LocalChangeWarning() string {
 }
 
 // detach makes a follower independent.
-func (c *RecoveryCopy) detach(ctx context.Context, held claim) error {
+func (c *Copy) detach(ctx context.Context, held claim) error {
 	next := claim{Token: held.Token, Role: roleIndependent, Version: held.Version, From: held.From.changed(), Inherited: inheritance{}}
 	next.Detached = detachment{At: time.Now().UnixMilli(), Stamp: requestStamp(held.Version)}
 	for _, kind := range slices.Concat(accessKinds(), jobKinds()) {
@@ -71,7 +69,7 @@ func (c *RecoveryCopy) detach(ctx context.Context, held claim) error {
 			next.Inherited.add(&docs[i])
 		}
 	}
-	id, err := c.embedded.storeDocument(ctx, identityName)
+	id, err := c.embedded.StoreDocument(ctx, persistence.IdentityKey)
 	if err != nil {
 		return err
 	}
@@ -79,15 +77,15 @@ func (c *RecoveryCopy) detach(ctx context.Context, held claim) error {
 		return err
 	}
 	id.Body = rand.Text() // with the holder's identity, this server would rotate the holder's backups
-	return putStoreDocument(ctx, c.write, id)
+	return persistence.PutStoreDocument(ctx, c.write, id)
 }
 
 // sharedAccessRules returns what a former holder inherits: the access rules that reached the copy. The former
 // holder's last changes may not have reached it, and stay in effect locally.
-func (c *RecoveryCopy) sharedAccessRules(ctx context.Context, content *copyContent) (inheritance, error) {
+func (c *Copy) sharedAccessRules(ctx context.Context, content *copyContent) (inheritance, error) {
 	shared := inheritance{}
 	for _, kind := range accessKinds() {
-		docs, err := c.embedded.documents(ctx, "WHERE kind = ? AND state <> 'past'", kind)
+		docs, err := c.embedded.rows.LatestDocuments(ctx, kind)
 		if err != nil {
 			return nil, err
 		}
@@ -105,8 +103,8 @@ func (c *RecoveryCopy) sharedAccessRules(ctx context.Context, content *copyConte
 }
 
 // inherit applies the holder's changes to the documents in next.Inherited, and replaces held with next.
-func (c *RecoveryCopy) inherit(ctx context.Context, held, next claim, content *copyContent) error {
-	var op followCopy
+func (c *Copy) inherit(ctx context.Context, held, next claim, content *copyContent) error {
+	var op persistence.FollowCopy
 	after := inheritance{}
 	for _, kind := range slices.Concat(accessKinds(), jobKinds()) {
 		docs, err := c.embedded.Documents(ctx, kind)
@@ -115,17 +113,17 @@ func (c *RecoveryCopy) inherit(ctx context.Context, held, next claim, content *c
 		}
 		op.Puts = append(op.Puts, after.merge(kind, next.Inherited[kind], docs, content.latest[kind])...)
 	}
-	next.Inherited, next.Version = after, content.head.version
+	next.Inherited, next.Version = after, content.head.Version
 	return c.commit(ctx, held, next, op)
 }
 
 // merge returns the writes that bring the local documents of a kind up to date, and adds the holder's versions to
 // in. before has the holder's modification times as of the last merge, docs has the local documents, and latest
 // has the holder's. An empty Body means that a document does not exist.
-func (in inheritance) merge(kind string, before map[string]int64, docs []Document, latest map[string]Document) (puts []PutDocument) {
+func (in inheritance) merge(kind string, before map[string]int64, docs []persistence.Document, latest map[string]persistence.Document) (puts []persistence.PutDocument) {
 	keys := slices.Collect(maps.Keys(before))
 	var history int64 // the number of earlier revisions to retain
-	local := map[string]Document{}
+	local := map[string]persistence.Document{}
 	for _, d := range docs {
 		local[d.Key] = d
 	}
@@ -149,7 +147,7 @@ func (in inheritance) merge(kind string, before map[string]int64, docs []Documen
 		isUnchangedLocally := own.Modified == before[key]
 		if differs && (isUnchangedLocally || isRevoked) { // a revocation overrides even a local change
 			theirs.Kind, theirs.Key, theirs.Revision = kind, key, own.Revision
-			puts = append(puts, PutDocument{Document: theirs, History: history, Rows: limits.Rows})
+			puts = append(puts, persistence.PutDocument{Document: theirs, History: history, Rows: limits.Rows})
 		}
 	}
 	return puts

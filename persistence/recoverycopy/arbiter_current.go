@@ -1,4 +1,4 @@
-package persistence
+package recoverycopy
 
 import "context"
 
@@ -13,9 +13,9 @@ func (a *Arbiter) Borrowed() string { return a.borrowed }
 // IsCurrent may be called concurrently with the other methods, and therefore does not read a.borrowed.
 func (a *Arbiter) IsCurrent(ctx context.Context, applied uint64, borrowed string) (bool, error) {
 	// Read through a separate Arbiter, which shares none of the state that the other methods change.
-	reader := Arbiter{copy: &RecoveryCopy{embedded: a.copy.embedded, external: a.copy.external, cluster: a.copy.cluster}, guard: a.guard}
+	reader := Arbiter{copy: &Copy{embedded: a.copy.embedded, tables: a.copy.tables, guard: a.guard, cluster: a.copy.cluster}, guard: a.guard}
 	header, storedEpoch, err := reader.observe(ctx)
-	if err != nil || header.owner == "" { // without an owner, there is no copy
+	if err != nil || header.Owner == "" { // without an owner, there is no copy
 		return false, err
 	}
 	localClaim, err := a.copy.embedded.readClaim(ctx)
@@ -25,8 +25,8 @@ func (a *Arbiter) IsCurrent(ctx context.Context, applied uint64, borrowed string
 	// Borrowed data has no owner token yet, so the cluster is recognized by its name in the epoch record.
 	// That record describes the copy only if both have the same owner.
 	if isBorrowed := localClaim.Provisional && localClaim.Token == ""; isBorrowed {
-		belongsToCluster := storedEpoch.Name == a.copy.cluster && storedEpoch.Owner == header.owner
-		return belongsToCluster && header.version == borrowed, nil
+		belongsToCluster := storedEpoch.Name == a.copy.cluster && storedEpoch.Owner == header.Owner
+		return belongsToCluster && header.Version == borrowed, nil
 	}
-	return header.owner == localClaim.Token && header.appliedIndex <= applied, nil
+	return header.Owner == localClaim.Token && header.AppliedIndex <= applied, nil
 }

@@ -1,4 +1,4 @@
-package persistence_test
+package recoverycopy_test
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
-	"github.com/pharos-registry/pharos/persistence/jdbc"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
 	"github.com/pharos-registry/pharos/test/support/wait"
 )
@@ -16,8 +16,8 @@ import (
 // has identical data and issues higher fencing tokens.
 func TestRestoreFromRecoveryCopy(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
-	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, s.Create("nacos"))}})
-	keep := func(c *persistence.RecoveryCopy) {
+	to := openExternal(t, s, s.Create("nacos"))
+	keep := func(c *recoverycopy.Copy) {
 		t.Helper()
 		if err := c.Keep(ctx); err != nil {
 			t.Fatal(err)
@@ -32,11 +32,11 @@ func TestRestoreFromRecoveryCopy(t *testing.T) {
 		return must(db.Apply(ctx, persistence.AcquireLock{LockClaim: claim, Expires: at.Add(time.Hour), Rows: 9}))(t).ID
 	}
 	from := open(t)
-	c := persistence.NewRecoveryCopy(from, to, from.Apply, nil)
+	c := recoverycopy.New(from, to, from.Apply, nil)
 	acquire(from, "copied", time.Now())
 	keep(c)
 
-	if err := from.RenewClaim(ctx); err != nil {
+	if err := recoverycopy.RenewClaim(ctx, from); err != nil {
 		t.Fatal(err)
 	}
 	if err := persistence.NewLog(from).Forget(); err != nil {
@@ -48,7 +48,7 @@ func TestRestoreFromRecoveryCopy(t *testing.T) {
 	missed := acquire(from, "missed", time.Now().Add(time.Minute))
 
 	successor := open(t)
-	if !must(persistence.NewRecoveryCopy(successor, to, successor.Apply, nil).Begin(ctx))(t) {
+	if !must(recoverycopy.New(successor, to, successor.Apply, nil).Begin(ctx))(t) {
 		t.Fatal("it did not begin from the copy")
 	}
 	if docs := must(successor.Documents(ctx, "k"))(t); len(docs) != 1 || docs[0].Key != "007" || docs[0].Body != body {
@@ -67,15 +67,15 @@ func TestRestoreFromRecoveryCopy(t *testing.T) {
 func TestLeaderlessClusterKeepsRecoveryCopy(t *testing.T) {
 	t.Parallel()
 	s, ctx := mariadb.Start(t), t.Context()
-	to, member := openExternal(t, optionsFor(s, s.Create("nacos"), "")), open(t)
-	c := persistence.NewRecoveryCopy(member, to, member.Apply, nil)
+	to, member := openExternal(t, s, s.Create("nacos")), open(t)
+	c := recoverycopy.New(member, to, member.Apply, nil)
 	mustApply(t, member, persistence.PutDocument{Kind: "k", Key: "a", Body: "b", Rows: 1})
 	if err := c.Keep(ctx); err != nil {
 		t.Fatal(err)
 	}
 	other, succeeded := open(t), make(chan bool, 1)
 	go func() {
-		began, err := persistence.NewRecoveryCopy(other, to, other.Apply, nil).Begin(ctx) //nolint:contextcheck // NewRecoveryCopy reads one row of a local file
+		began, err := recoverycopy.New(other, to, other.Apply, nil).Begin(ctx) //nolint:contextcheck // New reads one row of a local file
 		succeeded <- began || err != nil
 	}()
 	wait.True(t, "the other server has decided", func() bool {
@@ -94,8 +94,8 @@ func TestLeaderlessClusterKeepsRecoveryCopy(t *testing.T) {
 func TestFollowerBecomesIndependent(t *testing.T) {
 	t.Parallel()
 	s, ctx := mariadb.Start(t), t.Context()
-	to, holder, other := openExternal(t, optionsFor(s, s.Create("nacos"), "")), open(t), open(t)
-	holding, following := persistence.NewRecoveryCopy(holder, to, holder.Apply, nil), persistence.NewRecoveryCopy(other, to, other.Apply, nil)
+	to, holder, other := openExternal(t, s, s.Create("nacos")), open(t), open(t)
+	holding, following := recoverycopy.New(holder, to, holder.Apply, nil), recoverycopy.New(other, to, other.Apply, nil)
 	must(following.Begin(ctx))(t) // there is no copy yet
 	clock := int64(0)
 	put := func(kind, key string, revision int64, body string) persistence.PutDocument {
@@ -107,7 +107,7 @@ func TestFollowerBecomesIndependent(t *testing.T) {
 		_, _ = holding.Keep(ctx), following.Keep(ctx)
 		for _, kind := range []string{"token", "receiver", "large"} {
 			for _, d := range must(other.Documents(ctx, kind))(t) {
-				fmt.Fprintf(&all, "%s=%.3s,%t ", d.Key, d.Body, other.IsInherited(&d))
+				fmt.Fprintf(&all, "%s=%.3s,%t ", d.Key, d.Body, other.Standing().IsInherited(&d))
 			}
 		}
 		return all.String()

@@ -1,4 +1,4 @@
-package persistence
+package recoverycopy
 
 import (
 	"context"
@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
 )
 
 // An update that starts the new server before it stops the old one must not need an operator, even if
@@ -37,16 +39,16 @@ type requestCounts struct {
 	copied       uint64 // the value of ended at the start of the last successful sync
 }
 
-// BeginChange must enclose each write of a request to the embedded database, after [RecoveryCopy.Admit]. It
+// BeginChange must enclose each write of a request to the embedded database, after [Copy.Admit]. It
 // may be called concurrently with the other methods.
-func (c *RecoveryCopy) BeginChange() (end func()) {
+func (c *Copy) BeginChange() (end func()) {
 	c.requests.begun.Add(1)
 	return func() { c.requests.ended.Add(1) }
 }
 
 // nextVersion returns the version of the copy after d. Call it after computing d, so that every request
 // whose change d can contain has begun.
-func (c *RecoveryCopy) nextVersion(d copyDiff) string {
+func (c *Copy) nextVersion(d copyDiff) string {
 	version := rand.Text()
 	byRequest := len(d.add)+len(d.remove) > 0 && c.requests.begun.Load() != c.requests.copied
 	if byRequest || c.version == "" || c.cluster != "" { // a leader does not see the requests of other nodes
@@ -56,35 +58,35 @@ func (c *RecoveryCopy) nextVersion(d copyDiff) string {
 }
 
 // canSucceed reports whether an independent server may replace the copy without an operator.
-func (c claim) canSucceed(head recoveryCopyHeader) bool {
-	return c.Role == roleIndependent && head.isReleased() && c.Detached.Stamp == requestStamp(head.version) &&
+func (c claim) canSucceed(head persistence.CopyHeader) bool {
+	return c.Role == roleIndependent && isReleased(head) && c.Detached.Stamp == requestStamp(head.Version) &&
 		time.Since(time.UnixMilli(c.Detached.At)).Abs() < successionWindow
 }
 
 // succeed returns held with the right to take over the copy if canSucceed allows that, and otherwise
 // unchanged. It tries to save each version only once, so that failures do not fill the disk.
-func (c *RecoveryCopy) succeed(ctx context.Context, held claim, head recoveryCopyHeader) (claim, error) {
-	if c.aside == nil || !held.canSucceed(head) || c.asideVersion == head.version {
+func (c *Copy) succeed(ctx context.Context, held claim, head persistence.CopyHeader) (claim, error) {
+	if c.aside == nil || !held.canSucceed(head) || c.asideVersion == head.Version {
 		return held, nil
 	}
-	if err := c.external.external.checkRecoverable(ctx, head); err != nil {
+	if err := c.tables.CheckRecoverable(ctx, head); err != nil {
 		return held, err
 	}
 	content, err := c.readContent(ctx, head)
 	if err != nil {
 		return held, err
 	}
-	c.asideVersion = head.version
+	c.asideVersion = head.Version
 	path, err := c.saveContent(ctx, content, c.aside)
 	if err != nil {
-		c.embedded.log.Warn("failed to save the released recovery copy; staying independent", "error", err, "hint", "fix the cause, and run pharos database take-over")
+		c.embedded.rows.Log.Warn("failed to save the released recovery copy; staying independent", "error", err, "hint", "fix the cause, and run pharos database take-over")
 		return held, nil
 	}
 	next := held.replacing(content)
 	if err := c.swapClaim(ctx, held, next); err != nil {
 		return held, err
 	}
-	c.embedded.log.Info("taking over the recovery copy that its holder has released", "kept", filepath.Dir(path))
+	c.embedded.rows.Log.Info("taking over the recovery copy that its holder has released", "kept", filepath.Dir(path))
 	next.revision = held.revision + 1
 	return next, nil
 }
@@ -96,8 +98,8 @@ func (c claim) replacing(content *copyContent) claim {
 	c.Token = rand.Text()
 	c.From = content.claim.From.with(head).changed()
 	c.Wanted = c.Role == roleFollower
-	c.After = map[string]uint64{head.owner: head.appliedIndex}
-	c.Beat = head.heartbeat
+	c.After = map[string]uint64{head.Owner: head.AppliedIndex}
+	c.Beat = head.Heartbeat
 	c.Detached = detachment{}
 	return c
 }

@@ -1,12 +1,16 @@
-package persistence
+package recoverycopy
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
 // A server, which is a standalone server or a whole cluster, has one role toward the recovery copy.
@@ -43,13 +47,13 @@ const (
 	// than the SDKs' timeout.
 	handoverWait = 2 * time.Second
 	// decisionTimeout ends that wait if the follower cannot observe the holder.
-	decisionTimeout = handoverWait + copyHeartbeatTimeout + copyHeartbeatInterval
+	decisionTimeout = handoverWait + heartbeatTimeout + heartbeatInterval
 	decisionPoll    = 50 * time.Millisecond
 
 	maxPredecessors = 16
 )
 
-var errInherited = fmt.Errorf("%w: %w", ErrUnavailable, publicError("the holder of the recovery copy maintains this data"))
+var errInherited = fmt.Errorf("%w: %w", persistence.ErrUnavailable, dbhost.PublicError("the holder of the recovery copy maintains this data"))
 
 // predecessor is an earlier holder of a server's data.
 type predecessor struct {
@@ -63,11 +67,11 @@ type lineage []predecessor
 
 // with returns a copy of l that ends with the copy's owner, and has at most maxPredecessors elements. It returns nil
 // if there is no copy.
-func (l lineage) with(head recoveryCopyHeader) lineage {
-	if head.owner == "" {
+func (l lineage) with(head persistence.CopyHeader) lineage {
+	if head.Owner == "" {
 		return nil
 	}
-	return append(slices.Clone(l[max(0, len(l)-maxPredecessors+1):]), predecessor{Token: head.owner, Index: head.appliedIndex})
+	return append(slices.Clone(l[max(0, len(l)-maxPredecessors+1):]), predecessor{Token: head.Owner, Index: head.AppliedIndex})
 }
 
 func (l lineage) find(token string) (predecessor, bool) {
@@ -83,7 +87,7 @@ func (l lineage) find(token string) (predecessor, bool) {
 // also reports whether the copy continues that predecessor's history, which a copy from an old dump does not.
 func (l lineage) sourceOf(content *copyContent) (predecessor, bool) {
 	for _, p := range slices.Backward(l) {
-		if index := content.head.appliedIndex; p.Token == content.head.owner {
+		if index := content.head.AppliedIndex; p.Token == content.head.Owner {
 			return p, index > p.Index || (index == p.Index && !p.Changed)
 		}
 		if theirs, found := content.claim.From.find(p.Token); found {
@@ -105,16 +109,16 @@ func (l lineage) changed() lineage {
 	return l
 }
 
-// Follows reports whether an embedded database follows another server's recovery copy.
-func (d *DB) Follows() bool { return d.cachedClaim().Role == roleFollower }
+// Follows implements [persistence.Standing].
+func (d *embeddedDB) Follows() bool { return d.cachedClaim().Role == roleFollower }
 
 // Admit must precede each write to the embedded database. It rejects a background write to inherited
 // data. For a request, it waits until a follower has become the holder or independent. It may be
 // called concurrently with the other methods.
-func (c *RecoveryCopy) Admit(ctx context.Context, op Op, background bool) error {
-	put, _ := op.(PutDocument)
-	switch _, isFollowing := op.(followCopy); {
-	case isFollowing, put.Kind == kindStore, c.embedded.cachedClaim().Provisional: // a node without a log rejects all writes
+func (c *Copy) Admit(ctx context.Context, op persistence.Op, background bool) error {
+	put, _ := op.(persistence.PutDocument)
+	switch _, isFollowing := op.(persistence.FollowCopy); {
+	case isFollowing, put.Kind == persistence.KindStore, c.embedded.cachedClaim().Provisional: // a node without a log rejects all writes
 		return nil
 	case !background:
 		return c.prepareChange(ctx)
@@ -132,7 +136,7 @@ func (c *RecoveryCopy) Admit(ctx context.Context, op Op, background bool) error 
 
 // prepareChange records that a request is about to change the data, which must not be replaced with
 // another server's from then on.
-func (c *RecoveryCopy) prepareChange(ctx context.Context) error {
+func (c *Copy) prepareChange(ctx context.Context) error {
 	for began := time.Now(); ; {
 		held := c.embedded.cachedClaim()
 		if held.Role != roleFollower && held.Role != roleEmpty && !held.From.isUnchanged() {
@@ -143,20 +147,20 @@ func (c *RecoveryCopy) prepareChange(ctx context.Context) error {
 			return err
 		}
 		if time.Since(began) > 2*decisionTimeout {
-			return fmt.Errorf("%w: %w", ErrUnavailable, errCopyModified)
+			return fmt.Errorf("%w: %w", persistence.ErrUnavailable, errCopyModified)
 		}
 	}
 }
 
 // advanceRole takes one step toward a claim that allows a request to write. waited is how long the request has
 // waited so far.
-func (c *RecoveryCopy) advanceRole(ctx context.Context, held claim, waited time.Duration) error {
+func (c *Copy) advanceRole(ctx context.Context, held claim, waited time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, decisionTimeout)
 	defer cancel()
 	next := held
 	switch {
 	case held.Role == roleEmpty:
-		check, cancel := context.WithTimeout(ctx, copyHeartbeatInterval)
+		check, cancel := context.WithTimeout(ctx, heartbeatInterval)
 		defer cancel()
 		_ = c.clone().CatchUp(check) // if a copy has just appeared, the swap fails
 		next.Role = ""
@@ -174,8 +178,8 @@ func (c *RecoveryCopy) advanceRole(ctx context.Context, held claim, waited time.
 }
 
 // contend decides whether a server that does not own the copy may write it now. A follower that may
-// not gets errCopyModified, and any other server ErrForeignCopy.
-func (c *RecoveryCopy) contend(ctx context.Context, held claim, head recoveryCopyHeader, index uint64) error {
+// not gets errCopyModified, and any other server ErrForeign.
+func (c *Copy) contend(ctx context.Context, held claim, head persistence.CopyHeader, index uint64) error {
 	reclaims, err := c.track(ctx, held, head, index)
 	switch {
 	case err != nil, reclaims:
@@ -184,7 +188,7 @@ func (c *RecoveryCopy) contend(ctx context.Context, held claim, head recoveryCop
 		return errCopyModified
 	case held.Role == roleFollower:
 		return c.awaitVacancy(ctx, head)
-	case head.owner == "" && time.Since(c.headerChangedAt) >= 2*copyHeartbeatTimeout: // the copy was deleted
+	case head.Owner == "" && time.Since(c.headerChangedAt) >= 2*heartbeatTimeout: // the copy was deleted
 		return nil
 	}
 	return c.checkTakeover(ctx, held, head)
@@ -192,48 +196,48 @@ func (c *RecoveryCopy) contend(ctx context.Context, held claim, head recoveryCop
 
 // awaitVacancy returns nil if a follower may take over. It makes the follower independent if the
 // holder has stayed while a write was waiting.
-func (c *RecoveryCopy) awaitVacancy(ctx context.Context, head recoveryCopyHeader) error {
+func (c *Copy) awaitVacancy(ctx context.Context, head persistence.CopyHeader) error {
 	held := c.embedded.cachedClaim()
 	if !held.Wanted {
 		c.wantedAt = time.Time{}
 	} else if c.wantedAt.IsZero() {
 		c.wantedAt = time.Now()
 	}
-	isCaughtUp := held.Version == head.version || head.databaseID == "" // or the copy has no rows
+	isCaughtUp := held.Version == head.Version || head.DatabaseID == "" // or the copy has no rows
 	// The holder has sent a heartbeat well after the write began to wait.
-	holderStayed := c.writerAlive && c.headerChangedAt.Sub(c.wantedAt) > copyHeartbeatInterval/2
+	holderStayed := c.writerAlive && c.headerChangedAt.Sub(c.wantedAt) > heartbeatInterval/2
 	switch {
 	case held.Role != roleFollower: // the role has changed meanwhile, so the next sync decides
 	case isCaughtUp && c.isVacant(held, head):
 		return nil
 	case held.Wanted && holderStayed && time.Since(c.wantedAt) >= handoverWait:
-		return firstErr(c.detach(ctx, held), errCopyModified)
+		return cmp.Or(c.detach(ctx, held), errCopyModified)
 	}
 	return errCopyModified
 }
 
 // isVacant reports whether a follower regards the holder as gone.
-func (c *RecoveryCopy) isVacant(held claim, head recoveryCopyHeader) bool {
+func (c *Copy) isVacant(held claim, head persistence.CopyHeader) bool {
 	silence := time.Since(c.headerChangedAt)
-	return head.isReleased() || silence >= absenceTimeout || (held.Wanted && silence >= copyHeartbeatTimeout)
+	return isReleased(head) || silence >= absenceTimeout || (held.Wanted && silence >= heartbeatTimeout)
 }
 
 // track brings a server that does not own the copy up to date with it. It reports whether the server
 // is a former holder that may reclaim the copy instead.
-func (c *RecoveryCopy) track(ctx context.Context, held claim, head recoveryCopyHeader, index uint64) (reclaims bool, _ error) {
+func (c *Copy) track(ctx context.Context, held claim, head persistence.CopyHeader, index uint64) (reclaims bool, _ error) {
 	// A server without a role tracks the copy only if it is a former holder that has lost the copy to another owner.
-	isKnownUnrelated := c.unrelated == head.owner || c.unrelated == head.version
-	isOutsider := held.Role == "" && (held.Token == "" || held.Token == head.owner || held.canTakeOver(head) || isKnownUnrelated)
-	if isOutsider || head.databaseID == "" || head.version == held.Version {
+	isKnownUnrelated := c.unrelated == head.Owner || c.unrelated == head.Version
+	isOutsider := held.Role == "" && (held.Token == "" || held.Token == head.Owner || held.canTakeOver(head) || isKnownUnrelated)
+	if isOutsider || head.DatabaseID == "" || head.Version == held.Version {
 		return false, nil
 	}
-	if err := c.external.external.checkRecoverable(ctx, head); err != nil {
+	if err := c.tables.CheckRecoverable(ctx, head); err != nil {
 		return false, err
 	}
 	content, err := c.readContent(ctx, head)
 	switch {
 	case errors.Is(err, errCopySealed) && held.Role == "":
-		c.unrelated = head.owner
+		c.unrelated = head.Owner
 		return false, nil
 	case errors.Is(err, errCopySealed) && held.Role == roleEmpty:
 		return false, c.swapClaim(ctx, held, claim{})
@@ -248,20 +252,20 @@ func (c *RecoveryCopy) track(ctx context.Context, held claim, head recoveryCopyH
 }
 
 // yield gives a former holder its new role, unless it may reclaim the copy.
-func (c *RecoveryCopy) yield(ctx context.Context, held claim, content *copyContent, index uint64) (reclaims bool, _ error) {
+func (c *Copy) yield(ctx context.Context, held claim, content *copyContent, index uint64) (reclaims bool, _ error) {
 	self, succeeded := content.claim.From.find(held.Token) // the copy's data descends from this server's
 	source, related := held.From.sourceOf(content)         // both descend from a common predecessor
 	switch {
 	case succeeded && !self.Changed && self.Index <= index: // the copy has no request's change that this server lacks
 		return true, nil
 	case !succeeded && !related:
-		c.unrelated = content.head.version
-		if len(held.From) == 0 && content.claim.Token == content.head.owner {
-			c.unrelated = content.head.owner // no later version can be related either
+		c.unrelated = content.head.Version
+		if len(held.From) == 0 && content.claim.Token == content.head.Owner {
+			c.unrelated = content.head.Owner // no later version can be related either
 		}
 		return false, nil
 	case succeeded && held.From.isUnchanged(), related && !source.Changed: // this server has no changes of its own
-		c.embedded.log.Warn("another server now holds the recovery copy; following it")
+		c.embedded.rows.Log.Warn("another server now holds the recovery copy; following it")
 		return false, c.follow(ctx, held, content)
 	}
 	// Requests have changed both sides, so become independent.
@@ -274,13 +278,13 @@ func (c *RecoveryCopy) yield(ctx context.Context, held claim, content *copyConte
 
 // CatchUp applies what another holder has changed while a standalone server was stopped. Unlike Keep,
 // it never writes the copy.
-func (c *RecoveryCopy) CatchUp(ctx context.Context) error {
+func (c *Copy) CatchUp(ctx context.Context) error {
 	held := c.embedded.cachedClaim()
 	head, err := c.readHeader(ctx)
-	if err != nil || head.owner == held.Token {
+	if err != nil || head.Owner == held.Token {
 		return err
 	}
-	index, err := NewLog(c.embedded).Applied() //nolint:contextcheck // reads one row of a local file
+	index, err := persistence.NewLog(c.embedded.DB).Applied() //nolint:contextcheck // reads one row of a local file
 	if err == nil {
 		_, err = c.track(ctx, held, head, index)
 	}
@@ -288,31 +292,31 @@ func (c *RecoveryCopy) CatchUp(ctx context.Context) error {
 }
 
 // clone returns a Copy for another goroutine.
-func (c *RecoveryCopy) clone() *RecoveryCopy {
-	return &RecoveryCopy{embedded: c.embedded, external: c.external, write: c.write, site: c.site}
+func (c *Copy) clone() *Copy {
+	return &Copy{embedded: c.embedded, tables: c.tables, guard: c.guard, write: c.write, site: c.site}
 }
 
 // Unheld reports whether the last call of Keep found no running holder.
-func (c *RecoveryCopy) Unheld() bool { return c.isWriterDead() }
+func (c *Copy) Unheld() bool { return c.isWriterDead() }
 
 // TakeOver makes this server the holder of a copy that has none, and waits until Keep has written it.
 // It first saves the copy as an embedded database, at the path that aside returns. It fails with
-// ErrForeignCopy if the holder runs. It may be called on any node, concurrently with the other methods.
-func (c *RecoveryCopy) TakeOver(ctx context.Context, aside func() (string, error)) error {
-	ctx, cancel := context.WithTimeout(ctx, copySyncTimeout)
+// ErrForeign if the holder runs. It may be called on any node, concurrently with the other methods.
+func (c *Copy) TakeOver(ctx context.Context, aside func() (string, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
 	c = c.clone()
 	head, err := c.readHeader(ctx)
-	if err != nil || head.owner == "" {
+	if err != nil || head.Owner == "" {
 		return err
 	}
 	head, err = c.awaitWriterDeath(ctx, head)
 	held := c.embedded.cachedClaim()
 	switch {
-	case errors.Is(err, errCopyModified) && head.owner == held.Token:
+	case errors.Is(err, errCopyModified) && head.Owner == held.Token:
 		return nil
 	case errors.Is(err, errCopyModified):
-		return ErrForeignCopy
+		return ErrForeign
 	case err != nil:
 		return err
 	}
@@ -326,9 +330,9 @@ func (c *RecoveryCopy) TakeOver(ctx context.Context, aside func() (string, error
 	next := held.replacing(content)
 	err = c.swapClaim(ctx, held, next)
 	// Poll the header until Keep has written the new token. Any other change means that a holder is running.
-	for before := head; err == nil && head.owner != next.Token; head, err = c.readHeader(ctx) {
+	for before := head; err == nil && head.Owner != next.Token; head, err = c.readHeader(ctx) {
 		if head != before {
-			return ErrForeignCopy
+			return ErrForeign
 		}
 		<-time.After(decisionPoll)
 	}
@@ -336,14 +340,14 @@ func (c *RecoveryCopy) TakeOver(ctx context.Context, aside func() (string, error
 }
 
 // saveContent saves content as an embedded database, and returns its path.
-func (c *RecoveryCopy) saveContent(ctx context.Context, content *copyContent, aside func() (string, error)) (string, error) {
+func (c *Copy) saveContent(ctx context.Context, content *copyContent, aside func() (string, error)) (string, error) {
 	path, err := aside()
 	if err != nil {
 		return "", err
 	}
-	db, err := OpenFile(path, Options{Keys: c.embedded.keyring}) //nolint:contextcheck // opening a local file is not cancelable
+	db, err := persistence.OpenFile(path, persistence.Options{Keys: c.embedded.rows.Keys}) //nolint:contextcheck // opening a local file is not cancelable
 	if err != nil {
 		return "", err
 	}
-	return path, errors.Join(db.replaceWithCopy(ctx, content.rows, claim{}), db.Close())
+	return path, errors.Join(embeddedOf(db).replaceWithCopy(ctx, content.rows, claim{}), db.Close())
 }

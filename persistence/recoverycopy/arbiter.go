@@ -1,6 +1,7 @@
-package persistence
+package recoverycopy
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
 )
 
@@ -29,13 +31,13 @@ func (clusterAliveError) Error() string {
 		"to join that cluster, check that this node can resolve and reach its members; to replace it, stop all of its nodes"
 }
 
-func (clusterAliveError) Is(target error) bool { return target == ErrUnavailable }
+func (clusterAliveError) Is(target error) bool { return target == persistence.ErrUnavailable }
 
 // Arbiter uses the external database to decide when a cluster is rebuilt from the recovery copy.
 // Found, Borrow, Retire and Flush must not run concurrently with each other. A method that
 // returns ErrUnavailable can be retried.
 type Arbiter struct {
-	copy     *RecoveryCopy // the leader's Copy is in use by another goroutine
+	copy     *Copy // the leader's Copy is in use by another goroutine
 	guard    *epochGuard
 	borrowed string // the version of the copy that Borrow loaded
 	isTwin   bool   // Found has seen the heartbeat of a running leader; see awaitVacancy
@@ -44,12 +46,13 @@ type Arbiter struct {
 // NewArbiter makes c the Copy of a cluster node, and subjects the node's writes to the epoch. name
 // describes the member source. Empty nodes with the same name are successors of the cluster, and
 // other nodes only share its database. Call NewArbiter before the first write.
-func NewArbiter(ctx context.Context, c *RecoveryCopy, name string) (*Arbiter, error) {
+func NewArbiter(ctx context.Context, c *Copy, name string) (*Arbiter, error) {
 	c.cluster = shortDigest(name)
 	c.SetMembers(name)
-	a := &Arbiter{copy: &RecoveryCopy{embedded: c.embedded, external: c.external, cluster: c.cluster, site: c.site}, guard: &c.external.external.epoch}
-	c.embedded.Observe(func(op Op, _ Result) {
-		if put, ok := op.(PutDocument); ok && put.Kind == kindStore && put.Key == claimName {
+	a := &Arbiter{copy: &Copy{embedded: c.embedded, tables: c.tables, guard: c.guard, cluster: c.cluster, site: c.site}, guard: c.guard}
+	c.tables.SetGuard(c.guard)
+	c.embedded.Observe(func(op persistence.Op, _ persistence.Result) {
+		if put, ok := op.(persistence.PutDocument); ok && put.Kind == persistence.KindStore && put.Key == claimName {
 			if held := (claim{}); json.Unmarshal([]byte(put.Body), &held) == nil {
 				a.guard.own.Store(&held.Epoch)
 			}
@@ -69,7 +72,7 @@ func (a *Arbiter) loadEpoch(ctx context.Context) error {
 }
 
 // HasEpoch reports whether this node's cluster has an epoch, without which it cannot be retired.
-func (a *Arbiter) HasEpoch() bool { return a.guard.current() != epoch{} }
+func (a *Arbiter) HasEpoch() bool { return a.guard.HasEpoch() }
 
 // Epoch returns the encoded epoch of this node's cluster, or "" if it has none.
 func (a *Arbiter) Epoch() string {
@@ -108,25 +111,25 @@ func (a *Arbiter) Check(ctx context.Context) error {
 }
 
 // observe reads the copy's header and the epoch, unless a dump is loading.
-func (a *Arbiter) observe(ctx context.Context) (head recoveryCopyHeader, stored epochRecord, err error) {
-	ctx, cancel := context.WithTimeout(ctx, copyHeartbeatTimeout)
+func (a *Arbiter) observe(ctx context.Context) (head persistence.CopyHeader, stored epochRecord, err error) {
+	ctx, cancel := context.WithTimeout(ctx, heartbeatTimeout)
 	defer cancel()
 	for range 2 { // the owners also differ if the epoch is raised between the two reads
 		if head, err = a.copy.readHeader(ctx); err == nil {
 			stored, err = a.copy.readEpoch(ctx)
 		}
-		if err != nil || stored.Owner == head.owner {
+		if err != nil || stored.Owner == head.Owner {
 			break
 		}
 	}
 	if err == nil {
-		err = a.copy.external.external.checkRecoverable(ctx, head)
+		err = a.copy.tables.CheckRecoverable(ctx, head)
 	}
 	if dbhost.ClassOf(err) == dbhost.NoTable {
-		err = errDumpLoading
+		err = persistence.ErrDumpLoading
 	}
 	if err != nil {
-		a.copy.lastHeader = recoveryCopyHeader{} // restart the timeout
+		a.copy.lastHeader = persistence.CopyHeader{} // restart the timeout
 	}
 	return head, stored, err
 }
@@ -134,21 +137,21 @@ func (a *Arbiter) observe(ctx context.Context) (head recoveryCopyHeader, stored 
 // awaitSilence watches the database until the heartbeat has timed out. It returns errClusterAlive as
 // soon as the header changes. Any other error voids the wait, because no writer could have sent a
 // heartbeat either.
-func (a *Arbiter) awaitSilence(ctx context.Context) (head recoveryCopyHeader, stored epochRecord, err error) {
+func (a *Arbiter) awaitSilence(ctx context.Context) (head persistence.CopyHeader, stored epochRecord, err error) {
 	head, stored, err = a.observe(ctx)
 	first := head
-	end := time.Now().Add(copyHeartbeatTimeout)
-	vanished := head.owner == "" && stored.raw != "" // there is an epoch, but no header
-	if vanished {                                    // a running leader waits before it inserts the header again
-		end = end.Add(copyHeartbeatTimeout)
+	end := time.Now().Add(heartbeatTimeout)
+	vanished := head.Owner == "" && stored.mark.Value != "" // there is an epoch, but no header
+	if vanished {                                           // a running leader waits before it inserts the header again
+		end = end.Add(heartbeatTimeout)
 	}
-	for err == nil && (head.heartbeat != "" || vanished) && time.Now().Before(end) {
+	for err == nil && (head.Heartbeat != "" || vanished) && time.Now().Before(end) {
 		select {
 		case <-ctx.Done():
 			return head, stored, ctx.Err()
-		case <-time.After(copyHeartbeatInterval / 2):
+		case <-time.After(heartbeatInterval / 2):
 		}
-		if head, stored, err = a.observe(ctx); err == nil && head != first && head.heartbeat != "" {
+		if head, stored, err = a.observe(ctx); err == nil && head != first && head.Heartbeat != "" {
 			err = errClusterAlive
 		}
 	}
@@ -158,27 +161,27 @@ func (a *Arbiter) awaitSilence(ctx context.Context) (head recoveryCopyHeader, st
 // raise passes the copy and the epoch to a new holder, unless either has changed. Without a holder,
 // it clears the heartbeat, so that the next founder need not wait. If the database cannot store an
 // epoch, it passes only the copy, and removes the epoch from the claim.
-func (a *Arbiter) raise(ctx context.Context, head recoveryCopyHeader, stored epochRecord, to *claim) error {
-	switch exists, err := a.copy.ensureEpochTable(ctx); {
+func (a *Arbiter) raise(ctx context.Context, head persistence.CopyHeader, stored epochRecord, to *claim) error {
+	switch exists, err := a.copy.tables.EnsureEpochTable(ctx); {
 	case err != nil, !exists && to.Epoch.Holder == "":
-		return firstErr(err, ErrUnsupported)
+		return cmp.Or[error](err, persistence.ErrUnsupported)
 	case !exists:
 		to.Epoch = epoch{}
 	}
-	if err := a.copy.ensureTables(ctx); err != nil {
+	if err := a.copy.tables.Ensure(ctx); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, raiseTimeout)
 	defer cancel()
-	next := recoveryCopyHeader{databaseID: head.databaseID, owner: to.Token, version: rand.Text()}
+	next := persistence.CopyHeader{DatabaseID: head.DatabaseID, Owner: to.Token, Version: rand.Text()}
 	if to.Epoch.Holder != "" {
-		next.heartbeat = leaderlessBeat + next.version
+		next.Heartbeat = leaderlessBeat + next.Version
 	}
-	return a.copy.transactIfUnchanged(ctx, head, func(tx *txn) error {
-		if err := tx.putCopyHeader(head, next); err != nil || to.Epoch == (epoch{}) {
+	return a.copy.transactIfUnchanged(ctx, head, func(tx persistence.CopyTx) error {
+		if err := tx.PutHeader(head, next); err != nil || to.Epoch == (epoch{}) {
 			return err
 		}
-		return tx.swapEpoch(stored, epochRecord{epoch: to.Epoch, Name: a.copy.cluster, Owner: to.Token})
+		return swapEpoch(tx, stored, epochRecord{epoch: to.Epoch, Name: a.copy.cluster, Owner: to.Token})
 	})
 }
 
@@ -192,7 +195,7 @@ func (a *Arbiter) Found(ctx context.Context) (restored bool, err error) {
 	head, stored, err := a.awaitVacancy(ctx)
 	// The new cluster succeeds the stored one if both have the same member source, or if that one was retired.
 	isSuccessor := stored.Line != "" && (stored.Name == a.copy.cluster || stored.Holder == "")
-	ownsCopy := isSuccessor && stored.Owner == head.owner
+	ownsCopy := isSuccessor && stored.Owner == head.Owner
 	if errors.Is(err, errClusterAlive) && !ownsCopy {
 		return false, a.foundFollower(ctx, head)
 	} else if err != nil {
@@ -212,9 +215,9 @@ func (a *Arbiter) Found(ctx context.Context) (restored bool, err error) {
 		held.From = held.From.changed()
 	}
 	switch err := a.raise(ctx, head, stored, &held); {
-	case errors.Is(err, errCopyModified), errors.Is(err, ErrExists):
+	case errors.Is(err, errCopyModified), errors.Is(err, persistence.ErrExists):
 		return false, errClusterAlive
-	case err != nil && head.owner == "" && !isSuccessor && !a.copy.isOutage(err) && !errors.Is(err, context.DeadlineExceeded):
+	case err != nil && head.Owner == "" && !isSuccessor && !a.copy.tables.IsOutage(err) && !errors.Is(err, context.DeadlineExceeded):
 		// The database rejected the write, for example because its user lacks a privilege. There is nothing to
 		// recover, so start empty and without a claim.
 		return false, a.load(ctx, nil, claim{})
@@ -227,23 +230,23 @@ func (a *Arbiter) Found(ctx context.Context) (restored bool, err error) {
 // awaitVacancy is like awaitSilence until it has seen the heartbeat of a running leader. This node is then a "twin":
 // it may belong to that leader's cluster, and be separated from it only by a partition. Forming a cluster would
 // fence the leader, so a twin requires the header to stay unchanged for the longer absenceTimeout.
-func (a *Arbiter) awaitVacancy(ctx context.Context) (head recoveryCopyHeader, stored epochRecord, err error) {
+func (a *Arbiter) awaitVacancy(ctx context.Context) (head persistence.CopyHeader, stored epochRecord, err error) {
 	if !a.isTwin {
 		head, stored, err = a.awaitSilence(ctx)
-		a.isTwin = errors.Is(err, errClusterAlive) && !strings.HasPrefix(head.heartbeat, leaderlessBeat)
+		a.isTwin = errors.Is(err, errClusterAlive) && !strings.HasPrefix(head.Heartbeat, leaderlessBeat)
 		return head, stored, err
 	}
 	head, stored, err = a.observe(ctx)
 	if err == nil && time.Since(a.copy.headerChangedAt) < absenceTimeout {
 		err = errClusterAlive
-		if head.owner == "" { // there is nothing to follow
-			err = errDumpLoading
+		if head.Owner == "" { // there is nothing to follow
+			err = persistence.ErrDumpLoading
 		}
 	}
 	return head, stored, err
 }
 
-func (a *Arbiter) foundFollower(ctx context.Context, head recoveryCopyHeader) error {
+func (a *Arbiter) foundFollower(ctx context.Context, head persistence.CopyHeader) error {
 	content, err := a.copy.readContent(ctx, head)
 	if errors.Is(err, errCopySealed) {
 		return a.load(ctx, nil, claim{})
@@ -267,11 +270,11 @@ func (a *Arbiter) Borrow(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	held := claim{Provisional: true}
-	if a.copy.embedded.Follows() || (a.copy.writerAlive && !strings.HasPrefix(head.heartbeat, leaderlessBeat)) {
+	if a.copy.embedded.Follows() || (a.copy.writerAlive && !strings.HasPrefix(head.Heartbeat, leaderlessBeat)) {
 		held.Role = roleFollower
 	}
-	alreadyLoaded := head.version == a.borrowed && held.Role == a.copy.embedded.cachedClaim().Role
-	if alreadyLoaded || head.owner == "" {
+	alreadyLoaded := head.Version == a.borrowed && held.Role == a.copy.embedded.cachedClaim().Role
+	if alreadyLoaded || head.Owner == "" {
 		return true, nil
 	}
 	rows, err := a.copy.peekRows(ctx, head)
@@ -281,7 +284,7 @@ func (a *Arbiter) Borrow(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	a.borrowed = head.version
+	a.borrowed = head.Version
 	return true, nil
 }
 
@@ -290,7 +293,7 @@ func (a *Arbiter) load(ctx context.Context, rows []string, held claim) error {
 	if err := a.copy.embedded.replaceWithCopy(ctx, rows, held); err != nil {
 		return err
 	}
-	a.copy.embedded.notifyRestored()
+	a.copy.embedded.rows.NotifyReplaced()
 	return nil
 }
 
@@ -302,7 +305,7 @@ func (a *Arbiter) Retire(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	reclaim := head.owner == "" || a.copy.canReclaim(stored)
+	reclaim := head.Owner == "" || a.copy.canReclaim(stored)
 	if head, err = a.flush(ctx, head, reclaim); err != nil {
 		return err
 	}
@@ -327,20 +330,20 @@ func (a *Arbiter) Flush(ctx context.Context) error {
 }
 
 // flush writes this node's data to the copy if it is newer, and returns the resulting header. If the copy has
-// another owner, flush overwrites it if reclaim is set, and otherwise returns ErrForeignCopy.
-func (a *Arbiter) flush(ctx context.Context, head recoveryCopyHeader, reclaim bool) (recoveryCopyHeader, error) {
+// another owner, flush overwrites it if reclaim is set, and otherwise returns ErrForeign.
+func (a *Arbiter) flush(ctx context.Context, head persistence.CopyHeader, reclaim bool) (persistence.CopyHeader, error) {
 	held, err := a.copy.embedded.readClaim(ctx)
 	if err != nil {
 		return head, err
 	}
-	index, err := NewLog(a.copy.embedded).Applied() //nolint:contextcheck // reads one row of a local file
+	index, err := persistence.NewLog(a.copy.embedded.DB).Applied() //nolint:contextcheck // reads one row of a local file
 	switch {
-	case err != nil, head.owner == held.Token && head.appliedIndex >= index:
+	case err != nil, head.Owner == held.Token && head.AppliedIndex >= index:
 		return head, err
-	case head.owner != held.Token && !reclaim:
-		return head, ErrForeignCopy
+	case head.Owner != held.Token && !reclaim:
+		return head, ErrForeign
 	}
-	id, err := a.copy.embedded.storeDocument(ctx, identityName)
+	id, err := a.copy.embedded.StoreDocument(ctx, persistence.IdentityKey)
 	if err != nil {
 		return head, err
 	}

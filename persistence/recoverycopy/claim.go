@@ -1,23 +1,21 @@
-package persistence
+package recoverycopy
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
-	"github.com/pharos-registry/pharos/persistence/internal/dbhost"
+	"github.com/pharos-registry/pharos/persistence"
 )
 
 const (
 	claimName = "copy" // key of the store document that holds the claim
 	anyStore  = "*"    // as claim.Restores, allows replacing the copy of any database
-
-	// fencingTokenMargin is added to the fencing token after a recovery. It skips the tokens that
-	// were issued after the last sync, even if clocks differ.
-	fencingTokenMargin = time.Hour
 )
 
 // claim is an embedded database's right to write the recovery copy. The database identity cannot
@@ -46,13 +44,29 @@ type claim struct {
 	site     siteRecord // another document, which is set only in the cached claim
 }
 
-func (c claim) canTakeOver(h recoveryCopyHeader) bool {
-	index, ok := c.After[h.owner]
-	return (ok && h.appliedIndex <= index) || (c.Restores != "" && c.Restores == h.databaseID) || c.Restores == anyStore
+func (c claim) canTakeOver(h persistence.CopyHeader) bool {
+	index, ok := c.After[h.Owner]
+	return (ok && h.AppliedIndex <= index) || (c.Restores != "" && c.Restores == h.DatabaseID) || c.Restores == anyStore
 }
 
-func (d *DB) readClaim(ctx context.Context) (c claim, _ error) {
-	doc, err := d.storeDocument(ctx, claimName)
+// embeddedDB is an embedded database together with its claim. It implements [persistence.Standing].
+type embeddedDB struct {
+	*persistence.DB
+
+	rows  persistence.EmbeddedRows
+	claim atomic.Pointer[claim] // see cachedClaim
+}
+
+// embeddedOf returns the embeddedDB that a Copy of db uses, or else a new one.
+func embeddedOf(db *persistence.DB) *embeddedDB {
+	if d, ok := db.Standing().(*embeddedDB); ok {
+		return d
+	}
+	return &embeddedDB{DB: db, rows: persistence.EmbeddedRowsOf(db)}
+}
+
+func (d *embeddedDB) readClaim(ctx context.Context) (c claim, _ error) {
+	doc, err := d.StoreDocument(ctx, claimName)
 	if err != nil || doc.Body == "" {
 		return c, err
 	}
@@ -62,7 +76,7 @@ func (d *DB) readClaim(ctx context.Context) (c claim, _ error) {
 }
 
 // cachedClaim returns the claim without I/O. It is the zero value unless the database has a Copy.
-func (d *DB) cachedClaim() claim {
+func (d *embeddedDB) cachedClaim() claim {
 	if held := d.claim.Load(); held != nil {
 		return *held
 	}
@@ -70,7 +84,7 @@ func (d *DB) cachedClaim() claim {
 }
 
 // cacheClaim updates cachedClaim from the database.
-func (d *DB) cacheClaim(ctx context.Context) error {
+func (d *embeddedDB) cacheClaim(ctx context.Context) error {
 	for {
 		before := d.claim.Load()
 		held, err := d.readClaim(ctx)
@@ -83,8 +97,8 @@ func (d *DB) cacheClaim(ctx context.Context) error {
 	}
 }
 
-func (d *DB) putClaim(ctx context.Context, write func(context.Context, Op) (Result, error), c claim) error {
-	doc, err := d.storeDocument(ctx, claimName)
+func (d *embeddedDB) putClaim(ctx context.Context, write func(context.Context, persistence.Op) (persistence.Result, error), c claim) error {
+	doc, err := d.StoreDocument(ctx, claimName)
 	if err != nil {
 		return err
 	}
@@ -93,21 +107,21 @@ func (d *DB) putClaim(ctx context.Context, write func(context.Context, Op) (Resu
 		return err
 	}
 	doc.Body = string(body)
-	return putStoreDocument(ctx, write, doc)
+	return persistence.PutStoreDocument(ctx, write, doc)
 }
 
 // ensureClaim returns the embedded database's claim, and gives it a token if there is no copy. If the database is
 // blank, it sets c.idle instead. A blank cluster still gets a token if the copy's tables can be created, because
 // the copy's heartbeat decides when a cluster is rebuilt.
-func (c *RecoveryCopy) ensureClaim(ctx context.Context, head recoveryCopyHeader) (claim, error) {
+func (c *Copy) ensureClaim(ctx context.Context, head persistence.CopyHeader) (claim, error) {
 	err := c.embedded.cacheClaim(ctx)
 	held := c.embedded.cachedClaim()
-	if err != nil || held.Token != "" || head.owner != "" {
+	if err != nil || held.Token != "" || head.Owner != "" {
 		return held, err
 	}
 	c.idle, err = c.embedded.Blank(ctx)
 	if c.idle && c.cluster != "" {
-		c.idle = errors.Is(c.ensureTables(ctx), ErrUnsupported)
+		c.idle = errors.Is(c.tables.Ensure(ctx), persistence.ErrUnsupported)
 	}
 	if err != nil || c.idle {
 		return held, err
@@ -117,36 +131,37 @@ func (c *RecoveryCopy) ensureClaim(ctx context.Context, head recoveryCopyHeader)
 }
 
 // checkTakeover returns nil if held allows replacing the copy now, errCopyModified while it is
-// unknown whether the copy's writer is alive, and ErrForeignCopy otherwise. If the writer turns out
+// unknown whether the copy's writer is alive, and ErrForeign otherwise. If the writer turns out
 // to be alive, the takeover right is revoked, so that a server restored as a test cannot take over
 // when that writer next restarts.
-func (c *RecoveryCopy) checkTakeover(ctx context.Context, held claim, head recoveryCopyHeader) error {
+func (c *Copy) checkTakeover(ctx context.Context, held claim, head persistence.CopyHeader) error {
 	switch {
 	case !held.canTakeOver(head):
-		return ErrForeignCopy
-	case head.heartbeat == held.Beat, c.isWriterDead():
+		return ErrForeign
+	case head.Heartbeat == held.Beat, c.isWriterDead():
 		return nil
 	case c.writerAlive:
 		next := held
 		next.After, next.Restores, next.Beat = nil, "", "" // revoke the takeover right
 		next.Epoch = epoch{}
-		return firstErr(c.swapClaim(ctx, held, next), ErrForeignCopy)
+		return cmp.Or(c.swapClaim(ctx, held, next), ErrForeign)
 	default:
 		return errCopyModified
 	}
 }
 
-// RenewClaim preserves the database's right to the recovery copy before [Log.Forget] resets its
+// RenewClaim preserves the database's right to the recovery copy before [persistence.Log.Forget] resets its
 // applied index. It discards provisional data. The database must not be attached to a Raft log.
-func (d *DB) RenewClaim(ctx context.Context) error {
+func RenewClaim(ctx context.Context, db *persistence.DB) error {
+	d := embeddedOf(db)
 	held, err := d.readClaim(ctx)
 	if held.Provisional {
-		return firstErr(d.replaceWithCopy(ctx, nil, claim{}), d.cacheClaim(ctx))
+		return cmp.Or(d.replaceWithCopy(ctx, nil, claim{}), d.cacheClaim(ctx))
 	}
 	if err != nil || held.Token == "" {
 		return err
 	}
-	index, err := NewLog(d).Applied() //nolint:contextcheck // reads one row of a local file
+	index, err := persistence.NewLog(db).Applied() //nolint:contextcheck // reads one row of a local file
 	if err != nil || index == 0 {
 		return err
 	}
@@ -158,23 +173,47 @@ func (d *DB) RenewClaim(ctx context.Context) error {
 	return d.putClaim(ctx, d.Apply, held)
 }
 
-// ClaimRecoveryCopy allows a restored backup image to replace the recovery copy of the same database, even
+// ClusterIdentity stores a cluster's ID in an embedded database, for the Raft log.
+type ClusterIdentity struct{ DB *persistence.DB }
+
+// ClusterID returns the ID of the cluster whose Raft log the database belongs to, or "".
+func (i ClusterIdentity) ClusterID(ctx context.Context) (string, error) {
+	return persistence.NewLog(i.DB).ClusterID(ctx)
+}
+
+// BeginCluster assigns a new cluster ID to a database that is about to become the first snapshot of
+// a cluster. Provisional data becomes permanent.
+func (i ClusterIdentity) BeginCluster() error {
+	ctx := context.Background() // writing a local file is not cancelable
+	if err := persistence.NewLog(i.DB).RenewClusterID(ctx); err != nil {
+		return err
+	}
+	d := embeddedOf(i.DB)
+	held, err := d.readClaim(ctx)
+	if err != nil || !held.Provisional {
+		return err
+	}
+	held.Provisional = false
+	return d.putClaim(ctx, d.Apply, held)
+}
+
+// ClaimForImage allows a restored backup image to replace the recovery copy of the same database, even
 // if that copy is newer.
-func (img Image) ClaimRecoveryCopy(ctx context.Context) error {
-	id, err := img.DB.storeDocument(ctx, identityName)
+func ClaimForImage(ctx context.Context, img persistence.Image) error {
+	id, err := img.DB.StoreDocument(ctx, persistence.IdentityKey)
 	if err != nil {
 		return err
 	}
 	if id.Body == "" { // earlier versions assigned no identity
 		id.Body = anyStore
 	}
-	return img.DB.putClaim(ctx, img.DB.Apply, claim{Token: rand.Text(), Restores: id.Body})
+	return embeddedOf(img.DB).putClaim(ctx, img.DB.Apply, claim{Token: rand.Text(), Restores: id.Body})
 }
 
 // Begin loads the recovery copy into a blank embedded database, and reports whether the database
 // succeeds the copy's holder. It becomes a follower instead if the holder is alive, or is a cluster,
 // which may only be restarting. The database must not be attached to a Raft log.
-func (c *RecoveryCopy) Begin(ctx context.Context) (bool, error) {
+func (c *Copy) Begin(ctx context.Context) (bool, error) {
 	if blank, err := c.embedded.Blank(ctx); err != nil || !blank {
 		return false, err
 	}
@@ -186,7 +225,7 @@ func (c *RecoveryCopy) Begin(ctx context.Context) (bool, error) {
 	switch {
 	case err != nil && !alive:
 		return false, err
-	case head.owner == "":
+	case head.Owner == "":
 		return false, c.embedded.putClaim(ctx, c.embedded.Apply, claim{Role: roleEmpty})
 	}
 	content, err := c.readContent(ctx, head)
@@ -197,18 +236,18 @@ func (c *RecoveryCopy) Begin(ctx context.Context) (bool, error) {
 	}
 	held := content.followerClaim()
 	if !alive && content.claim.Epoch == (epoch{}) { // the holder was a standalone server, and is gone
-		held = claim{Token: held.Token, From: held.From, After: map[string]uint64{head.owner: head.appliedIndex}, Beat: head.heartbeat}
+		held = claim{Token: held.Token, From: held.From, After: map[string]uint64{head.Owner: head.AppliedIndex}, Beat: head.Heartbeat}
 	}
 	if err := c.embedded.replaceWithCopy(ctx, content.rows, held); err != nil {
 		return false, err
 	}
-	c.embedded.notifyRestored()
+	c.embedded.rows.NotifyReplaced()
 	return held.Role == "", nil
 }
 
 // awaitWriterDeath waits until the writer stops or its heartbeat times out. It returns
 // errCopyModified if the writer is still active.
-func (c *RecoveryCopy) awaitWriterDeath(ctx context.Context, first recoveryCopyHeader) (head recoveryCopyHeader, err error) {
+func (c *Copy) awaitWriterDeath(ctx context.Context, first persistence.CopyHeader) (head persistence.CopyHeader, err error) {
 	for head = first; !c.isWriterDead(); {
 		if head != first {
 			return head, errCopyModified
@@ -216,7 +255,7 @@ func (c *RecoveryCopy) awaitWriterDeath(ctx context.Context, first recoveryCopyH
 		select {
 		case <-ctx.Done():
 			return head, ctx.Err()
-		case <-time.After(copyHeartbeatInterval / 10):
+		case <-time.After(heartbeatInterval / 10):
 		}
 		if head, err = c.readHeader(ctx); err != nil {
 			return head, err
@@ -227,24 +266,18 @@ func (c *RecoveryCopy) awaitWriterDeath(ctx context.Context, first recoveryCopyH
 
 // peekRows returns the decrypted rows of the copy, which may be newer than head. The rows of a clone
 // are marked as such.
-func (c *RecoveryCopy) peekRows(ctx context.Context, head recoveryCopyHeader) ([]string, error) {
-	q, err := c.external.querier(liveOnly)
-	if err != nil || head.databaseID == "" {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(OnPrimary(ctx), copySyncTimeout)
+func (c *Copy) peekRows(ctx context.Context, head persistence.CopyHeader) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	stored, err := q.copyRows(ctx)
-	if (err == nil && len(stored) == 0) || dbhost.ClassOf(err) == dbhost.NoTable {
-		return nil, errDumpLoading
-	} else if err != nil {
+	stored, err := c.tables.ReadRows(ctx, head)
+	if err != nil || len(stored) == 0 {
 		return nil, err
 	}
 	rows, err := c.decryptRows(stored)
-	return rows, firstErr(err, c.markIfCloned(rows))
+	return rows, cmp.Or(err, c.markIfCloned(rows))
 }
 
-func (c *RecoveryCopy) decryptRows(stored map[string]string) ([]string, error) {
+func (c *Copy) decryptRows(stored map[string]string) ([]string, error) {
 	rows := make([]string, 0, len(stored))
 	for _, body := range stored {
 		row, err := c.decryptRow(body)
@@ -257,34 +290,14 @@ func (c *RecoveryCopy) decryptRows(stored map[string]string) ([]string, error) {
 }
 
 // replaceWithCopy replaces the embedded-only data with the rows of a copy, and their claim with held.
-func (d *DB) replaceWithCopy(ctx context.Context, rows []string, held claim) error {
+func (d *embeddedDB) replaceWithCopy(ctx context.Context, rows []string, held claim) error {
 	body, err := json.Marshal(held)
 	if err != nil {
 		return err
 	}
-	err = Image{d}.transact(func(tx *txn) error {
-		if err := tx.clearEmbeddedOnlyTables(ctx); err != nil || len(rows) == 0 {
-			return err
-		}
-		if err := errors.Join(tx.insertCopyRows(rows), advanceFencingToken(tx, time.Now())); err != nil {
-			return err
-		}
-		_, err := tx.exec("UPDATE pharos_documents SET body = ? WHERE kind = ? AND name = ? AND state = 'current'", string(body), kindStore, claimName)
-		return err
-	})
+	err = d.rows.Replace(ctx, rows, claimName, string(body))
 	if err != nil || len(rows) > 0 || held.Token == "" {
 		return err
 	}
 	return d.putClaim(ctx, d.Apply, held)
-}
-
-func advanceFencingToken(tx *txn, now time.Time) error {
-	if err := ensureLockTables(tx); err != nil {
-		return err
-	}
-	token, err := issueFencingToken(tx, now)
-	if err == nil {
-		_, err = tx.exec("UPDATE pharos_lock_fence SET token = ?", token+fencingTokenMargin.Microseconds())
-	}
-	return err
 }

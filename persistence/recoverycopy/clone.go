@@ -1,4 +1,4 @@
-package persistence
+package recoverycopy
 
 import (
 	"context"
@@ -8,6 +8,9 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/internal/copyrow"
 )
 
 // A dump of the external database includes the recovery copy, so a server that starts on a clone
@@ -15,13 +18,7 @@ import (
 // the copy. A server that loads the copy at another site marks the data as cloned before it stores the
 // first row. The marks are ordinary data: they are replicated and copied, until EndCloneHold removes them.
 
-const (
-	siteName = "site" // key of the store document that holds the siteRecord
-
-	// heldPrefix precedes the stored ID of a persistent instance that a clone has inherited. Registering
-	// the instance again replaces the row, and thereby removes the prefix.
-	heldPrefix = "held:"
-)
+const siteName = "site" // key of the store document that holds the siteRecord
 
 // site describes where a server runs.
 type site struct {
@@ -40,8 +37,8 @@ func (s site) isCloneOf(recorded site) bool {
 type siteRecord struct {
 	site
 
-	Held   bool   `json:"held,omitempty"`   // see DB.CloneHeld
-	Branch string `json:"branch,omitempty"` // see DB.Branch
+	Held   bool   `json:"held,omitempty"`   // see persistence.Standing.CloneHeld
+	Branch string `json:"branch,omitempty"` // see persistence.Standing.Branch
 }
 
 func shortDigest(text string) string {
@@ -51,30 +48,25 @@ func shortDigest(text string) string {
 
 // SetMembers enables the detection of clones. members describes the cluster's member source, or the address
 // of a standalone server. Call SetMembers before the copy is loaded or written.
-func (c *RecoveryCopy) SetMembers(members string) {
-	c.site = site{Members: shortDigest(members)}
-	for _, s := range c.external.external.sources {
-		c.site.Databases = append(c.site.Databases, s.location)
-	}
+func (c *Copy) SetMembers(members string) {
+	c.site = site{Databases: c.tables.Locations(), Members: shortDigest(members)}
 }
 
-// CloneHeld reports whether an embedded database was loaded from a clone of another server's external
-// database, and no operator has ended the resulting hold. Such a server must notify nobody.
-func (d *DB) CloneHeld() bool { return d.cachedClaim().site.Held }
+// CloneHeld implements [persistence.Standing].
+func (d *embeddedDB) CloneHeld() bool { return d.cachedClaim().site.Held }
 
-// Branch returns a string that distinguishes a clone from its original, which has the same identity. It is
-// empty for an original, and remains after the hold has ended.
-func (d *DB) Branch() string { return d.cachedClaim().site.Branch }
+// Branch implements [persistence.Standing].
+func (d *embeddedDB) Branch() string { return d.cachedClaim().site.Branch }
 
-func (d *DB) readSite(ctx context.Context) (r siteRecord, doc Document, err error) {
-	if doc, err = d.storeDocument(ctx, siteName); err == nil && doc.Body != "" {
+func (d *embeddedDB) readSite(ctx context.Context) (r siteRecord, doc persistence.Document, err error) {
+	if doc, err = d.StoreDocument(ctx, siteName); err == nil && doc.Body != "" {
 		err = json.Unmarshal([]byte(doc.Body), &r)
 	}
 	return r, doc, err
 }
 
 // editSite changes the embedded database's siteRecord. It returns errCopyModified after a concurrent change.
-func (c *RecoveryCopy) editSite(ctx context.Context, edit func(*siteRecord)) error {
+func (c *Copy) editSite(ctx context.Context, edit func(*siteRecord)) error {
 	r, doc, err := c.embedded.readSite(ctx)
 	if err != nil {
 		return err
@@ -85,14 +77,14 @@ func (c *RecoveryCopy) editSite(ctx context.Context, edit func(*siteRecord)) err
 		return err
 	}
 	doc.Body = string(body)
-	if err = putStoreDocument(ctx, c.write, doc); errors.Is(err, ErrConflict) {
+	if err = persistence.PutStoreDocument(ctx, c.write, doc); errors.Is(err, persistence.ErrConflict) {
 		return errCopyModified
 	}
 	return err
 }
 
 // recordSite makes this server's site the recorded one. It does not end a hold.
-func (c *RecoveryCopy) recordSite(ctx context.Context) error {
+func (c *Copy) recordSite(ctx context.Context) error {
 	if c.site.Members == "" {
 		return nil
 	}
@@ -100,12 +92,12 @@ func (c *RecoveryCopy) recordSite(ctx context.Context) error {
 }
 
 // markIfCloned puts the rows of a copy on hold, in place, if they were written at another site.
-func (c *RecoveryCopy) markIfCloned(rows []string) error {
+func (c *Copy) markIfCloned(rows []string) error {
 	i := slices.IndexFunc(rows, func(row string) bool {
 		if !strings.Contains(row, "\tname\t\""+siteName+"\"\t") {
 			return false
 		}
-		return parseDocument(row).Kind == kindStore && strings.Contains(row, "\tstate\t\"current\"")
+		return parseDocument(row).Kind == persistence.KindStore && strings.Contains(row, "\tstate\t\"current\"")
 	})
 	if i < 0 {
 		return nil
@@ -119,52 +111,27 @@ func (c *RecoveryCopy) markIfCloned(rows []string) error {
 	if err != nil {
 		return err
 	}
-	rows[i] = strings.Replace(rows[i], string(appendValue(nil, old)), string(appendValue(nil, string(body))), 1)
+	rows[i] = strings.Replace(rows[i], string(copyrow.AppendValue(nil, old)), string(copyrow.AppendValue(nil, string(body))), 1)
 	const idField = "\tinstance_id\t\"" // a value cannot contain this, because its tabs are escaped
 	for j, row := range rows {
-		if strings.HasPrefix(row, "pharos_instance\t") && !strings.Contains(row, idField+heldPrefix) {
-			rows[j] = strings.Replace(row, idField, idField+heldPrefix, 1)
+		if strings.HasPrefix(row, "pharos_instance\t") && !strings.Contains(row, idField+copyrow.HeldPrefix) {
+			rows[j] = strings.Replace(row, idField, idField+copyrow.HeldPrefix, 1)
 		}
 	}
 	return nil
 }
 
-// separateHeld moves the instances that are on hold from n.Instances to n.Held.
-func (n *Naming) separateHeld() {
-	n.Instances = slices.DeleteFunc(n.Instances, func(in Instance) (held bool) {
-		in.ID, held = strings.CutPrefix(in.ID, heldPrefix)
-		if held {
-			n.Held = append(n.Held, in)
-		}
-		return held
-	})
-}
-
-// IsHeldInstance reports whether a clone has inherited a persistent instance, and does not serve it yet.
-func (d *DB) IsHeldInstance(ctx context.Context, k ServiceKey, ip string, port uint16) (bool, error) {
-	if !d.CloneHeld() {
-		return false, nil
-	}
-	q, err := d.querier(liveOnly)
-	if err != nil {
-		return false, err
-	}
-	var id string
-	_, err = q.queryRow(ctx, "SELECT instance_id FROM pharos_instance"+whereService+" AND ip = ? AND port = ?", k.args(ip, port), &id)
-	return strings.HasPrefix(id, heldPrefix), err
-}
-
 // EndCloneHold registers the inherited instances, and then lets the server send notifications. After a
 // failure, another call continues. It may be called on any node, concurrently with the other methods.
-func (c *RecoveryCopy) EndCloneHold(ctx context.Context) error {
+func (c *Copy) EndCloneHold(ctx context.Context) error {
 	n, err := c.embedded.Naming(ctx)
 	if err != nil {
 		return err
 	}
 	for _, in := range n.Held {
-		_, err := c.write(ctx, PutInstance{Instance: in})
-		if errors.Is(err, ErrConflict) { // the clone has replaced the service with an ephemeral one
-			_, err = c.write(ctx, RemoveInstance{ServiceKey: in.ServiceKey, IP: in.IP, Port: in.Port})
+		_, err := c.write(ctx, persistence.PutInstance{Instance: in})
+		if errors.Is(err, persistence.ErrConflict) { // the clone has replaced the service with an ephemeral one
+			_, err = c.write(ctx, persistence.RemoveInstance{ServiceKey: in.ServiceKey, IP: in.IP, Port: in.Port})
 		}
 		if err != nil {
 			return err

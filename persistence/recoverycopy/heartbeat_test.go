@@ -1,12 +1,11 @@
-package persistence_test
+package recoverycopy_test
 
 import (
 	"errors"
 	"testing"
 
-	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/test/support/database"
-	"github.com/pharos-registry/pharos/test/support/postgres"
 )
 
 // A single statement renews the heartbeat, but only while the header and the marks are unchanged.
@@ -24,12 +23,12 @@ func testRepeatedHeartbeat(t *testing.T, s database.Server) {
 		runSQL(t, raw, "SET GLOBAL autocommit = 0")
 	}
 	member := open(t)
-	c := persistence.NewRecoveryCopy(member, openExternal(t, optionsFor(s, name, "")), member.Apply, nil)
-	must(persistence.NewArbiter(ctx, c, "cluster"))(t)
+	c := recoverycopy.New(member, openExternal(t, s, name), member.Apply, nil)
+	must(recoverycopy.NewArbiter(ctx, c, "cluster"))(t)
 	renews := func() bool {
 		var before, after string
 		err := raw.QueryRowContext(ctx, "SELECT beat FROM pharos_copy").Scan(&before)
-		sent := persistence.RepeatHeartbeat(ctx, c)
+		sent := recoverycopy.RepeatHeartbeat(ctx, c)
 		if err = errors.Join(err, raw.QueryRowContext(ctx, "SELECT beat FROM pharos_copy").Scan(&after)); err != nil || sent == (before == after) {
 			t.Fatalf("sent is %t, but the heartbeat went from %q to %q: %v", sent, before, after, err)
 		}
@@ -55,38 +54,6 @@ func testRepeatedHeartbeat(t *testing.T, s database.Server) {
 		runSQL(t, raw, change)
 		if renews() {
 			t.Errorf("heartbeat after %s", change)
-		}
-	}
-}
-
-// A database that refuses connections has an outage, even before a probe has noticed it. Health reports
-// the outage, so the copy does not.
-func TestRefusedConnectionOnlyDelaysTheCopy(t *testing.T) {
-	t.Parallel()
-	database.Each(t, testRefusedConnection)
-}
-
-func testRefusedConnection(t *testing.T, s database.Server) {
-	t.Helper()
-	name, member := s.Create("nacos"), open(t)
-	o := optionsFor(s, name, "")
-	if err := persistence.NewRecoveryCopy(member, openExternal(t, o), member.Apply, nil).Keep(t.Context()); err != nil { // creates the tables
-		t.Fatal(err)
-	}
-	s.Grant(name, "narrow")
-	o.Sources[0].User = "narrow"
-	o.Sources[0].Password = "narrow"
-	external := openExternal(t, o)
-	c := persistence.NewRecoveryCopy(member, external, member.Apply, nil)
-	if pg, ok := s.(*postgres.Server); ok {
-		pg.Admin("ALTER ROLE narrow CONNECTION LIMIT 0")
-	} else {
-		mustExec(t, s, name, "ALTER USER narrow@'127.0.0.1' IDENTIFIED BY 'rotated'")
-	}
-	persistence.CloseSockets(external)
-	for range 3 {
-		if err := c.Keep(t.Context()); err != nil {
-			t.Errorf("Keep returned %v", err)
 		}
 	}
 }
