@@ -186,7 +186,7 @@ const (
 
 // querier returns the querier for a read in the given mode.
 func (d *DB) querier(mode readMode) (querier, error) {
-	if t := d.tracker(); mode == withHeld && t != nil && t.HoldsConfigs() {
+	if t := d.tracker(); mode == withHeld && t != nil && t.state.HoldsConfigs() {
 		return t.cache.current()
 	}
 	if d.external != nil {

@@ -28,7 +28,7 @@ type Event struct {
 }
 
 // Size returns the length of the event's content in bytes.
-func (e *Event) Size() int { return versions{Main: e.Main, Grays: e.Grays}.size() }
+func (e *Event) Size() int { return Versions{Main: e.Main, Grays: e.Grays}.Size() }
 
 // EventKind says which fields of an [Event] are set, and what they replace.
 type EventKind uint8
@@ -100,7 +100,7 @@ func (d *DB) emitCommit(op Op, res *Result) {
 	emit := func(e *Event) {
 		if t := d.tracker(); t != nil {
 			e.HistoryID, e.ReplacedMD5, e.Time = res.HistoryID, res.ReplacedMD5, res.Time
-			t.Commit(t.writeOf(e))
+			t.Commit(e)
 		} else {
 			d.feed.emit(e)
 		}
@@ -134,7 +134,7 @@ func (d *DB) emitCommit(op Op, res *Result) {
 	default:
 		if tables := tablesOf(op); tables != nil {
 			if t := d.tracker(); t != nil {
-				t.commitEdits(op, tables, res.Edits)
+				t.CommitEdits(op, tables, res.Edits)
 			}
 			d.feed.emitTables(tables, Committed, res.Edits)
 		}

@@ -3,8 +3,9 @@
 //
 // # Model
 //
-// A [DB] is either embedded ([OpenFile]) or external ([OpenExternal]). Reads are methods of DB.
-// Each write is an [Op], a value that is applied in a transaction by one of three paths:
+// A [DB] is either embedded ([OpenFile]) or external ([OpenExternal]). An [External] adds the methods
+// that only an external database has. Reads are methods of DB. Each write is an [Op], a
+// value that is applied in a transaction by one of three paths:
 //
 //   - A standalone server passes ops to [DB.Apply]. One writer goroutine commits them in groups.
 //   - A cluster encodes ops with [DB.Seal] and replicates them through Raft. Each node applies
@@ -17,11 +18,17 @@
 // state, locks, DNS zones and documents always stay in the embedded database. SQL is written once:
 // a dialect covers the differences between products, and a layout those between Nacos versions.
 //
-// Data is copied between the two kinds of database in four ways:
+// Two jobs have their own packages, which import this one. Their SQL and their ops are here, and their decisions
+// are there:
 //
-//   - The local copy ([ExternalOptions].LocalCopy) mirrors the external database, and serves
-//     reads during an outage or a hold.
-//   - The recovery copy ([RecoveryCopy]) replicates embedded-only rows to the external database.
+//   - Package tracker follows the other writers of an external database. It reads through a [Source]. Reads and
+//     writes consult it through the interface [Tracker].
+//   - Package recoverycopy decides which server replicates its embedded-only rows to the external database. It uses
+//     [EmbeddedRows] and [CopyTables], and implements [Standing] and [EpochGuard].
+//
+// Besides the recovery copy, data is copied between the two kinds of database in three ways:
+//
+//   - The [LocalCopy] mirrors the external database, and serves reads during an outage or a hold.
 //   - A backup image ([Image]) holds both databases in one SQLite file.
 //   - A migration ([Move]) copies the shared tables from the embedded to the external database.
 //
@@ -63,23 +70,26 @@
 // A [ConfigBatch] leaves out each config whose write lock or row lock is taken, instead of waiting.
 //
 // It holds the first two until the observers have returned. pharosTables.createMu is held while a
-// Pharos table is created, which happens before step 1. pharosTables.mu, readCache.mu,
+// Pharos table is created, which happens before step 1. pharosTables.mu
 // and digestMemo.mu are leaf locks. dumpWatch.turn is never taken in a transaction. Nodes serialize
 // schema creation and restores with a lock in the database; see withSchemaLock.
 //
-// Other writers' changes are applied under the config's write lock, then the mutex of reconcile.Tracker,
-// then tracker.mu or readCache.mu.
+// Other writers' changes are applied under the config's write lock; see package tracker.
 //
 // # Files
 //
-// Start with op.go, db.go and db_txn.go, and then read table_config.go for a typical op. The jobs
-// share the transaction and the ops, so they are one package, and each file is named after its job:
+// Start with op.go, db.go and db_txn.go, and then read table_config.go for a typical op. Each file is
+// named after its job:
 //
-//	db*            what both kinds of database share: transactions, dialects, the change feed and health
-//	table_*        ops and queries for each kind of data
-//	embedded_*     the embedded database and the Raft state machine; see also internal/pagesum
-//	external*      MySQL and PostgreSQL; see also internal/dbhost and internal/reconcile
-//	recoverycopy*  the recovery copy
-//	localcopy*     the local copy
-//	backup*        backup images
+//	db*             what both kinds of database share: transactions, dialects, the change feed and health
+//	table_*         ops and queries for each kind of data
+//	embedded_*      the embedded database and the Raft state machine; see also internal/pagesum
+//	external*       MySQL and PostgreSQL; see also internal/dbhost
+//	external_sync*  the SQL for package tracker, and the reads and writes that consult it; see also internal/reconcile
+//	localcopy*      the file of the local copy
+//	recoverycopy_*  the SQL for package recoverycopy; see also internal/copyrow
+//	backup*         backup images
+//
+// The packages textutil, sleep, panics, atomicfile and notes are not about databases, but stay under this directory,
+// because persistence imports some of them and the fixed top level has no lower place.
 package persistence

@@ -30,8 +30,8 @@ type ExternalOptions struct {
 	Sources []jdbc.Source // in order of preference; after a failover, the chosen host stays the primary
 	Pool    Pool
 	Log     *slog.Logger
-	// LocalCopy is the path of the local copy, a local file that serves reads during an outage. The
-	// manual calls it the local copy. If Mirror is empty, there is no local copy.
+	// LocalCopy is the path of the local copy, a local file that serves reads during an outage. Only
+	// package tracker maintains it. If it is empty, there is no local copy.
 	LocalCopy string
 	// Hold is how long the local copy keeps serving configs when many vanish without history; see
 	// [DB.Missing]. Zero disables it.
@@ -80,8 +80,8 @@ type externalDB struct {
 	db            *DB
 	hosts         *dbhost.Group
 	sources       []*dataSource
-	cache         *localCopy // nil if there is no local copy
-	tracker       *tracker
+	cache         *LocalCopy // nil if there is no local copy
+	tracker       *tracking  // nil unless package tracker has opened the database
 	writeLocks    writeLocks // keeps observer notifications in commit order
 	oneGrayModel  bool       // do not update the legacy beta and tag tables
 	foreign       bool       // another server's database; create and migrate nothing
@@ -135,14 +135,28 @@ type primaryHost struct {
 }
 
 // OpenExternal opens a MySQL or PostgreSQL database that has the Nacos schema, or creates the
-// schema in an empty database. If the database is unavailable but the local copy has been filled
-// before, OpenExternal succeeds and serves reads from the cache. It still fails if there is only
-// one host and that host is misconfigured, for example with a wrong password.
+// schema in an empty database. It suits a tool that only reads and writes. To follow other writers
+// with [DB.Sync], or to have a local copy, use package tracker.
 func OpenExternal(ctx context.Context, o ExternalOptions) (*External, error) {
+	if o.LocalCopy != "" {
+		return nil, errUntracked
+	}
 	return openExternal(ctx, o, false)
 }
 
 func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*External, error) {
+	e, err := newExternalDB(o, rehearsal) //nolint:contextcheck // opening a local file is not cancelable
+	if err == nil {
+		err = e.open(ctx, o)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &External{e.db}, nil
+}
+
+// newExternalDB creates the connection pools and opens the local copy, without connecting.
+func newExternalDB(o ExternalOptions, rehearsal bool) (*externalDB, error) {
 	d := &DB{log: Options{Log: o.Log}.logger(), keyring: o.Keys}
 	e := &externalDB{
 		db: d, oneGrayModel: o.OneGrayModel, foreign: o.Foreign, layoutSetting: o.Layout, nacosVersion: o.Nacos,
@@ -150,31 +164,34 @@ func openExternal(ctx context.Context, o ExternalOptions, rehearsal bool) (*Exte
 	}
 	e.rehearsal = rehearsal
 	d.external = e
-	if err := e.openPools(o); err != nil {
+	err := e.openPools(o)
+	if err == nil && o.LocalCopy != "" {
+		e.cache, err = openLocalCopy(o.LocalCopy, d)
+	}
+	if err != nil {
 		e.hosts.Close()
 		return nil, err
 	}
-	if o.LocalCopy != "" {
-		var err error
-		if e.cache, err = openLocalCopy(o.LocalCopy, d); err != nil { //nolint:contextcheck // opening a local file is not cancelable
-			e.hosts.Close()
-			return nil, err
-		}
-	}
-	e.tracker = newTracker(d, e.cache, o.Hold)
+	return e, nil
+}
+
+// open connects, and starts the background work. It closes e if it fails.
+func (e *externalDB) open(ctx context.Context, o ExternalOptions) error {
 	run, stop := context.WithCancel(context.WithoutCancel(ctx))
 	e.stop = stop
 	e.done.Go(func() { e.hosts.EnforceStallLimits(run) })
 	outage := e.start(ctx, o)
 	if outage != nil && !e.canStartDespite(ctx, outage) {
-		return nil, errors.Join(outage, e.close())
+		return errors.Join(outage, e.close())
 	}
-	if rehearsal {
-		return &External{d}, nil
+	if e.rehearsal {
+		return nil
 	}
-	e.tracker.start(ctx, run, &e.done, outage)
+	if e.tracker != nil {
+		e.tracker.Start(ctx, run, &e.done, outage)
+	}
 	e.done.Go(func() { e.monitorPrimary(run) })
-	return &External{d}, nil
+	return nil
 }
 
 // canStartDespite reports whether err is an outage during which the local copy can serve reads.

@@ -62,7 +62,7 @@ func TestFallbacks(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 5 {
 		wg.Go(func() {
-			db, err := persistence.OpenExternal(t.Context(), o)
+			db, err := openTracked(t.Context(), o)
 			if err != nil || db.Close() != nil {
 				t.Errorf("concurrent setup without GET_LOCK: %v", err)
 			}
@@ -110,7 +110,7 @@ func TestShortIndexKeysNameTheSetting(t *testing.T) {
 		option = "--innodb-large-prefix=OFF"
 	}
 	s := mariadb.Start(t, option)
-	if _, err := persistence.OpenExternal(t.Context(), optionsFor(s, s.Create("nacos"), "")); err == nil || !strings.Contains(err.Error(), "innodb_large_prefix=ON") {
+	if _, err := openTracked(t.Context(), optionsFor(s, s.Create("nacos"), "")); err == nil || !strings.Contains(err.Error(), "innodb_large_prefix=ON") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -135,7 +135,7 @@ func TestPgBouncerStartupErrors(t *testing.T) {
 	s := postgres.Start(t)
 	name := s.Create("nacos")
 	for parameters, want := range map[string]string{"&password=wrong": "db.password", "&currentSchema=public": "ALTER ROLE"} {
-		if _, err := persistence.OpenExternal(t.Context(), optionsFor(s, name, parameters)); !strings.Contains(persistence.Advice(err), want) {
+		if _, err := openTracked(t.Context(), optionsFor(s, name, parameters)); !strings.Contains(persistence.Advice(err), want) {
 			t.Errorf("%s: %v", parameters, err)
 		}
 	}

@@ -131,7 +131,7 @@ func TestInheritedDatabase(t *testing.T) {
 	t.Run("the read cache serves an outage", func(t *testing.T) {
 		o := optionsFor(s, inherited.Load(s), "")
 		o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
-		if err := must(persistence.OpenExternal(t.Context(), o))(t).Close(); err != nil {
+		if err := must(openTracked(t.Context(), o))(t).Close(); err != nil {
 			t.Fatal(err)
 		}
 		s.Kill()

@@ -97,7 +97,7 @@ func TestResealEncryptsLocalCopy(t *testing.T) {
 	in := func(keys *seal.Keyring, fn func(*persistence.DB)) {
 		t.Helper()
 		o.Keys = keys
-		db := must(persistence.OpenExternal(t.Context(), o))(t)
+		db := must(openTracked(t.Context(), o))(t)
 		fn(db.DB)
 		if err := db.Close(); err != nil {
 			t.Fatal(err)

@@ -45,7 +45,7 @@ func TestMySQLUnusualServerSettings(t *testing.T) {
 		} {
 			src := src
 			src.URL += "&" + more
-			db, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}})
+			db, err := openTracked(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}})
 			if (want == "" && err != nil) || (want != "" && (err == nil || !strings.Contains(err.Error(), want))) {
 				t.Errorf("%s: %v", more, err)
 			}
@@ -58,7 +58,7 @@ func TestMySQLUnusualServerSettings(t *testing.T) {
 		src := jdbcSource(plain, plain.Create("nacos"))
 		mustApply(t, openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}}), publish("a", "one"))
 		src.URL += "&requireSSL=true"
-		if _, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}}); err == nil || !strings.Contains(err.Error(), "db.url requires TLS") {
+		if _, err := openTracked(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}}); err == nil || !strings.Contains(err.Error(), "db.url requires TLS") {
 			t.Errorf("%v", err)
 		}
 	})

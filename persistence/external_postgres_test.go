@@ -157,7 +157,7 @@ func testPostgresStartupErrors(t *testing.T, s *postgres.Server) {
 	name := createNacosDatabase(s, "plugin-2.2")
 	opens := func(o persistence.ExternalOptions, want string) {
 		t.Helper()
-		db, err := persistence.OpenExternal(t.Context(), o)
+		db, err := openTracked(t.Context(), o)
 		if err == nil {
 			err = db.Close()
 		}
@@ -292,7 +292,7 @@ func testClosedDatabase(t *testing.T, s *postgres.Server) {
 	o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 	for _, change := range []string{"SET default_transaction_read_only = on", "ALLOW_CONNECTIONS false"} {
 		s.Admin("ALTER DATABASE " + name + " " + change)
-		db := must(persistence.OpenExternal(t.Context(), o))(t)
+		db := must(openTracked(t.Context(), o))(t)
 		if c := must(db.Config(t.Context(), persistence.ConfigKey{Group: "G", DataID: "theirs"}))(t); c == nil {
 			t.Errorf("no config after %s", change)
 		}
@@ -365,7 +365,7 @@ func TestPostgreSQLFailover(t *testing.T) {
 	t.Parallel()
 	primary, ctx := postgres.Start(t, "ssl=off"), t.Context()
 	o := optionsFor(primary, primary.Create("nacos"), "&targetServerType=primary")
-	if _, err := persistence.OpenExternal(ctx, optionsFor(primary, "nacos", "&sslmode=require")); !strings.Contains(persistence.Advice(err), "db.url requires TLS") {
+	if _, err := openTracked(ctx, optionsFor(primary, "nacos", "&sslmode=require")); !strings.Contains(persistence.Advice(err), "db.url requires TLS") {
 		t.Errorf("TLS is required: %v", err)
 	}
 	standby := primary.Standby()

@@ -30,7 +30,7 @@ func WithoutFallback(ctx context.Context) context.Context {
 }
 
 // fallback returns the querier for reads during an outage.
-func (c *localCopy) fallback() (querier, error) {
+func (c *LocalCopy) fallback() (querier, error) {
 	q, err := c.db.querier(allowCache)
 	run := q.run
 	q.run = func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {

@@ -295,7 +295,7 @@ func (e *externalDB) wasUsedBefore(ctx context.Context) bool {
 }
 
 // publicDigests returns the IDs and MD5 digests of the cached public configs, by group and data ID.
-func (c *localCopy) publicDigests(ctx context.Context) (map[[2]string]publicRow, error) {
+func (c *LocalCopy) publicDigests(ctx context.Context) (map[[2]string]publicRow, error) {
 	s, err := c.db.querier(allowCache)
 	if err != nil {
 		return nil, err

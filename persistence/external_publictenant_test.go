@@ -39,7 +39,7 @@ func insertAppSQL(tenant, content, year, user string) string {
 // servedApp opens the database, and returns the content of G/app, or "refused".
 func servedApp(t *testing.T, o persistence.ExternalOptions) (string, persistence.Doubts) {
 	t.Helper()
-	db, err := persistence.OpenExternal(t.Context(), o)
+	db, err := openTracked(t.Context(), o)
 	if err != nil {
 		if !strings.Contains(err.Error(), "G/app") || !strings.Contains(strings.ToLower(err.Error()), "layout=2") {
 			t.Fatalf("the refusal lacks the row or the setting: %v", err)
@@ -174,7 +174,7 @@ func TestZoneIsChosenOnce(t *testing.T) {
 	check := func(t *testing.T, o persistence.ExternalOptions, offered string, want *time.Location, warns bool) {
 		t.Helper()
 		o.Zone = offered
-		db := must(persistence.OpenExternal(t.Context(), o))(t)
+		db := must(openTracked(t.Context(), o))(t)
 		defer func() { _ = db.Close() }()
 		c, d := must(db.Config(t.Context(), persistence.ConfigKey{Group: "G", DataID: "app"}))(t), must(db.Doubts(t.Context()))(t)
 		if !c.Modified.Equal(time.Date(2020, 1, 1, 0, 0, 0, 0, want)) || (d.Zone != "") != warns {
@@ -215,7 +215,7 @@ func TestZoneIsChosenOnce(t *testing.T) {
 		runSQL(t, raw, "DELETE FROM config_info; DELETE FROM tenant_info;")
 		command := o
 		command.LocalCopy, command.Zone = "", east
-		if err := must(persistence.OpenExternal(t.Context(), command))(t).Close(); err != nil {
+		if err := must(openTracked(t.Context(), command))(t).Close(); err != nil {
 			t.Fatal(err)
 		}
 		runSQL(t, raw, insertAppSQL("", "real", "2020", "ann")+"CREATE TABLE pharos_preferences (username varchar(50), name varchar(50), value text);")

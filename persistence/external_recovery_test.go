@@ -17,7 +17,7 @@ func testInterruptedSchemaCreation(t *testing.T, s *mariadb.Server) {
 	mustApply(t, openExternal(t, optionsFor(s, s.Create("nacos"), "")), publish("a", "one"))
 	o := optionsFor(s, s.Create("partial"), "")
 	mustExec(t, s, "partial", "CREATE TABLE config_info LIKE nacos.config_info; INSERT INTO config_info SELECT * FROM nacos.config_info")
-	if _, err := persistence.OpenExternal(t.Context(), o); err == nil || !strings.Contains(err.Error(), "schema does not match Nacos") {
+	if _, err := openTracked(t.Context(), o); err == nil || !strings.Contains(err.Error(), "schema does not match Nacos") {
 		t.Fatalf("with a config: got %v, want a schema mismatch", err)
 	}
 	mustExec(t, s, "partial", "DELETE FROM config_info")

@@ -304,7 +304,9 @@ func (e *externalDB) followLoad(ctx context.Context, s *dataSource) (*dumpVerdic
 	if locked == "config_info" {
 		next.unreadable = ErrDumpLoading
 	}
-	wait := patience(v.catalog, now, func(table string) bool { return locked == "" && e.tracker.ServesRowsOf(table) && s.isEmpty(ctx, table) })
+	wait := patience(v.catalog, now, func(table string) bool {
+		return locked == "" && e.tracker != nil && e.tracker.state.ServesRowsOf(table) && s.isEmpty(ctx, table)
+	})
 	var rows int64
 	if locked == "" && !now.isPostgres && wait > settleTime {
 		rows = s.loadedRows(ctx, now, now.replacedSince(v.catalog))
@@ -380,7 +382,7 @@ func (e *externalDB) checkCreation(ctx context.Context, c *primaryHost, tx *txn,
 	if !ok || e.tracker == nil || v.isPostgres || !v.has("config_info") {
 		return nil
 	}
-	if !e.tracker.Served(reconcile.Key(publish.ConfigKey)).Exists() {
+	if !e.tracker.state.Served(reconcile.Key(publish.ConfigKey)).Exists() {
 		return nil
 	}
 	if now, err := readCatalog(ctx, mysqlDialect, tx.querier().eachRow); err != nil || now.hasSameTables(v.catalog) {

@@ -168,7 +168,7 @@ func TestMySQLWithoutWrites(t *testing.T) {
 	}
 
 	wrong := jdbc.Source{URL: o.Sources[0].URL, User: "limited", Password: "wrong"}
-	_, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{o.Sources[0], wrong}})
+	_, err := openTracked(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{o.Sources[0], wrong}})
 	if got := persistence.Advice(err); !strings.Contains(got, "db.password") {
 		t.Errorf("with a standby and a wrong password, the advice is %q", got)
 	}

@@ -64,7 +64,7 @@ func TestIncompleteSchema(t *testing.T) {
 			// Rebuilding only the first tables, in alphabetical order, would look like a loading dump.
 			mustExec(t, s, name, "DROP TABLE group_capacity; ALTER TABLE config_info DROP COLUMN c_schema; ALTER TABLE config_tags_relation DROP COLUMN nid;"+
 				"ALTER TABLE tenant_capacity DROP COLUMN max_size")
-			_, err := persistence.OpenExternal(t.Context(), o)
+			_, err := openTracked(t.Context(), o)
 			statements := statementsAfter(t, err, "complete the schema with: ")
 			if err := persistence.CheckLayout(t.Context(), o); statementsAfter(t, err, "complete the schema with: ") != statements {
 				t.Errorf("the check before the start: %v", err)

@@ -3,18 +3,70 @@ package persistence
 import (
 	"context"
 	"errors"
-	"fmt"
-	"maps"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
-	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
-	"github.com/pharos-registry/pharos/persistence/internal/throttle"
-	"github.com/pharos-registry/pharos/persistence/sleep"
 )
+
+// Tracker follows the changes that other writers make to an external database. Package tracker implements it, and
+// reads the database through a [Source].
+type Tracker interface {
+	// Start starts the background work, which ends when run is canceled. outage is the cause if the database is
+	// already unavailable.
+	Start(ctx, run context.Context, done *sync.WaitGroup, outage error)
+	// IsActive reports whether the node serves the tracker's state. Until then, only Start and Sync are called.
+	IsActive() bool
+	// ServesAccounts reports whether that state includes the accounts.
+	ServesAccounts() bool
+
+	// Sync carries out [DB.Sync].
+	Sync(ctx context.Context, s *SyncScope) error
+	// SyncAccounts carries out [External.SyncAccounts].
+	SyncAccounts(ctx context.Context) error
+	// CatchUp applies the changes to the given configs, and tries to record them in the history.
+	CatchUp(ctx context.Context, timeout time.Duration, keys ...ConfigKey) error
+
+	// WriteBackTables stores the rows of the given small tables, if they are held, in the database.
+	WriteBackTables(ctx context.Context, names []string) error
+	// Commit serves a local write to a config, and passes its event to the watchers.
+	Commit(e *Event)
+	// CommitEdits serves a local write to the given small tables.
+	CommitEdits(op Op, tables []string, edits []Edit)
+
+	CopyQueue
+}
+
+// CopyQueue holds the changes that have not reached the [LocalCopy] yet. It is used only if there is a local copy.
+type CopyQueue interface {
+	// Flush waits a limited time until the local copy has everything that was queued before the call.
+	Flush(ctx context.Context) error
+	// IsQueued reports whether a change to a config is waiting.
+	IsQueued(k ConfigKey) bool
+	// QueuedContent returns the content with the given MD5 digest, if it is waiting.
+	QueuedContent(k ConfigKey, digest string) (string, bool)
+	// RequestCopy schedules a config whose content the local copy lacks to be copied again.
+	RequestCopy(k ConfigKey)
+}
+
+var errUntracked = errors.New("the external database was opened without a tracker; open it with tracker.Open")
+
+// tracking is what the reads and writes of a tracked database consult.
+type tracking struct {
+	Tracker
+
+	state *reconcile.Tracker // what the node serves
+	db    *DB
+	cache *LocalCopy // nil without a local copy; nothing is then held or recorded
+}
+
+// tracker returns the tracking of an external database that is being followed, and otherwise nil.
+func (d *DB) tracker() *tracking {
+	if d.external == nil || d.external.tracker == nil || !d.external.tracker.IsActive() {
+		return nil
+	}
+	return d.external.tracker
+}
 
 // SyncScope says where [DB.Sync] looks for changes. Its fields can be combined.
 type SyncScope struct {
@@ -49,8 +101,10 @@ func (d *DB) Sync(ctx context.Context, s SyncScope) error {
 		return d.repeatEmbedded(ctx, s.Keys)
 	case d.external.rehearsal:
 		return nil
+	case d.external.tracker == nil:
+		return errUntracked
 	}
-	return d.external.tracker.sync(ctx, &s)
+	return d.external.tracker.Sync(ctx, &s)
 }
 
 // repeatEmbedded emits the state of configs between two commits.
@@ -76,212 +130,7 @@ func (d *DB) repeatEmbedded(ctx context.Context, keys []ConfigKey) error {
 func (d *DB) Served() map[ConfigKey]string {
 	all := map[ConfigKey]string{}
 	if t := d.tracker(); t != nil {
-		t.EachServed(func(k reconcile.Key, v reconcile.Version, _ bool) { all[ConfigKey(k)] = v.MD5 })
+		t.state.EachServed(func(k reconcile.Key, v reconcile.Version, _ bool) { all[ConfigKey(k)] = v.MD5 })
 	}
 	return all
-}
-
-// syncRetryDelay is the pause after a failure of background work.
-const syncRetryDelay = time.Second
-
-// tracker connects a reconcile.Tracker, which decides what the node serves, to the external database,
-// the watchers and the local copy. It runs the scans and the background tasks.
-type tracker struct {
-	*reconcile.Tracker
-
-	db     *DB
-	cache  *localCopy  // nil without a local copy; nothing is then held or recorded
-	active atomic.Bool // Sync has been called; tools that only read and write never call it
-
-	servesAccounts atomic.Bool // the accounts have been read, or the node has started from its local copy
-
-	wakeSync, wakeTables, wakeRecorder signal
-	tablesTurn, recordTurn             turn
-
-	mu        sync.Mutex // guards the following fields; a leaf lock
-	stamps    stampState
-	events    uint64             // counts the changes of the served configs
-	touched   map[IDRange]uint64 // the value of events at the last change in each range; see touch
-	requested request
-}
-
-// request is the work that waits for the tracker's goroutines.
-type request struct {
-	all                   bool
-	tables, writtenTables []string
-}
-
-func newTracker(d *DB, cache *localCopy, holdTime time.Duration) *tracker {
-	t := &tracker{
-		db: d, cache: cache, touched: map[IDRange]uint64{},
-		wakeSync: make(signal, 1), wakeTables: make(signal, 1), wakeRecorder: make(signal, 1),
-		tablesTurn: make(turn, 1), recordTurn: make(turn, 1),
-	}
-	t.Tracker = reconcile.NewTracker(trackedDatabase{t}, trackedNode{t}, d.log, holdTime)
-	d.ObserveRestore(t.Reconnected)
-	d.ObserveRestore(func() { t.requestLook(smalltable.AccountNames(), nil) }) // accounts do not wait for the comparison of all configs
-	return t
-}
-
-// tracker returns the tracker of an external database that is being followed, and otherwise nil.
-func (d *DB) tracker() *tracker {
-	if d.external == nil || !d.external.tracker.active.Load() {
-		return nil
-	}
-	return d.external.tracker
-}
-
-func (t *tracker) locked(fn func()) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	fn()
-}
-
-func (t *tracker) sync(ctx context.Context, s *SyncScope) error {
-	t.active.Store(true)
-	if t.db.external.primary.Load() == nil {
-		return t.db.external.unavailableError()
-	}
-	// The first request to search for changes compares the whole database, which covers all but s.History.
-	if !t.IsFilled() && (s.All || s.Modified || s.History != nil) {
-		if err := t.fill(OnPrimary(ctx)); err != nil || s.History == nil {
-			return err
-		}
-	}
-	err := t.syncConfigs(ctx, s)
-	if err == nil && (s.All || s.Tables || s.WrittenTables != nil) {
-		err = t.lookAtTables(ctx, s.WrittenTables)
-	}
-	if err == nil && s.History != nil {
-		err = t.followHistory(ctx, s.History)
-	}
-	return err
-}
-
-func (t *tracker) syncConfigs(ctx context.Context, s *SyncScope) error {
-	keys := make(reconcile.Hints, len(s.Keys)+len(s.Written))
-	for _, k := range s.Keys {
-		keys[reconcile.Key(k)] = reconcile.Repeat
-	}
-	var written reconcile.Hint
-	if t.db.HistoryLacksAttributes() {
-		written = reconcile.Unlogged
-	}
-	for _, k := range s.Written {
-		keys[reconcile.Key(k)] |= written
-	}
-	stamps, err := t.scan(ctx, s, keys)
-	if err == nil {
-		err = t.Look(ctx, keys, s.Reported)
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if err == nil && stamps != nil {
-		t.stamps = *stamps
-		// The scan has covered the ranges that were touched before it read the stamps.
-		maps.DeleteFunc(t.touched, func(_ IDRange, lastEvent uint64) bool { return lastEvent <= stamps.events })
-	}
-	return err
-}
-
-func (t *tracker) requestAll() {
-	t.locked(func() { t.requested.all = true })
-	t.wakeSync.notify()
-}
-
-// requestTables schedules a look at tables that this node has written.
-func (t *tracker) requestTables(written []string) { t.requestLook(written, written) }
-
-func (t *tracker) requestLook(names, written []string) {
-	t.locked(func() {
-		r := &t.requested
-		r.tables = slices.Compact(slices.Sorted(slices.Values(append(r.tables, names...))))
-		r.writtenTables = slices.Compact(slices.Sorted(slices.Values(append(r.writtenTables, written...))))
-	})
-	t.wakeTables.notify()
-}
-
-func (t *tracker) lookAtRequestedTables(ctx context.Context) error {
-	var r request
-	t.locked(func() { r, t.requested = t.requested, request{all: t.requested.all} })
-	if !t.active.Load() || len(r.tables) == 0 {
-		return nil
-	}
-	err := t.lookAt(OnPrimary(ctx), r.tables, r.writtenTables)
-	if err != nil {
-		t.requestLook(r.tables, r.writtenTables)
-	}
-	return err
-}
-
-// syncRequested does the requested work on configs. If it fails, the next attempt compares everything.
-func (t *tracker) syncRequested(ctx context.Context) error {
-	var all bool
-	t.locked(func() { all, t.requested.all = t.requested.all, false })
-	if !t.active.Load() {
-		return nil
-	}
-	err := t.LookAtRequested(ctx)
-	if err == nil && all {
-		err = t.sync(OnPrimary(ctx), &SyncScope{All: true})
-	}
-	if err != nil {
-		t.requestAll()
-	}
-	return err
-}
-
-// work calls fn after each signal, and again with growing delays while fn fails.
-func (t *tracker) work(ctx context.Context, wake signal, task string, fn func(context.Context) error) {
-	const maxDelay = 8 * syncRetryDelay
-	var failures throttle.Failures
-	for delay := time.Duration(0); wake.wait(ctx); sleep.For(ctx, max(delay, cacheWriteInterval)) {
-		err := fn(ctx)
-		delay = min(max(2*delay, syncRetryDelay), maxDelay)
-		if err == nil || ctx.Err() != nil {
-			delay = 0
-			continue
-		}
-		wake.notify()
-		if errors.Is(err, ErrUnavailable) { // the outage has been logged
-			delay = syncRetryDelay
-		} else if _, ok := failures.Record(); ok {
-			t.db.log.Warn("failed to follow the external database; will retry", "task", task, "error", err)
-		}
-	}
-}
-
-// signal wakes a goroutine. Its capacity is 1.
-type signal chan struct{}
-
-func (s signal) notify() {
-	select {
-	case s <- struct{}{}:
-	default:
-	}
-}
-
-// wait returns false if ctx is canceled.
-func (s signal) wait(ctx context.Context) bool {
-	select {
-	case <-s:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
-}
-
-// turn queues the calls of a task that must not overlap. Its capacity is 1.
-type turn chan struct{}
-
-// run limits both the wait and fn to writeTimeout.
-func (t turn) run(ctx context.Context, fn func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
-	defer cancel()
-	select {
-	case t <- struct{}{}:
-		defer func() { <-t }()
-		return fn(ctx)
-	case <-ctx.Done():
-		return fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
-	}
 }

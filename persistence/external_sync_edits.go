@@ -22,7 +22,7 @@ type editor struct {
 }
 
 // runEditing runs an op on the small tables, and returns its edits in the result.
-func (t *tracker) runEditing(tx *txn, op Op) (Result, error) {
+func (t *tracking) runEditing(tx *txn, op Op) (Result, error) {
 	ops := []Op{op}
 	if b, ok := op.(AccountBatch); ok {
 		ops = b.Ops()
@@ -45,7 +45,7 @@ func (t *tracker) runEditing(tx *txn, op Op) (Result, error) {
 	missedRows := removesRole && res.N > int64(len(x.edits)) // PostgreSQL does not block an insertion meanwhile
 	if x.err == nil && !missedRows && smalltable.AreValidEdits(x.edits) {
 		res.Edits = x.edits
-		t.StampEdits(res.Edits)
+		t.state.StampEdits(res.Edits)
 	}
 	return res, x.err
 }
@@ -157,29 +157,4 @@ func (x *editor) read(table, cond string, args ...any) (rows [][]string) {
 		rows, x.err = x.tx.querier().readTableRows(x.tx.Statement.Context, smalltable.Named(table), " WHERE "+cond, args...)
 	}
 	return rows
-}
-
-// commitEdits serves a local write to the given small tables.
-func (t *tracker) commitEdits(op Op, tables []string, edits []Edit) {
-	if len(edits) == 0 || !t.CommitEdits(edits) {
-		t.requestTables(tables)
-	} else if _, ok := op.(RemoveUser); ok {
-		t.requestTables([]string{smalltable.Preferences})
-	}
-}
-
-// ApplyReportedEdits serves the edits of a peer's writes, and tells the watchers. It performs no I/O. If it
-// returns false, the caller must pass the tables to [DB.Sync].
-func (x *External) ApplyReportedEdits(edits []Edit) bool {
-	t := x.tracker()
-	if t == nil || len(edits) == 0 || !smalltable.AreValidEdits(edits) {
-		return false
-	}
-	isCertain := t.ApplyEdits(edits)
-	var tables []string
-	for i := range edits {
-		tables = append(tables, edits[i].Table)
-	}
-	x.feed.emitTables(slices.Compact(tables), Reloaded, nil)
-	return isCertain
 }

@@ -14,39 +14,14 @@ import (
 	"github.com/pharos-registry/pharos/persistence/textutil"
 )
 
-// followHistory applies the configs of new history rows, and then makes the decisions that are due.
-func (t *tracker) followHistory(ctx context.Context, tail *HistoryTail) error {
-	ctx = OnPrimary(ctx)
-	to := reconcile.Position{End: reconcile.Mark{NID: tail.Last.NID, At: tail.Last.Modified.UnixMilli()}}
-	for _, r := range tail.Unread {
-		to.Unread = append(to.Unread, [2]int64{r.First, r.Last})
-	}
-	rows := make([]reconcile.Entry, len(tail.Rows))
-	for i, r := range tail.Rows {
-		rows[i] = reconcile.Entry{Key: reconcile.Key(r.ConfigKey), NID: r.NID, At: r.Modified.UnixMilli()}
-	}
-	if err := t.FollowHistory(ctx, to, rows, tail.Rewound); err != nil {
-		return err
-	}
-	return t.lookAtHeldTables(ctx)
-}
-
-// review carries out the decisions that depend on time.
-func (t *tracker) review(ctx context.Context) error {
-	if err := t.Review(ctx); err != nil {
-		return err
-	}
-	return t.lookAtHeldTables(ctx)
-}
-
 // History implements reconcile.Database.
-func (t trackedDatabase) History(ctx context.Context, anchor reconcile.Mark, needsNext bool) (_ *reconcile.History, err error) {
+func (s *Source) History(ctx context.Context, anchor reconcile.Mark, needsNext bool) (_ *reconcile.History, err error) {
 	ctx = OnPrimary(ctx)
 	h := &reconcile.History{Reached: anchor.NID}
-	if h.Loading, err = t.db.external.isLoading(ctx); err != nil {
+	if h.Loading, err = s.db.external.isLoading(ctx); err != nil {
 		return nil, err
 	}
-	q, err := t.db.querier(liveOnly)
+	q, err := s.db.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
@@ -69,6 +44,15 @@ func (t trackedDatabase) History(ctx context.Context, anchor reconcile.Mark, nee
 	h.Reached = reached.NID
 	h.Next = cmp.Or(reused.NID, h.Next)
 	return h, err
+}
+
+// HistoryEnd returns the last history row, or the zero Mark.
+func (s *Source) HistoryEnd(ctx context.Context) (reconcile.Mark, error) {
+	q, err := s.db.querier(liveOnly)
+	if err != nil {
+		return reconcile.Mark{}, err
+	}
+	return q.historyMark(ctx, "ORDER BY nid DESC")
 }
 
 // historyMark returns the first history row that the given clauses select, or the zero Mark.

@@ -1,16 +1,12 @@
 package persistence
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 )
 
@@ -32,71 +28,8 @@ func (d *DB) Missing() (m Missing) {
 	if t == nil {
 		return m
 	}
-	x := t.Missing()
+	x := t.state.Missing()
 	return Missing{Since: x.Since, Until: x.Until, Configs: configKeys(x.Configs), Tables: x.Tables, Restoring: x.Restoring, Lost: configKeys(x.Lost)}
-}
-
-// Resolution is an operator's decision about [Missing] data.
-type Resolution uint8
-
-// The resolutions.
-const (
-	AcceptDatabase Resolution = iota + 1 // end the hold, and record the held configs as deleted
-	WriteBack                            // store the held data in the database
-	DismissLosses                        // stop reporting the lost changes
-)
-
-// Resolve carries out a decision. Peers learn of it through [External.Exchange] and through the history.
-func (x *External) Resolve(ctx context.Context, r Resolution, by Writer) error {
-	t := x.tracker()
-	if t == nil || t.cache == nil {
-		return nil
-	}
-	defer t.checkpoint()
-	ctx = OnPrimary(ctx)
-	switch r {
-	case AcceptDatabase:
-		t.Accept()
-		if err := t.review(ctx); err != nil {
-			return err
-		}
-		_ = t.record(ctx, nil) // the recorder retries
-	case WriteBack:
-		return t.writeBack(ctx, by)
-	case DismissLosses:
-		t.Dismiss()
-	}
-	return nil
-}
-
-// writeBack continues after a config that the database rejects, and returns the first such error.
-func (t *tracker) writeBack(ctx context.Context, by Writer) error {
-	m := t.db.Missing()
-	if err := t.writeBackTables(ctx, m.Tables); err != nil {
-		return err
-	}
-	const writers = 8 // a large hold must be written before it expires
-	var g errgroup.Group
-	for keys := range slices.Chunk(m.Configs, max(len(m.Configs)/writers+1, limits.BatchRows)) {
-		g.Go(func() error { return t.writeBackConfigs(ctx, keys, by) })
-	}
-	return g.Wait()
-}
-
-func (t *tracker) writeBackConfigs(ctx context.Context, keys []ConfigKey, by Writer) (rejected error) {
-	for _, k := range keys {
-		by.Time = time.Now()
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		_, err := t.db.Apply(context.WithoutCancel(ctx), writeBackConfig{k, by})
-		if _, isRefusal := errors.AsType[Refusal](err); err != nil && !isRefusal {
-			return err
-		} else if err != nil && rejected == nil && t.IsHeld(reconcile.Key(k)) {
-			rejected = fmt.Errorf("%s/%s/%s: %w", cmp.Or(k.Tenant, "public"), k.Group, k.DataID, err)
-		}
-	}
-	return rejected
 }
 
 // HeldConfig returns the versions of a held config without querying the external database. The
@@ -110,22 +43,28 @@ func (d *DB) HeldConfig(ctx context.Context, k ConfigKey) (*ConfigInfo, []Gray, 
 	return v.Main, v.Grays, err
 }
 
-func (t *tracker) heldVersions(ctx context.Context, k ConfigKey) (versions, error) {
-	if !t.IsHeld(reconcile.Key(k)) {
-		return versions{}, nil
+// HeldVersions returns the served versions of a held config. They are empty if the config is not held, or if the
+// local copy lacks them.
+func (s *Source) HeldVersions(ctx context.Context, k ConfigKey) (Versions, error) {
+	return s.db.external.tracker.heldVersions(ctx, k)
+}
+
+func (t *tracking) heldVersions(ctx context.Context, k ConfigKey) (Versions, error) {
+	if !t.state.IsHeld(reconcile.Key(k)) {
+		return Versions{}, nil
 	}
 	return t.copiedVersions(ctx, k)
 }
 
 // copiedVersions returns the served versions of a config, or nothing if the local copy lacks them.
-func (t *tracker) copiedVersions(ctx context.Context, k ConfigKey) (versions, error) {
-	if t.cache.isPending(k) {
-		_ = t.cache.flush(ctx, cacheReadTimeout) // the comparison below rejects outdated content
+func (t *tracking) copiedVersions(ctx context.Context, k ConfigKey) (Versions, error) {
+	if t.IsQueued(k) {
+		_ = t.Flush(ctx) // the comparison below rejects outdated content
 	}
 	all, err := t.cache.db.readVersions(ctx, []ConfigKey{k})
-	v, served := all[k], t.Served(reconcile.Key(k))
+	v, served := all[k], t.state.Served(reconcile.Key(k))
 	if err != nil || v.Main == nil || v.Main.Err != nil || v.Main.MD5 != served.MD5 {
-		return versions{}, err
+		return Versions{}, err
 	}
 	v.Main.ID = served.ID
 	return v, nil
@@ -134,11 +73,11 @@ func (t *tracker) copiedVersions(ctx context.Context, k ConfigKey) (versions, er
 // heldByID returns the held configs that have the given IDs.
 func (d *DB) heldByID(ids []int64) map[int64]ConfigKey {
 	t, found := d.tracker(), map[int64]ConfigKey{}
-	if t == nil || !slices.ContainsFunc(ids, isParked) {
+	if t == nil || !slices.ContainsFunc(ids, IsParked) {
 		return found
 	}
 	ids = slices.Sorted(slices.Values(ids))
-	t.EachServed(func(k reconcile.Key, v reconcile.Version, held bool) {
+	t.state.EachServed(func(k reconcile.Key, v reconcile.Version, held bool) {
 		if _, ok := slices.BinarySearch(ids, v.ID); ok && held {
 			found[v.ID] = ConfigKey(k)
 		}
@@ -148,7 +87,7 @@ func (d *DB) heldByID(ids []int64) map[int64]ConfigKey {
 
 // modeFor returns the read mode for the served versions of one config.
 func (d *DB) modeFor(k ConfigKey) readMode {
-	if t := d.tracker(); t != nil && t.IsHeld(reconcile.Key(k)) {
+	if t := d.tracker(); t != nil && t.state.IsHeld(reconcile.Key(k)) {
 		return withHeld
 	}
 	return allowCache
@@ -156,12 +95,12 @@ func (d *DB) modeFor(k ConfigKey) readMode {
 
 // writeImage is like externalDB.writeImage, but includes the held data. Rows can vanish or come back
 // while the image is written, so it looks before and after.
-func (t *tracker) writeImage(ctx context.Context, path string, embedded *sqliteDB) error {
+func (t *tracking) writeImage(ctx context.Context, path string, embedded *sqliteDB) error {
 	var keys []reconcile.Key
-	var tables []localCopyTable
+	var tables []TableRows
 	collect := func() error {
-		err := t.sync(OnPrimary(ctx), &SyncScope{Modified: true, Tables: true})
-		keys = append(keys, t.Missing().Configs...)
+		err := t.Sync(OnPrimary(ctx), &SyncScope{Modified: true, Tables: true})
+		keys = append(keys, t.state.Missing().Configs...)
 		tables = append(tables, t.heldTables()...)
 		return err
 	}
@@ -182,7 +121,7 @@ func (t *tracker) writeImage(ctx context.Context, path string, embedded *sqliteD
 	return errors.Join(Image{db}.transact(func(tx *txn) error { return t.addToImage(ctx, tx, configKeys(slices.Compact(keys)), tables) }), db.Close())
 }
 
-func (t *tracker) addToImage(ctx context.Context, tx *txn, keys []ConfigKey, tables []localCopyTable) error {
+func (t *tracking) addToImage(ctx context.Context, tx *txn, keys []ConfigKey, tables []TableRows) error {
 	tx.keyring = t.db.keyring
 	if _, err := tx.exec("DELETE FROM config_tags_relation WHERE id NOT IN (SELECT id FROM config_info)"); err != nil {
 		return err
@@ -194,7 +133,7 @@ func (t *tracker) addToImage(ctx context.Context, tx *txn, keys []ConfigKey, tab
 	}
 	for _, k := range keys {
 		v, err := t.copiedVersions(ctx, k)
-		if err == nil && v.Main == nil && t.IsHeld(reconcile.Key(k)) {
+		if err == nil && v.Main == nil && t.state.IsHeld(reconcile.Key(k)) {
 			err = fmt.Errorf("config %s/%s has vanished from the database, and this node's local copy lacks it; create the backup on another node", k.Group, k.DataID)
 		}
 		if err == nil {

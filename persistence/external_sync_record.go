@@ -19,7 +19,7 @@ import (
 // or for reconcile.RestoreWindow. Earlier releases ignore the table.
 //
 // The column sent is 0 for an unsent entry, and otherwise the time of sending in Unix milliseconds. The column
-// restored is set by reopenRecords.
+// restored is set by ReopenRecords.
 const createOutbox = `CREATE TABLE IF NOT EXISTS pharos_outbox (
 	seq INTEGER PRIMARY KEY, data_id TEXT NOT NULL, group_id TEXT NOT NULL, tenant_id TEXT NOT NULL,
 	sent INTEGER NOT NULL DEFAULT 0, restored INTEGER NOT NULL DEFAULT 0, body TEXT NOT NULL)`
@@ -40,10 +40,10 @@ func isLostChange(h History) bool {
 	return textutil.Deref(h.SrcUser) == lostUser && textutil.Deref(h.SrcIP) == ""
 }
 
-// outboxEntry is a record, and the version that it preserves. Its JSON is stored like config content.
-type outboxEntry struct {
+// OutboxEntry is a record, and the version that it preserves. Its JSON is stored like config content.
+type OutboxEntry struct {
 	Record   reconcile.Record `json:"record"`
-	Versions versions         `json:"versions"`
+	Versions Versions         `json:"versions"`
 
 	seq     int64
 	discard bool // the content must not be retained
@@ -53,7 +53,7 @@ type outboxEntry struct {
 func (t *txn) saveRecords(records []reconcile.Record) error {
 	ctx, q := t.Statement.Context, t.querier()
 	for _, r := range records {
-		k, entry := ConfigKey(r.Key), outboxEntry{Record: r}
+		k, entry := ConfigKey(r.Key), OutboxEntry{Record: r}
 		var err error
 		if r.Canary != "" {
 			entry.Versions.Grays, err = q.grays(ctx, grayCols, func(l *layout) (string, []any) { return l.matchKey("g.", k, "g.gray_name", r.Canary) }, q.scanGray)
@@ -72,18 +72,18 @@ func (t *txn) saveRecords(records []reconcile.Record) error {
 	return nil
 }
 
-// reopenRecords makes the outbox send its entries again after a restore.
-type reopenRecords struct{}
+// ReopenRecords makes the outbox send its entries again after a restore.
+type ReopenRecords struct{}
 
-func (reopenRecords) code() opCode { return 0 }
+func (ReopenRecords) code() opCode { return 0 }
 
-func (reopenRecords) run(tx *txn) (Result, error) {
+func (ReopenRecords) run(tx *txn) (Result, error) {
 	_, err := tx.exec("UPDATE pharos_outbox SET sent = 0, restored = 1")
 	return Result{}, err
 }
 
 // markSent updates the outbox after its entries were sent.
-type markSent []outboxEntry
+type markSent []OutboxEntry
 
 func (markSent) code() opCode { return 0 }
 
@@ -101,12 +101,12 @@ func (m markSent) run(tx *txn) (_ Result, err error) {
 	return Result{}, err
 }
 
-// pruneOutbox creates the outbox if needed, and deletes the entries that were sent long ago.
-type pruneOutbox struct{}
+// PruneOutbox creates the outbox if needed, and deletes the entries that were sent long ago.
+type PruneOutbox struct{}
 
-func (pruneOutbox) code() opCode { return 0 }
+func (PruneOutbox) code() opCode { return 0 }
 
-func (pruneOutbox) run(tx *txn) (Result, error) {
+func (PruneOutbox) run(tx *txn) (Result, error) {
 	for _, statement := range []string{createOutbox, "CREATE INDEX IF NOT EXISTS pharos_outbox_sent ON pharos_outbox (sent)"} {
 		if _, err := tx.exec(statement); err != nil {
 			return Result{}, err
@@ -116,9 +116,9 @@ func (pruneOutbox) run(tx *txn) (Result, error) {
 	return Result{}, err
 }
 
-// readOutbox returns a batch of unsent entries, of one config if only is not nil. An entry that
+// ReadOutbox returns a batch of unsent entries, of one config if only is not nil. An entry that
 // cannot be decrypted has an empty Record.Op.
-func (c *localCopy) readOutbox(ctx context.Context, only *ConfigKey) ([]outboxEntry, error) {
+func (c *LocalCopy) ReadOutbox(ctx context.Context, only *ConfigKey) ([]OutboxEntry, error) {
 	q, err := c.db.querier(liveOnly)
 	if err != nil {
 		return nil, err
@@ -128,7 +128,7 @@ func (c *localCopy) readOutbox(ctx context.Context, only *ConfigKey) ([]outboxEn
 		cond, args = q.layout.matchKey("", *only)
 	}
 	query := "SELECT seq, data_id, group_id, tenant_id, restored, body FROM pharos_outbox WHERE sent = 0 AND " + cond + " ORDER BY seq LIMIT ?"
-	entries, err := queryAll(ctx, q, query, append(args, digestBatchSize), func(r *sql.Rows, e *outboxEntry) error {
+	entries, err := queryAll(ctx, q, query, append(args, digestBatchSize), func(r *sql.Rows, e *OutboxEntry) error {
 		var body string
 		var restored bool
 		k := &e.Record.Key
@@ -151,48 +151,38 @@ func (c *localCopy) readOutbox(ctx context.Context, only *ConfigKey) ([]outboxEn
 	return entries, err
 }
 
-// recordWhenSettled empties the outbox, unless a restore may be in progress.
-func (t *tracker) recordWhenSettled(ctx context.Context) error {
-	if t.IsRewinding() {
-		return nil // each review wakes the recorder
-	}
-	return t.record(ctx, nil)
-}
-
-// record adds the unsent outbox entries to the history. If only is not nil, it sends only that config's entries.
-func (t *tracker) record(ctx context.Context, only *ConfigKey) error {
-	err := t.cache.flush(ctx, cacheReadTimeout)
-	for more := true; more && err == nil; {
-		err = t.recordTurn.run(ctx, func(ctx context.Context) error {
-			entries, err := t.cache.readOutbox(ctx, only)
-			more = len(entries) > 0
-			if err != nil || !more {
-				return err
-			}
-			return t.sendRecords(ctx, entries)
-		})
-	}
+// MarkSent updates the outbox after [Source.AddRecords] has taken entries.
+func (c *LocalCopy) MarkSent(ctx context.Context, entries []OutboxEntry) error {
+	_, err := c.db.Apply(ctx, markSent(entries))
 	return err
 }
 
-func (t *tracker) sendRecords(ctx context.Context, entries []outboxEntry) error {
-	if loading, err := t.db.external.isLoading(ctx); loading || err != nil {
+// ClearOutbox empties the outbox, after ensuring that its table exists.
+func (c *LocalCopy) ClearOutbox(ctx context.Context) error {
+	return c.Write(ctx, PruneOutbox{}, TableRows{Table: "pharos_outbox"})
+}
+
+// UnsentKeys prunes the outbox, and returns the config of each unsent entry.
+func (c *LocalCopy) UnsentKeys(ctx context.Context) (unsent []reconcile.Key, _ error) {
+	if _, err := c.db.Apply(ctx, PruneOutbox{}); err != nil {
+		return nil, err
+	}
+	err := c.db.file.query(ctx, "SELECT data_id, group_id, tenant_id FROM pharos_outbox WHERE sent = 0", nil, func(r *sql.Rows) error {
+		var k ConfigKey
+		err := scanHistoryKey(r, &k)
+		unsent = append(unsent, reconcile.Key(k))
+		return err
+	})
+	return unsent, err
+}
+
+// AddRecords adds outbox entries to the history, unless a dump is loading.
+func (s *Source) AddRecords(ctx context.Context, entries []OutboxEntry) error {
+	e := s.db.external
+	if loading, err := e.isLoading(ctx); loading || err != nil {
 		return firstErr(err, ErrUnavailable)
 	}
-	_, err := t.db.external.apply(ctx, &addRecords{tracker: t, entries: entries})
-	if errors.Is(err, ErrValue) { // one row must not block the others
-		if half := len(entries) / 2; half > 0 {
-			return errors.Join(t.sendRecords(ctx, entries[:half]), t.sendRecords(ctx, entries[half:]))
-		}
-		k := entries[0].Record.Key
-		t.db.log.Error("failed to record a change that was made with SQL", "data_id", k.DataID, "group", k.Group, "namespace", k.Tenant, "error", err)
-	} else if err != nil {
-		return err
-	}
-	for i := range entries {
-		t.MarkSent(entries[i].Record.Key)
-	}
-	_, err = t.cache.db.Apply(ctx, markSent(entries))
+	_, err := e.apply(ctx, &addRecords{state: e.tracker.state, entries: entries})
 	return err
 }
 
@@ -202,8 +192,8 @@ func (t *tracker) sendRecords(ctx context.Context, entries []outboxEntry) error 
 type addRecords struct {
 	ConfigKey // zero; the op changes no config, so it need not block all writers
 
-	tracker *tracker
-	entries []outboxEntry
+	state   *reconcile.Tracker
+	entries []OutboxEntry
 }
 
 func (*addRecords) code() opCode { return 0 }
@@ -219,7 +209,7 @@ func (a *addRecords) run(tx *txn) (res Result, _ error) {
 			records[i].Op = "" // yields no history row
 		}
 	}
-	outcomes, err := a.tracker.Resolve(tx.Statement.Context, historyReader{tx.querier()}, records)
+	outcomes, err := a.state.Resolve(tx.Statement.Context, historyReader{tx.querier()}, records)
 	for i := 0; i < len(outcomes) && err == nil; i++ {
 		if o := outcomes[i]; o.Lost != nil {
 			err = tx.recordLostChange(&a.entries[i], o)
@@ -245,7 +235,7 @@ func (t *txn) lockRecords() error {
 }
 
 // insertRecords adds the history rows for entries in order, and returns their configs.
-func (t *txn) insertRecords(entries []outboxEntry, outcomes []reconcile.Outcome) (keys []ConfigKey, err error) {
+func (t *txn) insertRecords(entries []OutboxEntry, outcomes []reconcile.Outcome) (keys []ConfigKey, err error) {
 	by := Writer{SrcUser: new(directUser), Time: time.Now()}
 	var rows []historyRow
 	for i := 0; i < len(entries) && err == nil; i++ {
@@ -271,7 +261,7 @@ func (t *txn) insertRecords(entries []outboxEntry, outcomes []reconcile.Outcome)
 
 // recordLostChange adds the inverse of a record, at the time of the lost change. Without that row, the
 // lost content would appear to be the result of the last change that the database kept.
-func (t *txn) recordLostChange(e *outboxEntry, o reconcile.Outcome) error {
+func (t *txn) recordLostChange(e *OutboxEntry, o reconcile.Outcome) error {
 	by := Writer{SrcUser: new(lostUser), Time: time.UnixMilli(o.Lost.Change.At)}
 	switch stored, err := t.querier().config(t.Statement.Context, ConfigKey(e.Record.Key)); {
 	case err != nil, cmp.Or(stored, &ConfigInfo{}).MD5 != o.Lost.MD5: // the config has changed again
@@ -300,11 +290,11 @@ func (t *txn) recordStored(c *ConfigInfo, by Writer, op string) error {
 	if IsSealed(c.Err) {
 		return nil
 	}
-	e := outboxEntry{Record: reconcile.Record{Key: reconcile.Key(c.ConfigKey)}, Versions: versions{Main: c}}
+	e := OutboxEntry{Record: reconcile.Record{Key: reconcile.Key(c.ConfigKey)}, Versions: Versions{Main: c}}
 	return t.recordEntry(&e, by, op)
 }
 
-func (t *txn) recordEntry(e *outboxEntry, by Writer, op string) error {
+func (t *txn) recordEntry(e *OutboxEntry, by Writer, op string) error {
 	row, err := e.toHistoryRow(t, by, op)
 	if err != nil {
 		return err
@@ -313,7 +303,7 @@ func (t *txn) recordEntry(e *outboxEntry, by Writer, op string) error {
 }
 
 // isComplete reports whether the local copy had the content that the record is about.
-func (e *outboxEntry) isComplete() bool {
+func (e *OutboxEntry) isComplete() bool {
 	v := e.Versions
 	if e.Record.Op == reconcile.Insert { // a creation replaces no content
 		return true
@@ -325,7 +315,7 @@ func (e *outboxEntry) isComplete() bool {
 }
 
 // toHistoryRow returns a row with the preserved version.
-func (e *outboxEntry) toHistoryRow(tx *txn, by Writer, op string) (_ historyRow, err error) {
+func (e *OutboxEntry) toHistoryRow(tx *txn, by Writer, op string) (_ historyRow, err error) {
 	k := ConfigKey(e.Record.Key)
 	row := historyRow{key: k, md5: textutil.MD5(""), writer: by, op: op}
 	switch c := e.Versions.Main; {
@@ -341,7 +331,7 @@ func (e *outboxEntry) toHistoryRow(tx *txn, by Writer, op string) (_ historyRow,
 	default:
 		row = e.Versions.Grays[0].toHistoryRow(by, op)
 	}
-	if isParked(row.id) {
+	if IsParked(row.id) {
 		row.id = 0
 	}
 	row.storedContent, err = tx.encrypt(k, row.storedContent)

@@ -6,68 +6,25 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
 )
 
-// lookAtTables applies the changes to all small tables. A node has written to the given tables.
-func (t *tracker) lookAtTables(ctx context.Context, writtenTables []string) error {
-	return t.lookAt(ctx, smalltable.Names(), writtenTables)
-}
-
-// lookAt is lookAtTables for the named tables. The tables of the accounts are always read together.
-func (t *tracker) lookAt(ctx context.Context, names, writtenTables []string) error {
-	if writtenTables != nil {
-		ctx = OnPrimary(ctx)
-	}
-	return t.tablesTurn.run(ctx, func(ctx context.Context) error {
-		start, served := t.BeginRead(), t.Tables(smalltable.Names())
-		stored, err := t.db.readSmallTables(ctx, names, served)
-		if err != nil {
-			return err
-		}
-		var tables []reconcile.Table
-		current := t.Tables(smalltable.Names()) // a write may have emptied a table during the read
-		for _, name := range smalltable.Names() {
-			if rows, isRead := stored[name]; isRead {
-				tables = append(tables, reconcile.Table{
-					Name: name, Rows: rows, Emptied: len(served[name]) > 0 && len(current[name]) > 0 && len(rows) == 0 && name != smalltable.Preferences,
-					Written: slices.Contains(writtenTables, name), Essential: name == smalltable.Users || name == smalltable.Roles,
-				})
-			}
-		}
-		changed, err := t.ApplyTables(ctx, tables, start, func() error { return t.syncConfigs(OnPrimary(ctx), &SyncScope{Modified: true}) })
-		if _, hasAccounts := stored[smalltable.Users]; err == nil && hasAccounts && !t.servesAccounts.Swap(true) {
-			changed = append(changed, smalltable.Users)
-		}
-		t.db.feed.emitTables(changed, Reloaded, nil)
-		return err
-	})
-}
-
-// readSmallTables returns the rows of the named tables.
-func (d *DB) readSmallTables(ctx context.Context, names []string, served map[string][][]string) (_ map[string][][]string, err error) {
+// ReadTables returns the rows of the named small tables. It confirms on the primary that they differ from served.
+func (s *Source) ReadTables(ctx context.Context, names []string, served map[string][][]string) (_ map[string][][]string, err error) {
 	all := map[string][][]string{}
 	for _, name := range names {
 		if !smalltable.IsInAccounts(name) && err == nil {
-			all[name], err = d.readSmallTable(ctx, smalltable.Named(name), served[name])
+			all[name], err = s.db.readSmallTable(ctx, smalltable.Named(name), served[name])
 		}
 	}
 	if err != nil || !slices.ContainsFunc(names, smalltable.IsInAccounts) {
 		return all, err
 	}
-	accounts, err := d.readAccountTables(ctx)
+	accounts, err := s.db.readAccountTables(ctx)
 	for _, name := range smalltable.AccountNames() {
 		all[name] = accounts[name]
 	}
 	return all, err
-}
-
-func (t *tracker) lookAtHeldTables(ctx context.Context) error {
-	if len(t.HeldTables()) == 0 {
-		return nil
-	}
-	return t.lookAtTables(ctx, nil)
 }
 
 // readSmallTable returns the rows of a table. It confirms on the primary that they differ from served.
@@ -109,39 +66,33 @@ func (q querier) readTableRows(ctx context.Context, t smalltable.Table, clause s
 
 // tableQuerier returns the querier for the served rows of a small table.
 func (d *DB) tableQuerier(name string) (querier, error) {
-	if t := d.tracker(); t != nil && t.IsTableHeld(name) {
+	if t := d.tracker(); t != nil && t.state.IsTableHeld(name) {
 		return t.cache.current()
 	}
 	return d.querier(allowCache)
 }
 
-// heldTables returns the served rows of the held tables.
-func (t *tracker) heldTables() (held []localCopyTable) {
-	all := t.HeldTables()
+// HeldTables returns the served rows of the held tables.
+func (s *Source) HeldTables() []TableRows { return s.db.external.tracker.heldTables() }
+
+func (t *tracking) heldTables() (held []TableRows) {
+	all := t.state.HeldTables()
 	for _, table := range smalltable.All {
 		if rows, ok := all[table.Name]; ok {
-			held = append(held, localCopyTable{table.Name, table.Cols, rows})
+			held = append(held, TableRows{table.Name, table.Cols, rows})
 		}
 	}
 	return held
 }
 
-// writeBackTables stores the rows of the given tables, if they are held, in the external database.
-func (t *tracker) writeBackTables(ctx context.Context, names []string) error {
-	held := slices.DeleteFunc(t.heldTables(), func(table localCopyTable) bool { return !slices.Contains(names, table.Table) })
-	if len(held) == 0 {
-		return nil
-	}
-	for _, table := range held {
-		if _, err := t.db.external.apply(ctx, writeBackTable(table)); err != nil {
-			return err
-		}
-	}
-	return t.lookAtTables(OnPrimary(ctx), nil)
+// WriteBackTable stores the rows of a held table in the database, unless the table has rows.
+func (s *Source) WriteBackTable(ctx context.Context, table TableRows) error {
+	_, err := s.db.external.apply(ctx, writeBackTable(table))
+	return err
 }
 
 // writeBackTable fills a table, unless it has rows. It is never written to the Raft log.
-type writeBackTable localCopyTable
+type writeBackTable TableRows
 
 func (writeBackTable) code() opCode { return 0 }
 

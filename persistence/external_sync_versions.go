@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unique"
 
 	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
@@ -16,16 +15,16 @@ import (
 // This file reads configs from the external database, and converts them for package reconcile, which
 // detects changes by comparing summaries that have no content.
 
-// versions holds the main version and the canary versions of one config, including their content.
-type versions struct {
+// Versions holds the main version and the canary versions of one config, including their content.
+type Versions struct {
 	Main  *ConfigInfo `json:"main,omitempty"`
 	Grays []Gray      `json:"grays,omitempty"`
 
 	orphans []reconcile.Canary // see addGrays
 }
 
-// summary describes v without its content.
-func (v versions) summary() (s reconcile.Version) {
+// Summary describes v without its content.
+func (v Versions) Summary() (s reconcile.Version) {
 	if c := v.Main; c != nil {
 		s = reconcile.Version{
 			HasMain: true, ID: c.ID, Created: c.Created.UnixMilli(), Modified: c.Modified.UnixMilli(), MD5: strings.Clone(c.MD5),
@@ -38,9 +37,9 @@ func (v versions) summary() (s reconcile.Version) {
 	return s
 }
 
-// toConfig converts v to the form that package reconcile uses.
-func (v versions) toConfig(k ConfigKey) reconcile.Config {
-	return reconcile.Config{Key: k.retained(), Stored: v.summary(), Content: v, Orphans: v.orphans, Unreadable: v.Main != nil && v.Main.Err != nil}
+// ToConfig converts v to the form that package reconcile uses.
+func (v Versions) ToConfig(k ConfigKey) reconcile.Config {
+	return reconcile.Config{Key: reconcile.Key(k).Retained(), Stored: v.Summary(), Content: v, Orphans: v.orphans, Unreadable: v.Main != nil && v.Main.Err != nil}
 }
 
 func configKeys(keys []reconcile.Key) (all []ConfigKey) {
@@ -50,7 +49,7 @@ func configKeys(keys []reconcile.Key) (all []ConfigKey) {
 	return all
 }
 
-// summary is like versions.summary, but has only the hashes and canary rules that a digest contains.
+// summary is like Versions.Summary, but has only the hashes and canary rules that a digest contains.
 func (d Digest) summary() reconcile.Version {
 	s := reconcile.Version{HasMain: d.Formal, MD5: d.MD5}
 	for name, g := range d.Grays {
@@ -59,8 +58,8 @@ func (d Digest) summary() reconcile.Version {
 	return s
 }
 
-// size returns the length of all content in bytes.
-func (v versions) size() (n int) {
+// Size returns the length of all content in bytes.
+func (v Versions) Size() (n int) {
 	if v.Main != nil {
 		n = len(v.Main.Content)
 	}
@@ -74,22 +73,16 @@ func withCanary(all []reconcile.Canary, g *Gray) []reconcile.Canary {
 	return reconcile.WithCanary(all, reconcile.Canary{Name: g.Name, Rule: g.Rule, MD5: g.MD5})
 }
 
-// retained returns a copy of k for long-term storage. The strings in k may point into a request's buffer,
-// which they would keep from being garbage collected.
-func (k ConfigKey) retained() reconcile.Key {
-	return reconcile.Key{Tenant: unique.Make(k.Tenant).Value(), Group: unique.Make(k.Group).Value(), DataID: strings.Clone(k.DataID)}
-}
-
 // maxVersionBatchBytes limits the content of the main versions that one call of readVersions returns.
 const maxVersionBatchBytes = 32 << 20
 
 // readVersions reads the given configs. It returns errBatchFull if they are too large together.
-func (d *DB) readVersions(ctx context.Context, keys []ConfigKey) (map[ConfigKey]versions, error) {
+func (d *DB) readVersions(ctx context.Context, keys []ConfigKey) (map[ConfigKey]Versions, error) {
 	q, err := d.querier(liveOnly)
 	if err != nil {
 		return nil, err
 	}
-	all, size := map[ConfigKey]versions{}, 0
+	all, size := map[ConfigKey]Versions{}, 0
 	for part := range slices.Chunk(keys, limits.BatchRows) {
 		cond, args := q.layout.matchKeys("c.", part)
 		rows, err := q.mainVersions(ctx, cond, args, &size)
@@ -97,7 +90,7 @@ func (d *DB) readVersions(ctx context.Context, keys []ConfigKey) (map[ConfigKey]
 			return nil, err
 		}
 		for i := range rows {
-			all[rows[i].ConfigKey] = versions{Main: new(rows[i])} // a copy does not keep the batch in memory
+			all[rows[i].ConfigKey] = Versions{Main: new(rows[i])} // a copy does not keep the batch in memory
 		}
 		if err := d.addGrays(ctx, part, all); err != nil {
 			return nil, err
@@ -108,7 +101,7 @@ func (d *DB) readVersions(ctx context.Context, keys []ConfigKey) (map[ConfigKey]
 
 // addGrays adds the canary versions of keys to all, except the orphans that a Nacos server leaves
 // behind when it deletes a config.
-func (d *DB) addGrays(ctx context.Context, keys []ConfigKey, all map[ConfigKey]versions) error {
+func (d *DB) addGrays(ctx context.Context, keys []ConfigKey, all map[ConfigKey]Versions) error {
 	grays, err := d.grays(ctx, liveOnly, func(l *layout) (string, []any) { return l.matchKeys("g.", keys) })
 	for i := 0; i < len(grays) && err == nil; i++ {
 		var removed time.Time

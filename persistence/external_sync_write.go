@@ -26,7 +26,7 @@ type trackedWriteKey struct{}
 
 // trackedWrite connects the transaction of an op with the tracker.
 type trackedWrite struct {
-	tracker   *tracker
+	tracker   *tracking
 	isRetry   bool  // an unnoticed change no longer fails the op, and is recorded after it
 	historyID int64 // of the last history row that the op has added
 }
@@ -37,9 +37,9 @@ func (w *trackedWrite) apply(ctx context.Context, op Op) (Result, error) {
 
 // write applies op to the external database. If op finds a change that the tracker does not know, write applies
 // and records that change, and retries op once.
-func (t *tracker) write(ctx context.Context, op Op) (Result, error) {
+func (t *tracking) write(ctx context.Context, op Op) (Result, error) {
 	if tables := tablesOf(op); tables != nil {
-		if err := t.writeBackTables(ctx, tables); err != nil {
+		if err := t.WriteBackTables(ctx, tables); err != nil {
 			return Result{}, err
 		}
 	}
@@ -48,60 +48,20 @@ func (t *tracker) write(ctx context.Context, op Op) (Result, error) {
 	if !ok {
 		return res, err
 	}
-	if err := t.catchUp(ctx, writeTimeout, unnoticed.key); err != nil {
+	if err := t.CatchUp(ctx, writeTimeout, unnoticed.key); err != nil {
 		return Result{}, err
 	}
 	return (&trackedWrite{tracker: t, isRetry: true}).apply(ctx, op)
 }
 
-// writeOf converts the event of a write.
-func (t *tracker) writeOf(e *Event) *reconcile.Write {
-	c := reconcile.Change{Key: e.Key.retained(), Content: e}
-	written := versions{Main: e.Main}.summary()
-	switch e.Kind {
-	case MainChanged:
-		c.Part = reconcile.Main
-	case MetadataChanged:
-		c.Part = reconcile.Metadata
-	case GrayChanged, GrayRemoved:
-		g := &e.Grays[0]
-		c.Part = reconcile.OneCanary
-		written.Canaries = []reconcile.Canary{{Name: g.Name, Rule: g.Rule, MD5: g.MD5}}
-	default: // c.Part stays reconcile.Whole
-	}
-	return &reconcile.Write{
-		Change: c, Written: written, Row: reconcile.Mark{NID: e.HistoryID, At: e.Time.UnixMilli()},
-		Logged: e.ReplacedMD5, Unlogged: t.db.HistoryLacksAttributes(),
-	}
-}
-
 // isBehind reports whether a row, which may be nil, shows a change that is not applied or not recorded.
-func (t *tracker) isBehind(k ConfigKey, row *ConfigInfo) bool {
-	served := t.Served(reconcile.Key(k))
+func (t *tracking) isBehind(k ConfigKey, row *ConfigInfo) bool {
+	served := t.state.Served(reconcile.Key(k))
 	exists := row != nil
 	if served.HasMain != exists || (exists && row.MD5 != served.MD5) {
 		return true // not applied
 	}
-	return t.HasUnsentRecords(reconcile.Key(k)) && !t.IsRewinding()
-}
-
-// catchUp applies the changes to the given configs, and tries to record them.
-func (t *tracker) catchUp(ctx context.Context, timeout time.Duration, keys ...ConfigKey) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	hints := reconcile.Hints{}
-	for _, k := range keys {
-		hints[reconcile.Key(k)] = 0
-	}
-	if err := t.Look(ctx, hints, false); err != nil {
-		return err
-	}
-	for _, k := range keys {
-		if t.HasUnsentRecords(reconcile.Key(k)) && t.record(ctx, &k) != nil {
-			break // a broken local copy must not block requests
-		}
-	}
-	return nil
+	return t.state.HasUnsentRecords(reconcile.Key(k)) && !t.state.IsRewinding()
 }
 
 // checkNoticed returns an unnoticedError if the history lacks a change to a locked version, which has
@@ -111,7 +71,7 @@ func (t *txn) checkNoticed(k ConfigKey, canary, md5 string) error {
 	if !ok || !t.layout.external {
 		return nil
 	}
-	ok, err := w.tracker.CheckWrite(t.Statement.Context, historyReader{t.querier()}, reconcile.Key(k), canary, md5, w.isRetry)
+	ok, err := w.tracker.state.CheckWrite(t.Statement.Context, historyReader{t.querier()}, reconcile.Key(k), canary, md5, w.isRetry)
 	if err == nil && !ok {
 		return unnoticedError{k}
 	}
@@ -121,7 +81,7 @@ func (t *txn) checkNoticed(k ConfigKey, canary, md5 string) error {
 // served returns what this node serves of a config. It is empty unless the write is tracked.
 func (t *txn) served(k ConfigKey) reconcile.Version {
 	if w, ok := t.Statement.Context.Value(trackedWriteKey{}).(*trackedWrite); ok {
-		return w.tracker.Served(reconcile.Key(k))
+		return w.tracker.state.Served(reconcile.Key(k))
 	}
 	return reconcile.Version{}
 }
@@ -154,7 +114,7 @@ func (t *txn) runChecked(op Op) (Result, error) {
 
 func (t *txn) checkMainExists(k ConfigKey) error {
 	w, ok := t.Statement.Context.Value(trackedWriteKey{}).(*trackedWrite)
-	if !ok || !t.layout.external || w.isRetry || !w.tracker.Served(reconcile.Key(k)).HasMain {
+	if !ok || !t.layout.external || w.isRetry || !w.tracker.state.Served(reconcile.Key(k)).HasMain {
 		return nil
 	}
 	ids, err := t.rowIDs("config_info", "", keyPairs("", k, t.layout.storedTenant(k.Tenant)))
@@ -173,7 +133,7 @@ func (d *DB) runReinstating(ctx context.Context, tx *txn, op Op) (res Result, _ 
 		defer func() { res.HistoryID = w.historyID }()
 	}
 	t := d.tracker()
-	if one, ok := op.(interface{ lockKey() ConfigKey }); ok && t != nil && t.HoldsConfigs() {
+	if one, ok := op.(interface{ lockKey() ConfigKey }); ok && t != nil && t.state.HoldsConfigs() {
 		v, err := t.heldVersions(ctx, one.lockKey())
 		if err != nil {
 			return Result{}, err
@@ -186,7 +146,7 @@ func (d *DB) runReinstating(ctx context.Context, tx *txn, op Op) (res Result, _ 
 }
 
 // reinstate inserts the rows of a config without history. It does nothing if v is empty or the config exists.
-func (t *txn) reinstate(v versions) error {
+func (t *txn) reinstate(v Versions) error {
 	c := v.Main
 	if c == nil {
 		return nil
@@ -237,6 +197,12 @@ func (t *txn) reinstateGray(g *Gray) error {
 			Name: g.Name, Rule: rule, Content: g.Content, MD5: g.MD5, EncryptedDataKey: g.EncryptedDataKey, AppName: g.AppName,
 		}.upsert(t, nil)
 	}
+	return err
+}
+
+// WriteBackConfig stores a held config in the database again.
+func (s *Source) WriteBackConfig(ctx context.Context, k ConfigKey, by Writer) error {
+	_, err := s.db.Apply(ctx, writeBackConfig{k, by})
 	return err
 }
 

@@ -62,7 +62,7 @@ func TestTakeoverWithStrayRows(t *testing.T) {
 			before := checksums(t, raw)
 			o := persistence.ExternalOptions{Sources: []jdbc.Source{jdbcSource(s, name)}, LocalCopy: filepath.Join(t.TempDir(), "copy.db")}
 			if tt.rejected {
-				if _, err := persistence.OpenExternal(t.Context(), o); err == nil || !strings.Contains(err.Error(), "pharos.db.layout") {
+				if _, err := openTracked(t.Context(), o); err == nil || !strings.Contains(err.Error(), "pharos.db.layout") {
 					t.Fatalf("want a refusal that names the setting: %v", err)
 				}
 				if d := cmp.Diff(before, checksums(t, raw)); d != "" {

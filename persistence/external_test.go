@@ -2,6 +2,7 @@ package persistence_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
+	"github.com/pharos-registry/pharos/persistence/tracker"
 	"github.com/pharos-registry/pharos/test/support/database"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
 	"github.com/pharos-registry/pharos/test/support/wait"
@@ -23,9 +25,15 @@ func jdbcSource(s database.Server, name string) jdbc.Source {
 	return jdbc.Source{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}
 }
 
+// openTracked opens a database as a server does.
+func openTracked(ctx context.Context, o persistence.ExternalOptions) (*persistence.External, error) {
+	db, _, err := tracker.Open(ctx, o)
+	return db, err
+}
+
 func openExternal(tb testing.TB, o persistence.ExternalOptions) *persistence.DB {
 	tb.Helper()
-	db, err := persistence.OpenExternal(tb.Context(), o)
+	db, err := openTracked(tb.Context(), o)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -146,7 +154,7 @@ func testWithoutCreatePrivilege(t *testing.T, s *mariadb.Server) {
 		t.Errorf("said %d times:\n%s", n, out.String())
 	}
 	s.Create("nacos")
-	_, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}})
+	_, err := openTracked(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}})
 	if err == nil || !strings.Contains(err.Error(), "cannot access or create the Nacos tables") || strings.Contains(err.Error(), "secret word") {
 		t.Errorf("%v", err)
 	}
@@ -165,7 +173,7 @@ func testConcurrentSchemaCreation(t *testing.T, s database.Server) {
 		var group sync.WaitGroup
 		for range 6 {
 			group.Go(func() {
-				db, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}, Pool: persistence.Pool{Max: 1}})
+				db, err := openTracked(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}, Pool: persistence.Pool{Max: 1}})
 				if err != nil {
 					t.Error(err)
 					return
@@ -198,7 +206,7 @@ func TestMySQLRejectsUnusableDatabase(t *testing.T) {
 		"wrong password": {jdbc.Source{URL: jdbcSource(s, name).URL, User: "nacos", Password: "wrong word"}, "Access denied"},
 		"no host":        {jdbc.Source{URL: "jdbc:mysql://127.0.0.1:1/x"}, persistence.ErrUnavailable.Error()},
 	} {
-		_, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{tc.src}})
+		_, err := openTracked(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{tc.src}})
 		if err == nil || !strings.Contains(err.Error(), tc.want) || strings.Contains(err.Error(), "wrong word") {
 			t.Errorf("%s: %v", what, err)
 		}

@@ -29,40 +29,24 @@ func (b localCopyBatch) run(tx *txn) (Result, error) {
 	return Result{}, nil
 }
 
-func (b localCopyBatch) eachEvent(fn func(*localCopyEvent)) {
-	for _, op := range b {
-		if e, ok := op.(*localCopyEvent); ok {
-			fn(e)
-		}
-	}
-}
-
-// localCopyEvent applies an event to the local copy. It first saves its records, with the content that the event
+// ConfigUpdate applies an event to the local copy. It first saves its records, with the content that the event
 // replaces, in the outbox of history rows that have yet to be added.
-type localCopyEvent struct {
-	key     ConfigKey
-	event   *Event // nil if it did not fit into the queue
-	records []reconcile.Record
-	size    int
-	isTaken bool // the op is being written
+type ConfigUpdate struct {
+	Event   *Event // if nil, only the records are saved
+	Records []reconcile.Record
 }
 
-func (*localCopyEvent) code() opCode { return 0 }
+func (*ConfigUpdate) code() opCode { return 0 }
 
-// isReplaceable reports whether a later main version can take the event's place in the queue.
-func (m *localCopyEvent) isReplaceable() bool {
-	return !m.isTaken && m.event != nil && m.event.Kind == MainChanged
-}
-
-func (m *localCopyEvent) run(tx *txn) (_ Result, err error) {
-	e := m.event
-	if err := tx.saveRecords(m.records); err != nil || e == nil {
+func (m *ConfigUpdate) run(tx *txn) (_ Result, err error) {
+	e := m.Event
+	if err := tx.saveRecords(m.Records); err != nil || e == nil {
 		return Result{}, err
 	}
 	cond, args := tx.layout.matchKey("", e.Key)
 	switch e.Kind {
 	case MetadataChanged: // only parking is applied here; the tracker reads any other change from the database
-		if isParked(e.Main.ID) {
+		if IsParked(e.Main.ID) {
 			err = tx.parkConfig(cond, args...)
 		}
 		return Result{}, err
@@ -78,7 +62,7 @@ func (m *localCopyEvent) run(tx *txn) (_ Result, err error) {
 		_, err = tx.exec("DELETE FROM config_info_gray WHERE "+cond, args...)
 	}
 	for _, g := range e.Grays {
-		g.ID = cmp.Or(g.ID, parkedID(e.Key, g.Name))
+		g.ID = cmp.Or(g.ID, ParkedID(e.Key, g.Name))
 		if err == nil && g.Err == nil && e.Kind != GrayRemoved {
 			// Another version may still have this ID, so park that version first.
 			err = firstErr(tx.parkGray(g.ID), tx.putGray(g))
@@ -166,22 +150,22 @@ func (t *txn) putGray(g Gray) error {
 	return err
 }
 
-// localCopyTable replaces all rows of a table.
-type localCopyTable struct {
+// TableRows replaces all rows of a table.
+type TableRows struct {
 	Table, Columns string
 	Rows           [][]string
 }
 
-func (localCopyTable) code() opCode { return 0 }
+func (TableRows) code() opCode { return 0 }
 
-func (t localCopyTable) run(tx *txn) (Result, error) {
+func (t TableRows) run(tx *txn) (Result, error) {
 	if _, err := tx.exec("DELETE FROM " + t.Table); err != nil {
 		return Result{}, err
 	}
 	return Result{N: int64(len(t.Rows))}, t.insert(tx, t.Rows)
 }
 
-func (t localCopyTable) insert(tx *txn, rows [][]string) error {
+func (t TableRows) insert(tx *txn, rows [][]string) error {
 	marks := "?" + strings.Repeat(",?", strings.Count(t.Columns, ","))
 	for _, row := range rows {
 		args := make([]any, len(row))
@@ -197,28 +181,19 @@ func (t localCopyTable) insert(tx *txn, rows [][]string) error {
 	return nil
 }
 
-// queuedTable brings a table up to date: with its edits if it has any, and otherwise as a whole.
-type queuedTable struct {
-	localCopyTable
+// TableUpdate brings a table up to date: with its edits if it has any, and otherwise as a whole.
+type TableUpdate struct {
+	TableRows
 
-	edits []Edit
+	Edits []Edit
 }
 
-// editsWith returns the edits that replace those of t if later ones follow.
-func (t queuedTable) editsWith(later []Edit) []Edit {
-	const maxEdits = 10_000
-	if t.edits == nil || later == nil || len(t.edits) > maxEdits {
-		return nil
-	}
-	return append(t.edits, later...)
-}
-
-func (t queuedTable) run(tx *txn) (Result, error) {
-	if t.edits == nil {
-		return t.localCopyTable.run(tx)
+func (t TableUpdate) run(tx *txn) (Result, error) {
+	if t.Edits == nil {
+		return t.TableRows.run(tx)
 	}
 	columns := strings.Split(t.Columns, ", ")
-	for _, e := range t.edits {
+	for _, e := range t.Edits {
 		args := make([]any, len(e.Key))
 		for i, v := range e.Key {
 			args[i] = v
@@ -237,10 +212,11 @@ func (t queuedTable) run(tx *txn) (Result, error) {
 // parks a vanished row under an ID that no database reaches, but that JavaScript can still represent.
 const firstParkedID = 1 << 52
 
-func isParked(id int64) bool { return id >= firstParkedID && id < 2*firstParkedID }
+// IsParked reports whether id is the ID of a parked row.
+func IsParked(id int64) bool { return id >= firstParkedID && id < 2*firstParkedID }
 
-// parkedID returns the ID under which every node parks a version.
-func parkedID(k ConfigKey, gray string) int64 {
+// ParkedID returns the ID under which every node parks a version.
+func ParkedID(k ConfigKey, gray string) int64 {
 	sum := sha256.Sum256(append(k.associatedData(), gray...))
 	return firstParkedID + int64(binary.BigEndian.Uint64(sum[:])%firstParkedID)
 }
@@ -254,7 +230,7 @@ func (t *txn) parkConfig(cond string, args ...any) error {
 		return err
 	}
 	for _, table := range []string{"config_info", "config_tags_relation"} {
-		if _, err := t.exec("UPDATE "+table+" SET id = ? WHERE id = ?", parkedID(k, ""), id); err != nil {
+		if _, err := t.exec("UPDATE "+table+" SET id = ? WHERE id = ?", ParkedID(k, ""), id); err != nil {
 			return err
 		}
 	}
@@ -267,7 +243,7 @@ func (t *txn) parkGray(id int64) error {
 	var name string
 	found, err := t.queryRow("SELECT data_id, group_id, tenant_id, gray_name FROM config_info_gray WHERE id = ?", []any{id}, &k.DataID, &k.Group, &k.Tenant, &name)
 	if found {
-		_, err = t.exec("UPDATE config_info_gray SET id = ? WHERE id = ?", parkedID(k, name), id)
+		_, err = t.exec("UPDATE config_info_gray SET id = ? WHERE id = ?", ParkedID(k, name), id)
 	}
 	return err
 }

@@ -37,7 +37,9 @@ func (d *DB) Text(ctx context.Context, k ConfigKey, gray, digest string) (string
 		if text, ok := d.external.cache.content(ctx, k, gray, digest); ok {
 			return text, nil
 		}
-		d.requestCopy(k)
+		if t := d.tracker(); t != nil {
+			t.RequestCopy(k)
+		}
 	}
 	s, err := d.querier(liveOnly)
 	if err != nil {

@@ -125,7 +125,7 @@ func TestDigestsOnMySQL(t *testing.T) {
 		o.LocalCopy = filepath.Join(t.TempDir(), "copy.db")
 		for _, limit := range []int{2 * len(content), len(content) / 4} { // Base64 adds a third
 			before := s.BytesSent()
-			db := must(persistence.OpenExternal(t.Context(), o))(t)
+			db := must(openTracked(t.Context(), o))(t)
 			got := scanOnly(t, db.DB).MD5
 			if err := errors.Join(db.Sync(t.Context(), persistence.SyncScope{All: true}), db.Close()); err != nil {
 				t.Fatal(err)

@@ -111,7 +111,7 @@ func (q querier) configs(ctx context.Context, content, tags bool, cond string, a
 // other content than the node serves, Config first applies that change; see [DB.Sync].
 func (d *DB) Config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
 	row, err := d.config(ctx, d.modeFor(k), k)
-	if t := d.tracker(); err == nil && t != nil && t.isBehind(k, row) && t.catchUp(ctx, writeTimeout/2, k) == nil {
+	if t := d.tracker(); err == nil && t != nil && t.isBehind(k, row) && t.CatchUp(ctx, writeTimeout/2, k) == nil {
 		return d.config(OnPrimary(ctx), d.modeFor(k), k)
 	}
 	return row, err

@@ -51,3 +51,9 @@ func (d *DB) Stamps(ctx context.Context) (map[IDRange]Stamp, error) {
 	}
 	return out, err
 }
+
+// StampRange returns the range whose [Stamp] covers the config with the given ID.
+func StampRange(id int64) IDRange {
+	first := id - id%stampRangeSize
+	return IDRange{First: first, Last: first + stampRangeSize - 1}
+}

@@ -17,11 +17,11 @@ type Accounts struct{ rows map[string][][]string }
 // Accounts returns the accounts that this node serves. With an external database that the node follows, it
 // performs no I/O; see [External.SyncAccounts].
 func (d *DB) Accounts(ctx context.Context) (Accounts, error) {
-	if t := d.tracker(); t != nil && t.servesAccounts.Load() {
-		return Accounts{t.Tables(smalltable.AccountNames())}, nil
+	if t := d.tracker(); t != nil && t.ServesAccounts() {
+		return Accounts{t.state.Tables(smalltable.AccountNames())}, nil
 	}
 	if t := d.tracker(); t != nil && t.cache != nil && d.external.primary.Load() == nil && ctx.Value(withoutFallbackKey{}) == nil {
-		return Accounts{t.Tables(smalltable.AccountNames())}, nil // the outage began before the first read
+		return Accounts{t.state.Tables(smalltable.AccountNames())}, nil // the outage began before the first read
 	}
 	rows, err := d.readAccountTables(ctx)
 	return Accounts{rows}, err
@@ -36,7 +36,7 @@ func (x *External) SyncAccounts(ctx context.Context) error {
 	case x.external.primary.Load() == nil:
 		return ErrNoFallback
 	default:
-		return t.lookAt(ctx, smalltable.AccountNames(), nil)
+		return t.SyncAccounts(ctx)
 	}
 }
 
@@ -162,7 +162,7 @@ type AccountKeys struct {
 // onChange one round trip before it returns. If needsSync is true, only [External.SyncAccounts] can apply the changes.
 func (x *External) LookUpAccounts(ctx context.Context, k AccountKeys, onChange func()) (needsSync bool, _ error) {
 	t := x.tracker()
-	if t == nil || !t.servesAccounts.Load() {
+	if t == nil || !t.ServesAccounts() {
 		return true, nil
 	}
 	q, err := x.querier(liveOnly)
@@ -170,13 +170,13 @@ func (x *External) LookUpAccounts(ctx context.Context, k AccountKeys, onChange f
 		return false, err
 	}
 	err = x.ReadOnPrimary(ctx, func(ctx context.Context) error {
-		l := accountLookup{tracker: t, q: q, start: t.BeginRead()}
+		l := accountLookup{state: t.state, q: q, start: t.state.BeginRead()}
 		l.run(ctx, &k)
 		if l.err != nil {
 			return l.err
 		}
 		var changed []string
-		changed, needsSync = t.ApplyLookups(l.differing, l.start)
+		changed, needsSync = t.state.ApplyLookups(l.differing, l.start)
 		if len(changed) > 0 {
 			x.feed.emitTables(changed, Reloaded, nil)
 			onChange()
@@ -188,9 +188,9 @@ func (x *External) LookUpAccounts(ctx context.Context, k AccountKeys, onChange f
 
 // accountLookup compares rows with the served rows, until it fails.
 type accountLookup struct {
-	tracker *tracker
-	q       querier
-	start   reconcile.ReadStart // precedes the first query, whose snapshot the later ones share
+	state *reconcile.Tracker
+	q     querier
+	start reconcile.ReadStart // precedes the first query, whose snapshot the later ones share
 
 	differing []reconcile.Lookup
 	err       error
@@ -222,7 +222,7 @@ func (l *accountLookup) compare(ctx context.Context, table string, values []stri
 	values = values[:min(len(values), maxValues)]
 	rows := l.read(ctx, table, smalltable.Named(table).Columns()[0], values)
 	found := reconcile.Lookup{Table: table, Values: values, Rows: rows}
-	if len(values) > 0 && l.err == nil && l.tracker.DiffersFrom(found, l.start) {
+	if len(values) > 0 && l.err == nil && l.state.DiffersFrom(found, l.start) {
 		l.differing = append(l.differing, found)
 	}
 	return rows

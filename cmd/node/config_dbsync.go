@@ -16,11 +16,11 @@ import (
 // watchSharedDatabase registers the loop that picks up changes made to an external database by
 // other nodes or by Nacos. An embedded database has no other writers.
 func (p *configPart) watchSharedDatabase(users *auth.Service) {
-	if p.store.external == nil {
+	if p.store.tracker == nil {
 		return
 	}
 	o := dbsync.Options{
-		DB: p.store.external, Config: p.service, Auth: users, Log: p.env.log, Peer: p.cluster.peer, Peers: p.cluster.peerAddresses,
+		DB: p.store.mainDB, Tracker: p.store.tracker, Config: p.service, Auth: users, Log: p.env.log, Peer: p.cluster.peer, Peers: p.cluster.peerAddresses,
 		Backlog: p.cluster.backlog,
 	}
 	if p.cluster.members != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/internal/datadir"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
+	"github.com/pharos-registry/pharos/persistence/tracker"
 	"github.com/pharos-registry/pharos/service/monitoring/doctor"
 )
 
@@ -23,6 +24,7 @@ type storagePart struct {
 	embeddedDB *persistence.DB       // in the data directory
 	mainDB     *persistence.DB       // stores configs, namespaces and users; external, or the embedded database
 	external   *persistence.External // mainDB if that is external, and otherwise nil
+	tracker    *tracker.Tracker      // follows the other writers of external; nil without it
 
 	damage     atomic.Pointer[error]  // damage that this server cannot repair, or nil
 	lastRepair atomic.Pointer[string] // see repair.LastReason
@@ -59,11 +61,11 @@ func (p *storagePart) openMainDB(ctx context.Context) error {
 	if err := datadir.CreatePrivateFile(o.LocalCopy); err != nil {
 		return err
 	}
-	externalDB, err := persistence.OpenExternal(ctx, o)
+	externalDB, changes, err := tracker.Open(ctx, o)
 	if err != nil {
 		return err
 	}
-	p.mainDB, p.external = externalDB.DB, externalDB
+	p.mainDB, p.external, p.tracker = externalDB.DB, externalDB, changes
 	p.env.resolveNacosVersion(externalDB)
 	p.env.closers = append(p.env.closers, externalDB.Close)
 	return datadir.RestrictPermissions(o.LocalCopy)

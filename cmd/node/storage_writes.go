@@ -6,6 +6,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/recoverycopy"
 	"github.com/pharos-registry/pharos/persistence/seal"
+	"github.com/pharos-registry/pharos/persistence/tracker"
 	"github.com/pharos-registry/pharos/service/base/records"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/console/changes"
@@ -20,6 +21,7 @@ type dataStore struct {
 	embeddedDB *persistence.DB       // in the data directory
 	mainDB     *persistence.DB       // stores configs, namespaces and users; external, or the embedded database
 	external   *persistence.External // mainDB if that is external, and otherwise nil
+	tracker    *tracker.Tracker      // follows the other writers of external; nil without it
 	keys       *seal.Keyring
 	records    records.Registry
 
@@ -32,7 +34,7 @@ type dataStore struct {
 }
 
 func newDataStore(e *env, c *clusterPart, storage *storagePart) *dataStore {
-	s := &dataStore{env: e, cluster: c, embeddedDB: storage.embeddedDB, mainDB: storage.mainDB, external: storage.external, keys: e.inputs.keys}
+	s := &dataStore{env: e, cluster: c, embeddedDB: storage.embeddedDB, mainDB: storage.mainDB, external: storage.external, tracker: storage.tracker, keys: e.inputs.keys}
 	s.env.reloadHooks = append(s.env.reloadHooks, s.records.Reload)
 	return s
 }

@@ -36,9 +36,7 @@ func isReleased(h persistence.CopyHeader) bool { return h.Heartbeat == "" && h.A
 
 type digest = [sha256.Size]byte
 
-// Copy maintains the recovery copy: a replica, in the external database, of the embedded rows that
-// have no place in the Nacos tables. It lets those rows survive the loss of all local disks. The
-// embedded database remains the source of truth. A Copy is not safe for concurrent use.
+// Copy writes or follows the recovery copy for one embedded database. It is not safe for concurrent use.
 type Copy struct {
 	embedded *embeddedDB
 	tables   persistence.CopyTables

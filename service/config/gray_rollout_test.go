@@ -15,8 +15,10 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
+	"github.com/pharos-registry/pharos/persistence/tracker"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
+
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
 )
@@ -198,7 +200,7 @@ func TestIncreaseOnMySQL(t *testing.T) {
 			name := m.Create("nacos")
 			m.Load(name, "../../persistence/testdata/mysql/nacos-"+version+".sql")
 			set := m.Settings(name)
-			db, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{
+			db, _, err := tracker.Open(t.Context(), persistence.ExternalOptions{
 				Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}},
 			})
 			st.Must(t, err)

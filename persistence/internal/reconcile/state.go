@@ -8,10 +8,17 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unique"
 )
 
 // Key identifies a config.
 type Key struct{ Tenant, Group, DataID string }
+
+// Retained returns a copy of k for long-term storage. The strings in k may point into a request's buffer,
+// which they would keep from being garbage collected.
+func (k Key) Retained() Key {
+	return Key{Tenant: unique.Make(k.Tenant).Value(), Group: unique.Make(k.Group).Value(), DataID: strings.Clone(k.DataID)}
+}
 
 // Version summarizes a config. The zero value means that the config does not exist.
 type Version struct {

@@ -251,7 +251,7 @@ func TestEditsInAnotherOrder(t *testing.T) {
 	st.Must(t, errors.Join(writer.auth.AddPermission(ctx, "dev", devConfigs, "r"), writer.auth.RemovePermission(ctx, "dev", devConfigs, "r")))
 	grant, revocation := <-reports, <-reports
 	for _, edits := range [][]persistence.Edit{revocation, grant, revocation} {
-		st.Equal(t, "the report needs no query", reader.db.ApplyReportedEdits(edits), true)
+		st.Equal(t, "the report needs no query", reader.tracker.ApplyReportedEdits(edits), true)
 		st.Must(t, reader.auth.Refresh(ctx))
 		st.Equal(t, "ann may read", reader.readsDev("ann"), false)
 	}

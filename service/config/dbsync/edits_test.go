@@ -220,7 +220,7 @@ func TestVersionThatOnlyOneNodeServedIsRecorded(t *testing.T) {
 			}
 		})
 		s.nodes[1].publish(app, "second")
-		st.Equal(t, "the report is applied", s.nodes[0].db.ApplyReported(&written), true)
+		st.Equal(t, "the report is applied", s.nodes[0].tracker.ApplyReported(&written), true)
 		s.awaitHistory(app, "I:first U:edited U*first")
 	})
 }

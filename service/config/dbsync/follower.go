@@ -18,6 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/tracker"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/internal/historytail"
@@ -25,10 +26,11 @@ import (
 
 // Options configures a Follower.
 type Options struct {
-	DB     *persistence.External // the shared database
-	Config *config.Service
-	Auth   *auth.Service
-	Log    *slog.Logger
+	DB      *persistence.DB  // the shared database
+	Tracker *tracker.Tracker // follows DB
+	Config  *config.Service
+	Auth    *auth.Service
+	Log     *slog.Logger
 
 	Peer    *peer.Node       // nil on a standalone server
 	Backlog *backlog.Backlog // required with Peer

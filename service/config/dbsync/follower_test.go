@@ -17,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer/peertest"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
+	"github.com/pharos-registry/pharos/persistence/tracker"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/dbsync"
@@ -35,6 +36,7 @@ type node struct {
 	auth     *auth.Service
 	follower *dbsync.Follower
 	db       *persistence.External
+	tracker  *tracker.Tracker
 	stop     func()
 }
 
@@ -92,7 +94,7 @@ func storageOf(t *testing.T, keys map[string]string) persistence.ExternalOptions
 func startNodeOn(t *testing.T, storage persistence.ExternalOptions, net *peertest.Network, i, n int, set func(*dbsync.Options)) *node {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
-	db, err := persistence.OpenExternal(t.Context(), storage)
+	db, tracked, err := tracker.Open(t.Context(), storage)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +113,7 @@ func startNodeOn(t *testing.T, storage persistence.ExternalOptions, net *peertes
 	if err != nil {
 		t.Fatal(err)
 	}
-	x := &node{t: t, db: db, backlog: backlog.New()}
+	x := &node{t: t, db: db, tracker: tracked, backlog: backlog.New()}
 	x.config = config.New(config.Options{
 		DB: db.DB, Write: db.Apply, Log: log, MaxContent: 1 << 20, MaxGray: 10, Recount: never, RetentionDays: 30,
 		SearchQueue: 1, SearchThreads: 1, SearchWait: time.Second,
@@ -120,7 +122,7 @@ func startNodeOn(t *testing.T, storage persistence.ExternalOptions, net *peertes
 		t.Fatal(err)
 	}
 	o := dbsync.Options{
-		DB: db, Config: x.config, Auth: x.auth, Log: log, Peer: p, Backlog: x.backlog,
+		DB: db.DB, Tracker: tracked, Config: x.config, Auth: x.auth, Log: log, Peer: p, Backlog: x.backlog,
 		Peers: func() (all []string) {
 			for j := range n {
 				if j != i {

@@ -8,19 +8,20 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/tracker"
 )
 
 // Names of the peer calls.
 const (
-	rpcExchange = "shared.exchange" // carries [persistence.External.Exchange]
-	rpcCompare  = "shared.compare"  // carries [persistence.External.AdoptNewer]
+	rpcExchange = "shared.exchange" // carries [tracker.Tracker.Exchange]
+	rpcCompare  = "shared.compare"  // carries [tracker.Tracker.AdoptNewer]
 )
 
 // joinTimeout limits how long a starting node waits for the held data of its peers.
 const joinTimeout = 30 * time.Second
 
 func (f *Follower) handleExchange(ctx context.Context, request json.RawMessage) (json.RawMessage, error) {
-	response, differs, err := f.o.DB.AnswerExchange(ctx, request)
+	response, differs, err := f.o.Tracker.AnswerExchange(ctx, request)
 	if differs {
 		f.holdsDiffer.Store(true)
 	}
@@ -30,16 +31,16 @@ func (f *Follower) handleExchange(ctx context.Context, request json.RawMessage) 
 // exchange shares holds and decisions with every reachable peer. In a hold, a node continues to serve data
 // that has vanished from the database. If scan is true, each peer first looks for changes.
 func (f *Follower) exchange(ctx context.Context, scan bool) {
-	f.withEachPeer(rpcExchange, func(call peerCall) error { return f.o.DB.Exchange(ctx, scan, call) })
+	f.withEachPeer(rpcExchange, func(call peerCall) error { return f.o.Tracker.Exchange(ctx, scan, call) })
 }
 
 func (f *Follower) handleComparison(ctx context.Context, request json.RawMessage) (json.RawMessage, error) {
-	return f.o.DB.AnswerComparison(ctx, request)
+	return f.o.Tracker.AnswerComparison(ctx, request)
 }
 
 // adoptNewer gets the changes that this node has missed from its peers, if the database is unavailable.
 func (f *Follower) adoptNewer(ctx context.Context) {
-	f.withEachPeer(rpcCompare, func(call peerCall) error { return f.o.DB.AdoptNewer(ctx, call) })
+	f.withEachPeer(rpcCompare, func(call peerCall) error { return f.o.Tracker.AdoptNewer(ctx, call) })
 }
 
 // peerCall sends a request to one peer.
@@ -118,7 +119,7 @@ func (f *Follower) Missing(ctx context.Context) (persistence.Missing, error) {
 }
 
 // Resolve carries out a decision for the whole cluster. Call Missing first.
-func (f *Follower) Resolve(ctx context.Context, r persistence.Resolution, by persistence.Writer) error {
+func (f *Follower) Resolve(ctx context.Context, r tracker.Resolution, by persistence.Writer) error {
 	defer f.exchange(ctx, false)
-	return f.o.DB.Resolve(ctx, r, by)
+	return f.o.Tracker.Resolve(ctx, r, by)
 }

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/tracker"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/config/dbsync"
+
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/database"
 	"github.com/pharos-registry/pharos/test/support/wait"
@@ -81,9 +83,9 @@ func (s *site) testRecords() {
 // Both ways out work twice, and from a node that has the held data only from its peer.
 func (s *site) testWaysOut() {
 	ctx := s.t.Context()
-	for _, r := range []persistence.Resolution{persistence.WriteBack, persistence.WriteBack, persistence.AcceptDatabase} {
+	for _, r := range []tracker.Resolution{tracker.WriteBack, tracker.WriteBack, tracker.AcceptDatabase} {
 		execSQL(s.t, s.raw, "DELETE FROM config_info")
-		if r == persistence.WriteBack {
+		if r == tracker.WriteBack {
 			s.eachTable("DELETE FROM %s", "roles", "users")
 		}
 		page, err := s.nodes[0].config.Search(ctx, config.Search{Group: "G"}, 1, 100)
@@ -96,7 +98,7 @@ func (s *site) testWaysOut() {
 			s.expect(manyConfigs, manyConfigs)
 		}
 		st.Must(s.t, s.nodes[1].follower.Resolve(ctx, r, persistence.Writer{}))
-		s.expect(0, map[persistence.Resolution]int{persistence.WriteBack: manyConfigs}[r])
+		s.expect(0, map[tracker.Resolution]int{tracker.WriteBack: manyConfigs}[r])
 	}
 	s.awaitHistory(numbered(0), "I:old U:old U:old D*old")
 }

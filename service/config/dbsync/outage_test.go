@@ -83,7 +83,7 @@ func TestLateReportChangesNothing(t *testing.T) {
 		write int
 		want  string
 	}{{1, "two"}, {0, "two"}, {2, ""}, {1, ""}} {
-		st.Equal(t, "the report needs no query", reader.db.ApplyReported(new(writes[step.write])), true)
+		st.Equal(t, "the report needs no query", reader.tracker.ApplyReported(new(writes[step.write])), true)
 		st.Equal(t, "content", reader.content(app, ""), step.want)
 	}
 }

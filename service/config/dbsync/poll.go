@@ -44,7 +44,7 @@ func (f *Follower) pollHistory(ctx context.Context, now time.Time) (err error) {
 	var batch historytail.Batch
 	if f.cursor != nil {
 		next = *f.cursor
-		if batch, err = next.Read(ctx, f.o.DB.DB); err != nil {
+		if batch, err = next.Read(ctx, f.o.DB); err != nil {
 			return err
 		}
 	}
@@ -52,7 +52,7 @@ func (f *Follower) pollHistory(ctx context.Context, now time.Time) (err error) {
 	// On the first poll, or if the batch is full, skip to the end of the history. The scope
 	// makes Sync compare the configs instead of reading the skipped rows.
 	if f.cursor == nil || batch.More {
-		if next, err = historytail.End(ctx, f.o.DB.DB); err != nil {
+		if next, err = historytail.End(ctx, f.o.DB); err != nil {
 			return err
 		}
 		ctx = persistence.OnPrimary(ctx)
@@ -86,13 +86,13 @@ func (f *Follower) scan(ctx context.Context) {
 		case <-due.C:
 			due.Reset(f.o.Scan)
 			if err = f.o.DB.Sync(ctx, persistence.SyncScope{Modified: true}); err == nil {
-				f.report(&changeReport{Scan: f.o.DB.ScanChecksum()})
+				f.report(&changeReport{Scan: f.o.Tracker.ScanChecksum()})
 			}
 		case <-f.peerScanned:
 			// Postpone this node's scan until just after the peer's next one, so that only the peer scans.
 			margin := f.o.Scan / 25
 			due.Reset(f.o.Scan + margin + rand.N(margin+1)) //nolint:gosec // only jitter
-			if f.peerScan.Load() != f.o.DB.ScanChecksum() {
+			if f.peerScan.Load() != f.o.Tracker.ScanChecksum() {
 				err = f.o.DB.Sync(ctx, persistence.SyncScope{Modified: true})
 			}
 		case <-full.C:

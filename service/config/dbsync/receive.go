@@ -36,7 +36,7 @@ func (f *Follower) applyEvents(c *changeReport) {
 	isServed := make(map[config.Key]bool, len(c.Events))
 	for _, e := range c.Events {
 		if served, seen := isServed[e.Key]; served || !seen {
-			isServed[e.Key] = f.o.DB.ApplyReported(e)
+			isServed[e.Key] = f.o.Tracker.ApplyReported(e)
 		}
 	}
 	listed := len(c.Configs)
@@ -47,7 +47,7 @@ func (f *Follower) applyEvents(c *changeReport) {
 // applyTables serves the edits of c, and queues the tables if they must be read. A slow rebuild of the accounts
 // makes the node behind, because the writer waits only briefly, and its next report waits for this one.
 func (f *Follower) applyTables(ctx context.Context, c *changeReport) {
-	if !f.o.DB.ApplyReportedEdits(c.Edits) || c.needsTables() {
+	if !f.o.Tracker.ApplyReportedEdits(c.Edits) || c.needsTables() {
 		f.tables.queued.add(&changeReport{Users: true, Tables: c.Tables})
 	}
 	f.tables.source.Confirm(ctx)

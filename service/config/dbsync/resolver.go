@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/tracker"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/base/peers"
 	"github.com/pharos-registry/pharos/service/config"
@@ -143,27 +144,27 @@ func (r *Resolver) describe(ctx context.Context, s selection, namespaceExists ma
 
 // Accept ends the hold whose digest is expect, and moves its configs to the recycle bin.
 func (r *Resolver) Accept(ctx context.Context, expect string, by config.Author) (Resolved, error) {
-	return r.resolve(ctx, persistence.AcceptDatabase, expect, by)
+	return r.resolve(ctx, tracker.AcceptDatabase, expect, by)
 }
 
 // WriteBack stores the held data whose digest is expect. A large write-back returns before it is
 // complete; repeat it with the digest of the result.
 func (r *Resolver) WriteBack(ctx context.Context, expect string, by config.Author) (Resolved, error) {
-	return r.resolve(ctx, persistence.WriteBack, expect, by)
+	return r.resolve(ctx, tracker.WriteBack, expect, by)
 }
 
 // Dismiss stops reporting the lost changes whose digest is expect.
 func (r *Resolver) Dismiss(ctx context.Context, expect string, by config.Author) (Resolved, error) {
-	return r.resolve(ctx, persistence.DismissLosses, expect, by)
+	return r.resolve(ctx, tracker.DismissLosses, expect, by)
 }
 
-func (r *Resolver) resolve(ctx context.Context, decision persistence.Resolution, expect string, by config.Author) (Resolved, error) {
+func (r *Resolver) resolve(ctx context.Context, decision tracker.Resolution, expect string, by config.Author) (Resolved, error) {
 	if err := r.Writable(); err != nil {
 		return Resolved{}, err
 	}
 	m, err := r.missing(ctx)
 	s := selection{m.Configs, m.Tables}
-	if decision == persistence.DismissLosses {
+	if decision == tracker.DismissLosses {
 		s = selection{configs: m.Lost}
 	}
 	switch {
@@ -183,7 +184,7 @@ func (r *Resolver) resolve(ctx context.Context, decision persistence.Resolution,
 	if err := r.Follower.Resolve(limited, decision, writer); err != nil && limited.Err() == nil {
 		return Resolved{}, r.explainFailure(err)
 	}
-	if decision != persistence.WriteBack { // the nodes complete it in the background
+	if decision != tracker.WriteBack { // the nodes complete it in the background
 		return Resolved{Done: s.size()}, nil
 	}
 	return r.writeBackProgress(s, m.Until)

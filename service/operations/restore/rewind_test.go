@@ -10,10 +10,12 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
+	"github.com/pharos-registry/pharos/persistence/tracker"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/operations/restore"
 	"github.com/pharos-registry/pharos/service/operations/transfer"
+
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/support/mariadb"
 )
@@ -52,7 +54,7 @@ func TestMigrationIntoOldSchemaIsNotACreation(t *testing.T) {
 	s, ctx, log := mariadb.Start(t), t.Context(), slog.New(slog.DiscardHandler)
 	s.Load(s.Create("nacos"), filepath.Join("..", "..", "..", "persistence", "testdata", "mysql", "nacos-2.0.3.sql"))
 	set := s.Settings("nacos")
-	rows, err := persistence.OpenExternal(ctx, persistence.ExternalOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
+	rows, _, err := tracker.Open(ctx, persistence.ExternalOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
 	st.Must(t, err)
 	t.Cleanup(func() { st.Must(t, rows.Close()) })
 	configs := config.New(config.Options{DB: rows.DB, Write: rows.Apply, Log: log, MaxContent: 1 << 20, SearchQueue: 1, SearchThreads: 1})

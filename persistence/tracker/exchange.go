@@ -1,9 +1,10 @@
-package persistence
+package tracker
 
 import (
 	"context"
 	"encoding/json"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
@@ -14,40 +15,39 @@ import (
 type exchangeRequest struct {
 	reconcile.HoldRequest
 
-	Want []ConfigKey `json:"want,omitempty"` // requests only the content of these configs
+	Want []persistence.ConfigKey `json:"want,omitempty"` // requests only the content of these configs
 }
 
 type exchangeResponse struct {
 	reconcile.HoldPage
 
-	Tables   []localCopyTable `json:"tables,omitempty"`
-	Contents []versions       `json:"contents,omitempty"` // for the first configs of Want
+	Tables   []persistence.TableRows `json:"tables,omitempty"`
+	Contents []persistence.Versions  `json:"contents,omitempty"` // for the first configs of Want
 }
 
-// AnswerExchange responds to a request of a peer's [External.Exchange]. differs reports that the peer has
+// AnswerExchange responds to a request of a peer's [Tracker.Exchange]. differs reports that the peer has
 // another hold, so that this node should call Exchange too.
-func (x *External) AnswerExchange(ctx context.Context, request []byte) (response []byte, differs bool, _ error) {
+func (t *Tracker) AnswerExchange(ctx context.Context, request []byte) (response []byte, differs bool, _ error) {
 	var q exchangeRequest
 	var r exchangeResponse
-	t := x.tracker()
-	if err := json.Unmarshal(request, &q); err != nil || t == nil || t.cache == nil {
+	if err := json.Unmarshal(request, &q); err != nil || t.cache == nil {
 		return []byte("{}"), false, err
 	}
 	for size := 0; len(r.Contents) < len(q.Want) && size < limits.BatchBytes; {
-		v, err := t.heldVersions(ctx, q.Want[len(r.Contents)])
+		v, err := t.source.HeldVersions(ctx, q.Want[len(r.Contents)])
 		if err != nil {
 			return nil, false, err
 		}
-		r.Contents, size = append(r.Contents, v), size+v.size()
+		r.Contents, size = append(r.Contents, v), size+v.Size()
 	}
 	if q.Want == nil {
-		isCurrent := q.Scan && t.sync(OnPrimary(ctx), &SyncScope{Modified: true, Tables: true}) == nil
-		if t.Merge(q.Decisions) {
-			_ = t.review(OnPrimary(ctx)) // each poll reviews a hold
+		isCurrent := q.Scan && t.Sync(persistence.OnPrimary(ctx), &persistence.SyncScope{Modified: true, Tables: true}) == nil
+		if t.state.Merge(q.Decisions) {
+			_ = t.review(persistence.OnPrimary(ctx)) // each poll reviews a hold
 		}
-		r.HoldPage = t.DescribeHold(&q.HoldRequest, isCurrent)
+		r.HoldPage = t.state.DescribeHold(&q.HoldRequest, isCurrent)
 		if r.Pages > 0 {
-			r.Tables = t.heldTables()
+			r.Tables = t.source.HeldTables()
 		}
 	}
 	response, err := json.Marshal(r)
@@ -56,7 +56,7 @@ func (x *External) AnswerExchange(ctx context.Context, request []byte) (response
 
 // exchangePeer implements reconcile.Peer with requests to a peer's AnswerExchange.
 type exchangePeer struct {
-	tracker *tracker
+	tracker *Tracker
 	send    func(ctx context.Context, request []byte) ([]byte, error)
 }
 
@@ -66,17 +66,16 @@ func (p exchangePeer) call(ctx context.Context, q *exchangeRequest) (r exchangeR
 }
 
 // Exchange adopts the held data, the lost changes and the operators' decisions of one peer, and passes
-// on this node's decisions. call must deliver a request to the peer's [External.AnswerExchange]. With scan,
+// on this node's decisions. call must deliver a request to the peer's [Tracker.AnswerExchange]. With scan,
 // the peer first looks for changes.
-func (x *External) Exchange(ctx context.Context, scan bool, call func(ctx context.Context, request []byte) ([]byte, error)) error {
-	t := x.tracker()
-	if t == nil || t.cache == nil {
+func (t *Tracker) Exchange(ctx context.Context, scan bool, call func(ctx context.Context, request []byte) ([]byte, error)) error {
+	if t.cache == nil {
 		return nil
 	}
-	if err := t.Exchange(ctx, exchangePeer{t, call}, scan); err != nil {
+	if err := t.state.Exchange(ctx, exchangePeer{t, call}, scan); err != nil {
 		return err
 	}
-	_ = t.lookAtHeldTables(OnPrimary(ctx)) // the peer may have ended the hold; each poll looks again
+	_ = t.lookAtHeldTables(persistence.OnPrimary(ctx)) // the peer may have ended the hold; each poll looks again
 	return nil
 }
 
@@ -88,11 +87,11 @@ func (p exchangePeer) Hold(ctx context.Context, q *reconcile.HoldRequest) (*reco
 	}
 	var changed []string
 	for _, x := range r.Tables {
-		if table := smalltable.Named(x.Table); table.Cols == x.Columns && table.Fits(x.Rows) && p.tracker.AdoptTable(x.Table, x.Rows, r.HeldSince) {
+		if table := smalltable.Named(x.Table); table.Cols == x.Columns && table.Fits(x.Rows) && p.tracker.state.AdoptTable(x.Table, x.Rows, r.HeldSince) {
 			changed = append(changed, x.Table)
 		}
 	}
-	p.tracker.db.feed.emitTables(changed, Reloaded, nil)
+	p.tracker.source.EmitTables(changed)
 	return &r.HoldPage, nil
 }
 
@@ -102,12 +101,12 @@ func (p exchangePeer) Contents(ctx context.Context, keys []reconcile.Key) (all [
 	r, err := p.call(ctx, &exchangeRequest{Want: configKeys(keys)})
 	for i, v := range r.Contents[:min(len(r.Contents), len(keys))] {
 		if v.Main == nil || textutil.MD5(v.Main.Content) != v.Main.MD5 {
-			v = versions{}
+			v = persistence.Versions{}
 		}
 		for j := range v.Grays {
 			v.Grays[j].ID = 0 // the database may reuse it
 		}
-		all = append(all, v.toConfig(ConfigKey(keys[i])))
+		all = append(all, v.ToConfig(persistence.ConfigKey(keys[i])))
 	}
 	return all, err
 }

@@ -1,4 +1,4 @@
-package persistence
+package tracker
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/internal/limits"
 	"github.com/pharos-registry/pharos/persistence/internal/reconcile"
 	"github.com/pharos-registry/pharos/persistence/internal/smalltable"
@@ -15,29 +16,28 @@ import (
 // This file lets a node learn changes from its peers instead of the external database.
 
 // ApplyReported serves the event of a peer's write, and passes it to the watchers. It performs no I/O. If it
-// returns false, the caller must pass the config to [DB.Sync].
-func (x *External) ApplyReported(e *Event) bool {
-	t := x.tracker()
-	if t == nil || !e.isCompleteWrite() || x.HistoryByTime() { // history IDs must follow the order of the writes
+// returns false, the caller must pass the config to [persistence.DB.Sync].
+func (t *Tracker) ApplyReported(e *persistence.Event) bool {
+	if !t.active.Load() || !isCompleteWrite(e) || t.db.HistoryByTime() { // history IDs must follow the order of the writes
 		return false
 	}
-	e.Cause = Reloaded
-	return t.ApplyReported(t.writeOf(e))
+	e.Cause = persistence.Reloaded
+	return t.state.ApplyReported(t.writeOf(e))
 }
 
 // isCompleteWrite reports whether an event has arrived with all that its kind needs.
-func (e *Event) isCompleteWrite() bool {
-	v := versions{Main: e.Main, Grays: e.Grays}
+func isCompleteWrite(e *persistence.Event) bool {
+	v := persistence.Versions{Main: e.Main, Grays: e.Grays}
 	switch e.Kind {
-	case ConfigChanged:
+	case persistence.ConfigChanged:
 		return e.Main == nil && len(e.Grays) == 0
-	case MainChanged:
-		return e.Main != nil && v.isIntact()
-	case MetadataChanged:
+	case persistence.MainChanged:
+		return e.Main != nil && isIntact(v)
+	case persistence.MetadataChanged:
 		return e.Main != nil
-	case GrayChanged:
-		return len(e.Grays) == 1 && v.isIntact()
-	case GrayRemoved:
+	case persistence.GrayChanged:
+		return len(e.Grays) == 1 && isIntact(v)
+	case persistence.GrayRemoved:
 		return len(e.Grays) == 1
 	default:
 		return false
@@ -45,76 +45,74 @@ func (e *Event) isCompleteWrite() bool {
 }
 
 // isIntact reports whether the content matches its digests. JSON alters text that is not UTF-8.
-func (v versions) isIntact() bool {
+func isIntact(v persistence.Versions) bool {
 	return (v.Main == nil || textutil.MD5(v.Main.Content) == v.Main.MD5) &&
-		!slices.ContainsFunc(v.Grays, func(g Gray) bool { return textutil.MD5(g.Content) != g.MD5 })
+		!slices.ContainsFunc(v.Grays, func(g persistence.Gray) bool { return textutil.MD5(g.Content) != g.MD5 })
 }
 
 // comparisonRequest and comparisonResponse are sent between nodes as JSON, so fields may only be added.
 type comparisonRequest struct {
-	Checksums *reconcile.Checksums `json:"checksums,omitempty"`
-	Want      []ConfigKey          `json:"want,omitempty"`
-	Tables    map[string]uint64    `json:"tables,omitempty"` // the checksum of each small table
+	Checksums *reconcile.Checksums    `json:"checksums,omitempty"`
+	Want      []persistence.ConfigKey `json:"want,omitempty"`
+	Tables    map[string]uint64       `json:"tables,omitempty"` // the checksum of each small table
 }
 
 type comparisonResponse struct {
-	Listing  *reconcile.Listing    `json:"listing,omitempty"`
-	Contents []versions            `json:"contents,omitempty"` // for the first configs of Want
-	Tables   []reconcile.TableCopy `json:"tables,omitempty"`   // the tables whose checksums differ
+	Listing  *reconcile.Listing     `json:"listing,omitempty"`
+	Contents []persistence.Versions `json:"contents,omitempty"` // for the first configs of Want
+	Tables   []reconcile.TableCopy  `json:"tables,omitempty"`   // the tables whose checksums differ
 }
 
-// AnswerComparison responds to a request of a peer's [External.AdoptNewer], without reading the external database.
-func (x *External) AnswerComparison(ctx context.Context, request []byte) ([]byte, error) {
+// AnswerComparison responds to a request of a peer's [Tracker.AdoptNewer], without reading the external database.
+func (t *Tracker) AnswerComparison(ctx context.Context, request []byte) ([]byte, error) {
 	var q comparisonRequest
 	r := comparisonResponse{Listing: &reconcile.Listing{}}
 	if err := json.Unmarshal(request, &q); err != nil {
 		return nil, err
 	}
-	t := x.tracker()
-	if t == nil || t.cache == nil {
+	if t.cache == nil {
 		return json.Marshal(r)
 	}
-	r.Tables = t.DifferingTables(q.Tables)
+	r.Tables = t.state.DifferingTables(q.Tables)
 	if q.Checksums != nil {
-		r.Listing = t.ListDifferences(q.Checksums)
-		r.Listing.Unlogged = x.HistoryLacksAttributes()
+		r.Listing = t.state.ListDifferences(q.Checksums)
+		r.Listing.Unlogged = t.db.HistoryLacksAttributes()
 	}
 	if len(q.Want) > 0 {
 		_ = t.cache.flush(ctx, cacheReadTimeout) // the peer rejects content that differs from the listing
 	}
 	for size := 0; len(r.Contents) < len(q.Want) && size < limits.BatchBytes; {
 		k := q.Want[len(r.Contents)]
-		stored, err := t.cache.db.readVersions(ctx, []ConfigKey{k})
+		stored, err := t.cache.file.Versions(ctx, k)
 		if err != nil {
 			return nil, err
 		}
-		r.Contents, size = append(r.Contents, stored[k]), size+stored[k].size()
+		r.Contents, size = append(r.Contents, stored), size+stored.Size()
 	}
 	return json.Marshal(r)
 }
 
 // AdoptNewer serves the data that is newer on one peer, if the external database is unavailable. call must
-// deliver a request to the peer's [External.AnswerComparison].
-func (x *External) AdoptNewer(ctx context.Context, call func(ctx context.Context, request []byte) ([]byte, error)) error {
-	t := x.tracker()
-	if t == nil || t.cache == nil || x.external.primary.Load() != nil {
+// deliver a request to the peer's [Tracker.AnswerComparison].
+func (t *Tracker) AdoptNewer(ctx context.Context, call func(ctx context.Context, request []byte) ([]byte, error)) error {
+	if t.cache == nil || t.source.Outage() == nil {
 		return nil
 	}
-	return errors.Join(t.adoptNewerTables(ctx, call), t.AdoptNewer(ctx, comparedPeer(call)))
+	return errors.Join(t.adoptNewerTables(ctx, call), t.state.AdoptNewer(ctx, comparedPeer(call)))
 }
 
-func (t *tracker) adoptNewerTables(ctx context.Context, peer comparedPeer) error {
+func (t *Tracker) adoptNewerTables(ctx context.Context, peer comparedPeer) error {
 	var r comparisonResponse
-	if err := callPeer(ctx, peer, &comparisonRequest{Tables: t.TableChecksums(smalltable.Names())}, &r); err != nil {
+	if err := callPeer(ctx, peer, &comparisonRequest{Tables: t.state.TableChecksums(smalltable.Names())}, &r); err != nil {
 		return err
 	}
 	var changed []string
 	for i := range r.Tables {
-		if x := &r.Tables[i]; smalltable.Named(x.Name).Fits(x.Rows) && t.AdoptNewerRows(x) {
+		if x := &r.Tables[i]; smalltable.Named(x.Name).Fits(x.Rows) && t.state.AdoptNewerRows(x) {
 			changed = append(changed, x.Name)
 		}
 	}
-	t.db.feed.emitTables(changed, Reloaded, nil)
+	t.source.EmitTables(changed)
 	return nil
 }
 
@@ -133,10 +131,10 @@ func (p comparedPeer) Served(ctx context.Context, keys []reconcile.Key) (all []r
 	var r comparisonResponse
 	err := callPeer(ctx, p, &comparisonRequest{Want: configKeys(keys)}, &r)
 	for i, v := range r.Contents[:min(len(r.Contents), len(keys))] {
-		if !v.isIntact() {
-			v = versions{} // differs from the listing
+		if !isIntact(v) {
+			v = persistence.Versions{} // differs from the listing
 		}
-		all = append(all, v.toConfig(ConfigKey(keys[i])))
+		all = append(all, v.ToConfig(persistence.ConfigKey(keys[i])))
 	}
 	return all, err
 }
