@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"github.com/pharos-registry/pharos/cmd/node/internal/writebarrier"
+	"github.com/pharos-registry/pharos/consistency/barrier"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/controller"
@@ -21,26 +21,26 @@ const (
 	// enterTimeout limits each step in which a starting node enters the barrier.
 	enterTimeout = 2 * time.Second
 	// currentLag is a limit for a read barrier: a node that takes less time is keeping up with the Raft log.
-	currentLag = writebarrier.Limit / 5
+	currentLag = barrier.Limit / 5
 )
 
 // peerWrites connects the ways in which a write reaches the other nodes to the write barrier. Its
 // fields are nil where they do not apply, such as on a standalone server.
 type peerWrites struct {
-	barrier  *writebarrier.Barrier
-	log      *writebarrier.Source // the Raft log
-	external *writebarrier.Source // the external database
+	barrier  *barrier.Barrier
+	log      *barrier.Source // the Raft log
+	external *barrier.Source // the external database
 	follower *dbsync.Follower
 }
 
 // open creates the barrier of a cluster member, with the Raft log as its first source.
 func (w *peerWrites) open(p *clusterPart) {
-	w.barrier = writebarrier.New(p.members.View)
+	w.barrier = barrier.New(p.members.View)
 	p.env.closers = append(p.env.closers, w.barrier.Close)
 	peer.Handle(p.peer, rpcNotice, func(ctx context.Context, _ struct{}) (struct{}, error) {
 		return struct{}{}, w.handleNotice(ctx, p.members)
 	})
-	w.log = w.barrier.Add(writebarrier.Replication{
+	w.log = w.barrier.Add(barrier.Replication{
 		Position: p.raft.Applied,
 		Eager:    true,
 		Confirm: func(ctx context.Context, addr string, index uint64) error {
@@ -98,7 +98,7 @@ func keepUp(ctx context.Context, p *clusterPart) {
 func (w *peerWrites) addExternal(f *dbsync.Follower) {
 	if w.barrier != nil {
 		w.follower = f
-		w.external = w.barrier.Add(writebarrier.Replication{
+		w.external = w.barrier.Add(barrier.Replication{
 			Confirm: func(ctx context.Context, addr string, _ uint64) error { return f.AwaitPeer(ctx, addr) },
 		})
 	}

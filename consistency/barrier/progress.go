@@ -1,4 +1,4 @@
-package writebarrier
+package barrier
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package writebarrier_test
+package barrier_test
 
 import (
 	"context"
@@ -8,20 +8,20 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/pharos-registry/pharos/cmd/node/internal/writebarrier"
+	"github.com/pharos-registry/pharos/consistency/barrier"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
 const (
-	limit     = writebarrier.Limit
+	limit     = barrier.Limit
 	roundTrip = 10 * time.Millisecond
 )
 
 // fixture is a barrier with one source and one peer.
 type fixture struct {
-	barrier *writebarrier.Barrier
-	source  *writebarrier.Source
+	barrier *barrier.Barrier
+	source  *barrier.Source
 	calls   atomic.Int64
 
 	mu    sync.Mutex // guards the following fields
@@ -33,7 +33,7 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	f := &fixture{state: cluster.Up, delay: roundTrip}
-	f.barrier = writebarrier.New(func() *cluster.View {
+	f.barrier = barrier.New(func() *cluster.View {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		return &cluster.View{Self: "10.0.0.1:8848", Members: []cluster.Member{
@@ -41,7 +41,7 @@ func newFixture(t *testing.T) *fixture {
 		}}
 	})
 	t.Cleanup(func() { _ = f.barrier.Close() })
-	f.source = f.barrier.Add(writebarrier.Replication{Confirm: f.confirm})
+	f.source = f.barrier.Add(barrier.Replication{Confirm: f.confirm})
 	return f
 }
 
@@ -135,7 +135,7 @@ func TestOnlyTheWrittenSourceIsAwaited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		flushes := 0
-		other := f.barrier.Add(writebarrier.Replication{Flush: func(context.Context) { flushes++ }})
+		other := f.barrier.Add(barrier.Replication{Flush: func(context.Context) { flushes++ }})
 		f.source.Record()
 		mark := f.barrier.Mark()
 		f.barrier.Wait(t.Context(), mark, time.Minute)
