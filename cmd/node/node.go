@@ -20,6 +20,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config/mask"
 	"github.com/pharos-registry/pharos/service/governance/rollout"
 	"github.com/pharos-registry/pharos/service/governance/usage"
+	"github.com/pharos-registry/pharos/service/monitoring/detect"
 	"github.com/pharos-registry/pharos/service/namespace"
 )
 
@@ -191,7 +192,7 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 		naming: n.naming.service, hub: n.naming.hub, intentionGate: n.naming.intentions,
 		timings: &n.naming.timings, namingBarrier: n.naming.readBarrier(),
 		config: n.config.service, approvalGate: n.config.approvalGate, auth: n.auth.service, queries: n.queries,
-		serviceAlarms: func() []rollout.Alarm { return n.alarms.serviceAlarms() },
+		serviceAlarms: func() []rollout.Alarm { return detect.ServiceAlarms(n.alarms.service) },
 		connected:     func() map[string]bool { return n.rpc.clientAddresses() },
 	}); err != nil {
 		return err
@@ -201,8 +202,8 @@ func (n *Node) buildServices(ctx context.Context) (err error) {
 	n.alarms, err = newAlarms(ctx, e, store, c, &alarmDeps{
 		auth: n.auth.service, naming: n.naming.service, config: n.config.service,
 		catalog: n.governance.catalog, sla: n.governance.sla,
-		workflows: workflowChecks{
-			rollouts: n.governance.rollouts, configGuards: n.governance.configGuards, changeRequests: n.governance.changeRequests, journal: n.config.journal,
+		workflows: detect.Workflows{
+			Rollouts: n.governance.rollouts, ConfigGuards: n.governance.configGuards, ChangeRequests: n.governance.changeRequests, Journal: n.config.journal,
 		},
 		nodeState: n.naming.nodeState, certificates: n.tls.certificateSource(),
 		namespaces: n.operations.namespaces,

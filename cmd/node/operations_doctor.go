@@ -238,7 +238,7 @@ func (lc *localChecker) checkAll(ctx context.Context) doctor.Findings {
 	if lc.tls.grpcAllowsPlaintext() {
 		found.Add("grpc_plaintext", lc.self, "port", strconv.Itoa(lc.env.settings.Server.GRPCPort()))
 	}
-	for _, r := range failingReceivers(lc.deps.alarms) {
+	for _, r := range lc.deps.alarms.FailingReceivers() {
 		found.Add(alarm.ReceiverFailing, "", "name", r.Name, "error", r.Last.Error)
 	}
 	lc.checkIgnoredSettings(&found)

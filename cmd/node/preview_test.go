@@ -204,7 +204,7 @@ func TestPromotedRolloutThatKeepsInstancesIdleIsReported(t *testing.T) {
 		f.mustDo(fmt.Sprintf("POST /v1/ns/instance?namespaceId=shop&serviceName=pay&ip=127.0.2.%d&port=80", host))
 	}
 	problems := func() string {
-		return st.Join(f.alarms.deps.workflows.findRolloutProblems(), func(x alarm.Finding) string { return x.Condition })
+		return st.Join(f.alarms.deps.workflows.RolloutProblems(), func(x alarm.Finding) string { return x.Condition })
 	}
 	register(1)
 	register(2)
