@@ -133,5 +133,5 @@ func newSender(e *env) (s notify.Sender, err error) {
 }
 
 func hasQuorum(v *cluster.View) bool {
-	return seesQuorum(v, cluster.Starting, cluster.Up, cluster.Suspicious)
+	return v.SeesQuorum(cluster.Starting, cluster.Up, cluster.Suspicious)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/internal/peerkeys"
 	"github.com/pharos-registry/pharos/cmd/node/internal/stopdelay"
 	"github.com/pharos-registry/pharos/consistency/backlog"
+	"github.com/pharos-registry/pharos/consistency/barrier"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
@@ -60,7 +61,7 @@ type clusterPart struct {
 	members     *cluster.Membership
 	raft        *raftlog.Node
 	recovery    *clusterRecovery
-	writes      peerWrites
+	writes      *barrier.Member
 	backlog     *backlog.Backlog
 	stale       *staleResponses
 	stopDelay   *stopdelay.Delay
@@ -111,7 +112,11 @@ func (p *clusterPart) open(ctx context.Context, recoveryCopy *recoverycopy.Copy)
 	p.allNodes = peers.Alone(p.ops.Address())
 	if p.peer != nil {
 		p.allNodes = peers.New(p.ops.Address(), p.members, p.peer)
-		p.writes.open(p)
+		p.writes = barrier.NewMember(barrier.Options{
+			Peer: p.peer, Members: p.members, Raft: p.raft, Backlog: p.backlog, External: p.mainDB != p.embeddedDB,
+			IsStarting: func() bool { return p.starting.Load() != nil }, IsOutsider: func() bool { return p.check(neverRelays) != nil },
+		})
+		p.env.closers = append(p.env.closers, p.writes.Close)
 		p.relay = middleware.NewRelay(p.members, p.peer, relayReadiness{p}, p.backlog, p.env.log)
 		p.stopDelay = stopdelay.New(p.members, p.peer)
 	}

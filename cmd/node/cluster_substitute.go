@@ -1,9 +1,11 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"slices"
 
+	"github.com/pharos-registry/pharos/consistency/backlog"
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/middleware"
@@ -22,7 +24,7 @@ func (r relayReadiness) Fitness() middleware.Fitness {
 	switch p := r.cluster; {
 	case p.check(noDiscovery|noConfigs|notReady) != nil:
 		return middleware.Unready
-	case p.backlog.IsOverdue() || p.evacuating.Load() || !seesQuorum(p.members.View(), cluster.Starting, cluster.Up):
+	case p.backlog.IsOverdue() || p.evacuating.Load() || !p.members.View().SeesQuorum(cluster.Starting, cluster.Up):
 		return middleware.Overdue
 	case p.backlog.IsBehind():
 		return middleware.Behind
@@ -58,3 +60,28 @@ func (r relayReadiness) CanSubstitute(id, addr string, hasLog bool) bool {
 
 // CountIfStale implements middleware.Readiness.
 func (r relayReadiness) CountIfStale() { r.cluster.stale.countIfStale(protocolHTTP) }
+
+var errBehind = errors.New("this node has not applied the latest changes yet")
+
+// grpcBacklog implements rpc.Backlog.
+type grpcBacklog struct{ cluster *clusterPart }
+
+// IsBehind implements rpc.Backlog.
+func (b grpcBacklog) IsBehind() bool { return b.cluster.backlog.IsBehind() }
+
+// Await implements rpc.Backlog.
+func (b grpcBacklog) Await(ctx context.Context) bool {
+	if b.cluster.backlog.Await(ctx, backlog.Limit) {
+		return true
+	}
+	if b.cluster.hasHealthierPeer.Load() {
+		return false
+	}
+	b.cluster.stale.countIfStale(protocolGRPC)
+	return true
+}
+
+// NeedsSubstitute implements rpc.Backlog.
+func (b grpcBacklog) NeedsSubstitute() bool {
+	return b.cluster.backlog.IsOverdue() && b.cluster.hasHealthierPeer.Load()
+}

@@ -33,7 +33,7 @@ func (p *configPart) watchSharedDatabase(users *auth.Service) {
 		}
 	}
 	p.follower = dbsync.New(o)
-	p.cluster.writes.addExternal(p.follower)
+	p.cluster.writes.AddExternal(p.follower)
 	p.env.loops = append(p.env.loops, p.follower.Run)
 	p.env.warmUpHooks = append(p.env.warmUpHooks, p.follower.Join)
 }

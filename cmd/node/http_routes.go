@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/pharos-registry/pharos/consistency/barrier"
 	"github.com/pharos-registry/pharos/controller"
 	"github.com/pharos-registry/pharos/controller/accounts"
 	"github.com/pharos-registry/pharos/controller/approvals"
@@ -47,7 +48,7 @@ func (n *Node) openAPI() (err error) {
 		HSTS:        n.tls.httpConfig != nil,
 		Ready:       n.cluster.checkModule,
 		Current:     n.cluster.awaitCurrent,
-		Barrier:     n.cluster.writes.forHTTP(),
+		Barrier:     httpBarrier(n.cluster.writes),
 		Closed:      registry.Closed(n.naming.service),
 		Guard:       n.auth.guard,
 		Intentions:  n.naming.intentions,
@@ -67,7 +68,7 @@ func (n *Node) openAPI() (err error) {
 	}
 	if n.cluster.peer != nil {
 		n.cluster.peer.HandleHTTP(n.api)
-		watchAbsences(n.cluster, n.naming.syncer, n.auth.service)
+		n.cluster.writes.WatchAbsences(&n.env.leases, n.naming.syncer, n.auth.service)
 		relayed := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			n.api.ServeHTTP(w, r)
 			n.config.service.Lags().Closed(r.RemoteAddr) // only the first node knows when the connection closes
@@ -194,4 +195,12 @@ func (n *Node) operationsRoutes() [][]middleware.Route {
 			Naming: n.operations.enabled.naming, Namespaces: n.operations.namespaces, Masker: n.masker, Audit: n.auth.audit,
 		}),
 	}
+}
+
+// httpBarrier returns the write barrier for the HTTP API, or nil on a standalone server.
+func httpBarrier(m *barrier.Member) controller.WriteBarrier {
+	if m == nil {
+		return nil
+	}
+	return m.Barrier
 }

@@ -35,7 +35,7 @@ func (p *namingPart) openDistro() error {
 		On:      func() bool { return p.service.Switches().Distro },
 		Leaving: p.cluster.stopping.Load,
 	})
-	instances := p.cluster.writes.barrier.Add(barrier.Replication{Flush: func(ctx context.Context) { p.syncer.Flush(ctx) }})
+	instances := p.cluster.writes.Add(barrier.Replication{Flush: func(ctx context.Context) { p.syncer.Flush(ctx) }})
 	p.service.ServePeers(p.cluster.allNodes)
 	p.service.Replicate(naming.Spread{
 		Syncer: p.syncer, Ring: distro.NewRing(p.cluster.members), Members: p.cluster.members,

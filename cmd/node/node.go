@@ -160,7 +160,9 @@ func (n *Node) buildSecurity(ctx context.Context) (err error) {
 	if n.auth, err = newAuth(ctx, n.env, n.store, n.cluster); err != nil {
 		return err
 	}
-	serveAwaitLog(n.cluster, n.auth.service)
+	if n.cluster.writes != nil {
+		n.cluster.writes.ServeLog(n.auth.service)
+	}
 	n.tls, err = newTLS(n.env, n.cluster.self)
 	return err
 }

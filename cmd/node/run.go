@@ -177,7 +177,7 @@ func (n *Node) becomeReady(ctx context.Context) error {
 	}
 	n.cluster.awaitingPods.Store(false)
 	n.cluster.awaitVoter(ctx)
-	announce(ctx, n.cluster)
+	n.cluster.writes.Announce(ctx)
 	if err := n.auth.service.Reload(ctx); err != nil {
 		n.env.log.Warn("failed to load users and permissions", "error", err)
 	}
@@ -194,7 +194,7 @@ func (n *Node) becomeReady(ctx context.Context) error {
 			return err
 		}
 	}
-	keepUp(ctx, n.cluster)
+	n.cluster.writes.KeepUp(ctx)
 	if n.cluster.stopping.Load() || ctx.Err() != nil {
 		return nil //nolint:nilerr // a shutdown is not a failure
 	}

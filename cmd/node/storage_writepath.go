@@ -78,7 +78,7 @@ func (w *writePath) commit(ctx context.Context, op persistence.Op) (persistence.
 	}
 	result, err := w.db.Apply(ctx, op)
 	if err == nil {
-		w.store.cluster.writes.external.Record()
+		w.store.cluster.writes.External().Record()
 	}
 	return result, err
 }
@@ -97,7 +97,7 @@ func (w *writePath) commitEmbedded(ctx context.Context, op persistence.Op) (resu
 		result, err = w.db.Apply(ctx, op)
 	}
 	if err == nil {
-		w.store.cluster.writes.log.Record()
+		w.store.cluster.writes.Log().Record()
 	}
 	if errors.Is(err, context.Canceled) && errors.Is(context.Cause(ctx), stall.ErrStalled) {
 		err = service.Wrap(service.Unavailable, errors.Join(stall.ErrStalled, service.ErrUnconfirmed),

@@ -1,8 +1,3 @@
-// Package barrier delays the response to a write until the other nodes have applied it or know that
-// they are behind, so that the client's next request can go to any node.
-//
-// The wait is short and cannot fail, because the write has already succeeded. A peer whose oldest
-// unconfirmed write is older than [Limit] is skipped until it has caught up.
 package barrier
 
 import (

@@ -187,3 +187,14 @@ func (v *View) LogVersion() int {
 	}
 	return lowest
 }
+
+// SeesQuorum reports whether this node and the peers in the given states are a quorum of the members.
+func (v *View) SeesQuorum(states ...State) bool {
+	count := 0
+	for i := range v.Members {
+		if m := &v.Members[i]; m.Addr == v.Self || slices.Contains(states, m.State) {
+			count++
+		}
+	}
+	return 2*count > len(v.Members)
+}
